@@ -4,6 +4,7 @@
  * (scripts/layers.py has the floors):
  *
  *   api/          the handlers, one request a file
+ *   zookeeper/    in a rolling migration, makes this broker one of Apache Kafka's cluster
  *   queues/       share partitions and share sessions; drives share/
  *   clients/      listeners, fetch sessions, what is known of a client, hints of new leaders
  *   coordinator/  drives the coordinators of groups, transactions and share state that are led here
@@ -63,6 +64,7 @@ struct broker_console;
 struct broker_peers;
 struct broker_txn_asks;
 struct broker_txns;
+struct broker_zookeeper;
 struct daemon_alterer;
 struct daemon_door;
 struct node;
@@ -173,7 +175,9 @@ struct broker {
     struct broker_txn_asks *txn_asks;
     struct broker_share_states *share_states;
     struct broker_share_asks *share_asks;
-    struct map clients;       /* of clients/client.h: what is known of some, by connection */
+    struct broker_zookeeper *zookeeper; /* NULL: craft.migration.rolling is not set */
+    bool is_leaving_zookeeper; /* its controlled shutdown at Apache Kafka's controller has begun */
+    struct map clients;        /* of clients/client.h: what is known of some, by connection */
     struct map produce_lines; /* of api/produce_txn.h: who waits for a coordinator, by connection */
     struct broker_telemetry *telemetry; /* of clients; NULL: they are asked for none */
     struct broker_console *console;     /* NULL: craft.http.listener is not set */

@@ -14,6 +14,7 @@
 #include "broker/replica/replicas.h"
 #include "broker/replica/move/move.h"
 #include "broker/tiered/tiered.h"
+#include "broker/zookeeper/zookeeper.h"
 
 /* Coordinators come and go with the partitions of their topics. */
 static void elect(struct broker *broker, struct replica *r)
@@ -100,6 +101,7 @@ void broker_news(struct broker *broker, enum broker_news news, struct replica *r
         break;
     case BROKER_NEWS_DIRS_LOST:
         broker_replicas_dirs_failed(broker);
+        broker_zookeeper_publish(broker->zookeeper);
         break;
     }
     if (r != NULL && r->remote != NULL) {

@@ -18,6 +18,7 @@
 #include "daemon/batch.h"
 #include "daemon/isr_log.h"
 #include "raft/node/node.h"
+#include "broker/zookeeper/zookeeper.h"
 
 struct broker_publisher {
     struct broker *broker;
@@ -256,6 +257,7 @@ static void apply_replicas(struct changes *changes)
     if (is_first || changes->own_configs || were_set_again(changes)) {
         broker_dynamic_apply(broker);
     }
+    broker_zookeeper_keep_vanished(broker->zookeeper, changes->before);
     broker_replicas_apply(broker, changes->before, broker->image);
     metadata_diff(changes->before, broker->image, &then);
     if (changes->own_configs) {
@@ -331,6 +333,7 @@ static void publish(void *arg)
         broker_share_states_topics_changed(broker->share_states);
     }
     broker_queues_publish(broker->queues);
+    broker_zookeeper_publish(broker->zookeeper);
     if (changes.brokers) {
         broker_fetchers_brokers_changed(broker);
         broker_reachability_brokers_changed(broker);

@@ -47,6 +47,7 @@
 #include "daemon/own_controller.h"
 #include "daemon/pages.h"
 #include "raft/node/history.h"
+#include "broker/zookeeper/zookeeper.h"
 
 enum {
     /* A broker that leads nothing any more stays so long to tell its clients who leads now: newer
@@ -252,6 +253,7 @@ static enum err open_front(struct broker_server *server, struct buf *why)
     broker->front = &server->front;
     broker->door = &server->front.door;
     broker->guard = &broker->door->guard;
+    broker_zookeeper_add_apis(broker->zookeeper, &options.server, &server->arena);
     TRY(daemon_front_init(broker->front, &options, why));
     if (server->options.own_controller != NULL) {
         broker->door->times = server->options.own_controller->times;
@@ -269,6 +271,7 @@ static enum err build(struct broker_server *server, struct buf *why)
     const struct broker_server_options *options = &server->options;
     TRY(read_identity(server, why));
     TRY(broker_listening_read(broker, why));
+    TRY(broker_zookeeper_new(broker, why));
     TRY(open_front(server, why));
     TRY(open_dirs(server, why));
     TRY(broker_dirs_check_cordoned(broker, broker->settings, why));
@@ -355,6 +358,7 @@ static void on_unfenced(void *arg)
 static void on_assigned(void *arg)
 {
     struct broker *broker = arg;
+    broker_zookeeper_join(broker->zookeeper);
     broker_lifecycle_ready(broker->lifecycle, on_unfenced, broker);
 }
 
@@ -411,7 +415,8 @@ static void on_caught_up(void *arg)
         buf_fini(&why);
         return;
     }
-    if (broker_dirs_take_over(broker, image, &why) != ERR_NONE) {
+    if (broker_zookeeper_check(broker, image, &why) != ERR_NONE ||
+        broker_dirs_take_over(broker, image, &why) != ERR_NONE) {
         give_up(broker, &why);
         return;
     }
@@ -495,6 +500,12 @@ static void on_let_go(void *arg)
     }
 }
 
+static void shut_down(void *arg)
+{
+    struct broker_server *server = arg;
+    broker_lifecycle_shutdown(server->broker.lifecycle, on_let_go, server);
+}
+
 void broker_server_stop(struct broker_server *server, void (*done)(void *arg), void *arg)
 {
     broker_waiting_for(&server->waiting, NULL);
@@ -503,7 +514,7 @@ void broker_server_stop(struct broker_server *server, void (*done)(void *arg), v
     net_timer_stop(&server->settings_retry);
     server->stopped = done;
     server->stopped_arg = arg;
-    broker_lifecycle_shutdown(server->broker.lifecycle, on_let_go, server);
+    broker_zookeeper_leave(server->broker.zookeeper, shut_down, server);
 }
 
 bool broker_server_is_serving(const struct broker_server *server)
@@ -548,6 +559,7 @@ void broker_server_free(struct broker_server *server)
     close_pages(server);
     broker_successors_stop(broker);
     broker_reachability_stop(broker);
+    broker_zookeeper_free(broker->zookeeper);
     broker_dirs_unwatch_space(broker);
     broker_sessions_free(broker->sessions); /* answers parked fetches */
     broker_queues_free(broker->queues);

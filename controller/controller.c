@@ -7,6 +7,7 @@
 #include "daemon/batch.h"
 #include "metadata/kafka/kafka.h"
 #include "metadata/image/load.h"
+#include "metadata/way_back.h"
 
 /* An image that becomes the committed one when its offset commits. */
 struct version {
@@ -312,6 +313,19 @@ static void park_without_records(struct controller *c, struct controller_op *op)
     }
 }
 
+static bool concerns_only_quorum(const struct decision *decision)
+{
+    for (size_t i = 0; i < decision->count; i++) {
+        const struct metadata_record *r = &decision->records[i];
+        if (r->type != METADATA_RECORD_NO_OP && r->type != METADATA_RECORD_REGISTER_CONTROLLER &&
+            r->type != METADATA_RECORD_UNREGISTER_CONTROLLER &&
+            r->type != METADATA_RECORD_ABORT_TRANSACTION) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void controller_submit(struct controller *c, struct controller_op *op)
 {
     op->image = NULL;
@@ -336,6 +350,11 @@ void controller_submit(struct controller *c, struct controller_op *op)
         .api_version = op->api_version,
     };
     op->decide(op, &in, &op->decision);
+    if (!op->is_of_bridge && !concerns_only_quorum(&op->decision) &&
+        metadata_follows_zookeeper(op->image)) {
+        finish(op, ERR_BUSY);
+        return;
+    }
     if (op->decision.count > 0 || op->decision.kraft_version > 0) {
         enum err e = write(c, op, in.next_offset);
         if (e != ERR_NONE) {

@@ -41,6 +41,8 @@ struct controller_op {
     int16_t api_version;
     /* Without records, the answer tells nobody what could be old: it need not be confirmed. */
     bool unconfirmed;
+    /* While ZooKeeper has the truth, others that would change the cluster fail with BUSY. */
+    bool is_of_bridge;
     struct decision decision;
 
     /* Private. */

@@ -8,6 +8,8 @@
 #include "daemon/daemon.h"
 #include "metadata/metadata.h"
 #include "net/net.h"
+#include "daemon/format_state.h"
+#include "migrate/rolling_format.h"
 
 /* A process that is both is a broker with a controller beside it. */
 static bool is_broker(const struct settings *settings)
@@ -37,8 +39,21 @@ static void on_failed(void *arg, const char *what)
 
 static void on_formatted(void *arg);
 
+static bool begins_rolling(const struct controller_server_options *options)
+{
+    struct arena arena = {0};
+    const char *dir = daemon_metadata_dir(options->settings, &arena);
+    bool begins = settings_bool(options->settings, "craft.migration.rolling") && dir != NULL &&
+                  format_state_is_unused(options->fs, dir);
+    arena_fini(&arena);
+    return begins;
+}
+
 static enum err open_stage(struct process *p, struct buf *why)
 {
+    if (begins_rolling(&p->options)) {
+        TRY(migrate_rolling_format(p->options.fs, p->options.settings, why));
+    }
     return controller_waiting_is_due(&p->options)
                ? controller_waiting_new(&p->options, on_formatted, &p->waiting, why)
                : controller_server_new(&p->options, &p->server, why);

@@ -92,6 +92,28 @@ static void gather_cluster(const struct controller_metrics *m, struct metrics_pa
     row[NOT_PREFERRED] = (double)metadata_partition_set_count(image, METADATA_SET_NOT_PREFERRED);
 }
 
+static void gather_migration(const struct controller_server *s, struct metrics_page *page)
+{
+    static const struct metric families[] = {
+        {"craft_migration_kafka_brokers", METRIC_GAUGE,
+         "Brokers that a rolling migration has yet to replace."},
+        {"craft_migration_problems", METRIC_GAUGE,
+         "Problems that `craft migrate status` lists, such as an unreachable ZooKeeper."}};
+    const struct metadata_image *image = controller_latest(s->controller);
+    if (s->rolling == NULL || image == NULL || !metadata_is_rolling(image)) {
+        return;
+    }
+    struct arena arena = {0};
+    struct metadata_iter it = metadata_brokers(image);
+    double *row = metrics_row(metrics_sheet(page, families, ARRAY_LEN(families)));
+    row[0] = 0;
+    for (const struct metadata_broker *broker; (broker = metadata_broker_next(&it)) != NULL;) {
+        row[0] += broker->is_migrating_zk_broker;
+    }
+    row[1] = (double)controller_rolling_problems(s->rolling, &arena).count;
+    arena_fini(&arena);
+}
+
 static void gather_listeners(struct controller_metrics *m, struct metrics_page *page)
 {
     const struct controller_server *s = m->server;
@@ -135,6 +157,7 @@ void controller_metrics_gather(void *metrics_of, struct metrics_page *page)
     gather_listeners(m, page);
     daemon_secure_metrics(m->server->front.secure, "controller", page);
     gather_cluster(m, page);
+    gather_migration(m->server, page);
     gather_channel(m, page);
     controller_archive_gather(m->server->archive, page);
     controller_balancer_gather(m->server->balancer, page);

@@ -146,6 +146,10 @@ static void activated(void *arg)
     controller_periodic_elect(&s->periodic); /* the one before may have been about to */
     controller_archive_start(s->archive);
     controller_balancer_start(s->balancer);
+    if (s->rolling == NULL && metadata_is_rolling(controller_latest(s->controller))) {
+        fail(s, "the migration off ZooKeeper is not finalized: set craft.migration.rolling=true");
+    }
+    controller_rolling_poke(s->rolling);
     controller_registration_poke(&s->registration);
 }
 
@@ -160,6 +164,7 @@ static void deactivated(void *arg)
     controller_survivors_clear(&s->survivors);
     controller_clocks_clear(&s->clocks);
     controller_archive_stop(s->archive);
+    controller_rolling_stop(s->rolling);
 }
 
 static void committed(void *arg)
@@ -170,6 +175,7 @@ static void committed(void *arg)
     controller_balancer_poke(s->balancer);
     controller_dynamic_poke(&s->dynamic);
     controller_archive_committed(s->archive);
+    controller_rolling_poke(s->rolling);
 }
 
 static bool sets_unclean_elections(const struct decision *decision)
@@ -199,7 +205,9 @@ static void decided(void *arg, const struct decision *decision)
 static void stale(void *arg, int32_t broker_id, enum metadata_event event)
 {
     struct controller_server *s = arg;
-    controller_periodic_fence(&s->periodic, broker_id, event);
+    if (!metadata_follows_zookeeper(controller_latest(s->controller))) {
+        controller_periodic_fence(&s->periodic, broker_id, event);
+    }
 }
 
 static void progress(void *arg)
@@ -440,6 +448,28 @@ static enum err make_archive(struct controller_server *s, struct buf *why)
     return controller_archive_new(&options, &s->archive, why);
 }
 
+/* Sessions and periodic work had no effect so far, and begin anew. */
+static void taken_over(void *arg)
+{
+    struct controller_server *s = arg;
+    controller_heartbeats_clear(&s->heartbeats);
+    controller_heartbeats_begin(&s->heartbeats, controller_latest(s->controller));
+    controller_periodic_start(&s->periodic);
+    controller_periodic_elect(&s->periodic);
+}
+
+static enum err make_rolling(struct controller_server *s, struct buf *why)
+{
+    struct rolling_options options = {s->options.loop,
+                                      s->options.log,
+                                      s->options.settings,
+                                      s->controller,
+                                      s->config.node_id,
+                                      taken_over,
+                                      s};
+    return controller_rolling_new(&options, &s->rolling, why);
+}
+
 static enum err make_pages(struct controller_server *s, struct buf *why)
 {
     controller_metrics_init(&s->metrics, s);
@@ -484,6 +514,7 @@ static enum err make_all(struct controller_server *s, struct buf *why)
     controller_dynamic_init(&s->dynamic, s);
     TRY(make_node(s, why));
     TRY(make_archive(s, why));
+    TRY(make_rolling(s, why));
     watch_space(s);
     TRY(make_listeners(s, why));
     TRY(make_pages(s, why));
@@ -558,6 +589,7 @@ void controller_server_free(struct controller_server *server)
         controller_balancer_free(server->balancer);
     }
     controller_archive_free(server->archive);
+    controller_rolling_free(server->rolling);
     daemon_front_fini(&server->front);
     decide_full_clear(&server->full);
     decide_links_clear(&server->links);

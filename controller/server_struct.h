@@ -24,6 +24,7 @@
 #include "daemon/space.h"
 #include "net/net.h"
 #include "security/sasl/token_index.h"
+#include "controller/rolling.h"
 
 struct controller_server {
     struct controller_server_options options;
@@ -46,6 +47,7 @@ struct controller_server {
     struct controller_clocks clocks;
     struct controller_archive *archive; /* NULL: this controller has no object store */
     struct balancer *balancer;
+    struct controller_rolling *rolling; /* NULL: craft.migration.rolling is not set */
     struct registration registration;
     struct controller_dynamic dynamic;
     struct token_index tokens;

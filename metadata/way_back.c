@@ -40,7 +40,12 @@ int32_t metadata_leader_before_copy(const struct metadata_image *image,
 
 static const char *const stage_names[] = {[METADATA_STAGE_COPIED] = "copied",
                                           [METADATA_STAGE_ROLLING_BACK] = "rolling back",
-                                          [METADATA_STAGE_FINALIZED] = "finalized"};
+                                          [METADATA_STAGE_FINALIZED] = "finalized",
+                                          [METADATA_STAGE_FOLLOWING] = "following",
+                                          [METADATA_STAGE_TAKING_OVER] = "taking over",
+                                          [METADATA_STAGE_TAKEN_OVER] = "taken over",
+                                          [METADATA_STAGE_HANDING_BACK] = "handing back",
+                                          [METADATA_STAGE_HANDED_BACK] = "handed back"};
 
 static struct slice value_of(const struct metadata_image *image, const char *name)
 {
@@ -57,11 +62,16 @@ static struct metadata_record record_of(const char *name, struct slice value)
                                                .value = value}};
 }
 
+const char *metadata_stage_name(enum metadata_stage stage)
+{
+    return (size_t)stage < ARRAY_LEN(stage_names) ? stage_names[stage] : NULL;
+}
+
 enum metadata_stage metadata_migration_stage(const struct metadata_image *image)
 {
     struct slice name = value_of(image, "stage");
-    for (size_t i = METADATA_STAGE_COPIED; i < ARRAY_LEN(stage_names); i++) {
-        if (slice_eq_str(name, stage_names[i])) {
+    for (size_t i = METADATA_STAGE_COPIED; name.len > 0 && i < ARRAY_LEN(stage_names); i++) {
+        if (stage_names[i] != NULL && slice_eq_str(name, stage_names[i])) {
             return (enum metadata_stage)i;
         }
     }
@@ -80,8 +90,7 @@ struct slice metadata_migration_attempt(const struct metadata_image *image)
 
 struct metadata_record metadata_stage_record(enum metadata_stage stage)
 {
-    ASSERT(stage > METADATA_STAGE_NONE);
-    ASSERT(stage < METADATA_STAGE_WAITING);
+    ASSERT(metadata_stage_name(stage) != NULL);
     return record_of("stage", slice_str(stage_names[stage]));
 }
 
@@ -100,4 +109,45 @@ int64_t metadata_migration_token(const struct metadata_image *image)
 struct metadata_record metadata_migration_token_record(int64_t token, struct arena *arena)
 {
     return record_of("token", slice_str(arena_printf(arena, "%" PRId64, token)));
+}
+
+/* ---- a rolling migration ---- */
+
+bool metadata_is_rolling(const struct metadata_image *image)
+{
+    return metadata_migration_stage(image) >= METADATA_STAGE_FOLLOWING;
+}
+
+bool metadata_follows_zookeeper(const struct metadata_image *image)
+{
+    enum metadata_stage stage = metadata_migration_stage(image);
+    return stage >= METADATA_STAGE_FOLLOWING && stage != METADATA_STAGE_TAKEN_OVER;
+}
+
+bool metadata_broker_is_on_zookeeper(const struct metadata_image *image, int32_t broker_id)
+{
+    const struct metadata_broker *broker = metadata_broker(image, broker_id);
+    return broker != NULL && broker->is_migrating_zk_broker && metadata_is_rolling(image);
+}
+
+int32_t metadata_kafka_controller(const struct metadata_image *image)
+{
+    struct slice value = value_of(image, "controller");
+    int64_t id;
+    return value.len > 0 && settings_parse_long(value, &id) ? (int32_t)id : METADATA_NOT_COPIED;
+}
+
+struct metadata_record metadata_kafka_controller_record(int32_t broker_id, struct arena *arena)
+{
+    return record_of("controller", slice_str(arena_printf(arena, "%" PRId32, broker_id)));
+}
+
+bool metadata_has_private_topic_ids(const struct metadata_image *image)
+{
+    return metadata_is_rolling(image) && !slice_is_null(value_of(image, "topic.ids"));
+}
+
+struct metadata_record metadata_private_topic_ids_record(void)
+{
+    return record_of("topic.ids", slice_str("private"));
 }

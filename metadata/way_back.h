@@ -20,7 +20,7 @@ bool metadata_replica_is_migrating(const struct metadata_image *image,
 int32_t metadata_leader_before_copy(const struct metadata_image *image,
                                     const struct metadata_partition *partition);
 
-/* ---- the stage of a migration by `craft migrate run` ---- */
+/* ---- the stage of a migration ---- */
 
 /* The numbers are those of the response Migrate. */
 enum metadata_stage {
@@ -29,8 +29,16 @@ enum metadata_stage {
     METADATA_STAGE_ROLLING_BACK = 2, /* the controllers refuse every change */
     METADATA_STAGE_FINALIZED = 3,
     METADATA_STAGE_WAITING = 4, /* of a controller without a log; never stored */
+
+    /* A rolling migration (migrate/rolling/bridge.h) has these, and then FINALIZED. */
+    METADATA_STAGE_FOLLOWING = 5,
+    METADATA_STAGE_TAKING_OVER = 6,
+    METADATA_STAGE_TAKEN_OVER = 7,
+    METADATA_STAGE_HANDING_BACK = 8,
+    METADATA_STAGE_HANDED_BACK = 9,
 };
 
+const char *metadata_stage_name(enum metadata_stage stage); /* NULL: it is never stored */
 enum metadata_stage metadata_migration_stage(const struct metadata_image *image);
 const char *metadata_migration_stage_name(const struct metadata_image *image); /* NULL: none */
 struct slice metadata_migration_attempt(const struct metadata_image *image);   /* null: none */
@@ -42,5 +50,25 @@ struct metadata_record metadata_attempt_record(struct slice attempt);
 /* The highest fencing token of a rollback or its cancellation (daemon/migration.h), or 0. */
 int64_t metadata_migration_token(const struct metadata_image *image);
 struct metadata_record metadata_migration_token_record(int64_t token, struct arena *arena);
+
+/* ---- a rolling migration ---- */
+
+/* One has begun, and is not finalized. */
+bool metadata_is_rolling(const struct metadata_image *image);
+
+/* The quorum decides nothing: ZooKeeper has the truth, or is about to get it. */
+bool metadata_follows_zookeeper(const struct metadata_image *image);
+
+/* The broker last ran as Apache Kafka on ZooKeeper. */
+bool metadata_broker_is_on_zookeeper(const struct metadata_image *image, int32_t broker_id);
+
+/* The broker that is Apache Kafka's controller. */
+enum { METADATA_NO_CONTROLLER = -1, METADATA_NOT_COPIED = -2 /* ZooKeeper was never read */ };
+int32_t metadata_kafka_controller(const struct metadata_image *image);
+struct metadata_record metadata_kafka_controller_record(int32_t broker_id, struct arena *arena);
+
+/* The ids of topics are craft's own, because ZooKeeper has none. */
+bool metadata_has_private_topic_ids(const struct metadata_image *image);
+struct metadata_record metadata_private_topic_ids_record(void);
 
 #endif

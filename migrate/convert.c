@@ -3,6 +3,7 @@
 #include "metadata/settings/unsupported.h"
 #include "migrate/convert_private.h"
 #include "migrate/tree/support.h"
+#include "metadata/settings/roles.h"
 
 #define LONG_MAX_TEXT "9223372036854775807"
 #define TIMESTAMP_DIFFERENCE "log.message.timestamp.difference.max.ms"
@@ -206,6 +207,17 @@ static bool has_sasl(const struct converting *c)
            (map != NULL && strcasestr(map, ":SASL_") != NULL);
 }
 
+static void keep_zookeeper(struct converting *c)
+{
+    convert_set(&c->lines, "craft.migration.rolling", "true");
+    for (size_t i = 0; i < c->broker->lines.count; i++) {
+        const struct settings_line *line = &c->broker->lines.items[i];
+        if (settings_is_for_zookeeper(line->name)) {
+            convert_set(&c->lines, line->name, line->value);
+        }
+    }
+}
+
 struct settings_lines migrate_convert_broker(const struct migrate_conversion *conversion,
                                              const struct migrate_broker *broker)
 {
@@ -225,7 +237,10 @@ struct settings_lines migrate_convert_broker(const struct migrate_conversion *co
         replace(&c, "delegation.token.master.key", "delegation.token.secret.key",
                 old_value(&c, "delegation.token.master.key"));
     }
-    if (conversion->jaas != NULL && has_sasl(&c)) {
+    if (conversion->is_rolling) {
+        keep_zookeeper(&c);
+    }
+    if (conversion->jaas != NULL && (has_sasl(&c) || conversion->is_rolling)) {
         convert_set(&c.lines, "craft.jaas.file", conversion->jaas);
         migrate_find(conversion->findings, MIGRATE_CHANGE, convert_about(&c, "craft.jaas.file"),
                      "add craft.jaas.file=%s, and let craft's user read that file",

@@ -17,6 +17,7 @@ struct migrate_conversion {
     const char *jaas;    /* the brokers' JAAS file, or NULL */
     const char *ignored; /* names of settings to do without, separated by commas; or NULL */
     const char *controller_password; /* for PLAIN in place of SCRAM, or NULL */
+    bool is_rolling;                 /* the nodes get what they need of ZooKeeper */
     struct arena *arena;             /* of all results */
     struct migrate_findings *findings;
 };

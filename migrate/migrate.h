@@ -13,8 +13,12 @@
  * (retire.h), once no node listens any more (dial.h). With `craft migrate run` the machines do all
  * of this together (protocol/member.h), and agree on each step by cutover.h.
  *
- * tree/ and protocol/ are pure. `craft migrate` (cli/commands/migrate/) is what people see of all
- * this, docs/migrate.md the way from beginning to end. */
+ * A rolling migration replaces one broker at a time instead; rolling/bridge.h describes it. Its
+ * servers reach ZooKeeper through session.h and credentials.h, and its controllers begin by
+ * rolling_format.h.
+ *
+ * tree/, protocol/ and rolling/ are pure. `craft migrate` (cli/commands/migrate/) is what people
+ * see of all this, docs/migrate.md the way from beginning to end. */
 #ifndef MIGRATE_MIGRATE_H
 #define MIGRATE_MIGRATE_H
 
@@ -44,5 +48,6 @@
 #include "migrate/tree/tree.h"
 #include "migrate/tree/tree_text.h"
 #include "migrate/zookeeper.h"
+#include "migrate/credentials.h"
 
 #endif

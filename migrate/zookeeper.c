@@ -13,7 +13,8 @@
 
 enum {
     DEFAULT_PORT = 2181,
-    WINDOW = 1000, /* requests in flight; the server stops reading at 1000 */
+    SESSION_MS = 30000, /* of a session that is not kept */
+    WINDOW = 1000,      /* requests in flight; the server stops reading at 1000 */
     MULTI_READ_WINDOW = 4,
     RETRY_PAUSE_MS = 200,
     SASL_STEPS_MAX = 8, /* Kerberos takes three */
@@ -102,13 +103,29 @@ enum err zookeeper_refuse(const struct migrate_zookeeper *z, struct slice path, 
     return ERR_IO;
 }
 
+/* False: it is malformed, or this client sets no watches. */
+static bool note_watch(struct migrate_zookeeper *z, struct reader *body)
+{
+    struct slice path = zookeeper_read_watch(body);
+    size_t skipped = slice_eq_str(path, "/") ? 1 : strlen(z->chroot);
+    if (body->bad || z->options.session_ms == 0 || path.len == 0 || path.len < skipped) {
+        return false;
+    }
+    buf_put(&z->fired, path.data + skipped, path.len - skipped);
+    buf_put_u8(&z->fired, 0);
+    return true;
+}
+
 static enum err receive(struct migrate_zookeeper *z, int32_t xid, int32_t *code,
                         struct reader *body, struct buf *why)
 {
-    struct slice frame;
-    TRY(zookeeper_link_receive(z->link, &frame, why));
-    *body = reader_of(frame);
-    struct zookeeper_header header = zookeeper_read_header(body);
+    struct zookeeper_header header;
+    do {
+        struct slice frame;
+        TRY(zookeeper_link_receive(z->link, &frame, why));
+        *body = reader_of(frame);
+        header = zookeeper_read_header(body);
+    } while (header.xid == ZOOKEEPER_WATCH_XID && note_watch(z, body));
     if (body->bad || header.xid != xid) {
         buf_put_str(why, "its response does not fit the request");
         return ERR_MALFORMED;
@@ -123,7 +140,9 @@ static enum err receive(struct migrate_zookeeper *z, int32_t xid, int32_t *code,
 static enum err call(struct migrate_zookeeper *z, enum zookeeper_op op, struct buf *request,
                      struct reader *body, struct buf *why)
 {
-    int32_t xid = op == ZOOKEEPER_AUTH ? ZOOKEEPER_AUTH_XID : 0;
+    int32_t xid = op == ZOOKEEPER_AUTH   ? ZOOKEEPER_AUTH_XID
+                  : op == ZOOKEEPER_PING ? ZOOKEEPER_PING_XID
+                                         : 0;
     int32_t code;
     struct buf frame = {0};
     buf_put_i32(&frame, xid);
@@ -252,12 +271,17 @@ static enum err open_session(struct migrate_zookeeper *z, struct buf *why)
     struct slice frame;
     TRY(zookeeper_link_open(&z->servers[z->server], z->options.tls,
                             z->options.timeout_ms / (int)z->server_count + 1, &z->link, why));
-    zookeeper_put_connect(&request, z->last_zxid);
+    if (z->options.session_ms == 0 || z->session.id == 0) {
+        z->session = (struct zookeeper_session){
+            .timeout_ms = z->options.session_ms == 0 ? SESSION_MS : z->options.session_ms};
+    }
+    zookeeper_put_connect(&request, z->last_zxid, &z->session);
     zookeeper_link_queue(z->link, buf_slice(&request));
     buf_fini(&request);
     TRY(zookeeper_link_receive(z->link, &frame, why));
     struct reader body = reader_of(frame);
-    if (!zookeeper_read_connect(&body)) {
+    if (!zookeeper_read_connect(&body, &z->session)) {
+        z->session.id = 0;
         buf_put_str(why, "it does not open a session");
         return ERR_CLOSED;
     }
@@ -338,8 +362,24 @@ void migrate_zookeeper_close(struct migrate_zookeeper *z)
         buf_fini(&why);
         zookeeper_link_close(z->link);
     }
+    buf_fini(&z->fired);
     arena_fini(&z->arena);
     mem_free(z);
+}
+
+enum err zookeeper_ping(struct migrate_zookeeper *z, struct buf *why)
+{
+    struct buf request = {0};
+    struct reader body;
+    size_t start = why->len;
+    buf_printf(why, "ZooKeeper at %s:%d: ", z->servers[z->server].host, z->servers[z->server].port);
+    enum err e = call(z, ZOOKEEPER_PING, &request, &body, why);
+    if (e == ERR_NONE) {
+        why->len = start;
+    } else {
+        disconnect(z);
+    }
+    return e;
 }
 
 /* ---- the pipeline ---- */
@@ -402,7 +442,8 @@ enum err zookeeper_run(struct migrate_zookeeper *z, const struct zookeeper_batch
         if (done > before) {
             deadline_ms = system_now_ms() + z->options.timeout_ms;
         }
-        bool is_retried = e == ERR_CLOSED && system_now_ms() < deadline_ms;
+        bool is_retried =
+            e == ERR_CLOSED && z->options.session_ms == 0 && system_now_ms() < deadline_ms;
         if (is_connection_error(e) && !is_retried && !batch->is_multi_read) {
             buf_printf(why, "ZooKeeper at %s:%d: %.*s", z->servers[z->server].host,
                        z->servers[z->server].port,

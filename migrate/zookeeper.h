@@ -3,8 +3,8 @@
  *
  * Calls block. Requests are pipelined, and from ZooKeeper 3.6 on most znodes are read by hundreds
  * with one request, so a hundred thousand partitions take seconds. A lost connection is replaced,
- * to any server of the ensemble, and unanswered requests are sent again. There are no watches and
- * no ephemeral znodes, so nothing depends on one session. One thread.
+ * to any server of the ensemble, and unanswered requests are sent again. A server, which needs
+ * watches or an ephemeral znode, keeps its session instead (see the end). One thread.
  *
  * Errors of all calls, with a sentence in `why`: TIMED_OUT (no server, or no response),
  * SASL_AUTHENTICATION_FAILED (also when an ACL denies access), MALFORMED, IO. */
@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "migrate/tree/change.h"
 #include "migrate/tree/tree.h"
+#include "migrate/tree/calls.h"
 
 struct migrate_zookeeper;
 struct sasl_login;
@@ -30,6 +31,7 @@ struct migrate_zookeeper_options {
     const char *user;    /* of DIGEST-MD5, or NULL */
     const char *password;
     const struct sasl_login *kerberos; /* or NULL */
+    int session_ms;                    /* not 0: the session is kept, with this timeout */
 };
 
 /* Connects and authenticates. Further errors: CONFIG (`connect` is no list of addresses). */
@@ -51,7 +53,7 @@ bool migrate_zookeeper_shares_server(const char *connect, const char *other);
 enum err migrate_zookeeper_read(struct migrate_zookeeper *z, struct migrate_tree *tree,
                                 struct buf *why) MUST_USE;
 
-/* Only which brokers run, /controller, and the epoch of the last controller. */
+/* Only which brokers run, /controller and its epoch, the cluster id and /craft_rolling. */
 enum err migrate_zookeeper_glance(struct migrate_zookeeper *z, struct migrate_tree *tree,
                                   struct buf *why) MUST_USE;
 
@@ -105,5 +107,18 @@ struct migrate_zookeeper_op {
 enum err migrate_zookeeper_commit(struct migrate_zookeeper *z,
                                   const struct migrate_zookeeper_op *ops, size_t count,
                                   struct buf *why) MUST_USE;
+
+/* ---- a session that is kept ----
+ * Nothing is sent twice. After an error all watches are lost, and writes may still take effect.
+ * The next call connects again, and resumes the session unless it has expired. */
+
+/* Runs the calls and fills in their results and `fired`. New znodes get ACLs as above. */
+enum err migrate_zookeeper_call(struct migrate_zookeeper *z, struct migrate_calls *calls,
+                                struct buf *why) MUST_USE;
+
+/* After a call that succeeded: keeps the session alive until a watch fires or `wake_fd` is
+ * readable, and fills in `fired`. */
+enum err migrate_zookeeper_wait(struct migrate_zookeeper *z, int wake_fd,
+                                struct migrate_calls *calls, struct buf *why) MUST_USE;
 
 #endif

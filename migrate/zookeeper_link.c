@@ -148,6 +148,16 @@ enum err zookeeper_link_receive(struct zookeeper_link *link, struct slice *body,
     return ERR_NONE;
 }
 
+bool zookeeper_link_wait(struct zookeeper_link *link, int wake_fd, int timeout_ms)
+{
+    struct pollfd wanted[] = {{link->fd, POLLIN, 0}, {wake_fd, POLLIN, 0}};
+    bool is_buffered = link->taken < link->in.len ||
+                       (link->ssl != NULL &&
+                        (SSL_has_pending(link->ssl) || BIO_pending(SSL_get_rbio(link->ssl)) > 0));
+    return is_buffered ||
+           (poll(wanted, ARRAY_LEN(wanted), timeout_ms) > 0 && wanted[0].revents != 0);
+}
+
 /* ---- life ---- */
 
 static enum err handshake(struct zookeeper_link *link, struct tls *tls, const char *host,

@@ -29,4 +29,7 @@ void zookeeper_link_flush(struct zookeeper_link *link);
 enum err zookeeper_link_receive(struct zookeeper_link *link, struct slice *body,
                                 struct buf *why) MUST_USE;
 
+/* Waits until something has arrived (true), `wake_fd` is readable, or the time is over. */
+bool zookeeper_link_wait(struct zookeeper_link *link, int wake_fd, int timeout_ms);
+
 #endif

@@ -15,6 +15,8 @@ struct migrate_zookeeper {
     const char *chroot;          /* "" or "/path" */
     struct zookeeper_link *link; /* NULL: not connected */
     int64_t last_zxid;
+    struct zookeeper_session session;
+    struct buf fired; /* as in struct migrate_calls */
     bool lacks_multi_read;
 };
 
@@ -41,5 +43,13 @@ void zookeeper_put_path(const struct migrate_zookeeper *z, struct slice path, st
 /* Explains an error code for that path, and returns the error. */
 enum err zookeeper_refuse(const struct migrate_zookeeper *z, struct slice path, int32_t code,
                           struct buf *why) MUST_USE;
+
+/* A request without effect, whose response comes behind all watches that have fired. */
+enum err zookeeper_ping(struct migrate_zookeeper *z, struct buf *why) MUST_USE;
+
+/* The ACL that each of these new znodes gets, by the rule of migrate_zookeeper_write(). `out` has
+ * room for all, and its items are in creations->arena. */
+enum err zookeeper_inherit_acls(struct migrate_zookeeper *z, struct migrate_changes *creations,
+                                struct zookeeper_acl *out, struct buf *why) MUST_USE;
 
 #endif

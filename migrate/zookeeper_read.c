@@ -2,61 +2,19 @@
  * them come last. */
 #include "base/mem.h"
 #include "migrate/zookeeper_private.h"
+#include "migrate/tree/shape.h"
 
 enum {
     MULTI_READ_MIN = 100, /* fewer znodes are not worth the risk of a new connection */
     MULTI_READ_ZNODES = 500,
 };
 
-/* What stands below a znode. The row {0} ends a list of them. */
-struct shape {
-    const char *name; /* "*": any; they are listed */
-    bool has_data;
-    const struct shape *below; /* NULL: nothing that matters */
-};
-
-static const struct shape data[] = {{"*", true, NULL}, {0}};
-static const struct shape names[] = {{"*", false, NULL}, {0}};
-static const struct shape lists_of_data[] = {{"*", false, data}, {0}};
-
-static const struct shape state[] = {{"state", true, NULL}, {0}};
-static const struct shape partition[] = {{"*", false, state}, {0}};
-static const struct shape partitions[] = {{"partitions", false, partition}, {0}};
-static const struct shape topic[] = {{"*", true, partitions}, {0}};
-static const struct shape brokers[] = {{"ids", false, data}, {"topics", false, topic}, {0}};
-
-static const struct shape clients[] = {{"clients", false, data}, {0}};
-static const struct shape user[] = {{"*", true, clients}, {0}};
-static const struct shape config[] = {{"topics", false, data},  {"brokers", false, data},
-                                      {"clients", false, data}, {"ips", false, data},
-                                      {"users", false, user},   {0}};
-
-static const struct shape admin[] = {{"delete_topics", false, names},
-                                     {"reassign_partitions", true, NULL},
-                                     {"preferred_replica_election", true, NULL},
-                                     {0}};
-static const struct shape cluster[] = {{"id", true, NULL}, {0}};
-static const struct shape prefixed[] = {{"prefixed", false, lists_of_data}, {0}};
-static const struct shape tokens[] = {{"tokens", false, data}, {0}};
-
-static const struct shape root[] = {{"cluster", false, cluster},
-                                    {"controller", true, NULL},
-                                    {"controller_epoch", true, NULL},
-                                    {"migration", true, NULL},
-                                    {"latest_producer_id_block", true, NULL},
-                                    {"admin", false, admin},
-                                    {"brokers", false, brokers},
-                                    {"config", false, config},
-                                    {"consumers", false, names},
-                                    {"kafka-acl", false, lists_of_data},
-                                    {"kafka-acl-extended", false, prefixed},
-                                    {"delegation_token", false, tokens},
-                                    {0}};
+static const struct migrate_shape data[] = {{"*", true, NULL}, {0}};
 
 struct query {
     enum zookeeper_op op; /* GET_DATA or GET_CHILDREN */
     struct slice path;
-    const struct shape *shape; /* of the znode whose data are read, or of the children */
+    const struct migrate_shape *shape; /* of the znode whose data are read, or of the children */
 };
 
 struct queries {
@@ -92,10 +50,10 @@ static struct slice child_path(struct walk *w, struct slice parent, struct slice
     return slice_str(arena_printf(&w->arena, "%.*s/%.*s", SLICE_ARG(parent), SLICE_ARG(name)));
 }
 
-static void visit_below(struct walk *w, struct slice path, const struct shape *below);
+static void visit_below(struct walk *w, struct slice path, const struct migrate_shape *below);
 
 /* A znode of that shape is there, or may be. */
-static void visit(struct walk *w, struct slice path, const struct shape *shape)
+static void visit(struct walk *w, struct slice path, const struct migrate_shape *shape)
 {
     if (shape->has_data) {
         add(shape->below == NULL ? &w->leaves : &w->next,
@@ -107,7 +65,7 @@ static void visit(struct walk *w, struct slice path, const struct shape *shape)
     }
 }
 
-static void visit_below(struct walk *w, struct slice path, const struct shape *below)
+static void visit_below(struct walk *w, struct slice path, const struct migrate_shape *below)
 {
     if (strcmp(below->name, "*") == 0) {
         add(&w->next, (struct query){ZOOKEEPER_GET_CHILDREN, path, below});
@@ -259,7 +217,7 @@ static enum err run(struct walk *w, struct queries *list)
     return zookeeper_run(w->z, &batch, w->why);
 }
 
-static enum err read_shape(struct migrate_zookeeper *z, const struct shape *shape,
+static enum err read_shape(struct migrate_zookeeper *z, const struct migrate_shape *shape,
                            struct migrate_tree *tree, struct buf *why)
 {
     struct walk w = {.z = z, .tree = tree, .why = why};
@@ -281,42 +239,47 @@ static enum err read_shape(struct migrate_zookeeper *z, const struct shape *shap
 enum err migrate_zookeeper_read(struct migrate_zookeeper *z, struct migrate_tree *tree,
                                 struct buf *why)
 {
-    return read_shape(z, root, tree, why);
+    return read_shape(z, migrate_root_shape, tree, why);
 }
 
 enum err migrate_zookeeper_glance(struct migrate_zookeeper *z, struct migrate_tree *tree,
                                   struct buf *why)
 {
-    static const struct shape ids[] = {{"ids", false, data}, {0}};
-    static const struct shape glance[] = {
-        {"controller", true, NULL}, {"controller_epoch", true, NULL}, {"brokers", false, ids}, {0}};
+    static const struct migrate_shape cluster[] = {{"id", true, NULL}, {0}};
+    static const struct migrate_shape ids[] = {{"ids", false, data}, {0}};
+    static const struct migrate_shape glance[] = {{"controller", true, NULL},
+                                                  {"controller_epoch", true, NULL},
+                                                  {MIGRATE_ROLLING_ZNODE, true, NULL},
+                                                  {"cluster", false, cluster},
+                                                  {"brokers", false, ids},
+                                                  {0}};
     return read_shape(z, glance, tree, why);
 }
 
 enum err migrate_zookeeper_read_cutover(struct migrate_zookeeper *z, struct migrate_tree *tree,
                                         struct buf *why)
 {
-    static const struct shape cutover[] = {{MIGRATE_CUTOVER_ZNODE, true, NULL},
-                                           {"controller", true, NULL},
-                                           {"controller_epoch", true, NULL},
-                                           {0}};
+    static const struct migrate_shape cutover[] = {{MIGRATE_CUTOVER_ZNODE, true, NULL},
+                                                   {"controller", true, NULL},
+                                                   {"controller_epoch", true, NULL},
+                                                   {0}};
     return read_shape(z, cutover, tree, why);
 }
 
 enum err migrate_zookeeper_read_heartbeats(struct migrate_zookeeper *z, struct migrate_tree *tree,
                                            struct buf *why)
 {
-    static const struct shape heartbeats[] = {{MIGRATE_CUTOVER_ZNODE, false, data}, {0}};
+    static const struct migrate_shape heartbeats[] = {{MIGRATE_CUTOVER_ZNODE, false, data}, {0}};
     return read_shape(z, heartbeats, tree, why);
 }
 
 enum err migrate_zookeeper_read_notifications(struct migrate_zookeeper *z,
                                               struct migrate_tree *tree, struct buf *why)
 {
-    static const struct shape changes[] = {{"changes", false, data}, {0}};
-    static const struct shape all[] = {{"config", false, changes},
-                                       {"kafka-acl-changes", false, data},
-                                       {"kafka-acl-extended-changes", false, data},
-                                       {0}};
+    static const struct migrate_shape changes[] = {{"changes", false, data}, {0}};
+    static const struct migrate_shape all[] = {{"config", false, changes},
+                                               {"kafka-acl-changes", false, data},
+                                               {"kafka-acl-extended-changes", false, data},
+                                               {0}};
     return read_shape(z, all, tree, why);
 }

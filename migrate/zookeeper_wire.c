@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-enum { SESSION_MS = 30000, PASSWORD_BYTES = 16, MULTI_ERROR = -1 };
+enum { MULTI_ERROR = -1 };
 
 /* ---- requests ---- */
 
@@ -23,14 +23,14 @@ void zookeeper_put_acl(struct buf *out, struct zookeeper_acl acl)
     }
 }
 
-void zookeeper_put_connect(struct buf *out, int64_t last_zxid)
+void zookeeper_put_connect(struct buf *out, int64_t last_zxid,
+                           const struct zookeeper_session *session)
 {
-    static const uint8_t no_password[PASSWORD_BYTES];
     buf_put_i32(out, 0); /* the version of the protocol */
     buf_put_i64(out, last_zxid);
-    buf_put_i32(out, SESSION_MS);
-    buf_put_i64(out, 0); /* no session yet */
-    zookeeper_put_bytes(out, slice_of(no_password, sizeof no_password));
+    buf_put_i32(out, session->timeout_ms);
+    buf_put_i64(out, session->id);
+    zookeeper_put_bytes(out, slice_of(session->password, sizeof session->password));
     buf_put_u8(out, 0); /* a read-only server will not do */
 }
 
@@ -53,13 +53,23 @@ void zookeeper_put_multi_end(struct buf *out)
 
 /* ---- responses ---- */
 
-bool zookeeper_read_connect(struct reader *r)
+bool zookeeper_read_connect(struct reader *r, struct zookeeper_session *out)
 {
     int32_t version = reader_i32(r);
-    int32_t session_ms = reader_i32(r);
-    (void)reader_i64(r); /* the session and its password */
-    (void)zookeeper_read_bytes(r);
-    return !r->bad && version == 0 && session_ms > 0;
+    *out = (struct zookeeper_session){.timeout_ms = reader_i32(r)};
+    out->id = reader_i64(r);
+    struct slice password = zookeeper_read_bytes(r);
+    if (password.len == sizeof out->password) {
+        memcpy(out->password, password.data, password.len);
+    }
+    return !r->bad && version == 0 && out->timeout_ms > 0;
+}
+
+struct slice zookeeper_read_watch(struct reader *r)
+{
+    (void)reader_i32(r); /* what happened */
+    (void)reader_i32(r); /* the state of the session */
+    return zookeeper_read_bytes(r);
 }
 
 struct zookeeper_header zookeeper_read_header(struct reader *r)

@@ -17,6 +17,7 @@ enum zookeeper_op {
     ZOOKEEPER_GET_ACL = 6,
     ZOOKEEPER_GET_CHILDREN = 8,
     ZOOKEEPER_SYNC = 9,
+    ZOOKEEPER_PING = 11,
     ZOOKEEPER_CHECK = 13,
     ZOOKEEPER_MULTI = 14,
     ZOOKEEPER_MULTI_READ = 22, /* since 3.6 */
@@ -37,7 +38,14 @@ enum {
     ZOOKEEPER_AUTH_REQUIRED = -124,
 };
 
-enum { ZOOKEEPER_AUTH_XID = -4, ZOOKEEPER_ANY_VERSION = -1 };
+enum { ZOOKEEPER_WATCH_XID = -1, ZOOKEEPER_PING_XID = -2, ZOOKEEPER_AUTH_XID = -4 };
+enum { ZOOKEEPER_ANY_VERSION = -1, ZOOKEEPER_PASSWORD_BYTES = 16 };
+
+struct zookeeper_session {
+    int32_t timeout_ms;
+    int64_t id; /* 0: none yet */
+    uint8_t password[ZOOKEEPER_PASSWORD_BYTES];
+};
 
 struct zookeeper_header {
     int32_t xid;
@@ -77,8 +85,9 @@ struct zookeeper_acl {
 void zookeeper_put_bytes(struct buf *out, struct slice bytes);
 void zookeeper_put_acl(struct buf *out, struct zookeeper_acl acl);
 
-/* Asks for a new session. A server that has not yet applied `last_zxid` refuses. */
-void zookeeper_put_connect(struct buf *out, int64_t last_zxid);
+/* Opens or resumes a session. A server that has not yet applied `last_zxid` refuses. */
+void zookeeper_put_connect(struct buf *out, int64_t last_zxid,
+                           const struct zookeeper_session *session);
 
 /* In front of each operation of a multi or multiRead, and behind the last one. */
 void zookeeper_put_multi_op(struct buf *out, enum zookeeper_op op);
@@ -86,8 +95,9 @@ void zookeeper_put_multi_end(struct buf *out);
 
 /* ---- responses ---- */
 
-/* False: the server has not opened a session. */
-bool zookeeper_read_connect(struct reader *r);
+/* False: the server has not opened a session, or the one to resume has expired. */
+bool zookeeper_read_connect(struct reader *r, struct zookeeper_session *out);
+struct slice zookeeper_read_watch(struct reader *r); /* the path of a watch that fired */
 struct zookeeper_header zookeeper_read_header(struct reader *r);
 struct slice zookeeper_read_bytes(struct reader *r);
 struct zookeeper_data zookeeper_read_data(struct reader *r);

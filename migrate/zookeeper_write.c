@@ -150,6 +150,25 @@ static struct zookeeper_acl acl_of(struct writer *w, const struct step *step)
     return kept;
 }
 
+enum err zookeeper_inherit_acls(struct migrate_zookeeper *z, struct migrate_changes *creations,
+                                struct zookeeper_acl *out, struct buf *why)
+{
+    struct writer w = {.z = z, .why = why, .arena = creations->arena, .count = creations->count};
+    w.steps = ARENA_ARRAY(&w.arena, w.count + 1, struct step);
+    for (size_t i = 0; i < w.count; i++) {
+        w.steps[i].change = &creations->items[i];
+    }
+    find_sources(&w);
+    struct zookeeper_batch batch = {
+        .count = w.source_count, .put = put_get_acl, .take = take_acl, .arg = &w};
+    enum err e = zookeeper_run(z, &batch, why);
+    for (size_t i = 0; e == ERR_NONE && i < w.count; i++) {
+        out[i] = acl_of(&w, &w.steps[i]);
+    }
+    creations->arena = w.arena;
+    return e;
+}
+
 /* ---- creations ---- */
 
 static enum zookeeper_op put_create(void *arg, size_t at, struct buf *out)

@@ -38,10 +38,13 @@ PURE = ["proto", "proto/kafka", "raft", "metadata", "lib/store/clean", "lib/plan
         "broker/partition", "broker/group", "broker/txn",
         "broker/share_state",
         "broker/share",
-        "migrate/tree", "migrate/protocol"]
+        "migrate/tree", "migrate/protocol", "migrate/rolling"]
 PURE_ROOMS_NEED = ["lib/base", "proto/kafka", "metadata"]
 # Rooms of others that a folder may look into.
 GUESTS = {"tests/sim/cluster": {"broker/partition", "broker/group", "broker/share_state"},
+          "migrate/rolling": {"migrate/tree"},
+          "controller": {"migrate/rolling"}, "broker": {"migrate/rolling"},
+          "cli": {"migrate/rolling"},
           "controller/balance": {"controller/decide", "lib/planner"}}
 
 # Rooms of a folder, and files that stand alone in it, by their floors in there. A room includes
@@ -61,6 +64,7 @@ ROOMS = {
     "broker/clients": 5,
     "broker/queues": 5,
     "broker/api": 6, "broker/health": 6,
+    "broker/zookeeper": 5,
     "broker/metrics": 7,
     "broker/console": 8,
 }
@@ -95,6 +99,7 @@ PUBLIC = {
     "migrate": "migrate.h",
     "migrate/tree": "*",
     "migrate/protocol": "agreement.h member.h",
+    "migrate/rolling": ["bridge.h", "progress.h", "registration.h", "claim.h"],
     "tests/sim/net": "sim_net.h",
     "tests/sim/fs": ["sim_fs.h"],
     "tests/sim/cluster": "cluster.h",
@@ -130,6 +135,7 @@ PUBLIC = {
                            "share_states.h"],
     "broker/clients": "*",
     "broker/queues": "queues.h headers.h",
+    "broker/zookeeper": "zookeeper.h",
     "broker/api": "api.h",
     "broker/health": "health.h",
     "broker/metrics": "metrics.h",

@@ -85,6 +85,7 @@ STEPS = [
     target("jepsen-lasting", "root"),
     Step("planted-raft", ["tests/sim/plants.sh", "raft"]),
     Step("planted-partition", ["tests/sim/plants.sh", "partition"]),
+    Step("planted-rolling", ["tests/sim/plants.sh", "rolling"]),
     Step("planted-cluster", ["make", "sim-mutants"]),
     target("jepsen-mutants", "root"),
     end_to_end("many-topics"),

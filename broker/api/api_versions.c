@@ -5,6 +5,7 @@
 #include "daemon/door.h"
 #include "raft/node/change.h"
 #include "proto/kafka/wire.h"
+#include "metadata/way_back.h"
 
 /* Clients that see them would push. */
 static void hide_telemetry(struct wire_api_versions_response *response)
@@ -39,6 +40,27 @@ static void limit_to_controller(const struct broker *broker,
     }
 }
 
+/* A client that learned an id here would use it with Apache Kafka's brokers, which do not know it.
+ */
+static void hide_topic_ids(struct wire_api_versions_response *response)
+{
+    static const struct {
+        int16_t api;
+        int16_t version;
+    } by_name[] = {{WIRE_API_PRODUCE, 12},
+                   {WIRE_API_METADATA, 9},
+                   {WIRE_API_OFFSET_COMMIT, 9},
+                   {WIRE_API_OFFSET_FETCH, 9},
+                   {WIRE_API_CREATE_TOPICS, 6}};
+    for (int32_t i = 0; i < response->api_keys_count; i++) {
+        for (size_t k = 0; k < ARRAY_LEN(by_name); k++) {
+            if (response->api_keys[i].api_key == by_name[k].api) {
+                response->api_keys[i].max_version = by_name[k].version;
+            }
+        }
+    }
+}
+
 void broker_api_api_versions(void *arg, struct net_request *req)
 {
     struct broker *broker = arg;
@@ -46,6 +68,9 @@ void broker_api_api_versions(void *arg, struct net_request *req)
     broker_client_seen(broker, req->conn, req->body);
     net_request_api_versions(req, daemon_check_addressee(req->body, broker->cluster_id, broker->id),
                              &response);
+    if (metadata_has_private_topic_ids(broker->image)) {
+        hide_topic_ids(&response);
+    }
     limit_to_controller(broker, &response);
     if (broker->telemetry == NULL) {
         hide_telemetry(&response);

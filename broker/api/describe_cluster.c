@@ -2,6 +2,7 @@
 #include "broker/api/api.h"
 #include "broker/api/operations.h"
 #include "proto/kafka/wire.h"
+#include "broker/api/topic_view.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2 };
 
@@ -28,7 +29,8 @@ static void fill_brokers(const struct broker *broker, struct net_request *req,
     }
     if (out->brokers_count > 0) {
         int32_t pick = req->header.correlation_id % out->brokers_count;
-        out->controller_id = out->brokers[pick < 0 ? 0 : pick].broker_id;
+        out->controller_id =
+            topic_view_controller(broker, out->brokers[pick < 0 ? 0 : pick].broker_id);
     }
 }
 

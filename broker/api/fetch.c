@@ -22,6 +22,7 @@
 #include "broker/replica/log/txn.h"
 #include "daemon/door.h"
 #include "metadata/moves.h"
+#include "metadata/way_back.h"
 
 enum {
     FETCH_VERSION_ZSTD = 10,
@@ -600,7 +601,12 @@ static struct fetch *fetch_new(struct broker *broker, struct net_request *req,
 {
     const struct wire_fetch_request *request = req->body;
     struct fetch *fetch = MEM_NEW(struct fetch);
-    bool has_state = req->header.api_version >= FETCH_VERSION_REPLICA_STATE;
+    /* The epoch of a broker on ZooKeeper is a transaction id there, which the image does not have.
+     */
+    bool has_state =
+        req->header.api_version >= FETCH_VERSION_REPLICA_STATE &&
+        !(broker->zookeeper != NULL &&
+          metadata_broker_is_on_zookeeper(broker->image, request->replica_state.replica_id));
     fetch->broker = broker;
     fetch->req = req;
     fetch->session = session;

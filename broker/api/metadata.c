@@ -43,7 +43,8 @@ static void fill_brokers(struct answering *a)
      * does, so that the load is spread. */
     if (a->out->brokers_count > 0) {
         int32_t pick = a->req->header.correlation_id % a->out->brokers_count;
-        a->out->controller_id = a->out->brokers[pick < 0 ? 0 : pick].node_id;
+        a->out->controller_id =
+            topic_view_controller(a->broker, a->out->brokers[pick < 0 ? 0 : pick].node_id);
     }
 }
 

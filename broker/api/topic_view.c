@@ -1,6 +1,8 @@
 /* Names, leaders and replicas as clients are told of them. */
 #include "broker/api/topic_view.h"
 
+#include "metadata/way_back.h"
+
 bool topic_view_name_is_legal(struct slice name)
 {
     static const char legal[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
@@ -51,4 +53,10 @@ int32_t *topic_view_offline(const struct broker *broker, const struct metadata_p
         }
     }
     return offline;
+}
+
+int32_t topic_view_controller(const struct broker *broker, int32_t any)
+{
+    int32_t id = metadata_kafka_controller(broker->image);
+    return id >= 0 ? id : any;
 }

@@ -22,4 +22,7 @@ int32_t *topic_view_ids(struct arena *arena, struct metadata_ids ids, int32_t *c
 int32_t *topic_view_offline(const struct broker *broker, const struct metadata_partition *p,
                             struct slice listener, struct arena *arena, int32_t *count);
 
+/* The controller that clients are given: `any` broker, unless Apache Kafka's is in charge. */
+int32_t topic_view_controller(const struct broker *broker, int32_t any);
+
 #endif

@@ -6,6 +6,7 @@
 #include "metadata/settings/settings.h"
 #include "metadata/way_back.h"
 #include "raft/node/node.h"
+#include "migrate/rolling/progress.h"
 
 static void put_text(struct buf *out, const char *name, struct slice text)
 {
@@ -86,6 +87,23 @@ static void count_replicas(const struct metadata_image *image, int64_t *all, int
     }
 }
 
+static void put_rolling(struct buf *out, const struct metadata_image *image)
+{
+    struct arena arena = {0};
+    struct wire_migrate_response progress = {.problems_count = 0};
+    int replaced = 0;
+    migrate_progress(image, &arena, &progress);
+    for (int32_t i = 0; i < progress.brokers_count; i++) {
+        replaced += !progress.brokers[i].is_kafka;
+    }
+    buf_printf(out, ",\"rolling\":{\"brokers\":%" PRId32 ",\"replaced\":%d,\"next\":%" PRId32,
+               progress.brokers_count, replaced, progress.next_broker_id);
+    put_text(out, "obstacle",
+             slice_str(migrate_progress_obstacle(&progress, progress.next_broker_id, &arena)));
+    buf_put_str(out, "}");
+    arena_fini(&arena);
+}
+
 static void put_migration(struct buf *out, const struct metadata_image *image)
 {
     int64_t replicas = 0;
@@ -100,6 +118,9 @@ static void put_migration(struct buf *out, const struct metadata_image *image)
                replicas, migrating);
     const char *stage = metadata_migration_stage_name(image);
     put_text(out, "stage", stage == NULL ? SLICE_NULL : slice_str(stage));
+    if (metadata_is_rolling(image)) {
+        put_rolling(out, image);
+    }
     buf_put_str(out, "}");
 }
 

@@ -6,6 +6,7 @@
 #include "broker/coordinator/txns.h"
 #include "broker/link/outbox.h"
 #include "proto/kafka/wire.h"
+#include "metadata/way_back.h"
 
 enum {
     AGAIN_MS = 20,    /* Kafka's: how often, and how long, the end of the last transaction … */
@@ -125,6 +126,9 @@ static void apply(void *owner, struct outbox_batch *batch, enum err e, const voi
     const struct wire_add_partitions_to_txn_response *response = body;
     e = e == ERR_NONE ? (enum err)response->error_code : e;
     bool has_failed = e != ERR_NONE && batch->broker_id >= 0;
+    /* Apache Kafka before 3.6 cannot verify, and its leaders do not either. */
+    bool cannot_verify = e == ERR_UNSUPPORTED &&
+                         metadata_broker_is_on_zookeeper(asks->broker->image, batch->broker_id);
     struct map results = {0};
     for (int32_t i = 0; e == ERR_NONE && i < response->results_by_transaction_count; i++) {
         RESULTS *result = &response->results_by_transaction[i];
@@ -134,7 +138,9 @@ static void apply(void *owner, struct outbox_batch *batch, enum err e, const voi
         struct txn_ask *ask = container_of(item, struct txn_ask, item);
         const RESULTS *result = map_get(&results, ask->id);
         for (size_t i = 0; i < ask->count; i++) {
-            ask->errors[i] = has_failed ? ERR_NETWORK_EXCEPTION : ERR_COORDINATOR_NOT_AVAILABLE;
+            ask->errors[i] = cannot_verify && !ask->adds ? ERR_NONE
+                             : has_failed                ? ERR_NETWORK_EXCEPTION
+                                                         : ERR_COORDINATOR_NOT_AVAILABLE;
         }
         if (result != NULL) {
             txn_ask_apply_result(ask, result);

@@ -9,6 +9,7 @@
 #include "broker/replica/replicas.h"
 #include "metadata/moves.h"
 #include "raft/node/node.h"
+#include "metadata/way_back.h"
 
 enum {
     FETCH_TIMEOUT_SLACK_MS = 30000, /* replica.socket.timeout.ms beyond the long poll */
@@ -50,11 +51,28 @@ static bool may_hurry(const struct fetch_source *source)
     return source->has_new && !source->hurried && source->session_id != FETCH_NO_SESSION;
 }
 
+/* False: the request in flight must end first. A leader on ZooKeeper does not end a poll early,
+ * so a second request would only delay the next check. */
+static bool prepare_by_name(struct fetch_source *source)
+{
+    fetch_check_epochs(source);
+    if (source->in_flight) {
+        return false;
+    }
+    if (!fetch_request_can_forget(source)) {
+        reset_session(source);
+    }
+    return true;
+}
+
 static void send_request(void *arg)
 {
     struct fetch_source *source = arg;
     bool hurry = source->in_flight;
     source->send_deferred = false;
+    if (source->by_name && !prepare_by_name(source)) {
+        return;
+    }
     if (source->client == NULL || net_timer_is_set(&source->retry_timer) || source->writing > 0 ||
         source->syncing > 0 || (hurry && !may_hurry(source))) {
         return;
@@ -66,7 +84,8 @@ static void send_request(void *arg)
     struct wire_fetch_request request;
     if (fetch_request_build(source, &arena, &request)) {
         struct net_call_args args = {.api = WIRE_API_FETCH,
-                                     .version = FETCH_VERSION,
+                                     .version =
+                                         source->by_name ? FETCH_BY_NAME_VERSION : FETCH_VERSION,
                                      .request = &request,
                                      .timeout_ms = request.max_wait_ms + FETCH_TIMEOUT_SLACK_MS,
                                      .check = fetch_response_has_good_crcs,
@@ -170,12 +189,33 @@ void fetch_partition_changed(struct fetch_partition *p)
     }
 }
 
+/* Kafka's leaders would take a broker that is down or leaving back into the ISR, and then wait for
+ * it. */
+static bool must_stay_out(const struct replica *r)
+{
+    const struct broker *broker = r->broker;
+    if (broker->zookeeper == NULL || !metadata_follows_zookeeper(broker->image) ||
+        partition_in_isr(&r->part, broker->id)) {
+        return false;
+    }
+    const struct metadata_broker *own = metadata_broker(broker->image, broker->id);
+    return broker->is_leaving_zookeeper || own == NULL || own->fenced;
+}
+
 void fetch_partition_join(struct fetch_partition *p)
 {
-    if (!fetch_partition_may_ask(p)) {
+    if (must_stay_out(p->replica)) {
+        fetch_partition_leave(p);
+        net_timer_set(&p->backoff_timer, PAUSE_MS);
+    }
+    if (fetch_partition_is_held(p)) {
         return; /* it joins when that is over */
     }
-    fetch_partition_changed(p);
+    if (fetch_partition_may_ask(p)) {
+        fetch_partition_changed(p);
+    } else {
+        p->source->has_unchecked = true;
+    }
     p->source->has_new = true;
     want_source(p->source);
 }
@@ -296,11 +336,33 @@ static void on_closed(void *arg, enum err why)
     want_source(source);
 }
 
+/* In a rolling migration the leader's broker changes from Apache Kafka to craft, or back. */
+static void choose_protocol(struct fetch_source *source)
+{
+    bool by_name = metadata_broker_is_on_zookeeper(source->broker->image, source->lane.leader_id);
+    if (by_name == source->by_name) {
+        return;
+    }
+    if (source->client != NULL) {
+        net_client_disconnect(source->client);
+    }
+    source->by_name = by_name;
+    source->has_unchecked = true;
+    LIST_EACH(node, &source->partitions)
+    {
+        struct fetch_partition *p = LIST_ENTRY(node, struct fetch_partition, node);
+        p->is_checked = false;
+        list_remove(&p->changed);
+    }
+    reset_session(source);
+}
+
 static void connect_source(struct fetch_source *source)
 {
     struct broker *broker = source->broker;
     const struct metadata_endpoint *endpoint =
         broker_endpoint(broker, source->lane.leader_id, slice_str(broker->inter_broker_listener));
+    choose_protocol(source);
     if (endpoint == NULL) {
         return; /* told again when brokers change */
     }

@@ -8,9 +8,10 @@
 #include "proto/kafka/messages.h"
 
 enum {
-    FETCH_VERSION = 15,        /* topic ids, broker epoch (KIP-903) */
-    FETCH_LIST_VERSION = 6,    /* ListOffsets with leader epochs */
-    FETCH_BACKOFF_MIN_MS = 20, /* a new leader needs a moment to learn that it leads */
+    FETCH_VERSION = 15,         /* topic ids, broker epoch (KIP-903) */
+    FETCH_BY_NAME_VERSION = 10, /* every release on ZooKeeper from 2.1 on */
+    FETCH_LIST_VERSION = 6,     /* ListOffsets with leader epochs */
+    FETCH_BACKOFF_MIN_MS = 20,  /* a new leader needs a moment to learn that it leads */
     FETCH_NO_SESSION = 0,
     FETCH_EPOCH_FULL = 0 /* session epoch of a request that begins a session */
 };
@@ -40,6 +41,9 @@ struct fetch_source {
     struct buf forgotten;      /* keys (REPLICA_KEY_LEN each) to take out of the session */
     int32_t session_id;
     int32_t session_epoch;
+    bool by_name;       /* the leader is Apache Kafka on ZooKeeper: see fetcher_epochs.c */
+    bool has_unchecked; /* a partition may need fetch_check_epochs() */
+    bool is_checking;
     bool in_flight;
     bool send_deferred;
     bool has_new;      /* a partition joined since the last request */
@@ -72,15 +76,21 @@ struct fetch_partition {
     bool resolving;                 /* a ListOffsets is under way */
     bool halted;                    /* the log is busy */
     bool syncing;                   /* halted, but still in the session */
+    bool is_checked;                /* with `by_name`: the log is a prefix of the leader's */
     struct replica_append append;
     /* What `append` is for; NULL: no records are being written. */
     const struct wire_fetch_response_responses_partitions *answer;
 };
 
+static inline bool fetch_partition_is_held(const struct fetch_partition *p)
+{
+    return net_timer_is_set(&p->backoff_timer) || p->resolving || p->halted;
+}
+
 /* Is it to be named in requests? */
 static inline bool fetch_partition_may_ask(const struct fetch_partition *p)
 {
-    return !net_timer_is_set(&p->backoff_timer) && !p->resolving && !p->halted;
+    return !fetch_partition_is_held(p) && (p->is_checked || !p->source->by_name);
 }
 
 /* The session epoch behind `epoch`. */
@@ -132,5 +142,15 @@ net_call_check fetch_response_has_good_crcs;
 
 /* fetcher_range.c: our offset is not in the leader's log: ask for its range and cut or restart. */
 void fetch_partition_resolve(struct fetch_partition *p);
+
+/* Where the follower truncates if that epoch ends there in the leader's log. */
+struct partition_truncation fetch_truncation(const struct replica *r, int32_t epoch,
+                                             int64_t end_offset);
+
+/* fetcher_epochs.c: queries the leader for the partitions that are not checked. */
+void fetch_check_epochs(struct fetch_source *source);
+
+/* Whether a request by name can say which partitions have left the session. */
+bool fetch_request_can_forget(const struct fetch_source *source);
 
 #endif

@@ -46,7 +46,7 @@ static void fill_position(struct fetch_partition *p,
     out->partition = r->index;
     out->current_leader_epoch = r->part.state.leader_epoch;
     out->fetch_offset = end;
-    out->last_fetched_epoch = fetch_last_epoch(r);
+    out->last_fetched_epoch = p->source->by_name ? -1 : fetch_last_epoch(r);
     out->log_start_offset = replica_local_start(r);
     out->unsynced_start = replica_local_start(r) - r->checkpointed.start.synced;
     out->disk_full = replica_lacks_space(r);
@@ -84,6 +84,7 @@ static void fill_topics(struct fetch_source *source, struct arena *arena,
         struct wire_fetch_request_topics *topic = topic_entry(out, p->replica->topic_id);
         if (topic->partitions == NULL) {
             topic->partitions = &all[used];
+            topic->topic = slice_str(p->replica->topic);
         }
         fill_position(p, &all[used++]);
         topic->partitions_count++;
@@ -105,11 +106,28 @@ static void fill_forgotten(struct fetch_source *source, struct arena *arena,
             &out->forgotten_topics_data[out->forgotten_topics_data_count++];
         topic->topic_id.hi = reader_u64(&keys);
         topic->topic_id.lo = reader_u64(&keys);
+        if (source->by_name) {
+            topic->topic = metadata_topic_by_id(source->broker->image, topic->topic_id)->name;
+        }
         topic->partitions = arena_array(arena, 1, sizeof topic->partitions[0]);
         topic->partitions_count = 1;
         topic->partitions[0] = reader_i32(&keys);
     }
     buf_reset(&source->forgotten);
+}
+
+bool fetch_request_can_forget(const struct fetch_source *source)
+{
+    struct reader keys = reader_of(buf_slice(&source->forgotten));
+    while (reader_left(&keys) > 0) {
+        struct uuid id = {.hi = reader_u64(&keys)};
+        id.lo = reader_u64(&keys);
+        (void)reader_i32(&keys);
+        if (metadata_topic_by_id(source->broker->image, id) == NULL) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static bool has_active(const struct fetch_source *source)
@@ -131,11 +149,15 @@ bool fetch_request_build(struct fetch_source *source, struct arena *arena,
         return false;
     }
     wire_init(wire_request(WIRE_API_FETCH), out);
-    out->replica_state.replica_id = source->broker->id;
-    out->replica_state.replica_epoch = source->broker->epoch;
+    if (source->by_name) {
+        out->replica_id = source->broker->id;
+    } else {
+        out->replica_state.replica_id = source->broker->id;
+        out->replica_state.replica_epoch = source->broker->epoch;
+    }
     /* The first answer brings the session's id, without which a partition that comes meanwhile
      * would have to wait for the end of the poll. */
-    out->max_wait_ms = source->answered ? source->limits.wait_ms_max : 0;
+    out->max_wait_ms = source->answered && !source->is_checking ? source->limits.wait_ms_max : 0;
     out->min_bytes = source->limits.bytes_min;
     out->max_bytes = source->limits.bytes_max;
     out->session_id = source->session_id;

@@ -155,17 +155,25 @@ static enum err note_records(struct fetch_partition *p, const RESPONSE_PARTITION
     return p->halted ? ERR_NONE : follow_log_start(p, answer->log_start_offset);
 }
 
-static void cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITION *answer)
+struct partition_truncation fetch_truncation(const struct replica *r, int32_t epoch,
+                                             int64_t end_offset)
 {
-    struct replica *r = p->replica;
-    int32_t epoch = answer->diverging_epoch.epoch;
     struct store_epoch_end own = {-1, r->part.log_end_offset};
     if (epoch >= 0 && store_log_latest_epoch(r->log) >= 0) {
         own = store_log_epoch_end(r->log, epoch);
     }
-    struct partition_truncation cut = partition_diverged(
-        &r->part, epoch, answer->diverging_epoch.end_offset, own.epoch, own.end_offset);
-    if (!replica_cut(r, max_i64(cut.offset, replica_local_start(r)))) {
+    struct partition_truncation cut =
+        partition_diverged(&r->part, epoch, end_offset, own.epoch, own.end_offset);
+    cut.offset = max_i64(cut.offset, replica_local_start(r));
+    return cut;
+}
+
+static void cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITION *answer)
+{
+    struct replica *r = p->replica;
+    struct partition_truncation cut =
+        fetch_truncation(r, answer->diverging_epoch.epoch, answer->diverging_epoch.end_offset);
+    if (!replica_cut(r, cut.offset)) {
         fetch_partition_changed(p);
     }
 }
@@ -345,8 +353,11 @@ void fetch_response_apply(struct fetch_source *source, const struct wire_fetch_r
     }
     for (int t = 0; t < response->responses_count; t++) {
         const struct wire_fetch_response_responses *topic = &response->responses[t];
+        const struct metadata_topic *named =
+            source->by_name ? metadata_topic_by_name(source->broker->image, topic->topic) : NULL;
         for (int i = 0; i < topic->partitions_count; i++) {
-            apply_partition(source, topic->topic_id, &topic->partitions[i], request, crcs_good);
+            apply_partition(source, named == NULL ? topic->topic_id : named->id,
+                            &topic->partitions[i], request, crcs_good);
         }
     }
     if (source->session_id == FETCH_NO_SESSION) {

@@ -6,6 +6,7 @@
 #include "broker/link/reachability.h"
 #include "broker/replica/replicas.h"
 #include "raft/node/node.h"
+#include "metadata/way_back.h"
 
 enum {
     POLL_MS = 400,
@@ -149,7 +150,8 @@ static void on_brokers(void *arg, enum err e, const void *body, struct net_respo
         slice_cmp(response->cluster_id, broker->cluster_id) != 0) {
         return;
     }
-    if (lists(response, broker->id)) {
+    /* Apache Kafka's controller may leave a fenced broker its leader epochs. */
+    if (lists(response, broker->id) || metadata_follows_zookeeper(broker->image)) {
         query_epochs(query);
         return;
     }

@@ -2,7 +2,7 @@
 #include "cli/client/ask.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2 };
-enum { FIND_VERSION = 3, KEY_GROUP = 0, KEY_TRANSACTION = 1 };
+enum { METADATA_VERSION = 7, FIND_VERSION = 3, KEY_GROUP = 0, KEY_TRANSACTION = 1 };
 
 /* ---- nodes ---- */
 
@@ -83,6 +83,24 @@ enum err ask_coordinator(struct cli *cli, const char *group, int32_t *out)
     return e;
 }
 
+/* On ZooKeeper, and during a rolling migration off it, brokers forward nothing to the controller.
+ */
+static enum err find_controlling_broker(struct cli *cli, int32_t *out)
+{
+    struct wire_metadata_request request;
+    const void *answer;
+    wire_init(&wire_msg_metadata_request, &request);
+    request.topics_count = 0;
+    TRY(client_call(cli, CLIENT_CALL(CLIENT_ANY, METADATA, METADATA_VERSION, &request), &answer));
+    const struct wire_metadata_response *response = answer;
+    for (int32_t i = 0; i < response->brokers_count; i++) {
+        const struct wire_metadata_response_brokers *broker = &response->brokers[i];
+        client_set_node(cli, broker->node_id, broker->host, broker->port);
+    }
+    *out = client_has_node(cli, response->controller_id) ? response->controller_id : CLIENT_ANY;
+    return ERR_NONE;
+}
+
 /* Who can answer; it may be somebody else in the next moment. */
 static enum err find_node(struct cli *cli, const char *about, int32_t *node)
 {
@@ -117,12 +135,15 @@ static bool may_pass(enum err e)
 enum err ask_try(struct cli *cli, const char *about, const struct client_call *call,
                  const void **answer)
 {
-    enum err e;
+    enum err e = ERR_NONE;
     do {
         struct client_call to = *call;
         *answer = NULL;
         cli->message = SLICE_NULL;
-        e = find_node(cli, about, &to.node);
+        bool is_misdirected =
+            e == ERR_NOT_CONTROLLER && to.node == ASK_ACTIVE && !client_asks_controllers(cli);
+        e = is_misdirected ? find_controlling_broker(cli, &to.node)
+                           : find_node(cli, about, &to.node);
         if (e == ERR_NONE) {
             bool is_found = to.node != call->node && to.node != CLIENT_ANY;
             e = is_found ? client_call_once(cli, &to, answer) : client_call(cli, &to, answer);

@@ -5,8 +5,10 @@
 #include "controller/api/rpc.h"
 #include "controller/server_struct.h"
 #include "metadata/way_back.h"
+#include "controller/api/rolling.h"
 
-static void decide(struct controller_op *op, const struct decide_input *in, struct decision *out)
+void controller_rpc_decide(struct controller_op *op, const struct decide_input *in,
+                           struct decision *out)
 {
     struct rpc *rpc = container_of(op, struct rpc, op);
     /* ZooKeeper gets the metadata as they were at that record, so a later change would be lost. */
@@ -38,7 +40,7 @@ static void tell_changes(const struct rpc *rpc)
     }
 }
 
-static void done(struct controller_op *op, enum err e)
+void controller_rpc_done(struct controller_op *op, enum err e)
 {
     struct rpc *rpc = container_of(op, struct rpc, op);
     if (e == ERR_NONE && op->decision.response == NULL &&
@@ -98,6 +100,13 @@ void controller_dispatch(struct rpc *rpc)
 }
 
 void controller_decide(struct rpc *rpc)
+{
+    if (!controller_rolling_takes(rpc)) {
+        controller_rpc_submit(rpc, controller_rpc_decide, controller_rpc_done);
+    }
+}
+
+void controller_rpc_submit(struct rpc *rpc, rpc_decide *decide, rpc_done *done)
 {
     rpc->news = rpc->server->survivors.news;
     rpc->op.unconfirmed = rpc->api->unconfirmed;

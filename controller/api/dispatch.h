@@ -10,4 +10,12 @@ void controller_dispatch(struct rpc *rpc);
 /* The part of it that has the request decided. */
 void controller_decide(struct rpc *rpc);
 
+/* The parts of controller_decide(), for rolling.h, which has work to do between them. */
+typedef void rpc_decide(struct controller_op *op, const struct decide_input *in,
+                        struct decision *out);
+typedef void rpc_done(struct controller_op *op, enum err e);
+void controller_rpc_submit(struct rpc *rpc, rpc_decide *decide, rpc_done *done);
+rpc_decide controller_rpc_decide;
+rpc_done controller_rpc_done;
+
 #endif

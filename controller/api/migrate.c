@@ -3,6 +3,7 @@
 #include "controller/api/handlers.h"
 #include "controller/server_struct.h"
 #include "daemon/migration.h"
+#include "controller/api/rolling.h"
 
 static struct wire_migrate_response *respond(struct rpc *rpc, const struct metadata_image *image,
                                              enum err e, const char *text)
@@ -69,7 +70,8 @@ void controller_before_migrate(struct rpc *rpc)
             rpc, respond(rpc, image, ERR_INCONSISTENT_CLUSTER_ID, "it is of another cluster"));
         return;
     }
-    if (stage_of(request->action) != METADATA_STAGE_NONE) {
+    if (request->action >= DAEMON_MIGRATE_PROGRESS ||
+        stage_of(request->action) != METADATA_STAGE_NONE) {
         controller_decide(rpc);
         return;
     }
@@ -100,6 +102,10 @@ static const char *objection_to_change(const struct wire_migrate_request *reques
 void controller_decide_migrate(struct rpc *rpc, const struct decide_input *in, struct decision *out)
 {
     const struct wire_migrate_request *request = rpc->body;
+    if (request->action >= DAEMON_MIGRATE_PROGRESS || metadata_is_rolling(in->image)) {
+        controller_decide_order(rpc, in->image, NULL, NULL);
+        return;
+    }
     enum metadata_stage now = metadata_migration_stage(in->image);
     enum metadata_stage wanted = stage_of(request->action);
     const char *text = now == wanted ? NULL : objection_to_change(request, in->image, now);

@@ -3,6 +3,7 @@
 #include "controller/decide/elect.h"
 #include "controller/decide/isr.h"
 #include "controller/decide/unreachable.h"
+#include "metadata/way_back.h"
 
 enum decide_broker_state decide_broker_state(const struct metadata_broker *broker)
 {
@@ -211,6 +212,15 @@ static void note_cordoned(const struct decide_input *in, const struct metadata_b
     }
 }
 
+static void respond(const struct metadata_broker *broker,
+                    const struct wire_broker_heartbeat_request *request,
+                    enum decide_broker_state next, struct wire_broker_heartbeat_response *response)
+{
+    response->is_caught_up = is_caught_up(broker, request);
+    response->is_fenced = next == DECIDE_BROKER_FENCED || next == DECIDE_BROKER_SHUTDOWN_NOW;
+    response->should_shut_down = next == DECIDE_BROKER_SHUTDOWN_NOW;
+}
+
 void decide_heartbeat(const struct decide_input *in,
                       const struct wire_broker_heartbeat_request *request,
                       const struct decide_heartbeat_soft *soft, struct decision *out,
@@ -226,6 +236,12 @@ void decide_heartbeat(const struct decide_input *in,
         return;
     }
     const struct metadata_broker *broker = metadata_broker(in->image, request->broker_id);
+    if (metadata_follows_zookeeper(in->image)) { /* its session there fences and unfences it */
+        *next = broker->fenced && request->want_shut_down ? DECIDE_BROKER_SHUTDOWN_NOW
+                                                          : decide_broker_state(broker);
+        respond(broker, request, *next, response);
+        return;
+    }
     *next = step(in, broker, request, soft, out);
     bool gives_way = request->full_log_dirs_count > 0 || request->damaged_replicas_count > 0;
     if (gives_way && *next == DECIDE_BROKER_UNFENCED && out->count == 0) {
@@ -235,8 +251,6 @@ void decide_heartbeat(const struct decide_input *in,
         decide_lost_leaders(in, broker->id, out);
     }
     note_cordoned(in, broker, request, out);
-    response->is_caught_up = is_caught_up(broker, request);
-    response->is_fenced = *next == DECIDE_BROKER_FENCED || *next == DECIDE_BROKER_SHUTDOWN_NOW;
     response->is_unreached = !decide_links_confirm(in, broker->id, false);
-    response->should_shut_down = *next == DECIDE_BROKER_SHUTDOWN_NOW;
+    respond(broker, request, *next, response);
 }

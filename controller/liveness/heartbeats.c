@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "controller/liveness/reach.h"
+#include "metadata/way_back.h"
 
 struct session {
     struct list node; /* in `silent` or `lost` while the broker is tracked */
@@ -234,7 +235,7 @@ void controller_heartbeats_begin(struct heartbeats *h, const struct metadata_ima
         /* When the shutdown began, another controller led; now is late enough. */
         s->shutdown_offset = metadata_image_offset(image);
         s->shutting_down = broker->in_controlled_shutdown;
-        if (!broker->fenced) {
+        if (!broker->fenced && !metadata_broker_is_on_zookeeper(image, broker->id)) {
             /* Living brokers look for the new leader and come. One that died together with the old
              * leader has no connection here whose closing could tell. */
             lose(s, net_now_ms(h->loop) +

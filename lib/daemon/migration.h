@@ -27,6 +27,13 @@ enum daemon_migrate_action {
     DAEMON_MIGRATE_PROBE =
         6, /* checks that the other voters accept it; Size is the number of all */
     DAEMON_MIGRATE_RESUME = 7,
+
+    /* Of a rolling migration (migrate/rolling/bridge.h), for the active controller. */
+    DAEMON_MIGRATE_PROGRESS = 16, /* responds with what is known, even without ZooKeeper */
+    DAEMON_MIGRATE_SYNC = 17,     /* responds when the log has caught up with ZooKeeper */
+    DAEMON_MIGRATE_RESERVE = 18,  /* that broker may be stopped now, and no other */
+    DAEMON_MIGRATE_TAKE_OVER = 19,
+    DAEMON_MIGRATE_HAND_BACK = 20,
 };
 
 enum { DAEMON_PROBE_MS = 5000 };          /* for the responses of the other voters */

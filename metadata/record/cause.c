@@ -22,6 +22,7 @@ static const char *const event_texts[] = {
     [METADATA_EVENT_ARCHIVE_SUPERSEDED] = "a restored cluster has claimed the archive",
     [METADATA_EVENT_TOPIC_PURGED] = "purge of a deleted topic from the object store",
     [METADATA_EVENT_BALANCER] = "automatic balancing",
+    [METADATA_EVENT_ZOOKEEPER] = "rolling migration off ZooKeeper",
 };
 
 /* The same for programs. */
@@ -42,6 +43,7 @@ static const char *const event_names[] = {
     [METADATA_EVENT_ARCHIVE_SUPERSEDED] = "archive-superseded",
     [METADATA_EVENT_TOPIC_PURGED] = "topic-purged",
     [METADATA_EVENT_BALANCER] = "balancer",
+    [METADATA_EVENT_ZOOKEEPER] = "zookeeper",
 };
 
 _Static_assert(ARRAY_LEN(event_texts) == ARRAY_LEN(event_names), "one of each for every event");

@@ -36,6 +36,7 @@ enum metadata_event {
     METADATA_EVENT_ARCHIVE_SUPERSEDED = 13,
     METADATA_EVENT_TOPIC_PURGED = 14, /* the objects of a deleted topic */
     METADATA_EVENT_BALANCER = 15,     /* replicas are moved; `reason` says why */
+    METADATA_EVENT_ZOOKEEPER = 16,    /* a rolling migration */
 };
 
 /* A client may call itself anything; more than this of a text is not written. */

@@ -29,6 +29,7 @@ static const struct {
     {"craft.log.", SETTINGS_BROKER},
     {"craft.metrics.", SETTINGS_BROKER},
     {"craft.migration.", SETTINGS_CONTROLLER},
+    {"craft.migration.rolling", SETTINGS_BOTH_ROLES},
     {"craft.produce", SETTINGS_BROKER},
     {"craft.remote.backup.", SETTINGS_CONTROLLER},
     {"craft.remote.cache.", SETTINGS_BROKER},
@@ -113,4 +114,12 @@ void settings_put_misplaced(const struct settings *s, enum settings_roles assume
         }
     }
     arena_fini(&arena);
+}
+
+bool settings_is_for_zookeeper(const char *name)
+{
+    static const char names[] = "zookeeper.connect,zookeeper.session.timeout.ms,"
+                                "password.encoder.secret,password.encoder.old.secret";
+    static const char tls[] = "zookeeper.ssl.";
+    return settings_list_has(slice_str(names), name) || strncmp(name, tls, sizeof tls - 1) == 0;
 }

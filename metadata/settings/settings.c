@@ -9,6 +9,7 @@
 #include "metadata/settings/lines.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
+#include "metadata/settings/roles.h"
 
 /* What the operator gave for one name. */
 struct given {
@@ -125,13 +126,19 @@ static enum err refuse(const struct setting *row, const struct settings_line *li
     return ERR_CONFIG;
 }
 
+/* As far as the lines before this one tell. */
+static bool is_used_by_migration(const struct settings *s, const struct setting *row)
+{
+    return settings_is_for_zookeeper(row->name) && settings_bool(s, "craft.migration.rolling");
+}
+
 static void note_value(struct settings *s, const struct setting *row,
                        const struct settings_line *line, struct slice value)
 {
     if (!settings_value_allowed(row, value)) {
         note(s, line, "counts, but Apache Kafka 4 and clients may not set such a value");
     }
-    if (!row->has_effect) {
+    if (!row->has_effect && !is_used_by_migration(s, row)) {
         note(s, line,
              row->doc[0] == '\0' ? "is a setting of Apache Kafka that has no effect here"
                                  : "is accepted but has no effect yet");

@@ -13,6 +13,15 @@ static struct uuid id_of(struct reading *r, const struct metadata_acl *acl)
     return reading_id(slice_str(text));
 }
 
+static void add_entry(struct reading *r, struct slice path, const struct metadata_acl *acl)
+{
+    if (metadata_acl_find(r->image, acl) == NULL) {
+        struct metadata_record record = {.type = METADATA_RECORD_ACCESS_CONTROL_ENTRY,
+                                         .access_control_entry = {id_of(r, acl), *acl}};
+        (void)reading_add(r, path, &record, 1);
+    }
+}
+
 static void read_entry(struct reading *r, struct doc *doc, const json_t *entry,
                        struct metadata_acl acl)
 {
@@ -30,11 +39,7 @@ static void read_entry(struct reading *r, struct doc *doc, const json_t *entry,
                    SLICE_ARG(operation));
         return;
     }
-    if (metadata_acl_find(r->image, &acl) == NULL) {
-        struct metadata_record record = {.type = METADATA_RECORD_ACCESS_CONTROL_ENTRY,
-                                         .access_control_entry = {id_of(r, &acl), acl}};
-        (void)reading_add(r, doc->path, &record, 1);
-    }
+    add_entry(r, doc->path, &acl);
 }
 
 static void read_resource(struct reading *r, const struct migrate_znode *znode,
@@ -42,11 +47,19 @@ static void read_resource(struct reading *r, const struct migrate_znode *znode,
 {
     struct doc doc;
     acl.resource_name = znode->name;
+    size_t stops = r->findings->stops;
     if (doc_open(&doc, znode, 1, r->findings)) {
         const json_t *acls = doc_array(&doc, doc.root, "acls");
         for (size_t i = 0; i < json_array_size(acls) && !doc.bad; i++) {
             read_entry(r, &doc, json_array_get(acls, i), acl);
         }
+    }
+    if (r->findings->stops > stops && r->options->quorum != NULL) {
+        acl.principal = slice_str("User:*");
+        acl.host = slice_str("*");
+        acl.operation = METADATA_OPERATION_ALL;
+        acl.permission = METADATA_PERMISSION_DENY;
+        add_entry(r, znode->path, &acl);
     }
     doc_close(&doc);
     arena_reset(&r->arena);

@@ -35,7 +35,7 @@ static bool has_topic_ids(const struct migrate_tree *tree)
     return false;
 }
 
-static int32_t controller_epoch(const struct migrate_tree *tree)
+int32_t migrate_controller_epoch(const struct migrate_tree *tree)
 {
     const struct migrate_znode *znode = migrate_tree_at(tree, "/controller_epoch");
     char text[16] = "";
@@ -56,7 +56,7 @@ void migrate_back(const struct migrate_tree *tree, const struct metadata_image *
                         .findings = findings,
                         .topic_version = version_of_topics(tree),
                         .has_topic_ids = has_topic_ids(tree),
-                        .controller_epoch = controller_epoch(tree)};
+                        .controller_epoch = migrate_controller_epoch(tree)};
     const struct metadata_visitor visitor = {.arg = &w,
                                              .topic = writing_topic,
                                              .partition = writing_partition,

@@ -22,4 +22,7 @@ void migrate_back(const struct migrate_tree *tree, const struct metadata_image *
 /* False: migrate_back() reports it instead. */
 bool migrate_acl_can_go_back(const struct metadata_acl *acl);
 
+/* The number in /controller_epoch; 0 if there is none. */
+int32_t migrate_controller_epoch(const struct migrate_tree *tree);
+
 #endif

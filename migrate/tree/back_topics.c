@@ -60,6 +60,17 @@ void writing_topic(void *arg, const struct metadata_topic *before,
     writing_put(w, path, root);
 }
 
+json_t *writing_state(const struct metadata_partition_record *p, int32_t controller_epoch)
+{
+    json_t *root = json_pack("{s:i, s:i, s:i, s:i, s:o}", "controller_epoch", controller_epoch,
+                             "leader", p->leader, "version", 1, "leader_epoch", p->leader_epoch,
+                             "isr", ids_json(p->isr));
+    if (p->leader_recovery == METADATA_RECOVERING) {
+        json_object_set_new(root, "leader_recovery_state", json_integer(METADATA_RECOVERING));
+    }
+    return root;
+}
+
 void writing_partition(void *arg, const struct metadata_partition_diff *diff)
 {
     struct writing *w = arg;
@@ -74,12 +85,8 @@ void writing_partition(void *arg, const struct metadata_partition_diff *diff)
             w->findings, MIGRATE_LOSS, slice_str(name),
             "it was being reassigned, and keeps its old and its new replicas: reassign it again");
     }
-    json_t *root = json_pack("{s:i, s:i, s:i, s:i, s:o}", "controller_epoch", w->controller_epoch,
-                             "leader", p->leader, "version", 1, "leader_epoch", p->leader_epoch,
-                             "isr", ids_json(metadata_isr(p)));
-    if (p->recovering) {
-        json_object_set_new(root, "leader_recovery_state", json_integer(METADATA_RECOVERING));
-    }
+    struct metadata_partition_record state = metadata_partition_unpack(p);
+    json_t *root = writing_state(&state, w->controller_epoch);
     writing_put(w,
                 arena_printf(&w->arena, "/brokers/topics/%.*s/partitions/%" PRId32 "/state",
                              SLICE_ARG(diff->topic->name), diff->index),

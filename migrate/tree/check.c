@@ -5,17 +5,9 @@
 
 #include "migrate/tree/doc.h"
 
-/* The JSON of a znode that others than brokers may have made; NULL: it has none. */
-static json_t *parse(const struct migrate_znode *znode)
-{
-    return znode == NULL || znode->data.len == 0
-               ? NULL
-               : json_loadb((const char *)znode->data.data, znode->data.len, 0, NULL);
-}
-
 struct slice migrate_guard(const struct migrate_tree *tree, struct arena *arena)
 {
-    json_t *root = parse(migrate_tree_at(tree, "/controller"));
+    json_t *root = doc_parse(migrate_tree_at(tree, "/controller"));
     const json_t *attempt = json_object_get(root, MIGRATE_GUARD_FIELD);
     struct slice text = json_is_string(attempt) ? arena_dup(arena, doc_slice(attempt)) : SLICE_NULL;
     json_decref(root);
@@ -47,8 +39,8 @@ bool migrate_has_same_controller_epoch(const struct migrate_tree *a, const struc
 enum migrate_kraft migrate_kraft(const struct migrate_tree *tree)
 {
     const struct migrate_znode *holder = migrate_tree_at(tree, "/controller");
-    json_t *migration = parse(migrate_tree_at(tree, "/migration"));
-    json_t *controller = parse(holder);
+    json_t *migration = doc_parse(migrate_tree_at(tree, "/migration"));
+    json_t *controller = doc_parse(holder);
     const json_t *offset = json_object_get(migration, "kraft_metadata_offset");
     const json_t *epoch = json_object_get(controller, "kraftControllerEpoch");
     bool is_of_broker = holder == NULL || holder->owner != 0;
@@ -71,7 +63,7 @@ static void check_migration(const struct migrate_tree *tree, struct migrate_find
     if (znode == NULL) {
         return;
     }
-    json_t *root = parse(znode);
+    json_t *root = doc_parse(znode);
     if (!json_is_object(root)) {
         migrate_find(findings, MIGRATE_STOP, znode->path,
                      "the znode is empty or unreadable: Apache Kafka makes it with content, a tool "

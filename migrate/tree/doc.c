@@ -19,6 +19,13 @@ void doc_refuse(struct doc *doc, const char *fmt, ...)
     doc->bad = true;
 }
 
+json_t *doc_parse(const struct migrate_znode *znode)
+{
+    return znode == NULL || znode->data.len == 0
+               ? NULL
+               : json_loadb((const char *)znode->data.data, znode->data.len, 0, NULL);
+}
+
 bool doc_open(struct doc *doc, const struct migrate_znode *znode, int newest,
               struct migrate_findings *findings)
 {

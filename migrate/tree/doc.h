@@ -23,6 +23,9 @@ bool doc_open(struct doc *doc, const struct migrate_znode *znode, int newest,
               struct migrate_findings *findings);
 void doc_close(struct doc *doc);
 
+/* Without any check, for a znode that may be NULL or hold anything. NULL: it has no JSON. */
+json_t *doc_parse(const struct migrate_znode *znode);
+
 /* Something in it is not as it should be. */
 void doc_refuse(struct doc *doc, const char *fmt, ...) PRINTF_LIKE(2, 3);
 

@@ -29,6 +29,9 @@ struct migrate_image_options {
     bool keeps_time_difference;
     /* Of `craft migrate run`, or null. The image then has the stage and names the old leaders. */
     struct slice attempt;
+    /* Of a rolling migration, or NULL: the quorum's image. Topics then keep the ids that they have
+     * there (topic_ids.h), and ACLs that cannot be read deny everything on their resource. */
+    const struct metadata_image *quorum;
 };
 
 /* The image, one reference of it the caller's, without whatever the findings refuse. NULL: the tree

@@ -15,6 +15,7 @@ struct reading {
     struct migrate_findings *findings;
     struct metadata_image *image; /* what has been read so far */
     struct arena arena;           /* of the znode that is being read */
+    bool is_live;                 /* the brokers run, so partitions keep their leaders */
 };
 
 /* Adds the records of a znode, all of them or, with a finding that names it, none. */
@@ -36,6 +37,19 @@ void reading_quotas(struct reading *r);
 void reading_producer_ids(struct reading *r);
 void reading_acls(struct reading *r);
 void reading_tokens(struct reading *r);
+
+/* One topic, in r->arena; nothing is added to the image. False: there is a finding. */
+struct reading_topic {
+    struct metadata_record *records; /* of the topic, then of each partition */
+    int32_t partition_count;
+    int32_t stateless_count; /* partitions without a state znode */
+};
+bool reading_topic(struct reading *r, const struct migrate_znode *znode, struct reading_topic *out);
+const struct migrate_znode *reading_state_znode(const struct migrate_tree *tree, struct slice topic,
+                                                int32_t index); /* or NULL */
+
+/* Adds the settings in one child of /config/topics. */
+void reading_settings_of_topic(struct reading *r, const struct migrate_znode *znode);
 
 /* A user's SCRAM credential: the record, or false and a finding. */
 bool reading_scram(struct reading *r, struct doc *doc, struct slice user, const char *mechanism,

@@ -132,13 +132,18 @@ static void read_settings(struct reading *r, const struct source *from)
     doc_close(&doc);
 }
 
+void reading_settings_of_topic(struct reading *r, const struct migrate_znode *znode)
+{
+    read_settings(r, &(struct source){znode, METADATA_CONFIG_TOPIC, znode->name});
+}
+
 void reading_topic_settings(struct reading *r)
 {
     const struct migrate_znode *all = migrate_tree_at(r->tree, "/config/topics");
     const struct migrate_znode *topics = migrate_tree_at(r->tree, "/brokers/topics");
     for (const struct migrate_znode *z = migrate_first(all); z != NULL; z = z->next) {
         if (metadata_topic_by_name(r->image, z->name) != NULL) {
-            read_settings(r, &(struct source){z, METADATA_CONFIG_TOPIC, z->name});
+            reading_settings_of_topic(r, z);
         } else if (migrate_tree_child(r->tree, topics, z->name) == NULL) {
             migrate_find(r->findings, MIGRATE_NOTE, z->path,
                          "these are settings of no topic, and do not come along");

@@ -1,5 +1,6 @@
 /* /brokers/topics: topics, their partitions, and who has them. */
 #include "migrate/tree/reading.h"
+#include "migrate/tree/topic_ids.h"
 
 #include <stdio.h>
 
@@ -40,17 +41,21 @@ static bool read_state(struct reading *r, const struct migrate_znode *znode,
             metadata_ids_contain(out->isr, *leader)) {
             out->last_known_elr = (struct metadata_ids){leader, 1}; /* metadata/way_back.h */
         }
+        if (r->is_live && json_is_integer(led_by) && metadata_ids_contain(out->isr, *leader)) {
+            out->leader = *leader;
+        }
     }
     doc_close(&doc);
     return !doc.bad;
 }
 
-static const struct migrate_znode *state_of(const struct reading *r,
-                                            const struct migrate_znode *topic, int32_t index)
+const struct migrate_znode *reading_state_znode(const struct migrate_tree *tree, struct slice topic,
+                                                int32_t index)
 {
     char path[512];
-    snprintf(path, sizeof path, "%.*s/partitions/%" PRId32 "/state", SLICE_ARG(topic->path), index);
-    return migrate_tree_at(r->tree, path);
+    snprintf(path, sizeof path, "/brokers/topics/%.*s/partitions/%" PRId32 "/state",
+             SLICE_ARG(topic), index);
+    return migrate_tree_at(tree, path);
 }
 
 bool migrate_has_topic_id(const struct migrate_znode *topic)
@@ -61,15 +66,19 @@ bool migrate_has_topic_id(const struct migrate_znode *topic)
 }
 
 /* Releases before 2.8 gave topics no ids; nor does a controller with an older protocol version. */
-static struct uuid id_of(struct doc *doc, const struct migrate_znode *topic)
+static struct uuid id_of(const struct reading *r, struct doc *doc,
+                         const struct migrate_znode *topic)
 {
     struct uuid id = UUID_ZERO;
     const json_t *text = json_object_get(doc->root, "topic_id");
+    const struct metadata_image *quorum = r->options->quorum;
+    const struct metadata_topic *known =
+        quorum == NULL ? NULL : metadata_topic_by_name(quorum, topic->name);
+    if (known != NULL && migrate_topic_id_is_of(quorum, known->id, topic)) {
+        return known->id; /* even if it has got one since: another id would delete the logs */
+    }
     if (text == NULL) {
-        char seed[512];
-        int len =
-            snprintf(seed, sizeof seed, "%.*s %" PRId64, SLICE_ARG(topic->path), topic->czxid);
-        return reading_id(slice_of(seed, min_size((size_t)len, sizeof seed - 1)));
+        return migrate_derived_topic_id(topic);
     }
     if (!json_is_string(text) || !uuid_parse(doc_slice(text), &id)) {
         doc_refuse(doc, "\"topic_id\" is no id of 22 characters");
@@ -90,7 +99,7 @@ static int32_t read_partitions(struct reading *r, struct doc *doc,
     for (int32_t i = 0; i < count && !doc->bad; i++) {
         struct metadata_record *record = &records[1 + i];
         struct metadata_partition_record *p = &record->partition;
-        const struct migrate_znode *state = state_of(r, topic, i);
+        const struct migrate_znode *state = reading_state_znode(r->tree, topic->name, i);
         record->type = METADATA_RECORD_PARTITION;
         *p = (struct metadata_partition_record){.partition_id = i,
                                                 .topic_id = records[0].topic.topic_id,
@@ -121,27 +130,36 @@ static int32_t read_partitions(struct reading *r, struct doc *doc,
     return without;
 }
 
-static void read_topic(struct reading *r, const struct migrate_znode *topic)
+bool reading_topic(struct reading *r, const struct migrate_znode *znode, struct reading_topic *out)
 {
     struct doc doc;
-    if (doc_open(&doc, topic, TOPIC_VERSION, r->findings)) {
+    if (doc_open(&doc, znode, TOPIC_VERSION, r->findings)) {
         size_t count = json_object_size(doc_object(&doc, doc.root, "partitions"));
         struct metadata_record *records = ARENA_ARRAY(&r->arena, count + 1, struct metadata_record);
         records[0].type = METADATA_RECORD_TOPIC;
         records[0].topic =
-            (struct metadata_topic_record){.name = topic->name, .topic_id = id_of(&doc, topic)};
-        int32_t without = read_partitions(r, &doc, topic, records);
+            (struct metadata_topic_record){.name = znode->name, .topic_id = id_of(r, &doc, znode)};
+        *out = (struct reading_topic){records, (int32_t)count,
+                                      read_partitions(r, &doc, znode, records)};
         if (!doc.bad && count == 0) {
             doc_refuse(&doc, "the topic has no partitions");
         }
-        if (!doc.bad && reading_add(r, topic->path, records, count + 1) && without > 0) {
-            migrate_find(r->findings, MIGRATE_NOTE, topic->path,
-                         "%" PRId32 " of its partitions never had a leader: all replicas count as "
-                         "in sync",
-                         without);
-        }
     }
     doc_close(&doc);
+    return !doc.bad;
+}
+
+static void read_topic(struct reading *r, const struct migrate_znode *znode)
+{
+    struct reading_topic topic = {.records = NULL};
+    if (reading_topic(r, znode, &topic) &&
+        reading_add(r, znode->path, topic.records, (size_t)topic.partition_count + 1) &&
+        topic.stateless_count > 0) {
+        migrate_find(r->findings, MIGRATE_NOTE, znode->path,
+                     "%" PRId32 " of its partitions never had a leader: all replicas count as "
+                     "in sync",
+                     topic.stateless_count);
+    }
 }
 
 void reading_topics(struct reading *r)

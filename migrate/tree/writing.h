@@ -44,6 +44,9 @@ const char *writing_acl_path(const struct metadata_acl *acl, struct arena *arena
 /* The znode with the settings of a topic that is new to ZooKeeper. */
 void writing_new_settings(struct writing *w, struct slice topic);
 
+/* The JSON of a state znode. */
+json_t *writing_state(const struct metadata_partition_record *p, int32_t controller_epoch);
+
 /* The visitors of the parts; `arg` is the struct writing. */
 void writing_topic(void *arg, const struct metadata_topic *before,
                    const struct metadata_topic *after);

@@ -45,8 +45,8 @@ NEEDS_raft/node := $(PROTOCOL) raft lib/store lib/net raft/node
 NEEDS_lib/daemon := $(NEEDS_lib/security) raft lib/store lib/net lib/objects lib/remote \
                     lib/health lib/health/survey raft/node lib/daemon
 NEEDS_migrate := $(NEEDS_lib/daemon) migrate
-NEEDS_controller := $(NEEDS_lib/daemon) lib/planner controller
-NEEDS_broker := $(NEEDS_lib/daemon) broker
+NEEDS_controller := $(NEEDS_migrate) lib/planner controller
+NEEDS_broker := $(NEEDS_migrate) broker
 NEEDS_cli := $(NEEDS_migrate) lib/planner cli
 # "house" is no folder: it names the tests of what both servers must agree on.
 NEEDS_house := $(NEEDS_controller) broker

@@ -65,6 +65,7 @@ e2e-s3: ## tiered storage on MinIO and Ceph on loopback, or only SERVERS=minio (
 e2e-migrate: ## clusters of Apache Kafka move to craft and back (needs Java, Maven Central, and Java 8 or conda-forge)
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all
+	@tests/clients/kafka_rolling.py $(RELEASE)
 	@tests/clients/kafka_migrate.py $(RELEASE)
 	@tests/clients/migrate_faults.py
 	@tests/clients/migrate_by_hand.py

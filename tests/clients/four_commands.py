@@ -20,9 +20,9 @@ STEP = re.compile(r"^ *\d+\.\d s  (\w+): ")
 PAGE_BYTES = 4096
 
 
-def line(beginning: str) -> str:
+def line(beginning: str, page: str = "docs/migrate.md") -> str:
     """The first command on the page that begins so, without its comment."""
-    with open(os.path.join(ROOT, "docs/migrate.md"), encoding="utf-8") as file:
+    with open(os.path.join(ROOT, page), encoding="utf-8") as file:
         blocks = re.findall(r"^ *```sh.*\n((?:.*\n)*?) *```$", file.read(), re.M)
     joined = "".join(blocks).replace("\\\n", "")
     lines = [text.split("  #")[0].strip() for text in joined.split("\n")]

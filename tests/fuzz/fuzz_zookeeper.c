@@ -11,7 +11,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void read_connect(struct reader *r, struct arena *arena)
 {
     (void)arena;
-    (void)zookeeper_read_connect(r);
+    (void)zookeeper_read_connect(r, &(struct zookeeper_session){.id = 0});
+    (void)zookeeper_read_watch(r);
 }
 
 /* Copying touches every byte that the parser has handed out. */

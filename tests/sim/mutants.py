@@ -206,7 +206,7 @@ def main():
     parser.add_argument("--fit", action="store_true")
     args = parser.parse_args()
     folders = ["tests/sim/cluster_plants"] + (CORES if args.cores or args.fit else [])
-    folders += ["jepsen/plants"] if args.fit else []
+    folders += ["jepsen/plants", "tests/sim/rolling_plants"] if args.fit else []
     patches = [patch for folder in folders
                for patch in sorted(glob.glob(os.path.join(ROOT, folder, "*.patch")))
                if not args.words or any(w in os.path.basename(patch) for w in args.words)]

@@ -1,9 +1,10 @@
 #!/bin/bash
 # Plants known mistakes into a pure core and requires that its simulator finds every one.
 #
-#     tests/sim/plants.sh                   all of tests/sim/plants and tests/sim/partition_plants
+#     tests/sim/plants.sh                   those of all three cores
 #     tests/sim/plants.sh raft 03 fsync     of Raft's, those whose names hold one of these words
 #     tests/sim/plants.sh partition         those of broker/partition
+#     tests/sim/plants.sh rolling           those of migrate/rolling
 #
 # Each patch is applied to a copy of the core in build/plants/CORE/NN-name; a patch that no longer
 # applies, or a mistake that $SEEDS seeds (default: as many as it takes) do not show, is a failure.
@@ -26,6 +27,13 @@ choose() {
         PATCHES=tests/sim/partition_plants LIBS="-lcheck -lsubunit -lrt -lm -pthread"
         ENOUGH=15000
         ;;
+    rolling) # what it needs of other folders comes from the optimized build
+        FOLDER=migrate/rolling PATCHES=tests/sim/rolling_plants ENOUGH=200
+        SIMULATOR="tests/unit/migrate/test_bridge_sim.c tests/lib/zookeeper_model.c"
+        LIBS=$(echo build/opt/lib/{migrate,metadata,proto,proto-kafka}.a)
+        make -s V=opt $LIBS || exit 1
+        LIBS="$LIBS -ljansson -lprotobuf-c -lpcre2-8 -lcheck -lsubunit -lrt -lm -pthread"
+        ;;
     esac
     SEEDS=${WANTED_SEEDS:-$ENOUGH}
 }
@@ -36,7 +44,7 @@ compile() {
     shift 2
     mkdir -p "$objects"
     for file in "$@"; do
-        $CC $FLAGS -I"$root" -I. -Ilib -c "$file" \
+        $CC $FLAGS -I"$root" -I. -Ilib -Ibuild/gen -c "$file" \
             -o "$objects/$(basename "${file%.c}").o" || return 1
     done
 }
@@ -110,9 +118,9 @@ try_all() {
     while [ $running -gt 0 ]; do reap; done
 }
 
-cores="raft partition"
+cores="raft partition rolling"
 case ${1-} in
-raft | partition)
+raft | partition | rolling)
     cores=$1
     shift
     ;;

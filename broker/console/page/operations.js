@@ -24,6 +24,16 @@ async function getMoves(cluster) {
   });
 }
 
+function brokerByBroker({ stage, rolling }) {
+  if (rolling === undefined) {
+    return false;
+  }
+  const when = rolling.obstacle ? `but not yet: ${rolling.obstacle}` : "whose partitions are all in sync";
+  const next = rolling.next < 0 ? "craft migrate finalize" : `craft migrate replace on broker ${rolling.next}, ${when}`;
+  return [h("p", {}, `Off ZooKeeper broker by broker, in the stage "${stage}". Next: ${next}.`),
+    h("p", {}, "Brokers that run craft: ", progress(rolling.replaced, rolling.brokers))];
+}
+
 function fromZooKeeper({ stage, replicas, migratingReplicas }) {
   const next = {
     copied: "The metadata has been copied from ZooKeeper. craft migrate rollback is possible until craft migrate finalize.",
@@ -61,7 +71,8 @@ export function operations() {
       const { value, error } = await attempt(getMoves(cluster));
       list.update(value ?? [], error?.message ?? "No reassignment is running.");
       fill(migration, cluster.migration === undefined ? note("This needs DESCRIBE on the cluster.")
-        : fromZooKeeper(cluster.migration) || await fromKraft(cluster) || note("No migration is in progress."));
+        : brokerByBroker(cluster.migration) || fromZooKeeper(cluster.migration)
+          || await fromKraft(cluster) || note("No migration is in progress."));
     },
   };
 }

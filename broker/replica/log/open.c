@@ -424,8 +424,10 @@ void replica_open(struct replica *r)
     o->path = replica_path_in(r, dir);
     o->topic_id = r->topic_id;
     o->is_ours = is_ours(r, dir);
-    o->counts = counts_here(r);
     o->migrating = is_migrating(r);
+    /* A replaced broker is in no ISR, but Apache Kafka deletes no topic without all its replicas.
+     */
+    o->counts = counts_here(r) || (o->migrating && metadata_is_rolling(r->broker->image));
     o->clean_end = clean_end(r, dir);
     replicas_make(r->broker, &o->making);
     replica_job_start(r, &o->job);

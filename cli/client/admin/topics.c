@@ -1,7 +1,7 @@
 /* What several commands do with topics; see topics.h. */
 #include "cli/client/admin/topics.h"
 
-enum { CREATE_VERSION = 7, DELETE_VERSION = 6, GROW_VERSION = 3 };
+enum { CREATE_VERSION = 7, DELETE_VERSION = 5, GROW_VERSION = 3 };
 
 /* ---- changes ---- */
 
@@ -19,12 +19,9 @@ enum err topics_create(struct cli *cli, struct wire_create_topics_request *reque
 
 enum err topics_delete(struct cli *cli, struct slice name)
 {
-    struct wire_delete_topics_request_topics topic = {.name = name};
     struct wire_delete_topics_request request;
     wire_init(&wire_msg_delete_topics_request, &request);
-    request.topics = &topic;
-    request.topics_count = 1;
-    request.topic_names = &topic.name; /* for servers before version 6 */
+    request.topic_names = &name;
     request.topic_names_count = 1;
     request.timeout_ms = (int32_t)client_left_ms(cli);
     struct client_call call = {ASK_ACTIVE, WIRE_API_DELETE_TOPICS, DELETE_VERSION, &request, 0};

@@ -7,6 +7,7 @@
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/moved.h"
 #include "cli/commands/migrate/remote.h"
+#include "cli/commands/migrate/rolling/rolling.h"
 
 /* Access that an operator believes to be revoked must not stay open unnoticed. */
 static void need_no_drift(struct migration *m, const struct metadata_image *quorum)
@@ -89,6 +90,11 @@ static void run_finalize(struct cli *cli)
     migration_read_brokers(&m);
     migration_connect(&m);
     migration_read(&m);
+    if (rolling_has_begun(&m)) {
+        rolling_finalize(&m);
+        migration_end(&m);
+        return;
+    }
     struct remote *remote = need_moved(&m);
     need_left(&m);
     if (m.zookeeper != NULL && (was_guarded || !slice_is_null(m.guard.attempt))) {

@@ -11,6 +11,7 @@
 #include "cli/commands/migrate/give_back.h"
 #include "cli/commands/migrate/moved.h"
 #include "store/store.h"
+#include "migrate/rolling/claim.h"
 
 enum {
     POLL_MS = 50,
@@ -56,16 +57,24 @@ static void read_user(struct machine *machine)
     machine->user = &machine->user_entry;
 }
 
-static void read_options(struct machine *machine)
+static void read_absent(struct machine *machine)
 {
     struct cli *cli = machine->cli;
-    const char *unit = cli_text(cli, "kafka-unit");
-    cli_allow_one(cli, (const char *const[]){"kafka-unit", "stop-kafka", NULL});
     for (const char **id = cli_texts(cli, "absent"); *id != NULL; id++) {
         migrate_ids_add(&machine->absent, cli_id(cli, "broker", *id), &cli->arena);
     }
     cli_require(cli, !migrate_ids_have(&machine->absent, machine->id),
                 "--absent names this machine's own broker");
+}
+
+static void read_options(struct machine *machine)
+{
+    struct cli *cli = machine->cli;
+    const char *unit = cli_text(cli, "kafka-unit");
+    cli_allow_one(cli, (const char *const[]){"kafka-unit", "stop-kafka", NULL});
+    if (!machine->m->is_rolling) {
+        read_absent(machine);
+    }
     machine->timeout_ms = MS_PER_S * cli_number(cli, "give-up-after", GIVE_UP_S);
     machine->kafka = read_service(cli, "kafka", unit == NULL ? "kafka" : unit);
     machine->craft =
@@ -76,6 +85,13 @@ static void read_options(struct machine *machine)
 static void need_own_guard(struct machine *machine)
 {
     const struct migrate_cutover *c = &machine->cutover;
+    if (machine->m->is_rolling) {
+        return; /* the controllers check the guard */
+    }
+    if (migrate_tree_at(&machine->m->tree, MIGRATE_CLAIM_PATH) != NULL) {
+        cli_fail(machine->cli,
+                 "a rolling migration of this cluster has begun: see `craft migrate status`");
+    }
     if (!slice_is_null(c->guard.attempt) && !migrate_cutover_has_guard(c)) {
         cli_fail(machine->cli, "`craft migrate copy` has begun a migration of this cluster: see "
                                "`craft migrate status`");

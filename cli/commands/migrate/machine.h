@@ -7,7 +7,7 @@
 #include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/service.h"
 
-#define MACHINE_OPTIONS \
+#define MACHINE_SERVICE_OPTIONS \
     REMOTE_CONFIG_OPTION, ARGS_TEXT("kafka-unit", "NAME", "Apache Kafka's unit; default: kafka"), \
         ARGS_TEXT("stop-kafka", "COMMAND", "with --start-kafka, in place of a unit"), \
         ARGS_TEXT("start-kafka", "COMMAND", "it must return once the broker is launched"), \
@@ -17,7 +17,10 @@
                   "the user that craft runs as, who gets the log directories;\n" \
                   "default: craft with the unit, no change with --start-craft"), \
         ARGS_TEXT("kafka-user", "NAME", \
-                  "Apache Kafka's user, for a broker whose disks are new since the cutover"), \
+                  "Apache Kafka's user, for a broker whose disks are new since the cutover")
+
+#define MACHINE_OPTIONS \
+    MACHINE_SERVICE_OPTIONS, \
         ARGS_NUMBER("give-up-after", "SECONDS", 1, 86400, \
                     "the time from the stop to the decision, and for Apache Kafka to\n" \
                     "start again; default: 60"), \

@@ -9,9 +9,6 @@
 
 #include "cli/frame/node_settings.h"
 #include "metadata/metadata.h"
-#include "security/sasl/client.h"
-#include "security/sasl/encoded_password.h"
-#include "security/tls/tls.h"
 #include "store/store.h"
 
 enum { TREE_BYTES_MAX = 1 << 30, PRIVATE_MASK = S_IRWXG | S_IRWXO };
@@ -86,8 +83,7 @@ void migration_need_stage(struct migration *m, enum migrate_stage stage)
 void migration_end(struct migration *m)
 {
     migrate_zookeeper_close(m->zookeeper);
-    tls_free(m->tls);
-    sasl_login_free(m->kerberos);
+    migrate_credentials_fini(&m->credentials);
     for (size_t i = 0; i < m->source_count; i++) {
         migrate_broker_fini(m->sources[i]);
     }
@@ -300,17 +296,11 @@ bool migration_update_guard(struct migration *m)
 
 static enum err decrypt(void *arg, struct slice text, struct buf *out, struct buf *why)
 {
-    static const char *const secrets[] = {"password.encoder.secret", "password.encoder.old.secret"};
     const struct migration *m = arg;
     enum err e = ERR_CONFIG;
     for (size_t i = 0; i < m->source_count && e != ERR_NONE; i++) {
-        for (size_t k = 0; k < ARRAY_LEN(secrets) && e != ERR_NONE; k++) {
-            const char *secret = settings_str(m->sources[i]->settings, secrets[k]);
-            if (secret != NULL) {
-                buf_reset(why);
-                e = encoded_password_decrypt(text, slice_str(secret), out, why);
-            }
-        }
+        enum err tried = migrate_decrypt(m->sources[i]->settings, text, out, why);
+        e = tried == ERR_CONFIG ? e : tried;
     }
     if (e == ERR_CONFIG) {
         buf_put_str(why, "give --broker or --zookeeper-config with a server.properties that has "

@@ -18,8 +18,8 @@ struct migration {
     /* This machine has no state of a migration under way, and the options name a ZooKeeper: the
      * migration is the one that guards it. */
     bool is_joining;
-    struct tls *tls;
-    struct sasl_login *kerberos;
+    bool is_rolling; /* the command is for a rolling migration */
+    struct migrate_credentials credentials;
     const char *connect; /* of the ZooKeeper, or NULL */
     struct migrate_zookeeper *zookeeper;
     struct migrate_tree tree;

@@ -291,6 +291,7 @@ static struct new_settings make(struct migration *m, bool writes)
     struct migrate_conversion conversion = {
         .jaas = jaas == NULL ? NULL : arena_str(&cli->arena, migration_path(cli, jaas)),
         .ignored = migration_ignored(m),
+        .is_rolling = m->is_rolling,
         .arena = &cli->arena,
         .findings = &m->findings};
     if (writes) {

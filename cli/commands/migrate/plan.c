@@ -9,6 +9,7 @@
 #include "cli/commands/migrate/running.h"
 #include "metadata/metadata.h"
 #include "store/store.h"
+#include "cli/commands/migrate/rolling/rolling.h"
 
 /* How much of each kind comes along. */
 struct row {
@@ -98,6 +99,11 @@ static const char *next_step(struct plan *plan)
     if (cli_has(m->cli, "online")) {
         return next_online(m);
     }
+    if (m->is_rolling) {
+        return plan->written.count > 0
+                   ? "start the controllers; then craft migrate replace, broker by broker"
+                   : "the same with --write and --controllers";
+    }
     if (plan->written.count > 0) {
         return "start the controllers; then craft migrate rehearse, and craft migrate run";
     }
@@ -183,6 +189,9 @@ static void check_stopped(struct plan *plan)
     for (size_t i = 0; i < m->broker_count; i++) {
         (void)running_adopt(m, &m->brokers[i], remote_broker_file(m, dir, m->brokers[i].id));
     }
+    if (m->is_rolling) {
+        rolling_check(m);
+    }
     plan->written = new_settings_make(m);
     migrate_find(
         &m->findings, MIGRATE_NOTE, slice_str("tools that connect to ZooKeeper"),
@@ -204,6 +213,8 @@ static void run_plan(struct cli *cli)
     cli_require(cli, cli->format != TABLE_TSV,
                 "--format tsv is not possible here, as this is no table; use json");
     migration_begin(cli, m);
+    cli_allow_one(cli, (const char *const[]){"rolling", "online", NULL});
+    m->is_rolling = cli_has(cli, "rolling");
     migration_read_brokers(m);
     migration_connect(m);
     migration_read(m);
@@ -219,6 +230,7 @@ static void run_plan(struct cli *cli)
 }
 
 static const struct args_option options[] = {
+    ARGS_FLAG("rolling", "off ZooKeeper broker by broker, with `craft migrate replace`"),
     ARGS_FLAG("online", "off ZooKeeper with no stop, by Apache Kafka's own migration: say what\n"
                         "that needs"),
     NEW_SETTINGS_OPTIONS,

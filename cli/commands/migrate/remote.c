@@ -272,15 +272,26 @@ void remote_reset(struct remote *remote)
 
 /* ---- the active controller ---- */
 
-enum err remote_decide(struct remote *remote, enum daemon_migrate_action action)
+enum err remote_order(struct remote *remote, enum daemon_migrate_action action, int32_t broker_id,
+                      const struct wire_migrate_response **out)
 {
     struct wire_migrate_request request = request_for(action);
-    const struct wire_migrate_response *response = NULL;
     enum err e = ERR_NOT_CONTROLLER;
     request.position = remote->token;
-    for (int i = 0; i < remote->count && e != ERR_NONE && e != ERR_INVALID_REQUEST; i++) {
-        e = call(remote, remote->controllers[i].id, request, &response);
+    request.broker_id = broker_id;
+    /* REQUEST_TIMED_OUT is the response of the active controller when ZooKeeper fails it. */
+    for (int i = 0; i < remote->count && e != ERR_NONE && e != ERR_INVALID_REQUEST &&
+                    e != ERR_REQUEST_TIMED_OUT;
+         i++) {
+        e = call(remote, remote->controllers[i].id, request, out);
     }
+    return e;
+}
+
+enum err remote_decide(struct remote *remote, enum daemon_migrate_action action)
+{
+    const struct wire_migrate_response *response = NULL;
+    enum err e = remote_order(remote, action, -1, &response);
     /* A log that is finalized, or that release aac41f76 has never closed, is open. */
     bool is_open = e == ERR_INVALID_REQUEST && response != NULL &&
                    response->stage != METADATA_STAGE_ROLLING_BACK;

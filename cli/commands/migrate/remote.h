@@ -73,6 +73,10 @@ void remote_reset(struct remote *remote);
 /* FINALIZE, ROLL_BACK or RESUME. ERR_INVALID_REQUEST: refused for good. */
 enum err remote_decide(struct remote *remote, enum daemon_migrate_action action) MUST_USE;
 
+/* The same with the response, which is also set with ERR_INVALID_REQUEST. */
+enum err remote_order(struct remote *remote, enum daemon_migrate_action action, int32_t broker_id,
+                      const struct wire_migrate_response **out) MUST_USE;
+
 /* If not, cli->why says what is missing. */
 bool remote_serves(struct remote *remote, int32_t broker_id);
 

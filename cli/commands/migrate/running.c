@@ -169,8 +169,10 @@ static void check_retention(struct migration *m, const struct settings *of_craft
 void running_compare(struct migration *m, const char *file, uint64_t *deleted_bytes)
 {
     struct cli *cli = m->cli;
-    struct migrate_conversion conversion = {
-        .ignored = migration_ignored(m), .arena = &cli->arena, .findings = &m->findings};
+    struct migrate_conversion conversion = {.is_rolling = m->is_rolling,
+                                            .ignored = migration_ignored(m),
+                                            .arena = &cli->arena,
+                                            .findings = &m->findings};
     struct migrate_broker of_craft;
     if (file == NULL) {
         check_retention(m, m->brokers[0].settings, deleted_bytes);

@@ -7,6 +7,7 @@
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/moved.h"
 #include "cli/commands/migrate/remote.h"
+#include "cli/commands/migrate/rolling/rolling.h"
 
 static const char *next_step(struct migration *m, const struct moved *moved, bool lacks_quorum)
 {
@@ -130,6 +131,11 @@ static void run_status(struct cli *cli)
     migration_begin(cli, &m);
     if (migration_names_zookeeper(cli)) {
         ask_zookeeper(&m);
+    }
+    if (rolling_has_begun(&m)) {
+        rolling_status(&m);
+        migration_end(&m);
+        return;
     }
     buf_printf(&out, "Migration in %s: %s\n", m.dir, migrate_stage_name(m.state.stage));
     if (m.state.stage != MIGRATE_NOT_BEGUN) {

@@ -71,7 +71,7 @@ START_TEST(refuses_versions_it_does_not_know)
                      ERR_UNSUPPORTED_VERSION);
     ck_assert_int_eq(wire_encode(m, 14, &request, &fx.out), ERR_UNSUPPORTED_VERSION);
     ck_assert_uint_eq(fx.out.len, 0);
-    ck_assert_ptr_null(wire_request(4));
+    ck_assert_ptr_null(wire_request(WIRE_API_OURS - 1));
     ck_assert_ptr_null(wire_response(-1));
     ck_assert_ptr_null(wire_api(INT16_MAX));
 }

@@ -99,8 +99,8 @@ START_TEST(every_api_has_its_messages)
         ck_assert_int_eq(wire_version_min(wire_request(key)), api->version_min);
         ck_assert_ptr_nonnull(strstr(wire_name(wire_response(key)), api->name));
     }
-    ck_assert_int_eq(WIRE_API_SLOTS - ours, 91);
-    static const int16_t unknown[] = {-32768, -1, 4, 7, WIRE_API_OURS, 32767};
+    ck_assert_int_eq(WIRE_API_SLOTS - ours, 95);
+    static const int16_t unknown[] = {-32768, -1, WIRE_API_OURS - 1, WIRE_API_OURS, 32767};
     for (size_t i = 0; i < ARRAY_LEN(unknown); i++) {
         ck_assert_int_eq(wire_api_slot(unknown[i]), -1);
         ck_assert_ptr_null(wire_api(unknown[i]));

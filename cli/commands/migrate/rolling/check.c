@@ -1,0 +1,48 @@
+/* What rules a rolling migration out: replication between the two kinds of broker is safe only if
+ * fetches and batches have leader epochs. */
+#include <stdlib.h>
+
+#include "cli/commands/migrate/rolling/rolling.h"
+
+#define OTHER_WAY "Raise it, or migrate all brokers at once with `craft migrate run`"
+
+/* Of a text such as "0.10.2-IV0". NULL is the release's own version. */
+static bool is_below(const char *version, long major, long minor)
+{
+    char *end = NULL;
+    long first = version == NULL ? 0 : strtol(version, &end, 10);
+    return end != NULL && *end == '.' &&
+           (first < major || (first == major && strtol(end + 1, NULL, 10) < minor));
+}
+
+static void check_format(struct migration *m, struct slice about, const char *version)
+{
+    if (is_below(version, 0, 11)) {
+        migrate_find(&m->findings, MIGRATE_STOP, about,
+                     "message format %s has no leader epochs. " OTHER_WAY, version);
+    }
+}
+
+void rolling_check(struct migration *m)
+{
+    for (size_t i = 0; i < m->broker_count; i++) {
+        const struct migrate_broker *broker = &m->brokers[i];
+        const char *protocol = settings_lines_get(&broker->lines, "inter.broker.protocol.version");
+        if (is_below(protocol, 2, 1)) {
+            migrate_find(
+                &m->findings, MIGRATE_STOP, slice_str(broker->file),
+                "with inter.broker.protocol.version=%s fetches have no leader epochs. " OTHER_WAY,
+                protocol);
+        }
+        check_format(m, slice_str(broker->file),
+                     settings_lines_get(&broker->lines, "log.message.format.version"));
+    }
+    const struct migrate_znode *topics = migrate_tree_at(&m->tree, "/config/topics");
+    for (const struct migrate_znode *z = migrate_first(topics); z != NULL; z = z->next) {
+        json_t *root = json_loadb((const char *)z->data.data, z->data.len, 0, NULL);
+        check_format(m, z->path,
+                     json_string_value(json_object_get(json_object_get(root, "config"),
+                                                       "message.format.version")));
+        json_decref(root);
+    }
+}

@@ -1,0 +1,127 @@
+/* The order of the steps: read, claim, then what the stage needs; see bridge.h. */
+#include "base/mem.h"
+#include "migrate/rolling/private.h"
+
+enum { CONFLICTS_MAX = 20, PROBLEMS_MAX = 20 };
+
+static void on_changed(void *arg, struct slice path)
+{
+    struct migrate_bridge *b = arg;
+    struct slice rest = bridge_behind(path, "/brokers/topics/");
+    rest = slice_is_null(rest) ? bridge_behind(path, "/config/topics/") : rest;
+    if (slice_is_null(rest)) {
+        b->changed_parts |= bridge_parts_at(path);
+    } else if (!b->all_changed && map_get(&b->changed_topics, bridge_first_name(rest)) == NULL) {
+        char *name = slice_dup_str(bridge_first_name(rest));
+        (void)map_put(&b->changed_topics, slice_str(name), name);
+    }
+}
+
+struct migrate_bridge *migrate_bridge_new(const struct migrate_bridge_options *options)
+{
+    struct migrate_bridge *b = MEM_NEW(struct migrate_bridge);
+    b->options = *options;
+    b->all_changed = true;
+    mirror_init(&b->mirror, on_changed, b);
+    return b;
+}
+
+void migrate_bridge_free(struct migrate_bridge *b)
+{
+    if (b == NULL) {
+        return;
+    }
+    mirror_fini(&b->mirror);
+    bridge_clear(&b->changed_topics);
+    bridge_clear(&b->broken_topics);
+    bridge_clear(&b->problems);
+    mem_free(b);
+}
+
+void migrate_bridge_sync(struct migrate_bridge *b)
+{
+    b->wants_sync = true;
+}
+
+static void watch_only(struct migrate_bridge *b, struct migrate_step *step)
+{
+    (void)step;
+    b->all_changed = true;
+    b->has_written_back = false;
+}
+
+void migrate_bridge_step(struct migrate_bridge *b, struct migrate_step *step)
+{
+    static void (*const stages[])(struct migrate_bridge *, struct migrate_step *) = {
+        [METADATA_STAGE_FOLLOWING] = bridge_follow,
+        [METADATA_STAGE_TAKING_OVER] = bridge_take_over,
+        [METADATA_STAGE_TAKEN_OVER] = watch_only,
+        [METADATA_STAGE_HANDING_BACK] = bridge_hand_back,
+        [METADATA_STAGE_HANDED_BACK] = bridge_follow,
+    };
+    ASSERT(metadata_is_rolling(step->image));
+    if (slice_is_null(metadata_migration_attempt(step->image))) {
+        step_add(step, metadata_attempt_record(
+                           arena_dup(&step->arena, slice_str(uuid_text(b->options.attempt).text))));
+        return;
+    }
+    if (b->conflicts >= CONFLICTS_MAX) {
+        b->conflicts = 0;
+        step->obstacle = "writes to ZooKeeper keep meeting conflicts";
+        return;
+    }
+    if (b->wants_sync) {
+        b->wants_sync = false;
+        migrate_calls_add(&step->calls, MIGRATE_CALL_SYNC, slice_str(""));
+    }
+    mirror_read(&b->mirror, &step->calls);
+    if (step->calls.count == 0 && bridge_claim(b, step)) {
+        stages[metadata_migration_stage(step->image)](b, step);
+    }
+}
+
+bool migrate_bridge_apply(struct migrate_bridge *b, const struct migrate_calls *calls)
+{
+    bool has_conflict = false;
+    mirror_apply(&b->mirror, calls);
+    if (calls->op_count == 0) {
+        return true;
+    }
+    for (size_t i = 0; i < calls->count; i++) {
+        has_conflict |= calls->items[i].has_failed;
+    }
+    if (b->on_success != NULL) {
+        *b->on_success = !has_conflict;
+    }
+    b->on_success = NULL;
+    b->conflicts = has_conflict ? b->conflicts + 1 : 0;
+    b->wants_sync = true;
+    return !has_conflict;
+}
+
+struct metadata_texts migrate_bridge_problems(const struct migrate_bridge *b,
+                                              const struct metadata_image *image,
+                                              struct arena *arena)
+{
+    const struct map *const notes[] = {&b->broken_topics, &b->problems};
+    struct slice *texts = ARENA_ARRAY(arena, PROBLEMS_MAX, struct slice);
+    size_t count = 0;
+    if (!metadata_follows_zookeeper(image)) {
+        const struct migrate_znode *kafka = bridge_running_kafka(b);
+        if (kafka != NULL && kafka->data.len > 0) { /* else it is not read yet */
+            texts[count++] = slice_str(
+                arena_printf(arena,
+                             "broker %.*s runs Apache Kafka after the takeover, and gives "
+                             "clients old metadata: stop it",
+                             SLICE_ARG(kafka->name)));
+        }
+        return (struct metadata_texts){texts, count};
+    }
+    for (size_t i = 0; i < ARRAY_LEN(notes); i++) {
+        size_t at = 0;
+        for (const char *text; count < PROBLEMS_MAX && (text = map_next(notes[i], &at)) != NULL;) {
+            texts[count++] = arena_dup(arena, slice_str(text));
+        }
+    }
+    return (struct metadata_texts){texts, count};
+}

@@ -1,0 +1,232 @@
+/* Topics, their settings and their partitions, from ZooKeeper into the log.
+ *
+ * Leader epochs are those of Kafka. Partition epochs are the log's own and rise with each change,
+ * because an assignment can change while the version of the state znode stays. */
+#include "metadata/record/body.h"
+#include "migrate/rolling/private.h"
+#include "migrate/tree/check.h"
+#include "migrate/tree/topic_ids.h"
+
+struct copying {
+    struct migrate_bridge *bridge;
+    struct migrate_step *step;
+    const struct metadata_image *brokers; /* with the registrations of this step */
+    struct reading *reading;
+    struct reading *settings; /* apart, since its findings do not break the topic */
+};
+
+/* ---- partitions ---- */
+
+/* Whoever ZooKeeper has in the ISR can be elected, so the leader must keep waiting for it. */
+static struct metadata_ids with_isr(const struct metadata_partition_record *p, struct arena *arena)
+{
+    int32_t *all = ARENA_ARRAY(arena, p->replicas.count + p->isr.count, int32_t);
+    size_t count = p->replicas.count;
+    memcpy(all, p->replicas.items, count * sizeof *all);
+    for (size_t i = 0; i < p->isr.count; i++) {
+        if (!metadata_ids_contain(p->replicas, p->isr.items[i])) {
+            all[count++] = p->isr.items[i];
+        }
+    }
+    return (struct metadata_ids){all, count};
+}
+
+/* MIGRATING says that Apache Kafka has written the log last (metadata/way_back.h). */
+static struct metadata_dirs directories(const struct copying *c, struct metadata_ids replicas,
+                                        const struct metadata_partition *old, bool has_state)
+{
+    struct uuid *dirs = ARENA_ARRAY(&c->step->arena, replicas.count, struct uuid);
+    for (size_t i = 0; i < replicas.count; i++) {
+        const struct metadata_broker *broker = metadata_broker(c->brokers, replicas.items[i]);
+        if (has_state && (broker == NULL || broker->is_migrating_zk_broker)) {
+            dirs[i] = METADATA_DIR_MIGRATING;
+        } else {
+            dirs[i] = old == NULL ? METADATA_DIR_UNASSIGNED
+                                  : metadata_directory_of(c->step->image, old, replicas.items[i]);
+        }
+    }
+    return (struct metadata_dirs){dirs, replicas.count};
+}
+
+static bool is_unchanged(const struct copying *c, const struct metadata_partition *old,
+                         const struct metadata_partition_record *p)
+{
+    struct uuid dirs[METADATA_REPLICAS_MAX];
+    struct metadata_partition_record known = metadata_partition_unpack(old);
+    for (size_t i = 0; i < known.replicas.count; i++) {
+        dirs[i] = metadata_directory(c->step->image, old, i);
+    }
+    known.directories = (struct metadata_dirs){dirs, known.replicas.count};
+    known.topic_id = p->topic_id;
+    known.partition_id = p->partition_id;
+    known.partition_epoch = p->partition_epoch;
+    return metadata_body_equal(METADATA_RECORD_PARTITION, &known, p);
+}
+
+/* A partition has no state before its first election, and while its topic is being removed. */
+static void copy_partition(const struct copying *c, struct slice topic,
+                           const struct metadata_partition *old, struct metadata_record record)
+{
+    struct metadata_partition_record *p = &record.partition;
+    bool has_state = reading_state_znode(c->reading->tree, topic, p->partition_id) != NULL;
+    if (!has_state && old != NULL) {
+        p->leader_epoch = old->leader_epoch;
+        p->isr = metadata_isr(old);
+    }
+    p->replicas = with_isr(p, &c->step->arena);
+    p->directories = directories(c, p->replicas, old, has_state);
+    p->partition_epoch = old == NULL ? 0 : old->partition_epoch + 1;
+    if (old == NULL || !is_unchanged(c, old, p)) {
+        step_add(c->step, record);
+    }
+}
+
+/* ---- topics ---- */
+
+static const struct migrate_znode *child_of(const struct copying *c, const char *path,
+                                            struct slice name)
+{
+    return migrate_tree_child(c->reading->tree, migrate_tree_at(c->reading->tree, path), name);
+}
+
+/* Settings that cannot be read stay as they were, since the defaults might delete records. */
+static void copy_settings(const struct copying *c, struct slice name, bool is_new)
+{
+    const struct migrate_znode *znode = child_of(c, "/config/topics", name);
+    if (znode != NULL) {
+        reading_settings_of_topic(c->settings, znode);
+    }
+    if (znode != NULL && c->settings->findings->stops == 0) {
+        bridge_copy_settings(
+            c->step,
+            is_new ? NULL : metadata_config_resource(c->step->image, METADATA_CONFIG_TOPIC, name),
+            metadata_config_resource(c->settings->image, METADATA_CONFIG_TOPIC, name));
+    }
+}
+
+/* Kafka's controller may still add an id to a new topic, but does so before it writes a state.
+ * Behind the guard it does neither. */
+static bool is_settled(const struct copying *c, const struct reading_topic *topic)
+{
+    return topic->stateless_count < topic->partition_count ||
+           !slice_is_null(migrate_guard(c->reading->tree, &c->step->arena));
+}
+
+static void add_records(const struct copying *c, struct slice name)
+{
+    const struct metadata_topic *old = metadata_topic_by_name(c->step->image, name);
+    const struct migrate_znode *znode = child_of(c, "/brokers/topics", name);
+    struct reading_topic topic = {.records = NULL};
+    if (znode != NULL && !reading_topic(c->reading, znode, &topic)) {
+        return;
+    }
+    if (old != NULL && (znode == NULL || !uuid_eq(old->id, topic.records[0].topic.topic_id))) {
+        step_add(c->step, (struct metadata_record){.type = METADATA_RECORD_REMOVE_TOPIC,
+                                                   .remove_topic = {old->id}});
+        old = NULL;
+    }
+    if (znode == NULL || (old == NULL && !is_settled(c, &topic))) {
+        return;
+    }
+    if (old == NULL) {
+        step_add(c->step, topic.records[0]);
+    } else if (topic.partition_count < old->partition_count) {
+        migrate_find(c->reading->findings, MIGRATE_STOP, znode->path, "it has lost partitions");
+    }
+    copy_settings(c, name, old == NULL);
+    if (old != NULL && migrate_has_topic_id(znode) &&
+        migrate_topic_id_is_of(c->step->image, old->id, znode)) {
+        migrate_find(c->settings->findings, MIGRATE_STOP, znode->path,
+                     "it has got a topic id since the migration began. Take all brokers back, and "
+                     "begin again");
+    }
+    for (int32_t i = 0; i < topic.partition_count; i++) {
+        copy_partition(c, name, old == NULL ? NULL : metadata_partition(old, i),
+                       topic.records[1 + i]);
+    }
+}
+
+/* One broken topic must not stop the others. */
+static void copy_topic(const struct copying *c, struct slice name)
+{
+    size_t first = c->step->count;
+    add_records(c, name);
+    metadata_image_unref(step_replay(c->step, first, c->reading->findings));
+    if (c->reading->findings->stops > 0) {
+        c->step->count = first;
+    }
+    bridge_note(&c->bridge->broken_topics, name, c->reading->findings);
+    bridge_note(&c->bridge->problems, name, c->settings->findings);
+    migrate_findings_fini(c->reading->findings);
+    migrate_findings_fini(c->settings->findings);
+}
+
+static void copy_all(const struct copying *c)
+{
+    bridge_clear(&c->bridge->broken_topics);
+    struct metadata_iter it = metadata_topics(c->step->image);
+    for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
+        if (child_of(c, "/brokers/topics", topic->name) == NULL) {
+            copy_topic(c, topic->name);
+        }
+    }
+    const struct migrate_znode *all = migrate_tree_at(c->reading->tree, "/brokers/topics");
+    for (const struct migrate_znode *z = migrate_first(all); z != NULL; z = z->next) {
+        copy_topic(c, z->name);
+    }
+}
+
+/* ---- what follows from the records ---- */
+
+/* A broker that has been down all along is still one to migrate, and to take out of ISRs. */
+static void register_absent(const struct copying *c, struct metadata_ids replicas,
+                            struct map *added)
+{
+    for (size_t i = 0; i < replicas.count; i++) {
+        int32_t id = replicas.items[i];
+        if (metadata_broker(c->brokers, id) == NULL &&
+            map_put(added, MAP_KEY(replicas.items[i]), added) == NULL) {
+            step_add(c->step, (struct metadata_record){
+                                  .type = METADATA_RECORD_REGISTER_BROKER,
+                                  .register_broker = {.broker_id = id,
+                                                      .is_migrating_zk_broker = true,
+                                                      .broker_epoch = c->step->next_offset,
+                                                      .fenced = true}});
+        }
+    }
+}
+
+static void add_consequences(const struct copying *c)
+{
+    struct map added = {0};
+    bool lacks_ids = false;
+    for (size_t i = 0; i < c->step->count; i++) {
+        const struct metadata_record *record = &c->step->records[i];
+        if (record->type == METADATA_RECORD_TOPIC) {
+            lacks_ids |= !migrate_has_topic_id(child_of(c, "/brokers/topics", record->topic.name));
+        } else if (record->type == METADATA_RECORD_PARTITION) {
+            register_absent(c, record->partition.replicas, &added);
+        }
+    }
+    if (lacks_ids && !metadata_has_private_topic_ids(c->step->image)) {
+        step_add(c->step, metadata_private_topic_ids_record());
+    }
+    map_fini(&added);
+}
+
+void bridge_copy_topics(struct migrate_bridge *b, struct migrate_step *step)
+{
+    struct copying c = {b, step, NULL, step_reading(step, b), step_reading(step, b)};
+    c.brokers = step_replay(step, 0, c.reading->findings);
+    ASSERT(c.brokers != NULL);
+    if (b->all_changed) {
+        copy_all(&c);
+    } else {
+        size_t at = 0;
+        for (const char *name; (name = map_next(&b->changed_topics, &at)) != NULL;) {
+            copy_topic(&c, slice_str(name));
+        }
+    }
+    add_consequences(&c);
+    metadata_image_unref(c.brokers);
+}

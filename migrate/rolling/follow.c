@@ -1,0 +1,186 @@
+/* The stages FOLLOWING, HANDED_BACK and TAKING_OVER; see bridge.h. */
+#include "migrate/rolling/private.h"
+#include "migrate/tree/back.h"
+#include "migrate/tree/check.h"
+
+/* A broker of Apache Kafka that wakes up after the takeover can still allocate blocks of 1,000. */
+enum { PRODUCER_IDS_SKIPPED = 10000000 };
+
+#define CONTROLLER "/controller"
+
+/* True: the log says already what the mirror says. */
+static bool copy(struct migrate_bridge *b, struct migrate_step *step)
+{
+    bridge_copy_brokers(b, step);
+    bridge_copy_topics(b, step);
+    bridge_copy_parts(b, step);
+    b->all_changed = false;
+    b->changed_parts = 0;
+    bridge_clear(&b->changed_topics);
+    return step->count == 0;
+}
+
+/* Our own, since the claim is held. */
+static bool has_guard(const struct migrate_bridge *b, struct migrate_step *step)
+{
+    return !slice_is_null(migrate_guard(&b->mirror.tree, &step->arena));
+}
+
+static const char *objection_to_takeover(const struct migrate_bridge *b, struct migrate_step *step)
+{
+    size_t at = 0;
+    if (b->broken_topics.count > 0) {
+        return arena_printf(&step->arena, "a topic cannot be copied: %s",
+                            (const char *)map_next(&b->broken_topics, &at));
+    }
+    bool is_alive =
+        bridge_running_kafka(b) != NULL || migrate_tree_at(&b->mirror.tree, CONTROLLER) != NULL;
+    return is_alive && !has_guard(b, step) ? "a broker of Apache Kafka is running" : NULL;
+}
+
+void migrate_bridge_check_take_over(const struct migrate_bridge *b, struct migrate_step *step)
+{
+    step->obstacle = objection_to_takeover(b, step);
+}
+
+/* ---- following ---- */
+
+/* Never earlier: an outage of Apache Kafka must not give the cluster to a canary. */
+static bool is_last_broker_left(const struct metadata_image *image)
+{
+    int kafka = 0;
+    int craft_up = 0;
+    struct metadata_iter it = metadata_brokers(image);
+    for (const struct metadata_broker *broker; (broker = metadata_broker_next(&it)) != NULL;) {
+        kafka += broker->is_migrating_zk_broker;
+        craft_up += !broker->is_migrating_zk_broker && !broker->fenced;
+    }
+    return kafka <= 1 && craft_up > 0;
+}
+
+void bridge_follow(struct migrate_bridge *b, struct migrate_step *step)
+{
+    if (!copy(b, step)) {
+        return;
+    }
+    if (has_guard(b, step)) {
+        step_begin_write(step, b, CONTROLLER);
+        migrate_calls_add_op(&step->calls,
+                             (struct migrate_op){MIGRATE_OP_DELETE, slice_str(CONTROLLER),
+                                                 SLICE_NULL, MIGRATE_ANY_VERSION});
+    } else if (metadata_migration_stage(step->image) == METADATA_STAGE_HANDED_BACK) {
+        if (metadata_kafka_controller(step->image) >= 0) {
+            step_add(step, metadata_stage_record(METADATA_STAGE_FOLLOWING));
+        }
+    } else if (is_last_broker_left(step->image) && objection_to_takeover(b, step) == NULL) {
+        step_add(step, metadata_stage_record(METADATA_STAGE_TAKING_OVER));
+    }
+}
+
+/* ---- taking over ---- */
+
+/* Earlier releases take the unknown stage for "finalized", and so leave the guard alone. */
+static void put_guard(struct migrate_bridge *b, struct migrate_step *step)
+{
+    struct arena *arena = &step->arena;
+    json_t *guard = json_pack(
+        "{s:i, s:i, s:s, s:s, s:s}", "version", 1, "brokerid", b->options.node_id, "timestamp",
+        arena_printf(arena, "%" PRId64, step->wall_ms), MIGRATE_GUARD_FIELD,
+        arena_str(arena, metadata_migration_attempt(step->image)), "craftStage", "rolling");
+    int32_t epoch = migrate_controller_epoch(&b->mirror.tree) + 1;
+    step_begin_write(step, b, CONTROLLER);
+    step_put(step, b, CONTROLLER, step_json(step, guard));
+    step_put(step, b, "/controller_epoch", slice_str(arena_printf(arena, "%" PRId32, epoch)));
+}
+
+/* The guard's epoch marks the znode as done. It also keeps the leader from taking the new version
+ * for that of its own write, as it would if the data were what it has tried to write. */
+static void fence_leader(const struct migrate_bridge *b, struct migrate_step *step,
+                         const struct migrate_znode *znode)
+{
+    int32_t epoch = migrate_controller_epoch(&b->mirror.tree);
+    json_t *state = doc_parse(znode);
+    if (json_integer_value(json_object_get(state, "controller_epoch")) != epoch) {
+        json_object_set_new(state, "controller_epoch", json_integer(epoch));
+        step_continue_write(step, b, znode->data.len);
+        step_put(step, b, arena_str(&step->arena, znode->path),
+                 step_json(step, json_incref(state)));
+    }
+    json_decref(state);
+}
+
+/* A fenced broker of craft counts too: Apache Kafka may have run in its place unseen. */
+static void fence_leaders(const struct migrate_bridge *b, struct migrate_step *step)
+{
+    struct metadata_iter brokers = metadata_brokers(step->image);
+    for (const struct metadata_broker *broker; (broker = metadata_broker_next(&brokers)) != NULL;) {
+        if (!broker->is_migrating_zk_broker && !broker->fenced) {
+            continue;
+        }
+        struct metadata_partition_iter it =
+            metadata_partition_set(step->image, METADATA_SET_BROKER(broker->id));
+        for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
+            if (p->leader == broker->id) {
+                fence_leader(b, step,
+                             reading_state_znode(&b->mirror.tree, it.topic->name, it.index));
+            }
+        }
+    }
+}
+
+struct metadata_record migrate_skip_producer_ids(const struct metadata_image *image)
+{
+    int64_t next_id = metadata_next_producer_id(image) + PRODUCER_IDS_SKIPPED;
+    return (struct metadata_record){.type = METADATA_RECORD_PRODUCER_IDS,
+                                    .producer_ids = {-1, -1, next_id}};
+}
+
+static void commit_takeover(const struct migrate_bridge *b, struct migrate_step *step)
+{
+    struct metadata_iter it = metadata_topics(step->image);
+    for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
+        if (bridge_is_being_deleted(b, topic->name)) {
+            step_add(step, (struct metadata_record){.type = METADATA_RECORD_REMOVE_TOPIC,
+                                                    .remove_topic = {topic->id}});
+        }
+    }
+    it = metadata_brokers(step->image);
+    for (const struct metadata_broker *broker; (broker = metadata_broker_next(&it)) != NULL;) {
+        if (broker->is_migrating_zk_broker && !broker->fenced) { /* it came behind the guard */
+            step_add(step,
+                     (struct metadata_record){
+                         .type = METADATA_RECORD_BROKER_REGISTRATION_CHANGE,
+                         .broker_registration_change = {
+                             .broker_id = broker->id, .broker_epoch = broker->epoch, .fenced = 1}});
+        }
+    }
+    step_add(step, migrate_skip_producer_ids(step->image));
+    step_add(step, metadata_stage_record(METADATA_STAGE_TAKEN_OVER));
+}
+
+/* Topics that never got a state were not copied so far. */
+static void include_stateless(struct migrate_bridge *b, const struct metadata_image *image)
+{
+    const struct migrate_znode *all = migrate_tree_at(&b->mirror.tree, "/brokers/topics");
+    for (const struct migrate_znode *z = migrate_first(all); z != NULL; z = z->next) {
+        b->all_changed |= metadata_topic_by_name(image, z->name) == NULL;
+    }
+}
+
+void bridge_take_over(struct migrate_bridge *b, struct migrate_step *step)
+{
+    include_stateless(b, step->image);
+    if (!copy(b, step)) {
+        return;
+    }
+    if (objection_to_takeover(b, step) != NULL) {
+        step_add(step, metadata_stage_record(METADATA_STAGE_FOLLOWING));
+    } else if (!has_guard(b, step)) {
+        put_guard(b, step);
+    } else {
+        fence_leaders(b, step);
+        if (step->calls.count == 0) {
+            commit_takeover(b, step);
+        }
+    }
+}

@@ -1,0 +1,98 @@
+/* The stage HANDING_BACK; see bridge.h. The guard stays until the next stage is committed, so this
+ * one can be repeated or given up at any point. */
+#include "migrate/rolling/private.h"
+#include "migrate/tree/back.h"
+#include "migrate/tree/check.h"
+#include "migrate/tree/topic_ids.h"
+#include "migrate/tree/limits.h"
+
+/* Every state with a leader is among them, and so gets the guard's epoch (KAFKA-20488). */
+static void find_changes(const struct migrate_bridge *b, struct migrate_step *step,
+                         struct migrate_changes *changes)
+{
+    const struct reading *r = step_reading(step, b);
+    struct metadata_image *before = migrate_image(r->tree, r->options, r->findings);
+    migrate_findings_fini(r->findings);
+    migrate_back(r->tree, before, step->image, changes, r->findings);
+    migrate_check_limits(changes, MIGRATE_JUTE_MAXBUFFER, r->findings);
+    if (r->findings->count > 0) {
+        const struct migrate_finding *f = &r->findings->items[0];
+        STEP_REFUSE(step, "ZooKeeper cannot take this, so undo or finish it first: %.*s: %.*s",
+                    SLICE_ARG(f->about), SLICE_ARG(f->text));
+    }
+    metadata_image_unref(before);
+}
+
+/* A running broker of Apache Kafka has old settings and ACLs, and would get no notifications. */
+static void check_zookeeper(const struct migrate_bridge *b, struct migrate_step *step)
+{
+    const struct migrate_znode *kafka = bridge_running_kafka(b);
+    if (slice_is_null(migrate_guard(&b->mirror.tree, &step->arena))) {
+        step->obstacle = "/controller in ZooKeeper was removed by hand, so Apache Kafka may have "
+                         "run beside craft";
+    } else if (kafka != NULL) {
+        STEP_REFUSE(step, "broker %.*s runs Apache Kafka: stop it", SLICE_ARG(kafka->name));
+    }
+}
+
+void migrate_bridge_check_hand_back(const struct migrate_bridge *b, struct migrate_step *step)
+{
+    struct migrate_changes changes = {.items = NULL};
+    find_changes(b, step, &changes);
+    migrate_changes_fini(&changes);
+    struct metadata_iter it = metadata_acls(step->image);
+    for (const struct metadata_stored_acl *stored; (stored = metadata_acl_next(&it)) != NULL;) {
+        bridge_check_acl(step, &stored->acl);
+    }
+    it = metadata_brokers(step->image);
+    for (const struct metadata_broker *broker; (broker = metadata_broker_next(&it)) != NULL;) {
+        if (!broker->fenced && bridge_broker_znode(b, broker->id) == NULL) {
+            STEP_REFUSE(step, "broker %" PRId32 " serves, but has no session at ZooKeeper",
+                        broker->id);
+        }
+    }
+    check_zookeeper(b, step);
+    if (!metadata_way_back_is_open(step->image)) {
+        step->obstacle = "the level of a feature was raised, so Apache Kafka cannot read the logs";
+    }
+}
+
+/* False: a topic is missing, and following would delete it. */
+static bool bind_topics(const struct migrate_bridge *b, struct migrate_step *step)
+{
+    const struct migrate_tree *tree = &b->mirror.tree;
+    struct metadata_iter it = metadata_topics(step->image);
+    for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
+        const struct migrate_znode *znode =
+            migrate_tree_child(tree, migrate_tree_at(tree, "/brokers/topics"), topic->name);
+        if (znode == NULL) {
+            step->count = 0;
+            return false;
+        }
+        if (!migrate_has_topic_id(znode) &&
+            !migrate_topic_id_is_of(step->image, topic->id, znode)) {
+            step_add(step, migrate_topic_binding(topic->id, znode, &step->arena));
+        }
+    }
+    return true;
+}
+
+void bridge_hand_back(struct migrate_bridge *b, struct migrate_step *step)
+{
+    struct migrate_changes changes = {.items = NULL};
+    check_zookeeper(b, step);
+    if (step->obstacle == NULL && b->has_written_back && bind_topics(b, step)) {
+        step_add(step, metadata_stage_record(METADATA_STAGE_HANDED_BACK));
+        return;
+    }
+    b->has_written_back = false;
+    if (step->obstacle == NULL) {
+        find_changes(b, step, &changes);
+    }
+    if (step->obstacle == NULL) {
+        step_begin_write(step, b, "/");
+        bridge_write_changes(b, step, &changes);
+        b->on_success = &b->has_written_back;
+    }
+    migrate_changes_fini(&changes);
+}

@@ -1,0 +1,81 @@
+/* See progress.h. */
+#include "migrate/rolling/progress.h"
+
+#include "metadata/way_back.h"
+
+#define BROKER struct wire_migrate_response_brokers
+
+static BROKER describe(const struct metadata_image *image, const struct metadata_broker *broker)
+{
+    BROKER out = {.broker_id = broker->id,
+                  .is_kafka = broker->is_migrating_zk_broker,
+                  .is_up = metadata_broker_is_active(broker)};
+    struct metadata_partition_iter it =
+        metadata_partition_set(image, METADATA_SET_BROKER(broker->id));
+    for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
+        bool is_in_sync = metadata_ids_contain(metadata_isr(p), broker->id);
+        out.replicas++;
+        out.out_of_sync += !is_in_sync || p->leader == METADATA_NO_LEADER;
+        out.needed_by += is_in_sync && p->isr_count < p->replica_count;
+        out.only_copies += p->replica_count == 1;
+    }
+    return out;
+}
+
+/* One that is down comes first, and Kafka's controller last, which spares its failovers. */
+static int rank_of(const BROKER *broker, int32_t controller_id)
+{
+    return !broker->is_up ? 0 : broker->broker_id != controller_id ? 1 : 2;
+}
+
+void migrate_progress(const struct metadata_image *image, struct arena *arena,
+                      struct wire_migrate_response *out)
+{
+    const BROKER *next = NULL;
+    int32_t controller_id = metadata_kafka_controller(image);
+    struct metadata_iter it = metadata_brokers(image);
+    out->brokers = ARENA_ARRAY(arena, metadata_broker_count(image) + 1, BROKER);
+    out->brokers_count = 0;
+    for (const struct metadata_broker *known; (known = metadata_broker_next(&it)) != NULL;) {
+        BROKER *broker = &out->brokers[out->brokers_count++];
+        *broker = describe(image, known);
+        if (broker->is_kafka &&
+            (next == NULL || rank_of(broker, controller_id) < rank_of(next, controller_id))) {
+            next = broker;
+        }
+    }
+    out->kafka_controller_id = controller_id;
+    out->next_broker_id = next == NULL ? -1 : next->broker_id;
+}
+
+const BROKER *migrate_progress_of(const struct wire_migrate_response *progress, int32_t broker_id)
+{
+    for (int32_t i = 0; i < progress->brokers_count; i++) {
+        if (progress->brokers[i].broker_id == broker_id) {
+            return &progress->brokers[i];
+        }
+    }
+    return NULL;
+}
+
+const char *migrate_progress_obstacle(const struct wire_migrate_response *progress,
+                                      int32_t broker_id, struct arena *arena)
+{
+    const BROKER *own = migrate_progress_of(progress, broker_id);
+    if (own == NULL || !own->is_up) {
+        return NULL;
+    }
+    if (own->is_kafka && progress->problems_count > 0) {
+        return arena_str(arena, progress->problems[0]);
+    }
+    for (int32_t i = 0; i < progress->brokers_count; i++) {
+        const BROKER *other = &progress->brokers[i];
+        if (!other->is_up && other->replicas > 0) {
+            return arena_printf(arena, "broker %" PRId32 " is down", other->broker_id);
+        }
+    }
+    return own->needed_by == 0
+               ? NULL
+               : arena_printf(arena, "%" PRId32 " of its partitions are under-replicated",
+                              own->needed_by);
+}

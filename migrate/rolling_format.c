@@ -1,0 +1,76 @@
+/* See rolling_format.h. */
+#include "migrate/rolling_format.h"
+
+#include "metadata/metadata.h"
+#include "metadata/way_back.h"
+#include "migrate/migrate.h"
+#include "migrate/rolling/claim.h"
+
+static enum err glance(const struct settings *settings, struct migrate_tree *tree, struct buf *why)
+{
+    struct migrate_credentials credentials = {.kerberos = NULL};
+    struct migrate_zookeeper *z = NULL;
+    enum err e = migrate_credentials_of_node(&credentials, settings, why);
+    e = e == ERR_NONE ? migrate_zookeeper_open(&credentials.options, &z, why) : e;
+    e = e == ERR_NONE ? migrate_zookeeper_glance(z, tree, why) : e;
+    migrate_zookeeper_close(z);
+    migrate_credentials_fini(&credentials);
+    return e;
+}
+
+static struct metadata_image *first_image(struct slice cluster_id,
+                                          const struct migrate_levels *levels)
+{
+    struct metadata_image *empty = metadata_image_new(cluster_id);
+    struct metadata_delta *delta = metadata_delta_begin(empty);
+    struct metadata_record stage = metadata_stage_record(METADATA_STAGE_FOLLOWING);
+    for (size_t i = 0; i <= levels->count; i++) {
+        enum err e = metadata_delta_replay(delta, MIGRATE_END_OFFSET - 1,
+                                           i < levels->count ? &levels->records[i] : &stage);
+        ASSERT(e == ERR_NONE);
+    }
+    metadata_delta_advance(delta, MIGRATE_END_OFFSET - 1, MIGRATE_EPOCH, 0);
+    metadata_image_unref(empty);
+    return metadata_delta_finish(delta);
+}
+
+static enum err format(struct daemon_format_options options, struct migrate_tree *tree,
+                       struct buf *why)
+{
+    struct migrate_findings findings = {.items = NULL};
+    struct migrate_levels levels;
+    struct slice wanted = slice_str(settings_str(options.settings, "craft.migration.cluster.id"));
+    int32_t id = settings_int(options.settings, "node.id");
+    TRY(glance(options.settings, tree, why));
+    options.cluster_id = migrate_cluster_id(tree, &tree->arena, &findings);
+    migrate_findings_fini(&findings);
+    if (slice_is_null(options.cluster_id) ||
+        (wanted.len > 0 && !slice_eq(wanted, options.cluster_id))) {
+        buf_put_str(why, "zookeeper.connect leads to no cluster of Apache Kafka, or not to that of "
+                         "craft.migration.cluster.id");
+        return ERR_CONFIG;
+    }
+    if (metadata_ids_contain(migrate_claim_read(tree, &tree->arena).controllers, id)) {
+        buf_printf(why,
+                   "controller %" PRId32
+                   " has had a metadata log in this migration, but its directory is empty. "
+                   "Mount its volume. To begin again, take all brokers back and run `craft migrate "
+                   "abandon`",
+                   id);
+        return ERR_CONFIG;
+    }
+    TRY(migrate_levels_read(options.settings, &levels, why));
+    struct metadata_image *image = first_image(options.cluster_id, &levels);
+    enum err e = migrate_copy(options, image, why);
+    metadata_image_unref(image);
+    return e;
+}
+
+enum err migrate_rolling_format(const struct store_fs *fs, const struct settings *settings,
+                                struct buf *why)
+{
+    struct migrate_tree tree = {.znodes = {0}};
+    enum err e = format((struct daemon_format_options){.fs = fs, .settings = settings}, &tree, why);
+    migrate_tree_fini(&tree);
+    return e;
+}

@@ -1,0 +1,38 @@
+/* A server's session at ZooKeeper. The client blocks, so it runs on a thread; everything here is
+ * called, and calls back, on the loop. The first batch connects. */
+#ifndef MIGRATE_SESSION_H
+#define MIGRATE_SESSION_H
+
+#include "metadata/settings/settings.h"
+#include "migrate/tree/calls.h"
+#include "net/net.h"
+
+struct migrate_session;
+
+struct migrate_session_options {
+    struct net_loop *loop;
+    const struct settings *settings; /* outlive the session */
+    const struct log *log;
+    /* The batch with its results; or at any time an empty one, of which only `fired` counts. */
+    void (*done)(void *arg, const struct migrate_calls *calls);
+    /* All watches are lost, and so is the batch, whose writes may still take effect. The next
+     * batch connects again after a pause. */
+    void (*failed)(void *arg, struct slice why);
+    void *arg;
+};
+
+/* Errors: CONFIG, IO, with a sentence in `why`. */
+enum err migrate_session_new(const struct migrate_session_options *options,
+                             struct migrate_session **out, struct buf *why) MUST_USE;
+
+/* One batch at a time. `take_calls` is left empty. */
+void migrate_session_send(struct migrate_session *s, struct migrate_calls *take_calls);
+
+/* Ends the session, and with it its ephemeral znodes. Nothing is called back until the next batch,
+ * which opens another. */
+void migrate_session_close(struct migrate_session *s);
+
+/* Closes it and waits for that, at worst until a silent server times out. NULL is allowed. */
+void migrate_session_free(struct migrate_session *s);
+
+#endif

@@ -1,0 +1,21 @@
+/* The id of a topic whose znode has none, as before Apache Kafka 2.8.
+ *
+ * It is derived from the transaction that created the znode, so a topic that is created again gets
+ * another. A topic that craft created, and wrote to ZooKeeper later, has its id already: a record
+ * in the metadata log then binds that id to the znode. */
+#ifndef MIGRATE_TREE_TOPIC_IDS_H
+#define MIGRATE_TREE_TOPIC_IDS_H
+
+#include "metadata/image/image.h"
+#include "migrate/tree/tree.h"
+
+struct uuid migrate_derived_topic_id(const struct migrate_znode *topic);
+
+/* Whether `id` is derived from that znode or bound to it. */
+bool migrate_topic_id_is_of(const struct metadata_image *image, struct uuid id,
+                            const struct migrate_znode *topic);
+
+struct metadata_record migrate_topic_binding(struct uuid id, const struct migrate_znode *topic,
+                                             struct arena *arena);
+
+#endif

@@ -1,0 +1,96 @@
+"""A site (kafka_site.py) that migrates broker by broker, by the lines of its manual."""
+from __future__ import annotations
+
+import glob
+import hashlib
+import re
+from typing import Any
+
+from confluent_kafka.admin import AdminClient
+
+from four_commands import follow, line
+from kafka_site import Site
+from on_zookeeper import CHROOT
+
+from lib import BIN, wait_for  # isort: skip (kafka_site.py finds it)
+from namespaces import Machine, Unit  # isort: skip
+
+PAGE = "docs/migrate-rolling.md"
+BALANCE = "leader.imbalance.check.interval.seconds"  # a broker of craft would warn of it
+SETTINGS = {
+    "group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 3,
+    "transaction.state.log.num.partitions": 3, "default.replication.factor": 3,
+    # So that each broker soon leads and coordinates again.
+    BALANCE: 2, "leader.imbalance.per.broker.percentage": 0}
+
+
+class RollingSite(Site):
+    def __init__(self, name: str, release: str, secured: bool = False) -> None:
+        super().__init__(name, release, secured, settings=SETTINGS)
+
+    # ---- the commands ----
+    def migrate(self, machine: Machine, verb: str) -> None:
+        more = f"--ignore {BALANCE}" if verb == "replace" else ""
+        status = follow(machine, f"timeout 600 {line(f'craft migrate {verb}', PAGE)} {more}")
+        assert status == 0, f"{verb}: exit {status}; see {machine.dir}.commands.log"
+
+    def refusal(self, verb: str) -> str:
+        return self.machines[0].shell(f"craft migrate {verb} --broker $SERVER", status=1)
+
+    def prepare(self) -> None:
+        for machine in self.machines:
+            self.migrate(machine, "plan")
+            machine.shell(f"sed -i /{BALANCE}/d /etc/craft/broker-*")
+            self.controller(machine).start()
+        with self.zookeeper() as client:
+            wait_for(lambda: client.exists(f"{CHROOT}/craft_rolling"), 120, "the claim")
+        wait_for(lambda: "which is safe now" in self.status(), 120, "the first copy")
+
+    def status(self) -> str:
+        return self.machines[0].shell(line("craft migrate status", PAGE))
+
+    def wait_for_stage(self, stage: str) -> None:
+        wait_for(lambda: f"Rolling migration: {stage}\n" in self.status(), 120, stage)
+
+    def found_in_status(self, pattern: str) -> Machine:
+        found = wait_for(lambda: re.search(pattern, self.status(), re.M), 120, pattern)
+        return self.machines[int(found[1]) - 1]
+
+    def next_machine(self) -> Machine:
+        return self.found_in_status(r"replace on broker (\d)")
+
+    def kafka_controller(self) -> Machine:
+        return self.found_in_status(r"^(\d) +Apache Kafka +controller")
+
+    # ---- the machines ----
+    def controller(self, machine: Machine) -> Unit:
+        return machine.units[f"craft-controller@{3000 + machine.number}"]
+
+    def broker(self, machine: Machine) -> Unit:
+        return machine.units[f"craft-broker@{machine.number}"]
+
+    def through(self, machine: Machine, *words: str, typed: str = "") -> str:
+        return self.output([f"{BIN}/craft", *words, "--bootstrap-server", f"{machine.address}:9092",
+                            "--timeout", "60", *self.client_words], typed)
+
+    def topics(self) -> Any:
+        return AdminClient({"bootstrap.servers": self.bootstrap, "log_level": 0,
+                            **self.login}).list_topics(timeout=10).topics
+
+    def wait_for_preferred_leaders(self) -> None:
+        wait_for(lambda: all(p.leader == p.replicas[0] for topic in self.topics().values()
+                             for p in topic.partitions.values()), 120, "preferred leaders")
+
+    def check_replicas(self, topic: str) -> None:
+        """All replicas have the same bytes, and no log was renamed as stray."""
+        def digest(machine: Machine) -> str:
+            total = hashlib.sha256()
+            for path in sorted(glob.glob(machine.path(f"/var/lib/kafka/{topic}-?/*.log"))):
+                with open(path, "rb") as file:
+                    total.update(file.read())
+            return total.hexdigest()
+        wait_for(lambda: len(set(map(digest, self.machines))) == 1, 60, f"equal logs of {topic}")
+        assert digest(self.machines[0]) != hashlib.sha256().hexdigest()
+        strays = [path for machine in self.machines
+                  for path in glob.glob(machine.path("/var/lib/kafka/__craft_strays-0/*"))]
+        assert not strays, strays

@@ -1,0 +1,366 @@
+/* The bridge of a rolling migration, case by case; test_bridge_sim.c has its interleavings. */
+#include "tests/lib/zookeeper_model.h"
+#include "tests/unit/unit.h"
+
+#include "metadata/metadata.h"
+#include "migrate/rolling/claim.h"
+#include "migrate/rolling/progress.h"
+
+#define TOPIC "/brokers/topics/t"
+#define STATE TOPIC "/partitions/0/state"
+#define ACL \
+    "{'version':1,'acls':[{'principal':'User:a','permissionType':'Allow','operation':'Read','" \
+    "host':'*'}]}"
+
+static struct zookeeper_model zk;
+static struct metadata_image *image;
+static struct migrate_bridge *bridge;
+static struct migrate_step step;
+
+static void append(const struct metadata_record *records, size_t count)
+{
+    struct metadata_image *next = model_replay(image, records, count);
+    ck_assert_ptr_nonnull(next);
+    metadata_image_unref(image);
+    image = next;
+}
+
+static bool make_calls(void)
+{
+    for (size_t i = 0; i < step.calls.count; i++) {
+        model_call(&zk, 0, &step.calls, i);
+    }
+    return migrate_bridge_apply(bridge, &step.calls);
+}
+
+/* Until the bridge is idle or has an obstacle. */
+static void run(void)
+{
+    migrate_bridge_sync(bridge);
+    for (int i = 0;; i++) {
+        ck_assert_int_lt(i, 200);
+        migrate_step_fini(&step);
+        step =
+            (struct migrate_step){.image = image, .next_offset = metadata_image_offset(image) + 1};
+        migrate_bridge_step(bridge, &step);
+        if (step.count + step.calls.count == 0) {
+            return;
+        }
+        (void)make_calls();
+        append(step.records, step.count);
+    }
+}
+
+static void put_state(const char *path, int leader, int epoch, const char *isr)
+{
+    model_put(&zk, path,
+              "{'version':1,'controller_epoch':1,'leader':%d,'leader_epoch':%d,'isr':[%s]}", leader,
+              epoch, isr);
+}
+
+/* Three brokers of Apache Kafka, of which the first is the controller, and one partition. */
+static void begin(void)
+{
+    model_init(&zk);
+    for (int id = 1; id <= 3; id++) {
+        model_register(&zk, id, UUID_ZERO);
+    }
+    model_put(&zk, "/controller", "{'brokerid':1}");
+    model_put(&zk, "/config/topics/t", "{'version':1,'config':{'retention.ms':'-1'}}");
+    model_put(&zk, TOPIC, "{'version':1,'partitions':{'0':[1,2,3]}}");
+    put_state(STATE, 1, 5, "1,2,3");
+    image = model_first_image();
+    bridge = migrate_bridge_new(&(struct migrate_bridge_options){
+        .node_id = 3001, .epoch = 1, .attempt = {7, 7}, .deletes_topics = true});
+    run();
+}
+
+static const struct metadata_topic *topic(const char *name)
+{
+    return metadata_topic_by_name(image, slice_str(name));
+}
+
+static const struct metadata_partition *partition(void)
+{
+    return metadata_partition(topic("t"), 0);
+}
+
+static struct slice setting(const char *name)
+{
+    return metadata_config_get(image, METADATA_CONFIG_TOPIC, slice_str("t"), slice_str(name));
+}
+
+static void expect_obstacle(const char *text)
+{
+    ck_assert_msg(step.obstacle != NULL && strstr(step.obstacle, text) != NULL,
+                  "not \"%s\", but %s", text, step.obstacle == NULL ? "none" : step.obstacle);
+}
+
+static size_t problem_count(void)
+{
+    return migrate_bridge_problems(bridge, image, &zk.arena).count;
+}
+
+static void stop(int id)
+{
+    model_remove(&zk, model_broker_path(&zk, id));
+    if (id == 1) {
+        model_remove(&zk, "/controller");
+    }
+    run();
+}
+
+static void replace(int id)
+{
+    struct uuid process = {1000, (uint64_t)id};
+    stop(id);
+    append(&(struct metadata_record){.type = METADATA_RECORD_REGISTER_BROKER,
+                                     .register_broker = {.broker_id = id,
+                                                         .incarnation_id = process,
+                                                         .broker_epoch = step.next_offset,
+                                                         .fenced = true}},
+           1);
+    model_register(&zk, id, process);
+    run();
+}
+
+static enum err submit(struct metadata_record record)
+{
+    return migrate_bridge_write(bridge, &step, &record, 1);
+}
+
+static struct metadata_record acl_on(int8_t type, int8_t pattern, const char *name)
+{
+    struct metadata_acl acl = {type,
+                               pattern,
+                               METADATA_OPERATION_WRITE,
+                               METADATA_PERMISSION_DENY,
+                               slice_str(name),
+                               slice_str("User:e"),
+                               slice_str("*")};
+    return (struct metadata_record){.type = METADATA_RECORD_ACCESS_CONTROL_ENTRY,
+                                    .access_control_entry = {{9, 9}, acl}};
+}
+
+static struct metadata_record config_of(int8_t type, const char *resource, const char *name)
+{
+    return (struct metadata_record){
+        .type = METADATA_RECORD_CONFIG,
+        .config = {type, slice_str(resource), slice_str(name), slice_str("77")}};
+}
+
+START_TEST(a_foreign_or_emptied_zookeeper_deletes_nothing)
+{
+    begin();
+    model_remove(&zk, TOPIC);
+    model_remove(&zk, MIGRATE_CLAIM_PATH);
+    run();
+    expect_obstacle("is gone");
+    model_put(&zk, MIGRATE_CLAIM_PATH, "{'version':1,'attempt':'x','epoch':0,'controllers':[]}");
+    run();
+    expect_obstacle("other controllers");
+    model_put(&zk, "/controller", "{'craftMigration':'x'}");
+    run();
+    expect_obstacle("another migration");
+    model_remove(&zk, "/cluster");
+    run();
+    expect_obstacle("/cluster/id");
+    ck_assert_ptr_nonnull(topic("t"));
+}
+END_TEST
+
+START_TEST(broken_znodes_stop_nothing_else_and_open_nothing)
+{
+    begin();
+    model_put(&zk, "/config/topics/t", "{");
+    model_put(&zk, "/brokers/topics/bad", "{'version':1,'partitions':{'0':[1,1]}}");
+    put_state("/brokers/topics/bad/partitions/0/state", 1, 0, "1");
+    model_put(&zk, "/kafka-acl/Topic/t", "[]");
+    model_put(&zk, "/brokers/ids/x", "{'version':4,'endpoints':[]}");
+    put_state(STATE, 2, 6, "2,3");
+    run();
+    ck_assert_int_eq(partition()->leader, 2);
+    ck_assert(slice_eq_str(setting("retention.ms"), "-1"));
+    struct metadata_iter acls = metadata_acls(image);
+    ck_assert_int_eq(metadata_acl_next(&acls)->acl.permission, METADATA_PERMISSION_DENY);
+    ck_assert_uint_eq(problem_count(), 4);
+    migrate_bridge_check_take_over(bridge, &step);
+    expect_obstacle("cannot be copied");
+
+    model_put(&zk, "/config/topics/t", "{'version':1,'config':{}}");
+    model_remove(&zk, "/brokers/topics/bad");
+    model_remove(&zk, "/brokers/ids/x");
+    model_remove(&zk, "/kafka-acl");
+    run();
+    ck_assert_uint_eq(problem_count() + metadata_acl_count(image), 0);
+    ck_assert(slice_is_null(setting("retention.ms")));
+}
+END_TEST
+
+START_TEST(users_quotas_acls_and_tokens_come_and_go)
+{
+    begin();
+    model_put(&zk, "/kafka-acl-extended/prefixed/Group/g", ACL);
+    model_put(&zk, "/config/users/a%40b",
+              "{'version':1,'config':{'producer_byte_rate':'5','SCRAM-SHA-256':'salt=c2FsdA==,"
+              "stored_key=a2V5,server_key=a2V5,iterations=4096'}}");
+    model_put(&zk, "/config/brokers/<default>", "{'version':1,'config':{'log.retention.ms':'5'}}");
+    model_put(&zk, "/delegation_token/tokens/T",
+              "{'version':1,'owner':'User:a','renewers':[],'issueTimestamp':1,'maxTimestamp':2,'"
+              "expiryTimestamp':2,'tokenId':'T'}");
+    for (int count = 1; count >= 0; count--) {
+        run();
+        ck_assert_uint_eq(metadata_acl_count(image), (size_t)count);
+        ck_assert_uint_eq(metadata_quota_count(image), (size_t)count);
+        ck_assert_uint_eq(metadata_token_count(image), (size_t)count);
+        ck_assert_int_eq(metadata_scram(image, slice_str("a@b"), METADATA_SCRAM_SHA_256) != NULL,
+                         count);
+        ck_assert_int_eq(
+            metadata_config_resource(image, METADATA_CONFIG_BROKER, slice_str("")) != NULL, count);
+        model_remove(&zk, "/kafka-acl-extended");
+        model_remove(&zk, "/config/users");
+        model_remove(&zk, "/config/brokers");
+        model_remove(&zk, "/delegation_token");
+    }
+    ck_assert(slice_eq_str(setting("retention.ms"), "-1"));
+}
+END_TEST
+
+START_TEST(an_assignment_changes_without_the_state)
+{
+    begin();
+    model_put(&zk, TOPIC, "{'version':1,'partitions':{'0':[1,2,4],'1':[4]}}");
+    run();
+    ck_assert_int_eq(partition()->partition_epoch, 1);
+    ck_assert_int_eq(partition()->replica_count, 4); /* broker 3 is still in the ISR */
+    ck_assert_int_eq(metadata_partition(topic("t"), 1)->leader, METADATA_NO_LEADER);
+    ck_assert(metadata_broker(image, 4)->fenced);
+    put_state(STATE, 1, 6, "1,2");
+    stop(3);
+    ck_assert_int_eq(partition()->replica_count, 3);
+    ck_assert_ptr_null(metadata_broker(image, 3));
+}
+END_TEST
+
+START_TEST(a_topic_keeps_its_id_until_its_znode_is_another)
+{
+    begin();
+    struct uuid id = topic("t")->id;
+    ck_assert(metadata_has_private_topic_ids(image));
+    model_put(&zk, "/admin/delete_topics/t", "%s", "");
+    model_put(&zk, TOPIC,
+              "{'version':3,'topic_id':'Qs7EXfAMRZ-7V9JqZzPHOA','partitions':{'0':[1,2,3]}}");
+    run();
+    ck_assert(uuid_eq(topic("t")->id, id));
+    ck_assert_uint_eq(problem_count(), 1);
+    model_remove(&zk, TOPIC);
+    model_put(&zk, TOPIC, "{'version':1,'partitions':{'0':[1]}}");
+    put_state(STATE, 1, 0, "1");
+    run();
+    ck_assert(!uuid_eq(topic("t")->id, id));
+    ck_assert(slice_eq_str(setting("retention.ms"), "-1"));
+}
+END_TEST
+
+START_TEST(a_write_keeps_a_concurrent_one_and_notifies)
+{
+    begin();
+    for (int attempt = 0; attempt < 2; attempt++) {
+        ck_assert_int_eq(submit(config_of(METADATA_CONFIG_TOPIC, "t", "segment.ms")), ERR_NONE);
+        if (attempt == 0) {
+            model_put(&zk, "/config/topics/t", "{'version':1,'config':{'flush.ms':'1'}}");
+        }
+        ck_assert_int_eq(make_calls(), attempt);
+        run();
+    }
+    ck_assert(slice_eq_str(setting("segment.ms"), "77") && slice_eq_str(setting("flush.ms"), "1"));
+    unit_says(&zk.notifications, "config_change_ {\"version\":2,\"entity_path\":\"topics/t\"}");
+    ck_assert_int_eq(
+        submit(acl_on(METADATA_RESOURCE_TRANSACTIONAL_ID, METADATA_PATTERN_LITERAL, "x")),
+        ERR_NONE);
+    ck_assert(make_calls());
+    unit_says(&zk.notifications, "/kafka-acl-changes/acl_changes_ TransactionalId:x\n");
+    unit_says(&zk.notifications, "/kafka-acl-changes/acl_changes_ TRANSACTIONAL_ID:x\n");
+}
+END_TEST
+
+START_TEST(what_zookeeper_cannot_hold_is_refused)
+{
+    const struct metadata_record records[] = {
+        acl_on(METADATA_RESOURCE_GROUP, METADATA_PATTERN_LITERAL, "a/b"),
+        config_of(METADATA_CONFIG_BROKER, "1", "listener.name.in.ssl.key.password"),
+        config_of(METADATA_CONFIG_GROUP, "g", "consumer.session.timeout.ms")};
+    begin();
+    for (size_t i = 0; i < ARRAY_LEN(records); i++) {
+        ck_assert_int_eq(submit(records[i]), ERR_POLICY_VIOLATION);
+        ck_assert_uint_eq(step.calls.count, 0);
+        run();
+    }
+    model_put(&zk, "/brokers/topics/new", "{'version':1,'partitions':{'0':[1]}}");
+    run();
+    ck_assert_int_eq(submit((struct metadata_record){.type = METADATA_RECORD_TOPIC,
+                                                     .topic = {slice_str("new"), {8, 8}}}),
+                     ERR_TOPIC_ALREADY_EXISTS);
+}
+END_TEST
+
+START_TEST(a_new_process_waits_for_the_election)
+{
+    begin();
+    migrate_bridge_check_start(bridge, &step, 1);
+    expect_obstacle("has a session");
+    stop(1);
+    migrate_bridge_check_start(bridge, &step, 1);
+    expect_obstacle("another leader of t-0");
+    put_state(STATE, 2, 6, "2,3");
+    run();
+    migrate_bridge_check_start(bridge, &step, 1);
+    ck_assert_ptr_null(step.obstacle);
+}
+END_TEST
+
+START_TEST(only_the_last_broker_starts_the_takeover)
+{
+    begin();
+    model_put(&zk, "/brokers/topics/stateless", "{'version':1,'partitions':{'0':[1]}}");
+    model_put(&zk, "/admin/delete_topics/t", "%s", "");
+    replace(3);
+    stop(2);
+    stop(1);
+    ck_assert_int_eq(metadata_migration_stage(image), METADATA_STAGE_FOLLOWING);
+    replace(2);
+    ck_assert_int_eq(metadata_migration_stage(image), METADATA_STAGE_TAKEN_OVER);
+    ck_assert(topic("t") == NULL && topic("stateless") != NULL);
+    model_register(&zk, 1, UUID_ZERO);
+    run();
+    ck_assert_uint_eq(problem_count(), 1);
+    migrate_bridge_check_hand_back(bridge, &step);
+    expect_obstacle("broker 1 runs Apache Kafka");
+}
+END_TEST
+
+START_TEST(the_next_broker_waits_for_full_isrs)
+{
+    struct wire_migrate_response progress = {.stage = 0};
+    begin();
+    put_state(STATE, 1, 5, "1,2");
+    run();
+    migrate_progress(image, &zk.arena, &progress);
+    ck_assert_int_eq(progress.next_broker_id, 2);
+    ck_assert_str_eq(migrate_progress_obstacle(&progress, 2, &zk.arena),
+                     "1 of its partitions are under-replicated");
+    ck_assert_ptr_null(migrate_progress_obstacle(&progress, 3, &zk.arena));
+    stop(3);
+    migrate_progress(image, &zk.arena, &progress);
+    ck_assert_int_eq(progress.next_broker_id, 3);
+    ck_assert_str_eq(migrate_progress_obstacle(&progress, 2, &zk.arena), "broker 3 is down");
+}
+END_TEST
+
+UNIT_MAIN("bridge", a_foreign_or_emptied_zookeeper_deletes_nothing,
+          broken_znodes_stop_nothing_else_and_open_nothing,
+          users_quotas_acls_and_tokens_come_and_go, an_assignment_changes_without_the_state,
+          a_topic_keeps_its_id_until_its_znode_is_another,
+          a_write_keeps_a_concurrent_one_and_notifies, what_zookeeper_cannot_hold_is_refused,
+          a_new_process_waits_for_the_election, only_the_last_broker_starts_the_takeover,
+          the_next_broker_waits_for_full_isrs)
