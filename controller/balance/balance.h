@@ -8,13 +8,15 @@
  * makes a plan if one is due, and begins the plan's next moves. A plan has the first of these goals
  * for which anything can move:
  *
- *     repair    replace the replicas of dead brokers, in as many racks as before
+ *     repair    replace the replicas of dead brokers and failed disks, in as many racks as before
  *     relieve   bring disks that are craft.balancer.disk.percent full 5 points below that
  *     even      as `craft rebalance`, but bytes only when brokers differ by a tenth of a disk
  *
- * Moves do not oscillate. A plan is carried out whole, unless a broker comes or goes or a more
- * urgent goal appears, and the planner finds no move in a cluster that is as it planned. No plan
- * fills a disk beyond 10 points below the limit, so no move makes a relief necessary.
+ * Only evening out needs a healthy cluster.
+ *
+ * Moves do not oscillate. A plan is carried out whole, unless its reason or its targets go or a
+ * more urgent goal appears, and the planner finds no move in a cluster that is as it planned. No
+ * plan fills a disk beyond 10 points below the limit, so no move makes a relief necessary.
  *
  * The only durable state is the marks of running moves (metadata/moves.h) and the time at which
  * each broker was fenced (metadata_broker.since, which no other decision uses). Reports and the
@@ -65,7 +67,7 @@ enum balance_state {
     BALANCE_BALANCED,
     BALANCE_MOVING,
     BALANCE_PENDING, /* until the next plan */
-    /* No move begins; in the order in which they are checked. */
+    /* Nothing is evened out; in the order in which they are checked. */
     BALANCE_MIGRATION,
     BALANCE_KAFKA,
     BALANCE_RESTART,
@@ -113,6 +115,7 @@ struct balance {
     int64_t planned_ms;
     bool is_planned; /* `planned_ms` counts */
     bool found_nothing;
+    enum balance_goal need; /* the most urgent one of the last round */
 };
 
 void balance_fini(struct balance *b);

@@ -80,12 +80,13 @@ static bool check_restarts(const struct balance_survey *s, struct balance_status
     return true;
 }
 
-static bool check_many_down(const struct balance_survey *s, struct balance_status *status)
+static bool check_many_down(const struct balance_survey *s, bool only_dead,
+                            struct balance_status *status)
 {
     size_t down = 0;
     size_t all = 0;
     for (size_t i = 0; i < s->broker_count; i++) {
-        down += s->brokers[i].is_down;
+        down += only_dead ? s->brokers[i].is_dead : s->brokers[i].is_down;
         all += s->brokers[i].is_down || !s->brokers[i].registration->fenced;
     }
     if (down > 1 && down * MANY_PART > all) {
@@ -131,32 +132,60 @@ static bool check_sizes(const struct balance_survey *s, struct balance_status *s
     return true;
 }
 
+bool balance_check_cluster(const struct balance_survey *s, struct balance_status *status)
+{
+    return check_migration(s, status) && check_many_down(s, true, status);
+}
+
 bool balance_check_brokers(const struct balance_survey *s, struct balance_status *status)
 {
-    return check_migration(s, status) && check_restarts(s, status) && check_many_down(s, status) &&
+    return check_restarts(s, status) && check_many_down(s, false, status) &&
            check_down(s, status) && check_sizes(s, status);
 }
 
 /* ---- partitions ---- */
 
-bool balance_has_dead_replica(const struct balance_survey *s, const struct metadata_partition *p)
+bool balance_has_lost_replica(const struct balance_survey *s, const struct metadata_partition *p)
 {
     struct metadata_ids replicas = metadata_replicas(p);
     for (size_t i = 0; i < replicas.count; i++) {
-        if (balance_is_dead(s, replicas.items[i])) {
+        if (balance_is_lost(s, p, replicas.items[i]) &&
+            !metadata_ids_contain(metadata_adding_replicas(p), replicas.items[i])) {
             return true;
         }
     }
     return false;
 }
 
+enum balance_goal balance_need(const struct balance_survey *s, struct balance_partition *lost)
+{
+    *lost = (struct balance_partition){0};
+    struct metadata_iter it = metadata_topics(s->in->image);
+    for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            const struct metadata_partition *p = metadata_partition(topic, i);
+            bool is_whole = p->leader != METADATA_NO_LEADER && p->isr_count == p->replica_count;
+            if (!is_whole && balance_has_lost_replica(s, p)) {
+                *lost = (struct balance_partition){topic, i, p};
+                return BALANCE_REPAIR;
+            }
+        }
+    }
+    for (size_t i = 0; i < s->broker_count; i++) {
+        if (balance_excess_bytes(s, &s->brokers[i]) > 0) {
+            return BALANCE_RELIEVE;
+        }
+    }
+    return BALANCE_EVEN;
+}
+
 static bool check_partition(const struct balance_survey *s, struct balance_partition p,
-                            struct balance_partition *lacking, struct balance_status *status)
+                            bool *is_whole, struct balance_status *status)
 {
     struct metadata_ids replicas = metadata_replicas(p.state);
     if (p.state->leader == METADATA_NO_LEADER) {
-        *lacking = p;
-        return balance_has_dead_replica(s, p.state) ||
+        *is_whole = false;
+        return balance_has_lost_replica(s, p.state) ||
                balance_set_status(status, BALANCE_OFFLINE, "%.*s-%" PRId32 " has no leader",
                                   SLICE_ARG(p.topic->name), p.index);
     }
@@ -166,25 +195,25 @@ static bool check_partition(const struct balance_survey *s, struct balance_parti
             metadata_ids_contain(metadata_adding_replicas(p.state), id)) {
             continue;
         }
-        if (!balance_is_dead(s, id) && balance_full_disk(s, p, id) == NULL) {
+        if (!balance_is_lost(s, p.state, id) && balance_full_disk(s, p, id) == NULL) {
             return balance_set_status(status, BALANCE_UNDER_REPLICATED,
                                       "%.*s-%" PRId32 " is not in sync on broker %" PRId32,
                                       SLICE_ARG(p.topic->name), p.index, id);
         }
-        *lacking = p;
+        *is_whole = false;
     }
     return true;
 }
 
-bool balance_check_partitions(const struct balance_survey *s, struct balance_partition *lacking,
+bool balance_check_partitions(const struct balance_survey *s, bool *is_whole,
                               struct balance_status *status)
 {
-    *lacking = (struct balance_partition){0};
+    *is_whole = true;
     struct metadata_iter it = metadata_topics(s->in->image);
     for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
         for (int32_t i = 0; i < topic->partition_count; i++) {
             struct balance_partition p = {topic, i, metadata_partition(topic, i)};
-            if (!check_partition(s, p, lacking, status)) {
+            if (!check_partition(s, p, is_whole, status)) {
                 return false;
             }
         }
@@ -217,18 +246,18 @@ static bool check_space(const struct balance_survey *s, struct balance_status *s
     return true;
 }
 
-void balance_explain_idle(const struct balance_survey *s, struct balance_partition lacking,
+void balance_explain_idle(const struct balance_survey *s, struct balance_partition lost,
                           struct balance_status *status)
 {
-    if (lacking.topic != NULL && balance_has_dead_replica(s, lacking.state)) {
-        const char *why = lacking.state->leader == METADATA_NO_LEADER
-                              ? "it has no leader to copy from"
-                          : balance_is_moving(lacking.state)
+    if (lost.topic != NULL) {
+        const char *why = lost.state->leader == METADATA_NO_LEADER ? "it has no leader to copy from"
+                          : balance_is_moving(lost.state)
                               ? "an operator's reassignment of it is running"
                               : "no other broker is in a suitable rack and has the space";
         balance_set_status(status, BALANCE_CANNOT_REPAIR,
-                           "%.*s-%" PRId32 " has a replica on a dead broker, but %s",
-                           SLICE_ARG(lacking.topic->name), lacking.index, why);
+                           "%.*s-%" PRId32
+                           " has a replica on a dead broker or a failed disk, but %s",
+                           SLICE_ARG(lost.topic->name), lost.index, why);
     } else if (check_space(s, status)) {
         balance_set_status(status, BALANCE_BALANCED, "no move would make the brokers more even");
     }

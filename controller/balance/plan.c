@@ -13,6 +13,7 @@ enum { IGNORED_PART = 10 };
 struct planning {
     const struct balance_survey *survey;
     enum balance_goal goal;
+    bool only_steady; /* other brokers get no replica */
     struct arena arena;
     struct move_plan plan;
     struct balance_partition *partitions; /* beside those of the plan */
@@ -30,7 +31,12 @@ static int64_t total_bytes(const struct balance_broker *broker)
     return bytes;
 }
 
-/* Those that serve; the open ones come first. */
+static bool is_open(const struct planning *p, const struct balance_broker *broker)
+{
+    return balance_can_receive(broker) && (!p->only_steady || balance_is_steady(p->survey, broker));
+}
+
+/* Those that serve or are expected back; the open ones come first. */
 static void add_brokers(struct planning *p)
 {
     const struct balance_survey *s = p->survey;
@@ -42,7 +48,8 @@ static void add_brokers(struct planning *p)
     for (int closed = 0; closed <= 1; closed++) {
         for (size_t i = 0; i < s->broker_count; i++) {
             const struct balance_broker *broker = &s->brokers[i];
-            if (broker->registration->fenced || broker->is_open == (closed == 1)) {
+            bool is_gone = broker->is_down ? broker->is_dead : broker->registration->fenced;
+            if (is_gone || is_open(p, broker) == (closed == 1)) {
                 continue;
             }
             int32_t at = p->plan.broker_count++;
@@ -67,20 +74,19 @@ static struct move_partition describe(const struct planning *p, struct balance_p
                                   .replicas = replicas.items,
                                   .replica_count =
                                       (int32_t)(replicas.count - from.state->removing_count)};
-    bool has_dead = false;
     for (int32_t i = 0; i < part.replica_count; i++) {
-        has_dead = has_dead || balance_is_dead(p->survey, part.replicas[i]);
+        if (balance_is_lost(p->survey, from.state, part.replicas[i])) {
+            part.lost |= UINT32_C(1) << i;
+        }
         if (balance_full_disk(p->survey, from, part.replicas[i]) != NULL) {
             part.on_full_disk |= UINT32_C(1) << i;
         }
     }
     bool is_wanted = p->goal == BALANCE_REPAIR
-                         ? has_dead
-                         : !has_dead && (p->goal == BALANCE_EVEN || part.on_full_disk != 0);
-    int32_t brokers;
-    part.is_fixed = !is_wanted || balance_is_moving(from.state) ||
-                    from.state->leader == METADATA_NO_LEADER ||
-                    !move_plan_has_room(&p->plan, &part, &brokers);
+                         ? part.lost != 0
+                         : part.lost == 0 && (p->goal == BALANCE_EVEN || part.on_full_disk != 0);
+    part.is_fixed =
+        !is_wanted || balance_is_moving(from.state) || from.state->leader == METADATA_NO_LEADER;
     return part;
 }
 
@@ -124,6 +130,25 @@ static int32_t count_racks(const struct balance_survey *s, const int32_t *ids, i
     return found;
 }
 
+/* Where only some of the lost replicas found a broker, the others stay: first those that add a
+ * rack. */
+static void keep_unplaced(const struct balance_survey *s, struct move_partition *part)
+{
+    for (int32_t gain = 1; gain >= 0; gain--) {
+        for (int32_t i = 0; i < part->replica_count && part->target_count < part->replica_count;
+             i++) {
+            int32_t id = part->replicas[i];
+            int32_t count = part->target_count;
+            part->target[count] = id;
+            if (balance_broker(s, id) != NULL && !move_plan_contains(part->target, count, id) &&
+                count_racks(s, part->target, count + 1) >=
+                    count_racks(s, part->target, count) + gain) {
+                part->target_count++;
+            }
+        }
+    }
+}
+
 static bool is_good_move(const struct planning *p, const struct move_partition *part)
 {
     bool changes = p->goal == BALANCE_EVEN ? move_plan_changes(part) : move_plan_copies(part) > 0;
@@ -140,6 +165,9 @@ static const char *explain(const struct planning *p, int32_t at, struct arena *a
         int32_t id = part->replicas[i];
         const struct balance_broker *broker = balance_broker(p->survey, id);
         const struct balance_disk *disk = balance_full_disk(p->survey, p->partitions[at], id);
+        if (move_plan_contains(part->target, part->target_count, id)) {
+            continue;
+        }
         if (broker == NULL) {
             return arena_printf(arena, "broker %" PRId32 " is not registered", id);
         }
@@ -147,8 +175,10 @@ static const char *explain(const struct planning *p, int32_t at, struct arena *a
             return arena_printf(arena, "broker %" PRId32 " has been down for %" PRId64 " s", id,
                                 broker->unchanged_ms / 1000);
         }
-        if (p->goal == BALANCE_RELIEVE && disk != NULL &&
-            !move_plan_contains(part->target, part->target_count, id)) {
+        if (p->goal == BALANCE_REPAIR) {
+            return arena_printf(arena, "a log directory of broker %" PRId32 " has failed", id);
+        }
+        if (disk != NULL) {
             return arena_printf(arena, "a disk of broker %" PRId32 " is %d %% full", id,
                                 balance_disk_percent(disk));
         }
@@ -181,7 +211,8 @@ static int by_risk(const void *a, const void *b)
 static void add_moves(const struct planning *p, struct balance_plan *out)
 {
     for (int32_t i = 0; i < p->plan.partition_count; i++) {
-        const struct move_partition *part = &p->plan.partitions[i];
+        struct move_partition *part = &p->plan.partitions[i];
+        keep_unplaced(p->survey, part);
         if (!is_good_move(p, part)) {
             continue;
         }
@@ -199,21 +230,36 @@ static void add_moves(const struct planning *p, struct balance_plan *out)
     }
 }
 
-void balance_plan_make(const struct balance_survey *s, enum balance_goal goal,
+static void plan_moves(const struct balance_survey *s, enum balance_goal goal, bool only_steady,
                        struct balance_plan *out)
 {
-    struct planning p = {.survey = s, .goal = goal, .plan.only_needed = goal != BALANCE_EVEN};
-    *out = (struct balance_plan){.goal = goal};
-    add_brokers(&p);
+    struct planning p = {.survey = s,
+                         .goal = goal,
+                         .only_steady = only_steady,
+                         .plan.only_needed = goal != BALANCE_EVEN};
     add_partitions(&p);
     if (p.movable_count > 0) {
+        add_brokers(&p);
         struct buf why = {0};
         enum err e = move_plan_make(&p.plan, &p.arena, &why);
-        ASSERT(e == ERR_NONE); /* a partition without enough brokers is fixed */
+        ASSERT(e == ERR_NONE); /* it has spaces */
         buf_fini(&why);
         add_moves(&p, out);
     }
     arena_fini(&p.arena);
+}
+
+/* Moves to a broker that lags or restarts may take all places for long, so they come last. */
+void balance_plan_make(const struct balance_survey *s, enum balance_goal goal,
+                       struct balance_plan *out)
+{
+    *out = (struct balance_plan){.goal = goal};
+    if (goal != BALANCE_EVEN) {
+        plan_moves(s, goal, true, out);
+    }
+    if (out->count == 0) {
+        plan_moves(s, goal, false, out);
+    }
 }
 
 void balance_plan_clear(struct balance_plan *plan)

@@ -69,8 +69,15 @@ void balance_survey_take(struct balance_survey *s, struct balance_reports *repor
 /* NULL: not registered. */
 struct balance_broker *balance_broker(const struct balance_survey *s, int32_t id);
 
-/* Not registered counts as dead. */
-bool balance_is_dead(const struct balance_survey *s, int32_t id);
+/* Is the replica on a dead or unregistered broker, or in a failed log directory? */
+bool balance_is_lost(const struct balance_survey *s, const struct metadata_partition *p,
+                     int32_t id);
+
+/* Can a move to it begin now? */
+bool balance_can_receive(const struct balance_broker *broker);
+
+/* Has it served for an interval, and does it keep up with all its leaders? */
+bool balance_is_steady(const struct balance_survey *s, const struct balance_broker *broker);
 
 /* Of the largest replica. */
 int64_t balance_bytes(const struct balance_survey *s, struct balance_partition p);
@@ -99,22 +106,28 @@ static inline bool balance_is_moving(const struct metadata_partition *p)
 
 /* ---- health.c ---- */
 
-bool balance_has_dead_replica(const struct balance_survey *s, const struct metadata_partition *p);
+bool balance_has_lost_replica(const struct balance_survey *s, const struct metadata_partition *p);
+
+/* The most urgent goal that has a reason. *lost is a partition to repair, or has a NULL topic. */
+enum balance_goal balance_need(const struct balance_survey *s, struct balance_partition *lost);
 
 /* Sets the state and the detail; returns false. */
 bool balance_set_status(struct balance_status *status, enum balance_state state, const char *fmt,
                         ...) PRINTF_LIKE(3, 4);
 
-/* May moves begin? If not, `status` says why. */
+/* May any move begin? If not, `status` says why. */
+bool balance_check_cluster(const struct balance_survey *s, struct balance_status *status);
+
+/* Do the brokers allow evening out? */
 bool balance_check_brokers(const struct balance_survey *s, struct balance_status *status);
 
-/* The same for partitions. What dead brokers and full disks explain stops nothing, as moves are its
- * cure; *lacking is one such partition, or has a NULL topic. */
-bool balance_check_partitions(const struct balance_survey *s, struct balance_partition *lacking,
+/* The same for partitions, except what lost replicas and full disks explain; *is_whole: there is
+ * nothing of that either. */
+bool balance_check_partitions(const struct balance_survey *s, bool *is_whole,
                               struct balance_status *status);
 
 /* The status after a plan without moves. */
-void balance_explain_idle(const struct balance_survey *s, struct balance_partition lacking,
+void balance_explain_idle(const struct balance_survey *s, struct balance_partition lost,
                           struct balance_status *status);
 
 /* ---- steps.c ---- */

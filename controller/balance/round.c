@@ -59,7 +59,7 @@ static bool is_repair(const struct round *r, const struct metadata_move *move)
 {
     struct metadata_ids removing = metadata_removing_replicas(move->partition);
     for (size_t i = 0; i < removing.count; i++) {
-        if (balance_is_dead(&r->survey, removing.items[i])) {
+        if (balance_is_lost(&r->survey, move->partition, removing.items[i])) {
             return true;
         }
     }
@@ -100,9 +100,8 @@ static void review_moves(struct round *r)
             continue;
         }
         r->own_count++;
-        /* One that waits for a dead broker must not take the place of a repair. */
-        r->out->status.running += move.partition->leader != METADATA_NO_LEADER ||
-                                  !balance_has_dead_replica(&r->survey, move.partition);
+        /* One that waits for a leader must not take the place of a repair. */
+        r->out->status.running += move.partition->leader != METADATA_NO_LEADER;
         const char *why = why_cancel(r, &move);
         if (why != NULL) {
             add_step(r, (struct balance_step){
@@ -164,7 +163,7 @@ static bool reserve_space(struct round *r, struct balance_partition p,
             continue;
         }
         struct balance_broker *broker = balance_broker(&r->survey, move->target.items[i]);
-        if (broker == NULL || !broker->is_open ||
+        if (broker == NULL || !balance_can_receive(broker) ||
             balance_free_bytes(&r->survey, broker, BALANCE_RELIEF_POINTS) < bytes) {
             return false;
         }
@@ -172,6 +171,19 @@ static bool reserve_space(struct round *r, struct balance_partition p,
     }
     for (size_t i = 0; i < count; i++) {
         receivers[i]->arriving_bytes += bytes;
+    }
+    return true;
+}
+
+/* A repair is not needed for a replica that has returned since the plan. */
+static bool is_needed(const struct round *r, const struct metadata_partition *p,
+                      const struct balance_move *move)
+{
+    for (size_t i = 0; r->balance->plan.goal == BALANCE_REPAIR && i < move->origin.count; i++) {
+        int32_t id = move->origin.items[i];
+        if (!metadata_ids_contain(move->target, id) && !balance_is_lost(&r->survey, p, id)) {
+            return false;
+        }
     }
     return true;
 }
@@ -184,7 +196,7 @@ static bool maybe_begin(struct round *r, const struct balance_move *move)
                                   topic == NULL ? NULL : metadata_partition(topic, move->index)};
     if (p.state == NULL || balance_is_moving(p.state) ||
         !metadata_ids_equal(metadata_replicas(p.state), move->origin) ||
-        !reserve_space(r, p, move)) {
+        !is_needed(r, p.state, move) || !reserve_space(r, p, move)) {
         return false;
     }
     add_step(r, (struct balance_step){.kind = BALANCE_BEGIN,
@@ -208,19 +220,19 @@ static void begin_moves(struct round *r)
 
 /* ---- the round ---- */
 
-static void describe(struct round *r, struct balance_partition lacking, bool operator_moves)
+static void describe(struct round *r, struct balance_partition lost, bool operator_moves)
 {
-    static const char *const goals[] = {[BALANCE_EVEN] = "evening out the brokers",
-                                        [BALANCE_RELIEVE] = "relieving disks",
-                                        [BALANCE_REPAIR] =
-                                            "replacing the replicas of dead brokers"};
+    static const char *const goals[] = {
+        [BALANCE_EVEN] = "evening out the brokers",
+        [BALANCE_RELIEVE] = "relieving disks",
+        [BALANCE_REPAIR] = "replacing the replicas of dead brokers or failed disks"};
     const struct balance *b = r->balance;
     struct balance_status *status = &r->out->status;
     if (status->running > 0 || moves_left(&b->plan) > 0) {
         balance_set_status(status, BALANCE_MOVING, "%s",
                            b->plan.count > 0 ? goals[b->plan.goal] : "moves are finishing");
     } else if (b->found_nothing) {
-        balance_explain_idle(&r->survey, lacking, status);
+        balance_explain_idle(&r->survey, lost, status);
     } else {
         balance_set_status(status, BALANCE_PENDING,
                            "the next plan is made within craft.balancer.interval.ms");
@@ -231,14 +243,11 @@ static void describe(struct round *r, struct balance_partition lacking, bool ope
     }
 }
 
-static bool check_health(struct round *r, struct balance_partition *lacking)
+static bool may_move(struct round *r)
 {
-    struct balance_status *status = &r->out->status;
-    if (!r->in->config.is_enabled) {
-        return balance_set_status(status, BALANCE_OFF, "craft.balancer.enable is false");
-    }
-    return balance_check_brokers(&r->survey, status) &&
-           balance_check_partitions(&r->survey, lacking, status);
+    return r->in->config.is_enabled
+               ? balance_check_cluster(&r->survey, &r->out->status)
+               : balance_set_status(&r->out->status, BALANCE_OFF, "craft.balancer.enable is false");
 }
 
 /* A plan outlasts a follower that lags for a moment, but no change of the brokers. */
@@ -264,28 +273,48 @@ static bool has_operator_moves(struct round *r)
     return b->has_seen_operator;
 }
 
+static void advance(struct round *r, bool operator_moves)
+{
+    struct balance *b = r->balance;
+    struct balance_status *status = &r->out->status;
+    struct balance_partition lost;
+    enum balance_goal need = balance_need(&r->survey, &lost);
+    if (need != b->need) { /* the last plan says nothing about it */
+        b->need = need;
+        b->is_planned = false;
+        b->found_nothing = false;
+    }
+    bool is_whole = false;
+    bool is_healthy = balance_check_brokers(&r->survey, status) &&
+                      balance_check_partitions(&r->survey, &is_whole, status);
+    if (!is_healthy && need == BALANCE_EVEN) {
+        pause_plan(b, status->state);
+        return;
+    }
+    bool may_even = is_healthy && is_whole && !operator_moves;
+    if (!may_even && b->plan.goal == BALANCE_EVEN && moves_left(&b->plan) > 0) {
+        drop_plan(b);
+    }
+    if (is_plan_due(r)) {
+        plan(r, may_even);
+    }
+    begin_moves(r);
+    describe(r, lost, operator_moves);
+}
+
 void balance_round(struct balance *b, const struct balance_input *in, struct arena *arena,
                    struct balance_outcome *out)
 {
     struct round r = {
         .balance = b, .in = in, .arena = arena, .survey = {.in = in, .arena = arena}, .out = out};
-    struct balance_partition lacking = {0};
     *out = (struct balance_outcome){0};
     balance_survey_take(&r.survey, &b->reports);
     review_moves(&r);
     bool operator_moves = has_operator_moves(&r);
-    if (check_health(&r, &lacking)) {
-        bool may_even = lacking.topic == NULL && !operator_moves;
-        if (!may_even && b->plan.goal == BALANCE_EVEN && moves_left(&b->plan) > 0) {
-            drop_plan(b);
-        }
-        if (is_plan_due(&r)) {
-            plan(&r, may_even);
-        }
-        begin_moves(&r);
-        describe(&r, lacking, operator_moves);
+    if (may_move(&r)) {
+        advance(&r, operator_moves);
     } else {
-        pause_plan(b, out->status.state);
+        drop_plan(b);
     }
     out->status.planned = (int32_t)moves_left(&b->plan);
 }

@@ -20,10 +20,36 @@ struct balance_broker *balance_broker(const struct balance_survey *s, int32_t id
     return bsearch(&id, s->brokers, s->broker_count, sizeof *s->brokers, by_id);
 }
 
-bool balance_is_dead(const struct balance_survey *s, int32_t id)
+/* A broker that starts with a new disk names its replicas' directories around its unfencing. */
+bool balance_is_lost(const struct balance_survey *s, const struct metadata_partition *p, int32_t id)
 {
     const struct balance_broker *broker = balance_broker(s, id);
-    return broker == NULL || broker->is_dead;
+    if (broker == NULL || broker->is_dead) {
+        return true;
+    }
+    return s->in->config.dead_ms >= 0 && !broker->registration->fenced &&
+           !metadata_broker_dir_online(broker->registration,
+                                       metadata_directory_of(s->in->image, p, id));
+}
+
+bool balance_can_receive(const struct balance_broker *broker)
+{
+    return broker->is_open && broker->report != NULL &&
+           metadata_broker_is_active(broker->registration);
+}
+
+bool balance_is_steady(const struct balance_survey *s, const struct balance_broker *broker)
+{
+    int32_t id = broker->registration->id;
+    struct metadata_partition_iter it =
+        metadata_partition_set(s->in->image, METADATA_SET_BROKER(id));
+    for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
+        if (p->leader != METADATA_NO_LEADER && !metadata_ids_contain(metadata_isr(p), id) &&
+            !metadata_ids_contain(metadata_adding_replicas(p), id)) {
+            return false;
+        }
+    }
+    return broker->unchanged_ms >= s->in->config.interval_ms;
 }
 
 static bool has_replicas(const struct metadata_image *image, int32_t id)

@@ -43,6 +43,16 @@ bool mover_may_leave(const struct mover *m, const struct move_partition *part, i
     return true;
 }
 
+bool mover_has_lost(const struct mover *m, const struct move_partition *part, int32_t broker)
+{
+    for (int32_t i = 0; part->lost != 0 && i < part->replica_count; i++) {
+        if (part->replicas[i] == m->plan->brokers[broker].id) {
+            return (part->lost >> i & 1) != 0;
+        }
+    }
+    return false;
+}
+
 /* ---- shelves ---- */
 
 /* The first place whose number is not below `rank`. */

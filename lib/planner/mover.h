@@ -56,11 +56,14 @@ static inline int32_t mover_open(const struct mover *m)
     return m->plan->broker_count - m->plan->closed_count;
 }
 
+bool mover_has_lost(const struct mover *m, const struct move_partition *part, int32_t broker);
+
 static inline bool mover_fits(const struct mover *m, const struct move_partition *part,
                               int32_t broker)
 {
     return m->plan->spaces == NULL ||
-           m->loads[broker][MOVE_BYTES] + part->bytes <= m->bytes_max[broker];
+           (m->loads[broker][MOVE_BYTES] + part->bytes <= m->bytes_max[broker] &&
+            !mover_has_lost(m, part, broker));
 }
 
 /* Where in `target` the broker is; −1: it is not. */

@@ -140,7 +140,7 @@ static void keep(struct mover *m, struct move_partition *part)
     part->target_count = 0;
     for (int32_t i = 0; i < part->replica_count; i++) {
         int32_t broker = place_of(m->plan, part->replicas[i]);
-        if (broker >= 0 && mover_find(part, broker) < 0) {
+        if (broker >= 0 && mover_find(part, broker) < 0 && !mover_has_lost(m, part, broker)) {
             part->target[part->target_count++] = broker;
         }
     }
@@ -291,7 +291,7 @@ bool move_plan_has_room(const struct move_plan *plan, const struct move_partitio
 
 static enum err check(const struct move_plan *plan, struct buf *why)
 {
-    for (int32_t i = 0; i < plan->partition_count; i++) {
+    for (int32_t i = 0; plan->spaces == NULL && i < plan->partition_count; i++) {
         const struct move_partition *part = &plan->partitions[i];
         int32_t brokers;
         if (!move_plan_has_room(plan, part, &brokers)) {

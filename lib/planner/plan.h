@@ -44,6 +44,7 @@ struct move_partition {
     int32_t target_count;
     unsigned reasons;      /* enum move_reason */
     uint32_t on_full_disk; /* a bit for each of `replicas`; see struct move_space */
+    uint32_t lost;         /* likewise, with `spaces`: it leaves, though its broker is listed */
 };
 
 struct move_plan {
@@ -54,8 +55,8 @@ struct move_plan {
     int32_t partition_count;
     int32_t replication_factor; /* 0: as many as each partition has now */
     bool only_needed;           /* what may stay where it is does, however uneven that is */
-    /* Beside each broker; NULL: disks are endless. A target is short of the replicas for which no
-     * broker has the space. */
+    /* Beside each broker; NULL: disks are endless. With them, a target is short of the replicas
+     * that no broker can take. */
     const struct move_space *spaces;
     int64_t ignored_bytes; /* a difference up to this is no reason to even out bytes */
 };
@@ -65,7 +66,7 @@ struct move_plan {
  * bytes, of leaders and of the bytes that they lead. A move that makes one of these more even makes
  * none of them less so. Brokers whose bytes differ by a fifth are evened out, to a tenth. The same
  * input gives the same answer, and a cluster that is as planned gets a plan without moves. Errors:
- * INVALID_REQUEST with a sentence in `why`: fewer brokers than replicas. */
+ * INVALID_REQUEST with a sentence in `why`: fewer brokers than replicas, and no `spaces`. */
 enum err move_plan_make(struct move_plan *plan, struct arena *arena, struct buf *why) MUST_USE;
 
 /* Are there enough brokers for the replicas that it shall have? `*brokers` is how many. */

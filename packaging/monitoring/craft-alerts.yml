@@ -235,6 +235,13 @@ groups:
         annotations:
           summary: "no controller has accepted a heartbeat of {{ $labels.instance }} for {{ $value | humanizeDuration }}"
           action: "its log has the error under 'heartbeat failed'; check its network to the controllers"
+      - alert: CraftRepairBlocked
+        expr: max by (state) (craft_balancer_state{state=~"cannot-repair|many-down"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the balancer does not replace lost replicas: {{ $labels.state }}"
+          action: "craft rebalance status has the cause"
       - alert: CraftIsrFlapping
         expr: >-
           sum(changes(craft_controller_isr_shrinks_total[15m])) >= 3

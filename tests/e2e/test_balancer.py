@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 from collections import Counter
+from pathlib import Path
 from typing import Any
 
 from cli_lib import FAILED, at, json_at, topic_of
@@ -179,6 +180,26 @@ def a_dead_brokers_replicas_are_made_again_and_it_returns(cluster: Cluster) -> N
 
 
 @case
+def a_failed_disk_is_repaired_while_another_broker_is_down(cluster: Cluster) -> None:
+    topic = only_topic(cluster, [[1, 2]] * 3 + [[4, 3]])
+    [disk] = [path.parent for path in Path(cluster.dir).glob("broker-2*/**/meta.properties")
+              if not (path.parent / "__cluster_metadata-0").exists()]
+    lost = {int(path.name.rpartition("-")[2]) for path in disk.glob(f"{topic}-?")}
+    cluster.stop("broker-3")
+    gone = disk.rename(f"{disk}.gone")
+    topic_of(cluster, "touching", "--assignment", ",".join(["1:2"] * 4))
+    configure(cluster, enable="true", dead_broker_ms=3_600_000)
+    wait_for(lambda: all(set(views(cluster, topic)[0][p]["ReplicaNodes"]) == {1, 4} for p in lost),
+             PATIENCE_S, "broker 4 has the replicas of the failed disk")
+    assert any("directory of broker 2 has failed" in why for why in reasons(cluster, topic, 4))
+    cluster.stop("broker-2")
+    gone.rename(disk)
+    cluster.start("broker-2")
+    cluster.start("broker-3")
+    nothing_is_lost(cluster, topic)
+
+
+@case
 def a_drained_broker_gets_no_new_partitions(cluster: Cluster) -> None:
     topic = only_topic(cluster, [[1, 2], [2, 3], [3, 4], [4, 1]])
     assert "can still" not in at(cluster, "broker", "drain", "4", "--wait")[1]
@@ -226,7 +247,7 @@ def users_without_rights_are_refused(_: Cluster) -> None:
         assert (found["state"], found["drainedBrokers"]) == ("off", []), found
 
 
-main(needs_nodes=True, brokers=4, racks=2, overrides=[
+main(needs_nodes=True, brokers=4, racks=2, log_dirs=2, overrides=[
     "craft.balancer.interval.ms=200", "craft.balancer.max.moves=2",
     "craft.balancer.disk.percent=100", "broker.heartbeat.interval.ms=100",
     "replica.fetch.max.bytes=1000"])

@@ -174,8 +174,8 @@ def the_dashboard_has_data_and_traffic_raises_no_alert(cluster: Watched, watch: 
 
 
 @scenario("CraftBrokerFenced CraftNodeSilent CraftUnderReplicated CraftUnderMinIsr "
-          "CraftPartitionsOffline CraftUncleanElection CraftHealthWarning CraftHealthUnknown",
-          brokers=3)
+          "CraftPartitionsOffline CraftUncleanElection CraftHealthWarning CraftHealthUnknown "
+          "CraftRepairBlocked", lambda: ["craft.balancer.interval.ms=200"], brokers=3)
 def brokers_die(cluster: Watched, watch: Prometheus) -> None:
     with watch.raises("CraftHealthWarning"):  # it cannot lose a broker
         cluster.run("kafka-topics", "--create", "--topic", "t", "--replica-assignment", "2:3",
@@ -185,6 +185,9 @@ def brokers_die(cluster: Watched, watch: Prometheus) -> None:
         cluster.kill("broker-3")
     with watch.raises("CraftPartitionsOffline"):
         cluster.kill("broker-2")
+    with watch.raises("CraftRepairBlocked"):
+        cluster.run("craft", "config", "set", "defaults", "craft.balancer.enable=true")
+    cluster.run("craft", "config", "set", "defaults", "craft.balancer.enable=false")
     with watch.raises("CraftUncleanElection"):
         cluster.start("broker-3")
         wait_for(lambda: cluster.unfenced() == {1, 3}, TIMEOUT_S, "broker 3 serves")

@@ -35,6 +35,7 @@ struct model {
     int32_t racks;
     int32_t silent;   /* the broker that sends no report */
     int32_t starting; /* the fenced one that sends heartbeats */
+    int32_t lagging;  /* the one whose replicas never catch up */
     bool is_stalled;  /* no replica catches up */
     int32_t moves_max;
     int begun;
@@ -163,7 +164,8 @@ static inline void reassign(struct model *m, int32_t index, const char *target)
     struct decide_input in = world_input(&m->w);
     decide_alter_reassignments(
         &in,
-        &(struct wire_alter_partition_reassignments_request){.topics = &topic, .topics_count = 1},
+        &(struct wire_alter_partition_reassignments_request){
+            .topics = &topic, .topics_count = 1, .allow_replication_factor_change = true},
         out);
     ck_assert_uint_gt(world_apply(&m->w), 0);
 }
@@ -208,6 +210,13 @@ static inline void report(struct model *m, int32_t id)
     balance_reports_note(&m->balance.reports, &request, m->now_ms);
 }
 
+static inline bool can_follow(const struct model *m, const struct metadata_partition *p, int32_t id)
+{
+    return serves(m, id) && (id != m->lagging || metadata_ids_contain(metadata_isr(p), id)) &&
+           metadata_broker_dir_online(metadata_broker(m->w.image, id),
+                                      metadata_directory_of(m->w.image, p, id));
+}
+
 /* Replicas on brokers that serve catch up, after some rounds. */
 static inline void replicate(struct model *m)
 {
@@ -215,7 +224,7 @@ static inline void replicate(struct model *m)
         const struct metadata_partition *p = partition(m, i);
         struct metadata_replica_list isr = {0};
         for (size_t k = 0; k < p->replica_count; k++) {
-            if (serves(m, metadata_replicas(p).items[k])) {
+            if (can_follow(m, p, metadata_replicas(p).items[k])) {
                 isr.items[isr.count++] = metadata_replicas(p).items[k];
             }
         }
