@@ -282,6 +282,9 @@ static void maybe_start(struct tiered_leader *leader)
         (replica_remote_part(r) == NULL && from != replica_local_start(r))) {
         return;
     }
+    if (r->part.high_watermark < r->producers.markers_unknown_below) {
+        return; /* a transaction may seem stable although its marker is not replicated */
+    }
     if (must_copy_all(r) && r->part.high_watermark < committed_end(r)) {
         return; /* the last leader may have known more to be stable */
     }
