@@ -171,12 +171,7 @@ struct replica {
         bool moved;       /* a move has begun while the metadata named its source or target */
     } assign;
 
-    /* What a power cut may bring back. */
-    struct {
-        bool unsynced;  /* a truncation is not known to be durable */
-        int64_t offset; /* then: the lowest that the log was truncated to */
-        int32_t epoch;  /* no truncated record has a newer one */
-    } truncation;
+    int32_t truncated_epoch; /* no record that a power cut may bring back has a newer one */
 
     /* As last written to the directory's checkpoint files, or read from them. */
     struct {

@@ -217,6 +217,9 @@ static void run_cut(void *arg)
         cut->result = cut->whole ? store_log_truncate_fully(cut->store, cut->to)
                                  : store_log_truncate_to(cut->store, cut->to);
     }
+    if (cut->result == ERR_NONE && !cut->whole) { /* old batches must not return among new ones */
+        cut->result = store_log_sync_truncation(cut->store);
+    }
 }
 
 /* A snapshot is in the place of the log, or the records behind the cut are forgotten. */

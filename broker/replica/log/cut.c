@@ -41,6 +41,7 @@ static enum err cut_log(struct cut *cut)
         return cut->syncs ? store_fs_sync_dir(job->broker->fs, store_log_dir(job->log)) : ERR_NONE;
     }
     TRY(store_log_truncate_to(job->log, cut->offset));
+    TRY(store_log_sync_truncation(job->log));
     TRY(store_log_prepare_writes(job->log));
     if (!cut->read && producers_cut(&job->producers, store_log_end_offset(job->log))) {
         return ERR_NONE;
@@ -83,11 +84,6 @@ static void done(struct replica_job *job)
     }
     partition_truncated(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log));
     replica_note_local_start(r, store_log_start_offset(job->log));
-    if (!container_of(job, struct cut, job)->anew) {
-        int64_t end = store_log_end_offset(job->log);
-        r->truncation.offset = r->truncation.unsynced ? min_i64(r->truncation.offset, end) : end;
-        r->truncation.unsynced = true;
-    }
     replica_compact_cut(r, job->log);
     replica_tell(r, BROKER_NEWS_TRUNCATED);
     replica_job_finish(job);
@@ -114,7 +110,9 @@ static void start(struct replica *r, int64_t offset, bool anew)
     cut->offset = offset;
     cut->anew = anew;
     cut->syncs = anew && replica_has_flush_messages(r);
-    r->truncation.epoch = (int32_t)max_i64(r->truncation.epoch, store_log_latest_epoch(r->log));
+    if (anew) {
+        r->truncated_epoch = (int32_t)max_i64(r->truncated_epoch, store_log_latest_epoch(r->log));
+    }
     submit(r, cut);
 }
 
@@ -139,14 +137,14 @@ static void sync_work(struct replica_job *job)
 static void sync_done(struct replica_job *job)
 {
     if (has_succeeded(job)) {
-        job->replica->truncation.epoch = 0;
+        job->replica->truncated_epoch = 0;
         replica_job_finish(job);
     }
 }
 
 void replica_sync_cut_before(struct replica *r, int32_t epoch)
 {
-    if (max_i64(epoch, 0) < r->truncation.epoch) {
+    if (max_i64(epoch, 0) < r->truncated_epoch) {
         struct cut *cut = MEM_NEW(struct cut);
         cut->job = (struct replica_job){.work = sync_work, .done = sync_done, .free = cut_free};
         submit(r, cut);
@@ -179,7 +177,7 @@ void replica_reload_producers(struct replica *r)
 void replica_assume_cut(struct replica *r)
 {
     const struct metadata_partition *p = replica_in_image(r);
-    r->truncation.epoch = p == NULL ? 0 : p->leader_epoch - 1;
+    r->truncated_epoch = p == NULL ? 0 : p->leader_epoch - 1;
 }
 
 static void log_restart(const struct replica *r, int64_t offset)

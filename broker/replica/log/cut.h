@@ -5,13 +5,15 @@
 #include "broker/replica/replica.h"
 
 /* Cuts the log at `offset`, or only takes note when it ends there. True: that takes a while; the
- * replica is busy and out of its fetcher until it is done. */
+ * replica is busy and out of its fetcher until it is done. The truncation is synced: a lost write
+ * would bring back old batches, which recovery cannot tell from the new ones if they end at the
+ * same offset. */
 bool replica_cut(struct replica *r, int64_t offset);
 
-/* Before a follower appends a batch of that leader epoch. A truncation waits for no sync, so a
- * power cut may undo it. Elections trust the newer epoch, which is harmless unless truncated
- * records were replaced by ones of an older epoch. Only then does this sync the truncation; the
- * replica is busy until that is done. */
+/* Before a follower appends a batch of that leader epoch. A power cut may undo a full truncation,
+ * or one that the last process did not finish. Elections trust the newer epoch, which is harmless
+ * unless truncated records were replaced by ones of an older epoch. Only then does this sync the
+ * truncation; the replica is busy until that is done. */
 void replica_sync_cut_before(struct replica *r, int32_t epoch);
 
 /* After a repair: loads the producer state and aborted transactions that were derived around the

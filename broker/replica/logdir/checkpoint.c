@@ -199,19 +199,11 @@ static int64_t value_read(const struct replicas_checkpoint *c, enum column colum
     UNREACHABLE();
 }
 
-/* A power cut may undo a truncation that no flush has passed, and bring the truncated records back.
- * They must not be below the high watermark then. */
-static int64_t high_watermark_of(const struct replica *r)
-{
-    return r->truncation.unsynced ? min_i64(r->part.high_watermark, r->truncation.offset)
-                                  : r->part.high_watermark;
-}
-
 static int64_t value_of(const struct replica *r, enum column column)
 {
     switch (column) {
     case HIGH_WATERMARK:
-        return high_watermark_of(r);
+        return r->part.high_watermark;
     case RECOVERY_POINT:
         return recovery_point_of(r);
     case LOG_START:
@@ -513,16 +505,12 @@ static bool note_start(struct checkpointed_start *start, int64_t offset)
 static void note_moved(struct replica *r, bool moved[COLUMNS])
 {
     int64_t recovery_point = recovery_point_of(r);
-    r->truncation.unsynced &= recovery_point <= r->truncation.offset;
-    if (high_watermark_of(r) < r->part.high_watermark && replica_is_online(r)) {
-        replica_flush_soon(r, 0);
-    }
-    moved[HIGH_WATERMARK] |= high_watermark_of(r) != r->checkpointed.hw;
+    moved[HIGH_WATERMARK] |= r->part.high_watermark != r->checkpointed.hw;
     moved[RECOVERY_POINT] |= recovery_point != r->checkpointed.recovery_point;
     moved[LOG_START] |= replica_local_start(r) != r->checkpointed.log_start;
     moved[LOG_START] |= note_start(&r->checkpointed.start, replica_local_start(r));
     moved[COMPACTED] |= r->compaction.done_to != r->checkpointed.compacted;
-    r->checkpointed.hw = high_watermark_of(r);
+    r->checkpointed.hw = r->part.high_watermark;
     r->checkpointed.compacted = r->compaction.done_to;
     r->checkpointed.recovery_point = recovery_point;
     r->checkpointed.log_start = replica_local_start(r);
