@@ -134,6 +134,13 @@ bool sim_is_log_unsynced(const struct sim_machine *m, const char *dir, struct sl
     return sim_disk_any_unsynced(m->disk, holds_records_of, &name);
 }
 
+bool sim_has_log_dropped_page(const struct sim_machine *m, struct slice topic, int32_t index)
+{
+    struct log_name name = {.dir = "/"};
+    snprintf(name.partition, sizeof name.partition, "%.*s-%d", SLICE_ARG(topic), index);
+    return sim_disk_struck(m->disk) > 0 && sim_disk_any_dropped(m->disk, holds_records_of, &name);
+}
+
 /* Is it a file of a log that is in the metadata log's directory now? A move takes the damage of a
  * segment along. */
 static bool is_of_log_in(const struct store_names *names, const char *path)
@@ -227,6 +234,7 @@ void sim_note_failed_call(struct sim_machine *m, const struct sim_failed_call *c
         char dir[PATH_BYTES];
         snprintf(dir, sizeof dir, "/%.*s/", (int)strcspn(call->path + 1, "/"), call->path + 1);
         sim_note_unsynced_loss(m, dir);
+        m->has_lost_topic_id |= strstr(call->path, "/partition.metadata") != NULL;
     }
     if (is_in_metadata_dir(call->path)) {
         m->metadata_dir_failed |= fails_dir || strstr(call->path, "/__cluster_metadata-") != NULL;

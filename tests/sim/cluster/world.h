@@ -109,8 +109,9 @@ struct sim_machine {
     int damaged_count;
 
     /* Of its process. */
-    bool writeback_failed; /* which it may learn only at a sync a minute later */
-    bool has_started;      /* a controller that has opened its log, or a broker that has served */
+    bool writeback_failed;  /* which it may learn only at a sync a minute later */
+    bool has_lost_topic_id; /* the writeback of a partition.metadata has failed */
+    bool has_started;       /* a controller that has opened its log, or a broker that has served */
     bool metadata_dir_failed;    /* or it has read damage in the metadata log */
     bool has_met_damage;         /* it has said that it cannot go on with a damaged log */
     int64_t other_dir_failed_us; /* INT64_MAX: none has */
@@ -271,6 +272,9 @@ void sim_note_loss(struct sim_machine *m);
 /* A power cut or a failed sync: only those with unsynced records below `dir` are, which ends in a
  * slash. */
 void sim_note_unsynced_loss(struct sim_machine *m, const char *dir);
+
+/* Has a failed sync left a page of that log's segments only in the cache? */
+bool sim_has_log_dropped_page(const struct sim_machine *m, struct slice topic, int32_t index);
 
 /* Is a segment of that log below `dir` not synced, or its name, or the name of its directory? */
 bool sim_is_log_unsynced(const struct sim_machine *m, const char *dir, struct slice topic,

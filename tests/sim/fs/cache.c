@@ -46,6 +46,26 @@ void sim_disk_fail_write_back(struct sim_disk *disk, const char *path, bool coll
     each_file(disk->root, "", fail_file, &(struct failure){path, collected});
 }
 
+struct search {
+    bool (*matches)(const void *arg, const char *path);
+    const void *arg;
+    bool *is_found;
+};
+
+static void find_dropped(const void *arg, struct sim_inode *file, const char *path)
+{
+    const struct search *search = arg;
+    *search->is_found |= sim_file_has_dropped_page(file) && search->matches(search->arg, path);
+}
+
+bool sim_disk_any_dropped(const struct sim_disk *disk,
+                          bool (*matches)(const void *arg, const char *path), const void *arg)
+{
+    bool is_found = false;
+    each_file(disk->root, "", find_dropped, &(struct search){matches, arg, &is_found});
+    return is_found;
+}
+
 struct eviction {
     void (*changed)(void *arg, const char *path);
     void *arg;

@@ -92,6 +92,7 @@ void sim_file_drop(struct sim_inode *file, struct prng *p);
 void sim_file_write_back(struct sim_inode *file, struct prng *p);
 
 bool sim_file_has_dirty_page(const struct sim_inode *file);
+bool sim_file_has_dropped_page(const struct sim_inode *file);
 void sim_file_fail_write_back(struct sim_inode *file);
 
 /* False: the cache had no page that the disk lacks. */

@@ -322,14 +322,24 @@ void sim_file_write_back(struct sim_inode *file, struct prng *p)
     tidy(file);
 }
 
-bool sim_file_has_dirty_page(const struct sim_inode *file)
+static bool has_page(const struct sim_inode *file, enum sim_page_state state)
 {
     for (uint32_t i = 0; i < file->touched_count; i++) {
-        if (file->pages[file->touched[i]].state == SIM_PAGE_DIRTY) {
+        if (file->pages[file->touched[i]].state == state) {
             return true;
         }
     }
     return false;
+}
+
+bool sim_file_has_dirty_page(const struct sim_inode *file)
+{
+    return has_page(file, SIM_PAGE_DIRTY);
+}
+
+bool sim_file_has_dropped_page(const struct sim_inode *file)
+{
+    return has_page(file, SIM_PAGE_DROPPED);
 }
 
 void sim_file_fail_write_back(struct sim_inode *file)

@@ -234,6 +234,10 @@ void sim_disk_write_back(struct sim_disk *disk);
  * another process has synced them, as sync(1) does. Each file is reported as a failed sync. */
 void sim_disk_fail_write_back(struct sim_disk *disk, const char *path, bool collected);
 
+/* Does a file whose path `matches` have a page in the cache that failed to be written? */
+bool sim_disk_any_dropped(const struct sim_disk *disk,
+                          bool (*matches)(const void *arg, const char *path), const void *arg);
+
 /* Clean pages and unused inodes leave the cache: reads show what the disk has. Files that are open
  * or watched are spared if `changed` is NULL; else it is told of each that now reads differently.
  */

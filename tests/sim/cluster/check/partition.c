@@ -335,7 +335,7 @@ static void check_dir(const struct reading *r)
     /* X-DISK-FAILED: a failed writeback has lost the file of a log that was never flushed. Its
      * first flush will fail. */
     if (e == ERR_CORRUPT && store_log_recovery_point(r->view->log) == 0 &&
-        sim_fs_fault_count(r->checks->world->fs, SIM_FAULT_EVICTED_PAGE) > 0) {
+        r->m->has_lost_topic_id) {
         *life = 0; /* it is checked again */
         return;
     }
@@ -414,7 +414,7 @@ static bool is_serving(const struct sim_checks *checks, const struct sim_machine
 }
 
 /* A replica of a serving broker is no longer lossy once it is in the ISR, and after a failed sync
- * not before a restart (X-DISK-FAILED). True: all are. */
+ * not before a restart (X-DISK-FAILED) and the rewrite that follows it. True: all are. */
 static bool note_recovered(struct sim_checks *checks, const struct sim_machine *m)
 {
     bool is_whole = true;
@@ -425,7 +425,8 @@ static bool note_recovered(struct sim_checks *checks, const struct sim_machine *
         struct check_partition *p = check_partition_find(checks, it.topic->id, it.index);
         struct broker_server_partition view;
         if (!metadata_ids_contain(metadata_isr(state), m->node_id) ||
-            p->replicas[m->index].lossy_life == m->life) {
+            p->replicas[m->index].lossy_life == m->life ||
+            (check_is_recovering(p, m) && sim_has_log_dropped_page(m, it.topic->name, it.index))) {
             is_whole = is_whole && p->standing == CHECK_ABANDONED;
         } else if (broker_server_partition_find(m->broker, p->topic_id, p->index, &view) &&
                    view.log != NULL && !store_log_is_offline(view.log)) {
