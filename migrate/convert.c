@@ -3,7 +3,6 @@
 #include "metadata/settings/unsupported.h"
 #include "migrate/convert_private.h"
 #include "migrate/tree/support.h"
-#include "metadata/settings/roles.h"
 
 #define LONG_MAX_TEXT "9223372036854775807"
 #define TIMESTAMP_DIFFERENCE "log.message.timestamp.difference.max.ms"

@@ -51,11 +51,20 @@ static bool may_hurry(const struct fetch_source *source)
     return source->has_new && !source->hurried && source->session_id != FETCH_NO_SESSION;
 }
 
+static void on_checked(struct fetch_partition *p, bool has_failed)
+{
+    if (has_failed) {
+        fetch_partition_back_off(p);
+    } else {
+        fetch_partition_join(p);
+    }
+}
+
 /* False: the request in flight must end first. A leader on ZooKeeper does not end a poll early,
  * so a second request would only delay the next check. */
 static bool prepare_by_name(struct fetch_source *source)
 {
-    fetch_check_epochs(source);
+    fetch_check_epochs(source, on_checked);
     if (source->in_flight) {
         return false;
     }

@@ -20,6 +20,7 @@ struct asked {
 
 struct check {
     struct fetch_source *source;
+    fetch_checked_fn *checked;
     struct map asked; /* by key */
     struct arena arena;
 };
@@ -40,6 +41,19 @@ static bool is_as_asked(const struct check *c, const struct fetch_partition *p)
 
 /* ---- the response ---- */
 
+struct partition_truncation fetch_truncation(const struct replica *r, int32_t epoch,
+                                             int64_t end_offset)
+{
+    struct store_epoch_end own = {-1, r->part.log_end_offset};
+    if (epoch >= 0 && store_log_latest_epoch(r->log) >= 0) {
+        own = store_log_epoch_end(r->log, epoch);
+    }
+    struct partition_truncation cut =
+        partition_diverged(&r->part, epoch, end_offset, own.epoch, own.end_offset);
+    cut.offset = max_i64(cut.offset, replica_local_start(r));
+    return cut;
+}
+
 static void apply_answer(const struct check *c, struct uuid topic_id, const ANSWER *answer)
 {
     struct replica *r = broker_replica(c->source->broker, topic_id, answer->partition);
@@ -52,7 +66,7 @@ static void apply_answer(const struct check *c, struct uuid topic_id, const ANSW
     bool truncates = cut.offset < r->part.log_end_offset;
     p->is_checked = !truncates || !cut.again;
     if (!truncates || !replica_cut(r, cut.offset)) {
-        fetch_partition_join(p);
+        c->checked(p, false);
     }
 }
 
@@ -72,10 +86,8 @@ static void on_response(void *arg, enum err e, const void *body, struct net_resp
     LIST_EACH(node, &c->source->partitions)
     {
         struct fetch_partition *p = LIST_ENTRY(node, struct fetch_partition, node);
-        if (is_as_asked(c, p)) {
-            fetch_partition_back_off(p);
-        } else if (is_due(p)) {
-            fetch_partition_join(p);
+        if (is_due(p)) {
+            c->checked(p, is_as_asked(c, p));
         }
     }
     map_fini(&c->asked);
@@ -100,7 +112,7 @@ static void add_question(struct check *c, const struct replica *r, TOPIC *topic)
                                     .leader_epoch = fetch_last_epoch(r)};
 }
 
-void fetch_check_epochs(struct fetch_source *source)
+void fetch_check_epochs(struct fetch_source *source, fetch_checked_fn *checked)
 {
     size_t count = 0;
     if (!source->has_unchecked || source->is_checking || source->writing > 0 ||
@@ -118,6 +130,7 @@ void fetch_check_epochs(struct fetch_source *source)
     struct check *c = MEM_NEW(struct check);
     struct wire_offset_for_leader_epoch_request request;
     c->source = source;
+    c->checked = checked;
     wire_init(&wire_msg_offset_for_leader_epoch_request, &request);
     request.topics = ARENA_ARRAY(&c->arena, count, TOPIC);
     LIST_EACH(node, &source->partitions)

@@ -147,8 +147,10 @@ void fetch_partition_resolve(struct fetch_partition *p);
 struct partition_truncation fetch_truncation(const struct replica *r, int32_t epoch,
                                              int64_t end_offset);
 
-/* fetcher_epochs.c: queries the leader for the partitions that are not checked. */
-void fetch_check_epochs(struct fetch_source *source);
+/* fetcher_epochs.c: queries the leader for the partitions that are not checked. `checked` gets
+ * each one that is not being truncated then. */
+typedef void fetch_checked_fn(struct fetch_partition *p, bool has_failed);
+void fetch_check_epochs(struct fetch_source *source, fetch_checked_fn *checked);
 
 /* Whether a request by name can say which partitions have left the session. */
 bool fetch_request_can_forget(const struct fetch_source *source);

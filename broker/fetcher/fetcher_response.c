@@ -155,19 +155,6 @@ static enum err note_records(struct fetch_partition *p, const RESPONSE_PARTITION
     return p->halted ? ERR_NONE : follow_log_start(p, answer->log_start_offset);
 }
 
-struct partition_truncation fetch_truncation(const struct replica *r, int32_t epoch,
-                                             int64_t end_offset)
-{
-    struct store_epoch_end own = {-1, r->part.log_end_offset};
-    if (epoch >= 0 && store_log_latest_epoch(r->log) >= 0) {
-        own = store_log_epoch_end(r->log, epoch);
-    }
-    struct partition_truncation cut =
-        partition_diverged(&r->part, epoch, end_offset, own.epoch, own.end_offset);
-    cut.offset = max_i64(cut.offset, replica_local_start(r));
-    return cut;
-}
-
 static void cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITION *answer)
 {
     struct replica *r = p->replica;

@@ -115,11 +115,3 @@ void settings_put_misplaced(const struct settings *s, enum settings_roles assume
     }
     arena_fini(&arena);
 }
-
-bool settings_is_for_zookeeper(const char *name)
-{
-    static const char names[] = "zookeeper.connect,zookeeper.session.timeout.ms,"
-                                "password.encoder.secret,password.encoder.old.secret";
-    static const char tls[] = "zookeeper.ssl.";
-    return settings_list_has(slice_str(names), name) || strncmp(name, tls, sizeof tls - 1) == 0;
-}

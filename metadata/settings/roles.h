@@ -19,7 +19,4 @@ enum settings_roles settings_roles_of(const char *name);
  * process.roles, or `assumed` if it is not set. */
 void settings_put_misplaced(const struct settings *s, enum settings_roles assumed, struct buf *out);
 
-/* Both roles read it, but only with craft.migration.rolling. */
-bool settings_is_for_zookeeper(const char *name);
-
 #endif

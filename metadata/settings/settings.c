@@ -9,7 +9,6 @@
 #include "metadata/settings/lines.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
-#include "metadata/settings/roles.h"
 
 /* What the operator gave for one name. */
 struct given {

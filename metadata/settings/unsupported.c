@@ -192,3 +192,12 @@ enum err settings_check_supported(const struct settings_lines *lines, struct buf
     }
     return e;
 }
+
+bool settings_is_for_zookeeper(const char *name)
+{
+    static const char names[] = "zookeeper.connect,zookeeper.session.timeout.ms,"
+                                "password.encoder.secret,password.encoder.old.secret,"
+                                "inter.broker.protocol.version";
+    static const char tls[] = "zookeeper.ssl.";
+    return settings_list_has(slice_str(names), name) || strncmp(name, tls, sizeof tls - 1) == 0;
+}

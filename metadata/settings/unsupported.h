@@ -36,4 +36,7 @@ void settings_put_unsupported(struct slice name, const char *reason, struct buf 
  * Errors: ERR_CONFIG; `why` has every refused line, separated by newlines. */
 enum err MUST_USE settings_check_supported(const struct settings_lines *lines, struct buf *why);
 
+/* Both roles read it, but only with craft.migration.rolling. */
+bool settings_is_for_zookeeper(const char *name);
+
 #endif

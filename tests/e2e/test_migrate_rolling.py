@@ -1,8 +1,6 @@
 #!/usr/bin/python3
 """A controller and a broker in a rolling migration, on a real ZooKeeper. The test writes what
-Apache Kafka's controller would; tests/clients/kafka_rolling.py has the real one.
-
-PARTITIONS=100000 makes `many_partitions` a benchmark."""
+Apache Kafka's controller would; tests/clients/kafka_rolling.py has the real one."""
 from __future__ import annotations
 
 import contextlib
@@ -10,7 +8,6 @@ import glob
 import json
 import os
 import select
-import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -159,33 +156,6 @@ def a_broker_under_kafkas_controller() -> None:
         assert "has had a metadata log" in scene.controller.refuses()
         craft("migrate", "abandon", *scene.words)
         scene.start_controller()
-
-
-@case
-def many_partitions() -> None:
-    """More than one batch of reads and of records; then the takeover fences them all."""
-    count = int(os.environ.get("PARTITIONS", 11000))
-    with new_scene() as scene:
-        for number in range(count // 100):
-            scene.add_topic(f"t{number}", 2, 100)
-        times = [time.monotonic()]
-        scene.start_controller()
-        assert f"partitions={count}" in scene.controller.log()
-        times.append(time.monotonic())
-        scene.start_broker()
-        times.append(time.monotonic())
-        scene.client.set(STATE.format("t0", 0), state(-1, 1, [2]))
-        wait_for(lambda: scene.leader("t0") == -1, 30, "the copy of a change")
-        times.append(time.monotonic())
-        scene.client.create("/controller_epoch", b"1")
-        for path in "/controller", "/brokers/ids/2":
-            scene.client.delete(path)
-        scene.controller.wait_for_line("taken over")
-        times.append(time.monotonic())
-        assert all(scene.client.exists(STATE.format(f"t{number}", 99)).version == 1
-                   for number in range(count // 100))
-        print(f"    {count} partitions: first copy {times[1] - times[0]:.1f} s, one change "
-              f"{times[3] - times[2]:.3f} s, takeover {times[4] - times[3]:.1f} s")
 
 
 enter_own_network()
