@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/fetcher/fetcher_private.h"
 #include "broker/replica/log/cut.h"
+#include "broker/replica/log/remote.h"
 
 enum { VERSION = 2 /* with the current leader epoch */, TIMEOUT_MS = 30000 };
 
