@@ -63,7 +63,8 @@ static int64_t lost_deadline(const struct heartbeats *h)
     if (list_empty(&h->lost)) {
         return INT64_MAX;
     }
-    return LIST_ENTRY(h->lost.next, struct session, node)->lost_ms + h->grace_ms;
+    return max_i64(LIST_ENTRY(h->lost.next, struct session, node)->lost_ms + h->grace_ms,
+                   h->unheard_until_ms);
 }
 
 static void set_timer(struct heartbeats *h)
@@ -229,6 +230,7 @@ void controller_heartbeats_begin(struct heartbeats *h, const struct metadata_ima
 {
     struct metadata_iter it = metadata_brokers(image);
     const struct metadata_broker *broker;
+    h->unheard_until_ms = net_now_ms(h->loop) + h->session_timeout_ms;
     while ((broker = metadata_broker_next(&it)) != NULL) {
         struct session *s = find_or_add(h, broker->id);
         s->epoch = broker->epoch;
@@ -292,6 +294,7 @@ void controller_heartbeats_touch(struct heartbeats *h, const struct heartbeat_co
         s->caught_up_ms = -1;
         s->shutting_down = false;
     }
+    h->unheard_until_ms = 0;
     bool more = contact->metadata_offset > s->metadata_offset;
     note_progress(s, contact);
     set_conn(s, contact->conn);

@@ -42,6 +42,9 @@ struct heartbeats {
     struct list lost;    /* tracked sessions whose connection closed, by when, oldest first */
     struct net_timer timer;
     int64_t due_ms; /* when the timer should fire */
+    /* A new controller that hears no broker may be the one that is cut off, and will hand over. So
+     * until it hears one, all have a whole session. */
+    int64_t unheard_until_ms;
 };
 
 /* The caller has set the members above the private ones. */
