@@ -75,6 +75,20 @@ static int min_isr_of(struct sim_world *world, const struct metadata_topic *topi
     return own.len == 1 ? own.data[0] - '0' : settings_int(world->machines[0].settings, name);
 }
 
+/* Beside a member with a wrong address, one that no broker reaches looks the same. */
+static uint32_t distinguishable(const struct sim_progress *s, uint32_t isr)
+{
+    uint32_t misaddressed = 0;
+    uint32_t unreached = 0;
+    for (int i = 0; i < s->world->count; i++) {
+        const struct sim_machine *m = &s->world->machines[i];
+        uint32_t others = s->reach.brokers & s->reach.running & ~sim_set_of(m);
+        misaddressed |= m->misaddressed ? sim_set_of(m) : 0;
+        unreached |= sim_reach_cut_from(&s->reach, m) == others ? sim_set_of(m) : 0;
+    }
+    return (isr & misaddressed & s->reach.running) != 0 ? isr & ~unreached : isr;
+}
+
 static void set_deadline(struct sim_progress *s, const struct metadata_topic *topic, int32_t index)
 {
     struct sim_world *world = s->world;
@@ -86,7 +100,7 @@ static void set_deadline(struct sim_progress *s, const struct metadata_topic *to
         p->name = arena_printf(&world->arena, "%.*s-%d", SLICE_ARG(topic->name), index);
     }
     uint32_t isr = sim_set_of_ids(world, metadata_isr(metadata_partition(topic, index)));
-    p->core = sim_reach_core(&s->reach, isr, min_isr_of(world, topic));
+    p->core = sim_reach_core(&s->reach, distinguishable(s, isr), min_isr_of(world, topic));
     p->elected = 0;
     p->deadline_us = p->core != 0 ? sim_now_us(world) + s->within_us : INT64_MAX;
     if (!sim_reach_is_majority(&s->reach, s->reach.running) && s->impaired == 0 &&
