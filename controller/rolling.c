@@ -9,6 +9,7 @@
 
 enum {
     RETRY_MS = 1000,
+    RESPONSE_MS_MIN = 6000,  /* a new connection costs a read of the whole tree */
     RESERVATION_MS = 120000, /* for a controlled shutdown; then the broker shows as down */
 };
 
@@ -275,6 +276,7 @@ static void make_step(struct controller_rolling *r, const struct metadata_image 
             .epoch = controller_epoch(r->options.controller),
             .attempt = uuid_random(),
             .deletes_topics = settings_bool(r->options.settings, "delete.topic.enable"),
+            .protocol_version = settings_str(r->options.settings, "inter.broker.protocol.version"),
             .decrypt = decrypt,
             .arg = r});
     }
@@ -388,8 +390,9 @@ enum err controller_rolling_new(const struct rolling_options *options,
         return ERR_NONE;
     }
     struct controller_rolling *r = MEM_NEW(struct controller_rolling);
-    struct migrate_session_options session = {options->loop, options->settings, options->log,
-                                              on_called,     on_disconnected,   r};
+    struct migrate_session_options session = {options->loop,  options->settings, options->log,
+                                              on_called,      on_disconnected,   r,
+                                              RESPONSE_MS_MIN};
     r->options = *options;
     r->reserved_id = -1;
     list_init(&r->arrived);

@@ -14,8 +14,9 @@ struct migrate_broker {
     const char *file;            /* of its settings, borrowed */
     struct settings_lines lines; /* as they are written; in `arena` */
     struct settings *settings;   /* with the placeholders replaced that can be on this machine */
-    int32_t id;      /* of its settings, or else of its directories; −1: neither says it */
-    char **log_dirs; /* NULL at the end */
+    int32_t id; /* of its settings, or else of its directories; −1: neither says it */
+    const char *protocol_version; /* that it runs with, also by default; NULL: not queried */
+    char **log_dirs;              /* NULL at the end */
     struct arena arena;
 };
 

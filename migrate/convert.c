@@ -215,6 +215,9 @@ static void keep_zookeeper(struct converting *c)
             convert_set(&c->lines, line->name, line->value);
         }
     }
+    if (c->broker->protocol_version != NULL) {
+        convert_set(&c->lines, "inter.broker.protocol.version", c->broker->protocol_version);
+    }
 }
 
 struct settings_lines migrate_convert_broker(const struct migrate_conversion *conversion,

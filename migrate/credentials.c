@@ -8,7 +8,7 @@
 #include "security/tls/tls.h"
 
 /* A silent server is given up in time to resume the session at another. */
-enum { TIMEOUTS_PER_SESSION = 3, SESSION_MS_MIN = 1000 };
+enum { TIMEOUTS_PER_SESSION = 2, SESSION_MS_MIN = 1000 };
 
 /* ---- TLS ---- */
 

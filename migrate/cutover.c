@@ -112,7 +112,7 @@ enum err migrate_cutover_read(struct migrate_zookeeper *zookeeper, struct migrat
 
 struct transaction {
     struct migrate_cutover *cutover;
-    struct migrate_zookeeper_op ops[OPS_MAX];
+    struct migrate_op ops[OPS_MAX];
     size_t count;
 };
 
@@ -120,8 +120,12 @@ struct transaction {
 static void put(struct transaction *t, const char *path, struct slice data)
 {
     const struct migrate_znode *znode = migrate_tree_at(&t->cutover->tree, path);
-    t->ops[t->count++] = (struct migrate_zookeeper_op){
-        .path = slice_str(path), .data = data, .version = znode == NULL ? -1 : znode->version};
+    struct migrate_op op = {MIGRATE_OP_CREATE, slice_str(path), data, 0};
+    if (znode != NULL) {
+        op.kind = slice_is_null(data) ? MIGRATE_OP_DELETE : MIGRATE_OP_SET;
+        op.version = znode->version;
+    }
+    t->ops[t->count++] = op;
 }
 
 static struct slice take_text(char *take, struct arena *arena)
@@ -161,7 +165,7 @@ static enum err take_controller(struct transaction *t, struct slice guard, struc
     if (holder != NULL) {
         put(t, CONTROLLER, SLICE_NULL);
     }
-    t->ops[t->count++] = (struct migrate_zookeeper_op){slice_str(CONTROLLER), guard, -1};
+    t->ops[t->count++] = (struct migrate_op){MIGRATE_OP_CREATE, slice_str(CONTROLLER), guard, 0};
     return ERR_NONE;
 }
 

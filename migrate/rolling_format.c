@@ -54,8 +54,11 @@ static enum err format(struct daemon_format_options options, struct migrate_tree
         buf_printf(why,
                    "controller %" PRId32
                    " has had a metadata log in this migration, but its directory is empty. "
-                   "Mount its volume. To begin again, take all brokers back and run `craft migrate "
-                   "abandon`",
+                   "Mount its volume. If that is lost and the voters are dynamic, replace "
+                   "controller.quorum.voters by controller.quorum.bootstrap.servers, run `craft "
+                   "format --no-initial-controllers`, start it, and run `craft quorum replace`. A "
+                   "static voter must stay off. To begin again, take all brokers back and run "
+                   "`craft migrate abandon`",
                    id);
         return ERR_CONFIG;
     }

@@ -121,6 +121,9 @@ void migrate_adopt_running(struct migrate_broker *broker,
         struct slice name = described->configs[i].name;
         bool is_id = slice_eq_str(name, "broker.id") || slice_eq_str(name, "node.id");
         bool is_waived = described->configs[i].is_sensitive && settings_is_ignored(ignored, name);
+        if (slice_eq_str(name, "inter.broker.protocol.version")) {
+            broker->protocol_version = arena_str(&broker->arena, described->configs[i].value);
+        }
         if (!is_id && !is_waived && !migrate_setting_has_ended(arena_str(&broker->arena, name))) {
             adopt(broker, &described->configs[i], of_craft, findings);
         }

@@ -1,5 +1,6 @@
 /* A server's session at ZooKeeper. The client blocks, so it runs on a thread; everything here is
- * called, and calls back, on the loop. The first batch connects. */
+ * called, and calls back, on the loop. The first batch connects. Each ping needs the loop, so the
+ * session of a process whose loop hangs expires. */
 #ifndef MIGRATE_SESSION_H
 #define MIGRATE_SESSION_H
 
@@ -13,12 +14,14 @@ struct migrate_session_options {
     struct net_loop *loop;
     const struct settings *settings; /* outlive the session */
     const struct log *log;
-    /* The batch with its results; or at any time an empty one, of which only `fired` counts. */
+    /* The batch with its results; or at any time, and after each ping, an empty one, of which only
+     * `fired` counts. */
     void (*done)(void *arg, const struct migrate_calls *calls);
     /* All watches are lost, and so is the batch, whose writes may still take effect. The next
      * batch connects again after a pause. */
     void (*failed)(void *arg, struct slice why);
     void *arg;
+    int response_ms_min; /* raises the timeout that follows from zookeeper.session.timeout.ms */
 };
 
 /* Errors: CONFIG, IO, with a sentence in `why`. */

@@ -96,17 +96,9 @@ enum err migrate_zookeeper_write_fenced(struct migrate_zookeeper *z,
 enum err migrate_zookeeper_replace(struct migrate_zookeeper *z, const struct migrate_znode *znode,
                                    struct slice data, struct buf *why) MUST_USE;
 
-/* One operation of a transaction, on a znode at the top. */
-struct migrate_zookeeper_op {
-    struct slice path;
-    struct slice data; /* null: the znode is deleted */
-    int32_t version;   /* that it must have; -1: it is created */
-};
-
 /* All of them or none. Further errors: BUSY, as above. */
-enum err migrate_zookeeper_commit(struct migrate_zookeeper *z,
-                                  const struct migrate_zookeeper_op *ops, size_t count,
-                                  struct buf *why) MUST_USE;
+enum err migrate_zookeeper_commit(struct migrate_zookeeper *z, const struct migrate_op *ops,
+                                  size_t count, struct buf *why) MUST_USE;
 
 /* ---- a session that is kept ----
  * Nothing is sent twice. After an error all watches are lost, and writes may still take effect.
@@ -116,8 +108,8 @@ enum err migrate_zookeeper_commit(struct migrate_zookeeper *z,
 enum err migrate_zookeeper_call(struct migrate_zookeeper *z, struct migrate_calls *calls,
                                 struct buf *why) MUST_USE;
 
-/* After a call that succeeded: keeps the session alive until a watch fires or `wake_fd` is
- * readable, and fills in `fired`. */
+/* After a call that succeeded: waits until a watch fires, `wake_fd` is readable or a ping was due,
+ * and fills in `fired`. The session lives as long as this is repeated. */
 enum err migrate_zookeeper_wait(struct migrate_zookeeper *z, int wake_fd,
                                 struct migrate_calls *calls, struct buf *why) MUST_USE;
 

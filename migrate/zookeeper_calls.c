@@ -1,4 +1,4 @@
-/* Batches of calls (tree/calls.h) on a session that is kept. */
+/* Batches of calls (tree/calls.h), and transactions. */
 #include <poll.h>
 
 #include "migrate/zookeeper_private.h"
@@ -62,7 +62,9 @@ static enum err take_failure(const struct calling *c, struct migrate_call *call,
 {
     call->has_failed = code == ZOOKEEPER_NO_NODE || code == ZOOKEEPER_BAD_VERSION ||
                        code == ZOOKEEPER_NODE_EXISTS || code == ZOOKEEPER_NOT_EMPTY;
-    if (call->has_failed || (call->kind == MIGRATE_CALL_GET && code == ZOOKEEPER_NO_AUTH)) {
+    call->is_denied = code == ZOOKEEPER_NO_AUTH &&
+                      (call->kind == MIGRATE_CALL_GET || call->kind == MIGRATE_CALL_LIST);
+    if (call->has_failed || call->is_denied) {
         return ERR_NONE;
     }
     return zookeeper_refuse(c->z, call->path, code, c->why);
@@ -99,7 +101,6 @@ static void move_fired(struct migrate_zookeeper *z, struct migrate_calls *calls)
 enum err migrate_zookeeper_call(struct migrate_zookeeper *z, struct migrate_calls *calls,
                                 struct buf *why)
 {
-    ASSERT(z->options.session_ms > 0);
     struct migrate_changes creations = {.items = NULL};
     for (size_t i = 0; i < calls->op_count; i++) {
         if (wire_ops[calls->ops[i].kind].op == ZOOKEEPER_CREATE) {
@@ -117,16 +118,27 @@ enum err migrate_zookeeper_call(struct migrate_zookeeper *z, struct migrate_call
     return e;
 }
 
+enum err migrate_zookeeper_commit(struct migrate_zookeeper *z, const struct migrate_op *ops,
+                                  size_t count, struct buf *why)
+{
+    struct migrate_calls calls = {.items = NULL};
+    migrate_calls_add(&calls, MIGRATE_CALL_MULTI, ops[0].path);
+    for (size_t i = 0; i < count; i++) {
+        migrate_calls_add_op(&calls, ops[i]);
+    }
+    enum err e = migrate_zookeeper_call(z, &calls, why);
+    e = e == ERR_NONE && calls.items[0].has_failed ? ERR_BUSY : e;
+    migrate_calls_fini(&calls);
+    return e;
+}
+
 enum err migrate_zookeeper_wait(struct migrate_zookeeper *z, int wake_fd,
                                 struct migrate_calls *calls, struct buf *why)
 {
     ASSERT(z->link != NULL);
-    while (z->fired.len == 0) {
-        struct pollfd woken = {wake_fd, POLLIN, 0};
-        if (!zookeeper_link_wait(z->link, wake_fd, z->session.timeout_ms / PINGS_PER_SESSION) &&
-            poll(&woken, 1, 0) > 0) {
-            break;
-        }
+    struct pollfd woken = {wake_fd, POLLIN, 0};
+    if (zookeeper_link_wait(z->link, wake_fd, z->session.timeout_ms / PINGS_PER_SESSION) ||
+        poll(&woken, 1, 0) == 0) {
         TRY(zookeeper_ping(z, why));
     }
     move_fired(z, calls);

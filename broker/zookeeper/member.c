@@ -8,6 +8,8 @@
 #include "broker/zookeeper/private.h"
 #include "migrate/rolling/registration.h"
 
+enum { DISK_CHECK_MS = 500 };
+
 /* `write` may be NULL. */
 static void call(struct broker_zookeeper *z, const struct migrate_op *write)
 {
@@ -65,6 +67,7 @@ static void on_disconnected(void *arg, struct slice why)
 void broker_zookeeper_unregister(struct broker_zookeeper *z)
 {
     buf_reset(&z->wanted);
+    z->is_calling = false;
     migrate_session_close(z->session);
 }
 
@@ -85,10 +88,29 @@ static void update(struct broker_zookeeper *z)
     }
 }
 
+static void check_disks(void *arg)
+{
+    struct broker_zookeeper *z = arg;
+    if (z->broker->is_leaving_zookeeper || !metadata_is_rolling(z->broker->image)) {
+        return;
+    }
+    const char *trouble = broker_zookeeper_disk_trouble(z);
+    if (trouble != NULL && !z->gives_way) {
+        log_warn(z->broker->log, "zookeeper", "ending the session, so that others lead",
+                 "reason=\"%s\"", trouble);
+        broker_zookeeper_unregister(z);
+    } else if (trouble == NULL && z->gives_way) {
+        update(z);
+    }
+    z->gives_way = trouble != NULL;
+    net_timer_set(&z->disk_timer, DISK_CHECK_MS);
+}
+
 void broker_zookeeper_join(struct broker_zookeeper *z)
 {
     if (z != NULL && !z->broker->is_leaving_zookeeper) {
         update(z);
+        net_timer_set(&z->disk_timer, DISK_CHECK_MS);
     }
 }
 
@@ -110,7 +132,9 @@ void broker_zookeeper_publish(struct broker_zookeeper *z)
     if (z == NULL) {
         return;
     }
-    if (z->wanted.len > 0 && hides_failure(z->broker, z->broker->image)) {
+    if ((z->wanted.len > 0 || z->gives_way) && hides_failure(z->broker, z->broker->image)) {
+        net_timer_stop(&z->disk_timer);
+        z->gives_way = false;
         broker_zookeeper_unregister(z);
         z->broker->failed(z->broker->failed_arg, FAILED_DIR);
     } else if (z->wanted.len > 0) {
@@ -146,13 +170,14 @@ enum err broker_zookeeper_new(struct broker *broker, struct buf *why)
         return ERR_NONE;
     }
     struct broker_zookeeper *z = MEM_NEW(struct broker_zookeeper);
-    struct migrate_session_options options = {broker->loop, broker->given,   broker->log,
-                                              on_called,    on_disconnected, z};
+    struct migrate_session_options options = {
+        broker->loop, broker->given, broker->log, on_called, on_disconnected, z, 0};
     broker->zookeeper = z;
     z->broker = broker;
     z->started_ms = net_wall_ms(broker->loop);
     snprintf(z->path, sizeof z->path, "/brokers/ids/%" PRId32, broker->id);
     list_init(&z->deletions);
+    net_timer_init(&z->disk_timer, broker->loop, check_disks, z);
     return migrate_session_new(&options, &z->session, why);
 }
 
@@ -166,6 +191,7 @@ void broker_zookeeper_free(struct broker_zookeeper *z)
         broker_peers_free(z->peers);
         net_timer_stop(&z->retry);
     }
+    net_timer_stop(&z->disk_timer);
     broker_zookeeper_drop_deletions(z);
     migrate_session_free(z->session);
     z->broker->zookeeper = NULL;

@@ -16,6 +16,11 @@ struct broker_zookeeper {
     struct buf wanted; /* the data of the znode; empty: the broker is not to be registered */
     bool is_calling;
     bool must_read;
+    struct net_timer disk_timer;
+    bool gives_way; /* it has no session because of a disk */
+
+    /* disks.c */
+    int64_t stays_until_ms;
 
     /* requests.c */
     struct list deletions; /* StopReplica requests that wait for the metadata */
@@ -30,6 +35,9 @@ struct broker_zookeeper {
 };
 
 void broker_zookeeper_unregister(struct broker_zookeeper *z);
+
+/* Why the broker should have no session now, or NULL. */
+const char *broker_zookeeper_disk_trouble(struct broker_zookeeper *z);
 
 /* Responds to the deletions that the image has caught up with, or drops all. */
 void broker_zookeeper_end_deletions(struct broker_zookeeper *z);

@@ -3,7 +3,7 @@
  *
  * It holds /brokers/ids/N in a session of its own, so Kafka's controller notices its death without
  * the quorum. It keeps that znode after the takeover, for a hand back. It never runs for
- * /controller. */
+ * /controller. While a disk hangs, or is full under a leader, it ends the session. */
 #ifndef BROKER_ZOOKEEPER_ZOOKEEPER_H
 #define BROKER_ZOOKEEPER_ZOOKEEPER_H
 

@@ -36,13 +36,39 @@ static struct decision decide_apart(struct job *job, const struct decide_input *
 
 /* ---- the kinds of requests ---- */
 
+/* Setting the same value makes a broker read its key store again. ZooKeeper would show no change.
+ */
+static bool is_set_again(const struct metadata_image *image, const struct metadata_record *record)
+{
+    const struct metadata_config_record *c = &record->config;
+    return record->type == METADATA_RECORD_CONFIG && c->resource_type == METADATA_CONFIG_BROKER &&
+           c->value.len > 0 &&
+           slice_cmp(c->value,
+                     metadata_config_get(image, c->resource_type, c->resource_name, c->name)) == 0;
+}
+
+/* The records for the log come first, and the diverted ones stay behind `count`. */
+static void divert(struct job *job, const struct metadata_image *image, struct decision *out)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < out->count; i++) {
+        struct metadata_record record = out->records[i];
+        if (is_set_again(image, &record)) {
+            out->records[i] = out->records[kept];
+            out->records[kept++] = record;
+        }
+    }
+    job->diverted_count = out->count - kept;
+    out->count = kept;
+}
+
 static void decide_change(struct job *job, const struct decide_input *in, struct decision *out)
 {
     controller_rpc_decide(&job->rpc->op, in, out);
-    job->diverted_count = out->count;
-    out->count = 0;
-    enum err e = migrate_bridge_write(job->bridge, job->step, out->records, job->diverted_count);
-    if (e != ERR_NONE) {
+    enum err e = migrate_bridge_write(job->bridge, job->step, out->records, out->count);
+    if (e == ERR_NONE) {
+        divert(job, in->image, out);
+    } else {
         refuse(job, e, out);
     }
 }
@@ -84,7 +110,14 @@ static void decide_isrs(struct job *job, const struct decide_input *in, struct d
     for (int32_t t = 0; t < response->topics_count; t++) {
         for (int32_t i = 0; i < response->topics[t].partitions_count; i++) {
             int16_t *code = &response->topics[t].partitions[i].error_code;
-            if (*code == ERR_NONE || *code == ERR_NEW_LEADER_ELECTED) {
+            if (*code != ERR_NONE && *code != ERR_NEW_LEADER_ELECTED) {
+                continue;
+            }
+            if (migrate_bridge_is_broken(
+                    job->bridge,
+                    metadata_topic_by_id(in->image, request->topics[t].topic_id)->name)) {
+                *code = ERR_REQUEST_TIMED_OUT; /* the leader keeps counting it, and retries */
+            } else {
                 *code = ERR_INVALID_UPDATE_VERSION;
                 divert_proposal(in, request->topics[t].topic_id, &request->topics[t].partitions[i],
                                 out, &writes);
@@ -197,8 +230,19 @@ static const struct rule {
     {WIRE_API_ALTER_PARTITION_REASSIGNMENTS, .refusal = ERR_NOT_CONTROLLER},
 };
 
-static struct rule rule_of(int16_t api)
+/* Dynamic voters concern only the quorum, and let a controller that lost its disk be replaced. */
+static bool only_updates_voters(const struct wire_update_features_request *request)
 {
+    return request->feature_updates_count == 1 &&
+           slice_cmp(request->feature_updates[0].feature, slice_str(METADATA_KRAFT_FEATURE)) == 0;
+}
+
+static struct rule rule_of(const struct rpc *rpc)
+{
+    int16_t api = rpc->api->key;
+    if (api == WIRE_API_UPDATE_FEATURES && only_updates_voters(rpc->body)) {
+        return (struct rule){.api = api};
+    }
     for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
         if (rules[i].api == api) {
             return rules[i];
@@ -273,7 +317,7 @@ bool controller_rolling_takes(struct rpc *rpc)
     if (image == NULL || !metadata_is_rolling(image) || !needs_bridge(rpc, image)) {
         return false;
     }
-    struct rule rule = rule_of(rpc->api->key);
+    struct rule rule = rule_of(rpc);
     if (rule.refusal != ERR_NONE) {
         struct slice text =
             slice_str("Apache Kafka's controller is in charge until its last broker is replaced.");

@@ -80,7 +80,8 @@
     ACTS("craft.migration.rolling", BOOLEAN, "false", NULL, READ_ONLY, NULL,
          "The node takes part in a migration off ZooKeeper broker by broker. Until that is "
          "finalized it uses zookeeper.connect, zookeeper.session.timeout.ms, zookeeper.ssl.*, "
-         "password.encoder.secret and the section Client of the JAAS file."),
+         "password.encoder.secret, inter.broker.protocol.version and the section Client of the "
+         "JAAS file."),
     ACTS("craft.produce.check.compressed", BOOLEAN, "true", NULL, READ_ONLY, NULL,
          "Decompress produced batches to validate their records, as Kafka does; false saves CPU "
          "time but may store a batch that no consumer can read."),

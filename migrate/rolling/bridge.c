@@ -9,6 +9,7 @@ static void on_changed(void *arg, struct slice path)
     struct migrate_bridge *b = arg;
     struct slice rest = bridge_behind(path, "/brokers/topics/");
     rest = slice_is_null(rest) ? bridge_behind(path, "/config/topics/") : rest;
+    b->must_review = true;
     if (slice_is_null(rest)) {
         b->changed_parts |= bridge_parts_at(path);
     } else if (!b->all_changed && map_get(&b->changed_topics, bridge_first_name(rest)) == NULL) {
@@ -23,6 +24,7 @@ struct migrate_bridge *migrate_bridge_new(const struct migrate_bridge_options *o
     b->options = *options;
     b->all_changed = true;
     mirror_init(&b->mirror, on_changed, b);
+    b->mirror.tree.protocol_version = options->protocol_version;
     return b;
 }
 
@@ -35,19 +37,46 @@ void migrate_bridge_free(struct migrate_bridge *b)
     bridge_clear(&b->changed_topics);
     bridge_clear(&b->broken_topics);
     bridge_clear(&b->problems);
+    bridge_clear(&b->unlisted);
+    bridge_clear(&b->ignored);
     mem_free(b);
+}
+
+/* No watch says that an ACL was repaired, or that a change was repeated with the quorum. */
+static void poll_unwatched(struct migrate_bridge *b)
+{
+    mirror_retry_denied(&b->mirror);
+    b->must_review |= b->ignored.count > 0;
 }
 
 void migrate_bridge_sync(struct migrate_bridge *b)
 {
+    poll_unwatched(b);
     b->wants_sync = true;
 }
 
-static void watch_only(struct migrate_bridge *b, struct migrate_step *step)
+struct listing {
+    struct migrate_bridge *bridge;
+    struct migrate_step *step;
+};
+
+/* Topics and brokers that cannot be listed would look deleted. */
+static void on_unlisted(void *arg, struct slice path)
 {
-    (void)step;
-    b->all_changed = true;
-    b->has_written_back = false;
+    const struct listing *l = arg;
+    l->bridge->unlisted_parts |= bridge_parts_at(path);
+    bridge_note_text(&l->bridge->unlisted, path, path, slice_str(DOC_DENIED));
+    if (bridge_parts_at(path) == 0) {
+        STEP_REFUSE(l->step, "%.*s/: " DOC_DENIED, SLICE_ARG(path));
+    }
+}
+
+static bool is_listed(struct migrate_bridge *b, struct migrate_step *step)
+{
+    b->unlisted_parts = 0;
+    bridge_clear(&b->unlisted);
+    mirror_each_unlisted(&b->mirror, on_unlisted, &(struct listing){b, step});
+    return step->obstacle == NULL;
 }
 
 void migrate_bridge_step(struct migrate_bridge *b, struct migrate_step *step)
@@ -55,7 +84,7 @@ void migrate_bridge_step(struct migrate_bridge *b, struct migrate_step *step)
     static void (*const stages[])(struct migrate_bridge *, struct migrate_step *) = {
         [METADATA_STAGE_FOLLOWING] = bridge_follow,
         [METADATA_STAGE_TAKING_OVER] = bridge_take_over,
-        [METADATA_STAGE_TAKEN_OVER] = watch_only,
+        [METADATA_STAGE_TAKEN_OVER] = bridge_watch,
         [METADATA_STAGE_HANDING_BACK] = bridge_hand_back,
         [METADATA_STAGE_HANDED_BACK] = bridge_follow,
     };
@@ -75,7 +104,7 @@ void migrate_bridge_step(struct migrate_bridge *b, struct migrate_step *step)
         migrate_calls_add(&step->calls, MIGRATE_CALL_SYNC, slice_str(""));
     }
     mirror_read(&b->mirror, &step->calls);
-    if (step->calls.count == 0 && bridge_claim(b, step)) {
+    if (step->calls.count == 0 && is_listed(b, step) && bridge_claim(b, step)) {
         stages[metadata_migration_stage(step->image)](b, step);
     }
 }
@@ -84,6 +113,9 @@ bool migrate_bridge_apply(struct migrate_bridge *b, const struct migrate_calls *
 {
     bool has_conflict = false;
     mirror_apply(&b->mirror, calls);
+    if (calls->count == 0 && calls->fired.len == 0) {
+        poll_unwatched(b);
+    }
     if (calls->op_count == 0) {
         return true;
     }
@@ -99,11 +131,16 @@ bool migrate_bridge_apply(struct migrate_bridge *b, const struct migrate_calls *
     return !has_conflict;
 }
 
+bool migrate_bridge_is_broken(const struct migrate_bridge *b, struct slice topic)
+{
+    return map_get(&b->broken_topics, topic) != NULL;
+}
+
 struct metadata_texts migrate_bridge_problems(const struct migrate_bridge *b,
                                               const struct metadata_image *image,
                                               struct arena *arena)
 {
-    const struct map *const notes[] = {&b->broken_topics, &b->problems};
+    const struct map *const notes[] = {&b->broken_topics, &b->problems, &b->unlisted, &b->ignored};
     struct slice *texts = ARENA_ARRAY(arena, PROBLEMS_MAX, struct slice);
     size_t count = 0;
     if (!metadata_follows_zookeeper(image)) {
@@ -115,7 +152,6 @@ struct metadata_texts migrate_bridge_problems(const struct migrate_bridge *b,
                              "clients old metadata: stop it",
                              SLICE_ARG(kafka->name)));
         }
-        return (struct metadata_texts){texts, count};
     }
     for (size_t i = 0; i < ARRAY_LEN(notes); i++) {
         size_t at = 0;

@@ -11,7 +11,7 @@
  *
  *   FOLLOWING     ZooKeeper has the truth. The log gets only what was read there.
  *   TAKING_OVER   The guard (../guard.h) fences Kafka's controller, and its leaders are fenced.
- *   TAKEN_OVER    The quorum decides. ZooKeeper is only watched.
+ *   TAKEN_OVER    The quorum decides. ZooKeeper is watched, and the guard is kept in place.
  *   HANDING_BACK  Nobody decides. ZooKeeper gets what has changed.
  *   HANDED_BACK   As FOLLOWING, but no takeover begins before Kafka has had a controller.
  *
@@ -25,6 +25,8 @@
  *    (claim.h) fences all earlier writes before anything is copied.
  * 4. A leader of Kafka writes its state znode without checking /controller_epoch. So the takeover
  *    raises the version of each such znode, and copies once more afterwards.
+ * 5. A restarted broker may have lost the end of its logs. It does not register while it could lead
+ *    in its old epoch, or keep its place in an ISR because Kafka has no controller.
  *
  * The driver makes one step at a time, and waits for its calls to return or its records to commit.
  */
@@ -39,9 +41,10 @@ struct migrate_bridge;
 
 struct migrate_bridge_options {
     int32_t node_id;
-    int32_t epoch;       /* of the quorum */
-    struct uuid attempt; /* random; it names the migration if the log has no name yet */
-    bool deletes_topics; /* delete.topic.enable */
+    int32_t epoch;                /* of the quorum */
+    struct uuid attempt;          /* random; it names the migration if the log has no name yet */
+    bool deletes_topics;          /* delete.topic.enable */
+    const char *protocol_version; /* inter.broker.protocol.version, or NULL; borrowed */
     /* As in struct migrate_image_options. */
     enum err (*decrypt)(void *arg, struct slice text, struct buf *out, struct buf *why);
     void *arg;
@@ -73,13 +76,14 @@ void migrate_bridge_free(struct migrate_bridge *b); /* NULL is allowed */
 
 void migrate_bridge_step(struct migrate_bridge *b, struct migrate_step *step);
 
-/* Takes the results of a step's calls, or only watches. False: a write has met a conflict. */
+/* Takes the results of a step's calls, or only watches. With neither, some seconds have passed.
+ * False: a write has met a conflict. */
 bool migrate_bridge_apply(struct migrate_bridge *b, const struct migrate_calls *calls);
 
 /* When it is idle the next time, it has seen all that ZooKeeper has now. */
 void migrate_bridge_sync(struct migrate_bridge *b);
 
-/* Znodes that cannot be used, and brokers that must be stopped; in the arena. */
+/* Znodes that cannot be used or have no effect, and brokers that must be stopped; in the arena. */
 struct metadata_texts migrate_bridge_problems(const struct migrate_bridge *b,
                                               const struct metadata_image *image,
                                               struct arena *arena);
@@ -89,6 +93,9 @@ struct metadata_record migrate_skip_producer_ids(const struct metadata_image *im
 
 /* ---- only right after an idle step ---- */
 
+/* The log lacks states of this topic, so its ISRs must not be written. */
+bool migrate_bridge_is_broken(const struct migrate_bridge *b, struct slice topic);
+
 /* While following: yields the calls that write these records to ZooKeeper. They are either changes
  * of ISRs, or new topics, settings, ACLs, quotas, users, tokens and producer ids.
  * Errors, with an obstacle: POLICY_VIOLATION, TOPIC_ALREADY_EXISTS, UNKNOWN_SERVER_ERROR. */
@@ -96,7 +103,7 @@ enum err migrate_bridge_write(struct migrate_bridge *b, struct migrate_step *ste
                               const struct metadata_record *records, size_t count) MUST_USE;
 
 /* These yield an obstacle unless a new process of that broker may register, or that stage may be
- * appended. */
+ * appended. The first may also yield calls that remove its obstacle. */
 void migrate_bridge_check_start(const struct migrate_bridge *b, struct migrate_step *step,
                                 int32_t broker_id);
 void migrate_bridge_check_take_over(const struct migrate_bridge *b, struct migrate_step *step);

@@ -17,6 +17,7 @@ struct migrate_claim migrate_claim_read(const struct migrate_tree *tree, struct 
         struct doc_ids ids = doc_ids(&doc, doc_array(&doc, doc.root, "controllers"), arena);
         claim.attempt = arena_dup(arena, doc_text(&doc, doc.root, "attempt"));
         claim.epoch = (int32_t)doc_number(&doc, doc.root, "epoch");
+        claim.has_taken_over = json_is_true(json_object_get(doc.root, "takenOver"));
         claim.controllers = (struct metadata_ids){ids.items, ids.count};
     }
     claim.attempt = doc.bad ? slice_str("") : claim.attempt;
@@ -27,15 +28,18 @@ struct migrate_claim migrate_claim_read(const struct migrate_tree *tree, struct 
 
 static struct slice encode(const struct migrate_bridge *b, struct migrate_step *step)
 {
+    enum metadata_stage stage = metadata_migration_stage(step->image);
+    bool has_taken_over =
+        stage == METADATA_STAGE_TAKEN_OVER || stage == METADATA_STAGE_HANDING_BACK;
     json_t *ids = json_array();
     struct metadata_iter it = metadata_controllers(step->image);
     for (const struct metadata_controller *c; (c = metadata_controller_next(&it)) != NULL;) {
         json_array_append_new(ids, json_integer(c->record.controller_id));
     }
-    return step_json(step,
-                     json_pack("{s:i, s:s, s:i, s:o}", "version", 1, "attempt",
-                               arena_str(&step->arena, metadata_migration_attempt(step->image)),
-                               "epoch", b->options.epoch, "controllers", ids));
+    return step_json(
+        step, json_pack("{s:i, s:s, s:i, s:b, s:o}", "version", 1, "attempt",
+                        arena_str(&step->arena, metadata_migration_attempt(step->image)), "epoch",
+                        b->options.epoch, "takenOver", has_taken_over, "controllers", ids));
 }
 
 /* Following the wrong tree would delete every topic that it lacks (KAFKA-17146). */

@@ -15,6 +15,7 @@
 struct migrate_claim {
     struct slice attempt; /* null: there is no znode; empty: it cannot be read */
     int32_t epoch;
+    bool has_taken_over; /* and not handed back; it stays so after `finalize` */
     struct metadata_ids controllers;
 };
 

@@ -106,39 +106,3 @@ void bridge_copy_brokers(struct migrate_bridge *b, struct migrate_step *step)
     bridge_note(&b->problems, slice_str(BROKERS), findings);
     copy_controller(b, step);
 }
-
-/* ---- a new process ---- */
-
-static bool has_successor(const struct migrate_bridge *b, const struct metadata_partition *p)
-{
-    struct metadata_ids isr = metadata_isr(p);
-    for (size_t i = 0; i < isr.count; i++) {
-        if (bridge_broker_znode(b, isr.items[i]) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Apache Kafka 2.1 has no broker epochs and can miss a quick restart. The new process would then
- * lead in the old epoch, perhaps without the end of the log. */
-void migrate_bridge_check_start(const struct migrate_bridge *b, struct migrate_step *step,
-                                int32_t broker_id)
-{
-    if (bridge_broker_znode(b, broker_id) != NULL) {
-        step->obstacle = "another process with this broker id has a session at ZooKeeper";
-        return;
-    }
-    struct metadata_partition_iter it =
-        metadata_partition_set(step->image, METADATA_SET_BROKER(broker_id));
-    for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
-        if (p->leader == broker_id && has_successor(b, p) &&
-            !bridge_is_being_deleted(b, it.topic->name)) {
-            STEP_REFUSE(
-                step,
-                "Apache Kafka's controller has not yet elected another leader of %.*s-%" PRId32,
-                SLICE_ARG(it.topic->name), it.index);
-            return;
-        }
-    }
-}

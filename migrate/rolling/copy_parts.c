@@ -151,8 +151,9 @@ unsigned bridge_parts_at(struct slice path)
 
 void bridge_copy_parts(struct migrate_bridge *b, struct migrate_step *step)
 {
+    unsigned due = (b->all_changed ? ~0U : b->changed_parts) & ~b->unlisted_parts;
     for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
-        if (b->all_changed || (b->changed_parts & 1U << i) != 0) {
+        if ((due & 1U << i) != 0) {
             struct reading *r = step_reading(step, b);
             struct metadata_visitor visitor = parts[i].visitor;
             visitor.arg = &(struct comparing){step, r};

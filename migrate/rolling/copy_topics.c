@@ -12,7 +12,8 @@ struct copying {
     struct migrate_step *step;
     const struct metadata_image *brokers; /* with the registrations of this step */
     struct reading *reading;
-    struct reading *settings; /* apart, since its findings do not break the topic */
+    struct reading *settings;         /* apart, since its findings do not break the topic */
+    struct migrate_findings *skipped; /* partitions; the others of their topic are copied */
 };
 
 /* ---- partitions ---- */
@@ -68,10 +69,19 @@ static void copy_partition(const struct copying *c, struct slice topic,
                            const struct metadata_partition *old, struct metadata_record record)
 {
     struct metadata_partition_record *p = &record.partition;
-    bool has_state = reading_state_znode(c->reading->tree, topic, p->partition_id) != NULL;
+    const struct migrate_znode *state =
+        reading_state_znode(c->reading->tree, topic, p->partition_id);
+    bool has_state = state != NULL;
     if (!has_state && old != NULL) {
         p->leader_epoch = old->leader_epoch;
         p->isr = metadata_isr(old);
+    }
+    if (has_state && old != NULL && p->leader_epoch < old->leader_epoch) {
+        migrate_find(c->skipped, MIGRATE_STOP, state->path,
+                     "its leader_epoch has gone back: set it to %" PRId32
+                     ", and restart Kafka's controller",
+                     old->leader_epoch + 1);
+        return;
     }
     p->replicas = with_isr(p, &c->step->arena);
     p->directories = directories(c, p->replicas, old, has_state);
@@ -89,14 +99,18 @@ static const struct migrate_znode *child_of(const struct copying *c, const char 
     return migrate_tree_child(c->reading->tree, migrate_tree_at(c->reading->tree, path), name);
 }
 
-/* Settings that cannot be read stay as they were, since the defaults might delete records. */
+/* Settings that cannot be read stay as they were, and a new topic waits for them, since the
+ * defaults might delete records. */
 static void copy_settings(const struct copying *c, struct slice name, bool is_new)
 {
     const struct migrate_znode *znode = child_of(c, "/config/topics", name);
     if (znode != NULL) {
         reading_settings_of_topic(c->settings, znode);
     }
-    if (znode != NULL && c->settings->findings->stops == 0) {
+    if (is_new && c->settings->findings->stops > 0) {
+        migrate_findings_add_stops(c->reading->findings, c->settings->findings);
+        migrate_findings_fini(c->settings->findings);
+    } else if (znode != NULL && c->settings->findings->stops == 0) {
         bridge_copy_settings(
             c->step,
             is_new ? NULL : metadata_config_resource(c->step->image, METADATA_CONFIG_TOPIC, name),
@@ -112,6 +126,26 @@ static bool is_settled(const struct copying *c, const struct reading_topic *topi
            !slice_is_null(migrate_guard(c->reading->tree, &c->step->arena));
 }
 
+/* The id stays as long as the znode, whatever is written into it: another would empty the logs. */
+static void bind_id(const struct copying *c, const struct migrate_znode *znode, struct uuid id)
+{
+    struct uuid_text own = uuid_text(id);
+    bool is_derived = uuid_eq(id, migrate_derived_topic_id(znode));
+    if (!migrate_topic_id_is_of(c->step->image, id, znode)) {
+        step_add(c->step, migrate_topic_binding(id, znode, &c->step->arena));
+    } else if (memmem(znode->data.data, znode->data.len, own.text, strlen(own.text)) != NULL) {
+        return;
+    } else if (!is_derived && !metadata_has_private_topic_ids(c->step->image)) {
+        migrate_find(c->settings->findings, MIGRATE_STOP, znode->path,
+                     "a tool has removed or changed its id: write \"topic_id\":\"%s\" into it",
+                     own.text);
+    } else if (migrate_has_topic_id(znode)) {
+        migrate_find(c->settings->findings, MIGRATE_STOP, znode->path,
+                     "it has got a topic id since the migration began. Take all brokers back, and "
+                     "begin again");
+    }
+}
+
 static void add_records(const struct copying *c, struct slice name)
 {
     const struct metadata_topic *old = metadata_topic_by_name(c->step->image, name);
@@ -123,6 +157,7 @@ static void add_records(const struct copying *c, struct slice name)
     if (old != NULL && (znode == NULL || !uuid_eq(old->id, topic.records[0].topic.topic_id))) {
         step_add(c->step, (struct metadata_record){.type = METADATA_RECORD_REMOVE_TOPIC,
                                                    .remove_topic = {old->id}});
+        step_add(c->step, migrate_topic_unbinding(old->id, &c->step->arena));
         old = NULL;
     }
     if (znode == NULL || (old == NULL && !is_settled(c, &topic))) {
@@ -134,12 +169,7 @@ static void add_records(const struct copying *c, struct slice name)
         migrate_find(c->reading->findings, MIGRATE_STOP, znode->path, "it has lost partitions");
     }
     copy_settings(c, name, old == NULL);
-    if (old != NULL && migrate_has_topic_id(znode) &&
-        migrate_topic_id_is_of(c->step->image, old->id, znode)) {
-        migrate_find(c->settings->findings, MIGRATE_STOP, znode->path,
-                     "it has got a topic id since the migration began. Take all brokers back, and "
-                     "begin again");
-    }
+    bind_id(c, znode, topic.records[0].topic.topic_id);
     for (int32_t i = 0; i < topic.partition_count; i++) {
         copy_partition(c, name, old == NULL ? NULL : metadata_partition(old, i),
                        topic.records[1 + i]);
@@ -155,6 +185,8 @@ static void copy_topic(const struct copying *c, struct slice name)
     if (c->reading->findings->stops > 0) {
         c->step->count = first;
     }
+    migrate_findings_add_stops(c->reading->findings, c->skipped);
+    migrate_findings_fini(c->skipped);
     bridge_note(&c->bridge->broken_topics, name, c->reading->findings);
     bridge_note(&c->bridge->problems, name, c->settings->findings);
     migrate_findings_fini(c->reading->findings);
@@ -216,7 +248,8 @@ static void add_consequences(const struct copying *c)
 
 void bridge_copy_topics(struct migrate_bridge *b, struct migrate_step *step)
 {
-    struct copying c = {b, step, NULL, step_reading(step, b), step_reading(step, b)};
+    struct migrate_findings skipped = {.items = NULL};
+    struct copying c = {b, step, NULL, step_reading(step, b), step_reading(step, b), &skipped};
     c.brokers = step_replay(step, 0, c.reading->findings);
     ASSERT(c.brokers != NULL);
     if (b->all_changed) {

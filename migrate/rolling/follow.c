@@ -1,7 +1,7 @@
 /* The stages FOLLOWING, HANDED_BACK and TAKING_OVER; see bridge.h. */
+#include "base/mem.h"
 #include "migrate/rolling/private.h"
 #include "migrate/tree/back.h"
-#include "migrate/tree/check.h"
 
 /* A broker of Apache Kafka that wakes up after the takeover can still allocate blocks of 1,000. */
 enum { PRODUCER_IDS_SKIPPED = 10000000 };
@@ -11,6 +11,10 @@ enum { PRODUCER_IDS_SKIPPED = 10000000 };
 /* True: the log says already what the mirror says. */
 static bool copy(struct migrate_bridge *b, struct migrate_step *step)
 {
+    if (b->all_changed) {
+        bridge_clear(&b->problems);
+        bridge_clear(&b->ignored);
+    }
     bridge_copy_brokers(b, step);
     bridge_copy_topics(b, step);
     bridge_copy_parts(b, step);
@@ -18,12 +22,6 @@ static bool copy(struct migrate_bridge *b, struct migrate_step *step)
     b->changed_parts = 0;
     bridge_clear(&b->changed_topics);
     return step->count == 0;
-}
-
-/* Our own, since the claim is held. */
-static bool has_guard(const struct migrate_bridge *b, struct migrate_step *step)
-{
-    return !slice_is_null(migrate_guard(&b->mirror.tree, &step->arena));
 }
 
 static const char *objection_to_takeover(const struct migrate_bridge *b, struct migrate_step *step)
@@ -35,7 +33,7 @@ static const char *objection_to_takeover(const struct migrate_bridge *b, struct 
     }
     bool is_alive =
         bridge_running_kafka(b) != NULL || migrate_tree_at(&b->mirror.tree, CONTROLLER) != NULL;
-    return is_alive && !has_guard(b, step) ? "a broker of Apache Kafka is running" : NULL;
+    return is_alive && !bridge_has_guard(b, step) ? "a broker of Apache Kafka is running" : NULL;
 }
 
 void migrate_bridge_check_take_over(const struct migrate_bridge *b, struct migrate_step *step)
@@ -58,12 +56,26 @@ static bool is_last_broker_left(const struct metadata_image *image)
     return kafka <= 1 && craft_up > 0;
 }
 
+/* Before 2.4 only this znode has the target. */
+static void note_reassignment(struct migrate_bridge *b, const struct metadata_image *image)
+{
+    struct slice path = slice_str(BRIDGE_REASSIGNMENT);
+    if (is_last_broker_left(image) &&
+        migrate_tree_at(&b->mirror.tree, BRIDGE_REASSIGNMENT) != NULL) {
+        bridge_note_text(&b->problems, path, path,
+                         slice_str("let this reassignment end before the last broker is replaced"));
+    } else {
+        mem_free(map_remove(&b->problems, path));
+    }
+}
+
 void bridge_follow(struct migrate_bridge *b, struct migrate_step *step)
 {
     if (!copy(b, step)) {
         return;
     }
-    if (has_guard(b, step)) {
+    note_reassignment(b, step->image);
+    if (bridge_has_guard(b, step)) {
         step_begin_write(step, b, CONTROLLER);
         migrate_calls_add_op(&step->calls,
                              (struct migrate_op){MIGRATE_OP_DELETE, slice_str(CONTROLLER),
@@ -78,20 +90,6 @@ void bridge_follow(struct migrate_bridge *b, struct migrate_step *step)
 }
 
 /* ---- taking over ---- */
-
-/* Earlier releases take the unknown stage for "finalized", and so leave the guard alone. */
-static void put_guard(struct migrate_bridge *b, struct migrate_step *step)
-{
-    struct arena *arena = &step->arena;
-    json_t *guard = json_pack(
-        "{s:i, s:i, s:s, s:s, s:s}", "version", 1, "brokerid", b->options.node_id, "timestamp",
-        arena_printf(arena, "%" PRId64, step->wall_ms), MIGRATE_GUARD_FIELD,
-        arena_str(arena, metadata_migration_attempt(step->image)), "craftStage", "rolling");
-    int32_t epoch = migrate_controller_epoch(&b->mirror.tree) + 1;
-    step_begin_write(step, b, CONTROLLER);
-    step_put(step, b, CONTROLLER, step_json(step, guard));
-    step_put(step, b, "/controller_epoch", slice_str(arena_printf(arena, "%" PRId32, epoch)));
-}
 
 /* The guard's epoch marks the znode as done. It also keeps the leader from taking the new version
  * for that of its own write, as it would if the data were what it has tried to write. */
@@ -154,6 +152,7 @@ static void commit_takeover(const struct migrate_bridge *b, struct migrate_step 
                              .broker_id = broker->id, .broker_epoch = broker->epoch, .fenced = 1}});
         }
     }
+    bridge_record_guard(b, step);
     step_add(step, migrate_skip_producer_ids(step->image));
     step_add(step, metadata_stage_record(METADATA_STAGE_TAKEN_OVER));
 }
@@ -175,8 +174,8 @@ void bridge_take_over(struct migrate_bridge *b, struct migrate_step *step)
     }
     if (objection_to_takeover(b, step) != NULL) {
         step_add(step, metadata_stage_record(METADATA_STAGE_FOLLOWING));
-    } else if (!has_guard(b, step)) {
-        put_guard(b, step);
+    } else if (!bridge_has_guard(b, step)) {
+        bridge_put_guard(b, step);
     } else {
         fence_leaders(b, step);
         if (step->calls.count == 0) {

@@ -2,7 +2,6 @@
  * one can be repeated or given up at any point. */
 #include "migrate/rolling/private.h"
 #include "migrate/tree/back.h"
-#include "migrate/tree/check.h"
 #include "migrate/tree/topic_ids.h"
 #include "migrate/tree/limits.h"
 
@@ -27,9 +26,8 @@ static void find_changes(const struct migrate_bridge *b, struct migrate_step *st
 static void check_zookeeper(const struct migrate_bridge *b, struct migrate_step *step)
 {
     const struct migrate_znode *kafka = bridge_running_kafka(b);
-    if (slice_is_null(migrate_guard(&b->mirror.tree, &step->arena))) {
-        step->obstacle = "/controller in ZooKeeper was removed by hand, so Apache Kafka may have "
-                         "run beside craft";
+    if (!bridge_guard_has_held(b, step)) {
+        step->obstacle = BRIDGE_GUARD_BROKEN;
     } else if (kafka != NULL) {
         STEP_REFUSE(step, "broker %.*s runs Apache Kafka: stop it", SLICE_ARG(kafka->name));
     }
@@ -51,6 +49,9 @@ void migrate_bridge_check_hand_back(const struct migrate_bridge *b, struct migra
                         broker->id);
         }
     }
+    if (b->ignored.count > 0) {
+        STEP_REFUSE(step, "%s", (const char *)map_next(&b->ignored, &(size_t){0}));
+    }
     check_zookeeper(b, step);
     if (!metadata_way_back_is_open(step->image)) {
         step->obstacle = "the level of a feature was raised, so Apache Kafka cannot read the logs";
@@ -69,8 +70,7 @@ static bool bind_topics(const struct migrate_bridge *b, struct migrate_step *ste
             step->count = 0;
             return false;
         }
-        if (!migrate_has_topic_id(znode) &&
-            !migrate_topic_id_is_of(step->image, topic->id, znode)) {
+        if (!migrate_topic_id_is_of(step->image, topic->id, znode)) {
             step_add(step, migrate_topic_binding(topic->id, znode, &step->arena));
         }
     }
@@ -80,6 +80,10 @@ static bool bind_topics(const struct migrate_bridge *b, struct migrate_step *ste
 void bridge_hand_back(struct migrate_bridge *b, struct migrate_step *step)
 {
     struct migrate_changes changes = {.items = NULL};
+    if (!bridge_has_guard(b, step)) {
+        bridge_put_guard(b, step);
+        return;
+    }
     check_zookeeper(b, step);
     if (step->obstacle == NULL && b->has_written_back && bind_topics(b, step)) {
         step_add(step, metadata_stage_record(METADATA_STAGE_HANDED_BACK));

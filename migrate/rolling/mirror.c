@@ -12,6 +12,7 @@ struct node {
     struct node *parent;
     const struct migrate_shape *shape;
     struct list stale;
+    struct list denied;
     bool is_listed;  /* its children are watched */
     bool is_missing; /* the next listing of its parent replaces or removes it */
     bool is_named;   /* by the listing that is being applied */
@@ -82,6 +83,7 @@ static void add(struct mirror *m, struct node *parent, struct slice name,
     }
     (void)map_put(&m->tree.znodes, n->znode.path, &n->znode);
     list_init(&n->stale);
+    list_init(&n->denied);
     mark_stale(m, n);
     for (const struct migrate_shape *s = shape->below;
          !n->is_listed && s != NULL && s->name != NULL; s++) {
@@ -99,6 +101,7 @@ static void remove_subtree(struct mirror *m, struct node *n)
     m->changed(m->arg, n->znode.path);
     (void)map_remove(&m->tree.znodes, n->znode.path);
     list_remove(&n->stale);
+    list_remove(&n->denied);
     mem_free((void *)n->znode.data.data);
     mem_free(n);
 }
@@ -144,16 +147,26 @@ static void apply_names(struct mirror *m, struct node *n, const struct migrate_c
 
 static void apply_read(struct mirror *m, struct node *n, const struct migrate_call *call)
 {
+    if (call->is_denied || !list_empty(&n->denied)) {
+        list_remove(&n->denied);
+        m->changed(m->arg, n->znode.path);
+    }
+    if (call->is_denied) {
+        list_add_tail(&m->denied, &n->denied);
+    }
     if (call->has_failed && n->parent != NULL) {
         n->is_missing = true;
         n->parent->is_listed = true;
         mark_stale(m, n->parent);
     } else if (call->kind == MIGRATE_CALL_LIST) {
-        apply_names(m, n, call);
+        if (!call->is_denied) {
+            apply_names(m, n, call);
+        }
     } else {
         mem_free((void *)n->znode.data.data);
         n->znode.data = slice_of(slice_dup_str(call->data), call->data.len);
         n->znode.version = call->version;
+        n->znode.is_denied = call->is_denied;
         n->znode.czxid = call->czxid;
         m->changed(m->arg, n->znode.path);
     }
@@ -193,11 +206,32 @@ void mirror_read(struct mirror *m, struct migrate_calls *calls)
     }
 }
 
+void mirror_retry_denied(struct mirror *m)
+{
+    LIST_EACH(link, &m->denied)
+    {
+        mark_stale(m, LIST_ENTRY(link, struct node, denied));
+    }
+}
+
+void mirror_each_unlisted(const struct mirror *m, void (*each)(void *arg, struct slice path),
+                          void *arg)
+{
+    LIST_EACH(link, &m->denied)
+    {
+        const struct node *n = LIST_ENTRY(link, struct node, denied);
+        if (n->is_listed) {
+            each(arg, n->znode.path);
+        }
+    }
+}
+
 void mirror_init(struct mirror *m, void (*changed)(void *arg, struct slice path), void *arg)
 {
     static const struct migrate_shape root = {"", false, migrate_root_shape};
     *m = (struct mirror){.changed = changed, .arg = arg};
     list_init(&m->stale);
+    list_init(&m->denied);
     add(m, NULL, slice_str(""), &root);
 }
 

@@ -12,7 +12,8 @@
 
 struct mirror {
     struct migrate_tree tree;
-    struct list stale; /* the znodes to read */
+    struct list stale;  /* the znodes to read */
+    struct list denied; /* those whose ACL has refused a read, so that they have no watch */
     /* A znode was read or removed. */
     void (*changed)(void *arg, struct slice path);
     void *arg;
@@ -24,5 +25,11 @@ void mirror_fini(struct mirror *m);
 /* Adds the reads that are due. */
 void mirror_read(struct mirror *m, struct migrate_calls *calls);
 void mirror_apply(struct mirror *m, const struct migrate_calls *calls);
+
+void mirror_retry_denied(struct mirror *m);
+
+/* Calls `each` for the znodes whose children are unknown because of their ACL. */
+void mirror_each_unlisted(const struct mirror *m, void (*each)(void *arg, struct slice path),
+                          void *arg);
 
 #endif

@@ -8,6 +8,8 @@
 #include "migrate/tree/change.h"
 #include "migrate/tree/reading.h"
 
+#define BRIDGE_REASSIGNMENT "/admin/reassign_partitions"
+
 struct migrate_bridge {
     struct migrate_bridge_options options;
     struct mirror mirror;
@@ -21,10 +23,14 @@ struct migrate_bridge {
     bool all_changed;
     unsigned changed_parts;    /* a bit for each row in copy_parts.c */
     struct map changed_topics; /* names, on the heap */
+    unsigned unlisted_parts;   /* they stay as they are, since some znodes may be unknown */
+    bool must_review;          /* after the takeover: the sentences below may be outdated */
 
     /* Sentences by the name of a topic or the path of a part. */
     struct map broken_topics; /* the log does not have their present states */
     struct map problems;
+    struct map unlisted;
+    struct map ignored; /* changes since the takeover, which a hand back would undo or apply */
 };
 
 /* The rest of the path; null: it does not begin so. */
@@ -68,12 +74,26 @@ struct slice step_json(struct migrate_step *step, json_t *take_value);
 
 /* Keeps the first finding that stops under that key, or forgets the key. */
 void bridge_note(struct map *notes, struct slice key, const struct migrate_findings *findings);
+void bridge_note_text(struct map *notes, struct slice key, struct slice about, struct slice text);
 void bridge_clear(struct map *of_heap_values);
 
 /* ---- claim.c ---- */
 
 /* False: the step has the write of the claim, or an obstacle. */
 bool bridge_claim(struct migrate_bridge *b, struct migrate_step *step);
+
+/* ---- guard.c ---- */
+
+/* Our own, since the claim is held. */
+bool bridge_has_guard(const struct migrate_bridge *b, struct migrate_step *step);
+void bridge_put_guard(const struct migrate_bridge *b, struct migrate_step *step);
+void bridge_record_guard(const struct migrate_bridge *b, struct migrate_step *step);
+
+/* Kafka has had no controller since the guard was recorded. */
+bool bridge_guard_has_held(const struct migrate_bridge *b, struct migrate_step *step);
+#define BRIDGE_GUARD_BROKEN \
+    "Apache Kafka has had a controller since the takeover. The logs of its brokers may have " \
+    "diverged, so the cluster cannot be handed back"
 
 /* ---- copy_*.c: the records that make the log say what the mirror says ---- */
 
@@ -101,6 +121,7 @@ void bridge_check_acl(struct migrate_step *step, const struct metadata_acl *acl)
 
 void bridge_follow(struct migrate_bridge *b, struct migrate_step *step);
 void bridge_take_over(struct migrate_bridge *b, struct migrate_step *step);
+void bridge_watch(struct migrate_bridge *b, struct migrate_step *step);
 void bridge_hand_back(struct migrate_bridge *b, struct migrate_step *step);
 
 #endif

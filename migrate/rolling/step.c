@@ -110,16 +110,21 @@ struct slice step_json(struct migrate_step *step, json_t *take_value)
 /* ---- notes ---- */
 
 /* The value is the sentence, with the key behind its NUL. */
+void bridge_note_text(struct map *notes, struct slice key, struct slice about, struct slice text)
+{
+    struct buf note = {0};
+    buf_printf(&note, "%.*s: %.*s%c%.*s", SLICE_ARG(about), SLICE_ARG(text), '\0', SLICE_ARG(key));
+    mem_free(map_remove(notes, key));
+    (void)map_put(notes, slice_of(note.data + note.len - key.len, key.len), note.data);
+}
+
 void bridge_note(struct map *notes, struct slice key, const struct migrate_findings *findings)
 {
     mem_free(map_remove(notes, key));
     for (size_t i = 0; i < findings->count; i++) {
         const struct migrate_finding *f = &findings->items[i];
         if (f->severity == MIGRATE_STOP) {
-            struct buf text = {0};
-            buf_printf(&text, "%.*s: %.*s%c%.*s", SLICE_ARG(f->about), SLICE_ARG(f->text), '\0',
-                       SLICE_ARG(key));
-            (void)map_put(notes, slice_of(text.data + text.len - key.len, key.len), text.data);
+            bridge_note_text(notes, key, f->about, f->text);
             return;
         }
     }

@@ -49,8 +49,7 @@ static void write_isr(const struct migrate_bridge *b, struct migrate_step *step,
                          (struct migrate_op){MIGRATE_OP_SET, znode->path, data, znode->version});
 }
 
-/* Controllers up to 3.9 honor the notification, and complete reassignments by it. A proposal for a
- * broken topic is dropped: its leader keeps counting it, which is safe. */
+/* Controllers up to 3.9 honor the notification, and complete reassignments by it. */
 static void write_isrs(const struct migrate_bridge *b, struct migrate_step *step,
                        const struct metadata_record *records, size_t count)
 {
@@ -59,11 +58,10 @@ static void write_isrs(const struct migrate_bridge *b, struct migrate_step *step
     for (size_t i = 0; i < count; i++) {
         const struct metadata_partition_change *change = &records[i].partition_change;
         const struct metadata_topic *topic = metadata_topic_by_id(step->image, change->topic_id);
-        if (map_get(&b->broken_topics, topic->name) == NULL) {
-            write_isr(b, step, topic, change);
-            json_array_append_new(named, json_pack("{s:o, s:i}", "topic", writing_text(topic->name),
-                                                   "partition", change->partition_id));
-        }
+        ASSERT(!migrate_bridge_is_broken(b, topic->name));
+        write_isr(b, step, topic, change);
+        json_array_append_new(named, json_pack("{s:o, s:i}", "topic", writing_text(topic->name),
+                                               "partition", change->partition_id));
     }
     notify(step, "/isr_change_notification/isr_change_",
            step_json(step, json_pack("{s:i, s:o}", "version", 1, "partitions", named)));

@@ -23,7 +23,24 @@ static struct slice value_of(const struct metadata_config_resource *resource, st
     return SLICE_NULL;
 }
 
-/* ZooKeeper does not say which release will run, so all that 2.1 lacks are named. */
+/* A release is at least as new as its protocol version. Tiered storage never goes back. */
+static bool was_added_by(const char *protocol_version, const char *name)
+{
+    static const struct {
+        const char *release;
+        const char *names;
+    } added[] = {{"2.3", "max.compaction.lag.ms"},
+                 {"3.6", "message.timestamp.after.max.ms,message.timestamp.before.max.ms"},
+                 {"3.8", "compression.gzip.level,compression.lz4.level,compression.zstd.level"}};
+    for (size_t i = 0; protocol_version != NULL && i < ARRAY_LEN(added); i++) {
+        if (settings_list_has(slice_str(added[i].names), name)) {
+            return strcmp(protocol_version, added[i].release) >= 0;
+        }
+    }
+    return false;
+}
+
+/* Unless the protocol version is known, all that 2.1 lacks are named. */
 static void name_newer_settings(struct writing *w, const char *path, json_t *config)
 {
     static const char of_2_1[] =
@@ -36,7 +53,8 @@ static void name_newer_settings(struct writing *w, const char *path, json_t *con
     json_t *old = writing_config(w, path);
     for (void *at = json_object_iter(config); at != NULL; at = json_object_iter_next(config, at)) {
         const char *name = json_object_iter_key(at);
-        if (json_object_get(old, name) == NULL && !settings_list_has(slice_str(of_2_1), name)) {
+        if (json_object_get(old, name) == NULL && !settings_list_has(slice_str(of_2_1), name) &&
+            !was_added_by(w->tree->protocol_version, name)) {
             migrate_find(w->findings, MIGRATE_LOSS, slice_str(path),
                          "%s is written, but not every release knows it. One that does not ignores "
                          "it, and refuses to change the topic's other settings until it is deleted",

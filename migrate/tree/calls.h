@@ -42,7 +42,8 @@ struct migrate_call {
     /* The result. A read fails if the znode is missing. A MULTI fails, without effect, if a znode
      * is not as an operation expects. */
     bool has_failed;
-    struct slice data; /* null also if its ACL forbids reading it */
+    bool is_denied; /* a read, by the ACL; it leaves no watch */
+    struct slice data;
     int32_t version;
     int64_t czxid;
     struct slice *names;

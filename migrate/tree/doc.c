@@ -31,6 +31,10 @@ bool doc_open(struct doc *doc, const struct migrate_znode *znode, int newest,
 {
     json_error_t error;
     *doc = (struct doc){.path = znode->path, .findings = findings};
+    if (znode->is_denied) {
+        doc_refuse(doc, DOC_DENIED);
+        return false;
+    }
     if (znode->data.len == 0) {
         doc_refuse(doc, "the znode is empty: Apache Kafka does not leave it so; restore it, or "
                         "delete it if nothing needs it");

@@ -9,6 +9,8 @@
 #include "migrate/tree/findings.h"
 #include "migrate/tree/tree.h"
 
+#define DOC_DENIED "its ACL in ZooKeeper does not let craft's controllers read it"
+
 struct doc {
     json_t *root;
     struct slice path; /* of the znode */

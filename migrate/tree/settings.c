@@ -65,8 +65,13 @@ static bool is_good(struct reading *r, const struct source *from, const char *na
     enum err e = (from->type == METADATA_CONFIG_TOPIC ? check_topic : check_broker)(slice_str(name),
                                                                                     value, &why);
     if (e != ERR_NONE) {
-        migrate_find(r->findings, MIGRATE_LOSS, from->znode->path, "%s is not moved: %.*s", name,
-                     SLICE_ARG(buf_slice(&why)));
+        /* A running broker must not fall back to the default. */
+        const struct setting *row =
+            settings_find(from->type == METADATA_CONFIG_TOPIC ? SETTINGS_TOPIC : SETTINGS_SERVER,
+                          slice_str(name));
+        bool stops = r->is_live && row != NULL && row->has_effect;
+        migrate_find(r->findings, stops ? MIGRATE_STOP : MIGRATE_LOSS, from->znode->path,
+                     "%s is not moved: %.*s", name, SLICE_ARG(buf_slice(&why)));
     }
     buf_fini(&why);
     return e == ERR_NONE;

@@ -12,15 +12,22 @@ struct uuid migrate_derived_topic_id(const struct migrate_znode *topic)
     return reading_id(slice_of(seed, min_size((size_t)len, sizeof seed - 1)));
 }
 
-struct metadata_record migrate_topic_binding(struct uuid id, const struct migrate_znode *topic,
-                                             struct arena *arena)
+struct metadata_record migrate_topic_unbinding(struct uuid id, struct arena *arena)
 {
     return (struct metadata_record){
         .type = METADATA_RECORD_CONFIG,
         .config = {.resource_type = METADATA_CONFIG_MIGRATION,
                    .resource_name = arena_dup(arena, slice_str(uuid_text(id).text)),
                    .name = slice_str("czxid"),
-                   .value = slice_str(arena_printf(arena, "%" PRId64, topic->czxid))}};
+                   .value = SLICE_NULL}};
+}
+
+struct metadata_record migrate_topic_binding(struct uuid id, const struct migrate_znode *topic,
+                                             struct arena *arena)
+{
+    struct metadata_record record = migrate_topic_unbinding(id, arena);
+    record.config.value = slice_str(arena_printf(arena, "%" PRId64, topic->czxid));
+    return record;
 }
 
 bool migrate_topic_id_is_of(const struct metadata_image *image, struct uuid id,

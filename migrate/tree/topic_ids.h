@@ -1,8 +1,8 @@
 /* The id of a topic whose znode has none, as before Apache Kafka 2.8.
  *
  * It is derived from the transaction that created the znode, so a topic that is created again gets
- * another. A topic that craft created, and wrote to ZooKeeper later, has its id already: a record
- * in the metadata log then binds that id to the znode. */
+ * another. In a rolling migration a record in the metadata log binds any other id to its znode:
+ * craft may have chosen it, and old tools drop the id when they write the znode. */
 #ifndef MIGRATE_TREE_TOPIC_IDS_H
 #define MIGRATE_TREE_TOPIC_IDS_H
 
@@ -17,5 +17,6 @@ bool migrate_topic_id_is_of(const struct metadata_image *image, struct uuid id,
 
 struct metadata_record migrate_topic_binding(struct uuid id, const struct migrate_znode *topic,
                                              struct arena *arena);
+struct metadata_record migrate_topic_unbinding(struct uuid id, struct arena *arena);
 
 #endif

@@ -16,6 +16,7 @@ struct migrate_znode {
     int64_t modified_ms;               /* when the data was set, since 1970; 0: not known */
     int64_t owner;                     /* the session that it ends with; 0: none, it stays */
     bool is_seen;                      /* it was asked for; else it only stands above others */
+    bool is_denied;                    /* its ACL forbids reading its data */
     struct migrate_znode *next;        /* of the same parent */
     struct migrate_znode *first_child; /* in the order in which they came */
     struct migrate_znode *last_child;
@@ -23,8 +24,9 @@ struct migrate_znode {
 
 /* `struct migrate_tree tree = {0};` … migrate_tree_fini(&tree). */
 struct migrate_tree {
-    struct arena arena; /* what the znodes are made of; their data may be, too */
-    struct map znodes;  /* by path */
+    struct arena arena;           /* what the znodes are made of; their data may be, too */
+    struct map znodes;            /* by path */
+    const char *protocol_version; /* of the brokers that use it, as "3.9-IV0"; NULL: unknown */
 };
 
 void migrate_tree_fini(struct migrate_tree *tree);

@@ -166,7 +166,9 @@ void model_call(struct zookeeper_model *zk, int connection, struct migrate_calls
     call->has_failed = call->kind == MIGRATE_CALL_MULTI
                            ? !transact(zk, calls->ops + call->first_op, call->op_count)
                            : z == NULL;
-    if (z != NULL && call->kind == MIGRATE_CALL_GET) {
+    if (z != NULL && z->is_denied && call->kind != MIGRATE_CALL_MULTI) {
+        call->is_denied = true;
+    } else if (z != NULL && call->kind == MIGRATE_CALL_GET) {
         z->data_watches |= 1U << connection;
         call->data = z->data;
         call->version = z->version;

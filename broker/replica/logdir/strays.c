@@ -1,6 +1,7 @@
 /* Directories that are no partition's any more: strays and deleted ones. */
 #include "base/mem.h"
 #include "broker/replica/replicas_private.h"
+#include "metadata/way_back.h"
 
 /* ---- setting aside ---- */
 
@@ -40,6 +41,15 @@ struct scan {
     struct buf deleted;
 };
 
+/* Apache Kafka left a log without a topic id, and the quorum has assigned that replica since: the
+ * topic may have been deleted and created again while this broker was down. */
+static bool may_be_of_namesake(const struct scan *scan, const struct metadata_partition *p)
+{
+    int32_t id = scan->broker->id;
+    return metadata_is_rolling(scan->image) && !metadata_ids_contain(metadata_isr(p), id) &&
+           uuid_eq(metadata_directory_of(scan->image, p, id), METADATA_DIR_UNASSIGNED);
+}
+
 static bool hosted_here(const struct scan *scan, const char *path,
                         const struct store_dir_name *name)
 {
@@ -49,12 +59,13 @@ static bool hosted_here(const struct scan *scan, const char *path,
         return false;
     }
     struct uuid id;
-    if (store_partition_meta_read(scan->broker->fs, path, &id, NULL) == ERR_NONE &&
-        !uuid_eq(id, topic->id)) {
+    enum err e = store_partition_meta_read(scan->broker->fs, path, &id, NULL);
+    if (e == ERR_NONE && !uuid_eq(id, topic->id)) {
         return false;
     }
     const struct metadata_partition *p = metadata_partition(topic, name->partition);
-    return metadata_ids_contain(metadata_replicas(p), scan->broker->id);
+    return metadata_ids_contain(metadata_replicas(p), scan->broker->id) &&
+           !(e == ERR_NOT_FOUND && may_be_of_namesake(scan, p));
 }
 
 static void look_for_stray(void *arg, const char *path, const struct store_dir_name *name)

@@ -210,7 +210,8 @@ enum err broker_dirs_take_over(struct broker *broker, const struct metadata_imag
     bool is_first =
         t.is_foreign || broker->dirs->lacks_cluster_id || broker_dirs_are_migrating(broker, image);
     /* A disk that was formatted since the cutover may go back to Apache Kafka as well. */
-    broker->dirs->from_zookeeper |= metadata_migration_stage(image) == METADATA_STAGE_COPIED;
+    broker->dirs->from_zookeeper |=
+        metadata_migration_stage(image) == METADATA_STAGE_COPIED || metadata_is_rolling(image);
     enum err e = is_first ? check(&t, why) : ERR_NONE;
     if (e == ERR_NONE && broker->dirs->lacks_cluster_id) {
         e = write_cluster_ids(broker, why);

@@ -70,8 +70,11 @@ static void begin(void)
     model_put(&zk, TOPIC, "{'version':1,'partitions':{'0':[1,2,3]}}");
     put_state(STATE, 1, 5, "1,2,3");
     image = model_first_image();
-    bridge = migrate_bridge_new(&(struct migrate_bridge_options){
-        .node_id = 3001, .epoch = 1, .attempt = {7, 7}, .deletes_topics = true});
+    bridge = migrate_bridge_new(&(struct migrate_bridge_options){.node_id = 3001,
+                                                                 .epoch = 1,
+                                                                 .attempt = {7, 7},
+                                                                 .deletes_topics = true,
+                                                                 .protocol_version = "2.8-IV1"});
     run();
 }
 
@@ -289,8 +292,12 @@ START_TEST(what_zookeeper_cannot_hold_is_refused)
     const struct metadata_record records[] = {
         acl_on(METADATA_RESOURCE_GROUP, METADATA_PATTERN_LITERAL, "a/b"),
         config_of(METADATA_CONFIG_BROKER, "1", "listener.name.in.ssl.key.password"),
-        config_of(METADATA_CONFIG_GROUP, "g", "consumer.session.timeout.ms")};
+        config_of(METADATA_CONFIG_GROUP, "g", "consumer.session.timeout.ms"),
+        config_of(METADATA_CONFIG_TOPIC, "t", "message.timestamp.after.max.ms")};
     begin();
+    ck_assert_int_eq(submit(config_of(METADATA_CONFIG_TOPIC, "t", "max.compaction.lag.ms")),
+                     ERR_NONE);
+    run();
     for (size_t i = 0; i < ARRAY_LEN(records); i++) {
         ck_assert_int_eq(submit(records[i]), ERR_POLICY_VIOLATION);
         ck_assert_uint_eq(step.calls.count, 0);
@@ -316,6 +323,187 @@ START_TEST(a_new_process_waits_for_the_election)
     run();
     migrate_bridge_check_start(bridge, &step, 1);
     ck_assert_ptr_null(step.obstacle);
+}
+END_TEST
+
+START_TEST(without_a_controller_a_new_process_keeps_neither_its_isr_nor_its_epoch)
+{
+    begin();
+    stop(1);
+    stop(2);
+    migrate_bridge_check_start(bridge, &step, 2);
+    expect_obstacle("out of the ISR of t-0");
+    stop(3);
+    migrate_bridge_check_start(bridge, &step, 1);
+    expect_obstacle("still leads");
+    ck_assert(make_calls());
+    run();
+    ck_assert_int_eq(partition()->leader, METADATA_NO_LEADER);
+    ck_assert_int_eq(partition()->leader_epoch, 6);
+    migrate_bridge_check_start(bridge, &step, 1);
+    ck_assert_ptr_null(step.obstacle);
+}
+END_TEST
+
+/* After a run: the only problem has that text. NULL: there is none. */
+static void expect_problem(const char *text)
+{
+    run();
+    struct metadata_texts all = migrate_bridge_problems(bridge, image, &zk.arena);
+    const char *first = all.count == 0 ? "none" : arena_str(&zk.arena, all.items[0]);
+    ck_assert_msg(text == NULL ? all.count == 0 : all.count == 1 && strstr(first, text) != NULL,
+                  "not \"%s\", but %zu: %s", text == NULL ? "" : text, all.count, first);
+}
+
+START_TEST(an_id_that_a_tool_drops_or_changes_stays)
+{
+    begin();
+    model_remove(&zk, TOPIC);
+    model_put(&zk, TOPIC,
+              "{'version':3,'topic_id':'Qs7EXfAMRZ-7V9JqZzPHOA','partitions':{'0':[1]}}");
+    put_state(STATE, 1, 0, "1");
+    struct metadata_record has_ids = metadata_private_topic_ids_record();
+    has_ids.config.value = SLICE_NULL;
+    append(&has_ids, 1);
+    expect_problem(NULL);
+    model_put(&zk, TOPIC, "{'version':1,'partitions':{'0':[1]}}");
+    expect_problem("Qs7EXfAMRZ-7V9JqZzPHOA");
+    model_put(&zk, TOPIC,
+              "{'version':3,'topic_id':'Zs7EXfAMRZ-7V9JqZzPHOA','partitions':{'0':[1]}}");
+    expect_problem("Qs7EXfAMRZ-7V9JqZzPHOA");
+    struct uuid_text id = uuid_text(topic("t")->id);
+    ck_assert_str_eq(id.text, "Qs7EXfAMRZ-7V9JqZzPHOA");
+    model_remove(&zk, TOPIC);
+    expect_problem(NULL);
+    ck_assert_ptr_null(
+        metadata_config_resource(image, METADATA_CONFIG_MIGRATION, slice_str(id.text)));
+}
+END_TEST
+
+static void take_over(void)
+{
+    replace(3);
+    replace(2);
+    stop(1);
+    ck_assert_int_eq(metadata_migration_stage(image), METADATA_STAGE_TAKEN_OVER);
+}
+
+START_TEST(an_unusable_setting_never_becomes_the_default)
+{
+    begin();
+    model_put(&zk, "/config/topics/new", "{'version':1,'config':{'retention.ms':-1}}");
+    model_put(&zk, "/brokers/topics/new", "{'version':1,'partitions':{'0':[1]}}");
+    put_state("/brokers/topics/new/partitions/0/state", 1, 0, "1");
+    expect_problem("/config/topics/new");
+    ck_assert_ptr_null(topic("new"));
+    model_put(&zk, "/config/topics/new", "{'version':1,'config':{'message.format.version':'2.1'}}");
+    model_put(&zk, "/config/topics/t", "{'version':1,'config':{'retention.ms':'long'}}");
+    expect_problem("/config/topics/t");
+    ck_assert(topic("new") != NULL && slice_eq_str(setting("retention.ms"), "-1"));
+    take_over();
+    expect_problem("/config/topics/t");
+}
+END_TEST
+
+START_TEST(an_epoch_that_goes_back_stops_only_its_partition)
+{
+    begin();
+    model_put(&zk, TOPIC, "{'version':1,'partitions':{'0':[1,2,3],'1':[2]}}");
+    put_state(STATE, 2, 0, "2");
+    put_state(TOPIC "/partitions/1/state", 2, 0, "2");
+    expect_problem("set it to 6");
+    ck_assert(migrate_bridge_is_broken(bridge, slice_str("t")));
+    ck_assert_int_eq(topic("t")->partition_count, 2);
+    put_state(STATE, 2, 6, "2");
+    expect_problem(NULL);
+    ck_assert_int_eq(partition()->leader, 2);
+}
+END_TEST
+
+static void deny(const char *path, bool is_denied)
+{
+    ((struct model_znode *)map_get(&zk.znodes, slice_str(path)))->is_denied = is_denied;
+}
+
+START_TEST(a_denied_znode_is_read_again_and_removes_nothing)
+{
+    begin();
+    model_put(&zk, "/kafka-acl/Topic/t", ACL);
+    model_put(&zk, "/config/topics/t", "{'version':1,'config':{'retention.ms':'5'}}");
+    deny("/config/topics/t", true);
+    expect_problem("/config/topics/t: its ACL");
+    deny("/config/topics/t", false);
+    expect_problem(NULL);
+    ck_assert(slice_eq_str(setting("retention.ms"), "5"));
+
+    deny("/kafka-acl/Topic", true);
+    deny("/brokers/topics", true);
+    migrate_bridge_free(bridge);
+    bridge = migrate_bridge_new(&(struct migrate_bridge_options){.node_id = 3001, .epoch = 2});
+    run();
+    expect_obstacle("/brokers/topics/: its ACL");
+    deny("/brokers/topics", false);
+    put_state(STATE, 2, 6, "2,3");
+    expect_problem("/kafka-acl/Topic: its ACL");
+    ck_assert_int_eq(partition()->leader, 2);
+    ck_assert_uint_eq(metadata_acl_count(image), 1);
+    model_remove(&zk, "/kafka-acl/Topic/t");
+    deny("/kafka-acl/Topic", false);
+    expect_problem(NULL);
+    ck_assert_uint_eq(metadata_acl_count(image), 0);
+}
+END_TEST
+
+static bool holds(const char *path, const char *text)
+{
+    return model_get(&zk, path) != NULL &&
+           strstr((const char *)model_get(&zk, path)->data.data, text) != NULL;
+}
+
+START_TEST(a_deleted_guard_comes_back)
+{
+    begin();
+    take_over();
+    ck_assert(holds(MIGRATE_CLAIM_PATH, "\"takenOver\":true"));
+    model_remove(&zk, "/controller");
+    expect_problem(NULL);
+    ck_assert(holds("/controller", "craftMigration"));
+    migrate_bridge_check_hand_back(bridge, &step);
+    ck_assert_ptr_null(step.obstacle);
+
+    model_put(&zk, "/controller", "{'brokerid':1}");
+    model_put(&zk, "/controller_epoch", "3");
+    expect_problem("has had a controller");
+    ck_assert(holds("/controller", "craftMigration") && holds("/controller_epoch", "4"));
+    migrate_bridge_check_hand_back(bridge, &step);
+    expect_obstacle("has had a controller");
+}
+END_TEST
+
+START_TEST(what_tools_do_to_topics_around_the_takeover_is_reported)
+{
+    begin();
+    model_put(&zk, "/admin/reassign_partitions", "{}");
+    replace(3);
+    expect_problem(NULL);
+    replace(2);
+    expect_problem("let this reassignment end");
+    stop(1);
+    expect_problem("nobody runs this reassignment");
+    model_remove(&zk, "/admin/reassign_partitions");
+    model_put(&zk, "/brokers/topics/new", "{'version':1,'partitions':{'0':[1]}}");
+    expect_problem("created in ZooKeeper only");
+    model_put(&zk, "/admin/delete_topics/new", "%s", "");
+    model_put(&zk, TOPIC, "{'version':1,'partitions':{'0':[1,2,3],'1':[2]}}");
+    expect_problem("added in ZooKeeper only");
+    model_put(&zk, "/admin/delete_topics/t", "%s", "");
+    expect_problem("deleted in ZooKeeper only");
+    migrate_bridge_check_hand_back(bridge, &step);
+    expect_obstacle("deleted in ZooKeeper only");
+    append(&(struct metadata_record){.type = METADATA_RECORD_REMOVE_TOPIC,
+                                     .remove_topic = {topic("t")->id}},
+           1);
+    expect_problem(NULL);
 }
 END_TEST
 
@@ -359,6 +547,11 @@ END_TEST
 
 UNIT_MAIN("bridge", a_foreign_or_emptied_zookeeper_deletes_nothing,
           broken_znodes_stop_nothing_else_and_open_nothing,
+          without_a_controller_a_new_process_keeps_neither_its_isr_nor_its_epoch,
+          an_id_that_a_tool_drops_or_changes_stays, an_unusable_setting_never_becomes_the_default,
+          an_epoch_that_goes_back_stops_only_its_partition,
+          a_denied_znode_is_read_again_and_removes_nothing, a_deleted_guard_comes_back,
+          what_tools_do_to_topics_around_the_takeover_is_reported,
           users_quotas_acls_and_tokens_come_and_go, an_assignment_changes_without_the_state,
           a_topic_keeps_its_id_until_its_znode_is_another,
           a_write_keeps_a_concurrent_one_and_notifies, what_zookeeper_cannot_hold_is_refused,

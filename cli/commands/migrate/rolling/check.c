@@ -27,7 +27,10 @@ void rolling_check(struct migration *m)
 {
     for (size_t i = 0; i < m->broker_count; i++) {
         const struct migrate_broker *broker = &m->brokers[i];
-        const char *protocol = settings_lines_get(&broker->lines, "inter.broker.protocol.version");
+        const char *protocol =
+            broker->protocol_version != NULL
+                ? broker->protocol_version
+                : settings_lines_get(&broker->lines, "inter.broker.protocol.version");
         if (is_below(protocol, 2, 1)) {
             migrate_find(
                 &m->findings, MIGRATE_STOP, slice_str(broker->file),

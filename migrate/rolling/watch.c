@@ -1,0 +1,86 @@
+/* The stage TAKEN_OVER; see bridge.h. Tools that write to ZooKeeper still report success, so what
+ * they do to topics is listed as a problem. The commands find changed settings, users and ACLs
+ * (tree/drift.h). */
+#include "migrate/rolling/private.h"
+#include "migrate/tree/topic_ids.h"
+
+static void ignore(struct migrate_bridge *b, struct slice path, const char *text)
+{
+    bridge_note_text(&b->ignored, path, path, slice_str(text));
+}
+
+/* A topic that the quorum has deleted has states; nobody writes those of a new one. */
+static void review_topic(struct migrate_bridge *b, const struct metadata_image *image,
+                         const struct migrate_znode *znode)
+{
+    const struct metadata_topic *topic = metadata_topic_by_name(image, znode->name);
+    bool is_deleted = bridge_is_being_deleted(b, znode->name);
+    if (topic == NULL && !is_deleted &&
+        reading_state_znode(&b->mirror.tree, znode->name, 0) == NULL) {
+        ignore(b, znode->path,
+               "the topic was created in ZooKeeper only. Create it with --bootstrap-server, or "
+               "delete it with --zookeeper");
+    }
+    if (topic == NULL || !migrate_topic_id_is_of(image, topic->id, znode)) {
+        return;
+    }
+    json_t *root = doc_parse(znode);
+    if (is_deleted) {
+        ignore(b, znode->path,
+               "the topic was deleted in ZooKeeper only. Delete it with --bootstrap-server, or "
+               "remove it from /admin/delete_topics");
+    } else if (json_object_size(json_object_get(root, "partitions")) >
+               (size_t)topic->partition_count) {
+        ignore(b, znode->path,
+               "partitions were added in ZooKeeper only. Add them with --bootstrap-server");
+    }
+    json_decref(root);
+}
+
+/* In place of these the log has an older value, or an ACL that denies everything. */
+static void review_unreadable(struct migrate_bridge *b, struct migrate_step *step)
+{
+    struct reading *r = step_reading(step, b);
+    const struct migrate_znode *all = migrate_tree_at(r->tree, "/config/topics");
+    for (const struct migrate_znode *z = migrate_first(all); z != NULL; z = z->next) {
+        if (metadata_topic_by_name(step->image, z->name) != NULL) {
+            reading_settings_of_topic(r, z);
+        }
+    }
+    reading_broker_settings(r);
+    reading_quotas(r);
+    reading_acls(r);
+    reading_tokens(r);
+    bridge_note(&b->problems, slice_str("/"), r->findings);
+}
+
+static void review(struct migrate_bridge *b, struct migrate_step *step)
+{
+    const struct migrate_znode *all = migrate_tree_at(&b->mirror.tree, "/brokers/topics");
+    bridge_clear(&b->ignored);
+    bridge_clear(&b->problems);
+    for (const struct migrate_znode *z = migrate_first(all); z != NULL; z = z->next) {
+        review_topic(b, step->image, z);
+    }
+    if (migrate_tree_at(&b->mirror.tree, BRIDGE_REASSIGNMENT) != NULL) {
+        ignore(b, slice_str(BRIDGE_REASSIGNMENT),
+               "nobody runs this reassignment. Repeat it with `craft partition reassign apply`, "
+               "and delete the znode");
+    }
+    if (!bridge_guard_has_held(b, step)) {
+        ignore(b, slice_str("/controller"), BRIDGE_GUARD_BROKEN);
+    }
+    review_unreadable(b, step);
+}
+
+void bridge_watch(struct migrate_bridge *b, struct migrate_step *step)
+{
+    b->all_changed = true;
+    b->has_written_back = false;
+    if (!bridge_has_guard(b, step)) {
+        bridge_put_guard(b, step);
+    } else if (b->must_review) {
+        b->must_review = false;
+        review(b, step);
+    }
+}
