@@ -84,7 +84,7 @@ static void read_entity(struct reading *r, const struct migrate_znode *znode,
 /* A znode with settings of its own; some stand only above others. */
 static bool has_config(const struct migrate_znode *znode)
 {
-    return znode->first_child == NULL || znode->data.len > 0;
+    return znode->first_child == NULL || znode->data.len > 0 || znode->is_denied;
 }
 
 static void read_clients_of(struct reading *r, const struct migrate_znode *user,

@@ -130,7 +130,7 @@ void reading_producer_ids(struct reading *r)
 {
     const struct migrate_znode *znode = migrate_tree_at(r->tree, "/latest_producer_id_block");
     struct doc doc;
-    if (znode == NULL || znode->data.len == 0) {
+    if (znode == NULL || (znode->data.len == 0 && !znode->is_denied)) {
         return; /* nobody has asked for one */
     }
     if (doc_open(&doc, znode, PRODUCER_IDS_VERSION, r->findings)) {

@@ -85,12 +85,13 @@ class RollingSite(Site):
         """All replicas have the same bytes, and no log was renamed as stray."""
         def digest(machine: Machine) -> str:
             total = hashlib.sha256()
-            for path in sorted(glob.glob(machine.path(f"/var/lib/kafka/{topic}-?/*.log"))):
+            paths = glob.glob(machine.path(f"/var/lib/kafka*/{topic}-?/*.log"))
+            for path in sorted(paths, key=lambda path: path.split("/")[-2:]):
                 with open(path, "rb") as file:
                     total.update(file.read())
             return total.hexdigest()
         wait_for(lambda: len(set(map(digest, self.machines))) == 1, 60, f"equal logs of {topic}")
         assert digest(self.machines[0]) != hashlib.sha256().hexdigest()
         strays = [path for machine in self.machines
-                  for path in glob.glob(machine.path("/var/lib/kafka/__craft_strays-0/*"))]
+                  for path in glob.glob(machine.path("/var/lib/kafka*/__craft_strays-0/*"))]
         assert not strays, strays

@@ -3,22 +3,31 @@
 Apache Kafka's controller would; tests/clients/kafka_rolling.py has the real one."""
 from __future__ import annotations
 
+import atexit
 import contextlib
+import functools
 import glob
 import json
 import os
 import select
+import subprocess
+import sys
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
+from batches import batch
 from cli_lib import FAILED, craft
-from lib import DIR, case, enter_own_network, main, unique, wait_for
+from lib import DIR, ROOT, Skip, case, enter_own_network, main, unique, wait_for
 from ports import free_port
 from wire import Connection
 from zookeeper import ZooKeeper
 
 from harness.errors import Error  # isort: skip
 from harness.node import Node  # isort: skip
+
+sys.path.append(os.path.join(ROOT, "jepsen"))
+from nemesis import preload  # noqa: E402
 
 STATE = "/brokers/topics/{}/partitions/{}/state"
 
@@ -28,13 +37,18 @@ def state(leader: int, epoch: int, isr: list[int]) -> bytes:
                        "leader_epoch": epoch, "isr": isr}).encode()
 
 
+def records(topic: str) -> dict[str, Any]:
+    return {"Acks": 1, "TimeoutMs": 30000, "TopicData": [
+        {"Name": topic, "PartitionData": [{"Index": 0, "Records": bytes(batch([-1]))}]}]}
+
+
 class Scene:
     """Broker 1 is craft. Broker 2 is Kafka's controller, and exists only as znodes."""
 
-    def __init__(self, directory: str, server: ZooKeeper, client: Any) -> None:
+    def __init__(self, directory: str, connect: str, client: Any) -> None:
         self.client = client
         self.port, quorum = free_port(), f"127.0.0.1:{free_port()}"
-        shared = {"craft.migration.rolling": "true", "zookeeper.connect": server.address,
+        shared = {"craft.migration.rolling": "true", "zookeeper.connect": connect,
                   "controller.quorum.voters": f"3001@{quorum}",
                   "controller.listener.names": "CONTROLLER"}
         self.controller = Node(f"{directory}/controller", {
@@ -45,8 +59,9 @@ class Scene:
             "log.dirs": f"{directory}/broker", "controlled.shutdown.enable": "false",
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "allow.everyone.if.no.acl.found": "true"})
-        self.words = ["--zookeeper", server.address, "--config", self.controller.properties]
-        for path in "/brokers/topics", "/config/topics", "/config/changes":
+        self.words = ["--zookeeper", connect, "--config", self.controller.properties]
+        for path in ("/brokers/topics", "/config/topics", "/config/changes",
+                     "/isr_change_notification"):
             client.ensure_path(path)
         self.put("/cluster/id", version="1", id=self.broker.cluster_id)
         self.put("/brokers/ids/2", version=4, endpoints=[f"PLAINTEXT://127.0.0.1:{free_port()}"])
@@ -55,15 +70,13 @@ class Scene:
     def put(self, path: str, **fields: Any) -> None:
         self.client.create(path, json.dumps({"version": 1, **fields}).encode(), makepath=True)
 
-    def add_topic(self, name: str, broker: int, count: int = 1) -> None:
-        path = f"/brokers/topics/{name}"
-        with self.client.transaction() as multi:
-            multi.create(path, json.dumps({
-                "version": 1, "partitions": {n: [broker] for n in range(count)}}).encode())
-            multi.create(f"{path}/partitions")
-            for number in range(count):
-                multi.create(f"{path}/partitions/{number}")
-                multi.create(STATE.format(name, number), state(broker, 0, [broker]))
+    def add_topic(self, name: str, *replicas: int) -> None:
+        self.put(f"/brokers/topics/{name}", partitions={0: replicas})
+        self.client.create(STATE.format(name, 0), state(replicas[0], 0, list(replicas)),
+                           makepath=True)
+
+    def is_registered(self) -> bool:
+        return bool(self.client.exists("/brokers/ids/1"))
 
     def start_controller(self) -> None:
         self.controller.start()
@@ -78,17 +91,34 @@ class Scene:
         with Connection("127.0.0.1", self.port) as connection:
             return connection.call(api, version, **fields)
 
+    def produce(self, topic: str) -> int:
+        [response] = self.call("Produce", 7, **records(topic))["Responses"]
+        return int(response["PartitionResponses"][0]["ErrorCode"])
+
+    def strays(self) -> list[str]:
+        """They are where Apache Kafka ignores them."""
+        return [name.split("-")[0] for name in os.listdir(f"{self.broker.path}/__craft_strays-0")]
+
     def leader(self, topic: str) -> int | None:
         [found] = self.call("Metadata", 7, Topics=[{"Name": topic}],
                             AllowAutoTopicCreation=False)["Topics"]
         return int(found["Partitions"][0]["LeaderId"]) if found["Partitions"] else None
 
 
+@functools.cache
+def server() -> ZooKeeper:
+    started = ZooKeeper(f"{DIR}/zookeeper", data=False)
+    atexit.register(started.stop)
+    return started
+
+
 @contextlib.contextmanager
 def new_scene() -> Iterator[Scene]:
-    directory = f"{DIR}/{unique('rolling')}"
-    with ZooKeeper(directory, data=False) as server, server.client() as client:
-        scene = Scene(directory, server, client)
+    name = unique("rolling")
+    os.makedirs(f"{DIR}/{name}")
+    with server().client() as client:
+        client.chroot = client.create(f"/{name}")
+        scene = Scene(f"{DIR}/{name}", f"{server().address}/{name}", client)
         yield scene
         scene.broker.stop()
         scene.controller.stop()
@@ -115,8 +145,38 @@ def check_deletions(scene: Scene) -> None:
         wait_for(lambda: scene.leader(name) == -1, 30, "the loss of the state")
         scene.client.delete(f"/brokers/topics/{name}", recursive=True)
         wait_for(lambda: not os.path.exists(f"{scene.broker.path}/{name}-0"), 30, "the removal")
-    strays = [name for name in os.listdir(scene.broker.path) if name.endswith("-stray")]
-    assert [name.split("-")[0] for name in strays] == ["vanished"], strays
+    assert scene.strays() == ["vanished"]
+
+
+def check_broken_topic(scene: Scene) -> None:
+    """The leader repeats a change of the ISR that could not be written."""
+    path = "/brokers/topics/broken"
+    scene.put(path, partitions={0: [1, 2]})
+    scene.client.create(STATE.format("broken", 0), state(1, 0, [1]), makepath=True)
+    wait_for(lambda: scene.produce("broken") == 0, 30, "its leader")
+    assignment = scene.client.get(path)[0]
+    scene.client.set(path, b"{")
+    scene.call("Fetch", 10, ReplicaId=2, Topics=[{"Topic": "broken", "Partitions": [
+        {"Partition": 0, "FetchOffset": 1, "PartitionMaxBytes": 1000}]}])
+    scene.broker.wait_for_line("partition=broken-0 error=REQUEST_TIMED_OUT")
+    scene.client.set(path, assignment)
+    wait_for(lambda: b"[1,2]" in scene.client.get(STATE.format("broken", 0))[0], 30, "the ISR")
+
+
+def check_reload(scene: Scene) -> None:
+    """The same value is a record again, which makes the broker read its key store."""
+    for _ in range(2):
+        craft("config", "set", "broker", "1", "listener.name.plaintext.ssl.keystore.type=PKCS12",
+              "--bootstrap-server", scene.broker.address)
+    [log] = Path(scene.controller.path).glob("__cluster_metadata-0/*.log")
+    assert log.read_bytes().count(b"ssl.keystore.type") == 2
+    assert scene.client.exists("/config/brokers/1").version == 0
+
+
+def check_features(scene: Scene) -> None:
+    at = "--bootstrap-controller", scene.controller.address
+    assert "in charge" in craft("feature", "upgrade", "group.version=1", *at, status=FAILED)[1]
+    craft("feature", "upgrade", "kraft.version=1", *at)
 
 
 def check_permissions(scene: Scene) -> None:
@@ -135,6 +195,7 @@ def check_permissions(scene: Scene) -> None:
 @case
 def a_broker_under_kafkas_controller() -> None:
     with new_scene() as scene:
+        scene.broker.command = [*scene.broker.usual_command(), "--log-level", "debug"]
         scene.start_controller()
         scene.start_broker()
         metadata = scene.call("Metadata", 7, Topics=[{"Name": "auto"}], AllowAutoTopicCreation=True)
@@ -142,12 +203,15 @@ def a_broker_under_kafkas_controller() -> None:
         wait_for(lambda: scene.client.exists("/brokers/topics/auto"), 30, "the assignment")
         assert not scene.client.get_children("/brokers/topics/auto")
         check_deletions(scene)
+        check_broken_topic(scene)
+        check_reload(scene)
+        check_features(scene)
         check_permissions(scene)
         scene.client.delete("/brokers/ids/1")
-        wait_for(lambda: scene.client.exists("/brokers/ids/1"), 30, "a new registration")
+        wait_for(scene.is_registered, 30, "a new registration")
         assert "runs craft" in craft("migrate", "abandon", *scene.words, status=FAILED)[1]
         scene.broker.stop()
-        assert not scene.client.exists("/brokers/ids/1")
+        assert not scene.is_registered()
         scene.broker.settings["craft.migration.rolling"] = None
         assert "is not finalized" in scene.broker.refuses()
 
@@ -156,6 +220,67 @@ def a_broker_under_kafkas_controller() -> None:
         assert "has had a metadata log" in scene.controller.refuses()
         craft("migrate", "abandon", *scene.words)
         scene.start_controller()
+
+
+@case
+def a_log_without_an_id_is_not_given_to_a_namesake() -> None:
+    """Apache Kafka has left it on a broker that was down from before the takeover."""
+    with new_scene() as scene:
+        scene.add_topic("kept", 2, 1)
+        scene.client.set(STATE.format("kept", 0), state(2, 1, [2]))
+        other = Node(f"{scene.broker.path}2", {
+            **scene.broker.settings, "node.id": 2, "log.dirs": f"{scene.broker.path}2",
+            "listeners": f"PLAINTEXT://127.0.0.1:{free_port()}"})
+        for node, names in (scene.broker, ["kept", "again"]), (other, ["kept"]):
+            node.format()
+            for name in names:
+                os.mkdir(f"{node.path}/{name}-0")
+                Path(f"{node.path}/{name}-0/{0:020}.log").write_bytes(batch([-1]))
+        for path in "/controller", "/brokers/ids/2":
+            scene.client.delete(path)
+        scene.start_controller()
+        craft("migrate", "take-over", *scene.words)
+        other.start()
+        other.wait_for_line("unfenced")
+        craft("topic", "create", "again", "--assignment", "2:1", "-b", other.address)
+        scene.start_broker()
+        assert scene.strays() == ["again"]
+        other.stop()
+
+
+@case
+def a_leader_with_a_hung_or_full_disk_gives_way() -> None:
+    if preload.why_not() or subprocess.run(["unshare", "--mount", "true"]).returncode != 0:
+        raise Skip(preload.why_not() or "this machine does not allow namespaces")
+    with new_scene() as scene, open(f"{scene.broker.path}.faults", "wb", buffering=0) as faults:
+        broker, disk = scene.broker, f"{scene.broker.path}-disk"
+        faults.write(bytes(preload.SIZE))
+        broker.settings |= {"log.dirs": disk, "metadata.log.dir": broker.path,
+                            "craft.format.cluster.id": broker.cluster_id,
+                            "log.flush.interval.messages": 1, "replica.lag.time.max.ms": 600000,
+                            "broker.session.timeout.ms": 2000, "broker.heartbeat.interval.ms": 500}
+        broker.command = [
+            "unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=64m none "$0" && exec "$@"',
+            disk, "env", f"LD_PRELOAD={preload.LIBRARY}", f"JEPSEN_FAULTS={faults.name}",
+            "ASAN_OPTIONS=verify_asan_link_order=0", *broker.usual_command()]
+        scene.start_controller()
+        scene.start_broker()
+        scene.add_topic("t", 1, 2)
+        wait_for(lambda: scene.produce("t") == 0, 30, "its leader")
+
+        os.pwrite(faults.fileno(), b"\1", preload.FIELDS["syncs_hang"][0])
+        with Connection("127.0.0.1", scene.port) as connection:
+            connection.send("Produce", 7, **records("t"))
+            wait_for(lambda: not scene.is_registered(), 30, "the end of the session")
+        os.pwrite(faults.fileno(), b"\0", preload.FIELDS["syncs_hang"][0])
+        wait_for(scene.is_registered, 30, "a new session")
+
+        with contextlib.suppress(OSError):
+            Path(f"/proc/{broker.pid}/root{disk}/filler").write_bytes(bytes(64 << 20))
+        wait_for(lambda: not scene.is_registered(), 30, "the end of the session")
+        assert 'reason="a disk hangs"' in broker.log() and 'reason="a disk is full"' in broker.log()
+        scene.client.set(STATE.format("t", 0), state(2, 1, [2]))
+        wait_for(scene.is_registered, 30, "a new session, as a follower")
 
 
 enter_own_network()
