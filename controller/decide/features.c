@@ -3,6 +3,7 @@
 
 #include "controller/decide/elr.h"
 #include "controller/decide/encoding.h"
+#include "metadata/way_back.h"
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 enum { ALL_OR_NONE = 2 };
@@ -46,7 +47,9 @@ static enum err check_nodes(const struct decide_input *in, struct slice name, in
     struct metadata_iter it = metadata_brokers(in->image);
     const struct metadata_broker *broker;
     while ((broker = metadata_broker_next(&it)) != NULL) {
-        if (!decide_features_contain(broker->features, name, level)) {
+        bool is_exempt = slice_eq_str(name, METADATA_KRAFT_FEATURE) &&
+                         metadata_broker_is_on_zookeeper(in->image, broker->id); /* no observer */
+        if (!is_exempt && !decide_features_contain(broker->features, name, level)) {
             *why = decide_text(in->arena, "Broker %d does not support version %d of feature %.*s.",
                                broker->id, level, SLICE_ARG(name));
             return ERR_INVALID_UPDATE_VERSION;

@@ -130,6 +130,7 @@ class Journey:
 
 # ---- administration of a half-migrated cluster ----
 def values(site: Any, topic: str) -> list[bytes]:
+    site.wait_for_preferred_leaders()  # read_all() does not follow an election
     return sorted(m.value() for messages in read_all(site, topic).values() for m in messages)
 
 

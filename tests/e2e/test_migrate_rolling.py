@@ -161,6 +161,7 @@ def check_broken_topic(scene: Scene) -> None:
     scene.broker.wait_for_line("partition=broken-0 error=REQUEST_TIMED_OUT")
     scene.client.set(path, assignment)
     wait_for(lambda: b"[1,2]" in scene.client.get(STATE.format("broken", 0))[0], 30, "the ISR")
+    scene.client.set(STATE.format("broken", 0), state(2, 1, [2]))
 
 
 def check_reload(scene: Scene) -> None:
