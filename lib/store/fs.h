@@ -35,6 +35,8 @@ enum store_open_flags {
     /* Reads bypass the page cache where the file system allows it. Their positions, lengths and
      * memory must be aligned to 4 KiB. */
     STORE_OPEN_DIRECT = 1 << 4,
+    /* Earlier writeback errors are not reported to this descriptor or later ones. */
+    STORE_OPEN_FORGET_ERRORS = 1 << 5,
 };
 
 struct store_stat {

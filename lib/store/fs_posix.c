@@ -83,6 +83,10 @@ static enum err posix_open(void *state, const char *path, uint32_t flags, int *f
     if (*fd >= 0 && (flags & STORE_OPEN_DIRECT) != 0) {
         bypass_cache(*fd);
     }
+    if (*fd >= 0 && (flags & STORE_OPEN_FORGET_ERRORS) != 0) {
+        /* It writes nothing, and collects the error of the whole file. */
+        (void)sync_file_range(*fd, 0, 1, SYNC_FILE_RANGE_WAIT_BEFORE);
+    }
     return *fd < 0 ? of_errno() : ERR_NONE;
 }
 

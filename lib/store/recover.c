@@ -1,5 +1,8 @@
 /* What opening a log that was not closed cleanly does: every batch from the recovery point's
  * segment on is read and checked; salvage.h decides whether the log ends at a bad one. */
+#include <stdio.h>
+#include <stdlib.h>
+
 #include "store/gaps.h"
 #include "store/log_private.h"
 #include "store/salvage.h"
@@ -287,6 +290,30 @@ static enum err index_before(struct store_log *log, uint32_t first, int64_t reco
                                          : e;
 }
 
+/* The kernel keeps the last process's writeback errors for the next sync of each file, so one bad
+ * moment would take a restart for every file. They say nothing new: what is unsynced from segment
+ * `first` on is written again anyway. */
+static enum err forget_writeback_errors(struct store_log *log, uint32_t first)
+{
+    struct store_names names = {0};
+    enum err e = store_fs_names(log->fs, log->dir, &names);
+    for (size_t i = 0; e == ERR_NONE && i < names.count; i++) {
+        char path[STORE_PATH_MAX];
+        char *suffix;
+        int fd;
+        if (strtoll(names.at[i], &suffix, 10) < log->segments[first].base &&
+            suffix != names.at[i]) {
+            continue;
+        }
+        (void)snprintf(path, sizeof path, "%s/%s", log->dir, names.at[i]);
+        if (store_fs_open(log->fs, path, STORE_OPEN_FORGET_ERRORS, &fd) == ERR_NONE) {
+            store_fs_close(log->fs, fd);
+        }
+    }
+    store_names_fini(&names);
+    return e;
+}
+
 enum err log_recover(struct store_log *log, const struct store_log_options *options)
 {
     int64_t recovery_point = log->recovery_point;
@@ -298,6 +325,7 @@ enum err log_recover(struct store_log *log, const struct store_log_options *opti
         log->segments[first - 1].has_marker) {
         first--;
     }
+    TRY(forget_writeback_errors(log, first > 0 ? first - 1 : 0));
     TRY(index_before(log, first, recovery_point));
     struct epochs known = {0};
     epochs_copy(&known, &log->epochs);

@@ -137,6 +137,7 @@ static enum err call_open(void *state, const char *path, uint32_t flags, int *fd
     if ((flags & STORE_OPEN_TRUNCATE) != 0) {
         sim_file_truncate(inode, 0);
     }
+    inode->error_unseen &= (flags & STORE_OPEN_FORGET_ERRORS) == 0;
     *fd = fd_new(disk, inode, path);
     return ERR_NONE;
 }

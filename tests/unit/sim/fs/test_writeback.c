@@ -169,6 +169,28 @@ START_TEST(small_files_are_written_again_when_they_are_synced)
 }
 END_TEST
 
+START_TEST(one_restart_is_enough_after_the_writeback_of_many_files_has_failed)
+{
+    start();
+    OK(store_partition_meta_write(&fs, "/d/t-0", TOPIC_ID, false));
+    append(logs[0]);
+    append(logs[0]);
+    OK(store_log_roll(logs[0], 1000));
+    append(logs[0]);
+    store_log_abandon(logs[0]);
+    sim_disk_fail_write_back(disk, NULL, false);
+    struct store_log_options options = {
+        .files = files, .dir = "/d/t-0", .config = STORE_LOG_CONFIG_DEFAULT};
+    OK(store_log_open(&options, &logs[0], NULL));
+    OK(store_log_flush(logs[0]));
+    store_log_abandon(logs[0]);
+    sim_disk_evict(disk, NULL, NULL);
+    OK(store_log_open(&options, &logs[0], NULL));
+    ck_assert_int_eq(store_log_end_offset(logs[0]), 3);
+    stop();
+}
+END_TEST
+
 static enum err commit(struct store_journal *journal)
 {
     ck_assert(store_journal_commit_begin(journal));
@@ -207,4 +229,5 @@ UNIT_MAIN("writeback", an_error_reaches_open_descriptors_once_and_new_ones_until
           an_evicted_inode_forgets_its_error_and_its_pages, a_flush_gets_the_error_of_any_idle_file,
           the_cap_loses_no_error_and_costs_syncs_only_without_watches,
           small_files_are_written_again_when_they_are_synced,
+          one_restart_is_enough_after_the_writeback_of_many_files_has_failed,
           the_journal_commits_no_bytes_that_the_cache_has_lost)
