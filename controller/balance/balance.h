@@ -100,6 +100,7 @@ enum balance_goal { BALANCE_EVEN, BALANCE_RELIEVE, BALANCE_REPAIR }; /* by urgen
 struct balance_plan {
     struct arena arena;
     enum balance_goal goal;
+    bool is_fallback; /* its targets may lag or have just restarted */
     struct balance_move *moves;
     size_t count;
     size_t next;

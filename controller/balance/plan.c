@@ -130,6 +130,25 @@ static int32_t count_racks(const struct balance_survey *s, const int32_t *ids, i
     return found;
 }
 
+/* If racks would be lost, takes back the new replicas that add none. */
+static void keep_racks(const struct balance_survey *s, struct move_partition *part)
+{
+    int32_t racks = count_racks(s, part->target, part->target_count);
+    if (racks >= count_racks(s, part->replicas, part->replica_count)) {
+        return;
+    }
+    for (int32_t i = part->target_count - 1; i >= 0; i--) {
+        int32_t id = part->target[i];
+        part->target[i] = part->target[part->target_count - 1];
+        if (!move_plan_contains(part->replicas, part->replica_count, id) &&
+            count_racks(s, part->target, part->target_count - 1) == racks) {
+            part->target_count--;
+        } else {
+            part->target[i] = id;
+        }
+    }
+}
+
 /* Where only some of the lost replicas found a broker, the others stay: first those that add a
  * rack. */
 static void keep_unplaced(const struct balance_survey *s, struct move_partition *part)
@@ -212,7 +231,10 @@ static void add_moves(const struct planning *p, struct balance_plan *out)
 {
     for (int32_t i = 0; i < p->plan.partition_count; i++) {
         struct move_partition *part = &p->plan.partitions[i];
-        keep_unplaced(p->survey, part);
+        if (p->goal == BALANCE_REPAIR && !part->is_fixed) {
+            keep_racks(p->survey, part);
+            keep_unplaced(p->survey, part);
+        }
         if (!is_good_move(p, part)) {
             continue;
         }
@@ -258,6 +280,7 @@ void balance_plan_make(const struct balance_survey *s, enum balance_goal goal,
         plan_moves(s, goal, true, out);
     }
     if (out->count == 0) {
+        out->is_fallback = goal != BALANCE_EVEN;
         plan_moves(s, goal, false, out);
     }
 }

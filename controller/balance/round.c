@@ -52,14 +52,20 @@ static const char *trouble_of(const struct round *r, struct balance_partition p,
                                     metadata_directory_of(r->in->image, p.state, id))) {
         return "has lost the log directory";
     }
+    const struct balance_plan *plan = &r->balance->plan;
+    bool blocks_repair = plan->goal == BALANCE_REPAIR && !plan->is_fallback && plan->next == 0;
+    if (blocks_repair && !balance_is_steady(&r->survey, broker)) {
+        return "lags or restarts, and other repairs wait";
+    }
     return balance_full_disk(&r->survey, p, id) != NULL ? "is short of space" : NULL;
 }
 
-static bool is_repair(const struct round *r, const struct metadata_move *move)
+/* Does it replace a replica that is out of sync? */
+static bool is_repair(const struct metadata_move *move)
 {
     struct metadata_ids removing = metadata_removing_replicas(move->partition);
     for (size_t i = 0; i < removing.count; i++) {
-        if (balance_is_lost(&r->survey, move->partition, removing.items[i])) {
+        if (!metadata_ids_contain(metadata_isr(move->partition), removing.items[i])) {
             return true;
         }
     }
@@ -84,7 +90,7 @@ static const char *why_cancel(const struct round *r, const struct metadata_move 
         }
     }
     const struct balance_plan *plan = &r->balance->plan;
-    return plan->goal == BALANCE_REPAIR && moves_left(plan) > 0 && !is_repair(r, move)
+    return plan->goal == BALANCE_REPAIR && moves_left(plan) > 0 && !is_repair(move)
                ? "the replicas of a dead broker go first"
                : NULL;
 }
@@ -126,13 +132,13 @@ static bool is_plan_due(const struct round *r)
            (!b->is_planned || has_waited(r, b->planned_ms));
 }
 
-/* A plan that is under way gives way only to a more urgent one. */
+/* A plan that is under way gives way only to a more urgent one, unless it is a fallback. */
 static void plan(struct round *r, bool may_even)
 {
     struct balance *b = r->balance;
     int least = may_even ? BALANCE_EVEN : BALANCE_RELIEVE;
     if (moves_left(&b->plan) > 0) {
-        least = (int)b->plan.goal + 1;
+        least = (int)b->plan.goal + !b->plan.is_fallback;
     }
     for (int goal = BALANCE_REPAIR; goal >= least; goal--) {
         struct balance_plan next;

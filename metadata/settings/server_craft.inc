@@ -1,15 +1,16 @@
 /* The rows craft.… of server.c's table: the settings that Apache Kafka does not have. */
     ACTS("craft.balancer.dead.broker.ms", LONG, "1800000", "-1..", CLUSTER_WIDE, NULL,
-         "The balancer replaces the replicas of a broker that has been down this long; -1: never."),
+         "The balancer replaces the replicas of a broker that has been down this long, "
+         "and those of a failed disk at once; -1: neither."),
     ACTS("craft.balancer.disk.percent", INT, "85", "20..100", CLUSTER_WIDE, NULL,
          "The balancer moves replicas off a disk that is this full, and fills none beyond 10 "
          "points less; 100: it ignores free space."),
     ACTS("craft.balancer.enable", BOOLEAN, "false", NULL, CLUSTER_WIDE, NULL,
          "The active controller moves replicas by itself: to new brokers, off disks that fill, "
-         "and in place of those of dead brokers."),
+         "and in place of those of dead brokers and failed disks."),
     ACTS("craft.balancer.interval.ms", INT, "300000", "100..", CLUSTER_WIDE, NULL,
-         "The time between the balancer's plans. It also waits this long after a broker has "
-         "started or stopped, and after a controller failover."),
+         "The time between the balancer's plans. It also waits this long after a controller "
+         "failover, and with evening out after a broker has started or stopped."),
     ACTS("craft.balancer.max.moves", INT, "5", "1..100", CLUSTER_WIDE, NULL,
          "Partitions that the balancer moves at a time."),
     ACTS("craft.balancer.rate.bytes", LONG, "52428800", "1..", CLUSTER_WIDE, NULL,

@@ -140,9 +140,43 @@ START_TEST(a_broker_that_returns_keeps_what_has_not_begun_to_move)
 }
 END_TEST
 
+START_TEST(a_rack_without_a_spare_broker_does_not_stop_the_repair_of_another)
+{
+    struct model m;
+    init(&m, 5, 3, 1);
+    add_broker(&m, 7);
+    assign(&m, "1,2,3");
+    world_fence(&m.w, 2);
+    world_fence(&m.w, 3);
+    run(&m, DEAD);
+    settle(&m, BALANCE_CANNOT_REPAIR);
+    ck_assert_str_eq(replicas(&m, 0), "1,5,3");
+    fini(&m);
+}
+END_TEST
+
+START_TEST(a_repair_whose_target_lags_makes_way_for_those_that_can_end)
+{
+    struct model m;
+    init(&m, 3, 0, 1);
+    assign(&m, "1,2;1,3;1,3");
+    set(&m, "craft.balancer.max.moves", "1");
+    world_fence(&m.w, 3);
+    run_with(&m, LAGS);
+    ck_assert_int_eq(count_on(&m, 2), 2);
+    add_broker(&m, 4);
+    run(&m, 2 * DEAD);
+    ck_assert_int_eq(m.cancelled, 1);
+    ck_assert_int_eq(count_on(&m, 3), 0);
+    fini(&m);
+}
+END_TEST
+
 int main(void)
 {
-    const TTest *const tests[] = {only_the_replicas_of_a_failed_directory_leave_its_broker,
+    const TTest *const tests[] = {a_rack_without_a_spare_broker_does_not_stop_the_repair_of_another,
+                                  a_repair_whose_target_lags_makes_way_for_those_that_can_end,
+                                  only_the_replicas_of_a_failed_directory_leave_its_broker,
                                   a_broker_with_a_failed_directory_takes_replicas_if_no_other_can,
                                   one_of_two_lost_replicas_is_replaced_if_only_one_can_be,
                                   a_broker_that_returns_keeps_what_has_not_begun_to_move};
