@@ -294,7 +294,7 @@ void controller_heartbeats_touch(struct heartbeats *h, const struct heartbeat_co
         s->caught_up_ms = -1;
         s->shutting_down = false;
     }
-    h->unheard_until_ms = 0;
+    h->unheard_until_ms = min_i64(h->unheard_until_ms, net_now_ms(h->loop) + h->grace_ms);
     bool more = contact->metadata_offset > s->metadata_offset;
     note_progress(s, contact);
     set_conn(s, contact->conn);
