@@ -205,6 +205,7 @@ static enum err follow_log(struct replica_move *move)
         e = begin_anew(move);
     } else if (cut_to < move->view.end_offset) {
         e = store_log_truncate_to(move->log, cut_to);
+        move->truncated = true;
         move->aborted_to = min_i64(move->aborted_to, store_log_end_offset(move->log));
     }
     move->cut_to = INT64_MAX;
@@ -267,11 +268,23 @@ static enum err copy_aborted(struct replica_move *move)
     return e;
 }
 
+/* Before anything is appended; log/cut.h says why. */
+static enum err sync_truncation(struct replica_move *move)
+{
+    move->read_failed = false;
+    TRY(move->truncated ? store_log_sync_truncation(move->log) : ERR_NONE);
+    move->truncated = false;
+    return ERR_NONE;
+}
+
 /* On a thread. */
 static void copy_piece(void *arg)
 {
     struct replica_move *move = arg;
-    move->result = move->read.length == 0 ? ERR_NONE : copy_records(move);
+    move->result = sync_truncation(move);
+    if (move->result == ERR_NONE && move->read.length > 0) {
+        move->result = copy_records(move);
+    }
     if (move->result == ERR_NONE) {
         move->result = copy_aborted(move);
     }
@@ -443,8 +456,10 @@ static bool is_durable(const struct replica_move *move)
 static void rename_log(void *arg)
 {
     struct replica_move *move = arg;
-    move->read_failed = false;
-    move->result = store_log_prepare_writes(move->log);
+    move->result = sync_truncation(move);
+    if (move->result == ERR_NONE) {
+        move->result = store_log_prepare_writes(move->log);
+    }
     if (move->result == ERR_NONE && move->snapshots_dir != NULL) {
         move->result = store_snapshots_copy(move->broker->fs, move->snapshots_dir,
                                             store_log_base_offset(move->log),

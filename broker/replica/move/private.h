@@ -34,7 +34,8 @@ struct replica_move {
     uint64_t unflushed_bytes; /* copied since the last flush began */
     int64_t end_seen; /* of the log when the last piece was read; INT64_MAX: a flush came since */
     int64_t cut_to;   /* the log was cut there meanwhile; INT64_MAX: it was not */
-    /* Like `log`, these two belong to the thread while `busy`. */
+    /* Like `log`, these belong to the thread while `busy`. */
+    bool truncated;     /* and that is not synced */
     int64_t aborted_to; /* aborted transactions with a marker below it are in the future log */
     bool backfilled;    /* some were added below its recovery point, so it needs another flush */
     struct net_timer timer;
