@@ -64,6 +64,23 @@ static void answer_piece(struct node *node, const struct node_parked *parked,
     codec_snapshot_reply(node, parked->request, &response, &piece);
 }
 
+/* Followers refuse a damaged batch, and would ask for it for ever. */
+static enum err check_batches(struct slice records, int64_t from, int64_t to)
+{
+    TRY(from < to && records.len == 0 ? ERR_CORRUPT : ERR_NONE);
+    for (size_t at = 0; at < records.len;) {
+        struct store_batch batch;
+        TRY(store_batch_parse(slice_of(records.data + at, records.len - at), &batch));
+        if (batch.base_offset > from || batch.last_offset < from ||
+            !store_batch_is_intact(&batch, records.data + at)) {
+            return ERR_CORRUPT;
+        }
+        from = batch.last_offset + 1;
+        at += batch.size;
+    }
+    return ERR_NONE;
+}
+
 void node_answer(struct node *node, const struct raft_answer *answer)
 {
     struct node_parked *parked = map_remove(&node->parked, MAP_KEY(answer->token));
@@ -79,6 +96,11 @@ void node_answer(struct node *node, const struct raft_answer *answer)
         uint32_t bytes_max = (uint32_t)min_i64(max_i64(parked->bytes_max, 0), NODE_FETCH_BYTES_MAX);
         enum err e =
             node_log_read(node, response->u.fetch.from, response->u.fetch.to, bytes_max, &records);
+        const struct node_voter *voters;
+        /* A sole voter goes on: its memory has the last copy, which its next snapshot saves. */
+        if (e == ERR_NONE && node_voters(node, &voters) > 1) {
+            e = check_batches(records, response->u.fetch.from, response->u.fetch.to);
+        }
         if (e != ERR_NONE) {
             node_reply_error(parked->request, ERR_UNKNOWN_SERVER_ERROR);
             mem_free(parked);

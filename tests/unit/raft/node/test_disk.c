@@ -142,6 +142,24 @@ START_TEST(test_damage_of_what_was_synced)
 }
 END_TEST
 
+START_TEST(a_leader_stops_instead_of_sending_a_damaged_batch)
+{
+    struct quorum q;
+    quorum_open(&q, 3, 0, false);
+    start(&q.members[0]);
+    start(&q.members[1]);
+    commit(&q, "a");
+    struct member *damaged = leader(&q);
+    flip(damaged, 50);
+    start(&q.members[2]);
+    UNTIL(&q, damaged->fatal == 1);
+    damaged->fatal = 0;
+    drop(damaged);
+    UNTIL(&q, slice_eq_str(buf_slice(&q.members[2].committed), "a\n"));
+    quorum_close(&q);
+}
+END_TEST
+
 /* Rot behind the back of a process that has opened its log: what it must replay is not what was
  * committed, and a bit of it may make another record of it that can be read. */
 START_TEST(test_rot_after_the_start)
@@ -204,6 +222,7 @@ int main(void)
     tcase_add_test(tcase, test_failed_save_of_the_vote);
     tcase_add_test(tcase, test_damage_of_what_was_synced);
     tcase_add_test(tcase, test_rot_after_the_start);
+    tcase_add_test(tcase, a_leader_stops_instead_of_sending_a_damaged_batch);
     tcase_add_test(tcase, test_a_torn_end);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
