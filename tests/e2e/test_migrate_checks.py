@@ -12,12 +12,12 @@ import signal
 import threading
 
 from cli_lib import FAILED, USAGE, craft
-from lib import BIN, DIR, Error, Skip, case, enter_own_network, main, wait_for
+from lib import BIN, DIR, Error, Skip, case, end_nodes, enter_own_network, main, wait_for
 from machines import Machines
 from migration import AUTHORIZER
 from released.builds import bin_of
 from wire import Connection
-from zookeeper import ZooKeeper
+from zookeeper import ZooKeeper, read_all
 
 SECURED = f"authorizer.class.name={AUTHORIZER}\nsuper.users=User:ANONYMOUS\n"
 JUTE_MAXBUFFER = 100000
@@ -284,12 +284,38 @@ def a_broker_with_new_disks_goes_back() -> None:
         site.assert_kafka()
 
 
+def last_release() -> str:
+    if not os.path.isdir(bin_of("aac41f76")):
+        raise Skip("tests/e2e/released/builds.py has not built aac41f76")
+    return bin_of("aac41f76")
+
+
+@case
+def a_cutover_of_the_last_release_is_finalized_after_an_upgrade() -> None:
+    old = last_release()
+    with Machines(server(), 28) as site:
+        site.bin = old
+        site.prepare()
+        site.everywhere("run")
+        before = read_all(site.address(1), [("payments", 0)], "read_uncommitted")
+        end_nodes(site.nodes.values())
+        # That release also gave controllers the brokers' settings, which now draws a warning.
+        site.shell(1, "sed -i '/^log[.][^d]/d' new/controller-3001.properties").end()
+        site.bin, units, site.nodes = BIN, list(site.nodes), {}
+        for unit in units:
+            site.start(unit)
+        for n in site.brokers:
+            site.nodes[f"craft-broker@{n}"].wait_for_line("lifecycle: unfenced")
+        site.migrate(1, "finalize").end()
+        refused(site, "rollback", "finalized")
+        assert before["payments", 0]["records"] > 0
+        assert read_all(site.address(1), [("payments", 0)], "read_uncommitted") == before
+
+
 @case
 def a_migration_of_the_last_release_goes_on() -> None:
     """Its controller and brokers keep running, and one machine keeps its command."""
-    old = bin_of("aac41f76")
-    if not os.path.isdir(old):
-        raise Skip("tests/e2e/released/builds.py has not built aac41f76")
+    old = last_release()
     with Machines(server(), 8) as site:
         site.bin = old
         site.prepare()
