@@ -100,6 +100,7 @@ class Machines:
         self.overrides: dict[str, str] = {}  # of the next start of Apache Kafka
         self.running: dict[int, dict[str, str]] = {}  # its settings
         self.describe_error = 0
+        self.compares_meta = True  # of its log directories, as 2.8 to 3.6 do
         self.mutex = threading.Lock()
         self.stack = contextlib.ExitStack()
         shutil.rmtree(self.dir, ignore_errors=True)
@@ -178,8 +179,9 @@ class Machines:
                          for path in self.log_dirs(n)]
         for file in self.locks[n]:
             fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        if any(properties(f"{path}/meta.properties")["version"] != "0"
-               for path in self.log_dirs(n)):
+        metas = [properties(f"{path}/meta.properties") for path in self.log_dirs(n)]
+        if any(meta["version"] != "0" or (self.compares_meta and meta != metas[0])
+               for meta in metas):
             self.faults.append(f"Apache Kafka on {n} rejects meta.properties")
         self.running[n] = properties(self.server(n)) | self.overrides
         self.client.create(f"{self.root}/brokers/ids/{n}", ephemeral=True, value=json.dumps(

@@ -317,6 +317,7 @@ def a_migration_of_the_last_release_goes_on() -> None:
     """Its controller and brokers keep running, and one machine keeps its command."""
     old = last_release()
     with Machines(server(), 8) as site:
+        site.compares_meta = False  # its rollback leaves directory.id
         site.bin = old
         site.prepare()
         config = {"message.timestamp.difference.max.ms": CENTURY_MS}

@@ -21,7 +21,7 @@ from cli_lib import FAILED, craft
 from lib import DIR, ROOT, Skip, case, enter_own_network, main, unique, wait_for
 from ports import free_port
 from wire import Connection
-from zookeeper import ZooKeeper
+from zookeeper import ZooKeeper, read_all
 
 from harness.errors import Error  # isort: skip
 from harness.node import Node  # isort: skip
@@ -246,6 +246,16 @@ def a_log_without_an_id_is_not_given_to_a_namesake() -> None:
         craft("topic", "create", "again", "--assignment", "2:1", "-b", other.address)
         scene.start_broker()
         assert scene.strays() == ["again"]
+
+        # A `revert` that is given up has removed the id of the directory.
+        craft("topic", "create", "solo", "--assignment", "1", "-b", other.address)
+        wait_for(lambda: scene.produce("solo") == 0, 30, "its leader")
+        scene.broker.stop()
+        subprocess.check_call(["sed", "-i", "/^directory/d", "meta.properties"],
+                              cwd=scene.broker.path)
+        scene.start_broker()
+        wait_for(lambda: scene.produce("solo") == 0, 30, "its leader again")
+        assert read_all(other.address, [("solo", 0)], "read_committed")["solo", 0]["records"] == 2
         other.stop()
 
 

@@ -209,7 +209,8 @@ static void forget_id(void *arg, const char *path, const struct store_dir_name *
     }
 }
 
-/* A disk that was formatted since the cutover has version 1, which ZooKeeper mode rejects. */
+/* A disk that was formatted since the cutover has version 1, which ZooKeeper mode rejects.
+ * Releases 2.8 to 3.6 also reject directories whose files differ, as they do in directory.id. */
 static enum err write_old_meta(const char *dir, struct store_error *problem)
 {
     struct store_meta meta;
@@ -217,8 +218,9 @@ static enum err write_old_meta(const char *dir, struct store_error *problem)
     if (e != ERR_NONE) {
         return e == ERR_NOT_FOUND ? ERR_NONE : e;
     }
-    if (meta.version != 0) {
+    if (meta.version != 0 || !uuid_is_zero(meta.directory_id)) {
         meta.version = 0;
+        meta.directory_id = UUID_ZERO;
         e = store_meta_write(store_fs_posix(), dir, &meta, problem);
     }
     store_meta_fini(&meta);
