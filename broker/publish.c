@@ -219,7 +219,8 @@ static void see_archive(void *arg, const struct metadata_archive *before,
                         const struct metadata_archive *after)
 {
     struct changes *changes = arg;
-    if (before == NULL || after == NULL || before->superseded != after->superseded) {
+    if (before == NULL || after == NULL || before->superseded != after->superseded ||
+        before->hold != after->hold) {
         broker_replicas_follow_archive(changes->broker);
     }
     broker_tiered_archive_changed(changes->broker);

@@ -16,7 +16,7 @@ FLOORS = {
     "raft": 2, "metadata": 2, "lib/store": 2,
     "lib/security": 2.3, "lib/net": 2.6,
     "lib/health": 2.3, "lib/health/survey": 3,
-    "raft/node": 3, "lib/objects": 3, "lib/remote": 3,
+    "raft/node": 3, "lib/objects": 3, "lib/remote": 3, "lib/remote/upkeep": 3.2,
     "lib/daemon": 3.5,  # the landing in front of the executables: what they have in common
     "migrate": 3.7,  # from Apache Kafka's ZooKeeper
     "controller": 4, "broker": 4, "cli": 4,
@@ -89,6 +89,7 @@ PUBLIC = {
     "lib/net": "net.h client/tokens.h http/url.h http/http_request.h http/http_status.h",
     "lib/objects": "objects.h backend.h",
     "lib/remote": "remote.h",
+    "lib/remote/upkeep": "verify.h rewrite.h notes.h",
     "lib/planner": ["plan.h"],
     "lib/health": "health.h",
     "lib/health/survey": "survey.h",

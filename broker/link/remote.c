@@ -73,6 +73,10 @@ partition_of(const struct broker_remote_commit *commit)
         .cleaned_offset = pointer->cleaned_offset,
         .bytes = pointer->bytes,
         .segments = pointer->segments,
+        .damage_from = pointer->damage.from,
+        .damage_to = pointer->damage.to,
+        .damage_corrupt = pointer->damage.corrupt,
+        .repairs = pointer->repairs,
     };
 }
 

@@ -47,7 +47,8 @@ void broker_replicas_dirs_failed(struct broker *broker);
  * the ISR of that image may acknowledge depends on its min.insync.replicas. */
 void broker_replicas_configure(struct broker *broker, struct slice topic);
 
-/* Also before it: the cluster's archive is new or superseded; a partition has another pointer. */
+/* Also before it: the cluster's archive is new, superseded, held or released; a partition has
+ * another pointer. */
 void broker_replicas_follow_archive(struct broker *broker);
 void broker_replicas_follow_pointer(struct broker *broker, struct uuid topic_id, int32_t index);
 

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "broker/tiered/cache_private.h"
+#include "broker/tiered/tiered.h"
 
 enum {
     RUNNING_MAX = 32, /* downloads of one kind */
@@ -187,6 +188,7 @@ static void report(struct cache_entry *entry, const char *why)
         snprintf(sentence, sizeof sentence, "%s cannot be read: %s", key.text, why);
         objects_report_damage(cache->broker->objects, sentence);
         cache->stats.damaged++;
+        broker_tiered_suspect(cache->broker, &entry->request.object);
     }
     if (now_ms(cache) >= cache->log_after_ms) {
         cache->log_after_ms = now_ms(cache) + LOG_INTERVAL_MS;

@@ -127,7 +127,8 @@ static void make_empty(struct tiered_change *change, int64_t offset)
     change->next = (struct metadata_remote){.start_offset = offset,
                                             .end_offset = offset,
                                             .end_epoch = change->leader->epoch,
-                                            .cleaned_offset = -1};
+                                            .cleaned_offset = -1,
+                                            .repairs = change->next.repairs};
 }
 
 static void raise_start(struct tiered_change *change)
@@ -141,6 +142,14 @@ static void raise_start(struct tiered_change *change)
     }
 }
 
+/* `craft archive` may have found more, or given up what was lost. */
+static bool is_report_current(const struct tiered_change *change)
+{
+    const struct metadata_remote *verified = &change->edit.report->pointer;
+    return metadata_damage_eq(verified->damage, tiered_damage(change->leader)) &&
+           verified->repairs == tiered_pointer(change->leader)->repairs;
+}
+
 static bool fits(const struct tiered_change *change)
 {
     const struct tiered_edit *edit = &change->edit;
@@ -150,6 +159,9 @@ static bool fits(const struct tiered_change *change)
     if (edit->kind == TIERED_EDIT_APPEND) {
         return r->remote->config.copies && edit->segments[0].base_offset == end &&
                (remote != NULL || end == replica_local_start(r));
+    }
+    if (edit->kind == TIERED_EDIT_REPLACE && replica_is_held(r)) {
+        return false;
     }
     return remote != NULL &&
            (edit->count == 0 || edit->segments[edit->count - 1].end_offset <= end);
@@ -161,7 +173,9 @@ static enum err load(struct tiered_change *change, const struct remote_edit *edi
 {
     struct tiered_leader *leader = change->leader;
     const struct remote_manifest *found = NULL;
-    if (replica_remote_part(leader->replica) == NULL) {
+    bool replaces_all = edit->replaces_prefix && change->edit.report->pointer.end_offset ==
+                                                     tiered_pointer(leader)->end_offset;
+    if (replica_remote_part(leader->replica) == NULL || replaces_all) {
         return ERR_NONE;
     }
     TRY(tiered_leader_manifest(leader, REMOTE_MANIFEST, tiered_pointer(leader)->manifest,
@@ -188,6 +202,7 @@ static enum err write_list(struct tiered_change *change)
     const struct remote_edit edit = {.start_offset = next->start_offset,
                                      .segments = change->edit.segments,
                                      .count = change->edit.count,
+                                     .replaces_prefix = change->edit.kind == TIERED_EDIT_REPAIR,
                                      .opened = opened,
                                      .new_id = new_id,
                                      .arg = change};
@@ -215,6 +230,8 @@ static enum err write_list(struct tiered_change *change)
         next->end_epoch = change->edit.end_epoch;
     } else if (change->edit.kind == TIERED_EDIT_REPLACE) {
         next->cleaned_offset = max_i64(next->cleaned_offset, change->edit.offset);
+    } else if (change->edit.kind == TIERED_EDIT_REPAIR) {
+        next->repairs += metadata_has_holds(change->leader->tiered->broker->image);
     }
     return ERR_NONE;
 }
@@ -225,10 +242,17 @@ static enum err prepare(struct tiered_change *change)
     if (metadata_archive(change->leader->tiered->broker->image)->superseded) {
         return ERR_POLICY_VIOLATION;
     }
+    if (change->edit.report != NULL && !is_report_current(change)) {
+        return ERR_BUSY;
+    }
     change->base_version = pointer->version;
     change->next = *pointer;
     if (change->edit.kind == TIERED_EDIT_RAISE_START) {
         raise_start(change);
+    } else if (change->edit.kind == TIERED_EDIT_SET_DAMAGE) {
+        if (metadata_has_holds(change->leader->tiered->broker->image)) {
+            change->next.damage = change->edit.report->damage;
+        }
     } else if (change->edit.kind == TIERED_EDIT_DROP_ALL) {
         const struct tiered_leader *leader = change->leader;
         if (change == leader->trim.change && !leader->replica->remote->config.discard) {
@@ -304,10 +328,6 @@ static void see_image(struct tiered_leader *leader)
     struct replica_remote *remote = leader->replica->remote;
     const struct metadata_image *image = leader->tiered->broker->image;
     bool has_arrived = remote->pointer.version >= leader->changes.sent.pointer.version;
-    if (remote->pointer.version != leader->changes.seen_version) {
-        leader->changes.seen_version = remote->pointer.version;
-        leader->changes.seen_offset = metadata_image_offset(image);
-    }
     if (has_arrived || metadata_archive(image)->superseded) {
         remote->committing = false;
     }

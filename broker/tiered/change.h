@@ -12,7 +12,7 @@
 #define BROKER_TIERED_CHANGE_H
 
 #include "broker/replica/replica.h"
-#include "remote/remote.h"
+#include "remote/upkeep/verify.h"
 
 struct tiered_change;
 
@@ -41,6 +41,10 @@ enum tiered_edit_kind {
     /* `segments` replace those that cover the same range, and `offset` is the new cleaned_offset.
      * The range may begin with segments that retention has dropped meanwhile. */
     TIERED_EDIT_REPLACE,
+    /* Records the damage of `report`, which may be none. Needs no store. */
+    TIERED_EDIT_SET_DAMAGE,
+    /* `segments` replace all those of the pointer of `report`. */
+    TIERED_EDIT_REPAIR,
     /* Raises the log start to `offset`, at most the high watermark. Needs no store. */
     TIERED_EDIT_RAISE_START,
     /* Drops the segments that end at or below the log start. */
@@ -55,6 +59,7 @@ struct tiered_edit {
     size_t count;
     int64_t offset;
     int32_t end_epoch;
+    const struct remote_report *report; /* borrowed */
 };
 
 /* All puts have ended. */

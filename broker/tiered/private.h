@@ -7,7 +7,8 @@
  *   trim.c    raises the log start, and drops what lies below it
  *   copy.c    uploads what build.c makes of the log
  *   compact.c replaces remote segments by compacted ones
- *   sweep.c   deletes the objects that nothing refers to
+ *   sweep.c   verifies the objects, and deletes those that nothing refers to
+ *   repair.c  records and repairs the damage that the sweep finds
  *
  * What has failed is tried again in the next task interval. */
 #ifndef BROKER_TIERED_PRIVATE_H
@@ -58,6 +59,9 @@ struct broker_tiered {
     /* Of sweep.c. */
     struct list sweeps; /* leaders that wait for their turn to list */
     int listing;
+
+    /* Of repair.c. */
+    struct list repairs; /* the first is under way */
 };
 
 /* One kind of a leader's work. */
@@ -84,8 +88,6 @@ struct tiered_leader {
         int64_t drops_segments;       /* by `sent` */
         int64_t drops_bytes;
         struct buf released; /* ids of freed changes that the sweep must still spare */
-        int64_t seen_version;
-        int64_t seen_offset; /* of the first image that had this version and this leader */
     } changes;
 
     struct {
@@ -122,11 +124,23 @@ struct tiered_leader {
         struct list in_queue;
         bool listing;
         int64_t due_ms;
-        /* Dropped from the list in this leader epoch, and not deleted yet. */
+        int64_t due_offset; /* the backup_offset that noted garbage waits for; or INT64_MAX */
+        struct metadata_damage damage;     /* of the pointer, when the last one began */
+        int32_t repairs;                   /* the same */
+        struct metadata_object_id suspect; /* an object that could not be read; or none */
+        /* Dropped from the list since the last note. */
         int64_t dropped_segments;
         int64_t dropped_bytes;
+        /* Noted, and not deleted yet. */
+        int64_t noted_segments;
+        int64_t noted_bytes;
         int64_t foreign_keys; /* in the last listing */
     } sweep;
+
+    struct {
+        struct tiered_repair *running;
+        struct metadata_damage damage; /* in place of the pointer's, in a cluster without holds */
+    } repair;
 };
 
 /* Has the leader checked soon. */
@@ -141,6 +155,13 @@ static inline void tiered_leader_wake(struct tiered_leader *leader)
 static inline const struct metadata_remote *tiered_pointer(const struct tiered_leader *leader)
 {
     return &leader->replica->remote->pointer;
+}
+
+/* The damage that is committed. */
+static inline struct metadata_damage tiered_damage(const struct tiered_leader *leader)
+{
+    return metadata_has_holds(leader->tiered->broker->image) ? tiered_pointer(leader)->damage
+                                                             : leader->repair.damage;
 }
 
 /* Aborts if an invariant is broken. Builds with CRAFT_VERIFY call it after each check. */
@@ -196,5 +217,10 @@ void tiered_compact_stop(struct tiered_leader *leader);
 
 void tiered_sweep_check(struct tiered_leader *leader);
 void tiered_sweep_stop(struct tiered_leader *leader);
+
+/* Takes a finished verification over. Its report or its pointer has damage. */
+void tiered_repair_start(struct tiered_leader *leader, struct remote_verify *verify);
+void tiered_repair_check(struct tiered_leader *leader);
+void tiered_repair_stop(struct tiered_leader *leader);
 
 #endif

@@ -27,8 +27,8 @@ void tiered_stats_add(struct tiered_stats *sum, const struct replica *r)
     sum->partitions++;
     sum->remote_bytes += pointer->bytes;
     sum->remote_segments += pointer->segments;
-    sum->delete_lag_bytes += leader->sweep.dropped_bytes;
-    sum->delete_lag_segments += leader->sweep.dropped_segments;
+    sum->delete_lag_bytes += leader->sweep.dropped_bytes + leader->sweep.noted_bytes;
+    sum->delete_lag_segments += leader->sweep.dropped_segments + leader->sweep.noted_segments;
     sum->foreign_keys += leader->sweep.foreign_keys;
     if (r->remote->config.copies && replica_is_online(r)) {
         sum->failing_partitions += leader->copy.task.failing;

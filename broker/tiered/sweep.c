@@ -1,49 +1,45 @@
-/* Deletes the objects of a partition that nothing refers to: old manifests, segments that were
- * dropped or replaced, failed attempts, and late uploads of earlier leaders.
+/* Verifies the objects of a partition, and deletes those that nothing refers to: old manifests,
+ * segments that were dropped or replaced, failed attempts, and late uploads of earlier leaders.
  *
- *     LOADING   the manifest and pages of one pointer say what is in use; any error ends the sweep
- *     LISTING   the other keys are garbage, as far as remote/garbage.h says so
- *     WAITING   for a backup of the metadata in which that pointer, or a later one, is current
- *     DELETING */
+ *     verify one pointer, which lists the unused keys → after damage, hand over to repair.c →
+ *     note the garbage → delete what an earlier sweep has noted, if that note is due */
+#include "base/grow.h"
 #include "base/mem.h"
+#include "broker/clock.h"
 #include "broker/tiered/private.h"
-#include "objects/objects.h"
+#include "remote/upkeep/notes.h"
 
 enum {
-    GARBAGE_MAX = 100000, /* 2 MB; the next sweep follows at once */
+    GARBAGE_MAX = 250000, /* a note of 2 MB; the rest is noted when these are deleted */
     DEFAULT_LISTINGS_MAX = 10,
     /* A sweep costs requests in proportion to the segments. It comes early when at least one in so
      * many was dropped. */
     EARLY_SHARE = 8
 };
 
-enum stage { STAGE_LOADING, STAGE_LISTING, STAGE_WAITING, STAGE_DELETING };
-
 struct garbage {
     struct metadata_object_id id;
     enum remote_kind kind;
+    uint32_t bytes;
 };
 
 struct tiered_sweep {
     struct tiered_leader *leader;
-    enum stage stage;
-    struct tiered_wait wait;
+    struct arena arena;
+    struct remote_verify *verify;
+    struct remote_notes *notes;
     struct objects_op *op;
-    struct remote_sweep judge;
 
     /* As of its start. */
-    struct metadata_remote pointer;
-    int64_t image_offset;
+    bool is_regular; /* it notes new garbage; else each note that is due would cause another */
     int64_t dropped_segments;
     int64_t dropped_bytes;
 
-    bool has_manifest;
-    struct buf pages;   /* struct metadata_object_id: not loaded yet */
-    struct buf garbage; /* not deleted yet */
-    size_t deleting;    /* of its last entries */
-    int64_t in_use;     /* segments that were listed */
+    struct garbage *garbage; /* not deleted yet */
+    size_t count;
+    int64_t kept_segments; /* of the garbage: not due yet */
+    int64_t kept_bytes;
     int64_t foreign_keys;
-    bool is_partial;
 };
 
 /* ---- turns ---- */
@@ -94,10 +90,9 @@ void tiered_sweep_stop(struct tiered_leader *leader)
     if (sweep != NULL) {
         leader->sweep.running = NULL;
         objects_cancel(sweep->op);
-        list_remove(&sweep->wait.node);
-        remote_sweep_fini(&sweep->judge);
-        buf_fini(&sweep->pages);
-        buf_fini(&sweep->garbage);
+        remote_verify_free(sweep->verify);
+        remote_notes_free(sweep->notes);
+        arena_fini(&sweep->arena);
         mem_free(sweep);
     }
 }
@@ -106,197 +101,210 @@ static void end_sweep(struct tiered_sweep *sweep, enum err e)
 {
     struct tiered_leader *leader = sweep->leader;
     const struct broker *broker = leader->tiered->broker;
-    if (e == ERR_NONE && !sweep->is_partial) {
+    if (e != ERR_NONE) {
+        leader->sweep.due_ms = 0;
+    } else if (sweep->is_regular) {
         leader->sweep.dropped_segments -= sweep->dropped_segments;
         leader->sweep.dropped_bytes -= sweep->dropped_bytes;
         int64_t interval_ms = settings_long(broker->settings, "craft.remote.sweep.interval.ms");
         leader->sweep.due_ms = net_now_ms(broker->loop) + min_i64(interval_ms, INT64_MAX / 2);
     }
-    leader->replica->traffic->counts.remote_delete_errors += e != ERR_NONE;
+    leader->replica->traffic->counts.remote_delete_errors += e != ERR_NONE && e != ERR_BUSY;
     tiered_sweep_stop(leader);
     tiered_task_ended(leader, &leader->sweep.task, "unused objects not deleted", e);
 }
 
-/* ---- what is in use ---- */
-
-static enum err load(struct tiered_sweep *sweep)
-{
-    const struct remote_manifest *list = NULL;
-    struct metadata_object_id id;
-    if (!sweep->has_manifest && sweep->pointer.manifest.generation != 0) {
-        TRY(tiered_leader_manifest(sweep->leader, REMOTE_MANIFEST, sweep->pointer.manifest,
-                                   &sweep->wait, &list));
-        sweep->has_manifest = true;
-        remote_sweep_spare_listed(&sweep->judge, list);
-        for (size_t i = 0; i < list->page_count; i++) {
-            buf_put(&sweep->pages, &list->pages[i].id, sizeof id);
-        }
-    }
-    for (; sweep->pages.len > 0; sweep->pages.len -= sizeof id) {
-        memcpy(&id, sweep->pages.data + sweep->pages.len - sizeof id, sizeof id);
-        TRY(tiered_leader_manifest(sweep->leader, REMOTE_PAGE, id, &sweep->wait, &list));
-        remote_sweep_spare_listed(&sweep->judge, list);
-    }
-    return ERR_NONE;
-}
-
-/* ---- listing ---- */
-
-static void judge_key(struct tiered_sweep *sweep, const char *key)
-{
-    const struct replica *r = sweep->leader->replica;
-    struct remote_object object;
-    enum remote_verdict verdict = remote_sweep_judge(&sweep->judge, key, &object);
-    if (verdict == REMOTE_FOREIGN && sweep->foreign_keys++ == 0 &&
-        sweep->leader->sweep.foreign_keys == 0) {
-        log_warn(r->broker->log, "tiered", "foreign object in the archive is left alone",
-                 "partition=%s-%d key=\"%s\"", r->topic, r->index, key);
-    }
-    sweep->in_use += verdict == REMOTE_IN_USE && object.kind == REMOTE_SEGMENT;
-    if (verdict != REMOTE_GARBAGE || tiered_changes_hold(sweep->leader, object.id)) {
-        return;
-    }
-    if (sweep->garbage.len == GARBAGE_MAX * sizeof(struct garbage)) {
-        sweep->is_partial = true;
-    } else {
-        buf_put(&sweep->garbage, &(struct garbage){object.id, object.kind}, sizeof(struct garbage));
-    }
-}
-
-static void end_listing(struct tiered_sweep *sweep)
-{
-    struct tiered_leader *leader = sweep->leader;
-    const struct replica *r = leader->replica;
-    if (sweep->in_use < sweep->pointer.segments) {
-        log_error(r->broker->log, "tiered", "remote segments are missing",
-                  "partition=%s-%d missing=%" PRId64 " of=%" PRId64, r->topic, r->index,
-                  sweep->pointer.segments - sweep->in_use, sweep->pointer.segments);
-    }
-    leader->sweep.foreign_keys = sweep->foreign_keys;
-    remote_sweep_fini(&sweep->judge);
-    sweep->stage = STAGE_WAITING;
-    end_turn(leader);
-    tiered_leader_wake(leader);
-}
-
-static void list_page(struct tiered_sweep *sweep, const char *page);
-
-static void on_listed(void *arg, struct objects_result *result)
-{
-    struct tiered_sweep *sweep = arg;
-    sweep->op = NULL;
-    if (result->error != ERR_NONE) {
-        end_sweep(sweep, result->error);
-        return;
-    }
-    for (size_t i = 0; i < result->count; i++) {
-        judge_key(sweep, result->entries[i].key);
-    }
-    if (result->next_page != NULL) {
-        list_page(sweep, result->next_page);
-    } else {
-        end_listing(sweep);
-    }
-}
-
-static void list_page(struct tiered_sweep *sweep, const char *page)
-{
-    struct remote_key prefix = remote_partition_prefix(&sweep->judge.partition);
-    struct objects_listing listing = {.prefix = prefix.text, .page = page};
-    sweep->stage = STAGE_LISTING;
-    sweep->op = objects_list(sweep->leader->tiered->broker->objects, &listing, on_listed, sweep);
-}
-
 /* ---- deleting ---- */
 
-static void on_deleted(void *arg, struct objects_result *result)
+static void on_deleted(void *arg, struct objects_result *result);
+
+static void count_kept(const struct tiered_sweep *sweep)
 {
-    struct tiered_sweep *sweep = arg;
-    sweep->op = NULL;
-    if (result->error != ERR_NONE) {
-        end_sweep(sweep, result->error);
-        return;
-    }
-    sweep->garbage.len -= sweep->deleting * sizeof(struct garbage);
-    sweep->stage = STAGE_WAITING;
-    tiered_leader_wake(sweep->leader);
+    struct tiered_leader *leader = sweep->leader;
+    bool has_noted = sweep->is_regular;
+    leader->sweep.noted_segments = sweep->kept_segments - (has_noted ? 0 : sweep->dropped_segments);
+    leader->sweep.noted_bytes = sweep->kept_bytes - (has_noted ? 0 : sweep->dropped_bytes);
 }
 
 static void delete_some(struct tiered_sweep *sweep)
 {
     struct replica *r = sweep->leader->replica;
-    const struct garbage *items = (const void *)sweep->garbage.data;
-    size_t count = sweep->garbage.len / sizeof *items;
+    bool may_delete = !replica_is_held(r) &&
+                      remote_notes_still_apply(sweep->notes, metadata_archive(r->broker->image),
+                                               r->remote->pointer.repairs);
     struct arena arena = {0};
-    sweep->deleting = min_size(count, OBJECTS_KEYS_MAX);
-    const char **keys = ARENA_ARRAY(&arena, sweep->deleting, const char *);
-    for (size_t i = 0; i < sweep->deleting; i++) {
-        const struct garbage *item = &items[count - 1 - i];
-        struct remote_object object = {sweep->judge.partition, item->kind, item->id};
-        keys[i] = arena_printf(&arena, "%s", remote_key(&object).text);
-        r->traffic->counts.remote_deletes += item->kind == REMOTE_SEGMENT;
+    const char *keys[OBJECTS_KEYS_MAX];
+    size_t count = 0;
+    while (sweep->count > 0 && count < ARRAY_LEN(keys)) {
+        const struct garbage *item = &sweep->garbage[--sweep->count];
+        if (may_delete && remote_notes_is_due(sweep->notes, item->id.random)) {
+            struct remote_object object = {tiered_partition(r), item->kind, item->id};
+            keys[count++] = arena_str(&arena, slice_str(remote_key(&object).text));
+            r->traffic->counts.remote_deletes += item->kind == REMOTE_SEGMENT;
+        } else if (item->kind == REMOTE_SEGMENT) {
+            sweep->kept_segments++;
+            sweep->kept_bytes += item->bytes;
+        }
     }
-    sweep->stage = STAGE_DELETING;
-    sweep->op = objects_delete(r->broker->objects, keys, sweep->deleting, on_deleted, sweep);
+    if (count > 0) {
+        sweep->op = objects_delete(r->broker->objects, keys, count, on_deleted, sweep);
+    } else {
+        count_kept(sweep);
+        end_sweep(sweep, ERR_NONE);
+    }
     arena_fini(&arena);
+}
+
+static void on_deleted(void *arg, struct objects_result *result)
+{
+    struct tiered_sweep *sweep = arg;
+    sweep->op = NULL;
+    if (result->error == ERR_NONE) {
+        delete_some(sweep);
+    } else {
+        end_sweep(sweep, result->error);
+    }
+}
+
+/* ---- noting ---- */
+
+static void on_noted(void *arg, enum err e, const char *why)
+{
+    (void)why;
+    struct tiered_sweep *sweep = arg;
+    if (e == ERR_NONE) {
+        sweep->leader->sweep.due_offset = remote_notes_next_offset(sweep->notes);
+        delete_some(sweep);
+    } else {
+        end_sweep(sweep, e);
+    }
+}
+
+static void note_garbage(struct tiered_sweep *sweep)
+{
+    struct broker_tiered *tiered = sweep->leader->tiered;
+    struct remote_partition partition = tiered_partition(sweep->leader->replica);
+    struct remote_ids ids = {ARENA_ARRAY(&sweep->arena, sweep->count, uint64_t), sweep->count};
+    for (size_t i = 0; i < ids.count; i++) {
+        ids.items[i] = sweep->garbage[i].id.random;
+    }
+    sweep->notes = remote_notes_start(
+        &(struct remote_notes_options){.store = tiered->broker->objects,
+                                       .prefix = remote_partition_notes_prefix(&partition),
+                                       .archive = *metadata_archive(tiered->broker->image),
+                                       .repairs = sweep->leader->sweep.repairs,
+                                       .garbage = ids,
+                                       .image_offset = metadata_image_offset(tiered->broker->image),
+                                       .only_reads = !sweep->is_regular,
+                                       .random = prng_next(&tiered->random),
+                                       .done = on_noted,
+                                       .arg = sweep});
+}
+
+/* ---- verifying ---- */
+
+static void on_unused(void *arg, const struct objects_entry *listed)
+{
+    struct tiered_sweep *sweep = arg;
+    const struct replica *r = sweep->leader->replica;
+    struct remote_partition partition = tiered_partition(r);
+    struct metadata_object_id own = {metadata_archive(r->broker->image)->generation,
+                                     sweep->leader->epoch, 0};
+    struct remote_object object;
+    enum remote_verdict verdict = remote_judge_unused(&partition, own, listed->key, &object);
+    if (verdict == REMOTE_FOREIGN && sweep->foreign_keys++ == 0 &&
+        sweep->leader->sweep.foreign_keys == 0) {
+        log_warn(r->broker->log, "tiered", "foreign object in the archive is left alone",
+                 "partition=%s-%d key=\"%s\"", r->topic, r->index, listed->key);
+    }
+    if (verdict != REMOTE_GARBAGE || tiered_changes_hold(sweep->leader, object.id)) {
+        return;
+    }
+    if (sweep->count < GARBAGE_MAX) {
+        sweep->garbage = GROW(&sweep->arena, sweep->garbage, sweep->count);
+        sweep->garbage[sweep->count++] =
+            (struct garbage){object.id, object.kind, (uint32_t)listed->size};
+    }
+}
+
+static void on_verified(void *arg, enum err e, const char *why)
+{
+    (void)why;
+    struct tiered_sweep *sweep = arg;
+    struct tiered_leader *leader = sweep->leader;
+    if (e != ERR_NONE) {
+        end_sweep(sweep, e);
+        return;
+    }
+    const struct remote_report *report = remote_verify_report(sweep->verify);
+    leader->sweep.foreign_keys = sweep->foreign_keys;
+    leader->replica->remote->found = report->damage;
+    if (metadata_is_damaged(report->damage) || metadata_is_damaged(report->pointer.damage)) {
+        tiered_repair_start(leader, sweep->verify);
+    } else {
+        remote_verify_free(sweep->verify);
+    }
+    sweep->verify = NULL;
+    if (leader->repair.running != NULL || replica_is_held(leader->replica)) {
+        end_sweep(sweep, ERR_NONE);
+    } else {
+        note_garbage(sweep);
+    }
 }
 
 /* ---- what is due ---- */
 
-static void on_downloaded(struct tiered_wait *wait)
+static bool is_regular_due(const struct tiered_leader *leader)
 {
-    tiered_leader_wake(container_of(wait, struct tiered_sweep, wait)->leader);
+    int64_t dropped = leader->sweep.dropped_segments;
+    return net_now_ms(leader->tiered->broker->loop) >= leader->sweep.due_ms ||
+           (dropped > 0 && dropped * EARLY_SHARE >= tiered_pointer(leader)->segments);
 }
 
+/* Readers fail again and again at damage that is known. */
 static bool is_due(const struct tiered_leader *leader)
 {
     const struct broker *broker = leader->tiered->broker;
-    const struct metadata_remote *pointer = tiered_pointer(leader);
-    int64_t dropped = leader->sweep.dropped_segments;
-    if (broker->objects == NULL || pointer->version == 0 || leader->sweep.task.rests) {
+    if (broker->objects == NULL || tiered_pointer(leader)->version == 0 ||
+        leader->sweep.task.rests || leader->repair.running != NULL) {
         return false;
     }
-    return net_now_ms(broker->loop) >= leader->sweep.due_ms ||
-           (dropped > 0 && dropped * EARLY_SHARE >= pointer->segments);
+    return is_regular_due(leader) ||
+           metadata_archive_may_delete(metadata_archive(broker->image), leader->sweep.due_offset) ||
+           !metadata_damage_eq(tiered_damage(leader), leader->sweep.damage) ||
+           tiered_pointer(leader)->repairs != leader->sweep.repairs ||
+           (leader->sweep.suspect.generation != 0 && !metadata_is_damaged(leader->sweep.damage));
 }
 
-static void start(struct tiered_leader *leader, int32_t generation)
+static void start(struct tiered_leader *leader)
 {
+    const struct broker *broker = leader->tiered->broker;
     struct tiered_sweep *sweep = MEM_NEW(struct tiered_sweep);
+    struct remote_verify_options options = {.store = broker->objects,
+                                            .partition = tiered_partition(leader->replica),
+                                            .pointer = *tiered_pointer(leader),
+                                            .now_ms = broker_clock_latest_ms(broker),
+                                            .suspect = leader->sweep.suspect,
+                                            .unused = on_unused,
+                                            .done = on_verified,
+                                            .arg = sweep};
+    options.pointer.damage = tiered_damage(leader);
     *sweep = (struct tiered_sweep){.leader = leader,
-                                   .wait.ready = on_downloaded,
-                                   .judge = {.partition = tiered_partition(leader->replica),
-                                             .generation = generation,
-                                             .leader_epoch = leader->epoch},
-                                   .pointer = *tiered_pointer(leader),
-                                   .image_offset = leader->changes.seen_offset,
+                                   .verify = remote_verify_start(&options),
+                                   .is_regular = is_regular_due(leader),
                                    .dropped_segments = leader->sweep.dropped_segments,
                                    .dropped_bytes = leader->sweep.dropped_bytes};
-    list_init(&sweep->wait.node);
     leader->sweep.running = sweep;
+    leader->sweep.due_offset = INT64_MAX;
+    leader->sweep.damage = options.pointer.damage;
+    leader->sweep.repairs = options.pointer.repairs;
+    leader->sweep.suspect = (struct metadata_object_id){0};
 }
 
 void tiered_sweep_check(struct tiered_leader *leader)
 {
-    const struct metadata_archive *archive = metadata_archive(leader->tiered->broker->image);
-    bool wants_turn = !list_empty(&leader->sweep.in_queue) || is_due(leader);
-    if (leader->sweep.running == NULL && wants_turn && take_turn(leader)) {
-        start(leader, archive->generation);
-    }
-    struct tiered_sweep *sweep = leader->sweep.running;
-    if (sweep == NULL) {
-        return;
-    }
-    if (sweep->stage == STAGE_LOADING) {
-        enum err e = load(sweep);
-        if (e == ERR_NONE) {
-            list_page(sweep, NULL);
-        } else if (e != ERR_WOULD_BLOCK) {
-            end_sweep(sweep, e);
-        }
-    } else if (sweep->stage == STAGE_WAITING && sweep->garbage.len == 0) {
-        end_sweep(sweep, ERR_NONE);
-    } else if (sweep->stage == STAGE_WAITING && archive->backup_offset >= sweep->image_offset) {
-        delete_some(sweep);
+    if (leader->sweep.running == NULL && (!list_empty(&leader->sweep.in_queue) || is_due(leader)) &&
+        take_turn(leader)) {
+        start(leader);
     }
 }

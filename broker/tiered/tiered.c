@@ -25,13 +25,19 @@ static void check(struct tiered_leader *leader)
         tiered_copy_stop(leader);
         tiered_compact_stop(leader);
         tiered_sweep_stop(leader);
+        tiered_repair_stop(leader);
         return;
     }
+    tiered_repair_check(leader);
     tiered_sweep_check(leader);
     if (replica_is_online(r) && (replica_remote_part(r) == NULL || replica_matches_pointer(r))) {
         tiered_copy_measure(leader);
         tiered_trim_check(leader);
         tiered_copy_check(leader);
+        if (replica_is_held(r)) {
+            tiered_compact_stop(leader);
+            return;
+        }
         tiered_compact_check(leader);
     }
 }
@@ -115,7 +121,7 @@ static void start_leader(struct broker_tiered *tiered, struct replica *r)
         .replica = r,
         .epoch = r->part.state.leader_epoch,
         .since_ms = net_wall_ms(r->broker->loop),
-        .changes.seen_version = -1,
+        .sweep.due_offset = INT64_MAX,
         .copy = {.may_be_overdue = true, .copied_up_to_ms = -1, .mark_offset = -1}};
     list_init(&leader->in_awake);
     list_init(&leader->changes.open);
@@ -139,9 +145,11 @@ static void stop_leader(struct tiered_leader *leader)
     tiered_compact_stop(leader);
     tiered_trim_stop(leader);
     tiered_sweep_stop(leader);
+    tiered_repair_stop(leader);
     tiered_changes_stop(leader);
     list_remove(&leader->in_awake);
     list_remove(&leader->in_leaders);
+    leader->replica->remote->found = (struct metadata_damage){0};
     leader->replica->remote->leader = NULL;
     mem_free(leader);
 }
@@ -189,7 +197,8 @@ void broker_tiered_archive_changed(struct broker *broker)
     LIST_EACH(node, &broker->tiered->leaders)
     {
         struct tiered_leader *leader = LIST_ENTRY(node, struct tiered_leader, in_leaders);
-        if (leader->sweep.running != NULL) {
+        if (metadata_archive_may_delete(metadata_archive(broker->image),
+                                        leader->sweep.due_offset)) {
             tiered_leader_wake(leader);
         }
     }
@@ -221,6 +230,7 @@ enum err broker_tiered_start(struct broker *broker, const struct objects_backend
     list_init(&tiered->compactions);
     list_init(&tiered->sweeps);
     list_init(&tiered->recalls);
+    list_init(&tiered->repairs);
     net_timer_init(&tiered->check_timer, broker->loop, check_awake, tiered);
     net_timer_init(&tiered->task_timer, broker->loop, begin_interval, tiered);
     if (broker->objects != NULL) {

@@ -40,6 +40,9 @@ void broker_tiered_archive_changed(struct broker *broker);
 /* NULL: this broker has no store. */
 struct tiered_cache *broker_tiered_cache(const struct broker *broker);
 
+/* A download was missing or corrupt. If this broker leads the partition, it verifies it soon. */
+void broker_tiered_suspect(struct broker *broker, const struct remote_object *object);
+
 /* Where the replica's objects are. `r->remote` is not NULL. */
 struct remote_partition tiered_partition(const struct replica *r);
 

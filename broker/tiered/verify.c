@@ -35,11 +35,11 @@ void tiered_leader_verify(const struct tiered_leader *leader)
         ASSERT(leader->changes.sender == NULL);
         ASSERT(outbox_item_is_idle(&leader->changes.sent.item));
     }
-    ASSERT(leader->changes.seen_version == tiered_pointer(leader)->version);
     ASSERT(leader->changes.sender == NULL || !list_empty(&leader->changes.queue));
     ASSERT(list_empty(&leader->changes.queue) || !list_empty(&leader->changes.open));
 
     ASSERT(leader->sweep.running == NULL || list_empty(&leader->sweep.in_queue));
+    ASSERT(leader->sweep.running == NULL || leader->repair.running == NULL);
     ASSERT(leader->sweep.running != NULL || !leader->sweep.listing);
     ASSERT(leader->tiered->listing >= (int)leader->sweep.listing);
     if (metadata_archive(r->broker->image)->superseded) {

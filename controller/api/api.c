@@ -199,6 +199,8 @@ static const struct rpc_api rows[] = {
      .reads = true},
     {CHANGE(WIRE_API_RESTORE_ARCHIVE, controller_decide_restore, settle_restore_archive),
      .before = controller_before_restore},
+    {CHANGE(WIRE_API_REPAIR_ARCHIVE, controller_decide_repair, settle_soon),
+     .before = controller_before_repair},
 };
 
 const struct rpc_api *controller_api_find(int16_t key)

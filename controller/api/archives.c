@@ -1,6 +1,7 @@
-/* DescribeArchives and RestoreArchive, APIs of ours. Both may wait for the object store. */
+/* DescribeArchives, RestoreArchive and RepairArchive, APIs of ours. They may wait for the store. */
 #include "controller/api/dispatch.h"
 #include "controller/api/handlers.h"
+#include "controller/decide/archive.h"
 #include "controller/decide/restore.h"
 #include "controller/server_struct.h"
 
@@ -120,4 +121,27 @@ void controller_decide_restore(struct rpc *rpc, const struct decide_input *in, s
     } else {
         decide_restore_topic(in, request->topic, request->validate_only, out);
     }
+}
+
+/* ---- RepairArchive ---- */
+
+void controller_before_repair(struct rpc *rpc)
+{
+    struct controller_server *server = rpc->server;
+    struct arena *arena = controller_rpc_arena(rpc);
+    rpc->repair = ARENA_NEW(arena, struct decide_repair);
+    if (!controller_is_active(server->controller)) {
+        controller_rpc_refuse(rpc, ERR_NOT_CONTROLLER);
+    } else if (server->archive == NULL) {
+        refuse_without_store(rpc);
+    } else {
+        controller_archive_prepare_repair(server->archive,
+                                          (struct controller_archive_call){arena, on_prepared, rpc},
+                                          rpc->body, rpc->repair);
+    }
+}
+
+void controller_decide_repair(struct rpc *rpc, const struct decide_input *in, struct decision *out)
+{
+    decide_archive_repair(in, rpc->body, rpc->repair, out);
 }

@@ -72,6 +72,7 @@ struct rpc {
     struct daemon_alter *alter; /* has a part of the answer, and `body` is the rest; or NULL */
     enum decide_broker_state next_state; /* BrokerHeartbeat: what was decided */
     struct decide_backup *backup; /* RestoreArchive: its image is released with the response */
+    struct decide_repair *repair; /* RepairArchive */
     void *rolling_job;            /* of rolling.h */
 };
 

@@ -1,4 +1,5 @@
 /* Opens the store, schedules backups and purges, and reports their state; see archive.h. */
+#include "base/grow.h"
 #include "base/mem.h"
 #include "base/metrics.h"
 #include "controller/archive/archive.h"
@@ -40,13 +41,15 @@ static void on_discarded(struct controller_archive *a, enum err e, const char *w
 /* Between two backups, so that none of them adds to an archive that is being deleted. */
 static void maybe_purge(struct controller_archive *a)
 {
-    if (a->purging) {
+    const struct metadata_archive *archive = metadata_archive(a->progress.image);
+    if (a->purging || archive->hold != METADATA_HOLD_NONE) {
         return;
     }
     if (!uuid_is_zero(a->abandoned)) {
         a->purging = true;
         archive_discard(a, a->abandoned, on_discarded);
-    } else if (net_now_ms(a->runner.loop) >= a->purge_due_ms || archive_has_expired_topic(a)) {
+    } else if (net_now_ms(a->runner.loop) >= a->purge_due_ms || archive_has_expired_topic(a) ||
+               archive->backup_offset >= a->purge_due_offset) {
         a->purging = true;
         archive_purge(a, on_purged);
     }
@@ -106,7 +109,7 @@ void controller_archive_start(struct controller_archive *a)
     }
     a->active = true;
     a->led_offset = metadata_image_offset(controller_latest(a->runner.controller));
-    a->mark = prng_next(&a->prng) >> 32;
+    a->mark = prng_next(&a->prng) >> 32 | 1;
     a->id = UUID_ZERO;
     a->purge_due_ms = 0;
     a->known_ms = net_wall_ms(a->runner.loop);
@@ -159,6 +162,37 @@ void controller_archive_report(struct controller_archive *a, int32_t broker_id,
 
 /* ---- state ---- */
 
+/* A deleted topic has no leader that could repair it, and holds nothing. */
+static const struct metadata_pointer *next_damaged(struct metadata_iter *it)
+{
+    for (const struct metadata_pointer *p; (p = metadata_pointer_next(it)) != NULL;) {
+        if (metadata_is_damaged(p->remote.damage) &&
+            metadata_topic_by_id(it->image, p->key.topic_id) != NULL) {
+            return p;
+        }
+    }
+    return NULL;
+}
+
+static void describe_holds(const struct metadata_image *image, struct arena *arena,
+                           struct wire_describe_archives_response *out)
+{
+    enum { LISTED_MAX = 1000 };
+    struct metadata_iter it = metadata_pointers(image);
+    out->hold = metadata_archive(image)->hold;
+    out->has_holds = metadata_has_holds(image);
+    for (const struct metadata_pointer *p; (p = next_damaged(&it)) != NULL;) {
+        if (out->damaged_partitions++ < LISTED_MAX) {
+            out->damage = GROW(arena, out->damage, out->damage_count);
+            out->damage[out->damage_count++] = (struct wire_describe_archives_response_damage){
+                .topic = arena_dup(arena, metadata_topic_by_id(image, p->key.topic_id)->name),
+                .partition_index = p->key.index,
+                .first_offset = p->remote.damage.from,
+                .last_offset = p->remote.damage.to - 1};
+        }
+    }
+}
+
 void controller_archive_describe(const struct controller_archive *a, struct arena *arena,
                                  struct wire_describe_archives_response *out)
 {
@@ -171,9 +205,13 @@ void controller_archive_describe(const struct controller_archive *a, struct aren
     out->copied_up_to_ms = a->backups.restorable_ms;
     out->problem = arena_dup(arena, slice_str(a->problem));
     out->foreign_keys = a->foreign_keys;
+    out->delete_delay_ms = a->delay_ms;
+    if (a->active && metadata_archive(a->progress.image) != NULL) {
+        describe_holds(a->progress.image, arena, out);
+    }
 }
 
-enum { BACKUP_AGE, RESTORE_LAG, FAILING, SUPERSEDED, FOREIGN };
+enum { BACKUP_AGE, RESTORE_LAG, FAILING, SUPERSEDED, FOREIGN, HELD, DAMAGED };
 
 static const struct metric METRICS[] = {
     [BACKUP_AGE] = {"craft_archive_backup_age_seconds", METRIC_GAUGE,
@@ -186,6 +224,10 @@ static const struct metric METRICS[] = {
                     "1 if a restored cluster has taken the archive over."},
     [FOREIGN] = {"craft_archive_foreign_keys", METRIC_GAUGE,
                  "Objects that the last purge has left because they are not this cluster's."},
+    [HELD] = {"craft_archive_held", METRIC_GAUGE,
+              "1 while no object, and no local copy of one, is deleted until an operator acts."},
+    [DAMAGED] = {"craft_archive_damaged_partitions", METRIC_GAUGE,
+                 "Partitions whose deletions are held because objects are missing or corrupt."},
 };
 
 void controller_archive_gather(const struct controller_archive *a, struct metrics_page *page)
@@ -200,6 +242,12 @@ void controller_archive_gather(const struct controller_archive *a, struct metric
     row[FAILING] = a->problem != NULL;
     row[SUPERSEDED] = archive != NULL && archive->superseded;
     row[FOREIGN] = (double)a->foreign_keys;
+    row[HELD] = archive != NULL && archive->hold != METADATA_HOLD_NONE;
+    row[DAMAGED] = 0;
+    for (struct metadata_iter it = metadata_pointers(a->progress.image);
+         next_damaged(&it) != NULL;) {
+        row[DAMAGED]++;
+    }
 }
 
 /* ---- life ---- */
@@ -228,6 +276,7 @@ enum err controller_archive_new(const struct controller_archive_options *options
         .backup_interval_ms = settings_long(settings, "craft.remote.max.lag.ms") / BACKUPS_PER_LAG,
         .sweep_interval_ms = settings_long(settings, "craft.remote.sweep.interval.ms"),
         .grace_ms = settings_long(settings, "craft.remote.deleted.topic.grace.ms"),
+        .delay_ms = settings_long(settings, "craft.remote.delete.delay.ms"),
     };
     list_init(&a->runner.tasks);
     prng_init(&a->prng, options->seed);

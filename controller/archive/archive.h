@@ -1,6 +1,8 @@
 /* The active controller's work in the object store. docs/restore.md has the protocol.
  *
  *   backup.c    records the archive, uploads the metadata, and confirms `backup_offset`
+ *   delay.c     how far that offset is behind
+ *   repair.c    verifies and repairs partitions, and releases a hold, for `craft archive`
  *   progress.c  up to when the brokers have copied their records
  *   purge.c     deletes the objects of topics that are gone
  *   catalog.c   lists the archives of the store
@@ -17,8 +19,10 @@
 struct controller_archive;
 struct controller_clocks;
 struct decide_backup;
+struct decide_repair;
 struct metrics_page;
 struct wire_describe_archives_response;
+struct wire_repair_archive_request;
 
 struct controller_archive_options {
     struct objects_options store;
@@ -62,6 +66,12 @@ struct controller_archive_call {
     void (*done)(void *arg, enum err e, struct slice why);
     void *arg;
 };
+
+/* Fills in `out`, which is zeroed, for decide_archive_repair(). */
+void controller_archive_prepare_repair(struct controller_archive *a,
+                                       struct controller_archive_call call,
+                                       const struct wire_repair_archive_request *request,
+                                       struct decide_repair *out);
 
 /* Fills in out->archives. */
 void controller_archive_list(struct controller_archive *a, struct controller_archive_call call,

@@ -1,17 +1,18 @@
 /* One round of the metadata backup:
  *
- *     take the image → list backups and claims → upload → list them again →
- *     record backup_offset → delete old backups
+ *     take the image → list backups and claims → announce the upload in the log → upload →
+ *     list backups → delete the expired ones → list claims → record backup_offset
  *
- * A restore claims first and reads the newest backup then. So if the listing after an upload shows
- * no higher claim, every later restore starts from this backup or a newer one.
+ * A restore claims first and lists the backups then. So if the last listing shows no higher claim,
+ * no restore sees a backup whose objects the new backup_offset lets go.
  *
- * Two backups are kept, and backup_offset is that of the older one: if the newest is damaged, the
- * other one still has all its objects. While the metadata do not change, nothing is uploaded, and
- * backup_offset follows the log.
+ * The offset of the last backup but one begins to wait (delay.h): if the newest is damaged, that
+ * one has all its objects even without a delay. While the metadata do not change, nothing is
+ * uploaded, and the offset follows the log.
  *
- * A backup from beyond this controller's log shows that the log has lost committed records. Then
- * nothing is uploaded or confirmed: objects that look like garbage may be the only copy. */
+ * A backup that the log has not announced is a stranger's: a clone's, or one of records that the
+ * log has lost. What looks like garbage may then be the only copy, so the archive is held. Uploads
+ * go on, by which the stranger learns of this cluster too. */
 #include "base/mem.h"
 #include "controller/archive/private.h"
 #include "controller/decide/archive.h"
@@ -28,7 +29,12 @@ struct round {
     struct buf records;
     struct archive_upload upload;
     struct archive_objects stored; /* the backups in the store */
+    const char **expired;          /* the keys of those that are still to be deleted */
+    size_t expired_count;
+    struct remote_key evidence; /* for a hold */
     bool has_pointers;
+    bool has_holds;
+    bool is_current; /* the last update was recorded */
 };
 
 static struct round *round_of(struct archive_task *task)
@@ -47,7 +53,7 @@ static void list_claims(struct archive_task *task, archive_step *next)
 static void decide_update(struct archive_task *task, const struct decide_input *in,
                           struct decision *out)
 {
-    decide_archive_update(in, &round_of(task)->archive, out);
+    round_of(task)->is_current = decide_archive_update(in, &round_of(task)->archive, out);
 }
 
 static bool is_upload(const struct remote_archive_object *object,
@@ -56,28 +62,89 @@ static bool is_upload(const struct remote_archive_object *object,
     return remote_archive_object_cmp(object, &upload->object) == 0;
 }
 
-/* The backups were listed before the quorum confirmed this leadership, so none is a successor's. */
-static void delete_old_backups(struct archive_task *task)
+static void on_confirmed(struct archive_task *task)
 {
     struct round *r = round_of(task);
     struct archive_backups *backups = &r->owner->backups;
-    const char **keys = ARENA_ARRAY(&task->arena, OBJECTS_KEYS_MAX, const char *);
-    size_t count = 0;
-    for (size_t i = 0; i < r->stored.count && count < OBJECTS_KEYS_MAX; i++) {
-        const struct remote_archive_object *object = &r->stored.items[i];
-        if (backups->previous.object.generation > 0 &&
-            object->generation <= r->archive.generation && !is_upload(object, &backups->newest) &&
-            !is_upload(object, &backups->previous)) {
-            keys[count++] = arena_str(&task->arena, slice_str(remote_archive_key(object).text));
-        }
-    }
     backups->restorable_ms = r->header.copied_up_to_ms;
     if (backups->restorable_ms >= 0) {
         r->owner->known_ms = backups->restorable_ms;
     }
     backups->confirmed_ms = net_now_ms(task->runner->loop);
-    archive_delete(task, keys, count, archive_task_finish);
+    archive_task_finish(task);
 }
+
+static void take_image(struct archive_task *task);
+
+static void begin_again(struct archive_task *task)
+{
+    struct round *r = round_of(task);
+    archive_progress_clear(&r->progress);
+    buf_reset(&r->records);
+    take_image(task);
+}
+
+/* ---- holds ---- */
+
+static bool is_own(const struct round *r, const struct remote_archive_object *backup)
+{
+    const struct metadata_backups *own = &r->archive.own;
+    uint64_t mark = backup->random >> 32;
+    if (own->from == 0) { /* nothing was announced yet */
+        return backup->offset <= r->owner->led_offset || mark == r->owner->mark;
+    }
+    return backup->offset < own->from || (mark == (uint64_t)own->mark && backup->offset <= own->to);
+}
+
+/* NULL: there is none, or the archive is held already. */
+static const struct remote_archive_object *find_stranger(const struct round *r)
+{
+    for (size_t i = 0; r->archive.hold == METADATA_HOLD_NONE && i < r->stored.count; i++) {
+        const struct remote_archive_object *backup = &r->stored.items[i];
+        if (backup->generation == r->archive.generation && !is_own(r, backup)) {
+            return backup;
+        }
+    }
+    return NULL;
+}
+
+/* The quorum has confirmed this leadership, so a stranger's backup is not a successor's. */
+static void on_held(struct archive_task *task)
+{
+    struct round *r = round_of(task);
+    if (!r->has_holds) {
+        archive_task_fail(
+            task, ERR_CONFIG,
+            arena_printf(
+                &task->arena,
+                "%s has metadata that this cluster's log lacks: the log was set back, or a "
+                "clone uses the archive. No object is deleted; see docs/archive.md",
+                r->evidence.text));
+        return;
+    }
+    if (r->is_current) {
+        log_error(r->owner->log, "archive", "deletions are held", "reason=\"%s\" key=%s",
+                  metadata_hold_text(r->archive.hold), r->evidence.text);
+    }
+    begin_again(task);
+}
+
+static void decide_hold(struct archive_task *task, const struct decide_input *in,
+                        struct decision *out)
+{
+    if (round_of(task)->has_holds) {
+        decide_update(task, in, out);
+    }
+}
+
+static void hold(struct round *r, enum metadata_hold why, struct remote_key evidence)
+{
+    r->archive.hold = why;
+    r->evidence = evidence;
+    archive_submit(&r->task, METADATA_EVENT_ARCHIVE_HELD, decide_hold, on_held);
+}
+
+/* ---- claims ---- */
 
 static void on_superseded(struct archive_task *task)
 {
@@ -105,12 +172,18 @@ static void give_up(struct round *r, enum claim claim)
         archive_submit(&r->task, METADATA_EVENT_ARCHIVE_SUPERSEDED, decide_update, on_superseded);
         return;
     }
+    if (r->has_holds && r->archive.hold == METADATA_HOLD_NONE) {
+        hold(r, METADATA_HOLD_NO_CLAIM, remote_archive_prefix(r->archive.id, REMOTE_CLAIM));
+        return;
+    }
     archive_task_fail(&r->task, ERR_CONFIG,
                       arena_printf(&r->task.arena,
                                    "the store has no claim of this cluster under %s: the settings "
                                    "name another store than before, or it was emptied",
                                    remote_archive_prefix(r->archive.id, REMOTE_CLAIM).text));
 }
+
+/* ---- confirming ---- */
 
 static bool has_same_records(const struct archive_upload *a, const struct archive_upload *b)
 {
@@ -120,26 +193,87 @@ static bool has_same_records(const struct archive_upload *a, const struct archiv
 static void confirm(struct archive_task *task)
 {
     struct round *r = round_of(task);
-    const struct archive_upload *previous = &r->owner->backups.previous;
     enum claim claim = listed_claim(r);
     if (claim != CLAIM_HELD) {
         give_up(r, claim);
         return;
     }
-    if (has_same_records(previous, &r->upload)) {
-        r->archive.backup_offset = r->upload.object.offset;
-    } else if (previous->object.generation > 0) {
-        r->archive.backup_offset = previous->object.offset;
+    if (r->archive.hold == METADATA_HOLD_NONE) {
+        r->archive.backup_offset =
+            max_i64(r->archive.backup_offset, r->owner->backups.delay.due_offset);
     }
-    archive_submit(task, METADATA_EVENT_BACKUP_CONFIRMED, decide_update, delete_old_backups);
+    archive_submit(task, METADATA_EVENT_BACKUP_CONFIRMED, decide_update, on_confirmed);
+}
+
+static void delete_expired(struct archive_task *task)
+{
+    struct round *r = round_of(task);
+    size_t count = min_size(r->expired_count, OBJECTS_KEYS_MAX);
+    if (count == 0) {
+        list_claims(task, confirm);
+        return;
+    }
+    r->expired_count -= count;
+    archive_delete(task, r->expired + r->expired_count, count, delete_expired);
+}
+
+/* The newest backup at or below the offset has the metadata as they were there, and stays. */
+static void find_expired(struct round *r, int64_t offset)
+{
+    const struct archive_backups *backups = &r->owner->backups;
+    struct remote_archive_object limit = {.generation = r->archive.generation,
+                                          .offset = offset + backups->shift,
+                                          .random = UINT64_MAX};
+    bool has_kept = backups->newest.object.offset <= limit.offset;
+    r->expired = ARENA_ARRAY(&r->task.arena, r->stored.count, const char *);
+    for (size_t i = 0; i < r->stored.count; i++) {
+        const struct remote_archive_object *backup = &r->stored.items[i];
+        if (remote_archive_object_cmp(backup, &limit) > 0) {
+            continue;
+        }
+        if (has_kept && !is_upload(backup, &backups->newest) &&
+            !is_upload(backup, &backups->previous)) {
+            r->expired[r->expired_count++] =
+                arena_str(&r->task.arena, slice_str(remote_archive_key(backup).text));
+        }
+        has_kept = true;
+    }
+}
+
+/* Up to where two backups have the metadata; 0: there is only one. */
+static int64_t backed_up_offset(const struct round *r)
+{
+    const struct archive_backups *backups = &r->owner->backups;
+    const struct archive_upload *older =
+        has_same_records(&backups->previous, &r->upload) ? &r->upload : &backups->previous;
+    return older->object.generation == 0 ? 0 : older->object.offset - backups->shift;
+}
+
+static void expire(struct round *r)
+{
+    struct archive_delay *delay = &r->owner->backups.delay;
+    if (r->archive.hold == METADATA_HOLD_NONE) {
+        struct metadata_aging aging =
+            archive_delay_advance(delay, backed_up_offset(r), net_now_ms(r->task.runner->loop));
+        r->archive.aging = r->has_holds ? aging : r->archive.aging;
+        if (delay->due_offset > 0) {
+            find_expired(r, delay->due_offset);
+        }
+    }
+    delete_expired(&r->task);
 }
 
 /* ---- uploading ---- */
 
 static void on_backups_listed(struct archive_task *task)
 {
-    round_of(task)->stored = archive_listed(task, REMOTE_BACKUP);
-    list_claims(task, confirm);
+    struct round *r = round_of(task);
+    r->stored = archive_listed(task, REMOTE_BACKUP);
+    if (find_stranger(r) != NULL) {
+        hold(r, METADATA_HOLD_STRANGER, remote_archive_key(find_stranger(r)));
+    } else {
+        expire(r);
+    }
 }
 
 static void on_uploaded(struct archive_task *task)
@@ -151,12 +285,14 @@ static void on_uploaded(struct archive_task *task)
     }
     backups->previous = backups->newest;
     backups->newest = r->upload;
+    backups->is_uncertain = false;
     archive_list(task, remote_archive_prefix(r->archive.id, REMOTE_BACKUP), false,
                  on_backups_listed);
 }
 
 static void upload(struct archive_task *task)
 {
+    round_of(task)->owner->backups.is_uncertain = true;
     archive_put(task, remote_archive_key(&round_of(task)->upload.object), on_uploaded);
 }
 
@@ -185,41 +321,29 @@ static bool needs_upload(const struct round *r)
             r->header.copied_up_to_ms >= backups->changed_ms);
 }
 
-static void on_claimed(struct archive_task *task)
+static void on_announced(struct archive_task *task)
 {
-    archive_work(task, encode, upload);
-}
-
-/* NULL: all stored backups are of this log. */
-static const struct remote_archive_object *backup_of_other_log(const struct round *r)
-{
-    for (size_t i = 0; i < r->stored.count; i++) {
-        const struct remote_archive_object *object = &r->stored.items[i];
-        if (object->generation == r->archive.generation && object->offset > r->owner->led_offset &&
-            object->random >> 32 != r->owner->mark) {
-            return object;
-        }
+    if (round_of(task)->is_current) {
+        archive_work(task, encode, upload);
+    } else {
+        begin_again(task);
     }
-    return NULL;
 }
 
-static void decide_nothing(struct archive_task *task, const struct decide_input *in,
-                           struct decision *out)
+static void announce(struct archive_task *task)
 {
-    (void)task;
-    (void)in;
-    (void)out;
-}
-
-/* The quorum has confirmed this leadership, so the backup is not a successor's. */
-static void on_other_log(struct archive_task *task)
-{
-    archive_task_fail(
-        task, ERR_CONFIG,
-        arena_printf(&task->arena,
-                     "%s has metadata that this cluster's log lacks: the log was set back, or a "
-                     "clone uses the archive. Nothing is deleted; see docs/restore.md",
-                     remote_archive_key(backup_of_other_log(round_of(task))).text));
+    struct round *r = round_of(task);
+    struct metadata_backups *own = &r->archive.own;
+    if (!r->has_holds) {
+        archive_work(task, encode, upload);
+        return;
+    }
+    if ((uint64_t)own->mark != r->owner->mark) {
+        own->from = (own->from == 0 ? r->owner->led_offset : own->to) + 1;
+        own->mark = (int64_t)r->owner->mark;
+    }
+    own->to = r->upload.object.offset;
+    archive_submit(task, METADATA_EVENT_BACKUP_ANNOUNCED, decide_update, on_announced);
 }
 
 static void maybe_upload(struct archive_task *task)
@@ -232,15 +356,15 @@ static void maybe_upload(struct archive_task *task)
     if (claim == CLAIM_MISSING && may_claim) {
         struct remote_archive_object first = {r->archive.id, REMOTE_CLAIM, .generation = 1};
         buf_printf(&task->body, "%s\n", r->header.cluster_id);
-        archive_put(task, remote_archive_key(&first), on_claimed);
+        archive_put(task, remote_archive_key(&first), announce);
     } else if (claim != CLAIM_HELD) {
         give_up(r, claim);
-    } else if (backup_of_other_log(r) != NULL) {
-        archive_submit(task, METADATA_EVENT_BACKUP_CONFIRMED, decide_nothing, on_other_log);
-    } else if (needs_upload(r)) {
-        on_claimed(task);
+    } else if (find_stranger(r) != NULL) {
+        hold(r, METADATA_HOLD_STRANGER, remote_archive_key(find_stranger(r)));
+    } else if (r->owner->backups.is_uncertain || needs_upload(r)) {
+        announce(task);
     } else {
-        confirm(task);
+        expire(r);
     }
 }
 
@@ -268,7 +392,7 @@ static void on_collected(struct archive_task *task)
     struct archive_backups *backups = &r->owner->backups;
     if (r->header.copied_up_to_ms >= 0) {
         backups->copied_up_to_ms = r->header.copied_up_to_ms;
-        backups->copied_offset = r->upload.object.offset;
+        backups->copied_offset = metadata_image_offset(r->progress.image);
     } else if (backups->copied_offset >= r->progress.first_offset) {
         r->header.copied_up_to_ms = backups->copied_up_to_ms;
     }
@@ -290,16 +414,23 @@ static void take_image(struct archive_task *task)
         on_superseded(task);
         return;
     }
-    if (!uuid_eq(a->backups.newest.object.archive, archive->id)) {
-        a->backups = (struct archive_backups){
-            .copied_up_to_ms = -1, .restorable_ms = -1, .confirmed_ms = a->backups.confirmed_ms};
+    if (!uuid_eq(a->backups.newest.object.archive, archive->id) ||
+        a->backups.shift != archive->backup_shift) {
+        a->backups = (struct archive_backups){.shift = archive->backup_shift,
+                                              .copied_up_to_ms = -1,
+                                              .restorable_ms = -1,
+                                              .confirmed_ms = a->backups.confirmed_ms};
+        archive_delay_init(&a->backups.delay, a->delay_ms, archive->aging,
+                           net_now_ms(task->runner->loop));
     }
     r->archive = *archive;
+    r->has_holds = metadata_has_holds(a->progress.image);
     archive_progress_copy(&a->progress, &r->progress);
     r->header.time_ms = net_wall_ms(task->runner->loop);
     r->header.encrypted = a->passphrase.text != NULL;
     r->upload.object = (struct remote_archive_object){
-        archive->id, REMOTE_BACKUP, archive->generation, metadata_image_offset(r->progress.image),
+        archive->id, REMOTE_BACKUP, archive->generation,
+        metadata_image_offset(r->progress.image) + archive->backup_shift,
         a->mark << 32 | prng_next(&a->prng) >> 32};
     archive_work(task, collect, on_collected);
 }

@@ -2,6 +2,7 @@
 #ifndef CONTROLLER_ARCHIVE_PRIVATE_H
 #define CONTROLLER_ARCHIVE_PRIVATE_H
 
+#include "controller/archive/delay.h"
 #include "controller/archive/progress.h"
 #include "controller/archive/task.h"
 
@@ -12,8 +13,11 @@ struct archive_upload {
     int64_t copied_up_to_ms;
 };
 
-/* Starts afresh with each leadership, and with each archive. */
+/* Starts afresh with each leadership, each archive, and each release of a hold. */
 struct archive_backups {
+    int64_t shift; /* the archive's backup_shift */
+    struct archive_delay delay;
+    bool is_uncertain; /* an upload after the newest has failed, and may still arrive */
     struct archive_upload newest;
     struct archive_upload previous;
     int64_t changed_ms;      /* wall time of the first backup with the newest one's records */
@@ -33,6 +37,7 @@ struct controller_archive {
     int64_t backup_interval_ms;
     int64_t sweep_interval_ms;
     int64_t grace_ms;
+    int64_t delay_ms;
 
     bool active;
     int64_t led_offset;     /* no earlier controller has backed up more of the log */
@@ -48,9 +53,10 @@ struct controller_archive {
     bool restoring;
     int64_t purge_due_ms; /* monotonic */
     int64_t foreign_keys;
-    struct uuid first_id;  /* for a cluster without an archive; the same in each attempt */
-    struct uuid id;        /* of the archive in the committed image; or zero */
-    struct uuid abandoned; /* the one before a restore, until it is deleted; or zero */
+    int64_t purge_due_offset; /* the backup_offset that noted topics wait for; or INT64_MAX */
+    struct uuid first_id;     /* for a cluster without an archive; the same in each attempt */
+    struct uuid id;           /* of the archive in the committed image; or zero */
+    struct uuid abandoned;    /* the one before a restore, until it is deleted; or zero */
 };
 
 /* Each starts a task, and calls `ended` at its end; `why` is NULL on success. */

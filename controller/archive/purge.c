@@ -2,23 +2,29 @@
  * cluster had before its restore.
  *
  *     forget the deleted topics whose grace time is over → list the topics' prefixes →
- *     note those that the image at offset M does not know → wait for backup_offset ≥ M → delete
+ *     note those that the image does not know → delete those whose note is due
  *
  * The listing comes before the image, so a new topic is never taken for a forgotten one. An object
- * that arrives late makes its prefix appear again, and goes with the next purge. */
+ * that arrives late makes its prefix appear again, and goes with a later purge. */
+#include "base/grow.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "controller/archive/private.h"
 #include "controller/decide/archive.h"
 #include "controller/liveness/clocks.h"
+#include "remote/upkeep/notes.h"
 
 struct purge {
     struct archive_task task;
     struct controller_archive *owner;
     archive_ended *ended;
     struct metadata_archive archive;
+    struct uuid *topics; /* that were listed; then those of them that the image does not know */
+    size_t topic_count;
+    struct remote_notes_options notes_options;
+    struct remote_notes *notes;
     struct remote_key *prefixes; /* still to be emptied; the last one is under way */
     size_t count;
-    int64_t offset;  /* M */
     size_t deleted;  /* under that prefix */
     int64_t foreign; /* keys that were left */
     bool whole_archive;
@@ -42,6 +48,10 @@ static bool is_ours(const struct purge *p, const char *key)
 {
     struct remote_object object;
     struct remote_archive_object other;
+    struct remote_note note;
+    if (remote_note_key_parse(key, &note)) {
+        return note.generation <= p->archive.generation;
+    }
     if (remote_key_parse(key, &object)) {
         return object.id.generation <= p->archive.generation;
     }
@@ -86,6 +96,11 @@ static void on_page_deleted(struct archive_task *task)
 static void on_page(struct archive_task *task)
 {
     struct purge *p = purge_of(task);
+    if (p->notes != NULL &&
+        !remote_notes_still_apply(p->notes, metadata_archive(p->owner->progress.image), 0)) {
+        archive_task_finish(task);
+        return;
+    }
     arena_reset(&p->page);
     const char **keys = ARENA_ARRAY(&p->page, task->count + 1, const char *);
     size_t count = 0;
@@ -102,40 +117,90 @@ static void on_page(struct archive_task *task)
 
 /* ---- topics that are gone ---- */
 
-static void await_backup(struct archive_task *task)
+static void on_noted(void *arg, enum err e, const char *why)
+{
+    struct purge *p = arg;
+    if (e != ERR_NONE) {
+        archive_task_fail(&p->task, e, why);
+        return;
+    }
+    p->owner->purge_due_offset = remote_notes_next_offset(p->notes);
+    p->prefixes = ARENA_ARRAY(&p->task.arena, 2 * p->topic_count, struct remote_key);
+    for (size_t i = 0; i < p->topic_count; i++) {
+        if (remote_notes_is_due(p->notes, p->topics[i].lo)) {
+            p->prefixes[p->count++] = remote_topic_notes_prefix(p->archive.id, p->topics[i]);
+            p->prefixes[p->count++] = remote_topic_prefix(p->archive.id, p->topics[i]);
+        }
+    }
+    next_prefix(&p->task);
+}
+
+static void decide_nothing(struct archive_task *task, const struct decide_input *in,
+                           struct decision *out)
+{
+    (void)task;
+    (void)in;
+    (void)out;
+}
+
+/* The quorum has confirmed this leadership since the listing, so no topic is a successor's. */
+static void read_notes(struct archive_task *task)
 {
     struct purge *p = purge_of(task);
-    const struct metadata_archive *now = metadata_archive(p->owner->progress.image);
-    if (!uuid_eq(now->id, p->archive.id) || now->superseded) {
-        archive_task_finish(task);
-    } else if (p->count > 0 && now->backup_offset < p->offset) {
-        archive_sleep(task, p->owner->backup_interval_ms / 4, await_backup);
-    } else {
-        next_prefix(task);
+    p->notes = remote_notes_start(&p->notes_options);
+}
+
+static void add_listed_topics(struct purge *p, struct remote_key prefix)
+{
+    size_t skip = strlen(prefix.text);
+    for (size_t i = 0; i < p->task.count; i++) {
+        const char *key = p->task.entries[i].key;
+        struct uuid id;
+        if (strlen(key) == skip + UUID_TEXT_LEN + 1 && key[skip + UUID_TEXT_LEN] == '/' &&
+            uuid_parse(slice_of(key + skip, UUID_TEXT_LEN), &id)) {
+            p->topics = GROW(&p->task.arena, p->topics, p->topic_count);
+            p->topics[p->topic_count++] = id;
+        } else if (strcmp(key, remote_purge_notes_prefix(p->archive.id).text) != 0) {
+            note_foreign(p, key);
+        }
     }
+}
+
+static void on_notes_listed(struct archive_task *task)
+{
+    struct purge *p = purge_of(task);
+    const struct metadata_image *image = controller_latest(task->runner->controller);
+    add_listed_topics(p, remote_notes_prefix(p->archive.id));
+    struct remote_ids gone = {ARENA_ARRAY(&task->arena, p->topic_count, uint64_t), 0};
+    struct map seen = {0};
+    for (size_t i = 0; i < p->topic_count; i++) {
+        struct uuid id = p->topics[i];
+        if (metadata_topic_by_id(image, id) == NULL && metadata_deleted_topic(image, id) == NULL &&
+            map_get(&seen, MAP_KEY(id)) == NULL) {
+            p->topics[gone.count] = id;
+            map_put(&seen, MAP_KEY(p->topics[gone.count]), p);
+            gone.items[gone.count++] = id.lo;
+        }
+    }
+    map_fini(&seen);
+    p->topic_count = gone.count;
+    p->notes_options =
+        (struct remote_notes_options){.store = task->runner->store,
+                                      .prefix = remote_purge_notes_prefix(p->archive.id),
+                                      .archive = p->archive,
+                                      .garbage = gone,
+                                      .image_offset = metadata_image_offset(image),
+                                      .random = prng_next(&p->owner->prng),
+                                      .done = on_noted,
+                                      .arg = p};
+    archive_submit(task, METADATA_EVENT_TOPIC_PURGED, decide_nothing, read_notes);
 }
 
 static void on_topics_listed(struct archive_task *task)
 {
     struct purge *p = purge_of(task);
-    /* With what is not committed yet: only a record from after the listing can then confirm M, and
-     * so prove that no other controller was active, with topics that this one does not know. */
-    const struct metadata_image *image = controller_latest(task->runner->controller);
-    size_t skip = strlen(remote_topics_prefix(p->archive.id).text);
-    p->offset = metadata_image_offset(image);
-    p->prefixes = ARENA_ARRAY(&task->arena, task->count + 1, struct remote_key);
-    for (size_t i = 0; i < task->count; i++) {
-        const char *key = task->entries[i].key;
-        struct uuid id;
-        if (strlen(key) != skip + UUID_TEXT_LEN + 1 || key[skip + UUID_TEXT_LEN] != '/' ||
-            !uuid_parse(slice_of(key + skip, UUID_TEXT_LEN), &id)) {
-            note_foreign(p, key);
-        } else if (metadata_topic_by_id(image, id) == NULL &&
-                   metadata_deleted_topic(image, id) == NULL) {
-            p->prefixes[p->count++] = remote_topic_prefix(p->archive.id, id);
-        }
-    }
-    await_backup(task);
+    add_listed_topics(p, remote_topics_prefix(p->archive.id));
+    archive_list(task, remote_notes_prefix(p->archive.id), true, on_notes_listed);
 }
 
 static void list_topics(struct archive_task *task)
@@ -179,10 +244,11 @@ static void on_claims_listed(struct archive_task *task)
     struct purge *p = purge_of(task);
     struct archive_objects claims = archive_listed(task, REMOTE_CLAIM);
     if (claims.count == 0 || claims.items[0].generation == p->archive.generation) {
-        p->prefixes = ARENA_ARRAY(&task->arena, 3, struct remote_key);
+        p->prefixes = ARENA_ARRAY(&task->arena, 4, struct remote_key);
         p->prefixes[p->count++] = remote_archive_prefix(p->archive.id, REMOTE_CLAIM);
         p->prefixes[p->count++] = remote_archive_prefix(p->archive.id, REMOTE_BACKUP);
         p->prefixes[p->count++] = remote_topics_prefix(p->archive.id);
+        p->prefixes[p->count++] = remote_notes_prefix(p->archive.id);
     }
     next_prefix(task);
 }
@@ -199,6 +265,7 @@ static void on_ended(struct archive_task *task, enum err e, const char *why)
 {
     struct purge *p = purge_of(task);
     p->ended(p->owner, e, why);
+    remote_notes_free(p->notes);
     arena_fini(&p->page);
     mem_free(p);
 }

@@ -135,7 +135,8 @@ static enum err check_range(const struct decide_input *in, struct slice name, in
 }
 
 enum err decide_features_check_remote(const struct decide_input *in,
-                                      const struct decide_quorum *quorum, struct slice *why)
+                                      const struct decide_quorum *quorum, int16_t level,
+                                      struct slice *why)
 {
     struct slice name = slice_str(METADATA_REMOTE_FEATURE);
     if (metadata_format_encoding(in->image) == METADATA_ENCODING_KAFKA) {
@@ -149,16 +150,16 @@ enum err decide_features_check_remote(const struct decide_input *in,
                            METADATA_LEVEL_3_7_IV0, metadata_level_name(METADATA_LEVEL_3_7_IV0));
         return ERR_INVALID_UPDATE_VERSION;
     }
-    TRY(check_range(in, name, 1, why));
-    TRY(check_nodes(in, name, 1, why));
-    return check_voters_known(in, quorum, 1, why);
+    TRY(check_range(in, name, level, why));
+    TRY(check_nodes(in, name, level, why));
+    return check_voters_known(in, quorum, level, why);
 }
 
 static enum err check_remote(const struct decide_input *in, const struct decide_quorum *quorum,
                              int16_t level, struct slice *why)
 {
-    if (level > 0) {
-        return decide_features_check_remote(in, quorum, why);
+    if (level > metadata_feature_level(in->image, slice_str(METADATA_REMOTE_FEATURE))) {
+        return decide_features_check_remote(in, quorum, level, why);
     }
     if (metadata_archive(in->image) != NULL) {
         *why = slice_str("Can't downgrade the version of this feature: the cluster has an archive "

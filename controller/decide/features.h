@@ -26,7 +26,7 @@ struct decide_quorum {
 
 /* Can every node have METADATA_REMOTE_FEATURE raised? Errors: ERR_INVALID_UPDATE_VERSION. */
 enum err MUST_USE decide_features_check_remote(const struct decide_input *in,
-                                               const struct decide_quorum *quorum,
+                                               const struct decide_quorum *quorum, int16_t level,
                                                struct slice *why);
 
 /* UpdateFeatures. Versions 0 and 1 answer each feature by itself, version 2 takes all or none.

@@ -12,15 +12,20 @@ enum err decide_remote_enable(const struct decide_input *in, const struct decide
     if (metadata_feature_level(in->image, feature) > 0) {
         return ERR_NONE;
     }
-    TRY(decide_features_check_remote(in, quorum, why));
+    TRY(decide_features_check_remote(in, quorum, 1, why));
     if (metadata_way_back_is_open(in->image)) {
         *why = slice_str("The cluster can still go back to ZooKeeper, which tiered storage would "
                          "end. To accept that, run craft feature upgrade " METADATA_REMOTE_FEATURE
-                         "=1.");
+                         "=2.");
         return ERR_INVALID_UPDATE_VERSION;
     }
+    struct slice why_not;
+    int16_t level = METADATA_REMOTE_LEVEL_HOLDS;
+    if (decide_features_check_remote(in, quorum, level, &why_not) != ERR_NONE) {
+        level = 1;
+    }
     decision_add(out, METADATA_RECORD_FEATURE_LEVEL)->feature_level =
-        (struct metadata_feature_level){feature, 1};
+        (struct metadata_feature_level){feature, level};
     return ERR_NONE;
 }
 
@@ -54,6 +59,8 @@ record_of(const struct wire_commit_remote_request_partitions *p)
         .cleaned_offset = p->cleaned_offset,
         .bytes = p->bytes,
         .segments = p->segments,
+        .damage = {p->damage_from, p->damage_to, p->damage_corrupt},
+        .repairs = p->repairs,
     };
     return (struct metadata_remote_pointer){p->topic_id, p->partition_index, remote};
 }

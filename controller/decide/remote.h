@@ -4,9 +4,10 @@
 
 #include "controller/decide/features.h"
 
-/* To be called before the first archive record. Raises METADATA_REMOTE_FEATURE unless it is raised
- * already; of `quorum` only the voters are read. It never ends a migration's way back: the operator
- * must. Errors: ERR_INVALID_UPDATE_VERSION, with a sentence in `why`; nothing is added then. */
+/* To be called before the first archive record. Raises METADATA_REMOTE_FEATURE from 0 as far as
+ * all nodes support it; of `quorum` only the voters are read. It never ends a migration's way back:
+ * the operator must. Errors: ERR_INVALID_UPDATE_VERSION, with a sentence in `why`; nothing is added
+ * then. */
 enum err MUST_USE decide_remote_enable(const struct decide_input *in,
                                        const struct decide_quorum *quorum, struct decision *out,
                                        struct slice *why);

@@ -1,6 +1,7 @@
 /* Findings about the object store of tiered storage, as each broker and the active controller see
  * it. A cluster without one has no findings here. */
 #include "health/private.h"
+#include "metadata/remote.h"
 
 #define FIX_THE_STORE \
     "check the endpoint, the bucket and the keys (craft.remote.*). Records stay on the disks " \
@@ -70,7 +71,31 @@ static void judge_archive(struct arena *arena, const struct wire_describe_archiv
         f->advice = "the store is slow or stalls; a restore would lack the latest changes";
     } else {
         f->severity = HEALTH_OK;
-        f->text = arena_str(arena, a->store);
+        f->text = arena_printf(
+            arena, "%.*s%s", SLICE_ARG(a->store),
+            a->has_holds || a->generation == 0 ? "" : "; no holds below craft.remote.version 2");
+    }
+}
+
+/* The leaders' sweeps and `craft archive verify` have recorded these. */
+static void check_holds(const struct evaluation *e, const struct wire_describe_archives_response *a)
+{
+    if (a->hold != METADATA_HOLD_NONE) {
+        struct health_finding *f = health_add(e->report, HEALTH_STORE, "deletions", "held: %s",
+                                              metadata_hold_text(a->hold));
+        f->severity = HEALTH_ERROR;
+        f->problem = "archive_held";
+        f->advice = "tiered topics keep all records on the disks, which fill. Find the cause "
+                    "(docs/archive.md), then run craft archive release";
+    }
+    if (a->damaged_partitions > 0) {
+        struct health_finding *f =
+            health_add(e->report, HEALTH_STORE, "objects",
+                       "%d partitions have missing or corrupt objects", a->damaged_partitions);
+        f->severity = HEALTH_ERROR;
+        f->problem = "objects_lost";
+        f->advice = "they keep their local copies, and their leaders repair what they can. craft "
+                    "archive verify names what is lost";
     }
 }
 
@@ -91,6 +116,7 @@ void health_check_store(const struct evaluation *e)
     if (facts->archive != NULL) {
         judge_archive(e->arena, facts->archive,
                       health_add(e->report, HEALTH_STORE, "backups", "%s", ""));
+        check_holds(e, facts->archive);
     } else if (facts->archive_error != ERR_NONE) {
         health_add_unchecked(e->report, HEALTH_STORE, "backups", err_text(facts->archive_error));
     }

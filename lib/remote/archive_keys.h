@@ -1,7 +1,7 @@
 /* The keys of the objects that the active controller writes:
  *
  *     ARCHIVE/owners/GENERATION-RANDOM.claim
- *     ARCHIVE/backups/GENERATION-METADATA OFFSET-RANDOM.backup
+ *     ARCHIVE/backups/GENERATION-NUMBER-RANDOM.backup
  *
  * As in keys.h, a key that does not parse exactly is not ours. */
 #ifndef REMOTE_ARCHIVE_KEYS_H
@@ -15,7 +15,7 @@ struct remote_archive_object {
     struct uuid archive;
     enum remote_archive_kind kind;
     int32_t generation;
-    int64_t offset; /* of a backup; 0 in a claim */
+    int64_t offset; /* a backup's number (metadata/remote.h); 0 in a claim */
     uint64_t random;
 };
 

@@ -52,6 +52,8 @@ void remote_backup_collect(const struct metadata_image *image, struct remote_bac
         }
         if (record.type == METADATA_RECORD_ARCHIVE) {
             record.archive.backup_offset = -1;
+            record.archive.own = (struct metadata_backups){0};
+            record.archive.aging = (struct metadata_aging){0};
         }
         size_t at = records->len;
         buf_put_u32(records, 0);

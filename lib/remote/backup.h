@@ -26,8 +26,8 @@ struct remote_backup_header {
 };
 
 /* Appends the records of `image` that a restore uses; they are equal for images that differ only
- * in offset, nodes and backup_offset. Secrets are included if header->encrypted. Fills in the
- * header, but for its times. */
+ * in offset, nodes and the state of the backups. Secrets are included if header->encrypted. Fills
+ * in the header, but for its times. */
 void remote_backup_collect(const struct metadata_image *image, struct remote_backup_header *header,
                            struct buf *records);
 

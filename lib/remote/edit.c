@@ -7,6 +7,9 @@
 
 static int64_t edit_base(const struct remote_edit *edit)
 {
+    if (edit->replaces_prefix) {
+        return 0;
+    }
     return edit->count == 0 ? INT64_MAX : edit->segments[0].base_offset;
 }
 

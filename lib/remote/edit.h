@@ -11,6 +11,7 @@ struct remote_edit {
     /* They follow the last segment, or replace those within their range. Neighbours meet. */
     const struct remote_segment *segments;
     size_t count;
+    bool replaces_prefix; /* they replace all that ends at or below their end */
 
     /* The pages that remote_edit_opens() names, in the order of the manifest. */
     const struct remote_manifest *opened;

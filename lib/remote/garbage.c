@@ -1,82 +1,121 @@
-/* Tells garbage from objects in use; see garbage.h. */
+/* Judges unused keys, and writes and reads notes; see garbage.h. */
 #include "remote/garbage.h"
 
-#include "base/mem.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 
-enum { SLOTS_MIN = 64 };
+#include "remote/frame.h"
 
-void remote_sweep_fini(struct remote_sweep *sweep)
+#define MAGIC "CRGN"
+
+enum remote_verdict remote_judge_unused(const struct remote_partition *partition,
+                                        struct metadata_object_id leader, const char *key,
+                                        struct remote_object *object)
 {
-    mem_free(sweep->used);
-    sweep->used = NULL;
-    sweep->slots = 0;
-    sweep->count = 0;
-}
-
-static uint64_t value_of(struct metadata_object_id id)
-{
-    return id.random == 0 ? 1 : id.random;
-}
-
-/* The slot that has the value, or the free one where it belongs. */
-static uint64_t *find_slot(const struct remote_sweep *sweep, uint64_t value)
-{
-    size_t at = (size_t)(value * 0x9e3779b97f4a7c15U >> 32) & (sweep->slots - 1);
-    while (sweep->used[at] != 0 && sweep->used[at] != value) {
-        at = (at + 1) & (sweep->slots - 1);
-    }
-    return &sweep->used[at];
-}
-
-static void enlarge(struct remote_sweep *sweep)
-{
-    uint64_t *old = sweep->used;
-    size_t old_slots = sweep->slots;
-    sweep->slots = max_size(SLOTS_MIN, 2 * old_slots);
-    sweep->used = mem_zalloc(sweep->slots, sizeof *sweep->used);
-    for (size_t i = 0; i < old_slots; i++) {
-        if (old[i] != 0) {
-            *find_slot(sweep, old[i]) = old[i];
-        }
-    }
-    mem_free(old);
-}
-
-void remote_sweep_spare(struct remote_sweep *sweep, struct metadata_object_id id)
-{
-    if (4 * sweep->count >= 3 * sweep->slots) {
-        enlarge(sweep);
-    }
-    uint64_t *slot = find_slot(sweep, value_of(id));
-    sweep->count += *slot == 0;
-    *slot = value_of(id);
-}
-
-void remote_sweep_spare_listed(struct remote_sweep *sweep, const struct remote_manifest *manifest)
-{
-    remote_sweep_spare(sweep, manifest->id);
-    for (size_t i = 0; i < manifest->page_count; i++) {
-        remote_sweep_spare(sweep, manifest->pages[i].id);
-    }
-    for (size_t i = 0; i < manifest->segment_count; i++) {
-        remote_sweep_spare(sweep, manifest->segments[i].id);
-    }
-}
-
-enum remote_verdict remote_sweep_judge(const struct remote_sweep *sweep, const char *key,
-                                       struct remote_object *object)
-{
-    if (!remote_key_parse(key, object) ||
-        !uuid_eq(object->partition.archive, sweep->partition.archive) ||
-        !uuid_eq(object->partition.topic_id, sweep->partition.topic_id) ||
-        object->partition.index != sweep->partition.index) {
+    if (!remote_key_parse(key, object) || !uuid_eq(object->partition.archive, partition->archive) ||
+        !uuid_eq(object->partition.topic_id, partition->topic_id) ||
+        object->partition.index != partition->index) {
         return REMOTE_FOREIGN;
     }
-    struct metadata_object_id id = object->id;
-    if (id.generation > sweep->generation ||
-        (id.generation == sweep->generation && id.leader_epoch > sweep->leader_epoch)) {
-        return REMOTE_OF_SUCCESSOR;
+    return metadata_is_later_writer(object->id, leader) ? REMOTE_OF_SUCCESSOR : REMOTE_GARBAGE;
+}
+
+/* ---- the keys of notes ---- */
+
+static struct remote_key below(struct remote_key key, const char *name)
+{
+    size_t len = strlen(key.text);
+    snprintf(key.text + len, sizeof key.text - len, "%s/", name);
+    return key;
+}
+
+struct remote_key remote_notes_prefix(struct uuid archive)
+{
+    return below(below((struct remote_key){""}, uuid_text(archive).text), "garbage");
+}
+
+struct remote_key remote_purge_notes_prefix(struct uuid archive)
+{
+    return below(remote_notes_prefix(archive), "topics");
+}
+
+struct remote_key remote_topic_notes_prefix(struct uuid archive, struct uuid topic_id)
+{
+    return below(remote_notes_prefix(archive), uuid_text(topic_id).text);
+}
+
+struct remote_key remote_partition_notes_prefix(const struct remote_partition *partition)
+{
+    char index[16];
+    snprintf(index, sizeof index, "%" PRId32, partition->index);
+    return below(remote_topic_notes_prefix(partition->archive, partition->topic_id), index);
+}
+
+struct remote_key remote_note_key(struct remote_key prefix, const struct remote_note *note)
+{
+    size_t len = strlen(prefix.text);
+    snprintf(prefix.text + len, sizeof prefix.text - len,
+             "%" PRId32 "-%" PRId64 "-%" PRId64 "-%08" PRIx32 ".note", note->generation,
+             note->history, note->offset, note->random);
+    return prefix;
+}
+
+bool remote_note_key_parse(const char *key, struct remote_note *out)
+{
+    const char *name = strrchr(key, '/');
+    if (name == NULL) {
+        return false;
     }
-    bool is_used = sweep->count > 0 && *find_slot(sweep, value_of(id)) != 0;
-    return is_used ? REMOTE_IN_USE : REMOTE_GARBAGE;
+    const char *at = ++name;
+    int64_t numbers[3];
+    for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
+        char *end;
+        numbers[i] = strtoll(at, &end, 10);
+        if (*end != '-' || numbers[i] < 0) {
+            return false;
+        }
+        at = end + 1;
+    }
+    *out = (struct remote_note){(int32_t)numbers[0], numbers[1], numbers[2],
+                                (uint32_t)strtoul(at, NULL, 16)};
+    return strcmp(remote_note_key((struct remote_key){""}, out).text, name) == 0;
+}
+
+/* ---- their contents ---- */
+
+static int compare_ids(const void *left, const void *right)
+{
+    uint64_t a = *(const uint64_t *)left;
+    uint64_t b = *(const uint64_t *)right;
+    return (a > b) - (a < b);
+}
+
+void remote_note_encode(struct remote_ids ids, struct buf *out)
+{
+    qsort(ids.items, ids.count, sizeof *ids.items, compare_ids);
+    size_t begin = remote_frame_begin(out, MAGIC);
+    buf_put_u32(out, (uint32_t)ids.count);
+    for (size_t i = 0; i < ids.count; i++) {
+        buf_put_u64(out, ids.items[i]);
+    }
+    remote_frame_end(out, begin);
+}
+
+enum err remote_note_decode(struct slice bytes, struct arena *arena, struct remote_ids *out)
+{
+    struct reader in;
+    TRY(remote_frame_open(bytes, MAGIC, &in));
+    out->count = remote_frame_count(&in, sizeof *out->items);
+    out->items = ARENA_ARRAY(arena, out->count, uint64_t);
+    for (size_t i = 0; i < out->count; i++) {
+        out->items[i] = reader_u64(&in);
+    }
+    return remote_frame_close(&in);
+}
+
+bool remote_note_has(struct remote_ids decoded, uint64_t id)
+{
+    return decoded.count > 0 &&
+           bsearch(&id, decoded.items, decoded.count, sizeof id, compare_ids) != NULL;
 }

@@ -4,7 +4,8 @@
  *   segment.h       a remote segment: record batches, and a footer that describes them
  *   manifest.h      the list of a partition's remote segments
  *   edit.h          from one list to the next; retention
- *   garbage.h       which objects may be deleted
+ *   cover.h         segments for a range whose list is lost
+ *   garbage.h       which objects may be deleted; notes of them
  *   compact.h       a round of compaction
  *   archive_keys.h  the keys of claims and metadata backups
  *   backup.h        a metadata backup
@@ -18,6 +19,7 @@
 #include "remote/archive_keys.h"
 #include "remote/backup.h"
 #include "remote/compact.h"
+#include "remote/cover.h"
 #include "remote/edit.h"
 #include "remote/garbage.h"
 #include "remote/keys.h"

@@ -186,6 +186,44 @@ enum err remote_footer_decode(struct slice bytes, const struct remote_segment *s
     return remote_frame_close(&in);
 }
 
+enum err remote_footer_discover(struct slice tail, uint64_t size, struct arena *arena,
+                                struct remote_segment *segment, struct remote_footer *out)
+{
+    const size_t size_and_crc = 2 * sizeof(uint32_t);
+    if (tail.len < size_and_crc || size > UINT32_MAX) {
+        return ERR_CORRUPT;
+    }
+    segment->footer_bytes = load_u32(tail.data + tail.len - size_and_crc);
+    if (segment->footer_bytes > tail.len) {
+        return segment->footer_bytes > size ? ERR_CORRUPT : ERR_WOULD_BLOCK;
+    }
+    struct slice bytes =
+        slice_of(tail.data + tail.len - segment->footer_bytes, segment->footer_bytes);
+    struct reader in;
+    TRY(remote_frame_open(bytes, MAGIC, &in));
+    segment->base_offset = reader_i64(&in);
+    segment->end_offset = reader_i64(&in);
+    segment->bytes = (uint32_t)size - segment->footer_bytes;
+    if (segment->base_offset < 0 || segment->base_offset >= segment->end_offset) {
+        return ERR_CORRUPT;
+    }
+    TRY(remote_footer_decode(bytes, segment, arena, out));
+    segment->max_timestamp = -1;
+    for (size_t i = 0; i < out->block_count; i++) {
+        segment->max_timestamp = max_i64(segment->max_timestamp, out->blocks[i].max_timestamp);
+    }
+    return ERR_NONE;
+}
+
+int32_t remote_state_epoch_at(const struct remote_state *state, int64_t offset)
+{
+    size_t i = state->epoch_count;
+    while (i > 0 && state->epochs[i - 1].start_offset > offset) {
+        i--;
+    }
+    return i == 0 ? -1 : state->epochs[i - 1].epoch;
+}
+
 size_t remote_footer_find(const struct remote_footer *footer, int64_t offset)
 {
     size_t i = 0;

@@ -73,6 +73,14 @@ enum err remote_segment_seal(struct buf *object, const struct remote_state *stat
 enum err remote_footer_decode(struct slice bytes, const struct remote_segment *segment,
                               struct arena *arena, struct remote_footer *out) MUST_USE;
 
+/* The same without a manifest: `tail` is the end of an object of `size` bytes. `segment` gets its
+ * offsets, timestamp and sizes. ERR_WOULD_BLOCK: it needs the last segment->footer_bytes. */
+enum err remote_footer_discover(struct slice tail, uint64_t size, struct arena *arena,
+                                struct remote_segment *segment, struct remote_footer *out) MUST_USE;
+
+/* The leader epoch of the record at `offset`; −1: unknown. */
+int32_t remote_state_epoch_at(const struct remote_state *state, int64_t offset);
+
 /* The first block that ends behind `offset`; block_count if there is none. */
 size_t remote_footer_find(const struct remote_footer *footer, int64_t offset);
 

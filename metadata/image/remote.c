@@ -12,6 +12,22 @@ const struct metadata_archive *metadata_archive(const struct metadata_image *ima
     return image->archive.generation == 0 ? NULL : &image->archive;
 }
 
+bool metadata_has_holds(const struct metadata_image *image)
+{
+    return metadata_feature_level(image, slice_str(METADATA_REMOTE_FEATURE)) >=
+           METADATA_REMOTE_LEVEL_HOLDS;
+}
+
+const char *metadata_hold_text(int32_t hold)
+{
+    if (hold == METADATA_HOLD_NONE) {
+        return NULL;
+    }
+    return hold == METADATA_HOLD_NO_CLAIM
+               ? "the store lacks the cluster's claim"
+               : "a clone uses the archive, or the metadata were set back";
+}
+
 enum err metadata_replay_archive(struct metadata_delta *d, const struct metadata_archive *r)
 {
     if (d->image->is_kafka ||
@@ -49,7 +65,7 @@ const char *metadata_remote_flaw(const struct metadata_remote *remote)
 {
     if (remote->version < 1 || remote->manifest.generation < 0 || remote->start_offset < 0 ||
         remote->end_epoch < -1 || remote->cleaned_offset < -1 || remote->bytes < 0 ||
-        remote->segments < 0) {
+        remote->segments < 0 || remote->repairs < 0) {
         return "a number is out of range";
     }
     if (remote->start_offset > remote->end_offset) {

@@ -23,6 +23,8 @@ static const char *const event_texts[] = {
     [METADATA_EVENT_TOPIC_PURGED] = "purge of a deleted topic from the object store",
     [METADATA_EVENT_BALANCER] = "automatic balancing",
     [METADATA_EVENT_ZOOKEEPER] = "rolling migration off ZooKeeper",
+    [METADATA_EVENT_ARCHIVE_HELD] = "the archive in the object store is not as this log says",
+    [METADATA_EVENT_BACKUP_ANNOUNCED] = "a metadata backup is about to be written",
 };
 
 /* The same for programs. */
@@ -44,6 +46,8 @@ static const char *const event_names[] = {
     [METADATA_EVENT_TOPIC_PURGED] = "topic-purged",
     [METADATA_EVENT_BALANCER] = "balancer",
     [METADATA_EVENT_ZOOKEEPER] = "zookeeper",
+    [METADATA_EVENT_ARCHIVE_HELD] = "archive-held",
+    [METADATA_EVENT_BACKUP_ANNOUNCED] = "backup-announced",
 };
 
 _Static_assert(ARRAY_LEN(event_texts) == ARRAY_LEN(event_names), "one of each for every event");

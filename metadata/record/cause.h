@@ -37,6 +37,8 @@ enum metadata_event {
     METADATA_EVENT_TOPIC_PURGED = 14, /* the objects of a deleted topic */
     METADATA_EVENT_BALANCER = 15,     /* replicas are moved; `reason` says why */
     METADATA_EVENT_ZOOKEEPER = 16,    /* a rolling migration */
+    METADATA_EVENT_ARCHIVE_HELD = 17,
+    METADATA_EVENT_BACKUP_ANNOUNCED = 18,
 };
 
 /* A client may call itself anything; more than this of a text is not written. */

@@ -275,6 +275,13 @@ static const struct metadata_field archive[] = {
     {"generation", AT(archive.generation), PROTO(2)},
     {"backupOffset", AT(archive.backup_offset), PROTO(3)},
     {"superseded", AT(archive.superseded), PROTO(4)},
+    {"hold", AT(archive.hold), PROTO(5), UNLESS(0)},
+    {"backupShift", AT(archive.backup_shift), PROTO(6), UNLESS(0)},
+    {"ownMark", AT(archive.own.mark), PROTO(7), UNLESS(0)},
+    {"ownFrom", AT(archive.own.from), PROTO(8), UNLESS(0)},
+    {"ownTo", AT(archive.own.to), PROTO(9), UNLESS(0)},
+    {"agingOffset", AT(archive.aging.offset), PROTO(10), UNLESS(0)},
+    {"agingMs", AT(archive.aging.ms), PROTO(11), UNLESS(0)},
     {0}};
 
 static const struct metadata_field remote_pointer[] = {
@@ -290,6 +297,10 @@ static const struct metadata_field remote_pointer[] = {
     {"cleanedOffset", AT(remote_pointer.remote.cleaned_offset), PROTO(10)},
     {"bytes", AT(remote_pointer.remote.bytes), PROTO(11)},
     {"segments", AT(remote_pointer.remote.segments), PROTO(12)},
+    {"damageFrom", AT(remote_pointer.remote.damage.from), PROTO(13), UNLESS(0)},
+    {"damageTo", AT(remote_pointer.remote.damage.to), PROTO(14), UNLESS(0)},
+    {"damageCorrupt", AT(remote_pointer.remote.damage.corrupt), PROTO(15), UNLESS(0)},
+    {"repairs", AT(remote_pointer.remote.repairs), PROTO(16), UNLESS(0)},
     {0}};
 
 static const struct metadata_field deleted_topic[] = {

@@ -33,6 +33,7 @@ static const struct {
     {"craft.produce", SETTINGS_BROKER},
     {"craft.remote.backup.", SETTINGS_CONTROLLER},
     {"craft.remote.cache.", SETTINGS_BROKER},
+    {"craft.remote.delete.", SETTINGS_CONTROLLER},
     {"craft.remote.deleted.", SETTINGS_CONTROLLER},
     {"craft.throttle.", SETTINGS_CONTROLLER},
     {"craft.unclean.", SETTINGS_CONTROLLER},

@@ -97,6 +97,9 @@
          "passphrase."),
     ACTS("craft.remote.cache.bytes", LONG, "268435456", "1048576..", READ_ONLY, NULL,
          "Memory that a broker may use to cache what it reads from the object store."),
+    ACTS("craft.remote.delete.delay.ms", LONG, "86400000", "0..", READ_ONLY, NULL,
+         "How long metadata backups, and objects that nothing refers to any more, stay in the "
+         "object store."),
     ACTS("craft.remote.deleted.topic.grace.ms", LONG, "86400000", "0..", READ_ONLY, NULL,
          "How long the objects of a deleted topic are kept, so that the topic can be restored."),
     ACTS("craft.remote.directory", STRING, NULL, NULL, READ_ONLY, NULL,

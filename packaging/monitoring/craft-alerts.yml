@@ -221,6 +221,20 @@ groups:
         annotations:
           summary: "a restored cluster has taken over this cluster's archive"
           action: "move the clients, and shut this cluster down"
+      - alert: CraftArchiveHeld
+        expr: max(craft_health_finding{problem="archive_held"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "the archive is not as the metadata say, so tiered topics delete nothing and the disks fill"
+          action: "craft archive status names the cause; stop any clone, then run craft archive release"
+      - alert: CraftRemoteObjectsLost
+        expr: max(craft_health_finding{problem="objects_lost"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "objects of tiered partitions are missing or corrupt, and their leaders have not repaired them"
+          action: "check the bucket's lifecycle rules; craft archive verify names the offsets"
       - alert: CraftDiskHangs
         expr: max by (target) (craft_health_finding{problem="disk_hangs"}) > 0
         for: 30s

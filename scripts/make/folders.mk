@@ -1,6 +1,6 @@
 # One static library for each folder, and which others it may use.
 FOLDERS := lib/base proto proto/kafka raft metadata lib/store lib/security lib/net/os lib/net \
-           lib/objects lib/remote lib/planner lib/health lib/health/survey \
+           lib/objects lib/remote lib/remote/upkeep lib/planner lib/health lib/health/survey \
            raft/node lib/daemon migrate controller broker broker/combined cli cli/dev \
            tests/sim/net tests/sim/fs tests/sim/cluster jepsen/client jepsen/check \
            jepsen/key jepsen/queue jepsen/queue/consumer
@@ -41,9 +41,10 @@ NEEDS_lib/net/os := lib/base lib/net/os
 NEEDS_lib/net := $(PROTOCOL) lib/security lib/net/os lib/net
 NEEDS_lib/objects := $(NEEDS_lib/security) lib/store lib/net/os lib/net lib/objects
 NEEDS_lib/remote := $(NEEDS_lib/security) lib/store lib/remote
+NEEDS_lib/remote/upkeep := $(NEEDS_lib/objects) lib/remote lib/remote/upkeep
 NEEDS_raft/node := $(PROTOCOL) raft lib/store lib/net raft/node
 NEEDS_lib/daemon := $(NEEDS_lib/security) raft lib/store lib/net lib/objects lib/remote \
-                    lib/health lib/health/survey raft/node lib/daemon
+                    lib/remote/upkeep lib/health lib/health/survey raft/node lib/daemon
 NEEDS_migrate := $(NEEDS_lib/daemon) migrate
 NEEDS_controller := $(NEEDS_migrate) lib/planner controller
 NEEDS_broker := $(NEEDS_migrate) broker

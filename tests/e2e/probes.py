@@ -386,6 +386,7 @@ PROBES = [
     Probe("DescribeBrokers", "", CLUSTER, lambda n: {}),
     Probe("DescribeBrokerStats", "", CLUSTER, lambda n: {}, reveals=True),
     Probe("DescribeArchives", "", CLUSTER, lambda n: {}),
+    Probe("RepairArchive", "", CLUSTER, lambda n: dict(Action=3)),
     Probe("RestoreArchive", "", CLUSTER, lambda n: dict(ArchiveId=SOME_ID)),
     Probe("ScrubLogs", "", CLUSTER, lambda n: {}),
     Probe("DescribeQuorum", "", CLUSTER, lambda n: dict(Topics=quorum()["Topics"])),

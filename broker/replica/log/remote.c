@@ -103,6 +103,7 @@ bool replica_remote_load(struct replica *r)
         r->remote->pointer = *pointer;
     }
     r->remote->config = read_config(r, is_on, archive->superseded);
+    r->remote->config.held = archive->hold != METADATA_HOLD_NONE;
     replica_note_local_start(r, local_start);
     return true;
 }

@@ -26,6 +26,7 @@ struct replica_remote_config {
     bool copies;  /* enabled, without remote.log.copy.disable and craft.remote.recall */
     bool recall;  /* craft.remote.recall */
     bool discard; /* switched off, with remote.log.delete.on.disable */
+    bool held;    /* the whole archive is */
     struct replica_limits retention; /* none unless cleanup.policy has "delete" */
     struct replica_limits local_retention;
     struct replica_limits copy_lag;
@@ -39,6 +40,7 @@ struct replica_remote {
     int64_t local_start;
     int64_t wanted_start; /* DeleteRecords waits for the pointer to reach it; 0: nothing waits */
     bool committing;      /* the leader has sent a pointer, and does not know the outcome */
+    struct metadata_damage found; /* by this leader's last verification; it holds at once */
     struct tiered_leader *leader; /* NULL unless it leads */
 };
 
@@ -47,6 +49,14 @@ static inline const struct metadata_remote *replica_remote_part(const struct rep
 {
     bool has = r->remote != NULL && metadata_remote_has_records(&r->remote->pointer);
     return has ? &r->remote->pointer : NULL;
+}
+
+/* Is the store not to be relied on? Then no copy of a record is deleted in favour of another.
+ * `r->remote` is not NULL. */
+static inline bool replica_is_held(const struct replica *r)
+{
+    return r->remote->config.held || metadata_is_damaged(r->remote->pointer.damage) ||
+           metadata_is_damaged(r->remote->found);
 }
 
 /* 0: the partition has never been tiered. */

@@ -132,12 +132,21 @@ static bool may_remove_copied(const struct replica *r)
     return replica_remote_part(r) != NULL && r->remote->config.copies && !replica_keeps_recalled(r);
 }
 
+/* Objects seldom go missing alone. Only a full disk gives up copies behind the damage. */
+static bool keeps_copies(const struct replica *r)
+{
+    int64_t damage_end = max_i64(r->remote->pointer.damage.to, r->remote->found.to);
+    bool gives_way =
+        replica_lacks_space(r) && !r->remote->config.held && replica_local_start(r) >= damage_end;
+    return replica_is_held(r) && !gives_way;
+}
+
 /* Of a tiered partition only what has been copied may go, and all of that if the disk is full. */
 static struct store_retention local_retention(const struct replica *r)
 {
     const struct metadata_remote *remote = replica_remote_part(r);
     const struct replica_remote_config *config = &r->remote->config;
-    if (!may_remove_copied(r) || !replica_matches_pointer(r)) {
+    if (!may_remove_copied(r) || keeps_copies(r) || !replica_matches_pointer(r)) {
         return only_deleted(r);
     }
     return (struct store_retention){

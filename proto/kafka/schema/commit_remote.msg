@@ -22,6 +22,10 @@ request 0 flexible 0+
         CleanedOffset int64
         Bytes int64
         Segments int64
+        DamageFrom int64 tag 200             # these four from craft.remote.version 2 on
+        DamageTo int64 tag 201
+        DamageCorrupt bool tag 202
+        Repairs int32 tag 203
 
 response 0 flexible 0+
     ErrorCode int16

@@ -26,3 +26,12 @@ response 0 flexible 0+
         CopiedUpToMs int64 default -1
         Topics int32
         Encrypted bool
+    Hold int32 tag 200                       # enum metadata_hold
+    HasHolds bool tag 201                    # craft.remote.version is at least 2
+    DeleteDelayMs int64 tag 202
+    DamagedPartitions int32 tag 203
+    Damage []struct tag 204                  # the first 1,000 of them
+        Topic string
+        PartitionIndex int32
+        FirstOffset int64
+        LastOffset int64

@@ -118,23 +118,21 @@ static void step(struct world *w)
     splice(w, 0, dropped, NULL, 0);
 }
 
-static enum remote_verdict verdict(const struct remote_sweep *sweep, struct metadata_object_id id)
+static enum remote_verdict verdict(const char *key)
 {
-    struct remote_object object = {PARTITION, REMOTE_SEGMENT, id};
-    return remote_sweep_judge(sweep, remote_key(&object).text, &object);
+    struct remote_object object;
+    return remote_judge_unused(&PARTITION, (struct metadata_object_id){GENERATION, EPOCH, 0}, key,
+                               &object);
 }
 
 static void compare(const struct world *w)
 {
-    struct remote_sweep sweep = {
-        .partition = PARTITION, .generation = GENERATION, .leader_epoch = EPOCH};
     size_t at = 0;
     bool equal = true;
     for (size_t p = 0; p <= w->manifest.page_count; p++) {
         const struct remote_manifest *list =
             p < w->manifest.page_count ? page_of(w, w->manifest.pages[p].id) : &w->manifest;
         ck_assert_uint_le(list->segment_count, REMOTE_PAGE_SEGMENTS);
-        remote_sweep_spare_listed(&sweep, list);
         for (size_t i = 0; i < list->segment_count; i++) {
             equal = equal && at < w->count &&
                     metadata_object_id_eq(list->segments[i].id, w->model[at++].id);
@@ -142,16 +140,6 @@ static void compare(const struct world *w)
     }
     ck_assert(equal && at == w->count);
     ck_assert_uint_eq(remote_manifest_summary(&w->manifest).segments, w->count);
-    size_t used_pages = 0;
-    for (size_t i = 0; i < w->page_count; i++) {
-        used_pages += verdict(&sweep, w->pages[i].id) == REMOTE_IN_USE;
-    }
-    ck_assert_uint_eq(used_pages, w->manifest.page_count);
-    for (size_t i = 0; i < w->count; i += 16) {
-        equal = equal && verdict(&sweep, w->model[i].id) == REMOTE_IN_USE;
-    }
-    ck_assert(equal && verdict(&sweep, w->manifest.id) == REMOTE_IN_USE);
-    remote_sweep_fini(&sweep);
 }
 
 START_TEST(a_list_follows_its_model)
@@ -175,8 +163,6 @@ START_TEST(a_list_follows_its_model)
 
 START_TEST(only_keys_of_this_or_an_earlier_leader_are_garbage)
 {
-    struct remote_sweep sweep = {
-        .partition = PARTITION, .generation = GENERATION, .leader_epoch = EPOCH};
     const struct {
         struct metadata_object_id id;
         enum remote_verdict verdict;
@@ -186,15 +172,13 @@ START_TEST(only_keys_of_this_or_an_earlier_leader_are_garbage)
                 {{GENERATION, 0, 0}, REMOTE_GARBAGE},
                 {{GENERATION - 1, EPOCH + 1, 1}, REMOTE_GARBAGE}};
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        ck_assert_int_eq(verdict(&sweep, rows[i].id), rows[i].verdict);
+        struct remote_object object = {PARTITION, REMOTE_SEGMENT, rows[i].id};
+        ck_assert_int_eq(verdict(remote_key(&object).text), rows[i].verdict);
     }
-    remote_sweep_spare(&sweep, rows[3].id);
-    ck_assert_int_eq(verdict(&sweep, rows[3].id), REMOTE_IN_USE);
     struct remote_object other = {PARTITION, REMOTE_SEGMENT, rows[2].id};
     other.partition.index++;
-    ck_assert_int_eq(remote_sweep_judge(&sweep, remote_key(&other).text, &other), REMOTE_FOREIGN);
-    ck_assert_int_eq(remote_sweep_judge(&sweep, "notes.txt", &other), REMOTE_FOREIGN);
-    remote_sweep_fini(&sweep);
+    ck_assert_int_eq(verdict(remote_key(&other).text), REMOTE_FOREIGN);
+    ck_assert_int_eq(verdict("notes.txt"), REMOTE_FOREIGN);
 }
 
 START_TEST(retention_stops_at_the_first_segment_that_stays)
