@@ -90,6 +90,7 @@ FEATURES = {
         lambda rng: "--topic remote.storage.enable=true --even-topic local.retention.ms=3000",
         {"remote.log.storage.system.enable": "true", "craft.remote.directory": link_of("{id}"),
          "craft.remote.max.lag.ms": "5000", "craft.remote.sweep.interval.ms": "3000",
+         "craft.remote.delete.delay.ms": "5000",
          "craft.remote.timeout.ms": "5000", "remote.log.manager.task.interval.ms": "500",
          "log.roll.ms": "2000", "log.retention.check.interval.ms": "1000",
          "log.initial.task.delay.ms": "1000", "log.segment.delete.delay.ms": "1000"},

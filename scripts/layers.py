@@ -77,7 +77,7 @@ PUBLIC = {
     "proto": "*",
     "proto/kafka": ["wire.h", "batch.h", "legacy.h", "compress.h", "field.h", "messages.h",
                     "mirror.h", "tags.h", "aborted.h", "fetched.h", "list_offsets.h", "one_way.h",
-                    "cluster_time.h", "link_state.h", "refusal.h", "shard_append.h",
+                    "cluster_time.h repair_archive.h", "link_state.h", "refusal.h", "shard_append.h",
                     "share_state.h", "versions.h"],
     "raft": "raft.h",
     "metadata": "*",

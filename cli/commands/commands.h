@@ -14,6 +14,7 @@
     X(quorum_remove) X(quorum_replace) X(quorum_unregister) X(quorum_recover) X(broker_list) \
     X(broker_log_dirs) X(broker_drain) X(broker_unregister) \
     X(rebalance_plan) X(rebalance_apply) X(rebalance_cancel) X(rebalance_status) X(restore) \
+    X(archive_status) X(archive_verify) X(archive_repair) X(archive_release) \
     X(topic_create) X(topic_list) X(topic_describe) X(topic_alter) X(topic_configs) \
     X(topic_delete) X(partition_elect) X(partition_reassign_plan) \
     X(partition_reassign_apply) X(partition_reassign_status) X(partition_reassign_cancel) \

@@ -26,7 +26,7 @@ struct repair {
     const struct wire_repair_archive_request *request;
     struct decide_repair *out;
     struct metadata_archive archive;
-    struct check checks[DECIDE_REPAIR_PARTITIONS_MAX];
+    struct check checks[WIRE_REPAIR_PARTITIONS_MAX];
     int running;
     struct remote_upload *uploads;
     size_t upload_count;
@@ -56,10 +56,10 @@ static void upload_next(struct archive_task *task)
 static void maybe_rewrite(struct repair *r, struct remote_report report,
                           struct decide_repair_partition *out)
 {
-    bool accepts_loss = r->request->action == DECIDE_REPAIR_GIVE_UP;
+    bool accepts_loss = r->request->action == WIRE_REPAIR_GIVE_UP;
     bool gives_up = accepts_loss && !report.unproven && report.lost_count > 0;
     bool replaces_list = report.is_new_list && (accepts_loss || !report.unproven);
-    if (r->request->action == DECIDE_REPAIR_VERIFY || !metadata_is_damaged(report.pointer.damage) ||
+    if (r->request->action == WIRE_REPAIR_VERIFY || !metadata_is_damaged(report.pointer.damage) ||
         (!gives_up && !replaces_list)) {
         return;
     }
@@ -181,7 +181,7 @@ static void on_claims_listed(struct archive_task *task)
     struct repair *r = repair_of(task);
     struct archive_objects claims = archive_listed(task, REMOTE_CLAIM);
     bool is_missing = claims.count == 0 || claims.items[0].generation < r->archive.generation;
-    bool releases = r->request->action == DECIDE_REPAIR_RELEASE;
+    bool releases = r->request->action == WIRE_REPAIR_RELEASE;
     if (is_missing && releases && r->archive.hold != METADATA_HOLD_NONE) {
         struct remote_archive_object claim = {r->archive.id, REMOTE_CLAIM, r->archive.generation,
                                               .random = prng_next(&r->owner->prng)};
@@ -209,7 +209,7 @@ static void begin(struct archive_task *task)
     }
     r->archive = *metadata_archive(r->owner->progress.image);
     r->out->hold = r->archive.hold;
-    if (r->request->action == DECIDE_REPAIR_VERIFY) {
+    if (r->request->action == WIRE_REPAIR_VERIFY) {
         verify_all(task);
     } else {
         archive_list(task, remote_archive_prefix(r->archive.id, REMOTE_CLAIM), false,

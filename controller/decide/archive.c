@@ -68,8 +68,8 @@ const char *decide_archive_repair_refusal(const struct metadata_image *image,
                                           const struct wire_repair_archive_request *request)
 {
     const struct metadata_archive *archive = metadata_archive(image);
-    int32_t most = request->action == DECIDE_REPAIR_RELEASE ? 0 : DECIDE_REPAIR_PARTITIONS_MAX;
-    if (request->action < DECIDE_REPAIR_VERIFY || request->action > DECIDE_REPAIR_RELEASE) {
+    int32_t most = request->action == WIRE_REPAIR_RELEASE ? 0 : WIRE_REPAIR_PARTITIONS_MAX;
+    if (request->action < WIRE_REPAIR_VERIFY || request->action > WIRE_REPAIR_RELEASE) {
         return "The action is unknown.";
     }
     if (request->partitions_count > most || repeats_a_partition(request)) {
@@ -79,7 +79,7 @@ const char *decide_archive_repair_refusal(const struct metadata_image *image,
         return archive == NULL ? "The cluster has no archive."
                                : "A restored cluster has taken the archive over.";
     }
-    if (request->action != DECIDE_REPAIR_VERIFY && !metadata_has_holds(image)) {
+    if (request->action != WIRE_REPAIR_VERIFY && !metadata_has_holds(image)) {
         return "Run craft feature upgrade " METADATA_REMOTE_FEATURE "=2 first.";
     }
     return NULL;
@@ -136,7 +136,7 @@ void decide_archive_repair(const struct decide_input *in,
         response->error_code = err_wire(ERR_INVALID_REQUEST);
         return;
     }
-    if (request->action == DECIDE_REPAIR_RELEASE && found->hold != METADATA_HOLD_NONE) {
+    if (request->action == WIRE_REPAIR_RELEASE && found->hold != METADATA_HOLD_NONE) {
         release(in, found->highest_backup, out);
     }
     response->partitions =

@@ -3,6 +3,7 @@
 #define CONTROLLER_DECIDE_ARCHIVE_H
 
 #include "controller/decide/features.h"
+#include "proto/kafka/repair_archive.h"
 
 /* Gives a cluster without an archive this one. Returns why that is not possible; null: it is. */
 struct slice decide_archive_create(const struct decide_input *in,
@@ -20,9 +21,6 @@ void decide_archive_forget_topics(const struct decide_input *in, int64_t deleted
 
 /* ---- RepairArchive ---- */
 
-enum { DECIDE_REPAIR_VERIFY, DECIDE_REPAIR_LISTS, DECIDE_REPAIR_GIVE_UP, DECIDE_REPAIR_RELEASE };
-enum { DECIDE_REPAIR_PARTITIONS_MAX = 16 };
-
 /* What was found in the store, and written to it. */
 struct decide_repair {
     int32_t hold;           /* when the request arrived */
@@ -33,7 +31,7 @@ struct decide_repair {
         struct metadata_remote next; /* with the damage, and perhaps with another manifest */
         int32_t leader_epoch;
         struct wire_repair_archive_response_partitions result;
-    } partitions[DECIDE_REPAIR_PARTITIONS_MAX];
+    } partitions[WIRE_REPAIR_PARTITIONS_MAX];
 };
 
 /* A sentence, or NULL if the request can be served. */

@@ -48,7 +48,7 @@ class Tiered(Craft):
         os.makedirs(self.store)
         settings = {**SETTINGS, "remote.log.storage.system.enable": "true",
                     "craft.remote.directory": self.store, "craft.remote.sweep.interval.ms": 5000,
-                    "remote.log.manager.task.interval.ms": 1000}
+                    "remote.log.manager.task.interval.ms": 1000, "craft.remote.delete.delay.ms": 0}
         self.sh("start", *(word for pair in settings.items()
                            for word in ("--override", "%s=%s" % pair)))
 

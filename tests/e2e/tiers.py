@@ -15,7 +15,8 @@ from lib import Cluster, wait_for
 
 SHORT_INTERVALS = ["craft.remote.max.lag.ms=1000", "craft.remote.sweep.interval.ms=1000",
                    "craft.remote.timeout.ms=5000", "remote.log.manager.task.interval.ms=200",
-                   "log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0"]
+                   "log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0",
+                   "craft.remote.delete.delay.ms=0"]
 
 
 def new_store(name: str = "store") -> str:

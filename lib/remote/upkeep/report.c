@@ -67,8 +67,7 @@ static void fill_hole(struct conclusion *c, const struct verify_entry *entry)
         .is_compacted = listed->base_offset < pointer->cleaned_offset};
     struct remote_cover cover = remote_cover(&hole, c->spares, c->spare_count, c->arena);
     if (entry->state == ENTRY_NO_LIST) {
-        c->report->unproven |=
-            cover.count > 0 && !cover.is_exact && (hole.is_compacted || !cover.has_gaps);
+        c->report->unproven |= !cover.is_exact && (hole.is_compacted || !cover.has_gaps);
         add_cover(c, hole.range, cover);
     } else if (cover.is_exact ||
                (remote_is_placeholder(listed) && !hole.is_compacted && cover.count > 0)) {

@@ -55,6 +55,12 @@ struct sim_object *sim_bucket_find(const struct sim_bucket *bucket, const char *
     return object != NULL && object->exists ? object : NULL;
 }
 
+struct sim_object *sim_bucket_find_kept(const struct sim_bucket *bucket, const char *key)
+{
+    struct sim_object *object = find_any(bucket, key);
+    return object != NULL && (object->exists || object->lost) ? object : NULL;
+}
+
 struct sim_object *sim_bucket_after(const struct sim_bucket *bucket, const char *key)
 {
     for (size_t at = place_of(bucket, key); at < bucket->count; at++) {

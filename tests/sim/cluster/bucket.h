@@ -16,8 +16,10 @@ struct sim_object {
     bool exists;
     /* For the checks: */
     bool foreign;
-    bool verified; /* its batches were compared with the log */
-    bool suspect;  /* an orphan, unless a pointer comes to refer to it */
+    bool lost;             /* by a fault; the checks still read it */
+    int64_t used_until_us; /* of a manifest: when its pointer was last replaced; or 0 */
+    bool verified;         /* its batches were compared with the log */
+    bool suspect;          /* an orphan, unless a pointer comes to refer to it */
 };
 
 /* Of one machine's requests; all zero: none. */
@@ -44,6 +46,9 @@ bool sim_bucket_has_late_writes(const struct sim_bucket *bucket);
 
 /* NULL: it does not exist. */
 struct sim_object *sim_bucket_find(const struct sim_bucket *bucket, const char *key);
+
+/* The same, or one that was lost. */
+struct sim_object *sim_bucket_find_kept(const struct sim_bucket *bucket, const char *key);
 
 /* The first existing object whose key is above `key`; NULL: there is none. */
 struct sim_object *sim_bucket_after(const struct sim_bucket *bucket, const char *key);

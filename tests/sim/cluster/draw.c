@@ -180,5 +180,8 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     if (is_mixed && chance(&d, 15)) {
         draw_wrong_clock(&d);
     }
+    if (is_mixed && seed % TIERED_EVERY == TIERED_FIRST) {
+        draw_archive(&d);
+    }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

@@ -104,6 +104,7 @@ void draw_tiered_settings(struct draw *d);
 /* In some of those seeds, one more topic with a sequence of events that chance would rarely bring.
  */
 void draw_tiered_sequences(struct draw *d);
+void draw_archive(struct draw *d);
 
 /* draw_queue.c: a share group with its topic and its producers. */
 void draw_queue(struct draw *d);

@@ -208,3 +208,20 @@ void draw_tiered_sequences(struct draw *d)
         (chance(d, 50) ? discarded_topic : missed_recall)(d);
     }
 }
+
+/* ---- delayed deletion, and lost manifests ---- */
+
+void draw_archive(struct draw *d)
+{
+    d->now_ms = 0;
+    if (chance(d, 40)) {
+        sim_scenario_set(d->s, "all", "craft.remote.delete.delay.ms=%" PRId64,
+                         between(d, 2000, 4000));
+    }
+    if (chance(d, 20)) {
+        AT(d, 500, "load client-1 topic topic=lost partitions=1");
+        AT(d, 1000, "load client-1 produce topic=lost every=50ms..400ms");
+        AT(d, 3000, "load client-2 lose topic=lost suffix=.manifest operator=1");
+        tier(d, "lost", "");
+    }
+}

@@ -32,6 +32,8 @@
  *     config   [topic=NAME] name=SETTING values=A|B|… [every=TIMES]   changes a setting of the
  *              topic, or of the cluster
  *     trim     topic=NAME [every=TIMES]    deletes records from the beginning of partitions
+ *     clone    a second controller from a copy of the metadata, with the same bucket
+ *     lose     topic=NAME [suffix=TEXT] [percent=N] [every=TIMES] [operator=1]   objects vanish
  *     tier     topic=NAME [local=MS] [segment=MS] [lag=MS] [first=MODE]
  *              [modes=frozen,warm,recall,discard] [every=TIMES]   switches tiered storage on or
  *              to the first mode, with that local.retention.ms, segment.ms and
@@ -136,6 +138,8 @@ extern const struct sim_load_kind sim_load_produce;
 extern const struct sim_load_kind sim_load_acks1;
 extern const struct sim_load_kind sim_load_probe;
 extern const struct sim_load_kind sim_load_consume;
+extern const struct sim_load_kind sim_load_clone;
+extern const struct sim_load_kind sim_load_lose;
 extern const struct sim_load_kind sim_load_config;
 extern const struct sim_load_kind sim_load_elect;
 extern const struct sim_load_kind sim_load_feature;

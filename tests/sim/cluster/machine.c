@@ -61,6 +61,7 @@ static void put_defaults(const struct sim_machine *m, struct buf *out)
                     "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000\n");
     /* Clocks jump by days. Topics whose records may go say so. */
     buf_printf(out, "log.retention.ms=-1\n");
+    buf_printf(out, "craft.remote.delete.delay.ms=0\n");
     buf_printf(out, "group.initial.rebalance.delay.ms=0\n");
     buf_printf(out, "group.consumer.min.session.timeout.ms=5000\n"
                     "group.consumer.session.timeout.ms=8000\n"

@@ -193,7 +193,8 @@ static void cluster_init(struct cluster *c, struct bucket *bucket, struct uuid i
     c->loop = net_loop_new(&(struct net_loop_options){.work_inline = true});
     set_up(&c->log, &c->settings);
     const char *pairs[] = {"remote.log.storage.system.enable=true", "craft.remote.max.lag.ms=100",
-                           "craft.remote.deleted.topic.grace.ms=0"};
+                           "craft.remote.deleted.topic.grace.ms=0",
+                           "craft.remote.delete.delay.ms=0"};
     for (size_t i = 0; i < ARRAY_LEN(pairs); i++) {
         ck_assert_int_eq(settings_set_pair(c->settings, pairs[i], &why), ERR_NONE);
     }
@@ -211,8 +212,8 @@ static void cluster_init(struct cluster *c, struct bucket *bucket, struct uuid i
     write_record(
         c, (struct metadata_record){METADATA_RECORD_FEATURE_LEVEL,
                                     .feature_level = {slice_str(METADATA_REMOTE_FEATURE), 1}});
-    write_record(c,
-                 (struct metadata_record){METADATA_RECORD_ARCHIVE, .archive = {id, 1, -1, false}});
+    write_record(c, (struct metadata_record){METADATA_RECORD_ARCHIVE,
+                                             .archive = {id, 1, .backup_offset = -1}});
     controller_archive_start(c->archive);
     settle(c);
 }
@@ -232,10 +233,10 @@ static void cluster_fini(struct cluster *c)
 
 static void set_pointer(struct cluster *c, int64_t version)
 {
-    write_record(c,
-                 (struct metadata_record){
-                     METADATA_RECORD_REMOTE_POINTER,
-                     .remote_pointer = {TOPIC, 0, {version, {1, 0, 1}, 0, version, 0, -1, 1, 1}}});
+    write_record(c, (struct metadata_record){
+                        METADATA_RECORD_REMOTE_POINTER,
+                        .remote_pointer = {
+                            TOPIC, 0, {version, {1, 0, 1}, 0, version, 0, -1, 1, .segments = 1}}});
 }
 
 /* With one segment in the store. */

@@ -22,7 +22,7 @@ static void set_archive(struct world *w, int32_t generation, bool superseded)
 {
     set_level(w, METADATA_REMOTE_FEATURE, 1);
     decision_add(world_begin(w), METADATA_RECORD_ARCHIVE)->archive =
-        (struct metadata_archive){{7, 7}, generation, -1, superseded};
+        (struct metadata_archive){{7, 7}, generation, -1, .superseded = superseded};
     world_apply(w);
 }
 

@@ -32,7 +32,8 @@ static void init(struct world *w, struct uuid archive, int32_t first_broker, int
     }
     apply(w, (struct metadata_record){METADATA_RECORD_FEATURE_LEVEL,
                                       .feature_level = {slice_str(METADATA_REMOTE_FEATURE), 1}});
-    apply(w, (struct metadata_record){METADATA_RECORD_ARCHIVE, .archive = {archive, 1, -1, false}});
+    apply(w, (struct metadata_record){METADATA_RECORD_ARCHIVE,
+                                      .archive = {archive, 1, .backup_offset = -1}});
 }
 
 static struct metadata_record pointer(struct uuid topic, int32_t index)

@@ -35,6 +35,8 @@
  *
  * objects.c (G-TIER-OBJECTS): ReferencedObjectsStay, BackupStaysWhole, ForeignObjectsStay.
  *
+ * holds.c (G-TIER-DELAY, G-TIER-HOLD): DelayIsKept, HoldHasACause, HeldCopiesStay.
+ *
  * coordinators.c says what depends on a coordinator's partition (X-LOST-COORDINATOR).
  *
  * check.c (G-NO-STALL): LoopNeverWaits. ../machine.c (G-NO-CRASH): SoundDisksServe.
@@ -87,6 +89,10 @@ const struct metadata_image *sim_checks_image(const struct sim_checks *checks);
 /* ---- the object store ---- */
 
 struct sim_object;
+
+/* Causes of holds. Objects are lost of the topic's first partition. */
+void sim_check_note_clone(struct sim_checks *checks);
+void sim_check_note_lost_objects(struct sim_checks *checks, struct uuid topic_id);
 
 /* It is about to be deleted. */
 void sim_check_deletion(struct sim_checks *checks, const struct sim_object *object);

@@ -13,7 +13,7 @@ struct sim_object *check_find_object(const struct sim_checks *checks,
                                      enum remote_kind kind, struct metadata_object_id id)
 {
     struct remote_key key = remote_key(&(struct remote_object){*partition, kind, id});
-    return sim_bucket_find(checks->world->bucket, key.text);
+    return sim_bucket_find_kept(checks->world->bucket, key.text);
 }
 
 static bool read_manifest(const struct sim_checks *checks, const struct remote_object *name,
@@ -153,7 +153,8 @@ static const char *judge_deletion(struct sim_checks *checks, const struct sim_ob
     if (backup != NULL && backup_refers_to(checks, backup, &name)) {
         return "BackupStaysWhole: an object is deleted that the newest backup refers to";
     }
-    return NULL;
+    return check_is_deleted_early(checks, object) ? "DelayIsKept: a manifest is deleted early"
+                                                  : NULL;
 }
 
 void sim_check_deletion(struct sim_checks *checks, const struct sim_object *object)

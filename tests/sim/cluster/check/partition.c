@@ -400,6 +400,7 @@ static void each_replica(struct sim_checks *checks, struct sim_machine *m)
         }
         if (view.log != NULL) {
             check_lineage(checks, m, p, &view);
+            check_held_copies(checks, m, p, &view);
         }
     }
 }

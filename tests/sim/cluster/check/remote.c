@@ -109,7 +109,8 @@ static void check_segment(struct sim_checks *checks, struct check_partition *p,
     }
 }
 
-/* Only compaction replaces segments. That the others stay is checked when objects are deleted. */
+/* Compaction and repair replace segments. That the others stay is checked when objects are deleted.
+ */
 static void check_segments(struct sim_checks *checks, struct check_partition *p,
                            const struct check_listing *listing)
 {
@@ -117,7 +118,7 @@ static void check_segments(struct sim_checks *checks, struct check_partition *p,
     int64_t covered = remote->start_offset;
     for (size_t i = 0; i < listing->count; i++) {
         const struct remote_segment *segment = &listing->segments[i];
-        if (p->compacted || segment->end_offset > p->copied.end) {
+        if (p->compacted || p->tiering.loses_objects || segment->end_offset > p->copied.end) {
             check_segment(checks, p, listing, segment);
         }
         covered = segment->base_offset <= covered ? max_i64(covered, segment->end_offset) : covered;
@@ -201,6 +202,7 @@ void check_pointer(struct sim_checks *checks, const struct metadata_image *befor
         bad(checks, p, "PointerIsOfTheLeader: a former leader has changed it", old.end_offset);
     }
     check_offsets(checks, p, &old);
+    check_holds(checks, p, &old);
     if (check_list_segments(checks, pointer, &listing)) {
         check_segments(checks, p, &listing);
     } else {
@@ -309,11 +311,14 @@ void sim_check_note_remote_goals(struct sim_checks *checks)
 }
 
 /* What the settings ask for and is not done, or NULL. */
-static const char *remote_work(const struct check_partition *p)
+static const char *remote_work(const struct sim_checks *checks, const struct check_partition *p)
 {
     const struct metadata_remote *remote = &p->pointer.remote;
     if (p->standing == CHECK_ABANDONED) {
         return NULL; /* X-OPERATOR */
+    }
+    if (check_needs_repair(checks, p)) {
+        return "is not repaired";
     }
     int64_t goal = min_i64(p->tiering.goal, p->hangs_from); /* X-LOST-COORDINATOR */
     if (p->tiering.copies && max_i64(remote->end_offset, p->deleted_to) < goal) {
@@ -327,10 +332,10 @@ const char *sim_check_remote_goals(struct sim_checks *checks)
 {
     for (int i = 0; i < checks->partition_count; i++) {
         const struct check_partition *p = checks->partitions[i];
-        if (remote_work(p) != NULL) {
+        if (remote_work(checks, p) != NULL) {
             snprintf(checks->lack, sizeof checks->lack, "%.*s-%d %s",
                      SLICE_ARG(metadata_topic_by_id(checks->image, p->topic_id)->name), p->index,
-                     remote_work(p));
+                     remote_work(checks, p));
             return checks->lack;
         }
     }

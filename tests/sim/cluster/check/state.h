@@ -88,6 +88,11 @@ struct check_replica {
     bool established;  /* it has been a candidate since it was last assigned */
     int64_t high_watermark; /* as the leader of leader_epoch */
     int32_t leader_epoch;
+    struct check_held {
+        int64_t version; /* of its pointer; 0: it was not seen to lead during a hold */
+        int32_t leader_epoch;
+        int64_t start;
+    } held;
     int64_t role_until_us[CHECK_ROLES]; /* 0: it never had it; INT64_MAX: it has it now */
     int64_t followed_us;                /* when it was last seen not to lead */
 };
@@ -110,6 +115,7 @@ struct check_tiering {
     bool is_on;
     bool copies;
     bool discards;
+    bool loses_objects;
     bool may_discard;       /* `discards` has held at some time since the last pointer */
     int64_t goal;           /* to be copied in the end */
     int64_t ever_copied_to; /* the highest end of any remote part */
@@ -180,6 +186,7 @@ struct sim_checks {
 
     const struct sim_object *backup; /* the one that was read last */
     struct metadata_image *backup_image;
+    bool has_clone;
 
     struct check_txn_producer *txn_producers;
     int txn_producer_count;
@@ -189,6 +196,16 @@ struct sim_checks {
     int partition_count;
     struct list watched; /* of them, those whose records may go: checked after each event */
 };
+
+/* ---- holds.c ---- */
+
+/* The partition has a new pointer. */
+void check_holds(struct sim_checks *checks, const struct check_partition *p,
+                 const struct metadata_remote *old);
+void check_held_copies(struct sim_checks *checks, const struct sim_machine *m,
+                       struct check_partition *p, const struct broker_server_partition *view);
+bool check_is_deleted_early(const struct sim_checks *checks, const struct sim_object *object);
+bool check_needs_repair(const struct sim_checks *checks, const struct check_partition *p);
 
 /* ---- log.c ---- */
 
