@@ -343,7 +343,7 @@ def a_certificate_runs_out(cluster: Watched, watch: Prometheus) -> None:
 
 
 @scenario("CraftRemoteCopyBehind CraftRemoteObjectDamaged CraftStoreFailing CraftBackupOld "
-          "CraftRestoreBehind CraftStoreMissing", tiered)
+          "CraftRestoreBehind CraftStoreMissing CraftRemoteObjectsLost CraftArchiveHeld", tiered)
 def the_object_store_fails(cluster: Watched, watch: Prometheus) -> None:
     store = Path(DIR, "store")
     topic = tiers.new_topic(cluster, "tiered", replicas=1)
@@ -353,12 +353,14 @@ def the_object_store_fails(cluster: Watched, watch: Prometheus) -> None:
     with watch.raises("CraftRemoteCopyBehind"):
         producer.begin_transaction()
         producer.produce(topic, b"x")
-    with watch.raises("CraftRemoteObjectDamaged"), cluster.dial(1) as broker:
+    with watch.raises("CraftRemoteObjectDamaged", "CraftRemoteObjectsLost"), cluster.dial(1) as broker:
         for path in (store / key for key in tiers.keys(str(store))):
             if path.exists() and path.stat().st_size > 600_000:
                 path.write_bytes(b"?" * path.stat().st_size)
         broker.call("Fetch", 11, MaxWaitMs=1000, MinBytes=1, Topics=[
             {"Topic": topic, "Partitions": [{"PartitionMaxBytes": 1 << 20}]}])
+    with watch.raises("CraftArchiveHeld"):
+        (next(store.glob("*/backups")) / f"1-1000000-{0:016}.backup").touch()
     with watch.raises("CraftStoreFailing", "CraftBackupOld"):
         store.rename(Path(fresh_dir("gone"), "store"))
         producer.commit_transaction(30)

@@ -526,9 +526,13 @@ def metadata_that_were_set_back_delete_nothing() -> None:
     shutil.rmtree(log_dir)
     os.rename(log_dir + "-image", log_dir)
     cluster.start("controller-1")
-    wait_for(lambda: "that this cluster's log lacks" in cluster.log_text("controller-1"), 60,
+    wait_for(lambda: "deletions are held" in cluster.log_text("controller-1"), 60,
              "the controller finds the later backup")
-    assert tiers.keys(cluster.store) == before
+    cluster.stop("controller-1")
+    backups = len(tiers.keys(cluster.store, ".backup"))
+    cluster.start("controller-1")
+    wait_for(lambda: len(tiers.keys(cluster.store, ".backup")) >= backups + 2, 60, "two backups")
+    assert all(key in tiers.keys(cluster.store) for key in before if not key.endswith(".probe"))
 
 
 @case

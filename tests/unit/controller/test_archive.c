@@ -2,6 +2,8 @@
  * restores rests. The store is in memory, and a test acts between any two requests. */
 #include "base/mem.h"
 #include "controller/archive/archive.h"
+#include "controller/archive/private.h"
+#include "controller/decide/archive.h"
 #include "controller/decide/restore.h"
 #include "controller/liveness/clocks.h"
 #include "net/net.h"
@@ -445,7 +447,158 @@ START_TEST(a_log_that_was_set_back_keeps_the_later_backup_and_confirms_nothing)
 }
 END_TEST
 
+/* ---- holds and the delay ---- */
+
+enum { DAY_MS = 24 * 3600 * 1000 };
+
+static void fail_over(struct cluster *c)
+{
+    controller_archive_stop(c->archive);
+    controller_archive_start(c->archive);
+}
+
+static void run_rounds(struct cluster *c, int count)
+{
+    for (int i = 0; i < count; i++) {
+        int64_t began_ms = c->archive->began_ms;
+        RUN_UNTIL(c, c->archive->began_ms > began_ms && !c->archive->backing_up);
+    }
+}
+
+static void init_with_holds(struct cluster *c, struct bucket *bucket)
+{
+    cluster_init(c, bucket, OLD_ARCHIVE);
+    write_record(
+        c, (struct metadata_record){METADATA_RECORD_FEATURE_LEVEL,
+                                    .feature_level = {slice_str(METADATA_REMOTE_FEATURE), 2}});
+    add_topic(c);
+    settle(c);
+}
+
+static void release(struct cluster *c)
+{
+    const struct wire_repair_archive_request request = {.action = WIRE_REPAIR_RELEASE};
+    struct decide_repair found = {0};
+    struct decision decision = {.arena = &c->arena};
+    c->has_ended = false;
+    controller_archive_prepare_repair(
+        c->archive, (struct controller_archive_call){&c->arena, on_prepared, c}, &request, &found);
+    RUN_UNTIL(c, c->has_ended);
+    struct decide_input in = {.image = controller_latest(c->log.controller), .arena = &c->arena};
+    decide_archive_repair(&in, &request, &found, &decision);
+    ck_assert(c->result == ERR_NONE && decision.count == 1);
+    write_record(c, decision.records[0]);
+}
+
+/* A clone's, at an offset that this log has; a lost one, also from far beyond this log. */
+START_TEST(a_strangers_backup_holds_all_deletions_until_a_release)
+{
+    const int64_t ahead[] = {0, 1, 1000000};
+    for (size_t i = 0; i < ARRAY_LEN(ahead); i++) {
+        struct bucket bucket = {0};
+        struct cluster c;
+        init_with_holds(&c, &bucket);
+        fail_over(&c);
+        struct metadata_archive before = *archive_of(&c);
+        struct remote_key stranger = remote_archive_key(
+            &(struct remote_archive_object){OLD_ARCHIVE, REMOTE_BACKUP, 1, before.own.to + ahead[i],
+                                            i == 0 ? 7 : (uint64_t)before.own.mark << 32});
+        put(&bucket, stranger.text, slice_str(""));
+        write_record(
+            &c, (struct metadata_record){METADATA_RECORD_REMOVE_TOPIC, .remove_topic = {TOPIC}});
+        run_rounds(&c, 3);
+        fail_over(&c);
+        run_rounds(&c, 3);
+        ck_assert_int_eq(archive_of(&c)->hold, METADATA_HOLD_STRANGER);
+        ck_assert_int_eq(archive_of(&c)->backup_offset, before.backup_offset);
+        ck_assert_uint_ge(count_keys(&bucket, ".backup"), 7);
+        ck_assert_ptr_nonnull(
+            metadata_deleted_topic(controller_committed(c.log.controller), TOPIC));
+        release(&c);
+        RUN_UNTIL(&c, count_keys(&bucket, ".segment") + count_keys(&bucket, stranger.text) == 0);
+        ck_assert_int_eq(archive_of(&c)->hold, METADATA_HOLD_NONE);
+        cluster_fini(&c);
+    }
+}
+END_TEST
+
+START_TEST(an_emptied_store_is_held_and_claimed_only_by_a_release)
+{
+    struct bucket bucket = {0};
+    struct cluster c;
+    init_with_holds(&c, &bucket);
+    while (bucket.count > 0) {
+        erase(&bucket, 0);
+    }
+    run_rounds(&c, 2);
+    ck_assert_int_eq(archive_of(&c)->hold, METADATA_HOLD_NO_CLAIM);
+    ck_assert_uint_eq(count_keys(&bucket, ".claim"), 0);
+    release(&c);
+    settle(&c);
+    cluster_fini(&c);
+}
+END_TEST
+
+START_TEST(backups_stay_for_the_delay_and_then_the_one_of_its_beginning)
+{
+    struct bucket bucket = {0};
+    struct cluster c;
+    init_with_holds(&c, &bucket);
+    c.archive->delay_ms = DAY_MS;
+    fail_over(&c);
+    int64_t confirmed = archive_of(&c)->backup_offset;
+    int uploads = c.uploads;
+    run_rounds(&c, 3);
+    set_pointer(&c, 2);
+    run_rounds(&c, 3);
+    ck_assert_uint_eq(count_keys(&bucket, ".backup"), 2 + c.uploads - uploads);
+    ck_assert_int_eq(archive_of(&c)->backup_offset, confirmed);
+
+    fail_over(&c);
+    struct metadata_archive later = *archive_of(&c);
+    ck_assert_int_gt(later.aging.ms, 0);
+    later.aging.ms = DAY_MS;
+    write_record(&c, (struct metadata_record){METADATA_RECORD_ARCHIVE, .archive = later});
+    RUN_UNTIL(&c, archive_of(&c)->backup_offset == later.aging.offset);
+    /* Gone are the first two, and the first of the two with the metadata of that offset. */
+    ck_assert_uint_eq(count_keys(&bucket, ".backup"), c.uploads - uploads - 1);
+    cluster_fini(&c);
+}
+END_TEST
+
+/* The offsets are the times at which they begin to wait. */
+START_TEST(failovers_never_shorten_the_delay_and_at_most_double_it)
+{
+    enum { ROUND_MS = 60000 };
+    const int64_t failover_rounds[] = {1, 500, 1500, INT32_MAX};
+    for (size_t i = 0; i < ARRAY_LEN(failover_rounds); i++) {
+        struct archive_delay delay;
+        int64_t most_ms = failover_rounds[i] == INT32_MAX ? DAY_MS + DAY_MS / 60 : 2 * DAY_MS;
+        int64_t due = 0;
+        int64_t clock_ms = 0;
+        bool is_right = true;
+        archive_delay_init(&delay, DAY_MS, (struct metadata_aging){0}, clock_ms);
+        for (int64_t round = 1; round < 10000; round++) {
+            int64_t now = round * ROUND_MS;
+            clock_ms += ROUND_MS;
+            struct metadata_aging recorded = archive_delay_advance(&delay, now, clock_ms);
+            due = max_i64(due, delay.due_offset);
+            is_right &= (due == 0 || now - due >= DAY_MS) && now - due <= most_ms;
+            if (round % failover_rounds[i] == 0) {
+                clock_ms += DAY_MS; /* of another machine */
+                archive_delay_init(&delay, DAY_MS, recorded, clock_ms);
+            }
+        }
+        ck_assert_msg(is_right, "row %zu", i);
+    }
+}
+END_TEST
+
 UNIT_MAIN("archive", a_log_that_was_set_back_keeps_the_later_backup_and_confirms_nothing,
+          a_strangers_backup_holds_all_deletions_until_a_release,
+          an_emptied_store_is_held_and_claimed_only_by_a_release,
+          backups_stay_for_the_delay_and_then_the_one_of_its_beginning,
+          failovers_never_shorten_the_delay_and_at_most_double_it,
           a_claim_during_an_upload_confirms_nothing, backup_offset_is_that_of_the_older_backup,
           a_purge_waits_for_a_backup_without_the_topic,
           a_restore_takes_the_backup_that_is_newest_after_its_claim,
