@@ -37,14 +37,14 @@ def doctor_fails_for(cluster: Cluster, target: str) -> bool:
 
 def drop_local_copies(cluster: Cluster, topic: str) -> None:
     """Brokers apply retention with the new setting."""
-    at(cluster, "config", "set", "--topic", topic, "local.retention.ms=1")
+    at(cluster, "config", "set", "topic", topic, "local.retention.ms=1")
 
 
 @case
 def lost_objects_are_repaired_or_given_up(cluster: Cluster) -> None:
     at(cluster, "topic", "create", "t", "--assignment", "1:2", "--config",
        "remote.storage.enable=true")
-    at(cluster, "config", "set", "--broker", "1", "log.local.retention.ms=1")
+    at(cluster, "config", "set", "broker", "1", "log.local.retention.ms=1")
     segments = [append(cluster, "t", offset) for offset in range(3)]
     tiers.wait_until_local_start(cluster, "t", 0, 3)
     assert rows(cluster, "verify", "--read", status=0) == []
