@@ -274,17 +274,11 @@ def the_sweep_deletes_only_what_is_certainly_garbage(cluster: Cluster) -> None:
     late, *others = (f"{folder}/{name}" for name in (
         "1-0-00000000000000aa.segment", "1-99-00000000000000bb.segment",
         "2-0-00000000000000cc.segment", "notes.txt", "1-0-AA.segment"))
-    os.rename(manifest, STORE + "-manifest")  # broker 2 has not downloaded it
+    os.unlink(manifest)  # it is rebuilt from the footers
     p.lead_from(2)
     for path in late, *others:
         open(path, "w").close()
-    before = p.objects()
-    wait_for(lambda: p.metric("deleteerrors_total") > 1, PATIENCE_S, "sweeps without a manifest")
-    with open(manifest, "wb") as file:
-        file.write(b"damaged" * 20)
-    p.wait_for_checks()
-    assert p.objects() == sorted([*before, manifest])
-    os.replace(STORE + "-manifest", manifest)
+    wait_for(lambda: not os.path.exists(late), PATIENCE_S, "a sweep after the repair")
     p.wait_until_swept(*others)
     assert p.call("DescribeBrokerStats", 0)["ForeignKeys"] == 2
     assert "foreign object in the archive" in cluster.log_text("broker-2")

@@ -292,7 +292,7 @@ START_TEST(a_claim_during_an_upload_confirms_nothing)
     claim(&bucket, 2);
     RUN_UNTIL(&c, archive_of(&c)->superseded);
     ck_assert_int_eq(archive_of(&c)->backup_offset, confirmed);
-    ck_assert_uint_eq(count_keys(&bucket, ".backup"), 3);
+    ck_assert_uint_eq(count_keys(&bucket, ".backup"), 2);
     cluster_fini(&c);
 }
 END_TEST

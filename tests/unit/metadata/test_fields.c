@@ -274,7 +274,7 @@ static const struct {
     {METADATA_RECORD_DELETED_TOPIC, ""},
     {METADATA_RECORD_REMOTE_POINTER,
      TOPIC " partitionId=0 version=1 manifestGeneration=2 "
-           "startOffset=3 endOffset=9 endEpoch=4 cleanedOffset=5 bytes=6 segments=7"},
+           "startOffset=3 endOffset=9 endEpoch=4 cleanedOffset=5 bytes=6 segments=7 repairs=8"},
 };
 
 enum { BROKER_ROW = 2, TOPIC_ROW = 3, PARTITION_ROW = 4 };

@@ -53,7 +53,7 @@ static struct remote_segment *cover(struct world *w, int64_t from, int64_t to, s
 static bool apply(struct world *w, const struct remote_segment *segments, size_t count)
 {
     struct remote_manifest opened[3];
-    struct remote_edit edit = {w->start, segments, count, opened, new_id, w};
+    struct remote_edit edit = {w->start, segments, count, false, opened, new_id, w};
     size_t opens = 0;
     for (size_t i = 0; i < w->manifest.page_count; i++) {
         if (remote_edit_opens(&edit, &w->manifest.pages[i])) {

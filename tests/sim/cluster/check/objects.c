@@ -198,6 +198,39 @@ static bool is_deleted_in_the_future(const struct sim_checks *checks, struct uui
     return topic != NULL && active != NULL && topic->record.deleted_ms > net_wall_ms(active->loop);
 }
 
+/* A purged topic stays noted while foreign objects keep its prefix in the listings. */
+static bool notes_a_listed_topic(const struct sim_checks *checks, const struct sim_object *note)
+{
+    const struct sim_bucket *bucket = checks->world->bucket;
+    struct arena arena = {0};
+    struct remote_ids ids;
+    struct remote_object name;
+    bool is_note = remote_note_decode(note->bytes, &arena, &ids) == ERR_NONE;
+    bool found = false;
+    for (const struct sim_object *o = sim_bucket_after(bucket, ""); is_note && !found && o != NULL;
+         o = sim_bucket_after(bucket, o->key)) {
+        found = o->foreign && remote_key_parse(o->key, &name) &&
+                remote_note_has(ids, name.partition.topic_id.lo);
+    }
+    arena_fini(&arena);
+    return found;
+}
+
+static bool is_needed_note(const struct sim_checks *checks, const struct sim_object *object)
+{
+    struct uuid archive = metadata_archive(checks->image)->id;
+    for (int i = 0; i < checks->partition_count; i++) {
+        const struct check_partition *p = checks->partitions[i];
+        struct remote_key prefix = remote_partition_notes_prefix(
+            &(struct remote_partition){archive, p->topic_id, p->index});
+        if (strncmp(object->key, prefix.text, strlen(prefix.text)) == 0) {
+            return p->is_deleted ? is_deleted_in_the_future(checks, p->topic_id)
+                                 : p->standing == CHECK_ABANDONED;
+        }
+    }
+    return notes_a_listed_topic(checks, object);
+}
+
 /* Nobody sweeps for a partition that waits for an operator (X-OPERATOR). */
 static bool is_orphan(struct sim_checks *checks, const struct sim_object *object)
 {
@@ -212,7 +245,7 @@ static bool is_orphan(struct sim_checks *checks, const struct sim_object *object
                backups > BACKUPS_KEPT;
     }
     if (!remote_key_parse(object->key, &name)) {
-        return true;
+        return !is_needed_note(checks, object);
     }
     struct remote_partition *p = &name.partition;
     if (metadata_topic_by_id(checks->image, p->topic_id) == NULL) {

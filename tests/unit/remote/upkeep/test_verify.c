@@ -1,4 +1,6 @@
 /* The verifier, the lists that it rebuilds, and notes of garbage, on a store in memory. */
+#include <stdio.h>
+
 #include "base/map.h"
 #include "metadata/settings/settings.h"
 #include "net/net.h"
@@ -6,7 +8,7 @@
 #include "proto/kafka/batch.h"
 #include "remote/upkeep/notes.h"
 #include "remote/upkeep/rewrite.h"
-#include "tests/lib/unit.h"
+#include "tests/unit/unit.h"
 
 enum { EPOCH = 3, WIDTH = 10, SEGMENTS_MAX = 300, VALUE_BYTES = 20 };
 
@@ -69,7 +71,9 @@ static void serve(struct objects_attempt *attempt)
     }
     for (const struct remote_upload *o;
          r->verb == OBJECTS_LIST && (o = map_next(&w.objects, &at)) != NULL;) {
-        objects_add_entry(&attempt->outcome, slice_str(o->key.text), o->body.len);
+        if (strncmp(o->key.text, r->key, strlen(r->key)) == 0) {
+            objects_add_entry(&attempt->outcome, slice_str(o->key.text), o->body.len);
+        }
     }
     w.attempt = NULL;
     objects_attempt_done(attempt);
