@@ -5,6 +5,7 @@
 #include "controller/batches.h"
 #include "controller/decide/elect.h"
 #include "migrate/credentials.h"
+#include "migrate/rolling/progress.h"
 #include "migrate/session.h"
 
 enum {
@@ -373,8 +374,8 @@ int32_t controller_rolling_reserve(struct controller_rolling *r, int32_t broker_
     if (wanted == NULL || wanted->fenced) {
         return broker_id;
     }
-    if (holder == NULL || holder == wanted || holder->epoch != r->reserved_epoch ||
-        now_ms >= r->reserved_until_ms) {
+    if (holder == NULL || holder == wanted || now_ms >= r->reserved_until_ms ||
+        (holder->epoch != r->reserved_epoch && migrate_progress_is_in_sync(image, holder))) {
         r->reserved_id = broker_id;
         r->reserved_epoch = wanted->epoch;
         r->reserved_until_ms = now_ms + RESERVATION_MS;

@@ -62,11 +62,13 @@ struct migrate_next migrate_mixed_next(const struct migrate_mixed *cluster)
     if (away != NULL) {
         return (struct migrate_next){MIGRATE_START, away};
     }
-    if (cluster->under_replicated > 0 || cluster->without_leader > 0 || cluster->obstacle != NULL) {
-        return (struct migrate_next){MIGRATE_WAIT, NULL};
-    }
     if (old != NULL && (!old->is_controller || unknown == NULL)) {
-        return (struct migrate_next){MIGRATE_MOVE, old};
+        return cluster->obstacle == NULL ? (struct migrate_next){MIGRATE_MOVE, old}
+                                         : (struct migrate_next){MIGRATE_WAIT, NULL};
+    }
+    /* The way back stays until the last node that moved has caught up. */
+    if (cluster->under_replicated > 0 || cluster->without_leader > 0) {
+        return (struct migrate_next){MIGRATE_WAIT, NULL};
     }
     if (unknown != NULL) {
         return (struct migrate_next){MIGRATE_ASK, unknown};

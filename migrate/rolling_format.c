@@ -34,6 +34,27 @@ static struct metadata_image *first_image(struct slice cluster_id,
     return metadata_delta_finish(delta);
 }
 
+/* With other ids, empty controllers would form a second quorum beside the one of the claim. */
+static enum err check_voters(const struct settings *settings, struct migrate_tree *tree,
+                             struct buf *why)
+{
+    struct metadata_ids known = migrate_claim_read(tree, &tree->arena).controllers;
+    struct metadata_quorum_address *voters;
+    int count;
+    size_t shared = 0;
+    TRY(metadata_quorum_read(settings, &tree->arena, &voters, &count, why));
+    for (int i = 0; i < count; i++) {
+        shared += metadata_ids_contain(known, voters[i].id);
+    }
+    if (shared < known.count) {
+        buf_put_str(
+            why, "other controllers follow this ZooKeeper already: check controller.quorum.voters. "
+                 "To begin again, take all brokers back and run `craft migrate abandon`");
+        return ERR_CONFIG;
+    }
+    return ERR_NONE;
+}
+
 static enum err format(struct daemon_format_options options, struct migrate_tree *tree,
                        struct buf *why)
 {
@@ -62,6 +83,7 @@ static enum err format(struct daemon_format_options options, struct migrate_tree
                    id);
         return ERR_CONFIG;
     }
+    TRY(check_voters(options.settings, tree, why));
     TRY(migrate_levels_read(options.settings, &levels, why));
     struct metadata_image *image = first_image(options.cluster_id, &levels);
     enum err e = migrate_copy(options, image, why);

@@ -44,6 +44,7 @@ install: manual ## install programs, manual, completions and units below PREFIX 
 	@for unit in $(UNITS); do \
 	    sed 's|@BINDIR@|$(BINDIR)|' packaging/$$unit > $(DESTDIR)$(UNITDIR)/$$unit; done
 	@install -m 644 packaging/*.properties packaging/monitoring/* $(DESTDIR)$(EXAMPLES)
+	@install -D -m 644 -t $(DESTDIR)$(EXAMPLES)/migrate packaging/migrate/*
 	@install -m 644 README.md SECURITY.md $(DESTDIR)$(DOCDIR)
 	@install -m 644 docs/*.md $(DESTDIR)$(DOCDIR)/docs
 	@install -D -m 644 -t $(DESTDIR)$(DOCDIR)/docs/images docs/images/*

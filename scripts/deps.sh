@@ -26,7 +26,7 @@ build=(gcc binutils python3 protobuf-c-compiler "${libraries[@]}")
 unit=(check libsubunit-dev librdkafka-dev)
 # The clients of end-to-end tests, the codecs of kafka-python, and ZooKeeper.
 clients=(kcat python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard
-         openssl procps python3-kazoo libzookeeper-java)
+         openssl procps python3-kazoo python3-yaml libzookeeper-java)
 # clang with its runtime: the fuzzer. A Kerberos KDC. Small disks that fill up.
 # The last release, which the test of upgrades builds, links ZooKeeper's C client.
 test=("${unit[@]}" "${clients[@]}" libzookeeper-mt-dev clang libclang-rt-14-dev patch mold krb5-kdc

@@ -98,8 +98,6 @@ static void put_rolling(struct buf *out, const struct metadata_image *image)
     }
     buf_printf(out, ",\"rolling\":{\"brokers\":%" PRId32 ",\"replaced\":%d,\"next\":%" PRId32,
                progress.brokers_count, replaced, progress.next_broker_id);
-    put_text(out, "obstacle",
-             slice_str(migrate_progress_obstacle(&progress, progress.next_broker_id, &arena)));
     buf_put_str(out, "}");
     arena_fini(&arena);
 }

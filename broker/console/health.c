@@ -3,12 +3,15 @@
  *     {"complete": true, "findings": [{"check": …, "severity": "error" or "warning", "target": …,
  *                                      "finding": …, "advice": …, "nodes": […]}, …]}
  *
- * `complete` is false if a check could not run. */
+ * `complete` is false if a check could not run. While a rolling migration has a broker to replace,
+ * there is also "next": {"broker": …, "mayStop": true or false, "reason": …}. */
 #include "broker/health/health.h"
 
 #include "base/mem.h"
 #include "broker/console/private.h"
 #include "metadata/record/quote.h"
+#include "metadata/way_back.h"
+#include "migrate/rolling/progress.h"
 
 enum { WAITING_MAX = 256 };
 
@@ -116,6 +119,20 @@ static void put_finding(const struct health_finding *f, struct buf *out)
     buf_put_str(out, "]}");
 }
 
+static void put_next_broker(const struct metadata_image *image, const struct health_facts *facts,
+                            struct arena *arena, struct buf *out)
+{
+    struct wire_migrate_response progress = {.problems_count = 0};
+    migrate_progress(image, arena, &progress);
+    if (progress.next_broker_id >= 0) {
+        struct health_stop stop = health_may_stop(facts, progress.next_broker_id, arena);
+        buf_printf(out, ",\"next\":{\"broker\":%" PRId32 ",\"mayStop\":%s,\"reason\":",
+                   progress.next_broker_id, health_stop_is_allowed(stop, true) ? "true" : "false");
+        metadata_quote(out, slice_str(stop.reason));
+        buf_put_str(out, "}");
+    }
+}
+
 static void respond(const struct question *q, const struct viewer *viewer,
                     const struct health_facts *all)
 {
@@ -140,7 +157,13 @@ static void respond(const struct question *q, const struct viewer *viewer,
             }
         }
     }
-    buf_put_str(&out, "]}\n");
+    buf_put_str(&out, "]");
+    const struct metadata_image *image = q->console->broker->image;
+    if (metadata_is_rolling(image) &&
+        viewer_may(viewer, WIRE_API_DESCRIBE_QUORUM, NULL, SLICE_NULL)) {
+        put_next_broker(image, &facts, &arena, &out);
+    }
+    buf_put_str(&out, "}\n");
     net_http_reply(q->req, NET_HTTP_OK, CONSOLE_JSON, buf_slice(&out));
     buf_fini(&out);
     arena_fini(&arena);

@@ -26,7 +26,7 @@
     X(feature_downgrade) X(upgrade_plan) X(metadata_show) X(metadata_diff) X(metadata_why) \
     X(metadata_export) X(metadata_import) X(migrate_plan) X(migrate_rehearse) \
     X(migrate_replace) X(migrate_revert) X(migrate_take_over) X(migrate_abandon) \
-    X(migrate_run) X(migrate_copy) X(migrate_verify) \
+    X(migrate_may_stop) X(migrate_run) X(migrate_copy) X(migrate_verify) \
     X(migrate_status) X(migrate_rollback) X(migrate_finalize) X(log_dump) X(log_replay) \
     X(log_scrub) \
     X(secure_init) X(user_add) X(user_remove) X(user_list) X(token_create) X(token_renew) \

@@ -27,7 +27,8 @@ static const char *reserve(struct order *o)
     const char *obstacle = migrate_progress_obstacle(o->progress, id, o->arena);
     if (obstacle == NULL && o->stage == METADATA_STAGE_TAKEN_OVER) {
         const struct wire_migrate_response_brokers *own = migrate_progress_of(o->progress, id);
-        if (own != NULL && own->is_up) { /* it goes back, so the cluster must be able to */
+        if (id < 0 ||
+            (own != NULL && own->is_up)) { /* it goes back, so the cluster must be able to */
             migrate_bridge_check_hand_back(o->bridge, o->step);
             obstacle = o->step->obstacle;
         }

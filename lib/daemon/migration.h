@@ -31,7 +31,8 @@ enum daemon_migrate_action {
     /* Of a rolling migration (migrate/rolling/bridge.h), for the active controller. */
     DAEMON_MIGRATE_PROGRESS = 16, /* responds with what is known, even without ZooKeeper */
     DAEMON_MIGRATE_SYNC = 17,     /* responds when the log has caught up with ZooKeeper */
-    DAEMON_MIGRATE_RESERVE = 18,  /* that broker may be stopped now, and no other */
+    DAEMON_MIGRATE_RESERVE =
+        18, /* the next restart is that broker's; −1 only checks the way back */
     DAEMON_MIGRATE_TAKE_OVER = 19,
     DAEMON_MIGRATE_HAND_BACK = 20,
 };

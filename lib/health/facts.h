@@ -83,6 +83,7 @@ struct health_facts {
     enum err archive_error; /* none, too, if the cluster has no tiered storage */
 
     /* A survey leaves these to its caller. */
+    int64_t expected_partitions; /* by another source, since Apache Kafka does not count them */
     struct health_group *groups;
     size_t group_count;
     bool has_searched_transactions; /* else the brokers' own counts are used */

@@ -4,7 +4,8 @@
 const char *health_hidden_partitions(const struct health_facts *facts)
 {
     const struct wire_describe_broker_stats_response *stats = facts->source->stats;
-    return stats != NULL && stats->partition_count > (int64_t)facts->partition_count
+    int64_t expected = stats != NULL ? stats->partition_count : facts->expected_partitions;
+    return expected > (int64_t)facts->partition_count
                ? "some partitions are not visible; this needs DESCRIBE on all topics"
                : NULL;
 }

@@ -47,8 +47,12 @@ static struct health_stop judge_voter(const struct health_facts *facts,
 static bool works(const struct health_facts *facts, const struct health_blame *blame, int32_t id)
 {
     const struct health_broker *broker = health_find_broker(facts, id);
-    if (broker == NULL || broker->is_fenced || !health_broker_responds(facts, broker) ||
-        broker->quorum_error != ERR_NONE) {
+    if (broker == NULL || broker->is_fenced || !health_broker_responds(facts, broker)) {
+        return false;
+    }
+    /* Apache Kafka on ZooKeeper lacks DescribeQuorum. */
+    bool is_on_zookeeper = broker->stats == NULL && broker->quorum_error == ERR_UNSUPPORTED_VERSION;
+    if (broker->quorum_error != ERR_NONE && !is_on_zookeeper) {
         return false;
     }
     if (broker->stats == NULL ? broker->stats_error != ERR_UNSUPPORTED_VERSION

@@ -16,10 +16,15 @@ static BROKER describe(const struct metadata_image *image, const struct metadata
         bool is_in_sync = metadata_ids_contain(metadata_isr(p), broker->id);
         out.replicas++;
         out.out_of_sync += !is_in_sync || p->leader == METADATA_NO_LEADER;
-        out.needed_by += is_in_sync && p->isr_count < p->replica_count;
-        out.only_copies += p->replica_count == 1;
     }
     return out;
+}
+
+bool migrate_progress_is_in_sync(const struct metadata_image *image,
+                                 const struct metadata_broker *broker)
+{
+    BROKER seen = describe(image, broker);
+    return seen.is_up && seen.out_of_sync == 0;
 }
 
 /* One that is down comes first, and Kafka's controller last, which spares its failovers. */
@@ -62,20 +67,22 @@ const char *migrate_progress_obstacle(const struct wire_migrate_response *progre
                                       int32_t broker_id, struct arena *arena)
 {
     const BROKER *own = migrate_progress_of(progress, broker_id);
-    if (own == NULL || !own->is_up) {
+    const BROKER *down = NULL;
+    if (own == NULL || !own->is_up || !own->is_kafka) {
         return NULL;
     }
-    if (own->is_kafka && progress->problems_count > 0) {
+    if (progress->problems_count > 0) {
         return arena_str(arena, progress->problems[0]);
     }
     for (int32_t i = 0; i < progress->brokers_count; i++) {
         const BROKER *other = &progress->brokers[i];
-        if (!other->is_up && other->replicas > 0) {
-            return arena_printf(arena, "broker %" PRId32 " is down", other->broker_id);
+        if (other != own && other->is_kafka && other->is_up) {
+            return NULL;
         }
+        down = other != own && other->is_kafka ? other : down;
     }
-    return own->needed_by == 0
+    return down == NULL
                ? NULL
-               : arena_printf(arena, "%" PRId32 " of its partitions are under-replicated",
-                              own->needed_by);
+               : arena_printf(arena, "broker %" PRId32 " is down, so nobody would elect leaders",
+                              down->broker_id);
 }

@@ -1,4 +1,4 @@
-/* How far a rolling migration is, which broker is next, and whether it can be stopped now. */
+/* How far a rolling migration is, and which broker is next. */
 #ifndef MIGRATE_ROLLING_PROGRESS_H
 #define MIGRATE_ROLLING_PROGRESS_H
 
@@ -13,7 +13,12 @@ void migrate_progress(const struct metadata_image *image, struct arena *arena,
 const struct wire_migrate_response_brokers *
 migrate_progress_of(const struct wire_migrate_response *progress, int32_t broker_id);
 
-/* Why that broker should not be stopped now, or NULL. */
+/* It serves, and is in all its ISRs. */
+bool migrate_progress_is_in_sync(const struct metadata_image *image,
+                                 const struct metadata_broker *broker);
+
+/* Why the migration still needs Apache Kafka on that broker, or NULL. Whether its partitions can do
+ * without it is for health_may_stop() to say. */
 const char *migrate_progress_obstacle(const struct wire_migrate_response *progress,
                                       int32_t broker_id, struct arena *arena);
 

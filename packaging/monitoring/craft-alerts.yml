@@ -279,6 +279,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}, listener {{ $labels.listener }}: a certificate ({{ $labels.certificate }}) has {{ $value | humanizeDuration }} left"
           action: "its log names the subject; replace the keystore or truststore, which needs no restart"
+      - alert: CraftMigrationHasProblems
+        expr: max(craft_migration_problems) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "the migration off ZooKeeper has {{ $value }} problems; craft's brokers may miss elections"
+          action: "craft migrate status lists them"
       - alert: CraftHealthError
         expr: max by (check, target) (craft_health_finding{severity="error", problem=~"|disk_full"}) > 0
         for: 2m

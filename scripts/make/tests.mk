@@ -66,6 +66,8 @@ e2e-migrate: ## clusters of Apache Kafka move to craft and back (needs Java, Mav
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all
 	@tests/clients/kafka_rolling.py $(RELEASE)
+	@tests/clients/rolling_mistakes.py
+	@tests/clients/rolling_containers.py
 	@tests/clients/kafka_migrate.py $(RELEASE)
 	@tests/clients/migrate_faults.py
 	@tests/clients/migrate_by_hand.py

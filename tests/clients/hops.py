@@ -4,7 +4,7 @@ to KRaft, then node by node.
 
     tests/clients/hops.py
 
-The steps and commands are those of docs/migrate.md, "With no stop", and of docs/migrate-kafka.md.
+The steps and commands are those of Kafka's own manual, and of docs/migrate-kafka.md.
 An idempotent producer with acks=all and a group go on all the time; every acknowledged record is
 counted in the end, and the longest pauses of both are printed. After each step every process is
 killed (stages.py). What had been there before is compared after each hop (past.py). The jars come
@@ -30,6 +30,7 @@ from migration import Page  # isort: skip
 from zookeeper import ZooKeeper  # isort: skip
 
 RELEASE = "3.9.1"
+PLAN = "craft migrate plan --online --broker $SERVER"
 TAKEN_OVER = "Completed migration of metadata from ZooKeeper to KRaft"
 
 
@@ -56,20 +57,19 @@ class Hopping(OnZooKeeper):
 
 
 def start_controllers(cluster: Hopping, page: Page) -> None:
-    """Step 2."""
     about = json.loads(page.shell("craft migrate plan --broker $SERVER --format json", 0))
     page.environment["ID"] = about["cluster"]
     for node in cluster.controllers:
         node.write_properties(zookeeper_connect=cluster.connect,
                               zookeeper_metadata_migration_enable="true")
         page.environment["CONTROLLER"] = node.properties
-        page.run_block("kafka-storage.sh format")
+        page.shell("kafka-storage.sh format --cluster-id=$ID -c $CONTROLLER", 0)
         node.start()
 
 
 def join_controllers(cluster: Hopping, page: Page, stages: Stages) -> None:
-    """Step 3: the settings are those that the plan names."""
-    said = page.run_block("craft migrate plan --online")
+    """The settings are those that the plan names."""
+    said = page.shell(PLAN, 0)
     for node in cluster.brokers:
         added = {"zookeeper.metadata.migration.enable": "true",
                  "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
@@ -81,11 +81,10 @@ def join_controllers(cluster: Hopping, page: Page, stages: Stages) -> None:
         stages.move(f"{node.name} joins the controllers", lambda: cluster.replace(node, APACHE))
     wait_for(lambda: any(TAKEN_OVER in node.log(since_start=False)
                          for node in cluster.controllers), 120, "the controllers to take over")
-    assert "have taken over" in page.run_block("craft migrate plan --online")
+    assert "have taken over" in page.shell(PLAN, 0)
 
 
 def leave_zookeeper(cluster: Hopping, stages: Stages) -> None:
-    """Steps 4 and 5."""
     for nodes in cluster.brokers, cluster.controllers:
         for node in nodes:
             node.write_properties()

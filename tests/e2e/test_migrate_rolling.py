@@ -18,7 +18,8 @@ from typing import Any
 
 from batches import batch
 from cli_lib import FAILED, craft
-from lib import DIR, ROOT, Skip, case, enter_own_network, main, unique, wait_for
+from lib import (BIN, DIR, ROOT, Skip, case, enter_own_network, http_get, main, metric, unique,
+                 wait_for)
 from ports import free_port
 from wire import Connection
 from zookeeper import ZooKeeper, read_all
@@ -65,7 +66,7 @@ class Scene:
             client.ensure_path(path)
         self.put("/cluster/id", version="1", id=self.broker.cluster_id)
         self.put("/brokers/ids/2", version=4, endpoints=[f"PLAINTEXT://127.0.0.1:{free_port()}"])
-        self.put("/controller", brokerid=2)
+        client.create("/controller", b'{"version":1,"brokerid":2}', ephemeral=True)
 
     def put(self, path: str, **fields: Any) -> None:
         self.client.create(path, json.dumps({"version": 1, **fields}).encode(), makepath=True)
@@ -259,6 +260,80 @@ def a_log_without_an_id_is_not_given_to_a_namesake() -> None:
         other.stop()
 
 
+def check_first_start(scene: Scene) -> None:
+    """In a container, on a volume that Apache Kafka has left with a very old record."""
+    broker = scene.broker
+    variables = {f"KAFKA_{name.upper().replace('.', '_')}": str(value)
+                 for name, value in broker.settings.items() if name != "controller.listener.names"}
+    broker.command = ["env", *map("=".join, variables.items()), f"{BIN}/craft", "run"]
+    assert "log directories are empty" in broker.refuses()
+    assert "needs zookeeper.connect" in broker.refuses("KAFKA_CONTROLLER_QUORUM_VOTERS=")
+    assert "no limit" in broker.refuses("KAFKA_QUOTA_PRODUCER_DEFAULT=1")
+    assert "other controllers follow" in broker.refuses(
+        "KAFKA_PROCESS_ROLES=controller", f"KAFKA_CONTROLLER_QUORUM_VOTERS=1@{broker.address}")
+    os.makedirs(f"{broker.path}/old-0")
+    meta, log = Path(broker.path, "meta.properties"), Path(broker.path, f"old-0/{0:020}.log")
+    meta.write_text("version=0\nbroker.id=1\n")
+    log.write_bytes(batch([1000]))
+    assert "craft would delete" in broker.refuses() and "version=0" in meta.read_text()
+    broker.launch("KAFKA_LOG_RETENTION_MS=-1")
+    broker.wait_for_line("unfenced")
+    assert "version=1" in meta.read_text()
+
+
+def check_next_broker(scene: Scene) -> None:
+    def in_console() -> Any:
+        return json.loads(http_get(scene.broker, "/console/health")[1]).get("next")
+    verdict = in_console()
+    assert verdict == {"broker": 2, "mayStop": True, "reason": ""}, verdict
+    assert "broker 2, which is safe now" in craft("migrate", "status", *scene.words)[0]
+    scene.put("/brokers/topics/thin", partitions={0: [2, 1]})
+    scene.client.create(STATE.format("thin", 0), state(2, 0, [2]), makepath=True)
+    wait_for(lambda: scene.leader("thin") == 2, 30, "the topic")
+    verdict = in_console()
+    assert not verdict["mayStop"] and "min.insync.replicas" in verdict["reason"], verdict
+    assert f"not yet: {verdict['reason']}" in craft("migrate", "status", *scene.words)[0]
+    scene.put("/kafka-acl/Cluster/kafka-cluster", acls=[
+        {"principal": "User:*", "permissionType": "Deny", "operation": "Describe", "host": "*"}])
+    wait_for(lambda: in_console() is None, 30, "the refusal")
+    for path in "/kafka-acl/Cluster/kafka-cluster", "/brokers/topics/thin":
+        scene.client.delete(path, recursive=True)
+
+
+@case
+def what_the_operator_sees() -> None:
+    def expect_gauges(*values: int) -> None:
+        wait_for(lambda: values == tuple(metric(scene.controller, f"craft_migration_{name}")
+                                         for name in ("kafka_brokers", "problems")), 30, "gauges")
+    with new_scene() as scene:
+        for node in scene.broker, scene.controller:
+            node.settings["craft.http.listener"] = f"127.0.0.1:{free_port()}"
+        scene.add_topic("old", 1)
+        scene.start_controller()
+        check_first_start(scene)
+        check_next_broker(scene)
+        expect_gauges(1, 0)
+        scene.client.create("/config/topics/old", b"{")
+        expect_gauges(1, 1)
+        scene.client.delete("/config/topics/old")
+        expect_gauges(1, 0)
+        for path in "/controller", "/brokers/ids/2":
+            scene.client.delete(path)
+        scene.controller.wait_for_line("taken over")
+        expect_gauges(0, 0)
+
+        scene.put("/config/topics/old", config={"retention.ms": "5"})
+        scene.put("/config/changes/config_change_1", version=2, entity_path="topics/old")
+        assert "/config/topics/old" in craft("migrate", "status", *scene.words)[0]
+        assert "/config/topics/old" in craft("migrate", "finalize", *scene.words, status=FAILED)[1]
+        craft("migrate", "finalize", *scene.words, "--discard-zookeeper-changes")
+        assert "already" in craft("migrate", "finalize", *scene.words[2:])[1]
+        scene.broker.stop()
+        scene.controller.stop()
+        said = craft("migrate", "status", *scene.words, "--timeout", "2", status=FAILED)[0]
+        assert "not registered" in said and "They have taken over" in said, said
+
+
 @case
 def a_leader_with_a_hung_or_full_disk_gives_way() -> None:
     if preload.why_not() or subprocess.run(["unshare", "--mount", "true"]).returncode != 0:
@@ -272,7 +347,7 @@ def a_leader_with_a_hung_or_full_disk_gives_way() -> None:
                             "broker.session.timeout.ms": 2000, "broker.heartbeat.interval.ms": 500}
         broker.command = [
             "unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=64m none "$0" && exec "$@"',
-            disk, "env", f"LD_PRELOAD={preload.LIBRARY}", f"JEPSEN_FAULTS={faults.name}",
+            disk, "env", f"LD_PRELOAD={preload.LIBRARY}", f"JEPSEN_FAULTS={broker.path}.faults",
             "ASAN_OPTIONS=verify_asan_link_order=0", *broker.usual_command()]
         scene.start_controller()
         scene.start_broker()

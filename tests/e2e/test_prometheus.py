@@ -22,10 +22,14 @@ from certificates import install_keystore, issue
 from lib import (BIN, DIR, ROOT, Cluster, Skip, case, fresh_dir, http_port, main, metric, new_topic,
                  produce_all, read_all, scope, wait_for)
 from own_nodes import must, tool
+from ports import free_port
 from prometheus import PROGRAM, PROMTOOL, RULES, SHIPPED, TIMEOUT_S, Prometheus
 from queues import REJECT, Queue
 from txn import producer_of
 from wire import Connection
+from zookeeper import ZooKeeper
+
+from harness.node import Node  # isort: skip
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
 from nemesis import preload  # noqa: E402
@@ -387,6 +391,33 @@ def another_cluster_restores_the_archive(cluster: Watched, watch: Prometheus) ->
     with watch.raises("CraftArchiveSuperseded"):
         must("craft", "restore", row["archive"], "--yes", "--timeout", "60", "--bootstrap-server",
              second.bootstrap)
+
+
+COVERED.add("CraftMigrationHasProblems")
+
+
+@case
+def a_migration_loses_its_zookeeper() -> None:
+    if PROGRAM is None:
+        raise Skip("Prometheus is not here; `make prometheus` gets it")
+    directory, address = fresh_dir("migration"), f"127.0.0.1:{free_port()}"
+    with ExitStack() as stack, ZooKeeper(f"{directory}/zookeeper", data=False) as server:
+        controller = Node(f"{directory}/controller", {
+            "process.roles": "controller", "node.id": 1, "listeners": f"CONTROLLER://{address}",
+            "controller.listener.names": "CONTROLLER", "controller.quorum.voters": f"1@{address}",
+            "craft.migration.rolling": "true", "zookeeper.connect": server.address,
+            "craft.http.listener": f"127.0.0.1:{free_port()}"})
+        with server.client() as client:
+            client.ensure_path("/brokers/topics")
+            client.create("/cluster/id", makepath=True, value=json.dumps(
+                {"version": "1", "id": controller.cluster_id}).encode())
+        controller.start()
+        controller.wait_for_line("caught up")
+        watch = Prometheus([http_port(controller)])
+        stack.callback(watch.end)
+        watch.wait_for("craft_migration_problems == 0")
+        with watch.raises("CraftMigrationHasProblems"):
+            server.stop()
 
 
 if PROGRAM is not None and "CRAFT_OWN_MOUNTS" not in os.environ:

@@ -1,5 +1,5 @@
 /* Reassignments and migration, with their progress. */
-import { askBrokers, attempt, getTopics, kafka, replicasIn } from "./api.js";
+import { askBrokers, attempt, get, getTopics, kafka, replicasIn } from "./api.js";
 import { bytes, count, fill, h, note, partitionLink, progress, section, sum } from "./dom.js";
 import { table } from "./table.js";
 
@@ -24,14 +24,24 @@ async function getMoves(cluster) {
   });
 }
 
-function brokerByBroker({ stage, rolling }) {
-  if (rolling === undefined) {
-    return false;
+async function nextStep(stage, rolling) {
+  if (stage === "handing back" || stage === "handed back") {
+    return "let craft migrate revert finish; no leader can be elected until then";
   }
-  const when = rolling.obstacle ? `but not yet: ${rolling.obstacle}` : "whose partitions are all in sync";
-  const next = rolling.next < 0 ? "craft migrate finalize" : `craft migrate replace on broker ${rolling.next}, ${when}`;
-  return [h("p", {}, `Off ZooKeeper broker by broker, in the stage "${stage}". Next: ${next}.`),
-    h("p", {}, "Brokers that run craft: ", progress(rolling.replaced, rolling.brokers))];
+  if (rolling.next < 0) {
+    return "craft migrate finalize";
+  }
+  const { value } = await attempt(get("health"));
+  const { broker, mayStop, reason } = value?.next ?? { broker: rolling.next, reason: "the check could not run" };
+  const when = mayStop ? `which may stop now${reason ? `, although ${reason}` : ""}` : `but not yet: ${reason}`;
+  return `craft migrate replace on broker ${broker}, ${when}`;
+}
+
+async function brokerByBroker({ stage, rolling }) {
+  return rolling !== undefined && [
+    h("p", {}, `Off ZooKeeper broker by broker, in the stage "${stage}". Next: ${await nextStep(stage, rolling)}.`),
+    h("p", {}, "Brokers that run craft: ", progress(rolling.replaced, rolling.brokers)),
+    note("craft migrate status also checks the controllers' copy of ZooKeeper.")];
 }
 
 function fromZooKeeper({ stage, replicas, migratingReplicas }) {
@@ -71,7 +81,7 @@ export function operations() {
       const { value, error } = await attempt(getMoves(cluster));
       list.update(value ?? [], error?.message ?? "No reassignment is running.");
       fill(migration, cluster.migration === undefined ? note("This needs DESCRIBE on the cluster.")
-        : brokerByBroker(cluster.migration) || fromZooKeeper(cluster.migration)
+        : await brokerByBroker(cluster.migration) || fromZooKeeper(cluster.migration)
           || await fromKraft(cluster) || note("No migration is in progress."));
     },
   };

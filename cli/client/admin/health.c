@@ -19,29 +19,44 @@ static void on_facts(void *arg, const struct health_facts *facts)
     observer->facts = facts;
 }
 
-struct observer *observer_new(struct cli *cli)
+struct observer *observer_new_at(struct cli *cli, const struct observer_target *target)
 {
     struct observer *observer = ARENA_NEW(&cli->arena, struct observer);
     observer->loop = client_loop(cli);
-    observer->server_count = client_servers(cli, &observer->servers);
+    observer->servers = target->servers;
+    observer->server_count = target->count;
+    observer->survey = health_survey_new(&(struct health_survey_options){
+        .loop = observer->loop,
+        .security = target->security,
+        .client_id = "craft",
+        .timeout_ms = cli_number(cli, "timeout", HEALTH_SURVEY_TIMEOUT_MS / 1000) * 1000,
+        .of_controllers = target->of_controllers,
+        .done = on_facts,
+        .arg = observer});
+    return observer;
+}
+
+struct observer *observer_new(struct cli *cli)
+{
+    struct observer_target target = {.security = client_security(cli),
+                                     .of_controllers = client_asks_controllers(cli)};
+    target.count = client_servers(cli, &target.servers);
     int32_t active;
     struct metadata_address *address = ARENA_NEW(&cli->arena, struct metadata_address);
     client_restart_clock(cli);
     if (client_asks_controllers(cli) && ask_active(cli, &active) == ERR_NONE &&
         active != CLIENT_ANY &&
         metadata_address_parse(&cli->arena, slice_str(client_node_address(cli, active)), address)) {
-        observer->servers = address; /* a standby does not forward */
-        observer->server_count = 1;
+        target.servers = address; /* a standby does not forward */
+        target.count = 1;
     }
-    observer->survey = health_survey_new(&(struct health_survey_options){
-        .loop = observer->loop,
-        .security = client_security(cli),
-        .client_id = "craft",
-        .timeout_ms = cli_number(cli, "timeout", HEALTH_SURVEY_TIMEOUT_MS / 1000) * 1000,
-        .of_controllers = client_asks_controllers(cli),
-        .done = on_facts,
-        .arg = observer});
-    return observer;
+    return observer_new_at(cli, &target);
+}
+
+void observer_close(struct observer *observer)
+{
+    health_survey_free(observer->survey);
+    observer->survey = NULL;
 }
 
 const struct health_facts *observer_survey(struct observer *observer)

@@ -11,6 +11,20 @@ struct observer;
  * as the command. */
 struct observer *observer_new(struct cli *cli);
 
+/* Its pointers outlive the observer. */
+struct observer_target {
+    const struct metadata_address *servers;
+    size_t count;
+    const struct net_security *security;
+    bool of_controllers;
+};
+
+/* Of other servers, on the client's loop. */
+struct observer *observer_new_at(struct cli *cli, const struct observer_target *target);
+
+/* Frees its connections and facts before the command ends. */
+void observer_close(struct observer *observer);
+
 /* The facts are valid until the next call. */
 const struct health_facts *observer_survey(struct observer *observer);
 

@@ -83,12 +83,12 @@ const char *migration_jaas_path(struct migration *m)
     return path;
 }
 
-void migration_connect(struct migration *m)
+enum err migration_try_connect(struct migration *m)
 {
     struct cli *cli = m->cli;
     jvm_options_apply(jvm_options_of_environment(JVM_OF_NODE, &cli->arena));
     if (cli_has(cli, "tree")) {
-        return;
+        return ERR_NONE;
     }
     m->connect = connect_string(m);
     cli_require(cli, m->connect != NULL,
@@ -99,11 +99,17 @@ void migration_connect(struct migration *m)
     options->connect = m->connect;
     options->timeout_ms = (int)(1000 * cli_number(cli, "timeout", TIMEOUT_S));
     options->digest = read_digest(m);
-    if (migrate_credentials_read_sasl(&m->credentials,
+    TRY(migrate_credentials_read_sasl(&m->credentials,
                                       jvm_options_of_environment(JVM_OF_NODE, &cli->arena),
-                                      migration_jaas_path(m), &cli->why) != ERR_NONE ||
-        migrate_zookeeper_open(options, &m->zookeeper, &cli->why) != ERR_NONE) {
-        cli_fail_why(cli);
-    }
+                                      migration_jaas_path(m), &cli->why));
+    TRY(migrate_zookeeper_open(options, &m->zookeeper, &cli->why));
     m->state.zookeeper = slice_str(m->connect);
+    return ERR_NONE;
+}
+
+void migration_connect(struct migration *m)
+{
+    if (migration_try_connect(m) != ERR_NONE) {
+        cli_fail_why(m->cli);
+    }
 }

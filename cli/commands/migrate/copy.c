@@ -203,6 +203,7 @@ static void run_copy(struct cli *cli)
     migration_read_brokers(&m);
     migration_connect(&m);
     migration_read(&m);
+    migration_need_no_rolling(&m);
     need_stopped(&m);
     struct local_controllers local = controllers_read(&m);
     controllers_need_unserved(&m, &local);

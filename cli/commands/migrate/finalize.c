@@ -9,22 +9,6 @@
 #include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/rolling/rolling.h"
 
-/* Access that an operator believes to be revoked must not stay open unnoticed. */
-static void need_no_drift(struct migration *m, const struct metadata_image *quorum)
-{
-    struct migrate_findings drift = {.items = NULL};
-    struct buf out = {0};
-    give_back_find_drift(m, quorum, &drift);
-    if (drift.stops > 0 && !cli_has(m->cli, "discard-zookeeper-changes")) {
-        (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", &out);
-        cli_fail(
-            m->cli,
-            "nothing was changed. If craft has what you want, say --discard-zookeeper-changes%.*s",
-            SLICE_ARG(buf_slice(&out)));
-    }
-    migrate_findings_fini(&drift);
-}
-
 /* Returns the controllers, if this machine can reach them. */
 static struct remote *need_moved(struct migration *m)
 {
@@ -37,7 +21,7 @@ static struct remote *need_moved(struct migration *m)
                          "this machine's settings of craft with --config");
     }
     moved_take(m, controllers_newest(m, &local)->image, &moved);
-    need_no_drift(m, local.items[0].image);
+    give_back_need_no_drift(m, local.items[0].image);
     controllers_fini(&local);
     if (moved.serving < moved.count) {
         moved_print(&moved, &out);
@@ -88,9 +72,7 @@ static void run_finalize(struct cli *cli)
     migration_need_stage(&m, MIGRATE_COPIED);
     bool was_guarded = m.is_joining || !slice_is_null(m.state.zookeeper);
     migration_read_brokers(&m);
-    migration_connect(&m);
-    migration_read(&m);
-    if (rolling_has_begun(&m)) {
+    if (rolling_read(&m)) {
         rolling_finalize(&m);
         migration_end(&m);
         return;
@@ -120,6 +102,7 @@ static const struct args_option options[] = {
     ARGS_FLAG("discard-zookeeper-changes", "those that tools have made there since the cutover"),
     MIGRATION_CONTROLLER_OPTION,
     REMOTE_CONFIG_OPTION,
+    CONTAINER_OPTION,
     MIGRATION_SOURCE_OPTIONS,
     MIGRATION_STATE_OPTION,
     {0}};
@@ -136,5 +119,6 @@ const struct cli_verb cli_migrate_finalize = {
     .examples = "craft migrate finalize\n"
                 "craft migrate finalize {B}",
     .options = options,
+    .check = rolling_complete_options,
     .run = run_finalize,
 };

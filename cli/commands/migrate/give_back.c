@@ -187,6 +187,22 @@ void give_back_find_drift(struct migration *m, const struct metadata_image *quor
     migrate_tree_fini(&notifications);
 }
 
+/* Access that an operator believes to be revoked must not stay open unnoticed. */
+void give_back_need_no_drift(struct migration *m, const struct metadata_image *quorum)
+{
+    struct migrate_findings drift = {.items = NULL};
+    struct buf out = {0};
+    give_back_find_drift(m, quorum, &drift);
+    if (drift.stops > 0 && !cli_has(m->cli, "discard-zookeeper-changes")) {
+        (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", &out);
+        cli_fail(
+            m->cli,
+            "nothing was changed. If craft has what you want, say --discard-zookeeper-changes%.*s",
+            SLICE_ARG(buf_slice(&out)));
+    }
+    migrate_findings_fini(&drift);
+}
+
 /* ---- the brokers' directories ---- */
 
 struct cleaning {
@@ -227,14 +243,13 @@ static enum err write_old_meta(const char *dir, struct store_error *problem)
     return e;
 }
 
-void give_back_dir(struct migration *m, const char *dir)
+static void give_back_dir(struct migration *m, const char *dir)
 {
     const struct store_fs *fs = store_fs_posix();
     struct cleaning c = {m, 0, ERR_NONE};
     struct store_replay replay = {.skip_damage = false};
     struct store_error problem = {""};
-    if (store_journal_replay(fs, dir, &replay, &problem) != ERR_NONE ||
-        write_old_meta(dir, &problem) != ERR_NONE) {
+    if (store_journal_replay(fs, dir, &replay, &problem) != ERR_NONE) {
         cli_complain(m->cli, "%s", problem.text);
         return;
     }
@@ -251,8 +266,24 @@ void give_back_dir(struct migration *m, const char *dir)
         cli_complain(m->cli, "%s: %s", dir, err_text(e));
         return;
     }
+    if (write_old_meta(dir, &problem) != ERR_NONE) { /* last, since it lets Apache Kafka in */
+        cli_complain(m->cli, "%s", problem.text);
+        return;
+    }
     printf("%s: without the log of craft's controllers%s\n", dir,
            c.removed > 0 ? ", and without the ids of topics that have none in ZooKeeper" : "");
+}
+
+void give_back_unlocked_dir(struct migration *m, const char *dir)
+{
+    struct store_error problem = {""};
+    int lock;
+    if (store_lock(store_fs_posix(), dir, &lock, &problem) != ERR_NONE) {
+        cli_complain(m->cli, "%s", problem.text);
+        return;
+    }
+    give_back_dir(m, dir);
+    store_fs_close(store_fs_posix(), lock);
 }
 
 void give_back_dirs(struct migration *m)

@@ -25,10 +25,13 @@ enum err give_back_metadata(struct migration *m, const struct metadata_image *qu
 void give_back_find_drift(struct migration *m, const struct metadata_image *quorum,
                           struct migrate_findings *findings);
 
+/* The command ends if there are any, unless --discard-zookeeper-changes is given. */
+void give_back_need_no_drift(struct migration *m, const struct metadata_image *quorum);
+
 /* Removes what Apache Kafka must not find in the directories of this machine's brokers, and
  * replays the journal of one that crashed. The caller has locked them. A failure is reported by
  * cli_complain(). */
 void give_back_dirs(struct migration *m);
-void give_back_dir(struct migration *m, const char *dir); /* one of them */
+void give_back_unlocked_dir(struct migration *m, const char *dir); /* one, which it locks */
 
 #endif

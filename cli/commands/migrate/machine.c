@@ -11,7 +11,6 @@
 #include "cli/commands/migrate/give_back.h"
 #include "cli/commands/migrate/moved.h"
 #include "store/store.h"
-#include "migrate/rolling/claim.h"
 
 enum {
     POLL_MS = 50,
@@ -88,10 +87,7 @@ static void need_own_guard(struct machine *machine)
     if (machine->m->is_rolling) {
         return; /* the controllers check the guard */
     }
-    if (migrate_tree_at(&machine->m->tree, MIGRATE_CLAIM_PATH) != NULL) {
-        cli_fail(machine->cli,
-                 "a rolling migration of this cluster has begun: see `craft migrate status`");
-    }
+    migration_need_no_rolling(machine->m);
     if (!slice_is_null(c->guard.attempt) && !migrate_cutover_has_guard(c)) {
         cli_fail(machine->cli, "`craft migrate copy` has begun a migration of this cluster: see "
                                "`craft migrate status`");
@@ -124,7 +120,9 @@ void machine_open(struct migration *m, struct machine *out)
     }
     machine_ignore_signal(SIGPIPE);
     machine_say(out, "check", "broker %" PRId32, out->id);
-    read_options(out);
+    if (!m->is_rolling || !cli_has(cli, "container")) { /* which has no units, and one user */
+        read_options(out);
+    }
     if (handover_lock(cli, out->dirs) != ERR_NONE) {
         cli_fail_why(cli);
     }
@@ -204,6 +202,13 @@ bool machine_write_cutover(struct machine *machine)
         migrate_cutover_write(machine->m->zookeeper, &machine->cutover, &machine->cli->why);
     (void)is_unreachable(machine, e);
     return e == ERR_NONE;
+}
+
+void machine_glance(struct machine *machine, struct migrate_tree *tree)
+{
+    while (is_unreachable(
+        machine, migrate_zookeeper_glance(machine->m->zookeeper, tree, &machine->cli->why))) {
+    }
 }
 
 void machine_read_tree(struct machine *machine)
@@ -317,9 +322,7 @@ enum err machine_stop_craft(struct machine *machine)
 static bool is_registered(struct machine *machine)
 {
     struct migrate_tree tree = {.znodes = {0}};
-    while (is_unreachable(
-        machine, migrate_zookeeper_glance(machine->m->zookeeper, &tree, &machine->cli->why))) {
-    }
+    machine_glance(machine, &tree);
     const char *path = arena_printf(&tree.arena, "/brokers/ids/%" PRId32, machine->id);
     bool is_found = migrate_tree_at(&tree, path) != NULL;
     migrate_tree_fini(&tree);
@@ -339,17 +342,9 @@ enum err machine_finish_stop(struct machine *machine)
     return ERR_NONE;
 }
 
-static void clean_dir(void *arg, const char *dir)
+static void clean_dir(void *m, const char *dir)
 {
-    struct migration *m = arg;
-    struct store_error problem = {""};
-    int lock;
-    if (store_lock(store_fs_posix(), dir, &lock, &problem) != ERR_NONE) {
-        cli_complain(m->cli, "%s", problem.text);
-        return;
-    }
-    give_back_dir(m, dir);
-    store_fs_close(store_fs_posix(), lock);
+    give_back_unlocked_dir(m, dir);
 }
 
 /* A change of the owner may have been interrupted, so the files first get one owner again. */

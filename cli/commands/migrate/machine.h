@@ -76,6 +76,9 @@ void machine_read_cutover(struct machine *machine);
 /* False: the write may not have happened. */
 bool machine_write_cutover(struct machine *machine);
 
+/* migrate_zookeeper_glance(). */
+void machine_glance(struct machine *machine, struct migrate_tree *tree);
+
 /* migration_read(), with its findings in place of the earlier ones. */
 void machine_read_tree(struct machine *machine);
 

@@ -9,6 +9,7 @@
 
 #include "cli/frame/node_settings.h"
 #include "metadata/metadata.h"
+#include "migrate/rolling/claim.h"
 #include "store/store.h"
 
 enum { TREE_BYTES_MAX = 1 << 30, PRIVATE_MASK = S_IRWXG | S_IRWXO };
@@ -241,6 +242,20 @@ bool migration_kafka_has_run(struct migration *m)
 
 /* ---- the guard ---- */
 
+bool migration_rolling_has_begun(const struct migration *m)
+{
+    return m->zookeeper != NULL && m->image != NULL &&
+           migrate_tree_at(&m->tree, MIGRATE_CLAIM_PATH) != NULL;
+}
+
+void migration_need_no_rolling(const struct migration *m)
+{
+    if (migration_rolling_has_begun(m)) {
+        cli_fail(m->cli, "a rolling migration of this cluster has begun, which has `replace` and "
+                         "`revert` instead: see `craft migrate status`");
+    }
+}
+
 void migration_need_own(struct migration *m)
 {
     struct migrate_findings others = {.items = NULL};
@@ -349,7 +364,12 @@ enum err migration_try_read(struct migration *m)
         m->state.attempt = m->guard.attempt;
     }
     m->image = migration_image(m, &m->tree, &m->findings);
-    migrate_check(&m->tree, m->state.attempt, &m->findings);
+    if (migration_rolling_has_begun(m) && !slice_is_null(m->guard.attempt)) {
+        /* After the takeover nobody would finish what tools have requested. */
+        migrate_check_holder(&m->tree, m->state.attempt, &m->findings);
+    } else {
+        migrate_check(&m->tree, m->state.attempt, &m->findings);
+    }
     return ERR_NONE;
 }
 

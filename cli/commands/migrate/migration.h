@@ -109,6 +109,10 @@ void migration_keep_tree(struct migration *m);
 /* Whether Apache Kafka has elected a controller since the tree was saved, or that is not known. */
 bool migration_kafka_has_run(struct migration *m);
 
+/* Whether controllers follow this ZooKeeper, or have done so. The second ends the command then. */
+bool migration_rolling_has_begun(const struct migration *m);
+void migration_need_no_rolling(const struct migration *m);
+
 /* The command ends unless the tree is of this migration's cluster, and no other holds it. */
 void migration_need_own(struct migration *m);
 

@@ -75,13 +75,13 @@ static const char *next_online(const struct migration *m)
     switch (migrate_kraft(&m->tree)) {
     case MIGRATE_KRAFT_NONE:
         return "start the controllers of Apache Kafka 3.9 with "
-               "zookeeper.metadata.migration.enable=true, and go on as docs/migrate.md says";
+               "zookeeper.metadata.migration.enable=true, and go on as Kafka's manual says";
     case MIGRATE_KRAFT_WAITS:
         return "the controllers of Apache Kafka take over when the last broker has been started "
                "with these settings; their log says so";
     case MIGRATE_KRAFT_LEADS:
         return "the controllers of Apache Kafka have taken over: start the brokers again without "
-               "ZooKeeper, as docs/migrate.md says";
+               "ZooKeeper, as Kafka's manual says";
     }
     return "";
 }
@@ -98,6 +98,9 @@ static const char *next_step(struct plan *plan)
     }
     if (cli_has(m->cli, "online")) {
         return next_online(m);
+    }
+    if (cli_has(m->cli, "container")) {
+        return "craft migrate status --container";
     }
     if (m->is_rolling) {
         return plan->written.count > 0
@@ -130,7 +133,8 @@ static void print_page(struct plan *plan, struct buf *out)
     }
     (void)migration_print(&m->findings, MIGRATE_STOP, "To be mended first", out);
     (void)migration_print(&m->findings, MIGRATE_CHANGE,
-                          cli_has(m->cli, "online") ? "To be changed in the brokers' settings"
+                          cli_has(m->cli, "online")      ? "To be changed in the brokers' settings"
+                          : cli_has(m->cli, "container") ? "Done by `craft run`"
                           : plan->written.count > 0
                               ? "Done in the new settings files"
                               : "To be changed in a copy of the brokers' settings, "
@@ -181,13 +185,19 @@ static void check_stopped(struct plan *plan)
         return;
     }
     for (size_t i = 0; i < m->broker_count; i++) {
-        (void)migrate_broker_check(store_fs_posix(), &m->brokers[i], m->image, MIGRATE_BEFORE,
-                                   &m->findings);
+        const struct store_fs *fs = store_fs_posix();
+        if (!migration_rolling_has_begun(m) ||
+            !migrate_broker_has_metadata_log(fs, &m->brokers[i])) {
+            (void)migrate_broker_check(fs, &m->brokers[i], m->image, MIGRATE_BEFORE, &m->findings);
+        }
     }
     migration_check_support(m);
     const char *dir = cli_has(m->cli, "write") ? cli_text(m->cli, "write") : REMOTE_CONFIG_DIR;
     for (size_t i = 0; i < m->broker_count; i++) {
         (void)running_adopt(m, &m->brokers[i], remote_broker_file(m, dir, m->brokers[i].id));
+    }
+    if (cli_has(m->cli, "config") && m->broker_count > 0) {
+        running_compare(m, cli_text(m->cli, "config"), NULL);
     }
     if (m->is_rolling) {
         rolling_check(m);
@@ -214,10 +224,11 @@ static void run_plan(struct cli *cli)
                 "--format tsv is not possible here, as this is no table; use json");
     migration_begin(cli, m);
     cli_allow_one(cli, (const char *const[]){"rolling", "online", NULL});
-    m->is_rolling = cli_has(cli, "rolling");
     migration_read_brokers(m);
     migration_connect(m);
     migration_read(m);
+    m->is_rolling =
+        cli_has(cli, "rolling") || cli_has(cli, "container") || migration_rolling_has_begun(m);
     if (m->image != NULL && cli_has(cli, "online")) {
         migration_check_online(m);
     } else if (m->image != NULL) {
@@ -233,9 +244,11 @@ static const struct args_option options[] = {
     ARGS_FLAG("rolling", "off ZooKeeper broker by broker, with `craft migrate replace`"),
     ARGS_FLAG("online", "off ZooKeeper with no stop, by Apache Kafka's own migration: say what\n"
                         "that needs"),
+    ARGS_TEXT("config", "FILE", "settings of craft, to compare with those of the first --broker"),
     NEW_SETTINGS_OPTIONS,
     MIGRATION_IGNORE_OPTION,
     MIGRATION_CONTROLLER_OPTION,
+    CONTAINER_OPTION,
     MIGRATION_SOURCE_OPTIONS,
     MIGRATION_STATE_OPTION,
     {0}};
@@ -257,5 +270,6 @@ const struct cli_verb cli_migrate_plan = {
         "craft migrate plan --zookeeper 10.0.0.1:2181,10.0.0.2:2181/kafka --format json\n"
         "craft migrate plan {B}",
     .options = options,
+    .check = container_add_files_and_ignored,
     .run = run_plan,
 };

@@ -29,6 +29,29 @@ static bool have_same_dirs(char *const *a, char *const *b)
     return a_count == b_count;
 }
 
+/* The broker will register with its own credentials, which need not be this command's. */
+static enum err try_zookeeper(struct machine *machine, struct buf *why)
+{
+    struct migrate_credentials credentials = {.kerberos = NULL};
+    struct migrate_zookeeper *z = NULL;
+    struct settings *settings = machine->remote.settings;
+    struct slice path = slice_str(arena_printf(&machine->cli->arena, "/brokers/craft_probe_%s",
+                                               uuid_text(uuid_random()).text));
+    const struct migrate_change probe[] = {{MIGRATE_MAKE, path, slice_str("")},
+                                           {MIGRATE_REMOVE, path, SLICE_NULL}};
+    if (machine->craft.unit != NULL) {
+        TRY(settings_set(settings, slice_str(JVM_OPTIONS_SETTING), slice_str(""), "the unit", why));
+    }
+    enum err e = migrate_credentials_of_node(&credentials, settings, why);
+    e = e == ERR_NONE ? migrate_zookeeper_open(&credentials.options, &z, why) : e;
+    for (size_t i = 0; i < ARRAY_LEN(probe) && e == ERR_NONE; i++) {
+        e = migrate_zookeeper_write(z, &probe[i], 1, why);
+    }
+    migrate_zookeeper_close(z);
+    migrate_credentials_fini(&credentials);
+    return e;
+}
+
 static void check_start(struct machine *machine, struct migrate_findings *findings)
 {
     struct cli *cli = machine->cli;
@@ -58,6 +81,11 @@ static void check_start(struct machine *machine, struct migrate_findings *findin
                            ? NULL
                            : jvm_options_of_environment(JVM_OF_NODE, &cli->arena)};
     migrate_check_start(&check, findings);
+    if (machine->m->is_rolling && try_zookeeper(machine, &cli->why) != ERR_NONE) {
+        migrate_find(findings, MIGRATE_STOP, slice_str(file),
+                     "the broker could not register in ZooKeeper: %.*s",
+                     SLICE_ARG(buf_slice(&cli->why)));
+    }
 }
 
 /* In a child process, which becomes craft's user. Returns its exit code. */

@@ -66,12 +66,14 @@ void remote_open(struct migration *m, const char *file, struct remote *out)
     struct cli *cli = m->cli;
     const char *servers = "";
     const char *voters = "";
-    *out =
-        (struct remote){.m = m,
-                        .file = file,
-                        .settings = settings_new(),
-                        .cluster_id = arena_dup(&cli->arena, metadata_image_cluster_id(m->image)),
-                        .attempt = m->guard.attempt};
+    *out = (struct remote){.m = m,
+                           .file = file,
+                           .settings = settings_new(),
+                           .cluster_id =
+                               m->image == NULL
+                                   ? SLICE_NULL
+                                   : arena_dup(&cli->arena, metadata_image_cluster_id(m->image)),
+                           .attempt = m->guard.attempt};
     node_settings_load(cli, file, out->settings);
     if (metadata_quorum_read(out->settings, &cli->arena, &out->controllers, &out->count,
                              &cli->why) != ERR_NONE) {

@@ -33,7 +33,7 @@ struct remote {
     struct metadata_quorum_address *controllers;
     int count;
     struct slice voters;     /* controller.quorum.voters; empty: there are no static voters */
-    struct slice cluster_id; /* by ZooKeeper */
+    struct slice cluster_id; /* by ZooKeeper; without that the caller sets it */
     struct slice attempt;    /* set by the caller */
     int64_t token;           /* the same; of ROLL_BACK and RESUME */
     struct remote_security security;

@@ -371,6 +371,7 @@ static void run_rollback(struct cli *cli)
     migration_read_brokers(m);
     migration_connect(m);
     migration_read(m);
+    migration_need_no_rolling(m);
     migration_need_own(m);
     need_own_dirs(m);
     if (leave_applies(m)) {

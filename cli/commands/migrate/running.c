@@ -88,21 +88,28 @@ static enum err connect_and_describe(struct migration *m, struct migrate_broker 
     return e;
 }
 
-static enum err ask(struct migration *m, struct migrate_broker *broker, const char *file,
-                    const struct migrate_znode *registration)
+struct settings *running_credentials(struct migration *m, const struct migrate_broker *broker)
 {
     struct cli *cli = m->cli;
     const char *jaas = migration_jaas_path(m);
     struct settings *settings = settings_in_effect(broker->settings, m->image, broker->id);
     const char *options = jvm_options_of_environment(JVM_OF_NODE, &cli->arena);
-    enum err e = jaas == NULL ? ERR_NONE
-                              : settings_set(settings, slice_str("craft.jaas.file"),
-                                             slice_str(jaas), "--jaas", &cli->why);
-    if (e == ERR_NONE && options != NULL) {
-        e = settings_set(settings, slice_str(JVM_OPTIONS_SETTING), slice_str(options), "KAFKA_OPTS",
-                         &cli->why);
+    if (jaas != NULL) {
+        cli_need(cli, settings_set(settings, slice_str("craft.jaas.file"), slice_str(jaas),
+                                   "--jaas", &cli->why));
     }
-    e = e == ERR_NONE ? connect_and_describe(m, broker, file, settings, registration) : e;
+    if (options != NULL) {
+        cli_need(cli, settings_set(settings, slice_str(JVM_OPTIONS_SETTING), slice_str(options),
+                                   "KAFKA_OPTS", &cli->why));
+    }
+    return settings;
+}
+
+static enum err ask(struct migration *m, struct migrate_broker *broker, const char *file,
+                    const struct migrate_znode *registration)
+{
+    struct settings *settings = running_credentials(m, broker);
+    enum err e = connect_and_describe(m, broker, file, settings, registration);
     settings_free(settings);
     return e;
 }

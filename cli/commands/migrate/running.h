@@ -14,4 +14,7 @@ bool running_adopt(struct migration *m, struct migrate_broker *broker, const cha
  * would delete. */
 void running_compare(struct migration *m, const char *file, uint64_t *deleted_bytes);
 
+/* The settings with which that broker connects to the others; settings_free() them. */
+struct settings *running_credentials(struct migration *m, const struct migrate_broker *broker);
+
 #endif

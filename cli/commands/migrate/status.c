@@ -48,11 +48,8 @@ static const char *next_step(struct migration *m, const struct moved *moved, boo
 }
 
 /* The guard knows more than the state of one machine. */
-static void ask_zookeeper(struct migration *m)
+static void adopt_guard(struct migration *m)
 {
-    migration_read_brokers(m);
-    migration_connect(m);
-    migration_read(m);
     migration_need_own(m);
     m->state.cluster_id = metadata_image_cluster_id(m->image);
     if (!slice_is_null(m->guard.attempt)) {
@@ -130,12 +127,13 @@ static void run_status(struct cli *cli)
                 "--format is for a cluster that --bootstrap-server names");
     migration_begin(cli, &m);
     if (migration_names_zookeeper(cli)) {
-        ask_zookeeper(&m);
-    }
-    if (rolling_has_begun(&m)) {
-        rolling_status(&m);
-        migration_end(&m);
-        return;
+        migration_read_brokers(&m);
+        if (rolling_read(&m)) {
+            rolling_status(&m);
+            migration_end(&m);
+            return;
+        }
+        adopt_guard(&m);
     }
     buf_printf(&out, "Migration in %s: %s\n", m.dir, migrate_stage_name(m.state.stage));
     if (m.state.stage != MIGRATE_NOT_BEGUN) {
@@ -153,11 +151,9 @@ static void run_status(struct cli *cli)
     migration_end(&m);
 }
 
-static const struct args_option options[] = {MIGRATION_STATE_OPTION,
-                                             MIGRATION_CONTROLLER_OPTION,
-                                             REMOTE_CONFIG_OPTION,
-                                             MIGRATION_SOURCE_OPTIONS,
-                                             {0}};
+static const struct args_option options[] = {MIGRATION_STATE_OPTION,   MIGRATION_CONTROLLER_OPTION,
+                                             REMOTE_CONFIG_OPTION,     CONTAINER_OPTION,
+                                             MIGRATION_SOURCE_OPTIONS, {0}};
 
 const struct cli_verb cli_migrate_status = {
     .name = "migrate status",
@@ -169,5 +165,6 @@ const struct cli_verb cli_migrate_status = {
     .examples = "craft migrate status\n"
                 "craft migrate status {B} --format json",
     .options = options,
+    .check = rolling_complete_options,
     .run = run_status,
 };

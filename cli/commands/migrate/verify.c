@@ -106,6 +106,7 @@ static void run_verify(struct cli *cli)
     migration_read_brokers(&m);
     migration_connect(&m);
     migration_read(&m);
+    migration_need_no_rolling(&m);
     if (m.is_joining) {
         migration_need_guard(&m);
     }

@@ -18,6 +18,8 @@ struct run_user {
     const char *password;
 };
 
+enum run_volume { RUN_VOLUME_EMPTY, RUN_VOLUME_OF_KAFKA, RUN_VOLUME_OF_CRAFT };
+
 struct run_plan {
     /* Of two lines with one name the last counts. A line's origin is its variable or file. */
     struct settings_lines settings;
@@ -29,7 +31,10 @@ struct run_plan {
     char **format_args; /* NULL at the end */
     struct run_user *users;
     size_t user_count;
-    const char **notes; /* for the operator; they contain no value of a variable */
+    /* The settings are those of a broker on ZooKeeper, until rolling.h converts them. */
+    bool is_rolling;
+    enum run_volume volume; /* of a broker; set by that conversion */
+    const char **notes;     /* for the operator; they contain no value of a variable */
     size_t note_count;
 };
 

@@ -113,6 +113,9 @@ static enum err add_variable(struct run_draft *d, const char *pair, const char *
         note(d, "KAFKA_JMX_PORT is ignored: there is no JMX. KAFKA_CRAFT_HTTP_LISTENER=:9404 "
                 "serves metrics");
     } else if (!is_no_setting(variable) && !describes_service(variable, value)) {
+        if (d->plan->is_rolling) { /* the conversion knows older names, and reports the rest */
+            return run_draft_set_escaped(d, name, value, variable);
+        }
         const char *nearest = settings_nearest(SETTINGS_SERVER, slice_str(name));
         note(d, arena_printf(d->arena, "%s is ignored: %s is not a known setting%s%s", variable,
                              name, nearest == NULL ? "" : "; the nearest is ",
@@ -194,7 +197,8 @@ static enum err refuse_zookeeper(struct run_draft *d)
     settings_line_put_origin(&lines->items[at], d->why);
     buf_printf(d->why,
                "craft has no ZooKeeper mode. To keep the data of a cluster with ZooKeeper, see "
-               "`craft migrate --help`. For a new, empty cluster, remove zookeeper.connect and the "
+               "docs/migrate-containers.md or `craft migrate --help`. For a new, empty cluster, "
+               "remove zookeeper.connect and the "
                "ZooKeeper service. A "
                "single node needs nothing in their place. In a cluster, give each node:\n"
                "    %sPROCESS_ROLES=broker,controller\n"
@@ -284,6 +288,41 @@ static void add_defaults(struct run_draft *d)
     default_log_dirs(d);
 }
 
+/* ---- a migration off ZooKeeper, broker by broker ---- */
+
+static bool is_rolling(const struct run_draft *d)
+{
+    const char *value = run_draft_variable(d, BITNAMI_PREFIX "CRAFT_MIGRATION_ROLLING");
+    value = value != NULL ? value : run_draft_variable(d, PREFIX "CRAFT_MIGRATION_ROLLING");
+    value = value != NULL ? value : run_draft_get(d, "craft.migration.rolling");
+    return value != NULL && settings_list_has(slice_str(value), "true");
+}
+
+static enum err add_rolling_defaults(struct run_draft *d)
+{
+    const char *roles = run_draft_get(d, "process.roles");
+    if (run_draft_get(d, "zookeeper.connect") == NULL ||
+        run_draft_get(d, "controller.quorum.voters") == NULL ||
+        (roles != NULL && strcmp(roles, "broker") != 0 && strcmp(roles, "controller") != 0)) {
+        buf_put_str(d->why, "craft.migration.rolling needs zookeeper.connect, "
+                            "controller.quorum.voters, and controllers that are no brokers");
+        return ERR_CONFIG;
+    }
+    /* Otherwise the conversion makes them, from advertised.host.name and the like. */
+    if (run_draft_get(d, "advertised.listeners") != NULL ||
+        (run_draft_get(d, "advertised.host.name") == NULL &&
+         run_draft_get(d, "advertised.port") == NULL && run_draft_get(d, "host.name") == NULL &&
+         run_draft_get(d, "port") == NULL)) {
+        run_listeners_derive(d);
+        run_listeners_advertise(d);
+    }
+    if (d->is_bitnami) {
+        default_to_one_replica(d);
+    }
+    default_log_dirs(d);
+    return ERR_NONE;
+}
+
 /* ---- beside the settings ---- */
 
 static enum err read_log_level(struct run_draft *d)
@@ -354,13 +393,17 @@ enum err run_plan_make(const struct run_container *container, struct arena *aren
     }
     TRY(add_file(&d, "/mnt/shared/config/server.properties"));
     TRY(add_file(&d, BITNAMI_FILE));
+    out->is_rolling = is_rolling(&d);
     TRY(add_variables(&d, PREFIX));
     TRY(add_variables(&d, BITNAMI_PREFIX));
     out->is_unconfigured = out->settings.count == 0;
-    if (run_draft_get(&d, "zookeeper.connect") != NULL) {
+    if (out->is_rolling) {
+        TRY(add_rolling_defaults(&d));
+    } else if (run_draft_get(&d, "zookeeper.connect") != NULL) {
         return refuse_zookeeper(&d);
+    } else {
+        add_defaults(&d);
     }
-    add_defaults(&d);
     if (run_listeners_use_tls(&d)) {
         TRY(add_secrets(&d));
         TRY(need_trust_store(&d));

@@ -3,13 +3,13 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/mman.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/system.h"
 #include "cli/commands/format/first_users.h"
+#include "cli/commands/run/environment.h"
 #include "cli/commands/run/health.h"
-#include "cli/commands/run/plan.h"
+#include "cli/commands/run/rolling.h"
 #include "cli/frame/programs.h"
 #include "daemon/daemon.h"
 #include "daemon/format_state.h"
@@ -21,40 +21,7 @@
 /* That of Apache's image. */
 #define DEFAULT_CLUSTER_ID "5L6g3nShT-eMCtK--X86sw"
 
-/* Like the daemons, with an exit code that tells a supervisor not to restart. */
-static noreturn void refuse(struct cli *cli)
-{
-    cli_say(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
-    cli_end(cli, CLI_USAGE);
-}
-
 /* ---- the container ---- */
-
-static bool exists(void *cli, const char *path)
-{
-    (void)cli;
-    /* What cannot be seen for lack of permission is reported when it is read. */
-    return access(path, F_OK) == 0 || errno == EACCES;
-}
-
-static enum err read_file(void *cli, const char *path, struct slice *out, struct buf *why)
-{
-    enum err e = cli_read_file(cli, path, out);
-    if (e != ERR_NONE) {
-        struct store_error problem = {""};
-        (void)store_fail_errno(&problem, e, "read", path);
-        buf_put_str(why, problem.text);
-    }
-    return e;
-}
-
-static const char *host_name(void *arg)
-{
-    struct cli *cli = arg;
-    char *name = arena_alloc(&cli->arena, SYSTEM_HOST_BYTES);
-    system_host_name(name);
-    return name;
-}
 
 static void make_plan(struct cli *cli, struct run_plan *plan)
 {
@@ -65,13 +32,9 @@ static void make_plan(struct cli *cli, struct run_plan *plan)
                     "argument %d is not of the form NAME=VALUE", i + 1);
         setenv(arena_str(&cli->arena, name), arena_str(&cli->arena, value), 1);
     }
-    struct run_container container = {.environment = (const char *const *)environ,
-                                      .arg = cli,
-                                      .exists = exists,
-                                      .read = read_file,
-                                      .host_name = host_name};
-    if (run_plan_make(&container, &cli->arena, plan, &cli->why) != ERR_NONE) {
-        refuse(cli);
+    run_environment_read(cli, plan);
+    if (plan->is_rolling) {
+        run_rolling_convert(cli, plan, true);
     }
 }
 
@@ -85,7 +48,7 @@ static struct settings *load_settings(struct cli *cli, const struct run_plan *pl
         .jvm_options = jvm_options_of_environment(JVM_OF_NODE, &cli->arena)};
     if (daemon_settings_load(&source, settings, &cli->why) != ERR_NONE ||
         daemon_settings_check(settings, &cli->why) != ERR_NONE) {
-        refuse(cli);
+        run_refuse(cli);
     }
     return settings;
 }
@@ -109,7 +72,7 @@ static const char *cluster_id_of(struct cli *cli, const struct run_plan *plan,
                    "%s has data of the cluster %s, but CLUSTER_ID is %s. To keep the data, set "
                    "CLUSTER_ID=%s; to give it up, remove the volume",
                    dir, stored, plan->cluster_id, stored);
-        refuse(cli);
+        run_refuse(cli);
     }
     return stored;
 }
@@ -127,14 +90,14 @@ static void read_format_args(struct cli *cli, const struct run_plan *plan, struc
     static const struct args_option *const tables[] = {options, NULL};
     buf_put_str(&cli->why, "STORAGE_FORMAT_ARGS: ");
     if (args_parse(out, tables, plan->format_args, &cli->arena, &cli->why) != ERR_NONE) {
-        refuse(cli);
+        run_refuse(cli);
     }
     int quorums = args_has(out, "standalone") + args_has(out, "initial-controllers") +
                   args_has(out, "no-initial-controllers");
     if (out->word_count > 0 || quorums > 1) {
         buf_put_str(&cli->why, "it takes only options, and at most one of --standalone, "
                                "--initial-controllers and --no-initial-controllers");
-        refuse(cli);
+        run_refuse(cli);
     }
     cli->why.len = 0;
 }
@@ -194,7 +157,7 @@ static void format(struct cli *cli, const struct run_plan *plan, const struct se
         buf_put_str(&cli->why, ". Options of formatting go into STORAGE_FORMAT_ARGS");
     }
     if (e == ERR_CONFIG || e == ERR_EXISTS) {
-        refuse(cli);
+        run_refuse(cli);
     }
     if (e != ERR_NONE) {
         cli_fail(cli, "%.*s (this is user %u, group %u)", SLICE_ARG(buf_slice(&cli->why)),
@@ -218,7 +181,7 @@ static bool is_migrating(struct cli *cli, const struct settings *settings)
     if (is_controller && awaited != NULL && awaited[0] != '\0' && format_state_is_unused(fs, dir)) {
         if (metadata_names_contain(roles, "broker")) {
             buf_put_str(&cli->why, "craft.migration.cluster.id needs process.roles=controller");
-            refuse(cli);
+            run_refuse(cli);
         }
         return true;
     }
@@ -233,22 +196,12 @@ static bool is_migrating(struct cli *cli, const struct settings *settings)
                    "cluster there. Nothing was changed. To keep the data, see `craft migrate "
                    "--help`; to give them up, remove the volume",
                    dir);
-        refuse(cli);
+        run_refuse(cli);
     }
     return meta.version == 0 && meta.cluster_id[0] == '\0'; /* the controllers supply it */
 }
 
 /* ---- starting ---- */
-
-static void write_settings(struct cli *cli, const struct run_plan *plan, int fd, const char *path)
-{
-    struct buf text = {0};
-    run_plan_write(plan, false, &text);
-    if (fd < 0 || dprintf(fd, "%.*s", SLICE_ARG(buf_slice(&text))) != (int)text.len) {
-        cli_fail(cli, "cannot write %s: %s", path, strerror(errno));
-    }
-    buf_fini(&text);
-}
 
 static noreturn void execute(struct cli *cli, const char *const *argv)
 {
@@ -261,18 +214,45 @@ static noreturn void execute(struct cli *cli, const char *const *argv)
     cli_fail(cli, "cannot run %s: %s", path, strerror(errno));
 }
 
-/* The settings are a file in memory: the root may be read-only, and arguments are public. */
+/* Without `replace` on a machine, its checks are made before the first start. */
+static void take_volume(struct cli *cli)
+{
+    int status = 0;
+    pid_t child = fork();
+    if (child == 0) {
+        execute(cli, (const char *[]){"craft", "migrate", "replace", "--container", NULL});
+    }
+    if (child < 0 || waitpid(child, &status, 0) != child || status != 0) {
+        cli_fail(cli, "the broker was not started. Fix that, or go back to the old image. "
+                      "KAFKA_CRAFT_IGNORED_SETTINGS stands for --ignore");
+    }
+}
+
+/* A controller formats itself, if ZooKeeper shows that it never had a log. */
+static void prepare_rolling_broker(struct cli *cli, const struct run_plan *plan,
+                                   const struct settings *settings)
+{
+    if (plan->volume == RUN_VOLUME_OF_KAFKA) {
+        take_volume(cli);
+    } else if (plan->volume == RUN_VOLUME_EMPTY && plan->cluster_id == NULL) {
+        buf_put_str(&cli->why,
+                    "the log directories are empty. Mount Apache Kafka's volume, and check "
+                    "KAFKA_LOG_DIRS. For a new broker or a lost disk, set CLUSTER_ID");
+        run_refuse(cli);
+    } else if (plan->volume == RUN_VOLUME_EMPTY && !plan->skips_format) {
+        format(cli, plan, settings);
+    }
+}
+
 static noreturn void start(struct cli *cli, const struct run_plan *plan,
                            const struct settings *settings)
 {
-    int fd = memfd_create("server.properties", 0);
-    write_settings(cli, plan, fd, "the settings");
     char **roles = settings_list(settings, "process.roles", &cli->arena);
     bool is_controller =
         metadata_names_contain(roles, "controller") && !metadata_names_contain(roles, "broker");
     execute(cli, (const char *[]){is_controller ? "craft-controller" : "craft-broker", "--config",
-                                  arena_printf(&cli->arena, "/proc/self/fd/%d", fd), "--log-level",
-                                  plan->log_level, NULL});
+                                  run_environment_file(cli, plan), "--log-level", plan->log_level,
+                                  NULL});
 }
 
 static void check_health(struct cli *cli, const struct run_plan *plan)
@@ -307,11 +287,13 @@ static void run(struct cli *cli)
     const struct settings *settings = load_settings(cli, &plan);
     const char *path = cli_text(cli, "write");
     if (path != NULL) {
-        write_settings(cli, &plan, open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600),
-                       path);
+        run_environment_write(cli, &plan,
+                              open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), path);
         return;
     }
-    if (!is_migrating(cli, settings) && !plan.skips_format) {
+    if (plan.is_rolling && !run_rolling_is_controller(&plan)) {
+        prepare_rolling_broker(cli, &plan, settings);
+    } else if (!plan.is_rolling && !is_migrating(cli, settings) && !plan.skips_format) {
         format(cli, &plan, settings);
     }
     start(cli, &plan, settings);

@@ -107,6 +107,20 @@ START_TEST(any_node_of_a_healthy_kafka_cluster_may_stop)
 }
 END_TEST
 
+START_TEST(brokers_on_zookeeper_count_if_they_respond)
+{
+    site_init(&s, SEPARATE);
+    site_use_kafka(&s);
+    s.brokers[1].quorum_error = s.brokers[2].quorum_error = ERR_UNSUPPORTED_VERSION;
+    s.facts.expected_partitions = 2;
+    expect(1, HEALTH_STOP_NOT_NOW, "not visible");
+    s.facts.expected_partitions = 1;
+    expect(1, HEALTH_STOP_SAFE, "");
+    site_kill(&s, 3);
+    expect(1, HEALTH_STOP_NOT_NOW, "min.insync.replicas");
+}
+END_TEST
+
 START_TEST(the_live_replica_of_an_offline_partition_stays)
 {
     site_init(&s, SEPARATE);
@@ -120,4 +134,4 @@ END_TEST
 UNIT_MAIN("stop", the_live_replica_of_an_offline_partition_stays, what_is_not_known_is_a_no,
           a_voter_that_has_just_stopped_does_not_count, only_replicas_that_are_seen_to_work_count,
           a_combined_node_must_pass_in_both_roles, an_outage_by_design_hides_no_reason_to_wait,
-          any_node_of_a_healthy_kafka_cluster_may_stop)
+          brokers_on_zookeeper_count_if_they_respond, any_node_of_a_healthy_kafka_cluster_may_stop)

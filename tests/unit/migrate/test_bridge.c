@@ -527,7 +527,7 @@ START_TEST(only_the_last_broker_starts_the_takeover)
 }
 END_TEST
 
-START_TEST(the_next_broker_waits_for_full_isrs)
+START_TEST(the_next_broker_leaves_a_controller)
 {
     struct wire_migrate_response progress = {.stage = 0};
     begin();
@@ -535,13 +535,16 @@ START_TEST(the_next_broker_waits_for_full_isrs)
     run();
     migrate_progress(image, &zk.arena, &progress);
     ck_assert_int_eq(progress.next_broker_id, 2);
-    ck_assert_str_eq(migrate_progress_obstacle(&progress, 2, &zk.arena),
-                     "1 of its partitions are under-replicated");
-    ck_assert_ptr_null(migrate_progress_obstacle(&progress, 3, &zk.arena));
+    ck_assert(migrate_progress_is_in_sync(image, metadata_broker(image, 2)));
+    ck_assert(!migrate_progress_is_in_sync(image, metadata_broker(image, 3)));
     stop(3);
     migrate_progress(image, &zk.arena, &progress);
     ck_assert_int_eq(progress.next_broker_id, 3);
-    ck_assert_str_eq(migrate_progress_obstacle(&progress, 2, &zk.arena), "broker 3 is down");
+    ck_assert_ptr_null(migrate_progress_obstacle(&progress, 2, &zk.arena));
+    stop(2);
+    migrate_progress(image, &zk.arena, &progress);
+    ck_assert_str_eq(migrate_progress_obstacle(&progress, 1, &zk.arena),
+                     "broker 3 is down, so nobody would elect leaders");
 }
 END_TEST
 
@@ -556,4 +559,4 @@ UNIT_MAIN("bridge", a_foreign_or_emptied_zookeeper_deletes_nothing,
           a_topic_keeps_its_id_until_its_znode_is_another,
           a_write_keeps_a_concurrent_one_and_notifies, what_zookeeper_cannot_hold_is_refused,
           a_new_process_waits_for_the_election, only_the_last_broker_starts_the_takeover,
-          the_next_broker_waits_for_full_isrs)
+          the_next_broker_leaves_a_controller)

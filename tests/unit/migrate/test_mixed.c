@@ -38,7 +38,8 @@ static const struct {
 } steps[] = {
     {"AA/*A", MIGRATE_MOVE, 1, 0, false},
     {"CA/*A", MIGRATE_MOVE, 2, 0, false},
-    {"CA/*A", MIGRATE_WAIT, 0, 3, false},
+    {"CA/*A", MIGRATE_MOVE, 2, 3, false}, /* only health_may_stop() can object */
+    {"CC/*C", MIGRATE_WAIT, 0, 3, false},
     {".?A/*A", MIGRATE_START, 1, 3, false},
     {"CC/*AA", MIGRATE_MOVE, 3002, 0, false}, /* who leads is the last one */
     {"CC/*AC", MIGRATE_MOVE, 3001, 0, false},
@@ -64,6 +65,9 @@ START_TEST(one_after_the_other)
     struct migrate_next next = migrate_mixed_next(&cluster);
     ck_assert_int_eq(next.step, steps[_i].step);
     ck_assert_int_eq(next.node == NULL ? 0 : next.node->id, steps[_i].node);
+    cluster.obstacle = "too few replicas";
+    ck_assert_int_eq(migrate_mixed_next(&cluster).step,
+                     next.step == MIGRATE_MOVE ? MIGRATE_WAIT : next.step);
 }
 END_TEST
 

@@ -249,6 +249,7 @@ static void run_rehearse(struct cli *cli)
                          .findings = &r->findings};
     migration_connect(m);
     migration_read(m);
+    migration_need_no_rolling(m);
     check_plan(r);
     if (r->findings.stops == 0) {
         prepare(r);

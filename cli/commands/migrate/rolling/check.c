@@ -25,8 +25,12 @@ static void check_format(struct migration *m, struct slice about, const char *ve
 
 void rolling_check(struct migration *m)
 {
-    for (size_t i = 0; i < m->broker_count; i++) {
-        const struct migrate_broker *broker = &m->brokers[i];
+    if (cli_has(m->cli, "zookeeper-login")) {
+        migrate_find(&m->findings, MIGRATE_STOP, slice_str("--zookeeper-login"),
+                     "craft's nodes cannot use the scheme digest. Name the brokers' JAAS file");
+    }
+    for (size_t i = 0; i < m->source_count; i++) {
+        const struct migrate_broker *broker = m->sources[i];
         const char *protocol =
             broker->protocol_version != NULL
                 ? broker->protocol_version

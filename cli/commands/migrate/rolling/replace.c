@@ -1,18 +1,20 @@
 /* craft migrate replace and revert: one broker changes from Apache Kafka to craft, or back.
  *
  * The next step follows from who holds the log directories, their marker and ZooKeeper. So either
- * command continues from wherever one of them was interrupted. */
+ * command continues from wherever one of them was interrupted.
+ *
+ * In a container the engine stops and starts the brokers, and the commands do what lies between. */
 #include <poll.h>
 #include <signal.h>
 
 #include "base/system.h"
 #include "cli/commands/migrate/enter.h"
+#include "cli/commands/migrate/give_back.h"
+#include "cli/commands/migrate/preflight.h"
 #include "cli/commands/migrate/rolling/rolling.h"
 #include "migrate/rolling/claim.h"
 #include "migrate/rolling/progress.h"
 #include "store/store.h"
-
-enum { POLL_MS = 500 }; /* each query makes the controller count all replicas */
 
 static void need(struct machine *machine, enum err e)
 {
@@ -26,7 +28,7 @@ static void wait_because(struct machine *machine, struct slice reason)
 {
     machine_say(machine, machine->step, "waiting: %.*s", SLICE_ARG(reason));
     buf_reset(&machine->cli->why);
-    (void)poll(NULL, 0, POLL_MS);
+    (void)poll(NULL, 0, ROLLING_POLL_MS);
 }
 
 /* Repeats the order until it is accepted. */
@@ -36,7 +38,8 @@ static const struct wire_migrate_response *insist(struct machine *machine,
     const struct wire_migrate_response *response;
     for (enum err e;
          (e = remote_order(&machine->remote, action, machine->id, &response)) != ERR_NONE;) {
-        if (e == ERR_INVALID_REQUEST && response->stage < METADATA_STAGE_FOLLOWING) {
+        if (rolling_is_denied(e) ||
+            (e == ERR_INVALID_REQUEST && response->stage < METADATA_STAGE_FOLLOWING)) {
             cli_fail_why(machine->cli);
         }
         bool knows_why =
@@ -54,12 +57,13 @@ static void await_turn(struct machine *machine)
     if (cli_has(machine->cli, "force")) {
         return;
     }
-    const struct wire_migrate_response_brokers *own =
-        migrate_progress_of(insist(machine, DAEMON_MIGRATE_RESERVE), machine->id);
-    if (own != NULL && own->only_copies > 0) {
-        machine_say(machine, machine->step,
-                    "%" PRId32 " partitions have no other replica, and will be offline meanwhile",
-                    own->only_copies);
+    struct health_stop stop;
+    while ((stop = rolling_reserve(&machine->remote, machine->id)).verdict == HEALTH_STOP_NOT_NOW) {
+        wait_because(machine, slice_str(arena_printf(&machine->cli->arena,
+                                                     "%s (--force does not wait)", stop.reason)));
+    }
+    if (stop.reason != NULL) {
+        machine_say(machine, machine->step, "an outage until it is back: %s", stop.reason);
     }
 }
 
@@ -122,8 +126,6 @@ static void check(struct machine *machine)
                                    &m->findings);
         migration_check_support(m);
     }
-    migration_need_clear(m);
-    need(machine, enter_check_settings(machine));
     rolling_check(m);
     migration_need_clear(m);
 }
@@ -132,6 +134,7 @@ static void replace(struct machine *machine)
 {
     if (handover_holder(machine->dirs) != HANDOVER_CRAFT) {
         check(machine);
+        need(machine, enter_check_settings(machine));
         if (handover_holder(machine->dirs) == HANDOVER_KAFKA) {
             (void)insist(machine, DAEMON_MIGRATE_SYNC);
             await_turn(machine);
@@ -157,8 +160,11 @@ static void replace(struct machine *machine)
 
 static bool has_taken_over(struct machine *machine)
 {
-    machine_read_cutover(machine);
-    return !slice_is_null(machine->cutover.guard.attempt);
+    struct migrate_tree tree = {.znodes = {0}};
+    machine_glance(machine, &tree);
+    bool has = rolling_has_taken_over(&tree, &tree.arena);
+    migrate_tree_fini(&tree);
+    return has;
 }
 
 /* A new version of the claim fences the ISR changes that the stopped broker has proposed. Apache
@@ -169,7 +175,7 @@ static void fence_proposals(struct machine *machine)
     enum err e = ERR_BUSY;
     while (e == ERR_BUSY) {
         struct migrate_tree tree = {.znodes = {0}};
-        need(machine, migrate_zookeeper_glance(m->zookeeper, &tree, &m->cli->why));
+        machine_glance(machine, &tree);
         const struct migrate_znode *claim = migrate_tree_at(&tree, MIGRATE_CLAIM_PATH);
         if (migrate_tree_at(
                 &tree, arena_printf(&tree.arena, "/brokers/ids/%" PRId32, machine->id)) != NULL) {
@@ -186,35 +192,52 @@ static void fence_proposals(struct machine *machine)
 
 static void stop_for_kafka(struct machine *machine)
 {
+    bool runs_craft = handover_holder(machine->dirs) == HANDOVER_CRAFT;
     if (has_taken_over(machine)) {
-        (void)insist(machine,
-                     DAEMON_MIGRATE_SYNC); /* the quorum is needed, and must not be finalized */
+        (void)insist(machine, DAEMON_MIGRATE_SYNC); /* it ends the command after `finalize` */
+        if (runs_craft && cli_has(machine->cli, "force")) {
+            (void)rolling_need(&machine->remote, DAEMON_MIGRATE_RESERVE);
+        }
     }
-    if (handover_holder(machine->dirs) == HANDOVER_CRAFT) {
+    if (runs_craft && migration_rolling_has_begun(machine->m)) {
         await_turn(machine);
     }
     machine_ignore_signal(SIGHUP);
     machine->step = "stop";
     need(machine, machine_mark(machine));
     need(machine, machine_disable_craft(machine));
-    if (handover_holder(machine->dirs) == HANDOVER_KAFKA) {
-        stop_kafka(machine); /* it was started behind the guard */
+    if (!runs_craft) {
+        stop_kafka(machine); /* it may be behind the guard, or still be starting */
     }
     machine_say(machine, machine->step, "stopping craft");
     need(machine, machine_stop_craft(machine));
+}
+
+static void hand_back(struct machine *machine)
+{
+    const struct wire_migrate_response *response;
     fence_proposals(machine);
+    machine->step = "back";
+    /* If the quorum runs, this waits for a takeover that has just begun. */
+    (void)!remote_order(&machine->remote, DAEMON_MIGRATE_SYNC, -1, &response);
+    buf_reset(&machine->cli->why);
+    if (has_taken_over(machine)) {
+        (void)insist(machine, DAEMON_MIGRATE_SYNC);
+        rolling_print_drift(&machine->remote);
+    }
+    rolling_need_current_logs(machine);
+    while (has_taken_over(machine)) {
+        machine_say(machine, machine->step, "the quorum hands the cluster back to ZooKeeper");
+        (void)insist(machine, DAEMON_MIGRATE_HAND_BACK);
+        (void)insist(machine, DAEMON_MIGRATE_SYNC);
+    }
 }
 
 static void revert(struct machine *machine)
 {
     if (handover_holder(machine->dirs) != HANDOVER_KAFKA || has_taken_over(machine)) {
         stop_for_kafka(machine);
-        machine->step = "back";
-        while (has_taken_over(machine)) {
-            machine_say(machine, machine->step, "the quorum hands the cluster back to ZooKeeper");
-            (void)insist(machine, DAEMON_MIGRATE_HAND_BACK);
-            (void)insist(machine, DAEMON_MIGRATE_SYNC);
-        }
+        hand_back(machine);
         machine->step = "start";
         need(machine, machine_restore_dirs(machine));
         need(machine, machine_start_kafka(machine));
@@ -222,18 +245,53 @@ static void revert(struct machine *machine)
     need(machine, machine_enable_kafka(machine));
     need(machine, machine_await_kafka(machine));
     need(machine, machine_unmark(machine));
-    if (!cli_has(machine->cli, "force")) {
+    if (!cli_has(machine->cli, "force") && migration_rolling_has_begun(machine->m)) {
         await_in_sync(machine, HANDOVER_KAFKA);
+    }
+}
+
+/* ---- in a container ---- */
+
+static void need_stopped(struct machine *machine)
+{
+    if (handover_holder(machine->dirs) != HANDOVER_NOBODY) {
+        cli_fail(machine->cli, "a broker is running on this volume: stop its container first");
+    }
+}
+
+static void replace_volume(struct machine *machine)
+{
+    need_stopped(machine);
+    check(machine);
+    need(machine, preflight_settings(machine));
+    rolling_check_retention(machine);
+    migration_need_clear(machine->m);
+    (void)rolling_need(&machine->remote, DAEMON_MIGRATE_PROGRESS);
+    rolling_take_dirs(machine);
+    machine_say(machine, "done", "the volume is craft's, until `craft migrate revert --container`");
+}
+
+static void revert_volume(struct machine *machine)
+{
+    need_stopped(machine);
+    hand_back(machine);
+    machine_read_tree(machine);
+    for (char *const *dir = machine->dirs; *dir != NULL; dir++) {
+        give_back_unlocked_dir(machine->m, *dir);
+    }
+    if (!machine->cli->has_failed) {
+        machine_say(machine, "done", "start Apache Kafka on this volume now");
     }
 }
 
 /* ---- the commands ---- */
 
-static void run(struct cli *cli, void (*change)(struct machine *machine))
+static void run(struct cli *cli, bool goes_back, void (*change)(struct machine *machine))
 {
     struct machine *machine = ARENA_NEW(&cli->arena, struct machine);
-    struct migration *m = rolling_open(cli, change == revert);
-    m->is_rolling = true;
+    cli_require(cli, cli_has(cli, "broker"),
+                "give --broker, or --container in a container of a broker");
+    struct migration *m = rolling_open(cli, goes_back);
     machine_open(m, machine);
     change(machine);
     machine_close(machine);
@@ -242,16 +300,17 @@ static void run(struct cli *cli, void (*change)(struct machine *machine))
 
 static void run_replace(struct cli *cli)
 {
-    run(cli, replace);
+    run(cli, false, cli_has(cli, "container") ? replace_volume : replace);
 }
 
 static void run_revert(struct cli *cli)
 {
-    run(cli, revert);
+    run(cli, true, cli_has(cli, "container") ? revert_volume : revert);
 }
 
 static const struct args_option options[] = {
     MIGRATION_SOURCE_OPTIONS,
+    CONTAINER_OPTION,
     MACHINE_SERVICE_OPTIONS,
     ARGS_NUMBER("give-up-after", "SECONDS", 1, 86400,
                 "how long the new process may take to appear; default: 60"),
@@ -264,12 +323,15 @@ const struct cli_verb cli_migrate_replace = {
     .name = "migrate replace",
     .about = "Replaces Apache Kafka by craft on this machine, while the other brokers serve",
     .more =
-        "It waits until no other broker is down or out of sync, stops Apache Kafka, starts craft\n"
+        "It waits until the other brokers can do without this one, stops Apache Kafka, starts "
+        "craft\n"
         "on the same log directories, and waits until that is in sync. The controllers must be\n"
         "running, with the settings of `craft migrate plan --rolling`.\n\nIf it was interrupted, "
-        "run it again.",
+        "run it again.\n\nWith --container it only checks and takes the volume. `craft run` does "
+        "that by itself.",
     .examples = "craft migrate replace --broker /etc/kafka/server.properties",
     .options = options,
+    .check = container_add_files_and_ignored,
     .run = run_replace,
 };
 
@@ -278,8 +340,10 @@ const struct cli_verb cli_migrate_revert = {
     .about = "Takes this machine's broker back to Apache Kafka, while the other brokers serve",
     .more =
         "If craft's controllers have taken over, they first hand the cluster back to ZooKeeper.\n"
-        "Otherwise --force does without them.\n\nIf it was interrupted, run it again.",
+        "Otherwise --force does without them.\n\nIf it was interrupted, run it again.\n\n"
+        "With --container, run it on the broker's volume after craft has stopped.",
     .examples = "craft migrate revert --broker /etc/kafka/server.properties",
     .options = options,
+    .check = container_add_files_and_ignored,
     .run = run_revert,
 };

@@ -1,0 +1,139 @@
+/* craft migrate status of a rolling migration: by the active controller, or else by ZooKeeper. */
+#include <stdio.h>
+
+#include "cli/commands/migrate/give_back.h"
+#include "cli/commands/migrate/moved.h"
+#include "cli/commands/migrate/rolling/rolling.h"
+#include "migrate/rolling/registration.h"
+
+static const char *next_broker(struct remote *remote, const struct wire_migrate_response *p)
+{
+    static const char *const texts[] = {[HEALTH_STOP_SAFE] = "which is safe now",
+                                        [HEALTH_STOP_OUTAGE] = "with an outage while it restarts: ",
+                                        [HEALTH_STOP_NOT_NOW] = "but not yet: "};
+    struct cli *cli = remote->m->cli;
+    struct health_stop stop = rolling_may_stop(remote, p, p->next_broker_id);
+    return arena_printf(
+        &cli->arena, "%s broker %" PRId32 ", %s%s",
+        cli_has(cli, "container") ? "change the image of" : "craft migrate replace on",
+        p->next_broker_id, texts[stop.verdict], stop.reason == NULL ? "" : stop.reason);
+}
+
+static const char *next_step(struct remote *remote, const struct wire_migrate_response *p)
+{
+    bool has_kafka_controller = p->kafka_controller_id >= 0;
+    if (p->stage == METADATA_STAGE_FINALIZED) {
+        return "nothing; ZooKeeper is not needed any more";
+    }
+    if (p->stage == METADATA_STAGE_HANDING_BACK || p->stage == METADATA_STAGE_HANDED_BACK) {
+        return "no leader can be elected now. Let `craft migrate revert` finish, or run craft "
+               "migrate take-over";
+    }
+    if (p->problems_count > 0) {
+        return "fix the problems above";
+    }
+    if (p->stage != METADATA_STAGE_TAKEN_OVER && !has_kafka_controller) {
+        return "no leader can be elected now. If that lasts, start a broker of Apache Kafka, or "
+               "run craft migrate take-over";
+    }
+    if (p->next_broker_id >= 0) {
+        return next_broker(remote, p);
+    }
+    for (int32_t i = 0; i < p->brokers_count; i++) {
+        if (!p->brokers[i].is_up && p->brokers[i].replicas > 0) {
+            return "start the brokers that are down";
+        }
+    }
+    return "watch your clients for as long as you like; then craft migrate finalize";
+}
+
+void rolling_print_drift(struct remote *remote)
+{
+    struct cli *cli = remote->m->cli;
+    struct migrate_findings drift = {.items = NULL};
+    struct local_controller quorum;
+    struct buf out = {0};
+    if (remote_fetch(remote, &quorum) != ERR_NONE) {
+        cli_say(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
+        return;
+    }
+    give_back_find_drift(remote->m, quorum.image, &drift);
+    (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", &out);
+    cli_print(cli, &out);
+    migrate_findings_fini(&drift);
+    metadata_image_unref(quorum.image);
+}
+
+static void print_progress(struct remote *remote, const struct wire_migrate_response *p)
+{
+    struct migration *m = remote->m;
+    const char *stage = metadata_stage_name((enum metadata_stage)p->stage);
+    struct buf out = {0};
+    buf_printf(&out, "Rolling migration: %s\nCluster %.*s, ZooKeeper %s\n\n",
+               stage == NULL ? "unknown to these controllers" : stage,
+               SLICE_ARG(remote->cluster_id), m->connect);
+    buf_put_str(&out, "BROKER  RUNS          STATE       REPLICAS  OUT OF SYNC\n");
+    for (int32_t i = 0; i < p->brokers_count; i++) {
+        const struct wire_migrate_response_brokers *b = &p->brokers[i];
+        const char *state = !b->is_up                                ? "down"
+                            : b->broker_id == p->kafka_controller_id ? "controller"
+                                                                     : "up";
+        buf_printf(&out, "%-6" PRId32 "  %-12s  %-10s  %8" PRId32 "  %11" PRId32 "\n", b->broker_id,
+                   b->is_kafka ? "Apache Kafka" : "craft", state, b->replicas, b->out_of_sync);
+    }
+    for (int32_t i = 0; i < p->problems_count; i++) {
+        buf_printf(&out, "%s  %.*s\n", i == 0 ? "\nProblems\n" : "", SLICE_ARG(p->problems[i]));
+    }
+    cli_print(m->cli, &out);
+    if (p->stage == METADATA_STAGE_TAKEN_OVER) {
+        rolling_print_drift(remote);
+    }
+    printf("\nNext: %s\n", next_step(remote, p));
+}
+
+static const char *next_without_quorum(struct migration *m)
+{
+    if (!migration_rolling_has_begun(m)) {
+        return "start the controllers, to begin the migration";
+    }
+    if (rolling_has_taken_over(&m->tree, &m->cli->arena)) {
+        return "start a majority of the controllers. They have taken over, so no leader is elected "
+               "and no broker can go back without them";
+    }
+    return "start a majority of the controllers. Brokers of craft miss elections until then; craft "
+           "migrate revert --force takes one back without them";
+}
+
+static void print_registrations(struct migration *m)
+{
+    struct moved all;
+    moved_take(m, m->image, &all);
+    printf("Rolling migration: no active controller responds\nCluster %.*s, ZooKeeper %s\n\n"
+           "BROKER  IN ZOOKEEPER\n",
+           SLICE_ARG(metadata_image_cluster_id(m->image)), m->connect);
+    for (size_t i = 0; i < all.count; i++) {
+        int32_t id = all.brokers[i].id;
+        const struct migrate_znode *znode =
+            migrate_tree_at(&m->tree, arena_printf(&m->cli->arena, "/brokers/ids/%" PRId32, id));
+        printf("%-6" PRId32 "  %s\n", id,
+               znode == NULL                                             ? "not registered"
+               : uuid_is_zero(migrate_registration_process(znode->data)) ? "Apache Kafka"
+                                                                         : "craft");
+    }
+    printf("\nNext: %s\n", next_without_quorum(m));
+}
+
+void rolling_status(struct migration *m)
+{
+    struct remote *remote = rolling_remote(m);
+    const struct wire_migrate_response *progress;
+    enum err e = rolling_order(remote, DAEMON_MIGRATE_PROGRESS, &progress);
+    if (e == ERR_NONE) {
+        print_progress(remote, progress);
+        return;
+    }
+    cli_complain(m->cli, "%.*s", SLICE_ARG(buf_slice(&m->cli->why)));
+    if (m->image != NULL && !rolling_is_denied(e)) {
+        print_registrations(m);
+    }
+}

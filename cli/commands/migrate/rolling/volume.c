@@ -1,0 +1,110 @@
+/* The log directories between one kind of broker and the other; see rolling.h. */
+#include <stdio.h>
+
+#include "base/system.h"
+#include "cli/commands/migrate/rolling/rolling.h"
+#include "metadata/settings/unsupported.h"
+#include "store/store.h"
+
+/* Apache Kafka deletes expired segments every five minutes by default. */
+enum { OVERDUE_MS = 60 * 60 * 1000 };
+
+/* Its settings cannot be queried any more, and its command line may have had a longer retention. */
+void rolling_check_retention(struct machine *machine)
+{
+    struct migration *m = machine->m;
+    struct migrate_retention r = {.fs = store_fs_posix(),
+                                  .broker = &m->brokers[0],
+                                  .of_craft = machine->remote.settings,
+                                  .tree = &m->tree,
+                                  .image = m->image,
+                                  .now_ms = system_wall_ms() - OVERDUE_MS,
+                                  .skips_equal = true,
+                                  .arena = &m->cli->arena};
+    migrate_broker_set(&m->brokers[0], "log.retention.ms", "-1", &m->findings);
+    migrate_retention_predict(&r);
+    if (r.excess_bytes > 0) {
+        migrate_find_unsupported(
+            &m->findings, slice_str(r.example), "retention",
+            arena_printf(r.arena,
+                         "craft would delete %" PRIu64
+                         " bytes that Apache Kafka has kept for over an hour longer. If it was "
+                         "started with --override, set the same as variables",
+                         r.excess_bytes),
+            migration_ignored(m));
+    }
+}
+
+/* ZooKeeper mode rejects version 1 of meta.properties. */
+void rolling_take_dirs(struct machine *machine)
+{
+    struct slice cluster_id = machine->remote.cluster_id;
+    for (char *const *dir = machine->dirs; *dir != NULL; dir++) {
+        struct store_error problem = {""};
+        struct store_meta meta;
+        enum err e = store_meta_read(store_fs_posix(), *dir, &meta, &problem);
+        if (e == ERR_NONE) {
+            meta.version = 1;
+            (void)snprintf(meta.cluster_id, sizeof meta.cluster_id, "%.*s", SLICE_ARG(cluster_id));
+            e = store_meta_write(store_fs_posix(), *dir, &meta, &problem);
+            store_meta_fini(&meta);
+        }
+        if (e != ERR_NONE) {
+            cli_fail(machine->cli, "%s", problem.text);
+        }
+    }
+}
+
+struct scan {
+    const struct metadata_image *image;
+    struct arena *arena;
+    const char *stale; /* a line for each */
+};
+
+static void compare_id(void *arg, const char *path, const struct store_dir_name *name)
+{
+    struct scan *scan = arg;
+    struct uuid id;
+    const struct metadata_topic *topic =
+        name->kind == STORE_DIR_PARTITION
+            ? metadata_topic_by_name(scan->image, slice_str(name->topic))
+            : NULL;
+    if (topic != NULL && store_partition_meta_read(store_fs_posix(), path, &id, NULL) == ERR_NONE &&
+        !uuid_eq(id, topic->id)) {
+        scan->stale = arena_printf(scan->arena, "%s\n  %s", scan->stale, path);
+    }
+}
+
+/* Without topic ids, Apache Kafka would take such a log for that of the new topic. ZooKeeper knows
+ * the ids of all topics but those that the quorum has created. */
+void rolling_need_current_logs(struct machine *machine)
+{
+    struct migration *m = machine->m;
+    struct local_controller quorum = {.image = NULL};
+    if (!migrate_broker_has_metadata_log(store_fs_posix(), &m->brokers[0])) {
+        return;
+    }
+    bool is_sure =
+        migration_rolling_has_begun(m) && remote_fetch(&machine->remote, &quorum) == ERR_NONE;
+    struct scan scan = {is_sure ? quorum.image : m->image, &m->cli->arena, ""};
+    for (char *const *dir = machine->dirs; *dir != NULL; dir++) {
+        if (store_dir_scan(store_fs_posix(), *dir, compare_id, &scan) != ERR_NONE) {
+            cli_say(m->cli, "%s cannot be read", *dir);
+        }
+    }
+    metadata_image_unref(quorum.image);
+    buf_reset(&m->cli->why);
+    if (scan.stale[0] != '\0' && is_sure) {
+        cli_fail(m->cli,
+                 "these logs are of deleted topics whose names are in use again. Move them out of "
+                 "the log directories, and run this again:%s",
+                 scan.stale);
+    }
+    if (scan.stale[0] != '\0' &&
+        !settings_is_ignored(migration_ignored(m), slice_str("topic-ids"))) {
+        cli_fail(m->cli,
+                 "only the controllers know whether these logs are of today's topics. Start them; "
+                 "or, if none was deleted while this broker was down, say --ignore topic-ids:%s",
+                 scan.stale);
+    }
+}

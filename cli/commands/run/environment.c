@@ -1,0 +1,71 @@
+/* See environment.h. */
+#include "cli/commands/run/environment.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/system.h"
+#include "store/store.h"
+
+noreturn void run_refuse(struct cli *cli)
+{
+    cli_say(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
+    cli_end(cli, CLI_USAGE);
+}
+
+static bool exists(void *cli, const char *path)
+{
+    (void)cli;
+    /* What cannot be seen for lack of permission is reported when it is read. */
+    return access(path, F_OK) == 0 || errno == EACCES;
+}
+
+static enum err read_file(void *cli, const char *path, struct slice *out, struct buf *why)
+{
+    enum err e = cli_read_file(cli, path, out);
+    if (e != ERR_NONE) {
+        struct store_error problem = {""};
+        (void)store_fail_errno(&problem, e, "read", path);
+        buf_put_str(why, problem.text);
+    }
+    return e;
+}
+
+static const char *host_name(void *arg)
+{
+    struct cli *cli = arg;
+    char *name = arena_alloc(&cli->arena, SYSTEM_HOST_BYTES);
+    system_host_name(name);
+    return name;
+}
+
+void run_environment_read(struct cli *cli, struct run_plan *plan)
+{
+    struct run_container container = {.environment = (const char *const *)environ,
+                                      .arg = cli,
+                                      .exists = exists,
+                                      .read = read_file,
+                                      .host_name = host_name};
+    if (run_plan_make(&container, &cli->arena, plan, &cli->why) != ERR_NONE) {
+        run_refuse(cli);
+    }
+}
+
+void run_environment_write(struct cli *cli, const struct run_plan *plan, int fd, const char *path)
+{
+    struct buf text = {0};
+    run_plan_write(plan, false, &text);
+    if (fd < 0 || dprintf(fd, "%.*s", SLICE_ARG(buf_slice(&text))) != (int)text.len) {
+        cli_fail(cli, "cannot write %s: %s", path, strerror(errno));
+    }
+    buf_fini(&text);
+}
+
+const char *run_environment_file(struct cli *cli, const struct run_plan *plan)
+{
+    int fd = memfd_create("server.properties", 0);
+    run_environment_write(cli, plan, fd, "the settings");
+    return arena_printf(&cli->arena, "/proc/self/fd/%d", fd);
+}
