@@ -33,6 +33,7 @@ LIBRARY = {
     "proto": ["protobuf_c_*"],
     "metadata": ["protobuf_c_*", "pcre2_*"],
     "migrate/tree": ["json_*"],
+    "migrate/rolling": ["json_*"],
     "proto/kafka": ["LZ4*", "ZSTD_*", "snappy_*", "deflate*", "inflate*", "crc32*"],
 }
 

@@ -33,7 +33,7 @@ from kafka_site import LEAN_JVM, SERVER, properties
 from nodes import TOOL, run
 from on_zookeeper import CHROOT
 from rolling_site import RollingSite
-from run import java
+from run import java  # type: ignore[attr-defined]
 from stages import Stages
 
 from lib import Node, create_topic, produce_all, read_all, wait_for  # isort: skip

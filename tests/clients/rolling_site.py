@@ -73,12 +73,15 @@ class RollingSite(Site):
         return self.output([f"{BIN}/craft", *words, "--bootstrap-server", f"{machine.address}:9092",
                             "--timeout", "60", *self.client_words], typed)
 
-    def topics(self) -> Any:
-        return AdminClient({"bootstrap.servers": self.bootstrap, "log_level": 0,
+    def topics(self, at: Machine | None = None) -> Any:
+        servers = self.bootstrap if at is None else f"{at.address}:9092"
+        return AdminClient({"bootstrap.servers": servers, "log_level": 0,
                             **self.login}).list_topics(timeout=10).topics
 
     def wait_for_preferred_leaders(self) -> None:
-        wait_for(lambda: all(p.leader == p.replicas[0] for topic in self.topics().values()
+        """On each broker, since they learn of an election one after the other."""
+        wait_for(lambda: all(p.leader == p.replicas[0] for machine in self.machines
+                             for topic in self.topics(machine).values()
                              for p in topic.partitions.values()), 120, "preferred leaders")
 
     def check_replicas(self, topic: str) -> None:
