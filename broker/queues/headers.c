@@ -70,7 +70,7 @@ static enum err find_piece(struct replica *r, struct queue_headers *headers)
     buf_reset(&headers->batches);
     buf_reset(&headers->aborted);
     headers->remote = replica_is_remote(r, read.query.offset);
-    struct tiered_read remote = {read.query, read.aborted, &headers->reader, false};
+    struct tiered_read remote = {read.query, read.aborted, &headers->reader, false, false};
     enum err e = headers->remote ? tiered_read(r, &remote, &headers->piece)
                                  : replica_read(r, &read, &headers->piece);
     headers->lookup = read.lookup;

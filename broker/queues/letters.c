@@ -197,7 +197,7 @@ static enum err read_source(struct queue_letter_job *job, struct replica *r)
         .arg = job,
         .lookup = job->lookup};
     if (replica_is_remote(r, read.query.offset)) {
-        return tiered_read(r, &(struct tiered_read){read.query, NULL, &job->reader, false},
+        return tiered_read(r, &(struct tiered_read){.query = read.query, .reader = &job->reader},
                            &job->source);
     }
     enum err e = read.query.offset < end ? replica_read(r, &read, &job->source) : ERR_NONE;

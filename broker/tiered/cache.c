@@ -14,13 +14,17 @@ static enum err decode_manifest(struct cache_entry *entry)
     return e;
 }
 
+static struct cache_request manifest_request(const struct remote_object *object)
+{
+    return (struct cache_request){.kind = object->kind == REMOTE_PAGE ? CACHE_PAGE : CACHE_MANIFEST,
+                                  .object = *object,
+                                  .decode = decode_manifest};
+}
+
 enum err tiered_cache_manifest(struct tiered_cache *cache, const struct remote_object *object,
                                struct tiered_wait *wait, const struct remote_manifest **out)
 {
-    struct cache_request request = {.kind =
-                                        object->kind == REMOTE_PAGE ? CACHE_PAGE : CACHE_MANIFEST,
-                                    .object = *object,
-                                    .decode = decode_manifest};
+    struct cache_request request = manifest_request(object);
     struct cache_entry *entry = NULL;
     TRY(cache_get(cache, &request, wait, &entry));
     *out = &entry->content.manifest;
@@ -69,31 +73,6 @@ enum err tiered_cache_find(struct tiered_cache *cache, const struct tiered_posit
     return ERR_NONE;
 }
 
-/* ---- footers ---- */
-
-static enum err decode_footer(struct cache_entry *entry)
-{
-    enum err e = remote_footer_decode(buf_slice(&entry->body), &entry->request.segment,
-                                      &entry->arena, &entry->content.footer);
-    buf_fini(&entry->body);
-    return e;
-}
-
-enum err tiered_cache_footer(struct tiered_cache *cache, const struct remote_partition *partition,
-                             const struct remote_segment *segment, struct tiered_wait *wait,
-                             const struct remote_footer **out)
-{
-    struct cache_request request = {.kind = CACHE_FOOTER,
-                                    .object = {*partition, REMOTE_SEGMENT, segment->id},
-                                    .range = {segment->bytes, segment->footer_bytes},
-                                    .decode = decode_footer,
-                                    .segment = *segment};
-    struct cache_entry *entry = NULL;
-    TRY(cache_get(cache, &request, wait, &entry));
-    *out = &entry->content.footer;
-    return ERR_NONE;
-}
-
 /* ---- blocks ---- */
 
 static enum err decode_block(struct cache_entry *entry)
@@ -122,16 +101,106 @@ static enum err decode_block(struct cache_entry *entry)
     return ERR_NONE;
 }
 
+static struct cache_request block_request(const struct tiered_block_ref *ref)
+{
+    return (struct cache_request){.kind = CACHE_BLOCK,
+                                  .object = {ref->partition, REMOTE_SEGMENT, ref->segment},
+                                  .range = {ref->block.position, ref->block.size},
+                                  .decode = decode_block,
+                                  .block = ref->block};
+}
+
 enum err tiered_cache_block(struct tiered_cache *cache, const struct tiered_block_ref *ref,
                             struct tiered_wait *wait, struct tiered_block **out)
 {
-    struct cache_request request = {.kind = CACHE_BLOCK,
-                                    .object = {ref->partition, REMOTE_SEGMENT, ref->segment},
-                                    .range = {ref->block.position, ref->block.size},
-                                    .decode = decode_block,
-                                    .block = ref->block};
+    struct cache_request request = block_request(ref);
     struct cache_entry *entry = NULL;
     TRY(cache_get(cache, &request, wait, &entry));
     *out = &entry->content.block;
     return ERR_NONE;
+}
+
+/* ---- footers ---- */
+
+/* The body may begin with the segment's batches. */
+static enum err decode_footer(struct cache_entry *entry)
+{
+    const struct remote_segment *segment = &entry->request.segment;
+    entry->body.len -= segment->footer_bytes;
+    return remote_footer_decode(slice_of(entry->body.data + entry->body.len, segment->footer_bytes),
+                                segment, &entry->arena, &entry->content.footer);
+}
+
+static void pass_on_batches(struct cache_entry *entry)
+{
+    const struct remote_object *object = &entry->request.object;
+    if (entry->body.len > 0 && entry->content.footer.block_count == 1 && !entry->forgotten) {
+        struct cache_request request = block_request(&(struct tiered_block_ref){
+            object->partition, object->id, entry->content.footer.blocks[0]});
+        cache_add(entry->cache, &request, &entry->body);
+    }
+    buf_fini(&entry->body);
+}
+
+static struct cache_request footer_request(const struct remote_partition *partition,
+                                           const struct remote_segment *segment)
+{
+    return (struct cache_request){.kind = CACHE_FOOTER,
+                                  .object = {*partition, REMOTE_SEGMENT, segment->id},
+                                  .range = {segment->bytes, segment->footer_bytes},
+                                  .decode = decode_footer,
+                                  .decoded = pass_on_batches,
+                                  .segment = *segment};
+}
+
+static enum err get_footer(struct tiered_cache *cache, const struct cache_request *request,
+                           struct tiered_wait *wait, const struct remote_footer **out)
+{
+    struct cache_entry *entry = NULL;
+    TRY(cache_get(cache, request, wait, &entry));
+    *out = &entry->content.footer;
+    return ERR_NONE;
+}
+
+enum err tiered_cache_footer(struct tiered_cache *cache, const struct remote_partition *partition,
+                             const struct remote_segment *segment, struct tiered_wait *wait,
+                             const struct remote_footer **out)
+{
+    struct cache_request request = footer_request(partition, segment);
+    return get_footer(cache, &request, wait, out);
+}
+
+enum err tiered_cache_open(struct tiered_cache *cache, const struct remote_partition *partition,
+                           const struct remote_segment *segment, struct tiered_wait *wait,
+                           const struct remote_footer **out)
+{
+    struct cache_request request = footer_request(partition, segment);
+    uint64_t bytes = remote_segment_object_bytes(segment);
+    if (remote_segment_is_small(segment) && cache_has_spare(cache, CACHE_FOOTER, (int64_t)bytes) &&
+        cache_has_spare(cache, CACHE_BLOCK, (int64_t)bytes)) {
+        request.range = (struct objects_range){0, bytes};
+    }
+    return get_footer(cache, &request, wait, out);
+}
+
+/* ---- uploads ---- */
+
+static void add_copy(struct tiered_cache *cache, struct cache_request request, struct slice bytes)
+{
+    struct buf body = {0};
+    buf_put_slice(&body, bytes);
+    cache_add(cache, &request, &body);
+}
+
+void tiered_cache_add_manifest(struct tiered_cache *cache, const struct remote_object *object,
+                               struct slice bytes)
+{
+    add_copy(cache, manifest_request(object), bytes);
+}
+
+void tiered_cache_add_footer(struct tiered_cache *cache, const struct remote_partition *partition,
+                             const struct remote_segment *segment, struct slice object)
+{
+    add_copy(cache, footer_request(partition, segment),
+             slice_of(object.data + segment->bytes, segment->footer_bytes));
 }

@@ -3,7 +3,8 @@
  *
  * A getter returns what is cached. Otherwise it begins the download, returns ERR_WOULD_BLOCK, and
  * calls wait->ready when it has ended; the caller then asks again. A download outlives its waiters.
- * Any other error is that of a download that has just failed; a call a second later tries again.
+ * Any other error is that of a download that has just failed; a call some seconds later tries
+ * again.
  *
  * Results are borrowed until the caller returns to the loop. cache_private.h has the rules of
  * admission and eviction. */
@@ -57,6 +58,18 @@ enum err tiered_cache_find(struct tiered_cache *cache, const struct tiered_posit
 enum err tiered_cache_footer(struct tiered_cache *cache, const struct remote_partition *partition,
                              const struct remote_segment *segment, struct tiered_wait *wait,
                              const struct remote_footer **out) MUST_USE;
+
+/* The same for a caller that will read the records too: a small segment comes in one request. */
+enum err tiered_cache_open(struct tiered_cache *cache, const struct remote_partition *partition,
+                           const struct remote_segment *segment, struct tiered_wait *wait,
+                           const struct remote_footer **out) MUST_USE;
+
+/* These copy what the next commit will need of an object that is being uploaded. So a result of the
+ * cache is no evidence of what the store has. */
+void tiered_cache_add_manifest(struct tiered_cache *cache, const struct remote_object *object,
+                               struct slice bytes);
+void tiered_cache_add_footer(struct tiered_cache *cache, const struct remote_partition *partition,
+                             const struct remote_segment *segment, struct slice object);
 
 /* ---- records ---- */
 

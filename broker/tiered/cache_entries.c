@@ -10,6 +10,7 @@
 
 enum {
     RUNNING_MAX = 32, /* downloads of one kind */
+    RETRIES_MAX = 4,  /* of those */
     CHECK_THREADS = 2,
     MANIFEST_BYTES_GUESS = 16 << 10,
     /* An entry is reserved for so long after its download; once used, only while it is used again
@@ -18,10 +19,13 @@ enum {
     RESERVED_AFTER_USE_MS = 2000,
     /* Blocks that nobody finishes would keep read-ahead off. */
     BLOCK_IDLE_MS = 30000,
-    RETRY_MS = 1000,
+    BACKOFF_STEP_MS = 1000,
+    BACKOFF_MAX_MS = 5000,
     LOG_INTERVAL_MS = 10000,
     SHARES = 16,
     HELD_PARTS = 4,
+    /* So that a long read reuses its memory: fresh pages cost more than receiving their bytes. */
+    CONSUMED_PARTS = 8,
 };
 
 /* Of the size, in sixteenths. */
@@ -30,10 +34,13 @@ static const int64_t shares[CACHE_KINDS] = {
 
 struct cache_pool {
     struct list queue;
+    struct list retries;
     int64_t busy_bytes;
     int64_t held_bytes;
     int64_t unconsumed_bytes;
-    int running; /* failed ones included */
+    int64_t consumed_bytes; /* of idle entries */
+    int running;
+    int retrying;
 };
 
 struct tiered_cache {
@@ -91,10 +98,12 @@ static void count(struct cache_entry *entry, int sign)
     stats->bytes += bytes;
     stats->queued += entry->state == CACHE_QUEUED ? sign : 0;
     stats->running += runs ? sign : 0;
-    pool->running += runs || entry->state == CACHE_FAILED ? sign : 0;
+    pool->running += runs ? sign : 0;
+    pool->retrying += runs && entry->failures > 0 ? sign : 0;
     pool->busy_bytes += is_idle(entry) ? 0 : bytes;
     pool->held_bytes += entry->holders > 0 ? bytes : 0;
     pool->unconsumed_bytes += entry->consumed ? 0 : bytes;
+    pool->consumed_bytes += entry->consumed && is_idle(entry) ? bytes : 0;
 }
 
 /* After a change of an entry that is ready. */
@@ -198,13 +207,20 @@ static void report(struct cache_entry *entry, const char *why)
     }
 }
 
+static int64_t backoff_ms(const struct cache_entry *entry)
+{
+    return min_i64((int64_t)entry->failures * BACKOFF_STEP_MS, BACKOFF_MAX_MS);
+}
+
 static void fail(struct cache_entry *entry, const char *why)
 {
     report(entry, why);
     buf_fini(&entry->body);
     arena_fini(&entry->arena);
     set_state(entry, CACHE_FAILED);
-    net_timer_set(&entry->timer, RETRY_MS);
+    entry->failures++;
+    entry->was_added = false;
+    net_timer_set(&entry->timer, backoff_ms(entry) + RESERVED_MS);
     wake(entry);
 }
 
@@ -225,17 +241,31 @@ static void on_checked(void *arg)
                                                     : "its checksum or its content is wrong");
         return;
     }
+    if (entry->request.decoded != NULL) {
+        entry->request.decoded(entry);
+    }
     count(entry, -1);
     entry->state = CACHE_READY;
     entry->since_ms = now_ms(entry->cache);
     entry->bytes = (int64_t)(sizeof *entry + entry->body.len + entry->arena.total);
-    entry->reserved = true;
-    count(entry, 1);
-    net_timer_set(&entry->timer, entry->forgotten ? 0 : RESERVED_MS);
-    if (entry->request.kind == CACHE_MANIFEST) {
+    entry->reserved = entry->was_awaited;
+    recount(entry);
+    if (entry->reserved) {
+        net_timer_set(&entry->timer, entry->forgotten ? 0 : RESERVED_MS);
+    }
+    /* One that was added may never be committed. */
+    if (entry->request.kind == CACHE_MANIFEST && !entry->was_added) {
         entry->partition->last_manifest = entry;
     }
     wake(entry);
+}
+
+static void take_body(struct cache_entry *entry, struct buf *body)
+{
+    entry->body = *body;
+    *body = (struct buf){0};
+    set_state(entry, CACHE_CHECKING);
+    net_work_on(entry->cache->threads, check, on_checked, entry);
 }
 
 static void on_downloaded(void *arg, struct objects_result *result)
@@ -251,10 +281,7 @@ static void on_downloaded(void *arg, struct objects_result *result)
         return;
     }
     cache->stats.downloaded_bytes += (int64_t)result->body.len;
-    entry->body = result->body;
-    result->body = (struct buf){0};
-    set_state(entry, CACHE_CHECKING);
-    net_work_on(cache->threads, check, on_checked, entry);
+    take_body(entry, &result->body);
 }
 
 static void start(struct cache_entry *entry)
@@ -281,20 +308,38 @@ static int64_t share_of(const struct tiered_cache *cache, enum cache_kind kind)
 static bool admits(const struct tiered_cache *cache, const struct cache_entry *entry)
 {
     const struct cache_pool *pool = &cache->pools[entry->request.kind];
-    return pool->running < RUNNING_MAX &&
+    return pool->running < RUNNING_MAX && (entry->failures == 0 || pool->retrying < RETRIES_MAX) &&
            (pool->busy_bytes == 0 ||
             pool->busy_bytes + entry->bytes <= share_of(cache, entry->request.kind));
 }
 
-/* Read-ahead leaves half of everything to readers that wait. It does not displace blocks that are
- * yet to be read, or slow readers would have theirs downloaded again and again. */
+/* Blocks that are yet to be read count, or slow readers would have theirs displaced and downloaded
+ * again and again. */
+bool cache_has_spare(const struct tiered_cache *cache, enum cache_kind kind, int64_t bytes)
+{
+    const struct cache_pool *pool = &cache->pools[kind];
+    int64_t taken = max_i64(pool->busy_bytes, kind == CACHE_BLOCK ? pool->unconsumed_bytes : 0);
+    return taken + bytes <= share_of(cache, kind) / 2;
+}
+
+/* Read-ahead leaves half of everything to readers that wait. */
 static bool admits_ahead(const struct tiered_cache *cache, const struct cache_request *request)
 {
     const struct cache_pool *pool = &cache->pools[request->kind];
-    int64_t taken = request->kind == CACHE_BLOCK ? max_i64(pool->busy_bytes, pool->unconsumed_bytes)
-                                                 : pool->busy_bytes;
     return list_empty(&pool->queue) && pool->running < RUNNING_MAX / 2 &&
-           taken + expected_bytes(request) <= share_of(cache, request->kind) / 2;
+           cache_has_spare(cache, request->kind, expected_bytes(request));
+}
+
+static void admit_from(struct tiered_cache *cache, struct list *queue)
+{
+    LIST_EACH(node, queue)
+    {
+        struct cache_entry *entry = LIST_ENTRY(node, struct cache_entry, node);
+        if (!admits(cache, entry)) {
+            break;
+        }
+        start(entry);
+    }
 }
 
 static void step(void *arg)
@@ -302,19 +347,15 @@ static void step(void *arg)
     struct tiered_cache *cache = arg;
     cache->step_deferred = false;
     for (int kind = 0; kind < CACHE_KINDS; kind++) {
-        LIST_EACH(node, &cache->pools[kind].queue)
-        {
-            struct cache_entry *entry = LIST_ENTRY(node, struct cache_entry, node);
-            if (!admits(cache, entry)) {
-                break;
-            }
-            start(entry);
-        }
+        struct cache_pool *pool = &cache->pools[kind];
+        admit_from(cache, &pool->retries);
+        admit_from(cache, &pool->queue);
     }
     int64_t limit = bytes_max(cache);
     LIST_EACH(node, &cache->idle)
     {
-        if (cache->stats.bytes <= limit) {
+        if (cache->stats.bytes <= limit &&
+            cache->pools[CACHE_BLOCK].consumed_bytes <= limit / CONSUMED_PARTS) {
             break;
         }
         drop(LIST_ENTRY(node, struct cache_entry, node));
@@ -325,7 +366,8 @@ static void step(void *arg)
 
 static struct cache_key key_of(const struct cache_request *request)
 {
-    return (struct cache_key){request->object.id, request->kind, (uint32_t)request->range.position};
+    uint32_t position = request->kind == CACHE_BLOCK ? request->block.position : 0;
+    return (struct cache_key){request->object.id, request->kind, position};
 }
 
 static struct cache_entry *entry_new(struct tiered_cache *cache,
@@ -357,7 +399,7 @@ static void use(struct cache_entry *entry)
 {
     int64_t left_ms = entry->since_ms + RESERVED_MS - now_ms(entry->cache);
     count(entry, -1);
-    entry->reserved = left_ms > 0 && !entry->forgotten;
+    entry->reserved = left_ms > 0 && !entry->forgotten && entry->was_awaited;
     entry->consumed = false;
     if (entry->reserved) {
         net_timer_set(&entry->timer, min_i64(left_ms, RESERVED_AFTER_USE_MS));
@@ -367,14 +409,31 @@ static void use(struct cache_entry *entry)
     recount(entry);
 }
 
-enum err cache_get(struct tiered_cache *cache, const struct cache_request *request,
-                   struct tiered_wait *wait, struct cache_entry **out)
+static struct cache_entry *find(const struct tiered_cache *cache,
+                                const struct cache_request *request)
 {
     const struct cache_partition *partition =
         map_get(&cache->partitions, partition_key(&request->object.partition));
     struct cache_key key = key_of(request);
-    struct cache_entry *entry =
-        partition == NULL ? NULL : map_get(&partition->entries, MAP_KEY(key));
+    return partition == NULL ? NULL : map_get(&partition->entries, MAP_KEY(key));
+}
+
+void cache_add(struct tiered_cache *cache, const struct cache_request *request, struct buf *body)
+{
+    if (find(cache, request) != NULL) {
+        buf_fini(body);
+        return;
+    }
+    struct cache_entry *entry = entry_new(cache, request);
+    entry->was_added = true;
+    list_remove(&entry->node);
+    take_body(entry, body);
+}
+
+enum err cache_get(struct tiered_cache *cache, const struct cache_request *request,
+                   struct tiered_wait *wait, struct cache_entry **out)
+{
+    struct cache_entry *entry = find(cache, request);
     if (entry == NULL && wait == NULL) {
         if (admits_ahead(cache, request)) {
             start(entry_new(cache, request));
@@ -383,7 +442,12 @@ enum err cache_get(struct tiered_cache *cache, const struct cache_request *reque
     }
     entry = entry != NULL ? entry : entry_new(cache, request);
     if (entry->state == CACHE_FAILED) {
-        return entry->error;
+        if (now_ms(cache) < entry->since_ms + backoff_ms(entry)) {
+            return entry->error;
+        }
+        set_state(entry, CACHE_QUEUED);
+        list_add_tail(&cache->pools[request->kind].retries, &entry->node);
+        kick(cache);
     }
     if (entry->state == CACHE_READY) {
         if (wait != NULL) {
@@ -397,6 +461,7 @@ enum err cache_get(struct tiered_cache *cache, const struct cache_request *reque
     }
     if (wait != NULL) {
         list_remove(&wait->node);
+        entry->was_awaited = true;
         list_add_tail(&entry->waiters, &wait->node);
     }
     return ERR_WOULD_BLOCK;
@@ -489,6 +554,7 @@ struct tiered_cache *tiered_cache_new(struct broker *broker)
     list_init(&cache->idle);
     for (int kind = 0; kind < CACHE_KINDS; kind++) {
         list_init(&cache->pools[kind].queue);
+        list_init(&cache->pools[kind].retries);
     }
     return cache;
 }

@@ -11,8 +11,11 @@
  * manifests that lead to them. An object that is larger than its share is loaded when nothing else
  * of its kind is busy; only then is the size exceeded.
  *
- * A failed entry keeps its place among the running downloads until it may be tried again, which
- * bounds the rate of requests to a store in trouble. */
+ * Only an entry that a reader has waited for is reserved, or a block that was read ahead could keep
+ * out the one before it. An entry whose bytes are at hand is added without a download.
+ *
+ * A failed entry backs off, and takes no capacity meanwhile. Retries have their own queue, and
+ * only a few run at a time. So objects that are missing or refused do not starve the others. */
 #ifndef BROKER_TIERED_CACHE_PRIVATE_H
 #define BROKER_TIERED_CACHE_PRIVATE_H
 
@@ -33,6 +36,8 @@ struct cache_request {
     struct objects_range range;
     /* On a thread: checks `body`, and fills `content` from it. */
     enum err (*decode)(struct cache_entry *entry);
+    /* After that, on the main loop; may be NULL. */
+    void (*decoded)(struct cache_entry *entry);
     union {
         struct remote_segment segment; /* of a footer */
         struct remote_block block;
@@ -62,10 +67,13 @@ struct cache_entry {
     int64_t bytes;    /* of memory; an estimate until it is ready */
     int64_t since_ms; /* in this state */
     uint32_t holders;
+    int failures; /* in a row */
+    bool was_added;
+    bool was_awaited;
     bool reserved;
     bool consumed;
     bool forgotten;
-    struct list node; /* in its kind's queue, or in the cache's idle entries */
+    struct list node; /* in a queue of its kind, or in the cache's idle entries */
     struct list waiters;
     struct net_timer timer;
     struct objects_op *op;
@@ -82,6 +90,12 @@ struct cache_entry {
 /* As the getters of cache.h. */
 enum err cache_get(struct tiered_cache *cache, const struct cache_request *request,
                    struct tiered_wait *wait, struct cache_entry **out) MUST_USE;
+
+/* Would so many more bytes leave half of the share of their kind free? */
+bool cache_has_spare(const struct tiered_cache *cache, enum cache_kind kind, int64_t bytes);
+
+/* In place of the request's download, unless the entry exists. Takes `*body` over. */
+void cache_add(struct tiered_cache *cache, const struct cache_request *request, struct buf *body);
 
 /* The partition's manifest that was loaded last, if that was seconds ago; else NULL. The pages of
  * an older one may have been deleted. */

@@ -92,7 +92,9 @@ static void put_manifest(struct tiered_change *change, enum remote_kind kind,
                          const struct remote_manifest *manifest)
 {
     struct buf body = {0};
+    struct remote_object object = {tiered_partition(change->leader->replica), kind, manifest->id};
     remote_manifest_encode(manifest, &body);
+    tiered_cache_add_manifest(change->leader->tiered->cache, &object, buf_slice(&body));
     start_put(change, kind, manifest->id, &body);
 }
 
@@ -396,12 +398,14 @@ struct tiered_change *tiered_change_new(struct replica *r, tiered_change_fn *don
     return change;
 }
 
-struct metadata_object_id tiered_change_put(struct tiered_change *change, struct buf *object)
+void tiered_change_put(struct tiered_change *change, struct buf *object,
+                       struct remote_segment *segment)
 {
     ASSERT(change->stage == STAGE_OPEN);
-    struct metadata_object_id id = new_id(change);
-    start_put(change, REMOTE_SEGMENT, id, object);
-    return id;
+    struct remote_partition partition = tiered_partition(change->leader->replica);
+    segment->id = new_id(change);
+    tiered_cache_add_footer(change->leader->tiered->cache, &partition, segment, buf_slice(object));
+    start_put(change, REMOTE_SEGMENT, segment->id, object);
 }
 
 void tiered_change_commit(struct tiered_change *change, const struct tiered_edit *edit)

@@ -1,7 +1,7 @@
 /* A change of a partition's list of remote segments, made by its leader:
  *
  *     change = tiered_change_new(r, on_done, arg);
- *     segment.id = tiered_change_put(change, &object);     // any number; on_done after each
+ *     tiered_change_put(change, &object, &segment);        // any number; on_done after each
  *     tiered_change_commit(change, &edit);                 // once; on_done
  *     tiered_change_free(change);
  *
@@ -31,15 +31,15 @@ struct tiered_change *tiered_change_new(struct replica *r, tiered_change_fn *don
  * is allowed. */
 void tiered_change_free(struct tiered_change *change);
 
-/* Uploads a sealed segment, and returns its new id. Takes `*object` over. The broker has a store.
- */
-struct metadata_object_id tiered_change_put(struct tiered_change *change, struct buf *object);
+/* Uploads a sealed segment, and gives it an id. Takes `*object` over. The broker has a store. */
+void tiered_change_put(struct tiered_change *change, struct buf *object,
+                       struct remote_segment *segment);
 
 enum tiered_edit_kind {
     /* `segments` begin at the pointer's end; `end_epoch` is that of their last offset. */
     TIERED_EDIT_APPEND,
-    /* `segments` replace those that cover the same range, and `offset` is the new cleaned_offset.
-     * The range may begin with segments that retention has dropped meanwhile. */
+    /* `segments` replace those that cover the same range, and `offset` is the new cleaned_offset,
+     * or −1. The range may begin with segments that retention has dropped meanwhile. */
     TIERED_EDIT_REPLACE,
     /* Records the damage of `report`, which may be none. Needs no store. */
     TIERED_EDIT_SET_DAMAGE,

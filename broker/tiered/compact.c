@@ -122,7 +122,7 @@ static bool begin_change(struct tiered_round *round)
     }
     broker_throttle_take(&round->tiered->compaction_throttle, (int64_t)output->object.len,
                          net_now_ms(round->tiered->broker->loop));
-    output->segment.id = tiered_change_put(round->change, &output->object);
+    tiered_change_put(round->change, &output->object, &output->segment);
     return true;
 }
 
@@ -184,8 +184,8 @@ static enum err enter_segment(struct tiered_round *round, int64_t offset)
     struct remote_segment segment;
     const struct remote_footer *footer = NULL;
     TRY(tiered_cache_find(round->tiered->cache, &position, &round->wait, &segment));
-    TRY(tiered_cache_footer(round->tiered->cache, &position.partition, &segment, &round->wait,
-                            &footer));
+    TRY(tiered_cache_open(round->tiered->cache, &position.partition, &segment, &round->wait,
+                          &footer));
     remote_compaction_enter(round->compaction, &segment, footer);
     net_timer_set(&round->timer, 0);
     return ERR_WOULD_BLOCK;
@@ -388,7 +388,8 @@ void tiered_compact_check(struct tiered_leader *leader)
         return;
     }
     admit(leader->tiered); /* log.cleaner.threads may have been raised */
-    if (leader->compact.running != NULL || leader->compact.task.rests ||
+    /* A commit under way may be that of a merge, from before cleanup.policy was changed. */
+    if (leader->compact.running != NULL || r->remote->committing || leader->compact.task.rests ||
         leader->compact.impossible || !has_dirty_records(leader)) {
         return;
     }

@@ -222,7 +222,7 @@ static void on_built(void *arg, enum err e, struct tiered_built *built)
     }
     if (e == ERR_NONE) {
         broker_throttle_take(&tiered->throttle, (int64_t)built->object.len, now_ms);
-        built->segment.id = tiered_change_put(copy->change, &built->object);
+        tiered_change_put(copy->change, &built->object, &built->segment);
         copy->leader->replica->traffic->counts.remote_copies++;
         copy->puts++;
         copy->segments = mem_realloc(copy->segments, (copy->count + 1) * sizeof *copy->segments);
@@ -348,17 +348,19 @@ static bool has_capacity(const struct broker_tiered *tiered)
            (tiered->building == 0 || tiered->throttle.rate == INT64_MAX);
 }
 
-void tiered_copies_admit(struct broker_tiered *tiered)
+bool tiered_uploads_are_throttled(struct broker_tiered *tiered)
 {
     const struct broker *broker = tiered->broker;
-    if (list_empty(&tiered->copies)) {
-        return;
-    }
     broker_throttle_set_rate(
         &tiered->throttle,
         settings_long(broker->settings, "remote.log.manager.copy.max.bytes.per.second"));
+    return broker_throttle_exceeded(&tiered->throttle, net_now_ms(broker->loop));
+}
+
+void tiered_copies_admit(struct broker_tiered *tiered)
+{
     while (!list_empty(&tiered->copies) && has_capacity(tiered)) {
-        if (broker_throttle_exceeded(&tiered->throttle, net_now_ms(broker->loop))) {
+        if (tiered_uploads_are_throttled(tiered)) {
             if (!net_timer_is_set(&tiered->check_timer)) {
                 net_timer_set(&tiered->check_timer, THROTTLE_MS);
             }

@@ -5,8 +5,10 @@
  *
  *   change.c  commits changes, one at a time
  *   trim.c    raises the log start, and drops what lies below it
+ *   discard.c says how, when tiering is switched off without a recall
  *   copy.c    uploads what build.c makes of the log
  *   compact.c replaces remote segments by compacted ones
+ *   merge.c   replaces small remote segments by a larger one
  *   sweep.c   verifies the objects, and deletes those that nothing refers to
  *   repair.c  records and repairs the damage that the sweep finds
  *
@@ -19,6 +21,7 @@
 #include "broker/replica/log/remote.h"
 #include "broker/tiered/read.h"
 #include "broker/tiered/tiered.h"
+#include "objects/objects.h"
 
 struct broker_tiered {
     struct broker *broker;
@@ -46,6 +49,12 @@ struct broker_tiered {
         struct metadata_archive checked;   /* which `error` is about */
         enum err error;
     } claim;
+    struct {
+        struct objects_probe run;
+        struct remote_key key;
+        int64_t due_ms;
+        enum err error; /* why the store is not trusted */
+    } probe;
 
     /* Of recall.c. */
     struct list recalls; /* that have a segment to download; the first does */
@@ -55,6 +64,10 @@ struct broker_tiered {
     struct list compactions; /* rounds that wait for their turn */
     struct broker_throttle compaction_throttle;
     int compacting;
+
+    /* Of merge.c. */
+    struct list merges; /* that wait for their turn */
+    int merging;
 
     /* Of sweep.c. */
     struct list sweeps; /* leaders that wait for their turn to list */
@@ -102,6 +115,12 @@ struct tiered_leader {
     } trim;
 
     struct {
+        int64_t version; /* of its first pointer; 0: it has not begun */
+        int64_t waits;   /* commits since the log start is final */
+        bool rests;      /* one was in this task interval */
+    } discard;
+
+    struct {
         struct tiered_task task;
         struct tiered_copy *running;
         bool may_be_overdue;     /* the age has not been checked in this task interval */
@@ -117,6 +136,13 @@ struct tiered_leader {
         struct tiered_round *running;
         bool impossible; /* a remote batch has invalid records */
     } compact;
+
+    struct {
+        struct tiered_task task;
+        struct tiered_merge *running;
+        int64_t from;                      /* nothing below it is left to merge */
+        struct metadata_object_id settled; /* nor in this manifest */
+    } merge;
 
     struct {
         struct tiered_task task;
@@ -169,11 +195,12 @@ void tiered_leader_verify(const struct tiered_leader *leader);
 
 /* ---- claim.c ---- */
 
-/* Lists the claims in the store, unless that is under way. */
+/* Lists the claims in the store, and probes it if that is due; unless these are under way. */
 void tiered_claim_check(struct broker_tiered *tiered);
 
-/* ERR_NONE: the store had the cluster's claim when it was last listed. ERR_CONFIG: it had not.
- * ERR_BUSY: that is not known yet. Or the store's error. The cluster has an archive. */
+/* ERR_NONE: the store had the cluster's claim when it was last listed, and has passed the probe.
+ * ERR_CONFIG: it had no claim. ERR_BUSY: not known yet. Or the store's error. The cluster has an
+ * archive. */
 enum err tiered_claim_error(const struct broker_tiered *tiered);
 
 /* ---- task.c ---- */
@@ -204,16 +231,25 @@ void tiered_trim_start(struct tiered_leader *leader);
 void tiered_trim_check(struct tiered_leader *leader);
 void tiered_trim_stop(struct tiered_leader *leader);
 
+/* The next edit of a remote part that is being discarded. False: none is due. */
+bool tiered_discard_next(struct tiered_leader *leader, struct tiered_edit *out);
+
 /* Brings copied_up_to_ms and lag_bytes up to date. The replica is online. */
 void tiered_copy_measure(struct tiered_leader *leader);
 void tiered_copy_check(struct tiered_leader *leader);
 void tiered_copy_stop(struct tiered_leader *leader);
+
+/* By remote.log.manager.copy.max.bytes.per.second. */
+bool tiered_uploads_are_throttled(struct broker_tiered *tiered);
 
 /* Lets copies that wait build their next segments, as far as the limits allow. */
 void tiered_copies_admit(struct broker_tiered *tiered);
 
 void tiered_compact_check(struct tiered_leader *leader);
 void tiered_compact_stop(struct tiered_leader *leader);
+
+void tiered_merge_check(struct tiered_leader *leader);
+void tiered_merge_stop(struct tiered_leader *leader);
 
 void tiered_sweep_check(struct tiered_leader *leader);
 void tiered_sweep_stop(struct tiered_leader *leader);

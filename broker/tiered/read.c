@@ -108,21 +108,26 @@ void tiered_piece_sent(struct replica *r, const struct store_read *piece)
 }
 
 /* Clients go on behind a batch without records, as the cleaner leaves them. */
-static void give_gap(const struct metadata_remote *pointer, const struct store_read_query *query,
+static void give_gap(const struct metadata_remote *pointer, const struct tiered_read *read,
                      struct store_read *out)
 {
-    bool fits = query->min_one || query->max_bytes >= WIRE_BATCH_HEADER;
-    if (!fits || query->end_offset < pointer->end_offset) {
+    const struct store_read_query *query = &read->query;
+    uint32_t size = WIRE_BATCH_HEADER + (read->needs_record ? WIRE_RECORD_MIN : 0);
+    if ((!query->min_one && query->max_bytes < size) || query->end_offset < pointer->end_offset) {
         return;
     }
     struct source *source = MEM_NEW(struct source);
     struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS};
-    options.base_offset = pointer->end_offset - 1;
+    options.base_offset = (read->needs_record ? query->offset : pointer->end_offset) - 1;
     options.leader_epoch = pointer->end_epoch;
     struct wire_builder builder;
     wire_builder_init(&builder, &options, &source->own);
-    wire_builder_set_last_offset(&builder, options.base_offset);
-    wire_builder_set_timestamps(&builder, -1, -1);
+    if (read->needs_record) {
+        wire_builder_add(&builder, &(struct wire_record){
+                                       .timestamp = -1, .key = SLICE_NULL, .value = SLICE_NULL});
+    }
+    wire_builder_set_last_offset(&builder,
+                                 min_i64(pointer->end_offset - 1, options.base_offset + INT32_MAX));
     struct slice bytes = wire_builder_finish(&builder);
     *out = (struct store_read){.file = source_file(source, bytes),
                                .length = (uint32_t)bytes.len,
@@ -158,6 +163,20 @@ static size_t seek(const struct tiered_block *block, int64_t offset, size_t limi
         at += batch.size;
     }
     return at;
+}
+
+/* The offset behind the empty batches that come next. */
+static int64_t skip_empty(const struct tiered_block *block, int64_t offset)
+{
+    for (size_t at = seek(block, offset, SIZE_MAX); at < block->bytes.len;
+         at += WIRE_BATCH_HEADER) {
+        struct store_batch batch = batch_at(block, at);
+        if (batch.magic != WIRE_BATCH_MAGIC || batch.size > WIRE_BATCH_HEADER) {
+            break;
+        }
+        offset = batch.last_offset + 1;
+    }
+    return offset;
 }
 
 /* Returns where the piece ends in the block. */
@@ -227,8 +246,8 @@ static enum err find_block(struct cursor *cursor, struct tiered_wait *wait)
         if (cursor->segment.bytes == 0) {
             continue;
         }
-        TRY(tiered_cache_footer(cursor->cache, &position->partition, &cursor->segment, wait,
-                                &cursor->footer));
+        TRY(tiered_cache_open(cursor->cache, &position->partition, &cursor->segment, wait,
+                              &cursor->footer));
         size_t i = remote_footer_find(cursor->footer, position->offset);
         if (i < cursor->footer->block_count) {
             cursor->ref = (struct tiered_block_ref){position->partition, cursor->segment.id,
@@ -293,13 +312,20 @@ static enum err read_piece(struct replica *r, const struct tiered_read *read,
     if (is_throttled(r->broker)) {
         return ERR_BUSY;
     }
-    TRY(find_block(&cursor, wait));
-    *is_gap = cursor.position.offset >= cursor.end_offset;
-    if (*is_gap) {
-        return ERR_NONE;
-    }
-    TRY(tiered_cache_block(cursor.cache, &cursor.ref, wait, &block));
-    size_t to = give_batches(block, &read->query, out);
+    do {
+        TRY(find_block(&cursor, wait));
+        *is_gap = cursor.position.offset >= cursor.end_offset;
+        if (*is_gap) {
+            return ERR_NONE;
+        }
+        TRY(tiered_cache_block(cursor.cache, &cursor.ref, wait, &block));
+        if (read->needs_record) {
+            cursor.position.offset = skip_empty(block, cursor.position.offset);
+        }
+    } while (cursor.position.offset >= cursor.ref.block.end_offset);
+    struct store_read_query query = read->query;
+    query.offset = cursor.position.offset;
+    size_t to = give_batches(block, &query, out);
     if (out->length > 0 && read->aborted != NULL) {
         list_aborted(&cursor.footer->state, read,
                      to < block->bytes.len ? batch_at(block, to).base_offset
@@ -325,7 +351,7 @@ enum err tiered_read(struct replica *r, const struct tiered_read *read, struct s
         return ERR_NOT_FOUND;
     }
     if (is_gap) {
-        give_gap(pointer, &read->query, out);
+        give_gap(pointer, read, out);
     }
     if (e == ERR_NONE || e == ERR_WOULD_BLOCK) {
         return e;

@@ -41,6 +41,7 @@ struct tiered_read {
     struct buf *aborted;
     struct tiered_reader *reader; /* NULL: only what is cached, and nobody is called */
     bool may_go_local;            /* the caller handles ERR_NOT_FOUND */
+    bool needs_record;            /* the client fails on a piece that has only empty batches */
 };
 
 /* store_log_read() for an offset that replica_is_remote(). The piece has whole batches of one
@@ -50,7 +51,10 @@ struct tiered_read {
  * Compaction may have left nothing between the offset and the end of the remote part. The piece is
  * then one empty batch that ends there. As some clients fail on that, a caller with `may_go_local`
  * gets ERR_NOT_FOUND instead if it can read on in the local log. The only other error is
- * ERR_WOULD_BLOCK. */
+ * ERR_WOULD_BLOCK.
+ *
+ * With `needs_record`, empty batches at the offset count as a gap. The batch for a gap at the end
+ * then begins with an empty record just below the offset, which every client skips. */
 enum err tiered_read(struct replica *r, const struct tiered_read *read,
                      struct store_read *out) MUST_USE;
 

@@ -29,6 +29,7 @@ struct tiered_recall {
     struct replicas_checkpoint_wait checkpoint;
     bool settled;                   /* see is_settled() */
     bool complete;                  /* the remote part is durable in the local log */
+    int64_t first_version;          /* of the pointer when it began */
     int64_t end_offset;             /* of the pointer */
     struct list in_queue;           /* the first one of the broker's queue may download */
     struct recall_segment *segment; /* being brought back, or NULL */
@@ -44,7 +45,9 @@ static void step_in(struct tiered_recall *rc, int64_t delay_ms)
 
 static bool is_wanted(const struct replica *r)
 {
-    return r->remote->config.recall && !r->remote->config.enabled && replica_remote_part(r) != NULL;
+    const struct replica_remote_config *config = &r->remote->config;
+    return (config->recall || config->discard) && !config->enabled &&
+           replica_remote_part(r) != NULL;
 }
 
 int64_t tiered_recall_lag(const struct replica *r)
@@ -244,9 +247,25 @@ static void maybe_drop(struct tiered_recall *rc)
     tiered_change_commit(rc->drop, &(struct tiered_edit){.kind = TIERED_EDIT_DROP_ALL});
 }
 
+/* discard.c decides by the followers' fetches, which wake no leader. */
+static void await_discard(struct tiered_recall *rc)
+{
+    struct replica *r = rc->replica;
+    leave_queue(rc);
+    broker_fetcher_tell_leader(r);
+    if (r->remote->leader != NULL) {
+        tiered_leader_wake(r->remote->leader);
+        step_in(rc, POLL_MS);
+    }
+}
+
 static void finish(struct tiered_recall *rc)
 {
     struct replica *r = rc->replica;
+    if (r->remote->config.discard) {
+        await_discard(rc);
+        return;
+    }
     leave_queue(rc);
     if (!rc->complete && is_settled(rc)) {
         log_info(r->broker->log, "tiered", "recalled", "partition=%s-%d start=%" PRId64, r->topic,
@@ -299,6 +318,10 @@ static void step(void *arg)
     if (rc->segment != NULL || rc->drop != NULL) {
         return;
     }
+    if (r->remote->config.discard && replica_pointer_version(r) < rc->first_version + 2) {
+        await_discard(rc); /* the log start is not final */
+        return;
+    }
     if (!is_fit(r)) {
         unsettle(rc);
         leave_queue(rc);
@@ -333,6 +356,7 @@ static void recall_new(struct replica *r)
     struct tiered_recall *rc = MEM_NEW(struct tiered_recall);
     rc->tiered = r->broker->tiered;
     rc->replica = r;
+    rc->first_version = replica_pointer_version(r);
     rc->wait.ready = on_downloaded;
     rc->checkpoint.written = on_checkpointed;
     list_init(&rc->wait.node);

@@ -6,6 +6,8 @@
  * all assigned replicas have said so, the leader drops the remote part, and its sweep deletes the
  * objects.
  *
+ * Replicas also download what they lack before a remote part is discarded (discard.c).
+ *
  * A broker downloads one segment at a time. The remote part is read as usual until it is dropped.
  */
 #ifndef BROKER_TIERED_RECALL_H

@@ -120,7 +120,7 @@ static void on_built(void *arg, enum err e, struct tiered_built *built)
     }
     broker_throttle_take(&tiered->throttle, (int64_t)built->object.len,
                          net_now_ms(tiered->broker->loop));
-    built->segment.id = tiered_change_put(repair->change, &built->object);
+    tiered_change_put(repair->change, &built->object, &built->segment);
     add_segment(repair, built->segment);
     repair->has_uploaded = true;
 }

@@ -24,6 +24,7 @@ static void check(struct tiered_leader *leader)
     if (metadata_archive(r->broker->image)->superseded) {
         tiered_copy_stop(leader);
         tiered_compact_stop(leader);
+        tiered_merge_stop(leader);
         tiered_sweep_stop(leader);
         tiered_repair_stop(leader);
         return;
@@ -34,6 +35,7 @@ static void check(struct tiered_leader *leader)
         tiered_copy_measure(leader);
         tiered_trim_check(leader);
         tiered_copy_check(leader);
+        tiered_merge_check(leader);
         if (replica_is_held(r)) {
             tiered_compact_stop(leader);
             return;
@@ -100,6 +102,8 @@ static void begin_interval(void *arg)
         leader->copy.may_be_overdue = true;
         leader->copy.task.rests = false;
         leader->compact.task.rests = false;
+        leader->merge.task.rests = false;
+        leader->discard.rests = false;
         leader->trim.task.rests = false;
         leader->sweep.task.rests = false;
         tiered_leader_wake(leader);
@@ -143,6 +147,7 @@ static void stop_leader(struct tiered_leader *leader)
     }
     tiered_copy_stop(leader);
     tiered_compact_stop(leader);
+    tiered_merge_stop(leader);
     tiered_trim_stop(leader);
     tiered_sweep_stop(leader);
     tiered_repair_stop(leader);
@@ -220,6 +225,7 @@ enum err broker_tiered_start(struct broker *broker, const struct objects_backend
     broker->tiered = tiered;
     tiered->broker = broker;
     tiered->link = broker_remote_new(broker);
+    tiered->probe.error = ERR_BUSY;
     tiered->throttle.rate = INT64_MAX;
     tiered->reads.throttle.rate = INT64_MAX;
     tiered->compaction_throttle.rate = INT64_MAX;
@@ -228,6 +234,7 @@ enum err broker_tiered_start(struct broker *broker, const struct objects_backend
     list_init(&tiered->awake);
     list_init(&tiered->copies);
     list_init(&tiered->compactions);
+    list_init(&tiered->merges);
     list_init(&tiered->sweeps);
     list_init(&tiered->recalls);
     list_init(&tiered->repairs);
@@ -257,6 +264,7 @@ void broker_tiered_leave(struct broker *broker)
     }
     tiered->stopped = true;
     objects_cancel(tiered->claim.op);
+    objects_cancel(tiered->probe.run.op);
     net_work_queue_free(tiered->threads);
     net_timer_stop(&tiered->check_timer);
     net_timer_stop(&tiered->task_timer);

@@ -148,11 +148,9 @@ static bool commit_offsets(struct tiered_leader *leader)
         commit(leader, TIERED_EDIT_RAISE_START, r->remote->wanted_start);
         return true;
     }
-    if (r->remote->config.discard && replica_remote_part(r) != NULL) {
-        log_info(r->broker->log, "tiered", "switched off: remote records deleted",
-                 "partition=%s-%d from=%" PRId64 " to=%" PRId64, r->topic, r->index, start,
-                 replica_local_start(r));
-        commit(leader, TIERED_EDIT_DROP_ALL, -1);
+    struct tiered_edit discard;
+    if (tiered_discard_next(leader, &discard)) {
+        commit(leader, discard.kind, discard.offset);
         return true;
     }
     if (needs_new_version(leader)) {
@@ -174,6 +172,9 @@ void tiered_trim_check(struct tiered_leader *leader)
     }
     if (commit_offsets(leader) || is_busy || replica_remote_part(leader->replica) == NULL) {
         return;
+    }
+    if (leader->replica->remote->config.discard && leader->discard.waits == 0) {
+        return; /* replicas count the pointers until then */
     }
     enum err e = trim_remote(leader);
     if (e != ERR_NONE && e != ERR_WOULD_BLOCK) {

@@ -38,6 +38,7 @@ void tiered_leader_verify(const struct tiered_leader *leader)
     ASSERT(leader->changes.sender == NULL || !list_empty(&leader->changes.queue));
     ASSERT(list_empty(&leader->changes.queue) || !list_empty(&leader->changes.open));
 
+    ASSERT(leader->compact.running == NULL || leader->merge.running == NULL);
     ASSERT(leader->sweep.running == NULL || list_empty(&leader->sweep.in_queue));
     ASSERT(leader->sweep.running == NULL || leader->repair.running == NULL);
     ASSERT(leader->sweep.running != NULL || !leader->sweep.listing);
@@ -45,6 +46,7 @@ void tiered_leader_verify(const struct tiered_leader *leader)
     if (metadata_archive(r->broker->image)->superseded) {
         ASSERT(leader->copy.running == NULL);
         ASSERT(leader->compact.running == NULL);
+        ASSERT(leader->merge.running == NULL);
         ASSERT(leader->sweep.running == NULL);
     }
 }

@@ -55,13 +55,19 @@ static void maybe_purge(struct controller_archive *a)
     }
 }
 
+static struct slice cause_of(const char *why)
+{
+    const char *id = why == NULL ? NULL : strstr(why, OBJECTS_REQUEST_ID);
+    return id == NULL ? slice_str(why) : slice_of(why, (size_t)(id - why));
+}
+
 /* A problem is logged when it begins or changes, and when it is over. */
 static void set_problem(struct controller_archive *a, const char *why)
 {
     const char *store = objects_health(a->runner.store).name;
     if (why == NULL && a->problem != NULL) {
         log_info(a->log, "archive", "backups work again", "store=\"%s\"", store);
-    } else if (!slice_eq(slice_str(why), slice_str(a->problem))) {
+    } else if (!slice_eq(cause_of(why), cause_of(a->problem))) {
         log_error(a->log, "archive", "no backup", "store=\"%s\" reason=\"%s\"", store, why);
     }
     mem_free(a->problem);

@@ -249,8 +249,9 @@ static int64_t backed_up_offset(const struct round *r)
     return older->object.generation == 0 ? 0 : older->object.offset - backups->shift;
 }
 
-static void expire(struct round *r)
+static void on_probed(struct archive_task *task)
 {
+    struct round *r = round_of(task);
     struct archive_delay *delay = &r->owner->backups.delay;
     if (r->archive.hold == METADATA_HOLD_NONE) {
         struct metadata_aging aging =
@@ -261,6 +262,12 @@ static void expire(struct round *r)
         }
     }
     delete_expired(&r->task);
+}
+
+/* A backup counts only in a store from which it could be read. */
+static void expire(struct round *r)
+{
+    archive_probe(&r->task, remote_controller_probe_key(r->archive.id), on_probed);
 }
 
 /* ---- uploading ---- */

@@ -38,7 +38,7 @@ static struct purge *purge_of(struct archive_task *task)
 
 static void note_foreign(struct purge *p, const char *key)
 {
-    if (p->foreign++ == 0) {
+    if (!remote_key_is_probe(key) && p->foreign++ == 0) {
         log_warn(p->owner->log, "archive", "an object that is not this cluster's is left",
                  "key=\"%s\"", key);
     }
@@ -54,6 +54,9 @@ static bool is_ours(const struct purge *p, const char *key)
     }
     if (remote_key_parse(key, &object)) {
         return object.id.generation <= p->archive.generation;
+    }
+    if (remote_key_is_probe(key)) {
+        return p->whole_archive;
     }
     return p->whole_archive && remote_archive_key_parse(key, &other) &&
            other.generation <= p->archive.generation;

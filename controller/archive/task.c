@@ -10,6 +10,7 @@ static void end(struct archive_task *task, enum err e, const char *why)
     struct arena arena = task->arena; /* `why` may be in it */
     list_remove(&task->node);
     objects_cancel(task->request);
+    objects_cancel(task->probe.op);
     net_timer_stop(&task->timer);
     buf_fini(&task->body);
     arena_fini(&task->listed);
@@ -141,6 +142,16 @@ void archive_delete(struct archive_task *task, const char *const *keys, size_t c
     }
     task->next = next;
     task->request = objects_delete(task->runner->store, keys, count, on_written, task);
+}
+
+void archive_probe(struct archive_task *task, struct remote_key key, archive_step *next)
+{
+    task->next = next;
+    task->probe = (struct objects_probe){.store = task->runner->store,
+                                         .key = arena_str(&task->arena, slice_str(key.text)),
+                                         .done = on_written,
+                                         .arg = task};
+    objects_probe_start(&task->probe);
 }
 
 static void on_read(void *arg, struct objects_result *result)

@@ -42,6 +42,7 @@ struct archive_task {
     archive_step *work;
     archive_decide *decide;
     struct objects_op *request;
+    struct objects_probe probe;
     struct objects_listing listing;
     struct arena listed;
     struct controller_op op;
@@ -84,6 +85,9 @@ void archive_get(struct archive_task *task, struct remote_key key, uint64_t byte
 /* At most OBJECTS_KEYS_MAX keys; there may be none. */
 void archive_delete(struct archive_task *task, const char *const *keys, size_t count,
                     archive_step *next);
+
+/* Writes, reads and deletes an object. */
+void archive_probe(struct archive_task *task, struct remote_key key, archive_step *next);
 
 /* All pages of a listing. */
 void archive_list(struct archive_task *task, struct remote_key prefix, bool shallow,

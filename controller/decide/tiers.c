@@ -101,16 +101,36 @@ static enum err check_tiered(const struct check *c)
     return ERR_NONE;
 }
 
-static bool has_remote_records(const struct metadata_image *image, struct slice name)
+static bool is_compacted(const struct metadata_remote *remote)
 {
-    const struct metadata_topic *topic = metadata_topic_by_name(image, name);
+    return remote->cleaned_offset > remote->start_offset;
+}
+
+static bool any_pointer(const struct check *c,
+                        bool (*matches)(const struct metadata_remote *remote))
+{
+    const struct metadata_image *image = c->before.image;
+    const struct metadata_topic *topic = metadata_topic_by_name(image, c->topic);
     for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
         const struct metadata_remote *remote = metadata_remote(image, topic->id, i);
-        if (remote != NULL && metadata_remote_has_records(remote)) {
+        if (remote != NULL && matches(remote)) {
             return true;
         }
     }
     return false;
+}
+
+/* Replicas drop their copy of what is compacted in the store, whatever local retention says. */
+static enum err check_discard(const struct check *c)
+{
+    if (settings_topic_has(&c->after, c->topic, "cleanup.policy", "compact") ||
+        any_pointer(c, is_compacted)) {
+        return REFUSE(
+            c, "The compacted records of this topic are only in the object store, so " DELETE
+               "=true would delete the current values of its keys. Set " RECALL "=true "
+               "instead. To lose them, first set cleanup.policy=delete and delete the records.");
+    }
+    return ERR_NONE;
 }
 
 /* Until the remote part is gone, the settings must say what becomes of it. */
@@ -121,9 +141,12 @@ static enum err check_untiered(const struct check *c)
     }
     bool was_tiered =
         settings_topic_bool(&c->before, c->topic, ENABLE) && !metadata_topic_is_internal(c->topic);
-    if (is_on(c, DELETE) != is_on(c, RECALL) ||
-        (!was_tiered && !has_remote_records(c->before.image, c->topic))) {
+    bool has_records = any_pointer(c, metadata_remote_has_records);
+    if (!was_tiered && !has_records) {
         return ERR_NONE;
+    }
+    if (is_on(c, DELETE) != is_on(c, RECALL)) {
+        return is_on(c, DELETE) && has_records ? check_discard(c) : ERR_NONE;
     }
     return REFUSE(c, "To disable remote storage, set exactly one of " DELETE "=true (deletes the "
                      "records that are only in the object store) and " RECALL "=true (copies them "

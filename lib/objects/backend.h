@@ -12,12 +12,13 @@
 #include "objects/objects.h"
 
 enum objects_verb { OBJECTS_PUT, OBJECTS_GET, OBJECTS_LIST, OBJECTS_DELETE };
+enum { OBJECTS_VERBS = OBJECTS_DELETE + 1 };
 
 /* Each lane has its own limit of attempts at a time, so that none waits behind another. */
 enum objects_lane { OBJECTS_SMALL, OBJECTS_UPLOADS, OBJECTS_DOWNLOADS, OBJECTS_LANES };
 
 enum {
-    OBJECTS_WHY_MAX = 640,
+    OBJECTS_WHY_MAX = 1024,
     /* Of a get. Well above the largest segment; a foreign object must not exhaust memory. */
     OBJECTS_BODY_MAX = 1 << 30,
 };

@@ -1,4 +1,4 @@
-/* Operations on any backend: queues, retries, deadlines and health. See objects.h. */
+/* Operations on any backend: queues, retries and deadlines. See objects.h. */
 #include "objects/objects.h"
 
 #include <inttypes.h>
@@ -8,14 +8,15 @@
 #include "base/prng.h"
 #include "metadata/settings/settings.h"
 #include "net/net.h"
+#include "objects/monitor.h"
 #include "objects/store.h"
 
 enum {
     SMALL_BYTES_MAX = 256 * 1024,
     BACKOFF_FIRST_MS = 50,
     BACKOFF_MAX_MS = 5000,
-    WARNING_INTERVAL_MS = 60000,
-    DAMAGE_MS = 60000,
+    /* Of a transfer, which may take longer than the time for retries before it fails. */
+    ATTEMPTS_MIN = 3,
 };
 
 /* One connection to S3 carries 50 to 100 MB/s. */
@@ -25,11 +26,11 @@ static const int attempts_max[OBJECTS_LANES] = {
 struct lane {
     struct list queue;
     int running;
+    const char *failure; /* why an attempt has failed; NULL: the last one has not */
 };
 
 struct objects {
     struct net_loop *loop;
-    const struct log *log;
     struct objects_backend backend;
     char *prefix;
     char *name;
@@ -38,12 +39,8 @@ struct objects {
     struct list ops;
     struct lane lanes[OBJECTS_LANES];
     struct net_timer dispatch;
-    struct objects_health health;
-    char last_error[OBJECTS_WHY_MAX];
-    int64_t damaged_since_ms; /* wall clock */
-    int64_t damaged_until_ms;
-    int64_t next_warning_ms;
-    bool has_warned; /* about the present failure */
+    struct net_work_queue *frees;
+    struct objects_monitor monitor;
 };
 
 struct objects_op {
@@ -57,66 +54,37 @@ struct objects_op {
     struct buf body;
     bool is_running;
     int attempts;
-    int64_t first_attempt_ms;
+    bool has_moved; /* in this attempt, before the deadline was last extended */
+    int64_t retry_until_ms;
     struct net_timer deadline;
     struct net_timer backoff;
 };
-
-/* ---- health ---- */
-
-static void note_error(struct objects *store, const char *why)
-{
-    store->health.errors++;
-    snprintf(store->last_error, sizeof store->last_error, "%s", why);
-    store->health.last_error = store->last_error;
-    if (net_now_ms(store->loop) >= store->next_warning_ms) {
-        store->next_warning_ms = net_now_ms(store->loop) + WARNING_INTERVAL_MS;
-        store->has_warned = store->health.failing_since_ms >= 0;
-        log_warn(store->log, "objects", "request failed", "store=\"%s\" reason=\"%s\"", store->name,
-                 why);
-    }
-}
-
-static void note_failure(struct objects *store, const char *why)
-{
-    if (store->health.failing_since_ms < 0) {
-        store->health.failing_since_ms = net_wall_ms(store->loop);
-    }
-    note_error(store, why);
-}
-
-static void note_success(struct objects *store)
-{
-    if (store->has_warned) {
-        log_info(store->log, "objects", "requests succeed again", "store=\"%s\"", store->name);
-    }
-    store->has_warned = false;
-    store->health.failing_since_ms = -1;
-}
-
-struct objects_health objects_health(const struct objects *store)
-{
-    struct objects_health health = store->health;
-    if (health.failing_since_ms < 0 && net_now_ms(store->loop) < store->damaged_until_ms) {
-        health.failing_since_ms = store->damaged_since_ms;
-    }
-    return health;
-}
-
-void objects_report_damage(struct objects *store, const char *why)
-{
-    int64_t since_ms = objects_health(store).failing_since_ms;
-    store->damaged_since_ms = since_ms < 0 ? net_wall_ms(store->loop) : since_ms;
-    store->damaged_until_ms = net_now_ms(store->loop) + DAMAGE_MS;
-    note_error(store, why);
-}
-
-/* ---- the end of an operation ---- */
 
 static struct lane *lane_of(const struct objects_op *op)
 {
     return &op->store->lanes[op->attempt.request.lane];
 }
+
+/* ---- health ---- */
+
+static void note_outcome(struct objects_op *op, enum err e, const char *why)
+{
+    struct objects_monitor *monitor = &op->store->monitor;
+    objects_monitor_note(monitor, &op->attempt.request, e, why);
+    lane_of(op)->failure = e == ERR_NONE || e == ERR_NOT_FOUND ? NULL : monitor->last->why;
+}
+
+struct objects_health objects_health(const struct objects *store)
+{
+    return objects_monitor_health(&store->monitor);
+}
+
+void objects_report_damage(struct objects *store, const char *why)
+{
+    objects_monitor_note_damage(&store->monitor, why);
+}
+
+/* ---- the end of an operation ---- */
 
 static void leave_backend(struct objects_op *op)
 {
@@ -132,6 +100,17 @@ static void detach(struct objects_op *op)
     list_remove(&op->in_queue);
     net_timer_stop(&op->deadline);
     net_timer_stop(&op->backoff);
+}
+
+/* Unmapping a segment takes milliseconds, for which the loop must not stall. */
+static void free_body(struct objects_op *op)
+{
+    if (op->body.len > SMALL_BYTES_MAX) {
+        net_work_on(op->store->frees, mem_free, NULL, op->body.data);
+    } else {
+        buf_fini(&op->body);
+    }
+    op->body = (struct buf){0};
 }
 
 static void op_free(struct objects_op *op)
@@ -174,6 +153,7 @@ static void finish(struct objects_op *op)
     }
     objects_fn *done = op->done;
     detach(op);
+    free_body(op);
     done(op->arg, &result);
     buf_fini(&result.body);
     op_free(op);
@@ -185,7 +165,8 @@ static void on_deadline(void *arg)
     struct objects_op *op = arg;
     struct objects *store = op->store;
     if (op->is_running ? atomic_exchange(&op->attempt.has_moved, false)
-                       : op->attempts == 0 && store->health.failing_since_ms < 0) {
+                       : op->attempts == 0 && lane_of(op)->failure == NULL) {
+        op->has_moved = op->is_running;
         net_timer_set(&op->deadline, store->timeout_ms);
         return;
     }
@@ -197,9 +178,9 @@ static void on_deadline(void *arg)
     if (op->is_running) {
         snprintf(why, sizeof why, "no response within %" PRId64 " ms (craft.remote.timeout.ms)",
                  store->timeout_ms);
-        note_failure(store, why);
+        note_outcome(op, ERR_IO, why);
     } else {
-        memcpy(why, store->last_error, sizeof why);
+        snprintf(why, sizeof why, "%s", lane_of(op)->failure);
     }
     objects_fn *done = op->done;
     void *done_arg = op->arg;
@@ -217,19 +198,25 @@ static void enqueue(void *arg)
     net_timer_set(&op->store->dispatch, 0);
 }
 
+static void restart_clock(struct objects_op *op)
+{
+    op->retry_until_ms = net_now_ms(op->store->loop) + op->store->timeout_ms;
+    net_timer_set(&op->deadline, op->store->timeout_ms);
+}
+
 static void start_attempt(struct objects_op *op)
 {
     struct objects *store = op->store;
     list_remove(&op->in_queue);
     if (op->attempts++ == 0) {
-        op->first_attempt_ms = net_now_ms(store->loop);
-        net_timer_set(&op->deadline, store->timeout_ms);
+        restart_clock(op);
     }
     objects_outcome_reset(&op->attempt.outcome);
     op->attempt.has_moved = false;
+    op->has_moved = false;
     op->is_running = true;
     lane_of(op)->running++;
-    store->health.requests++;
+    store->monitor.requests++;
     store->backend.start(store->backend.state, &op->attempt);
 }
 
@@ -264,7 +251,10 @@ static bool maybe_retry(struct objects_op *op)
     int64_t cap_ms =
         min_i64((int64_t)BACKOFF_FIRST_MS << min_i64(op->attempts - 1, 10), BACKOFF_MAX_MS);
     int64_t wait_ms = prng_range(&store->prng, cap_ms / 2, cap_ms);
-    if (net_now_ms(store->loop) + wait_ms >= op->first_attempt_ms + store->timeout_ms) {
+    if (op->attempts < ATTEMPTS_MIN && (op->has_moved || op->attempt.has_moved)) {
+        restart_clock(op);
+    }
+    if (net_now_ms(store->loop) + wait_ms >= op->retry_until_ms) {
         return false;
     }
     net_timer_set(&op->backoff, wait_ms);
@@ -283,11 +273,7 @@ void objects_attempt_done(struct objects_attempt *attempt)
     if (outcome->error == ERR_NONE) {
         check_outcome(&attempt->request, outcome);
     }
-    if (outcome->error == ERR_NONE || outcome->error == ERR_NOT_FOUND) {
-        note_success(op->store);
-    } else {
-        note_failure(op->store, outcome->why);
-    }
+    note_outcome(op, outcome->error, outcome->why);
     if (outcome->error == ERR_NONE || !outcome->retriable || !maybe_retry(op)) {
         finish(op);
     }
@@ -405,13 +391,14 @@ struct objects *objects_new(const struct objects_options *options,
 {
     struct objects *store = MEM_NEW(struct objects);
     store->loop = options->loop;
-    store->log = options->log;
     store->backend = *backend;
     store->prefix = mem_strdup(prefix);
     store->name = mem_strdup(backend->name);
     store->timeout_ms = settings_int(options->settings, "craft.remote.timeout.ms");
-    store->health = (struct objects_health){.name = store->name, .failing_since_ms = -1};
+    store->monitor =
+        (struct objects_monitor){.loop = store->loop, .log = options->log, .name = store->name};
     prng_init(&store->prng, options->seed);
+    store->frees = net_work_queue_new(store->loop, "objects-free", 1);
     list_init(&store->ops);
     for (int i = 0; i < OBJECTS_LANES; i++) {
         list_init(&store->lanes[i].queue);
@@ -432,6 +419,7 @@ void objects_close(struct objects *store)
     if (store->backend.close != NULL) {
         store->backend.close(store->backend.state);
     }
+    net_work_queue_free(store->frees);
     net_timer_stop(&store->dispatch);
     mem_free(store->prefix);
     mem_free(store->name);

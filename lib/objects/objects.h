@@ -7,8 +7,9 @@
  * listing. Keys are relative to craft.remote.prefix, and are made of letters, digits and "-_./".
  *
  * No call waits. The store repeats what may succeed the next time (a broken connection, SlowDown,
- * a short body) for up to craft.remote.timeout.ms. A put or delete that has failed or was cancelled
- * may have taken effect, or may still do so later.
+ * a short body) for up to craft.remote.timeout.ms; a transfer that makes progress gets three
+ * attempts, however long they take. A put or delete that has failed or was cancelled may have taken
+ * effect, or may still do so later.
  *
  * Errors: ERR_NOT_FOUND (no such key), ERR_CONFIG (wrong credentials, no such bucket: an operator
  * has to act), ERR_CORRUPT (the object is shorter than the range), ERR_IO (everything else). */
@@ -33,6 +34,9 @@ struct objects_entry {
     const char *key; /* whole; a common prefix ends with '/' */
     uint64_t size;
 };
+
+/* What follows this in `why` differs each time. */
+#define OBJECTS_REQUEST_ID "request id "
 
 /* Valid during the callback, which may take `body` over and leave an empty one in its place. */
 struct objects_result {
@@ -98,10 +102,11 @@ void objects_close(struct objects *store);
 
 struct objects_health {
     const char *name;         /* "s3://bucket/prefix at host:port", or the directory */
-    int64_t failing_since_ms; /* wall clock; −1: the last attempt has succeeded */
-    const char *last_error;   /* NULL: there was none */
+    int64_t failing_since_ms; /* wall clock; −1: each verb has worked when last used */
+    const char *last_error;   /* the cause while it fails; NULL: there was no error */
     uint64_t requests;        /* attempts */
     uint64_t errors;
+    bool refuses_reads;
 };
 
 /* Its strings are valid until the loop goes on. */
@@ -110,5 +115,20 @@ struct objects_health objects_health(const struct objects *store);
 /* A reader has found an object missing or corrupt. The store counts as failing for a minute,
  * whatever other requests do. */
 void objects_report_damage(struct objects *store, const char *why);
+
+/* Writes a small object, reads it back, and deletes it. Embedded in its owner, who sets the first
+ * four members, and may end it with objects_cancel(probe->op). */
+struct objects_probe {
+    struct objects *store;
+    const char *key;  /* borrowed. Use the same each time: a failed probe may leave its object. */
+    objects_fn *done; /* gets the first error; ERR_CORRUPT: other bytes came back */
+    void *arg;
+
+    struct objects_op *op; /* NULL: it has ended */
+    bool has_read_back;
+    int writes;
+};
+
+void objects_probe_start(struct objects_probe *probe);
 
 #endif

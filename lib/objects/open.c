@@ -9,6 +9,8 @@
 #define DIRECTORY "craft.remote.directory"
 #define ENDPOINT "craft.remote.s3.endpoint"
 #define BUCKET "craft.remote.s3.bucket"
+#define SSE "craft.remote.s3.sse"
+#define KMS_KEY "craft.remote.s3.sse.kms.key.id"
 #define PREFIX "craft.remote.prefix"
 
 enum { PREFIX_MAX = 512 }; /* S3's keys have at most 1,024 bytes */
@@ -91,6 +93,11 @@ static enum err open_backend(const struct objects_options *options, const char *
         settings_put_origin(settings, DIRECTORY, why);
         buf_put_str(why, "there can be only one store: set either " DIRECTORY ", or " ENDPOINT
                          " and " BUCKET);
+        return ERR_CONFIG;
+    }
+    if (has(settings, SSE) || has(settings, KMS_KEY)) {
+        settings_put_origin(settings, DIRECTORY, why);
+        buf_put_str(why, "craft does not encrypt a directory: remove " SSE " and " KMS_KEY);
         return ERR_CONFIG;
     }
     *out = objects_directory_new(options, settings_str(settings, DIRECTORY), prefix);

@@ -72,3 +72,31 @@ int remote_archive_object_cmp(const struct remote_archive_object *a,
     }
     return (a->random > b->random) - (a->random < b->random);
 }
+
+struct remote_key remote_broker_probe_key(struct uuid archive, int32_t broker_id)
+{
+    struct remote_key key = remote_topics_prefix(archive);
+    size_t len = strlen(key.text);
+    snprintf(key.text + len, sizeof key.text - len, "broker-%" PRId32 ".probe", broker_id);
+    return key;
+}
+
+struct remote_key remote_controller_probe_key(struct uuid archive)
+{
+    struct remote_key key = remote_archive_prefix(archive, REMOTE_BACKUP);
+    size_t len = strlen(key.text);
+    snprintf(key.text + len, sizeof key.text - len, "controller.probe");
+    return key;
+}
+
+bool remote_key_is_probe(const char *text)
+{
+    struct uuid archive;
+    if (strlen(text) <= UUID_TEXT_LEN || !uuid_parse(slice_of(text, UUID_TEXT_LEN), &archive)) {
+        return false;
+    }
+    const char *dash = strrchr(text, '-');
+    int32_t broker_id = dash == NULL ? 0 : (int32_t)strtol(dash + 1, NULL, 10);
+    return strcmp(text, remote_broker_probe_key(archive, broker_id).text) == 0 ||
+           strcmp(text, remote_controller_probe_key(archive).text) == 0;
+}

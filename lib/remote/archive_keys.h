@@ -31,4 +31,10 @@ struct remote_key remote_archive_prefix(struct uuid archive, enum remote_archive
 int remote_archive_object_cmp(const struct remote_archive_object *a,
                               const struct remote_archive_object *b);
 
+/* The object by which a node checks its permissions, beside those that it needs them for:
+ * ARCHIVE/topics/broker-ID.probe and ARCHIVE/backups/controller.probe. */
+struct remote_key remote_broker_probe_key(struct uuid archive, int32_t broker_id);
+struct remote_key remote_controller_probe_key(struct uuid archive);
+bool remote_key_is_probe(const char *text);
+
 #endif

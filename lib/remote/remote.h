@@ -7,6 +7,7 @@
  *   cover.h         segments for a range whose list is lost
  *   garbage.h       which objects may be deleted; notes of them
  *   compact.h       a round of compaction
+ *   merge.h         from small segments to a larger one
  *   archive_keys.h  the keys of claims and metadata backups
  *   backup.h        a metadata backup
  *   offsets.h       a backup of committed offsets
@@ -24,6 +25,7 @@
 #include "remote/garbage.h"
 #include "remote/keys.h"
 #include "remote/manifest.h"
+#include "remote/merge.h"
 #include "remote/offsets.h"
 #include "remote/segment.h"
 

@@ -31,6 +31,18 @@ struct remote_segment {
     uint32_t footer_bytes;
 };
 
+static inline uint64_t remote_segment_object_bytes(const struct remote_segment *segment)
+{
+    return (uint64_t)segment->bytes + segment->footer_bytes;
+}
+
+/* Does a request cost more than its bytes? Such a segment has one block. It is downloaded together
+ * with its footer, and merged with small neighbours. */
+static inline bool remote_segment_is_small(const struct remote_segment *segment)
+{
+    return segment->bytes > 0 && remote_segment_object_bytes(segment) <= REMOTE_BLOCK_BYTES / 4;
+}
+
 struct remote_block {
     int64_t end_offset; /* behind its last batch */
     int64_t max_timestamp;

@@ -35,6 +35,7 @@ static const struct {
     {"craft.remote.cache.", SETTINGS_BROKER},
     {"craft.remote.delete.", SETTINGS_CONTROLLER},
     {"craft.remote.deleted.", SETTINGS_CONTROLLER},
+    {"craft.remote.merge.", SETTINGS_BROKER},
     {"craft.throttle.", SETTINGS_CONTROLLER},
     {"craft.unclean.", SETTINGS_CONTROLLER},
     {"delegation.token.expiry.", SETTINGS_CONTROLLER},

@@ -108,6 +108,8 @@
     ACTS("craft.remote.max.lag.ms", LONG, "300000", "100..", READ_ONLY, NULL,
          "How far the object store may be behind the cluster, and so the most that a restore "
          "loses."),
+    ACTS("craft.remote.merge.enable", BOOLEAN, "true", NULL, READ_ONLY, NULL,
+         "Leaders merge the small objects of slow partitions."),
     ACTS("craft.remote.prefix", STRING, "", NULL, READ_ONLY, NULL,
          "The cluster's objects have keys below this prefix."),
     ACTS("craft.remote.s3.access.key.id", PASSWORD, NULL, NULL, READ_ONLY, NULL,
@@ -124,8 +126,8 @@
          "Where the keys for S3 come from. auto: the first of settings, environment, web-identity "
          "and profile that is configured."),
     ACTS("craft.remote.s3.credentials.endpoint", STRING, NULL, NULL, READ_ONLY, NULL,
-         "URL of the credential service for web-identity (STS), container or instance. There is no "
-         "default."),
+         "URL of the credential service for web-identity (STS), container or instance. If not "
+         "set, container takes AWS_CONTAINER_CREDENTIALS_FULL_URI."),
     ACTS("craft.remote.s3.endpoint", STRING, NULL, NULL, READ_ONLY, NULL,
          "URL of the S3 service, without the bucket: https://HOST[:PORT] or http://HOST[:PORT]."),
     ACTS("craft.remote.s3.profile", STRING, NULL, NULL, READ_ONLY, NULL,
@@ -136,13 +138,19 @@
          "URL of an HTTP proxy for S3 and STS, which may hold a user and a password. Proxy "
          "variables of the environment are ignored."),
     ACTS("craft.remote.s3.region", STRING, "us-east-1", "!", READ_ONLY, NULL,
-         "The region that requests are signed for."),
+         "The region that requests are signed for. If not set, AWS_REGION is tried first."),
     ACTS("craft.remote.s3.role.arn", STRING, NULL, NULL, READ_ONLY, NULL,
          "The role for web-identity. If not set: AWS_ROLE_ARN."),
     ACTS("craft.remote.s3.secret.access.key", PASSWORD, NULL, NULL, READ_ONLY, NULL,
          "The secret of craft.remote.s3.access.key.id."),
     ACTS("craft.remote.s3.session.token", PASSWORD, NULL, NULL, READ_ONLY, NULL,
          "The session token of craft.remote.s3.access.key.id, if that key is temporary."),
+    ACTS("craft.remote.s3.sse", STRING, NULL, "AES256|aws:kms|aws:kms:dsse", READ_ONLY, NULL,
+         "The server-side encryption that uploads request. If not set: the bucket's default."),
+    ACTS("craft.remote.s3.sse.kms.key.id", STRING, NULL, NULL, READ_ONLY, NULL,
+         "The id or ARN of the KMS key for craft.remote.s3.sse."),
+    ACTS("craft.remote.s3.storage.class", STRING, NULL, NULL, READ_ONLY, NULL,
+         "The storage class of all uploads, such as INTELLIGENT_TIERING."),
     ACTS("craft.remote.s3.web.identity.token.file", STRING, NULL, NULL, READ_ONLY, NULL,
          "The token for web-identity, read at each renewal. If not set: "
          "AWS_WEB_IDENTITY_TOKEN_FILE."),

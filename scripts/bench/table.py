@@ -31,6 +31,9 @@ Parts, for --only:
   controller  kill -9 of the active controller; leader: of a partition's leader (see bench.py)
   tls         flood1k and drain100 on new clusters with TLS; not on Apache Kafka
   bucket      a consumer reads from the object store, beside a bare download; not on Apache Kafka
+  bucket-apart  the same with the store on cores of its own
+  bucket-p99  producers' latency with tiers and without
+  bucket-slow the requests to read a partition that was copied in small pieces
   grow        a fourth broker gets its share of --grow-gb, with tiers and without; only craft
   xfs         fleet, fleet-sync and tail on new clusters on a loop mount of XFS; needs root
 """
@@ -255,16 +258,16 @@ class Bench:
             for name in "flood1k", "drain100":
                 self.shared_parts("tls-")[name]()
 
-    def bucket(self) -> None:
+    def bucket(self, name: str) -> None:
         Cluster.data = self.options.data
-        cluster = Craft(self.options.bin)
+        cluster, part = Craft(self.options.bin), bucket.PARTS[name]
         with bucket.new_store(self.options.data) as store:
-            self.say(f"bucket: the store is {store.name}")
-            cluster.settings = {"remote.log.storage.system.enable": "true",
-                                "craft.remote.max.lag.ms": "6000", **store.settings}
+            self.say(f"{name}: the store is {store.name}")
+            cluster.settings = {"remote.log.storage.system.enable": "true", **part.settings,
+                                **store.settings}
             with self.running([cluster]):
-                self.compare("bucket", lambda c: contextlib.nullcontext(bucket.load(store, c)),
-                             min(self.options.runs, 3), 0, lambda _: 0)
+                self.compare(name, lambda _: contextlib.nullcontext(part.load(store, cluster)),
+                             min(self.options.runs, part.runs_max), bucket.SECONDS, lambda _: 0)
 
     def xfs(self) -> None:
         if os.geteuid() != 0:
@@ -294,8 +297,8 @@ class Bench:
                 for name in wanted:
                     if name in parts:
                         parts[name]()
-        for name, part in (("tls", self.tls), ("bucket", self.bucket), ("grow", self.grow),
-                           ("xfs", self.xfs)):
+        buckets = [(name, partial(self.bucket, name)) for name in bucket.PARTS]
+        for name, part in (("tls", self.tls), *buckets, ("grow", self.grow), ("xfs", self.xfs)):
             if name in wanted:
                 with self.surviving(name):
                     part()
@@ -342,7 +345,7 @@ def main() -> None:
     measure.SETTINGS["log.initial.task.delay.ms"] = 1000
     options.data = os.path.abspath(options.data)
     bench = Bench(options, FullPageCache(options.fill_gib))
-    known = [*bench.shared_parts(), "tls", "bucket", "grow", "xfs"]
+    known = [*bench.shared_parts(), "tls", *bucket.PARTS, "grow", "xfs"]
     wanted = options.only.split(",") if options.only else known
     if not set(wanted) <= set(known):
         sys.exit(f"--only {options.only}: the parts are {', '.join(known)}")

@@ -25,10 +25,10 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import NewTopic
 
 from bench import Craft
+from bucket import p99_us
 from measure import SETTINGS, wait_for
 from wire import Connection
 
-RATE, RECORD_BYTES = 2000, 10_000
 PARTITIONS, SEGMENTS, PAGE_SEGMENTS = 100, 10_000, 256
 SEGMENT_BYTES = 64 << 20
 RATIO_MAX, BROKER_MIB_MAX, CONTROLLER_MIB_MAX = 1.2, 100, 2
@@ -75,15 +75,7 @@ class Tiered(Craft):
 def latency(cluster: Tiered, rounds: int, seconds: int) -> bool:
     p99: dict[str, list[float]] = {"true": [], "false": []}
     for tiered in (["true", "false", "false", "true"] * rounds)[:2 * rounds]:
-        topic = cluster.new_topic([[1, 2, 3]], {"remote.storage.enable": tiered})
-        before = len(glob.glob(f"{cluster.store}/*/topics/*/0/*.segment"))
-        result = cluster.generate("latency", topic, RATE * seconds, RECORD_BYTES, "acks=all",
-                                  "linger.ms=0", "partition=0", f"rate={RATE}")
-        if tiered == "true" and len(glob.glob(f"{cluster.store}/*/topics/*/0/*.segment")) <= before:
-            sys.exit("nothing was copied during the run")
-        p99[tiered].append(result["p99_us"])
-        cluster.delete(topic)
-        os.sync()
+        p99[tiered].append(p99_us(cluster, tiered == "true", seconds))
     tiers, none = (statistics.median(p99[tiered]) for tiered in ("true", "false"))
     print(f"producers' p99: {tiers:.0f} us with tiers, {none:.0f} us without; "
           f"ratio {tiers / none:.2f} (goal: at most {RATIO_MAX})")

@@ -53,6 +53,10 @@ REFUSALS = {
     "throttled by KMS": error(400, "KMS.ThrottlingException"),
     "internal error": error(500, "InternalError"),
     "access denied": error(403, "AccessDenied"),
+    "denied with details": Response(403, error(403, "AccessDenied", Details="no role").body,
+                                    {"x-amz-request-id": "4F2A"}),
+    "identity provider away": xml("ErrorResponse", 400,
+                                  "<Error><Code>InvalidIdentityToken</Code></Error>"),
     "not implemented": error(501, "NotImplemented"),
     "200 with an error": Response(200, b"  \n" + error(200, "InternalError").body, {"ETag": '"0"'}),
     "web server": Response(200, b"<html>Welcome</html>"),
@@ -85,6 +89,8 @@ class MockS3:
         self.region = "us-east-1"
         self.clock_offset_s = 0
         self.page_size = 1000
+        self.first_page_is_empty = False
+        self.upload_headers: dict[str, str] = {}  # that the bucket's policy demands
         self.lock = threading.Lock()
         self.healed = threading.Event()
         self.server = Server(("127.0.0.1", 0), Handler)
@@ -264,6 +270,8 @@ class Handler(BaseHTTPRequestHandler):
                 hashlib.md5(self.body).digest()).decode():
             return error(400, "BadDigest")
         if self.command == "PUT":
+            if any(self.headers[name] != value for name, value in self.s3.upload_headers.items()):
+                return error(403, "AccessDenied")
             self.s3.objects[key] = self.body
             return Response(headers={"ETag": '"0"'})
         if self.command == "DELETE":
@@ -291,6 +299,8 @@ class Handler(BaseHTTPRequestHandler):
         return response
 
     def list_keys(self) -> Response:
+        if self.s3.first_page_is_empty and "continuation-token" not in self.query:
+            return xml("ListBucketResult", IsTruncated="true", NextContinuationToken="AA==")
         prefix = self.query.get("prefix", "")
         after = base64.b64decode(self.query.get("continuation-token", "")).decode()
         names = {key for key in self.s3.objects if key.startswith(prefix)}

@@ -30,7 +30,9 @@ def free_port() -> int:
 class Server:
     """A context; it removes its data at the end, and leaves `log`."""
 
-    def __init__(self, certificate: tuple[str, str] | None = None) -> None:
+    def __init__(self, certificate: tuple[str, str] | None = None,
+                 own_session: bool = False) -> None:
+        self.own_session = own_session
         self.certificate = certificate
         self.dir = stores.new_path(type(self).__name__.lower())
         self.log = self.dir + ".log"
@@ -56,7 +58,8 @@ class Server:
     def spawn(self, *command: str) -> None:
         with open(self.log, "a") as log:
             self.processes.append(subprocess.Popen(command, env=self.environment, stdout=log,
-                                                   stderr=log, stdin=subprocess.DEVNULL))
+                                                   stderr=log, stdin=subprocess.DEVNULL,
+                                                   start_new_session=self.own_session))
 
     def run(self, *command: str) -> None:
         self.spawn(*command)

@@ -64,7 +64,10 @@ def a_missing_directory_is_not_an_empty_store() -> None:
         shutil.rmtree(root)
         is_refused(store, root, "craft.remote.directory")
         os.mkdir(root)
-        store.put("k", b"1")
+        for request in (("put", "k", new_file(b"1")), ("get", "k", 0, 0, ""), ("list", "", 0),
+                        ("delete", "k")):
+            assert store.health()["failing"], "each verb fails until it has worked"
+            store.must(*request)
         assert not store.health()["failing"]
 
 
@@ -183,11 +186,55 @@ def an_operators_mistakes_are_named_at_once() -> None:
 
 
 @case
+def a_success_vouches_only_for_its_verb_and_its_folder() -> None:
+    s3 = MockS3()
+    s3.inject("denied with details", "DELETE", "/locked/", times=None)
+    with Store(s3.settings()) as store:
+        for other in ("list", "", 0), ("delete", "open/k"), ("delete", "open/k"):
+            why = store.run("delete", "locked/k").why
+            assert all(word in why for word in ("no role", "request id 4F2A", "kms:Decrypt")), why
+            store.must(*other)
+            assert other[0] == "delete" or store.health()["failing"]
+        assert store.health()["failing"]
+        s3.heal()
+        store.must("delete", "locked/k")
+        assert not store.health()["failing"]
+
+
+@case
+def uploads_have_the_headers_that_a_policy_demands() -> None:
+    s3 = MockS3()
+    s3.keys[mock_s3.KEY_ID] = mock_s3.SECRET, "token"
+    s3.upload_headers = {"x-amz-server-side-encryption": "aws:kms",
+                         "x-amz-server-side-encryption-aws-kms-key-id": "alias/k",
+                         "x-amz-storage-class": "STANDARD_IA"}
+    pairs = "session.token=token sse=aws:kms sse.kms.key.id=alias/k storage.class=STANDARD_IA"
+    with Store([*s3.settings(), *(S3 + pair for pair in pairs.split())]) as store:
+        store.put("k", b"1")
+    assert "does not encrypt" in Store(["craft.remote.directory=.", S3 + "sse=AES256"]).refusal()
+
+
+@case
+def the_region_of_the_environment_is_tried_before_the_default() -> None:
+    s3 = MockS3()
+    for s3.region, more, requests in (("eu-west-1", [], 2), ("us-east-1", [], 3),
+                                      ("us-east-1", [S3 + "region=us-east-1"], 2)):
+        s3.requests.clear()
+        s3.objects["k"] = b""
+        with Store(s3.settings() + more, AWS_REGION="eu-west-1") as store:
+            store.must("delete", "k")
+            assert store.listing("") == [] and len(s3.requests) == requests, s3.requests
+            s3.region = "ap-south-1"
+            is_refused(store, "is in ap-south-1")
+
+
+@case
 def bad_settings_are_refused_at_startup() -> None:
     s3 = MockS3()
     for pair in ("endpoint=127.0.0.1:9", f"endpoint={s3.url}/bkt", "bucket=s3://b", "bucket=",
                  "endpoint=http://a:s3cret@127.0.0.1", "endpoint=http://127.0.0.1:99999",
                  "addressing=virtual", "secret.access.key=", "secret.access.key=s3cret two",
+                 "sse=kms", "sse.kms.key.id=k", "storage.class=GLACIER",
                  "ca.file=/nonexistent", "proxy=s3cret", "proxy=http://127.0.0.1",
                  f"proxy=http://127.0.0.1:{s3.port}/s3cret@127.0.0.1:{s3.port}",
                  f"proxy=http://a:s3cret@b@127.0.0.1:{s3.port}"):
@@ -259,7 +306,16 @@ def temporary_keys_are_fetched_and_renewed() -> None:
             stores.put_many(store, [*"abcde"])
             assert len(s3.keys) == before + 2 and "session=" not in store.log(), name
     with source("web-identity", "/sts", "s3cret") as store:
-        is_refused(store, "InvalidIdentityToken")
+        store.begin("list", "", 0)
+        wait_for(lambda: "InvalidIdentityToken" in store.log(), 30, "the cause is logged")
+        assert store.health()["failing"] and "s3cret" not in store.log()
+    with source("web-identity", "/sts", mock_s3.WEB_TOKEN) as store:
+        s3.inject("identity provider away", times=2)
+        store.put("k", b"")
+    with Store([*s3.settings(False), S3 + "credentials=container"],
+               AWS_CONTAINER_CREDENTIALS_FULL_URI=s3.url + "/container",
+               AWS_CONTAINER_AUTHORIZATION_TOKEN=mock_s3.CONTAINER_TOKEN) as store:
+        store.put("k", b"")
     with source("container", "", "s3cret") as store:
         is_refused(store, "HTTP 401")
     s3.key_life_s = 2
@@ -278,6 +334,7 @@ def temporary_keys_are_fetched_and_renewed() -> None:
 @case
 def a_cluster_tiers_to_s3_and_shows_no_secret() -> None:
     s3 = MockS3()
+    s3.first_page_is_empty = True
     s3.inject("access denied", times=None)
     cluster = Cluster(controllers=1, brokers=1, overrides=tiers.settings(s3.settings()))
     cluster.start()

@@ -6,6 +6,7 @@ import time
 from typing import Any
 
 from confluent_kafka import Producer
+from kafka import KafkaConsumer, TopicPartition
 
 import lib
 import tiers
@@ -197,6 +198,31 @@ def retention_removes_old_keys_of_a_compacted_topic(cluster: Cluster) -> None:
     configure(cluster, topic, f"retention.ms={10 * day}")
     wait_for(lambda: tiers.offset(cluster, topic, 0, "earliest") == 1, 60, "the old key expires")
     wait_until_compact(cluster, topic, {b"new": b"2"})
+
+
+@case
+def kafka_python_reads_to_an_end_that_compaction_has_emptied(cluster: Cluster) -> None:
+    """Records without keys go in the first round. The first and the last batch stay, empty."""
+    topic = tiers.new_topic(cluster, "emptied", 2, min_cleanable_dirty_ratio=0)
+    for key in None, b"kept", None:
+        produce_all(cluster, topic, [{"partition": 0, "key": key, "value": b"v"},
+                                     {"partition": 1, "value": b"v"}])
+    configure(cluster, topic, "cleanup.policy=compact")
+    consumer = KafkaConsumer(bootstrap_servers=cluster.bootstrap, max_partition_fetch_bytes=1,
+                             fetch_max_wait_ms=10)
+    for index, expected in enumerate(([b"kept"], [])):
+        tiers.wait_until_local_start(cluster, topic, index, 3)
+        partition = TopicPartition(topic, index)
+        consumer.assign([partition])
+        consumer.seek(partition, 0)
+        keys: list[bytes] = []
+
+        def is_at_end() -> bool:
+            keys.extend(record.key for record in consumer.poll(20).get(partition, []))
+            return bool(consumer.position(partition) == 3)
+        wait_for(is_at_end, 60, "the end of the log")
+        assert keys == expected, keys
+    consumer.close()
 
 
 STORE = tiers.new_store()

@@ -60,9 +60,9 @@ class Partition:
     def call(self, api: str, version: int, **fields: Any) -> Body:
         return call(self.cluster, self.leader, api, version, **fields)
 
-    def produce(self, batches: int, age_ms: int = 0) -> int:
+    def produce(self, batches: int, age_ms: int = 0, value: bytes = VALUE) -> int:
         """Returns the log start offset of the last response."""
-        data = bytes(batch([int(time.time() * 1000) - age_ms] * RECORDS, value=VALUE))
+        data = bytes(batch([int(time.time() * 1000) - age_ms] * RECORDS, value=value))
         self.offset(EARLIEST)  # it leads
         for _ in range(batches):
             response = self.call("Produce", 9, Acks=-1, TimeoutMs=60000, TopicData=[
@@ -300,6 +300,36 @@ def tiering_is_switched_off_and_on_again(cluster: Cluster) -> None:
     p.wait_until_copied()
     wait_for(lambda: p.first_base(1) > start, PATIENCE_S, "local retention")
     p.has_all_from(start)
+
+
+@case
+def switching_off_keeps_what_a_new_replica_lacks(cluster: Cluster) -> None:
+    p = Partition(cluster, "short", (1,), local_retention_bytes=-2)
+    p.produce(4)
+    p.wait_until_copied()
+    setting = "follower.fetch.last.tiered.offset.enable"
+    p.craft("config", "set", "broker", "2", setting + "=true")
+    p.lead_from(2)
+    p.craft("config", "set", "broker", "2", setting + "=false")
+    assert p.offset(EARLIEST_LOCAL) == p.end
+    p.configure("remote.storage.enable=false", "remote.log.delete.on.disable=true")
+    wait_for(lambda: p.offset(LATEST_TIERED) < 0, PATIENCE_S, "the remote part is dropped")
+    p.has_all_from(0)
+
+
+@case
+def small_objects_are_merged_and_uploads_are_not_downloaded(cluster: Cluster) -> None:
+    p = Partition(cluster, "slow", retention_ms=-1, local_retention_ms=1)
+    downloads = "craft_remote_download_bytes_total"
+    before = metric(cluster.node("broker-1"), downloads)
+    for _ in range(8):
+        p.produce(1, value=b"v")
+        p.wait_until_copied()
+    wait_for(lambda: p.metric("logmetadatacount") == 1 and p.offset(EARLIEST_LOCAL) == p.end,
+             PATIENCE_S, "one segment, and no local copy")
+    assert metric(cluster.node("broker-1"), downloads) == before
+    p.wait_until_swept()
+    p.has_all_from(0)
 
 
 @case

@@ -3,7 +3,7 @@
 import json
 
 import tiers
-from lib import Cluster, case, http_get, main, produce_all, read_all, wait_for
+from lib import Cluster, case, http_get, main, metric, produce_all, read_all, wait_for
 from mock_s3 import MockS3
 
 S3 = MockS3()
@@ -23,6 +23,33 @@ def expect(cluster: Cluster, target: str, result: str, words: str) -> None:
 def expect_well(cluster: Cluster) -> None:
     for target in "broker 1", "backups":
         expect(cluster, target, "ok", "s3://")
+
+
+@case
+def a_store_is_trusted_when_each_verb_has_worked(cluster: Cluster) -> None:
+    topic = tiers.new_topic(cluster, "verbs", replicas=1, local_retention_bytes=-2)
+
+    def copies_nothing(words: str, local_ms: int) -> None:
+        for target in "broker 1", "backups":
+            expect(cluster, target, "FAILED", words)
+        assert cluster.craft("config", "set", "topic", topic, f"local.retention.ms={local_ms}",
+                             "-b", cluster.bootstrap)[0] == 0
+        cluster.settle()
+        end = tiers.offset(cluster, topic, 0, "latest")
+        produce_all(cluster, topic, [{"value": b"kept"}])
+        wait_for(lambda: metric(cluster.node("broker-1"), "craft_remote_copy_failing_partitions"),
+                 60, "a copy is refused")
+        assert tiers.offset(cluster, topic, 0, "latest-tiered") < end
+        assert tiers.offset(cluster, topic, 0, "earliest-local") == 0
+        S3.heal()
+        tiers.wait_until_tiered(cluster, topic, 0, end + 1)
+        expect_well(cluster)
+
+    S3.inject("access denied", "DELETE", times=None)
+    copies_nothing("cannot delete", -2)
+    S3.inject("access denied", "GET", "/bkt/", times=None)  # listings work
+    copies_nothing("cannot read", 1)
+    tiers.wait_until_local_start(cluster, topic, 0, 2)
 
 
 @case

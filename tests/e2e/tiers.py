@@ -34,10 +34,11 @@ def settings(store: str | Iterable[str]) -> list[str]:
 
 
 def keys(store: str, suffix: str = "") -> list[str]:
-    """The keys in a directory store, sorted."""
+    """The keys in a directory store, sorted, without those that come and go by themselves."""
     paths = (os.path.relpath(os.path.join(folder, name), store)
              for folder, _, names in os.walk(store) for name in names)
-    return sorted(key for key in paths if key.endswith(suffix) and not key.startswith(".tmp/"))
+    return sorted(key for key in paths if key.endswith(suffix) and not key.startswith(".tmp/")
+                  and not key.endswith(".probe"))
 
 
 class TieredCluster(Cluster):

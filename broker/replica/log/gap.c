@@ -12,7 +12,8 @@ static bool counts(const struct replica *r, int32_t id)
 
 static bool is_above_both_tiers(const struct replica *r, int64_t local_start)
 {
-    bool may_drop = r->remote->committing && replica_keeps_recalled(r);
+    bool may_drop =
+        r->remote->committing && (replica_keeps_recalled(r) || r->remote->config.discard);
     return local_start > replica_local_start(r) &&
            (may_drop || local_start > r->remote->pointer.end_offset);
 }

@@ -8,6 +8,7 @@
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/log/append.h"
 #include "broker/replica/log/remote.h"
+#include "objects/objects.h"
 #include "store/prefix.h"
 
 /* Brings the next check of retention forward, for segments beyond REPLICA_REMOVALS_MAX. */
@@ -141,12 +142,20 @@ static bool keeps_copies(const struct replica *r)
     return replica_is_held(r) && !gives_way;
 }
 
+static bool is_only_readable_copy(const struct replica *r)
+{
+    return r->broker->objects != NULL && objects_health(r->broker->objects).refuses_reads;
+}
+
 /* Of a tiered partition only what has been copied may go, and all of that if the disk is full. */
 static struct store_retention local_retention(const struct replica *r)
 {
     const struct metadata_remote *remote = replica_remote_part(r);
     const struct replica_remote_config *config = &r->remote->config;
     if (!may_remove_copied(r) || keeps_copies(r) || !replica_matches_pointer(r)) {
+        return only_deleted(r);
+    }
+    if (is_only_readable_copy(r) && !replica_lacks_space(r)) {
         return only_deleted(r);
     }
     return (struct store_retention){

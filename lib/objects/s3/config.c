@@ -99,10 +99,6 @@ static enum err read_bucket(const struct reading *r)
         return refuse(r, S3_SETTING("bucket"),
                       "must be the bare name of a bucket; a path goes into craft.remote.prefix");
     }
-    c->region = value_of(r, S3_SETTING("region"), NULL);
-    if (!consists_of(c->region, ALPHANUMERIC "-_.")) {
-        return refuse(r, S3_SETTING("region"), "must be like eu-central-1");
-    }
     bool is_virtual = strcmp(value_of(r, S3_SETTING("addressing"), NULL), "virtual") == 0;
     if (is_virtual && (url.host[0] == '[' || consists_of(url.host, "0123456789.:"))) {
         return refuse(r, S3_SETTING("addressing"), "must be path if the endpoint is an IP address");
@@ -111,6 +107,43 @@ static enum err read_bucket(const struct reading *r)
     c->endpoint = url.host;
     c->host = is_virtual ? arena_printf(r->arena, "%s.%s", c->bucket, url.host) : url.host;
     c->bucket_path = is_virtual ? "" : arena_printf(r->arena, "/%s", c->bucket);
+    return ERR_NONE;
+}
+
+static enum err read_region(const struct reading *r)
+{
+    struct s3_config *c = r->config;
+    c->region = value_of(r, S3_SETTING("region"), NULL);
+    if (!consists_of(c->region, ALPHANUMERIC "-_.")) {
+        return refuse(r, S3_SETTING("region"), "must be like eu-central-1");
+    }
+    const char *own = value_of(r, NULL, "AWS_REGION");
+    own = own != NULL ? own : value_of(r, NULL, "AWS_DEFAULT_REGION");
+    if (!settings_is_set(r->settings, S3_SETTING("region")) &&
+        consists_of(own, ALPHANUMERIC "-_.")) {
+        c->fallback_region = c->region;
+        c->region = own;
+    }
+    return ERR_NONE;
+}
+
+static enum err read_upload_headers(const struct reading *r)
+{
+    struct s3_config *c = r->config;
+    c->sse = value_of(r, S3_SETTING("sse"), NULL);
+    c->kms_key = value_of(r, S3_SETTING("sse.kms.key.id"), NULL);
+    c->storage_class = value_of(r, S3_SETTING("storage.class"), NULL);
+    bool uses_kms = c->sse != NULL && strstr(c->sse, "kms") != NULL;
+    if (c->kms_key != NULL && (!uses_kms || !s3_is_token(c->kms_key))) {
+        return refuse(r, S3_SETTING("sse.kms.key.id"),
+                      "must be the id or ARN of a key, and needs " S3_SETTING("sse") "=aws:kms");
+    }
+    if (c->storage_class != NULL && (!consists_of(c->storage_class, ALPHANUMERIC "-_.") ||
+                                     strcasecmp(c->storage_class, "GLACIER") == 0 ||
+                                     strcasecmp(c->storage_class, "DEEP_ARCHIVE") == 0)) {
+        return refuse(r, S3_SETTING("storage.class"),
+                      "must be a class whose objects can be read at once, like STANDARD_IA");
+    }
     return ERR_NONE;
 }
 
@@ -246,9 +279,17 @@ static enum err from_container(const struct reading *r)
     const char *path = value_of(r, NULL, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
     r->config->file = value_of(r, NULL, "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
     r->config->token = value_of(r, NULL, "AWS_CONTAINER_AUTHORIZATION_TOKEN");
+    const char *whole = value_of(r, NULL, "AWS_CONTAINER_CREDENTIALS_FULL_URI");
+    struct url url;
+    if (value_of(r, S3_SETTING("credentials.endpoint"), NULL) == NULL &&
+        parse_url(r, whole, &url)) {
+        r->config->service_url = whole;
+        return ERR_NONE;
+    }
     /* Anything but a path could change the host. */
-    return read_service(r, "the container's credential service",
-                        path != NULL && path[0] == '/' ? path : "/");
+    return read_service(
+        r, "the container's credential service, unless AWS_CONTAINER_CREDENTIALS_FULL_URI is",
+        path != NULL && path[0] == '/' ? path : "/");
 }
 
 static enum err from_instance(const struct reading *r)
@@ -304,6 +345,8 @@ enum err s3_config_read(const struct objects_options *options, struct s3_config 
     *out = (struct s3_config){.fs = options->fs};
     struct reading r = {options->settings, out, &out->arena, why};
     TRY(read_bucket(&r));
+    TRY(read_region(&r));
+    TRY(read_upload_headers(&r));
     TRY(read_connection(&r));
     return read_source(&r);
 }

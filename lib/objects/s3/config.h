@@ -21,12 +21,18 @@ struct s3_config {
     const struct store_fs *fs;
     const char *bucket;
     const char *region;
+    /* With AWS_REGION: the setting's default, for a store that refuses the region of the machine.
+     * Earlier releases did not read the variable. */
+    const char *fallback_region;
     const char *scheme;      /* "https://" */
     const char *endpoint;    /* host, and port unless it is the scheme's */
     const char *host;        /* the same, with the bucket if addressing is virtual */
     const char *bucket_path; /* "/bucket", or empty if addressing is virtual */
     const char *ca_file;
     const char *proxy;
+    const char *sse;
+    const char *kms_key;
+    const char *storage_class;
 
     enum s3_source source;
     struct s3_keys keys;     /* settings, environment, profile */

@@ -82,14 +82,16 @@ static void read_word(struct s3_renewal *r)
     }
 }
 
-/* Only the code is shown: a message may repeat the token. */
+/* Only the code is shown: a message may repeat the token. STS also calls a token invalid when it
+ * cannot get the keys of the identity provider. */
 static void read_error(struct s3_renewal *r)
 {
     const char *code =
         s3_xml_find(buf_slice(&r->call.response), "ErrorResponse/Error/Code", arena_of(r));
     code = code == NULL ? "" : code;
     bool is_transient = r->call.status >= STATUS_TOO_MANY || strcmp(code, "Throttling") == 0 ||
-                        strcmp(code, "IDPCommunicationError") == 0;
+                        strcmp(code, "IDPCommunicationError") == 0 ||
+                        strcmp(code, "InvalidIdentityToken") == 0;
     objects_fail(&r->outcome, is_transient ? ERR_IO : ERR_CONFIG, "HTTP %d %.64s", r->call.status,
                  code);
 }

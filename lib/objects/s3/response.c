@@ -32,6 +32,7 @@ struct reading {
     /* Of <Error>; empty if absent. */
     const char *code;
     const char *message;
+    const char *details; /* of Google Cloud Storage */
     const char *region;
     /* Of a listing or a bulk delete. */
     const char *key;
@@ -63,13 +64,16 @@ static const struct known_error {
     const char *hint;
 } known_errors[] = {
     {"AccessDenied", ERR_CONFIG, S3_NO_ADVICE,
-     "the keys need s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket"},
-    {"AuthorizationHeaderMalformed", ERR_CONFIG, S3_NO_ADVICE, CHECK_REGION},
+     "the keys need s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket, and with "
+     "SSE-KMS "
+     "kms:GenerateDataKey and kms:Decrypt; a bucket policy may demand craft.remote.s3.sse"},
+    {"AuthorizationHeaderMalformed", ERR_CONFIG, S3_WRONG_REGION, CHECK_REGION},
     {"BadDigest", ERR_IO, S3_NO_ADVICE, NULL},
     {"ExpiredToken", ERR_CONFIG, S3_KEYS_EXPIRED, "the temporary keys have expired"},
     {"IncompleteBody", ERR_IO, S3_NO_ADVICE, NULL},
     {"InvalidAccessKeyId", ERR_CONFIG, S3_KEYS_REJECTED, CHECK_KEYS},
-    {"InvalidRegion", ERR_CONFIG, S3_NO_ADVICE, CHECK_REGION},
+    {"InvalidRegion", ERR_CONFIG, S3_WRONG_REGION, CHECK_REGION},
+    {"InvalidRegionName", ERR_CONFIG, S3_WRONG_REGION, CHECK_REGION},
     {"InvalidToken", ERR_CONFIG, S3_KEYS_REJECTED, "check the session token"},
     {"KMS.ThrottlingException", ERR_IO, S3_NO_ADVICE, NULL},
     {"NoSuchBucket", ERR_CONFIG, S3_NO_ADVICE,
@@ -113,6 +117,13 @@ static bool shows_keys(const char *text, const struct s3_keys *keys)
            (keys->token != NULL && strstr(text, keys->token) != NULL);
 }
 
+static void quote(const struct reading *r, const char *label, const char *text, struct buf *why)
+{
+    if (text != NULL && text[0] != '\0' && !shows_keys(text, r->keys)) {
+        buf_printf(why, " (%s%.256s)", label, text);
+    }
+}
+
 static void fail(struct reading *r)
 {
     struct known_error known = classify(r);
@@ -121,9 +132,8 @@ static void fail(struct reading *r)
     region = region == NULL ? r->region : region;
     struct buf why = {0};
     buf_printf(&why, "HTTP %d%s%.64s", r->call->status, r->code[0] == '\0' ? "" : " ", r->code);
-    if (r->message[0] != '\0' && !shows_keys(r->message, r->keys)) {
-        buf_printf(&why, " (%.256s)", r->message);
-    }
+    quote(r, "", r->message, &why);
+    quote(r, "", r->details, &why);
     if (known.hint != NULL) {
         buf_printf(&why, ": %s", known.hint);
     }
@@ -133,6 +143,8 @@ static void fail(struct reading *r)
     if (is(r->code, "RequestTimeTooSkewed") && date != NULL) {
         buf_printf(&why, ", which says %.64s", date);
     }
+    quote(r, OBJECTS_REQUEST_ID, s3_call_header(r->call, "x-amz-request-id"), &why);
+    quote(r, OBJECTS_REQUEST_ID, s3_call_header(r->call, "x-guploader-uploadid"), &why);
     objects_fail(r->outcome, known.error, "%.*s", SLICE_ARG(buf_slice(&why)));
     buf_fini(&why);
     r->advice = known.advice;
@@ -143,6 +155,7 @@ static void keep_error_field(struct reading *r, const char *path, const char *te
 {
     const char **field = is(path, "Code")      ? &r->code
                          : is(path, "Message") ? &r->message
+                         : is(path, "Details") ? &r->details
                          : is(path, "Region")  ? &r->region
                                                : NULL;
     if (field != NULL) {
@@ -311,6 +324,7 @@ static void on_delete_element(void *arg, const char *path, const char *text)
         }
         r->code = "";
         r->message = "";
+        r->details = "";
     }
 }
 
@@ -344,6 +358,7 @@ enum s3_advice s3_read_response(const struct objects_request *request, struct s3
                         .arena = &call->outcome->arena,
                         .code = "",
                         .message = "",
+                        .details = "",
                         .region = ""};
     bool is_2xx = call->status < STATUS_REDIRECT;
     /* The body of an object may be anything, also an <Error>. */

@@ -11,6 +11,7 @@ enum s3_advice {
     S3_NO_ADVICE,
     S3_KEYS_REJECTED,
     S3_KEYS_EXPIRED,
+    S3_WRONG_REGION,
     S3_NO_BULK_DELETE, /* with no error in the outcome */
 };
 

@@ -23,6 +23,7 @@ struct s3 {
     struct net_work_queue *completions;
     struct s3_transport *transports[OBJECTS_LANES];
     struct s3_credentials credentials;
+    const char *region; /* one of the configuration's two */
     bool lacks_bulk_delete;
 };
 
@@ -34,6 +35,7 @@ struct job {
     struct objects_attempt *attempt;
     struct s3_waiter waiter;
     bool is_cancelled;
+    bool has_switched_region;
     struct objects_outcome upload; /* has an error while probe() runs */
 
     /* Of the present request. */
@@ -42,6 +44,7 @@ struct job {
     struct s3_call call;
     struct s3_keys keys;
     uint64_t keys_version;
+    const char *region;
     const char *key; /* NULL: the request is for the bucket */
     const char *query;
     enum s3_advice advice;
@@ -49,9 +52,12 @@ struct job {
 
 /* ---- requests, on the transport's thread ---- */
 
+/* Unless `value` is NULL. */
 static void add_header(struct job *job, const char *name, const char *value)
 {
-    s3_call_add_header(&job->call, arena_printf(&job->arena, "%s:%s", name, value));
+    if (value != NULL) {
+        s3_call_add_header(&job->call, arena_printf(&job->arena, "%s:%s", name, value));
+    }
 }
 
 static void prepare_put(struct job *job)
@@ -59,6 +65,9 @@ static void prepare_put(struct job *job)
     job->call.method = "PUT";
     job->call.body = job->request.body;
     add_header(job, "content-type", "application/octet-stream");
+    add_header(job, "x-amz-server-side-encryption", job->config->sse);
+    add_header(job, "x-amz-server-side-encryption-aws-kms-key-id", job->config->kms_key);
+    add_header(job, "x-amz-storage-class", job->config->storage_class);
 }
 
 static void prepare_get(struct job *job)
@@ -117,9 +126,7 @@ static const char *hash_payload(struct job *job)
 {
     struct slice body = job->call.body;
     const char *md5 = slice_is_null(body) ? NULL : s3_content_md5(body, &job->arena);
-    if (md5 != NULL) {
-        add_header(job, "content-md5", md5);
-    }
+    add_header(job, "content-md5", md5);
     return md5 != NULL && job->request.verb == OBJECTS_PUT ? "UNSIGNED-PAYLOAD"
                                                            : s3_sha256(body, &job->arena);
 }
@@ -137,7 +144,7 @@ static void prepare(struct s3_call *call)
     verbs[job->request.verb](job);
     add_header(job, "host", config->host);
     struct s3_signing signing = {.keys = &job->keys,
-                                 .region = config->region,
+                                 .region = job->region,
                                  .path = config->bucket_path[0] == '\0' ? "/" : config->bucket_path,
                                  .query = job->query,
                                  .payload_hash = hash_payload(job),
@@ -200,6 +207,20 @@ static bool probe(struct job *job)
     return false;
 }
 
+/* True: the request is to be sent again. */
+static bool maybe_switch_region(struct job *job)
+{
+    const struct s3_config *config = job->config;
+    if (job->advice != S3_WRONG_REGION || config->fallback_region == NULL ||
+        job->has_switched_region) {
+        return false;
+    }
+    job->has_switched_region = true;
+    job->s3->region = job->region == config->region ? config->fallback_region : config->region;
+    objects_outcome_reset(&job->attempt->outcome);
+    return true;
+}
+
 static void on_response(struct s3_call *call)
 {
     struct job *job = container_of(call, struct job, call);
@@ -207,10 +228,10 @@ static void on_response(struct s3_call *call)
     struct objects_outcome *outcome = &attempt->outcome;
     bool has_more = job->advice == S3_NO_BULK_DELETE;
     job->s3->lacks_bulk_delete |= has_more;
-    has_more |= probe(job);
+    has_more = has_more || maybe_switch_region(job) || probe(job);
     if (outcome->error != ERR_NONE) {
         name_request(job);
-    } else if (attempt->request.verb == OBJECTS_DELETE && job->key != NULL) {
+    } else if (!has_more && attempt->request.verb == OBJECTS_DELETE && job->key != NULL) {
         has_more = ++attempt->keys_deleted < attempt->request.count;
         attempt->has_moved = true;
     }
@@ -238,6 +259,7 @@ static void on_keys(struct s3_waiter *waiter, const struct objects_outcome *fail
                                  arena_str(&job->arena, slice_str(keys->secret)),
                                  arena_str(&job->arena, slice_str(keys->token))};
     job->keys_version = s3->credentials.version;
+    job->region = s3->region;
     job->advice = S3_NO_ADVICE;
     job->key = request->verb == OBJECTS_LIST ? NULL : request->key;
     if (request->verb == OBJECTS_DELETE && (request->count == 1 || s3->lacks_bulk_delete)) {
@@ -317,6 +339,7 @@ enum err objects_s3_new(const struct objects_options *options, const char *prefi
         mem_free(s3);
         return ERR_CONFIG;
     }
+    s3->region = config->region;
     s3->completions = net_work_queue_new(options->loop, "s3-responses", 1);
     /* Half, so that a stalled request is tried again within its deadline. */
     struct s3_transport_options transport = {
@@ -325,6 +348,7 @@ enum err objects_s3_new(const struct objects_options *options, const char *prefi
         .ca_file = config->ca_file,
         .stall_ms = settings_int(options->settings, "craft.remote.timeout.ms") / 2};
     for (int i = 0; i < OBJECTS_LANES; i++) {
+        transport.is_background = i == OBJECTS_UPLOADS;
         s3->transports[i] = s3_transport_new(&transport);
     }
     s3->credentials = (struct s3_credentials){.config = config,

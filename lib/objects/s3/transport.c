@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include "base/mem.h"
+#include "base/system.h"
 #include "net/net.h"
 #include "net/os/os.h"
 
@@ -351,6 +352,9 @@ static struct s3_call *take_incoming(struct s3_transport *t, bool *is_stopping)
 static void run(void *arg)
 {
     struct s3_transport *t = arg;
+    if (t->options.is_background) {
+        system_lower_thread_priority();
+    }
     t->multi = t->curl->multi_init();
     ASSERT(t->multi != NULL);
     t->curl->multi_setopt(t->multi, CURLMOPT_SOCKETFUNCTION, on_socket);

@@ -16,6 +16,7 @@ struct s3_transport_options {
     struct net_work_queue *completions; /* runs `interpret`, then `done` */
     const char *ca_file;                /* NULL: the system's CAs */
     int64_t stall_ms;                   /* a call fails after this long without progress */
+    bool is_background;                 /* its thread has a low priority */
 };
 
 struct s3_transport *s3_transport_new(const struct s3_transport_options *options);

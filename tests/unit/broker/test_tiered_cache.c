@@ -136,6 +136,43 @@ START_TEST(failures_are_no_storm_and_no_flood)
 }
 END_TEST
 
+/* Requests a footer of each of many missing segments. Returns how many have failed. */
+static int get_missing(int count)
+{
+    int failed = 0;
+    for (int i = 0; i < count; i++) {
+        struct reader_of_block reader;
+        struct remote_segment missing = {.id = {1, 9, (uint64_t)i}, .footer_bytes = 100};
+        const struct remote_footer *footer = NULL;
+        reader_init(&reader);
+        failed += tiered_cache_footer(cache, &bucket.partition, &missing, &reader.wait, &footer) ==
+                  ERR_NOT_FOUND;
+        list_remove(&reader.wait.node);
+    }
+    return failed;
+}
+
+START_TEST(missing_objects_leave_capacity_to_the_others)
+{
+    enum { MISSING = 100 };
+    struct reader_of_block reader;
+    const struct remote_footer *footer = NULL;
+    start(KIB, 1);
+    UNTIL(get_missing(MISSING) == MISSING);
+    bucket.stalled = true;
+    UNTIL(get_missing(MISSING) == 0 && bucket.attempt_count == 4); /* all want to be retried */
+    reader_init(&reader);
+    ck_assert_int_eq(
+        tiered_cache_footer(cache, &bucket.partition, bucket.segments, &reader.wait, &footer),
+        ERR_WOULD_BLOCK);
+    UNTIL(bucket.attempt_count == 5);
+    bucket_respond(&bucket, bucket.attempts[--bucket.attempt_count]);
+    UNTIL(tiered_cache_footer(cache, &bucket.partition, bucket.segments, &reader.wait, &footer) ==
+          ERR_NONE);
+    stop();
+}
+END_TEST
+
 START_TEST(an_offset_that_the_manifest_lacks_is_an_error)
 {
     struct reader_of_block reader;
@@ -204,6 +241,25 @@ START_TEST(blocks_larger_than_the_cache_are_read_one_at_a_time)
 }
 END_TEST
 
+START_TEST(a_block_that_was_read_ahead_keeps_out_no_other)
+{
+    struct reader_of_block reader;
+    const struct remote_footer *footer = NULL;
+    start(KIB, 1);
+    reader_init(&reader);
+    UNTIL(tiered_cache_footer(cache, &bucket.partition, bucket.segments, &reader.wait, &footer) ==
+          ERR_NONE);
+    struct tiered_block_ref ref = {bucket.partition, bucket.segments[0].id, footer->blocks[0]};
+    UNTIL(tiered_cache_block(cache, &ref, NULL, &reader.block) == ERR_NONE);
+    ref.block = (struct remote_block){.position = 1, .size = CACHE_BYTES};
+    bucket.stalled = true;
+    ck_assert_int_eq(tiered_cache_block(cache, &ref, &reader.wait, &reader.block), ERR_WOULD_BLOCK);
+    bucket_turn(&bucket, broker.loop);
+    ck_assert_int_eq(tiered_cache_stats(cache).running, 1);
+    stop();
+}
+END_TEST
+
 START_TEST(held_blocks_count_against_the_size)
 {
     struct reader_of_block readers[3];
@@ -259,8 +315,10 @@ START_TEST(a_reader_goes_on_with_the_manifest_before)
 END_TEST
 
 UNIT_MAIN("tiered_cache", a_damaged_object_is_reported_and_fetched_again,
-          failures_are_no_storm_and_no_flood, an_offset_that_the_manifest_lacks_is_an_error,
+          failures_are_no_storm_and_no_flood, missing_objects_leave_capacity_to_the_others,
+          an_offset_that_the_manifest_lacks_is_an_error,
           one_download_serves_all_and_outlives_its_waiters,
           more_readers_than_fit_download_each_block_once,
           blocks_larger_than_the_cache_are_read_one_at_a_time, held_blocks_count_against_the_size,
-          the_entries_of_a_forgotten_partition_go, a_reader_goes_on_with_the_manifest_before)
+          a_block_that_was_read_ahead_keeps_out_no_other, the_entries_of_a_forgotten_partition_go,
+          a_reader_goes_on_with_the_manifest_before)

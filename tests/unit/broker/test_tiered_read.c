@@ -116,7 +116,7 @@ static void add_segment(int64_t end, size_t value_bytes, const struct remote_sta
 static struct store_read read_at(struct store_read_query query, struct buf *aborted)
 {
     struct store_read piece;
-    UNTIL(tiered_read(f.r, &(struct tiered_read){query, aborted, &reader, false}, &piece) ==
+    UNTIL(tiered_read(f.r, &(struct tiered_read){query, aborted, &reader, false, false}, &piece) ==
           ERR_NONE);
     return piece;
 }
@@ -145,7 +145,7 @@ static struct time_found search(int64_t timestamp)
 START_TEST(a_failing_store_is_no_error_to_a_reader)
 {
     struct store_read piece;
-    struct tiered_read read = {{0, 10, MIB, true}, NULL, &reader, false};
+    struct tiered_read read = {{0, 10, MIB, true}, NULL, &reader, false, false};
     start();
     add_segment(10, 10, NULL);
     publish(0, 0);
@@ -209,7 +209,7 @@ START_TEST(aborted_transactions_are_those_that_overlap_the_piece)
     publish(0, 0);
     uint32_t three_batches = 3 * bucket.segments[0].bytes / 10;
     struct store_read piece = read_at((struct store_read_query){4, 30, 0, true}, &aborted);
-    ck_assert_int_eq(bucket.gets, 3);
+    ck_assert_int_eq(bucket.gets, 2);
     store_read_done(&piece);
     piece = read_at((struct store_read_query){4, 30, three_batches, false}, &aborted);
     const struct store_aborted_txn *got = (const void *)aborted.data;
@@ -240,13 +240,13 @@ START_TEST(read_ahead_crosses_segments_and_a_consumer_downloads_each_byte_once)
     }
     bucket.stalled = true;
     for (int64_t offset = 4; offset < 13; offset++) {
-        struct tiered_read read = {{offset, 13, 1, true}, NULL, &reader, false};
+        struct tiered_read read = {{offset, 13, 1, true}, NULL, &reader, false, false};
         ck_assert_int_eq(tiered_read(f.r, &read, &piece), ERR_NONE);
         ck_assert_int_eq(piece.base_offset, offset);
         tiered_piece_sent(f.r, &piece);
         store_read_done(&piece);
     }
-    ck_assert_int_eq(bucket.gets, 2 + 5 + 3 + 4);
+    ck_assert_int_eq(bucket.gets, 2 + 1 + 3 + 4); /* a small segment takes one request */
     ck_assert_int_eq(f.r->traffic->counts.remote_fetches, 9);
     stop();
 }
@@ -287,7 +287,7 @@ END_TEST
 START_TEST(a_gap_at_the_end_leads_to_the_local_log_if_that_has_records)
 {
     struct store_read piece;
-    struct tiered_read read = {{5, 21, MIB, true}, NULL, &reader, true};
+    struct tiered_read read = {{5, 21, MIB, true}, NULL, &reader, true, false};
     start();
     add_segment(5, 10, NULL);
     bucket_segment(&bucket, &(struct buf){0}, 20, NULL);
@@ -297,6 +297,44 @@ START_TEST(a_gap_at_the_end_leads_to_the_local_log_if_that_has_records)
     ck_assert_int_eq(tiered_read(f.r, &read, &piece), ERR_NONE);
     ck_assert(piece.base_offset == 19 && piece.length == WIRE_BATCH_HEADER);
     store_read_done(&piece);
+    stop();
+}
+END_TEST
+
+static void add_empty_batch(struct buf *out, int64_t offset)
+{
+    struct wire_builder builder;
+    wire_builder_init(&builder,
+                      &(struct wire_builder_options){WIRE_BUILDER_DEFAULTS, .base_offset = offset},
+                      out);
+    wire_builder_set_last_offset(&builder, offset);
+    (void)wire_builder_finish(&builder);
+}
+
+START_TEST(a_client_that_needs_a_record_gets_no_piece_without_one)
+{
+    struct buf batches = {0};
+    struct store_read piece;
+    struct tiered_read read = {.query = {0, 9, 1, true}, .reader = &reader, .needs_record = true};
+    start();
+    add_empty_batch(&batches, 0);
+    bucket_segment(&bucket, &batches, 2, NULL);
+    add_empty_batch(&batches, 2);
+    bucket_batch(&batches, 3, 0, 10);
+    add_empty_batch(&batches, 8);
+    bucket_segment(&bucket, &batches, 9, NULL);
+    publish(0, 0);
+    UNTIL(tiered_read(f.r, &read, &piece) == ERR_NONE);
+    ck_assert(piece.base_offset == 3 && piece.length > WIRE_BATCH_HEADER);
+    store_read_done(&piece);
+    read.query.offset = 6;
+    ck_assert_int_eq(tiered_read(f.r, &read, &piece), ERR_NONE);
+    ck_assert_int_eq(store_read_scan(&piece, true, collect, &batches), ERR_NONE);
+    const struct store_batch *last = (const void *)batches.data;
+    ck_assert(last->base_offset == 5 && last->last_offset == 8);
+    ck_assert_uint_eq(piece.length, WIRE_BATCH_HEADER + WIRE_RECORD_MIN);
+    store_read_done(&piece);
+    buf_fini(&batches);
     stop();
 }
 END_TEST
@@ -457,6 +495,7 @@ UNIT_MAIN("tiered_read", a_failing_store_is_no_error_to_a_reader, a_search_can_e
           read_ahead_crosses_segments_and_a_consumer_downloads_each_byte_once,
           pieces_that_are_never_given_back_do_not_stall_other_readers,
           a_gap_at_the_end_leads_to_the_local_log_if_that_has_records,
+          a_client_that_needs_a_record_gets_no_piece_without_one,
           old_formats_are_sent_as_they_are_and_searched,
           epochs_below_the_local_start_come_from_a_footer,
           random_logs_are_read_and_searched_as_the_model_says)

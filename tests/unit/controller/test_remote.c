@@ -454,9 +454,14 @@ START_TEST(switching_off_says_what_becomes_of_the_remote_records)
     expect(alter(&w, ENABLE "=false " DELETE "=true " RECALL "=true"), "exactly one", "both");
     expect(alter(&w, ENABLE "=false " RECALL "=true"), NULL, "recall");
     expect(alter(&w, RECALL), "until that is done", "in the middle of it");
+    expect(alter(&w, RECALL " " DELETE "=true"), RECALL "=true instead", "was compacted");
+    first.version++;
+    first.start_offset = first.cleaned_offset;
+    ck_assert_int_eq(commit(&w, 1, first), 0);
+    expect(alter(&w, RECALL " " DELETE "=true cleanup.policy=compact"), "instead", "is compacted");
     expect(alter(&w, RECALL " " DELETE "=true"), NULL, "the other way");
     POINTER empty = {
-        .topic_id = first.topic_id, .version = 2, .start_offset = 40, .end_offset = 40};
+        .topic_id = first.topic_id, .version = 3, .start_offset = 40, .end_offset = 40};
     ck_assert_int_eq(commit(&w, 1, empty), 0);
     expect(alter(&w, DELETE), NULL, "done");
     world_fini(&w);

@@ -205,20 +205,40 @@ static bool forget(void *state, struct objects_attempt *attempt)
     return true;
 }
 
+/* Until an attempt has run for longer than the timeout. */
+static void transfer_slowly(struct fixture *f)
+{
+    for (int64_t until_ms = net_now_ms(f->loop) + 3 * (int64_t)TIMEOUT_MS;
+         f->attempt == NULL || net_now_ms(f->loop) < until_ms;) {
+        net_loop_step(f->loop, 10);
+        ck_assert(!f->is_done);
+        if (f->attempt != NULL) {
+            f->attempt->has_moved = true;
+        }
+    }
+}
+
+START_TEST(a_slow_transfer_is_retried)
+{
+    struct fixture f;
+    begin(&f, 1);
+    open_store(&f, "", &(struct objects_backend){&f, "scripted", hold, forget, NULL});
+    begin_put(&f);
+    transfer_slowly(&f);
+    objects_fail(&f.attempt->outcome, ERR_IO, "500");
+    objects_attempt_done(f.attempt);
+    ck_assert(!f.is_done);
+    end(&f);
+}
+END_TEST
+
 START_TEST(progress_extends_the_deadline_and_damage_outlasts_a_success)
 {
     struct fixture f;
     begin(&f, 1);
     open_store(&f, "", &(struct objects_backend){&f, "scripted", hold, forget, NULL});
     begin_put(&f);
-    for (int64_t until_ms = net_now_ms(f.loop) + 3 * (int64_t)TIMEOUT_MS;
-         f.attempt == NULL || net_now_ms(f.loop) < until_ms;) {
-        net_loop_step(f.loop, 10);
-        ck_assert(!f.is_done);
-        if (f.attempt != NULL) {
-            f.attempt->has_moved = true;
-        }
-    }
+    transfer_slowly(&f);
     objects_report_damage(f.store, "bad CRC");
     objects_attempt_done(f.attempt);
     ck_assert(f.is_done && f.error == ERR_NONE);
@@ -232,5 +252,5 @@ END_TEST
 
 UNIT_MAIN("objects", an_object_is_whole_or_absent_after_a_power_loss_at_any_step,
           a_full_or_failing_disk_is_an_error_and_keeps_no_temporary_file,
-          a_directory_without_rights_needs_an_operator,
+          a_directory_without_rights_needs_an_operator, a_slow_transfer_is_retried,
           progress_extends_the_deadline_and_damage_outlasts_a_success)

@@ -237,7 +237,7 @@ static bool is_orphan(struct sim_checks *checks, const struct sim_object *object
     struct remote_object name;
     struct remote_archive_object own;
     int backups;
-    if (object->foreign) {
+    if (object->foreign || remote_key_is_probe(object->key)) {
         return false;
     }
     if (remote_archive_key_parse(object->key, &own)) {

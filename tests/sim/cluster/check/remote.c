@@ -105,20 +105,21 @@ static void check_segment(struct sim_checks *checks, struct check_partition *p,
     } else if (!object->verified) {
         object->verified = true;
         sim_tally(checks->world->report, "remote segments", 1);
+        sim_tally(checks->world->report, "remote segments merged",
+                  !p->compacted && segment->end_offset <= p->copied.end);
         check_batches(checks, p, segment, slice_of(object->bytes.data, segment->bytes));
     }
 }
 
-/* Compaction and repair replace segments. That the others stay is checked when objects are deleted.
- */
+/* That segments stay is checked when objects are deleted. */
 static void check_segments(struct sim_checks *checks, struct check_partition *p,
-                           const struct check_listing *listing)
+                           const struct check_listing *listing, bool may_replace)
 {
     const struct metadata_remote *remote = &p->pointer.remote;
     int64_t covered = remote->start_offset;
     for (size_t i = 0; i < listing->count; i++) {
         const struct remote_segment *segment = &listing->segments[i];
-        if (p->compacted || p->tiering.loses_objects || segment->end_offset > p->copied.end) {
+        if (p->compacted || may_replace || p->tiering.loses_objects || segment->end_offset > p->copied.end) {
             check_segment(checks, p, listing, segment);
         }
         covered = segment->base_offset <= covered ? max_i64(covered, segment->end_offset) : covered;
@@ -158,6 +159,23 @@ static bool is_fenced(const struct metadata_image *before, const struct check_pa
            id.leader_epoch < metadata_partition(topic, p->index)->leader_epoch;
 }
 
+/* Of the running members of the ISR. */
+static int64_t highest_local_start(const struct sim_checks *checks, const struct check_partition *p)
+{
+    int64_t highest = 0;
+    for (int i = 0; i < checks->world->count; i++) {
+        const struct sim_machine *m = &checks->world->machines[i];
+        struct broker_server_partition view;
+        if (m->broker != NULL &&
+            metadata_ids_contain(metadata_isr(check_state_of(checks, p)), m->node_id) &&
+            broker_server_partition_find(m->broker, p->topic_id, p->index, &view) &&
+            view.log != NULL) {
+            highest = max_i64(highest, store_log_start_offset(view.log));
+        }
+    }
+    return highest;
+}
+
 static void check_offsets(struct sim_checks *checks, struct check_partition *p,
                           const struct metadata_remote *old)
 {
@@ -169,8 +187,14 @@ static void check_offsets(struct sim_checks *checks, struct check_partition *p,
         sim_tally(checks->world->report,
                   p->tiering.may_discard ? "remote parts discarded" : "remote parts recalled", 1);
     }
-    if (is_dropped && p->tiering.may_discard) { /* X-TIER-DISCARDED */
-        sim_check_may_delete(checks->world, p, old->end_offset);
+    if (had_records && p->tiering.may_discard) { /* X-TIER-DISCARDED */
+        int64_t highest = highest_local_start(checks, p);
+        sim_check_may_delete(checks->world, p,
+                             is_dropped ? old->end_offset
+                                        : min_i64(remote->start_offset, old->end_offset));
+        if (is_dropped && p->standing == CHECK_KEPT && highest > remote->start_offset) {
+            bad(checks, p, "DiscardIsFinal: an election could raise the log start", highest);
+        }
     }
     if (had_records && (remote->start_offset < old->start_offset ||
                         (remote->end_offset < old->end_offset && !is_dropped))) {
@@ -204,7 +228,7 @@ void check_pointer(struct sim_checks *checks, const struct metadata_image *befor
     check_offsets(checks, p, &old);
     check_holds(checks, p, &old);
     if (check_list_segments(checks, pointer, &listing)) {
-        check_segments(checks, p, &listing);
+        check_segments(checks, p, &listing, pointer->remote.end_offset == old.end_offset);
     } else {
         bad(checks, p, "PointerIsWhole: a manifest or page is missing or damaged", old.end_offset);
     }

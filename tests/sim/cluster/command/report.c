@@ -81,6 +81,7 @@ static const struct floor floors[] = {
     {"load queue dead-letter", 15},
     {"share state logs pruned", 20},
     {"remote segments", 400},
+    {"remote segments merged", 10},
     {"remote local starts raised", 1000},
     {"remote parts shortened by retention", 50},
     {"remote parts recalled", 2},
