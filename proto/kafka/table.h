@@ -30,7 +30,7 @@ struct wire_field {
     struct wire_range versions;
     struct wire_range nullable;
     struct wire_range tagged;
-    int8_t tag; /* ascending over the fields of a structure; -1: none */
+    int16_t tag; /* ascending over the fields of a structure; -1: none */
 };
 
 /* A message or a structure nested in one, which shares the message's numbering of versions. */
