@@ -3,9 +3,11 @@
 
 #include "base/crc32c.h"
 #include "base/mem.h"
-#include "broker/group/group.h"
+#include "broker/clock.h"
+#include "broker/coordinator/share_offsets.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/logdir/watchdog.h"
+#include "broker/tiered/tiered.h"
 #include "objects/objects.h"
 #include "remote/remote.h"
 
@@ -16,135 +18,55 @@ struct offsets_backup {
     struct broker *broker;
     struct net_timer timer;
     int64_t interval_ms;
+    int64_t margin_ms;
     struct objects_op *request;
     bool encoding;
     bool failing;
 
+    struct share_offsets shares;
+    struct share_offsets last_shares; /* for those that cannot be read now */
     struct buf list;
     struct buf body;
     struct remote_object object; /* under way */
     uint32_t crc;                /* of its list */
 
-    struct metadata_object_id uploaded; /* generation 0: none yet */
+    bool has_uploaded;
     uint32_t uploaded_crc;
-    struct metadata_object_id pruned; /* what is older has been deleted, but for one object */
-    struct metadata_object_id keep;   /* the next deletion will do that for this one, */
-    int64_t keep_offset;              /* when backup_offset has got here */
-    struct metadata_object_id spared; /* the newest before `keep` in the pages listed so far */
-    struct buf garbage;               /* the others, as struct remote_key */
+    int64_t
+        uploaded_shift; /* of the archive: after a hold, a stranger's object may be the newest */
+    int64_t checked_ms; /* when the object was last known to be in the store; monotonic */
 };
 
 static void destroy(struct offsets_backup *b)
 {
     buf_fini(&b->list);
     buf_fini(&b->body);
-    buf_fini(&b->garbage);
     mem_free(b);
 }
 
-/* False after a failure, which the next round repeats. */
-static bool has_succeeded(struct offsets_backup *b, const struct objects_result *result)
+/* The next round tries again. */
+static void fail(struct offsets_backup *b, const char *why)
 {
-    b->request = NULL;
-    if (result->error != ERR_NONE && !b->failing) {
+    if (!b->failing) {
         log_warn(b->broker->log, "groups", "no backup of offsets", "partition=%d reason=\"%s\"",
-                 b->host->partition, result->why);
+                 b->host->partition, why);
     }
-    b->failing = result->error != ERR_NONE;
-    return !b->failing;
+    b->failing = true;
 }
-
-/* ---- deleting ---- */
-
-static void on_deleted(void *arg, struct objects_result *result)
-{
-    struct offsets_backup *b = arg;
-    if (has_succeeded(b, result)) {
-        b->pruned = b->keep;
-    }
-}
-
-static void note_older(struct offsets_backup *b, struct remote_object object)
-{
-    if (remote_offsets_is_older(b->spared, object.id)) {
-        struct metadata_object_id newer = object.id;
-        object.id = b->spared;
-        b->spared = newer;
-    }
-    if (object.id.generation > 0 && b->garbage.len < OBJECTS_KEYS_MAX * sizeof(struct remote_key)) {
-        struct remote_key key = remote_key(&object);
-        buf_put(&b->garbage, &key, sizeof key);
-    }
-}
-
-static void delete_garbage(struct offsets_backup *b)
-{
-    const char *keys[OBJECTS_KEYS_MAX];
-    size_t count = b->garbage.len / sizeof(struct remote_key);
-    for (size_t i = 0; i < count; i++) {
-        keys[i] = ((const struct remote_key *)b->garbage.data)[i].text;
-    }
-    if (count == 0) {
-        b->pruned = b->keep;
-    } else {
-        b->request = objects_delete(b->broker->objects, keys, count, on_deleted, b);
-    }
-    buf_fini(&b->garbage);
-}
-
-static void list_page(struct offsets_backup *b, const char *page);
-
-static void on_listed(void *arg, struct objects_result *result)
-{
-    struct offsets_backup *b = arg;
-    if (!has_succeeded(b, result)) {
-        return;
-    }
-    for (size_t i = 0; i < result->count; i++) {
-        struct remote_object object;
-        if (remote_key_parse(result->entries[i].key, &object) && object.kind == REMOTE_OFFSETS &&
-            remote_offsets_is_older(object.id, b->keep)) {
-            note_older(b, object);
-        }
-    }
-    if (result->next_page != NULL) {
-        list_page(b, result->next_page);
-    } else {
-        delete_garbage(b);
-    }
-}
-
-static void list_page(struct offsets_backup *b, const char *page)
-{
-    struct remote_key prefix = remote_partition_prefix(&b->object.partition);
-    struct objects_listing listing = {.prefix = prefix.text, .page = page};
-    b->request = objects_list(b->broker->objects, &listing, on_listed, b);
-}
-
-static void maybe_prune(struct offsets_backup *b)
-{
-    const struct metadata_archive *archive = metadata_archive(b->broker->image);
-    if (metadata_object_id_eq(b->keep, b->pruned)) {
-        b->keep = b->uploaded;
-        b->keep_offset = metadata_image_offset(b->broker->image);
-    }
-    if (!metadata_object_id_eq(b->keep, b->pruned) && archive->backup_offset >= b->keep_offset) {
-        b->spared = (struct metadata_object_id){0};
-        buf_reset(&b->garbage);
-        list_page(b, NULL);
-    }
-}
-
-/* ---- uploading ---- */
 
 static void on_uploaded(void *arg, struct objects_result *result)
 {
     struct offsets_backup *b = arg;
-    if (has_succeeded(b, result)) {
-        b->uploaded = b->object.id;
-        b->uploaded_crc = b->crc;
-        maybe_prune(b);
+    b->request = NULL;
+    if (result->error != ERR_NONE) {
+        fail(b, result->why);
+        return;
     }
+    b->failing = false;
+    b->has_uploaded = true;
+    b->checked_ms = net_now_ms(b->broker->loop);
+    b->uploaded_crc = b->crc;
+    broker_tiered_report_offsets(b->broker, remote_offsets_taken_ms(b->object.id));
 }
 
 static void encode(void *arg)
@@ -173,8 +95,78 @@ static void add_offset(void *arg, const struct group_committed *committed)
     if (topic != NULL) {
         remote_offsets_add(&b->list, &(struct remote_group_offset){
                                          committed->group, topic->id, committed->partition,
-                                         committed->offset, committed->metadata});
+                                         committed->offset, committed->metadata, false});
     }
+}
+
+static void add_share(void *arg, struct share_key key)
+{
+    struct offsets_backup *b = arg;
+    share_offsets_add(&b->shares, key, share_offsets_get(&b->last_shares, key));
+}
+
+/* The time is taken after all offsets, so none of them is from after it. */
+static void upload(struct offsets_backup *b, const struct replica *r)
+{
+    const struct metadata_archive *archive = metadata_archive(b->broker->image);
+    int64_t taken_ms = broker_clock_latest_ms(b->broker) + b->margin_ms;
+    b->object = (struct remote_object){
+        {archive->id, r->topic_id, r->index},
+        REMOTE_OFFSETS,
+        remote_offsets_id(archive->generation, r->part.state.leader_epoch, taken_ms)};
+    b->uploaded_shift = archive->backup_shift;
+    b->encoding = true;
+    struct disk_op_type type = {"offsets backup", encode, on_encoded, NULL};
+    disk_watchdog_run(r->dir, r->dir->log_queue, type, b);
+}
+
+static void on_checked(void *arg, struct objects_result *result)
+{
+    struct offsets_backup *b = arg;
+    b->request = NULL;
+    if (result->error == ERR_NOT_FOUND) {
+        fail(b, "its object is missing, and is uploaded again");
+    }
+}
+
+/* Offsets that never change are uploaded only once. */
+static void maybe_check(struct offsets_backup *b)
+{
+    int64_t now_ms = net_now_ms(b->broker->loop);
+    if (now_ms - b->checked_ms >=
+        settings_long(b->broker->settings, "craft.remote.sweep.interval.ms")) {
+        b->checked_ms = now_ms;
+        b->request = objects_get(b->broker->objects, remote_key(&b->object).text,
+                                 (struct objects_range){.length = 1}, on_checked, b);
+    }
+}
+
+static void on_shares_read(void *arg, enum err e)
+{
+    struct offsets_backup *b = arg;
+    const struct replica *r = state_log_replica(&b->host->log);
+    for (size_t i = 0; i < b->shares.count; i++) {
+        const struct share_ask *ask = &b->shares.items[i].ask;
+        remote_offsets_add(&b->list, &(struct remote_group_offset){
+                                         ask->key.group, ask->key.topic_id, ask->key.partition,
+                                         ask->state.start_offset, .is_share = true});
+    }
+    if (e != ERR_NONE && b->last_shares.error == ERR_NONE) {
+        log_warn(b->broker->log, "groups", "the backup has older offsets of some share groups",
+                 "partition=%d error=%s", b->host->partition, err_name(e));
+    }
+    share_offsets_clear(&b->last_shares);
+    b->last_shares = b->shares;
+    b->shares = (struct share_offsets){0};
+    b->crc = crc32c(0, buf_slice(&b->list).data, b->list.len);
+    if (b->has_uploaded && b->crc == b->uploaded_crc && !b->failing &&
+        b->uploaded_shift == metadata_archive(b->broker->image)->backup_shift) {
+        maybe_check(b);
+    } else if (r != NULL) {
+        upload(b, r);
+        return;
+    }
+    buf_fini(&b->list);
 }
 
 static void on_timer(void *arg)
@@ -183,24 +175,14 @@ static void on_timer(void *arg)
     const struct metadata_archive *archive = metadata_archive(b->broker->image);
     const struct replica *r = state_log_replica(&b->host->log);
     net_timer_set(&b->timer, b->interval_ms);
-    if (b->encoding || b->request != NULL || archive == NULL || archive->superseded || r == NULL ||
-        r->part.high_watermark <= 0) {
+    if (b->shares.waiting > 0 || b->encoding || b->request != NULL || archive == NULL ||
+        archive->superseded || r == NULL) {
         return;
     }
-    group_shard_visit(b->host->shard, &(struct group_visitor){.offset = add_offset, .arg = b});
-    b->crc = crc32c(0, buf_slice(&b->list).data, b->list.len);
-    if (b->uploaded.generation > 0 && b->crc == b->uploaded_crc && !b->failing) {
-        buf_fini(&b->list);
-        maybe_prune(b);
-        return;
-    }
-    b->object = (struct remote_object){
-        {archive->id, r->topic_id, r->index},
-        REMOTE_OFFSETS,
-        {archive->generation, r->part.state.leader_epoch, (uint64_t)r->part.high_watermark}};
-    b->encoding = true;
-    struct disk_op_type type = {"offsets backup", encode, on_encoded, NULL};
-    disk_watchdog_run(r->dir, r->dir->log_queue, type, b);
+    b->shares = (struct share_offsets){.broker = b->broker, .done = on_shares_read, .arg = b};
+    group_shard_visit(b->host->shard,
+                      &(struct group_visitor){.offset = add_offset, .arg = b, .share = add_share});
+    share_offsets_call(&b->shares, SHARE_CALL_SUMMARY);
 }
 
 struct offsets_backup *offsets_backup_new(struct shard_host *host)
@@ -212,7 +194,9 @@ struct offsets_backup *offsets_backup_new(struct shard_host *host)
     struct offsets_backup *b = MEM_NEW(struct offsets_backup);
     b->host = host;
     b->broker = broker;
-    b->interval_ms = settings_long(broker->settings, "craft.remote.max.lag.ms") / BACKUPS_PER_LAG;
+    int64_t lag_ms = settings_long(broker->settings, "craft.remote.max.lag.ms");
+    b->interval_ms = lag_ms / BACKUPS_PER_LAG;
+    b->margin_ms = remote_clock_margin_ms(lag_ms);
     net_timer_init(&b->timer, broker->loop, on_timer, b);
     net_timer_set(&b->timer, b->interval_ms / STAGGER * (host->partition % STAGGER));
     return b;
@@ -225,6 +209,8 @@ void offsets_backup_free(struct offsets_backup *backup)
     }
     net_timer_stop(&backup->timer);
     objects_cancel(backup->request);
+    share_offsets_clear(&backup->shares);
+    share_offsets_clear(&backup->last_shares);
     backup->host = NULL;
     if (!backup->encoding) {
         destroy(backup);

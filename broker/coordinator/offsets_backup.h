@@ -1,6 +1,6 @@
-/* Uploads the committed offsets of one group shard to the object store whenever they have changed,
- * at most five times in craft.remote.max.lag.ms (remote/offsets.h). The two newest objects are
- * kept; older ones are deleted once a metadata backup has been confirmed since. */
+/* Uploads the offsets of one group shard to the object store whenever they have changed, at most
+ * five times in craft.remote.max.lag.ms (remote/offsets.h). The active controller deletes the
+ * objects that no kept backup of the metadata needs. */
 #ifndef BROKER_COORDINATOR_OFFSETS_BACKUP_H
 #define BROKER_COORDINATOR_OFFSETS_BACKUP_H
 

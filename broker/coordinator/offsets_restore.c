@@ -4,7 +4,7 @@
 #include "base/grow.h"
 #include "base/mem.h"
 #include "broker/clock.h"
-#include "broker/group/records.h"
+#include "broker/coordinator/share_offsets.h"
 #include "objects/objects.h"
 #include "remote/remote.h"
 
@@ -14,6 +14,12 @@ enum { BATCH_BYTES = 256 << 10, RETRY_MS = 1000 };
 /* A key of type 10000, which is none of Kafka's, and a value of version 0. */
 static const uint8_t MARKER_KEY[] = {0x27, 0x10};
 static const uint8_t MARKER_VALUE[] = {0, 0};
+
+/* What is still to be written. */
+struct position {
+    struct reader entries;
+    size_t share; /* in `shares` */
+};
 
 struct offsets_restore {
     struct shard_host *host;
@@ -27,8 +33,9 @@ struct offsets_restore {
     bool has_marked; /* the append under way has the marker */
     bool is_filled;
     struct buf list;
-    struct reader written; /* what follows the committed entries */
-    struct reader writing; /* and those of the append under way */
+    struct share_offsets shares;
+    struct position written; /* behind what is committed */
+    struct position writing; /* and behind the append under way */
 };
 
 bool offsets_restore_is_marker(struct slice key)
@@ -46,6 +53,34 @@ static void retry(struct offsets_restore *r, const char *why)
     net_timer_set(&r->timer, RETRY_MS);
 }
 
+/* ---- share groups: their state comes before the records that say that they have it ---- */
+
+static void on_shares_initialized(void *arg, enum err e)
+{
+    struct offsets_restore *r = arg;
+    if (e != ERR_NONE) {
+        retry(r, "a share coordinator has not taken its start offsets");
+        return;
+    }
+    r->has_list = true;
+    r->written.entries = reader_of(buf_slice(&r->list));
+    net_timer_set(&r->timer, 0);
+}
+
+static void initialize_shares(struct offsets_restore *r)
+{
+    struct reader list = reader_of(buf_slice(&r->list));
+    struct remote_group_offset entry;
+    share_offsets_clear(&r->shares);
+    while (remote_offsets_next(&list, &entry)) {
+        if (entry.is_share) {
+            struct share_key key = {entry.group, entry.topic_id, entry.partition};
+            share_offsets_add(&r->shares, key, entry.offset);
+        }
+    }
+    share_offsets_call(&r->shares, SHARE_CALL_INITIALIZE);
+}
+
 /* ---- downloading ---- */
 
 static void on_downloaded(void *arg, struct objects_result *result)
@@ -58,9 +93,7 @@ static void on_downloaded(void *arg, struct objects_result *result)
     } else if (remote_offsets_decode(buf_slice(&result->body), &r->list) != ERR_NONE) {
         retry(r, "their object is damaged");
     } else {
-        r->has_list = true;
-        r->written = reader_of(buf_slice(&r->list));
-        net_timer_set(&r->timer, 0);
+        initialize_shares(r);
     }
 }
 
@@ -114,7 +147,19 @@ static void download(struct offsets_restore *r)
 
 /* ---- writing ---- */
 
-/* The shard may have the records before they are committed: it serves nobody until all are. */
+/* The shard may have the records before they are committed: it serves nobody until all are. Returns
+ * the bytes added. */
+static size_t add_record(struct offsets_restore *r, struct shard_record record, struct arena *arena,
+                         struct shard_append *append)
+{
+    if (group_shard_replay(r->host->shard, -1, record.key, record.value) != ERR_NONE) {
+        return 0;
+    }
+    append->records = GROW(arena, append->records, append->records_count);
+    append->records[append->records_count++] = record;
+    return record.key.len + record.value.len;
+}
+
 static void append_some(struct offsets_restore *r)
 {
     struct group_effects out = {0};
@@ -122,9 +167,9 @@ static void append_some(struct offsets_restore *r)
     struct remote_group_offset entry;
     size_t bytes = 0;
     r->writing = r->written;
-    while (bytes < BATCH_BYTES && remote_offsets_next(&r->writing, &entry)) {
+    while (bytes < BATCH_BYTES && remote_offsets_next(&r->writing.entries, &entry)) {
         const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, entry.topic_id);
-        if (topic == NULL) {
+        if (topic == NULL || entry.is_share) {
             continue;
         }
         struct shard_record record = group_records_offset(
@@ -135,13 +180,16 @@ static void append_some(struct offsets_restore *r)
             &(struct group_offset_value){entry.offset, -1, entry.metadata,
                                          broker_clock_latest_ms(r->broker), -1},
             &out.arena);
-        if (group_shard_replay(r->host->shard, -1, record.key, record.value) == ERR_NONE) {
-            append.records = GROW(&out.arena, append.records, append.records_count);
-            append.records[append.records_count++] = record;
-            bytes += record.key.len + record.value.len;
+        bytes += add_record(r, record, &out.arena, &append);
+    }
+    while (bytes < BATCH_BYTES && r->writing.share < r->shares.count) {
+        struct shard_record records[GROUP_SHARE_RECORDS];
+        r->writing.share = share_offsets_records(&r->shares, r->writing.share, &out.arena, records);
+        for (size_t i = 0; i < ARRAY_LEN(records); i++) {
+            bytes += add_record(r, records[i], &out.arena, &append);
         }
     }
-    r->has_marked = reader_left(&r->writing) == 0;
+    r->has_marked = reader_left(&r->writing.entries) == 0 && r->writing.share == r->shares.count;
     if (r->has_marked) {
         append.records = GROW(&out.arena, append.records, append.records_count);
         append.records[append.records_count++] = (struct shard_record){
@@ -186,6 +234,7 @@ struct offsets_restore *offsets_restore_new(struct shard_host *host,
     }
     struct offsets_restore *r = MEM_NEW(struct offsets_restore);
     *r = (struct offsets_restore){.host = host, .broker = broker, .done = done};
+    r->shares = (struct share_offsets){.broker = broker, .done = on_shares_initialized, .arg = r};
     net_timer_init(&r->timer, broker->loop, on_timer, r);
     net_timer_set(&r->timer, 0);
     return r;
@@ -198,6 +247,7 @@ void offsets_restore_free(struct offsets_restore *restore)
     }
     net_timer_stop(&restore->timer);
     objects_cancel(restore->request);
+    share_offsets_clear(&restore->shares);
     buf_fini(&restore->list);
     mem_free(restore);
 }

@@ -311,6 +311,8 @@ struct group_visitor {
     void (*group)(void *arg, const struct group_view *view); /* before its offsets; may be NULL */
     void (*offset)(void *arg, const struct group_committed *committed);
     void *arg;
+    /* A partition of a share group that has state at the share coordinator; may be NULL. */
+    void (*share)(void *arg, struct share_key key);
 };
 void group_shard_visit(const struct group_shard *shard, const struct group_visitor *visitor);
 

@@ -12,6 +12,7 @@
 struct group;
 struct wire_group_metadata_value;
 struct wire_message;
+struct wire_share_group_state_partition_metadata_value;
 
 enum group_key_kind {
     GROUP_KEY_OFFSET,
@@ -73,5 +74,11 @@ struct shard_record group_records_offset_tombstone(const struct group_key *key,
                                                    struct arena *arena);
 struct shard_record group_records_group(const struct group *g, struct arena *arena);
 struct shard_record group_records_group_tombstone(struct slice group_id, struct arena *arena);
+
+/* A share group without members, in its first epoch, whose partitions have these states. */
+enum { GROUP_SHARE_RECORDS = 3, GROUP_SHARE_FIRST_EPOCH = 1 };
+void group_records_share_group(struct slice group_id,
+                               const struct wire_share_group_state_partition_metadata_value *states,
+                               struct arena *arena, struct shard_record out[GROUP_SHARE_RECORDS]);
 
 #endif

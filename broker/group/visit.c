@@ -1,5 +1,5 @@
 /* All groups and what they have committed, for those who watch them. */
-#include "broker/group/type.h"
+#include "broker/group/share/share.h"
 
 static struct group_view view_of(const struct group *g)
 {
@@ -27,6 +27,15 @@ static void visit_offsets(const struct group *g, const struct group_visitor *vis
     }
 }
 
+static void visit_shares(const struct group *g, const struct group_visitor *visitor)
+{
+    const struct group_set *set = &g->share->initialized;
+    for (size_t i = 0; i < set->count; i++) {
+        visitor->share(visitor->arg,
+                       (struct share_key){g->id, set->at[i].topic, (int32_t)set->at[i].index});
+    }
+}
+
 void group_shard_visit(const struct group_shard *shard, const struct group_visitor *visitor)
 {
     size_t at = 0;
@@ -36,5 +45,8 @@ void group_shard_visit(const struct group_shard *shard, const struct group_visit
             visitor->group(visitor->arg, &view);
         }
         visit_offsets(g, visitor);
+        if (visitor->share != NULL && g->share != NULL) {
+            visit_shares(g, visitor);
+        }
     }
 }

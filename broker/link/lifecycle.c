@@ -6,6 +6,7 @@
 #include "broker/link/channel.h"
 #include "broker/link/reachability.h"
 #include "broker/link/replica_logs.h"
+#include "broker/link/tails.h"
 #include "broker/link/usage.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/logdir/watchdog.h"
@@ -44,6 +45,7 @@ struct broker_lifecycle {
     int64_t unreached_interval_ms; /* until then heartbeats back off to the usual interval */
     bool owes_usage;               /* the controller has asked for it */
     struct broker_wanted_logs wanted;
+    struct buf tails; /* see tails.h */
     struct heartbeat_stats heartbeats;
     struct net_timer timer; /* the next registration or heartbeat */
     struct net_timer shutdown_timer;
@@ -262,7 +264,8 @@ static void take_heartbeat(struct broker_lifecycle *l,
     }
     broker_wanted_logs_take(&l->wanted, l->broker, answer);
     l->owes_usage = answer->wants_usage;
-    schedule(l, l->wanted.count > 0 ? 0 : next_interval(l));
+    broker_tails_copy(l->broker, answer, &l->tails);
+    schedule(l, l->wanted.count > 0 || l->tails.len > 0 ? 0 : next_interval(l));
 }
 
 static void on_heartbeat(void *arg, enum err e, const void *response, struct net_response *raw)
@@ -328,6 +331,8 @@ static void send_heartbeat(struct broker_lifecycle *l)
     broker_reachability_report(broker, &arena, &request);
     broker_damaged_logs_report(broker, &arena, &request);
     broker_wanted_logs_tell(&l->wanted, broker, &arena, &request);
+    request.tails = (void *)l->tails.data;
+    request.tails_count = (int32_t)(l->tails.len / sizeof *request.tails);
     if (l->owes_usage && l->state == LIFECYCLE_RUNNING) {
         broker_usage_report(broker, &arena, &request);
     }
@@ -457,6 +462,7 @@ void broker_lifecycle_free(struct broker_lifecycle *l)
         broker_channel_cancel(l->broker->channel, l);
     }
     broker_wanted_logs_fini(&l->wanted);
+    buf_fini(&l->tails);
     net_timer_stop(&l->timer);
     net_timer_stop(&l->shutdown_timer);
     mem_free(l);

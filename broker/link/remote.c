@@ -3,15 +3,17 @@
 
 #include "base/mem.h"
 #include "broker/link/outbox.h"
+#include "metadata/retention.h"
 #include "proto/kafka/messages.h"
 
 struct broker_remote {
     struct broker *broker;
     struct outbox *outbox;     /* struct broker_remote_commit.item, and `report` */
-    struct outbox_item report; /* causes a request; every request carries the two fields below */
+    struct outbox_item report; /* causes a request; every request carries the three fields below */
     int64_t copied_up_to_ms;
     int64_t metadata_offset; /* of the image when that was reported */
-    enum err last_error;     /* of a whole request; each kind is logged once in a row */
+    int64_t offsets_taken_ms;
+    enum err last_error; /* of a whole request; each kind is logged once in a row */
 };
 
 /* ---- the response ---- */
@@ -80,6 +82,21 @@ partition_of(const struct broker_remote_commit *commit)
     };
 }
 
+static void add_retention(const struct broker *broker, struct arena *arena,
+                          struct wire_commit_remote_request *request)
+{
+    struct settings_view view = broker_settings_view(broker);
+    request->retention =
+        arena_array(arena, METADATA_RETENTION_SETTINGS, sizeof *request->retention);
+    request->retention_count = METADATA_RETENTION_SETTINGS;
+    for (int i = 0; i < METADATA_RETENTION_SETTINGS; i++) {
+        const char *name = METADATA_RETENTION_NAMES[i].of_topic;
+        request->retention[i].name = slice_str(name);
+        request->retention[i].value =
+            slice_str(settings_topic_effective(&view, slice_str(""), name, arena).value);
+    }
+}
+
 static const void *build(void *owner, struct outbox_batch *batch)
 {
     struct broker_remote *remote = owner;
@@ -88,6 +105,8 @@ static const void *build(void *owner, struct outbox_batch *batch)
     request->broker_epoch = remote->broker->epoch;
     request->copied_up_to_ms = remote->copied_up_to_ms;
     request->metadata_offset = remote->metadata_offset;
+    request->offsets_taken_ms = remote->offsets_taken_ms;
+    add_retention(remote->broker, &batch->arena, request);
     request->partitions =
         arena_array(&batch->arena, (size_t)batch->capacity, sizeof request->partitions[0]);
     for (struct outbox_item *item; (item = outbox_next(batch)) != NULL;) {
@@ -121,6 +140,7 @@ struct broker_remote *broker_remote_new(struct broker *broker)
     remote->broker = broker;
     remote->copied_up_to_ms = -1;
     remote->metadata_offset = -1;
+    remote->offsets_taken_ms = -1;
     remote->outbox = outbox_new(broker, NULL, &commit_remote, remote);
     return remote;
 }
@@ -149,5 +169,11 @@ void broker_remote_report(struct broker_remote *remote, int64_t copied_up_to_ms)
 {
     remote->copied_up_to_ms = copied_up_to_ms;
     remote->metadata_offset = metadata_image_offset(remote->broker->image);
+    outbox_add(remote->outbox, &remote->report);
+}
+
+void broker_remote_report_offsets(struct broker_remote *remote, int64_t taken_ms)
+{
+    remote->offsets_taken_ms = taken_ms;
     outbox_add(remote->outbox, &remote->report);
 }

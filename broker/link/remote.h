@@ -40,4 +40,7 @@ void broker_remote_cancel(struct broker_remote_commit *commit);
  * that wall time are committed, of the tiered partitions that this broker leads in its image. */
 void broker_remote_report(struct broker_remote *remote, int64_t copied_up_to_ms);
 
+/* A backup of committed offsets with this time is in the store. */
+void broker_remote_report_offsets(struct broker_remote *remote, int64_t taken_ms);
+
 #endif

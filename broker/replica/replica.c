@@ -38,7 +38,8 @@ bool broker_replicas_are_open(const struct broker *broker)
 const struct metadata_partition *replica_in_image(const struct replica *r)
 {
     const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
-    return topic == NULL ? NULL : metadata_partition(topic, r->index);
+    bool is_deleted = topic == NULL || !slice_eq_str(topic->name, r->topic);
+    return is_deleted ? NULL : metadata_partition(topic, r->index);
 }
 
 struct uuid replica_dir_of(const struct replica *r, int32_t broker_id)

@@ -314,6 +314,8 @@ static void apply_change(struct broker *broker, const struct metadata_local_chan
     struct replica *r = broker_replica(broker, c->topic_id, c->index);
     if (r == NULL) {
         r = add_replica(broker, c);
+    } else if (!slice_eq_str(c->topic, r->topic)) {
+        return; /* its deletion is queued, and add_if_renamed() follows */
     }
     if (!must_wait(r, c->after)) {
         apply_state(r, c->after);
@@ -504,6 +506,18 @@ static void end_change(struct replica *r)
     }
 }
 
+/* The deleted replica's topic may have been restored under another name meanwhile. */
+static void add_if_renamed(struct broker *broker, struct uuid topic_id, int32_t index)
+{
+    const struct metadata_topic *topic = metadata_topic_by_id(broker->image, topic_id);
+    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, index);
+    if (p != NULL && metadata_ids_contain(metadata_replicas(p), broker->id)) {
+        apply_change(broker,
+                     &(struct metadata_local_change){
+                         .topic_id = topic_id, .topic = topic->name, .index = index, .after = p});
+    }
+}
+
 static void run_change(void *arg)
 {
     struct replica *r = arg;
@@ -519,7 +533,9 @@ static void run_change(void *arg)
     }
     /* The claim ends when the deletion has begun, for which a log of the same name then waits. */
     struct replica_claim *claim = r->change.claim;
-    bool topic_deleted = metadata_topic_by_id(broker->image, r->topic_id) == NULL;
+    struct uuid topic_id = r->topic_id;
+    int32_t index = r->index;
+    bool topic_deleted = replica_in_image(r) == NULL;
     r->change.claim = NULL;
     replica_queue_cancel(r, ERR_NOT_LEADER_OR_FOLLOWER);
     replica_queue_remove(r, &r->change.op);
@@ -527,6 +543,7 @@ static void run_change(void *arg)
     if (claim != NULL) {
         replica_claim_end(broker, claim);
     }
+    add_if_renamed(broker, topic_id, index);
 }
 
 /* Deferred, since it may free the replica under the operation that has just ended. */
@@ -537,23 +554,6 @@ static void start_change(struct replica_op *op, struct replica *r)
 }
 
 static const struct replica_op_type change_type = {.start = start_change};
-
-/* ---- counters ---- */
-
-const struct traffic *broker_replicas_traffic(const struct broker *broker)
-{
-    return &broker->replicas->traffic;
-}
-
-const struct histogram *broker_replicas_flushes(const struct broker *broker)
-{
-    return &broker->replicas->flushes_took;
-}
-
-const struct producer_limit *broker_replicas_producer_limit(const struct broker *broker)
-{
-    return &broker->replicas->evictor.limit;
-}
 
 /* ---- start and end ---- */
 

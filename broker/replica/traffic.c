@@ -11,6 +11,9 @@ struct topic_traffic *traffic_join(struct traffic *traffic, struct uuid topic_id
         found->topic_id = topic_id;
         found->topic = mem_strdup(topic);
         map_put(&traffic->topics, MAP_KEY(found->topic_id), found);
+    } else if (strcmp(found->topic, topic) != 0) { /* restored under another name */
+        mem_free(found->topic);
+        found->topic = mem_strdup(topic);
     }
     found->replicas++;
     return found;

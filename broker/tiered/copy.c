@@ -98,7 +98,7 @@ static int64_t due_end(struct tiered_leader *leader, int64_t from, int64_t goal)
         return from;
     }
     int64_t stable = replica_last_stable_offset(r);
-    if (stable <= from || from < replica_local_start(r)) {
+    if (stable <= from || from < replica_local_start(r) || from < r->remote->wanted_end) {
         return stable;
     }
     if (is_held_back(r)) {

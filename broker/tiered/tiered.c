@@ -209,6 +209,13 @@ void broker_tiered_archive_changed(struct broker *broker)
     }
 }
 
+void broker_tiered_report_offsets(struct broker *broker, int64_t taken_ms)
+{
+    if (broker->tiered != NULL) {
+        broker_remote_report_offsets(broker->tiered->link, taken_ms);
+    }
+}
+
 /* ---- life ---- */
 
 enum err broker_tiered_start(struct broker *broker, const struct objects_backend *backend,

@@ -37,6 +37,10 @@ void broker_tiered_notify(struct replica *r, enum broker_news news);
 /* The published image has another archive record: a backup may have been confirmed. */
 void broker_tiered_archive_changed(struct broker *broker);
 
+/* A backup of committed offsets with this time is in the store. A restore uses it only with a
+ * metadata backup that states a later time, so the controller has to write one. */
+void broker_tiered_report_offsets(struct broker *broker, int64_t taken_ms);
+
 /* NULL: this broker has no store. */
 struct tiered_cache *broker_tiered_cache(const struct broker *broker);
 

@@ -68,6 +68,41 @@ static void list_archives(struct cli *cli)
     }
 }
 
+/* A controller that does not list backups would also ignore the options that came with that. */
+static const struct wire_describe_archives_response *describe_backups(struct cli *cli,
+                                                                      struct uuid id)
+{
+    const struct wire_describe_archives_response *response =
+        call(cli, WIRE_API_DESCRIBE_ARCHIVES,
+             &(struct wire_describe_archives_request){.list_store = !uuid_is_zero(id),
+                                                      .backups_of = id});
+    if (response->backups_count < 0) {
+        cli_fail(cli, "the cluster runs a release without these options; upgrade it first");
+    }
+    return response;
+}
+
+static void list_backups(struct cli *cli, struct uuid id)
+{
+    static const struct table_column columns[] = {{"BACKUP", "backup", TABLE_TEXT},
+                                                  {"GENERATION", "generation", TABLE_NUMBER},
+                                                  {"TOPICS", "topics", TABLE_NUMBER},
+                                                  {"WRITTEN", "backupTime", TABLE_TEXT},
+                                                  {"RECORDS UP TO", "recordsUpTo", TABLE_TEXT}};
+    const struct wire_describe_archives_response *response = describe_backups(cli, id);
+    if (response->backups_count == 0) {
+        cli_fail(cli, "the store has no backup of an archive with this id");
+    }
+    struct table table;
+    table_init(&table, columns, ARRAY_LEN(columns));
+    for (int32_t i = 0; i < response->backups_count; i++) {
+        const struct wire_describe_archives_response_backups *b = &response->backups[i];
+        TABLE_ROW(&table, b->name, b->generation, b->topics, date_of(cli, b->backup_time_ms),
+                  date_of(cli, b->copied_up_to_ms));
+    }
+    print_table(cli, &table);
+}
+
 /* ---- what comes back ---- */
 
 static const char *coverage_of(const struct wire_restore_archive_response_topics *topic)
@@ -95,13 +130,18 @@ static void fill_topics(struct table *table, const struct wire_restore_archive_r
     }
 }
 
+/* Only transactions have the last two. */
+enum { RANGE_COLUMN_COUNT = 4 };
+static const struct table_column RANGE_COLUMNS[] = {{"TOPIC", "topic", TABLE_TEXT},
+                                                    {"PARTITION", "partition", TABLE_NUMBER},
+                                                    {"START OFFSET", "startOffset", TABLE_NUMBER},
+                                                    {"END OFFSET", "endOffset", TABLE_NUMBER},
+                                                    {"PRODUCER ID", "producerId", TABLE_NUMBER},
+                                                    {"CUT", "cut", TABLE_BOOL}};
+
 static void fill_partitions(struct table *table, const struct wire_restore_archive_response *plan)
 {
-    static const struct table_column columns[] = {{"TOPIC", "topic", TABLE_TEXT},
-                                                  {"PARTITION", "partition", TABLE_NUMBER},
-                                                  {"START OFFSET", "startOffset", TABLE_NUMBER},
-                                                  {"END OFFSET", "endOffset", TABLE_NUMBER}};
-    table_init(table, columns, ARRAY_LEN(columns));
+    table_init(table, RANGE_COLUMNS, RANGE_COLUMN_COUNT);
     for (int32_t i = 0; i < plan->topics_count; i++) {
         const struct wire_restore_archive_response_topics *topic = &plan->topics[i];
         for (int32_t p = 0; p < topic->partitions_count; p++) {
@@ -111,13 +151,57 @@ static void fill_partitions(struct table *table, const struct wire_restore_archi
     }
 }
 
+static void fill_losses(struct table *table, const struct wire_restore_archive_response *plan)
+{
+    table_init(table, RANGE_COLUMNS, RANGE_COLUMN_COUNT);
+    for (int32_t i = 0; i < plan->losses_count; i++) {
+        const struct wire_restore_archive_response_losses *l = &plan->losses[i];
+        TABLE_ROW(table, l->topic, l->partition_index, l->start_offset, l->end_offset);
+    }
+    table_sort(table);
+}
+
+static void fill_transactions(struct table *table, const struct wire_restore_archive_response *plan)
+{
+    table_init(table, RANGE_COLUMNS, ARRAY_LEN(RANGE_COLUMNS));
+    for (int32_t i = 0; i < plan->transactions_count; i++) {
+        const struct wire_restore_archive_response_transactions *t = &plan->transactions[i];
+        TABLE_ROW(table, t->topic, t->partition_index, t->start_offset, t->end_offset,
+                  t->producer_id, t->is_cut);
+    }
+    table_sort(table);
+}
+
+static void print_findings(FILE *to, const struct wire_restore_archive_response *plan)
+{
+    struct table table;
+    struct buf out = {0};
+    if (plan->losses_count > 0) {
+        buf_put_str(&out, "\nLosses: the store lacks records in these ranges.\n");
+        fill_losses(&table, plan);
+        table_print(&table, TABLE_FOR_PEOPLE, &out);
+        table_fini(&table);
+    }
+    if (plan->transactions_count > 0) {
+        buf_put_str(&out,
+                    "\nTransactions in these ranges may lack their records in other partitions; "
+                    "with CUT, in this one too.\n");
+        fill_transactions(&table, plan);
+        table_print(&table, TABLE_FOR_PEOPLE, &out);
+        table_fini(&table);
+    }
+    fprintf(to, "%.*s", SLICE_ARG(buf_slice(&out)));
+    buf_fini(&out);
+}
+
 static void print_time(struct cli *cli, const struct wire_restore_archive_response *plan)
 {
     if (plan->copied_up_to_ms < 0) {
         puts("The old cluster did not know up to when its tiered topics were copied.");
     } else {
-        printf("Tiered topics have all records that were acknowledged before %s.\n",
-               date_of(cli, plan->copied_up_to_ms));
+        printf("Tiered topics have all records that were acknowledged before %s%s.\n",
+               date_of(cli, plan->copied_up_to_ms),
+               plan->losses_count > 0 ? ", but for the losses" : "");
     }
 }
 
@@ -133,13 +217,14 @@ static void explain_cluster(struct cli *cli, const struct wire_restore_archive_r
     printf(
         "Topics with RECORDS \"none\" are not tiered, and come back empty.\n"
         "Also restored: settings %d, SCRAM credentials %d, ACLs %d, quotas %d, delegation tokens "
-        "%d,\ngroups with committed offsets %d, deleted topics within their grace time %d.\n"
-        "Not restored: the state of transactions and of share groups, settings of single "
-        "brokers, and\nwhat the old nodes' files said. This cluster's default retention applies "
-        "to topics without their own.\n"
+        "%d,\ngroups with committed offsets %d, deleted topics within their grace time %d, share "
+        "groups %d.\n"
+        "Tiered topics get the retention that was in effect as settings of their own.\n"
+        "Not restored: transactional ids, settings of single brokers, and what else the old nodes' "
+        "files said.\n"
         "If the old cluster still runs, it loses the archive for good.\n",
         plan->settings, plan->users, plan->acls, plan->quotas, plan->tokens, plan->groups,
-        plan->deleted_topics);
+        plan->deleted_topics, plan->share_groups);
 }
 
 static void explain_topic(struct cli *cli, const struct wire_restore_archive_response *plan)
@@ -161,25 +246,33 @@ static void print_json(struct cli *cli, const struct wire_restore_archive_respon
 {
     struct table topics;
     struct table partitions;
+    struct table losses;
+    struct table transactions;
     struct buf out = {0};
     json_t *warnings = json_array();
     fill_topics(&topics, plan);
     fill_partitions(&partitions, plan);
+    fill_losses(&losses, plan);
+    fill_transactions(&transactions, plan);
     for (int32_t i = 0; i < plan->warnings_count; i++) {
         json_array_append_new(warnings, table_json_text(plan->warnings[i]));
     }
     table_print_json(
         json_pack(
-            "{sb sb so ss? ss? si si si si si si si so so so}", "restored", restored,
+            "{sb sb so ss? ss? si si si si si si si so so so so si so so}", "restored", restored,
             "alreadyRestored", plan->already_restored, "clusterId",
             table_json_text(plan->cluster_id), "backupTime", date_of(cli, plan->backup_time_ms),
             "recordsUpTo", date_of(cli, plan->copied_up_to_ms), "settings", plan->settings,
             "scramCredentials", plan->users, "acls", plan->acls, "quotas", plan->quotas, "tokens",
             plan->tokens, "groups", plan->groups, "deletedTopics", plan->deleted_topics, "warnings",
-            warnings, "topics", table_json(&topics), "partitions", table_json(&partitions)),
+            warnings, "topics", table_json(&topics), "partitions", table_json(&partitions),
+            "backup", table_json_text(plan->backup), "shareGroups", plan->share_groups, "losses",
+            table_json(&losses), "transactions", table_json(&transactions)),
         &out);
     table_fini(&topics);
     table_fini(&partitions);
+    table_fini(&losses);
+    table_fini(&transactions);
     cli_print(cli, &out);
 }
 
@@ -193,6 +286,7 @@ static void print_for_programs(struct cli *cli, const struct wire_restore_archiv
     }
     fill_partitions(&table, plan);
     print_table(cli, &table);
+    print_findings(stderr, plan);
 }
 
 static void print_warnings(struct cli *cli, const struct wire_restore_archive_response *plan)
@@ -232,6 +326,7 @@ static void restore_for_people(struct cli *cli, struct wire_restore_archive_requ
         return;
     }
     (is_topic ? explain_topic : explain_cluster)(cli, plan);
+    print_findings(stdout, plan);
     print_warnings(cli, plan);
     if (cli_has(cli, "dry-run")) {
         return;
@@ -244,6 +339,10 @@ static void restore_for_people(struct cli *cli, struct wire_restore_archive_requ
     if (!is_topic && !plan->already_restored) {
         print_time(cli, plan); /* an old cluster that still runs has got further meanwhile */
     }
+    if (plan->already_restored) {
+        puts("The first response was lost. The controller's log has the final lists.");
+    }
+    print_findings(stdout, plan);
     if (plan->warnings_count != warnings) {
         print_warnings(cli, plan);
     }
@@ -252,8 +351,13 @@ static void restore_for_people(struct cli *cli, struct wire_restore_archive_requ
 static void run(struct cli *cli)
 {
     struct wire_restore_archive_request *request = cli->state;
+    if (cli_has(cli, "backup") || cli_has(cli, "as") || cli_has(cli, "keep-records")) {
+        describe_backups(cli, UUID_ZERO);
+    }
     if (request == NULL) {
         list_archives(cli);
+    } else if (cli_has(cli, "list-backups")) {
+        list_backups(cli, request->archive_id);
     } else if (cli->format == TABLE_FOR_PEOPLE) {
         restore_for_people(cli, request);
     } else {
@@ -265,15 +369,32 @@ static void run(struct cli *cli)
     }
 }
 
+static struct slice name_option(struct cli *cli, const char *option)
+{
+    const char *text = cli_text(cli, option);
+    if (text != NULL && text[0] == '\0') {
+        cli_misuse(cli, "--%s needs a name", option);
+    }
+    return slice_str(text == NULL ? "" : text);
+}
+
 static void read_options(struct cli *cli)
 {
     bool has_archive = cli->args.word_count > 0;
-    bool is_decided = cli_has(cli, "yes") || cli_has(cli, "dry-run");
-    cli_allow_one(cli, (const char *const[]){"yes", "dry-run", NULL});
+    bool is_decided =
+        cli_has(cli, "yes") || cli_has(cli, "dry-run") || cli_has(cli, "list-backups");
+    cli_allow_one(cli, (const char *const[]){"yes", "dry-run", "list-backups", NULL});
+    cli_require(cli,
+                has_archive || !(cli_has(cli, "list-backups") || cli_has(cli, "backup") ||
+                                 cli_has(cli, "newest-offsets")),
+                "--list-backups, --backup and --newest-offsets need ARCHIVE");
+    cli_require(cli, cli_has(cli, "topic") || !cli_has(cli, "as"), "--as needs --topic");
     cli_require(cli, !has_archive || !cli_has(cli, "topic"),
                 "--topic restores from this cluster's own archive, and takes no ARCHIVE");
     if (!has_archive && !cli_has(cli, "topic")) {
-        cli_require(cli, !is_decided, "ARCHIVE or --topic is missing");
+        cli_require(cli,
+                    !is_decided && !cli_has(cli, "accept-loss") && !cli_has(cli, "keep-records"),
+                    "ARCHIVE or --topic is missing");
         return;
     }
     cli_require(cli, is_decided || cli->format == TABLE_FOR_PEOPLE,
@@ -281,6 +402,11 @@ static void read_options(struct cli *cli)
     struct wire_restore_archive_request *request = cli->state =
         wire_new(&wire_msg_restore_archive_request, &cli->arena);
     request->topic = slice_str(cli_text(cli, "topic"));
+    request->backup = name_option(cli, "backup");
+    request->new_name = name_option(cli, "as");
+    request->accept_loss = cli_has(cli, "accept-loss");
+    request->newest_offsets = cli_has(cli, "newest-offsets");
+    request->keep_records = cli_has(cli, "keep-records");
     request->timeout_ms = LEADERS_WAIT_MS;
     if (has_archive && !uuid_parse(slice_str(cli->args.words[0]), &request->archive_id)) {
         cli_misuse(cli, "\"%s\" is no archive id; craft restore lists them", cli->args.words[0]);
@@ -289,7 +415,13 @@ static void read_options(struct cli *cli)
 
 static const struct args_option options[] = {
     ARGS_TEXT("topic", "NAME", "restore this deleted topic; its id if several had the name"),
-    ARGS_FLAG("dry-run", "only show what would be restored"),
+    ARGS_TEXT("as", "NAME", "give the deleted topic this name"),
+    ARGS_FLAG("list-backups", "list the backups of ARCHIVE, newest first"),
+    ARGS_TEXT("backup", "NAME", "restore this backup instead of the newest"),
+    ARGS_FLAG("accept-loss", "give up the records that the store lacks"),
+    ARGS_FLAG("keep-records", "set retention.ms and retention.bytes of tiered topics to -1"),
+    ARGS_FLAG("newest-offsets", "take groups' newest offsets, although they may then skip input"),
+    ARGS_FLAG("dry-run", "only verify, and show what would be restored"),
     ARGS_FLAG("yes", "do not prompt"),
     {0}};
 
@@ -304,7 +436,7 @@ const struct cli_verb cli_restore = {
             "does so.",
     .examples = "craft restore {B}\n"
                 "craft restore 3Vx2nVDmRbq1o0qNWkSWcQ --dry-run {B}\n"
-                "craft restore --topic clicks {B}",
+                "craft restore --topic clicks --as clicks-old {B}",
     .options = options,
     .check = read_options,
     .ask = run,

@@ -102,7 +102,7 @@ static const struct rpc_api rows[] = {
     {CHANGE(WIRE_API_CREATE_TOPICS, decide_create_topics_rpc, settle_create_topics),
      .itemized = true},
     {CHANGE(WIRE_API_DELETE_TOPICS, decide_delete_topics_rpc, settle_delete_topics),
-     .itemized = true},
+     .itemized = true, .before = controller_before_delete_topics},
     {.key = WIRE_API_DESCRIBE_ACLS, .serve = controller_serve_describe_acls, .reads = true},
     {CHANGE(WIRE_API_CREATE_ACLS, controller_decide_create_acls, settle_soon), .itemized = true},
     {CHANGE(WIRE_API_DELETE_ACLS, controller_decide_delete_acls, settle_soon), .itemized = true},

@@ -50,6 +50,7 @@ void controller_serve_describe_archives(struct rpc *rpc)
     struct description *d = ARENA_NEW(arena, struct description);
     d->rpc = rpc;
     wire_init(&wire_msg_describe_archives_response, &d->response);
+    d->response.backups_count = 0;
     const struct metadata_archive *own = metadata_archive(controller_committed(server->controller));
     if (own != NULL) {
         d->response.archive_id = own->id;
@@ -64,8 +65,9 @@ void controller_serve_describe_archives(struct rpc *rpc)
     } else if (server->archive == NULL) {
         refuse_without_store(rpc);
     } else {
-        controller_archive_list(
-            server->archive, (struct controller_archive_call){arena, on_listed, d}, &d->response);
+        controller_archive_list(server->archive,
+                                (struct controller_archive_call){arena, on_listed, d},
+                                request->backups_of, &d->response);
     }
 }
 
@@ -75,13 +77,12 @@ void controller_after_commit_remote(struct rpc *rpc, enum err e)
 {
     const struct wire_commit_remote_request *request = rpc->body;
     const struct wire_commit_remote_response *response = rpc->op.decision.response;
-    if (e == ERR_NONE && response->error_code == 0 && request->copied_up_to_ms >= 0) {
-        controller_archive_report(rpc->server->archive, request->broker_id,
-                                  request->metadata_offset, request->copied_up_to_ms);
+    if (e == ERR_NONE && response->error_code == 0) {
+        controller_archive_report(rpc->server->archive, request);
     }
 }
 
-/* ---- RestoreArchive ---- */
+/* ---- DeleteTopics and RestoreArchive ---- */
 
 static void on_prepared(void *arg, enum err e, struct slice why)
 {
@@ -92,6 +93,14 @@ static void on_prepared(void *arg, enum err e, struct slice why)
     }
 }
 
+void controller_before_delete_topics(struct rpc *rpc)
+{
+    struct controller_archive_call call = {controller_rpc_arena(rpc), on_prepared, rpc};
+    if (!controller_archive_copy_tails(rpc->server->archive, call, rpc->body)) {
+        controller_decide(rpc);
+    }
+}
+
 void controller_before_restore(struct rpc *rpc)
 {
     const struct wire_restore_archive_request *request = rpc->body;
@@ -99,28 +108,22 @@ void controller_before_restore(struct rpc *rpc)
     struct arena *arena = controller_rpc_arena(rpc);
     const struct metadata_image *image = controller_latest(server->controller);
     rpc->backup = ARENA_NEW(arena, struct decide_backup);
-    rpc->backup->archive_id = request->archive_id;
     if (image != NULL && server->archive == NULL) {
         refuse_without_store(rpc);
-    } else if (image == NULL || !slice_is_null(request->topic) ||
-               (metadata_archive(image) != NULL &&
+    } else if (image == NULL ||
+               (slice_is_null(request->topic) && metadata_archive(image) != NULL &&
                 !slice_is_null(decide_restore_refusal(image, request->archive_id, arena)))) {
         controller_decide(rpc); /* needs no backup */
     } else {
         controller_archive_prepare_restore(
-            server->archive, (struct controller_archive_call){arena, on_prepared, rpc},
-            !request->validate_only, rpc->backup);
+            server->archive, (struct controller_archive_call){arena, on_prepared, rpc}, request,
+            rpc->backup);
     }
 }
 
 void controller_decide_restore(struct rpc *rpc, const struct decide_input *in, struct decision *out)
 {
-    const struct wire_restore_archive_request *request = rpc->body;
-    if (slice_is_null(request->topic)) {
-        decide_restore(in, rpc->backup, request->validate_only, out);
-    } else {
-        decide_restore_topic(in, request->topic, request->validate_only, out);
-    }
+    decide_restore(in, rpc->body, rpc->backup, out);
 }
 
 /* ---- RepairArchive ---- */

@@ -116,6 +116,8 @@ void controller_after_heartbeat(struct rpc *rpc, enum err e)
                                  controller_latest(rpc->server->controller), broker->id,
                                  controller_rpc_arena(rpc), response);
         controller_balancer_heartbeat(rpc->server->balancer, request, response);
+        controller_archive_heartbeat(rpc->server->archive, request, controller_rpc_arena(rpc),
+                                     response);
     }
 }
 

@@ -58,6 +58,7 @@ void controller_decide_migrate(struct rpc *rpc, const struct decide_input *in,
 void controller_before_repair(struct rpc *rpc);
 void controller_decide_repair(struct rpc *rpc, const struct decide_input *in, struct decision *out);
 void controller_serve_describe_archives(struct rpc *rpc);
+void controller_before_delete_topics(struct rpc *rpc);
 void controller_before_restore(struct rpc *rpc);
 void controller_decide_restore(struct rpc *rpc, const struct decide_input *in,
                                struct decision *out);

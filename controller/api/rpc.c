@@ -54,7 +54,7 @@ static void reply_enveloped(struct rpc *rpc, const void *response, enum err e)
 static void answer(struct rpc *rpc, const void *response, enum err e)
 {
     struct arena decided = rpc->decided; /* the rpc is gone after the reply */
-    const struct metadata_image *backup = rpc->backup == NULL ? NULL : rpc->backup->image;
+    struct decide_backup backup = rpc->backup == NULL ? (struct decide_backup){0} : *rpc->backup;
     if (rpc->alter != NULL) {
         response = daemon_alter_response(rpc->alter, response);
     }
@@ -68,7 +68,7 @@ static void answer(struct rpc *rpc, const void *response, enum err e)
         net_reply(rpc->request, response);
     }
     arena_fini(&decided);
-    metadata_image_unref(backup);
+    decide_backup_fini(&backup);
 }
 
 void controller_rpc_reply(struct rpc *rpc, const void *response)

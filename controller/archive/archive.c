@@ -96,6 +96,7 @@ static void on_backed_up(struct controller_archive *a, enum err e, const char *w
     int64_t next_ms = a->began_ms + a->backup_interval_ms;
     net_timer_set(&a->timer, has_two ? next_ms - net_now_ms(a->runner.loop) : 0);
     maybe_purge(a);
+    archive_maybe_prune(a);
 }
 
 static void on_timer(void *arg)
@@ -158,11 +159,24 @@ void controller_archive_committed(struct controller_archive *a)
     net_timer_set(&a->timer, 0);
 }
 
-void controller_archive_report(struct controller_archive *a, int32_t broker_id,
-                               int64_t metadata_offset, int64_t copied_up_to_ms)
+void controller_archive_report(struct controller_archive *a,
+                               const struct wire_commit_remote_request *request)
 {
-    if (a != NULL && a->active) {
-        archive_progress_report(&a->progress, broker_id, metadata_offset, copied_up_to_ms);
+    if (a == NULL || !a->active) {
+        return;
+    }
+    if (request->copied_up_to_ms >= 0) {
+        archive_progress_report(&a->progress, request->broker_id, request->metadata_offset,
+                                request->copied_up_to_ms);
+    }
+    for (int32_t i = 0; i < request->retention_count; i++) {
+        archive_progress_set_retention(&a->progress, request->broker_id, request->retention[i].name,
+                                       request->retention[i].value);
+    }
+    /* A clock that is far ahead must not cause a backup in every interval. */
+    if (request->offsets_taken_ms <= net_wall_ms(a->runner.loop) + a->backup_interval_ms) {
+        a->progress.offsets_taken_ms =
+            max_i64(a->progress.offsets_taken_ms, request->offsets_taken_ms);
     }
 }
 
@@ -278,6 +292,7 @@ enum err controller_archive_new(const struct controller_archive_options *options
         .node = options->node,
         .clocks = options->clocks,
         .log = options->store.log,
+        .settings = settings,
         .passphrase.text = passphrase == NULL || passphrase[0] == '\0' ? NULL : passphrase,
         .backup_interval_ms = settings_long(settings, "craft.remote.max.lag.ms") / BACKUPS_PER_LAG,
         .sweep_interval_ms = settings_long(settings, "craft.remote.sweep.interval.ms"),
@@ -285,6 +300,8 @@ enum err controller_archive_new(const struct controller_archive_options *options
         .delay_ms = settings_long(settings, "craft.remote.delete.delay.ms"),
     };
     list_init(&a->runner.tasks);
+    list_init(&a->restores);
+    list_init(&a->deletions);
     prng_init(&a->prng, options->seed);
     a->first_id = decide_new_id(&a->prng);
     net_timer_init(&a->timer, a->runner.loop, on_timer, a);

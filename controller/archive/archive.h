@@ -6,7 +6,10 @@
  *   progress.c  up to when the brokers have copied their records
  *   purge.c     deletes the objects of topics that are gone
  *   catalog.c   lists the archives of the store
- *   restore.c   reads a backup and claims its archive; groups.c prepares the groups' offsets
+ *   restore.c   reads a backup and claims its archive; partitions.c verifies its objects, and
+ *               groups.c prepares the groups' offsets
+ *   prune.c     deletes the backups of offsets that no restore can use
+ *   tails.c     has the last records of a topic copied before it is deleted
  *   task.c      the asynchronous steps that all of these are chains of
  *
  * Everything is called on the main loop, and nothing waits for the store. */
@@ -21,8 +24,13 @@ struct controller_clocks;
 struct decide_backup;
 struct decide_repair;
 struct metrics_page;
+struct wire_broker_heartbeat_request;
+struct wire_broker_heartbeat_response;
+struct wire_commit_remote_request;
+struct wire_delete_topics_request;
 struct wire_describe_archives_response;
 struct wire_repair_archive_request;
+struct wire_restore_archive_request;
 
 struct controller_archive_options {
     struct objects_options store;
@@ -47,10 +55,14 @@ void controller_archive_stop(struct controller_archive *a);
 /* There is a new committed image. */
 void controller_archive_committed(struct controller_archive *a);
 
-/* In the partitions that the broker leads in its image at `metadata_offset`, the records that were
- * acknowledged before `copied_up_to_ms` are below committed pointers. */
-void controller_archive_report(struct controller_archive *a, int32_t broker_id,
-                               int64_t metadata_offset, int64_t copied_up_to_ms);
+/* Takes what an accepted request says of its broker's copies and settings. */
+void controller_archive_report(struct controller_archive *a,
+                               const struct wire_commit_remote_request *request);
+
+/* With each accepted heartbeat, for controller_archive_copy_tails(). */
+void controller_archive_heartbeat(struct controller_archive *a,
+                                  const struct wire_broker_heartbeat_request *request,
+                                  struct arena *arena, struct wire_broker_heartbeat_response *out);
 
 void controller_archive_gather(const struct controller_archive *a, struct metrics_page *page);
 
@@ -73,16 +85,27 @@ void controller_archive_prepare_repair(struct controller_archive *a,
                                        const struct wire_repair_archive_request *request,
                                        struct decide_repair *out);
 
-/* Fills in out->archives. */
+/* Fills in out->backups with those of one archive or, if its id is zero, out->archives. */
 void controller_archive_list(struct controller_archive *a, struct controller_archive_call call,
-                             struct wire_describe_archives_response *out);
+                             struct uuid backups_of, struct wire_describe_archives_response *out);
 
-/* Reads the newest backup of the archive out->archive_id. With `claim`, and if decide_restore()
- * would accept it, claims the next generation, reads the backup that is newest then, and writes the
- * groups' offsets; `done` must then submit decide_restore() before it returns. On success the
- * caller owns a reference to out->image. */
+/* Reads and verifies the backup or the deleted topic. Unless the request only validates, and if the
+ * decision would accept it, it then claims the next generation (not for a topic), reads and
+ * verifies again, and writes repaired manifests and the groups' offsets. `done` must submit the
+ * decision before it returns. On success the caller owns `*out`.
+ *
+ * That can take longer than a client waits. So the same request takes over from an earlier one,
+ * which ends with ERR_BUSY. */
 void controller_archive_prepare_restore(struct controller_archive *a,
-                                        struct controller_archive_call call, bool claim,
+                                        struct controller_archive_call call,
+                                        const struct wire_restore_archive_request *request,
                                         struct decide_backup *out);
+
+/* Waits until the leaders of the request's tiered topics have copied what they have now, or for a
+ * part of its timeout. False: there is nothing to wait for, and `done` is not called. `a` may be
+ * NULL or not active. */
+bool controller_archive_copy_tails(struct controller_archive *a,
+                                   struct controller_archive_call call,
+                                   const struct wire_delete_topics_request *request);
 
 #endif

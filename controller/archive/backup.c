@@ -319,11 +319,19 @@ static bool is_stored(const struct round *r, const struct archive_upload *upload
     return false;
 }
 
+/* A restore takes no offsets from after the time that its backup states. */
+static bool admits_more_offsets(const struct round *r)
+{
+    int64_t stated_ms = r->owner->backups.newest.copied_up_to_ms;
+    return stated_ms < r->owner->progress.offsets_taken_ms && stated_ms < r->header.copied_up_to_ms;
+}
+
 /* After the last change, one more upload states that all records up to that change are there. */
 static bool needs_upload(const struct round *r)
 {
     const struct archive_backups *backups = &r->owner->backups;
     return !is_stored(r, &backups->newest) || !is_stored(r, &backups->previous) ||
+           admits_more_offsets(r) ||
            (backups->newest.copied_up_to_ms < backups->changed_ms &&
             r->header.copied_up_to_ms >= backups->changed_ms);
 }
@@ -389,6 +397,7 @@ static void collect(struct archive_task *task)
     struct metadata_iter pointers = metadata_pointers(r->progress.image);
     r->has_pointers = metadata_pointer_next(&pointers) != NULL;
     remote_backup_collect(r->progress.image, &r->header, &r->records);
+    archive_progress_put_retention(&r->progress, &r->records);
     r->upload.digest = passphrase_digest(buf_slice(&r->records));
     r->header.copied_up_to_ms = archive_progress_time_ms(&r->progress, r->header.time_ms);
 }

@@ -1,8 +1,17 @@
-/* Lists the archives of the store: the claims of each, and the header of its newest backup. */
+/* Lists the archives of the store: the claims of each, and the header of its newest backup. Or
+ * lists the backups of one archive. */
 #include "base/mem.h"
 #include "controller/archive/archive.h"
 #include "controller/archive/private.h"
 #include "proto/kafka/wire.h"
+
+enum { READERS = 16 }; /* a day may have over a thousand backups */
+
+struct header_reader {
+    struct catalog *catalog;
+    struct objects_op *request;
+    struct wire_describe_archives_response_backups *row;
+};
 
 struct catalog {
     struct archive_task task;
@@ -11,12 +20,78 @@ struct catalog {
     struct uuid *ids; /* of the prefixes that are still to be read */
     size_t ids_count;
     struct archive_objects backups; /* of the archive being read, that are still to be tried */
+    struct uuid backups_of;
+    struct header_reader readers[READERS];
 };
 
 static struct catalog *catalog_of(struct archive_task *task)
 {
     return container_of(task, struct catalog, task);
 }
+
+/* ---- the backups of one archive ---- */
+
+struct slice archive_backup_name(const struct remote_archive_object *backup, struct arena *arena)
+{
+    struct remote_key key = remote_archive_key(backup);
+    const char *name =
+        key.text + strlen(remote_archive_prefix(backup->archive, REMOTE_BACKUP).text);
+    return arena_dup(arena, slice_of(name, strcspn(name, ".")));
+}
+
+static void read_headers(struct catalog *c);
+
+static void on_row_read(void *arg, struct objects_result *result)
+{
+    struct header_reader *reader = arg;
+    struct remote_backup_header header;
+    enum err e = result->error;
+    reader->request = NULL;
+    if (e != ERR_NONE && e != ERR_NOT_FOUND && e != ERR_CORRUPT) {
+        archive_task_fail(&reader->catalog->task, e, result->why);
+        return;
+    }
+    if (e == ERR_NONE &&
+        remote_backup_decode_header(buf_slice(&result->body), &header) == ERR_NONE) {
+        reader->row->backup_time_ms = header.time_ms;
+        reader->row->copied_up_to_ms = header.copied_up_to_ms;
+        reader->row->topics = header.topics;
+    }
+    read_headers(reader->catalog);
+}
+
+static void read_headers(struct catalog *c)
+{
+    bool is_done = true;
+    for (struct header_reader *reader = c->readers; reader < c->readers + READERS; reader++) {
+        if (reader->request == NULL && (size_t)c->out->backups_count < c->backups.count) {
+            const struct remote_archive_object *next = &c->backups.items[c->out->backups_count];
+            reader->catalog = c;
+            reader->row = &c->out->backups[c->out->backups_count++];
+            reader->row->name = archive_backup_name(next, c->call.arena);
+            reader->row->generation = next->generation;
+            reader->request = objects_get(c->task.runner->store, remote_archive_key(next).text,
+                                          (struct objects_range){0, REMOTE_BACKUP_HEADER_BYTES},
+                                          on_row_read, reader);
+        }
+        is_done = is_done && reader->request == NULL;
+    }
+    if (is_done) {
+        archive_task_finish(&c->task);
+    }
+}
+
+static void on_series_listed(struct archive_task *task)
+{
+    struct catalog *c = catalog_of(task);
+    c->backups = archive_listed(task, REMOTE_BACKUP);
+    c->out->backups = wire_new_array(&wire_msg_describe_archives_response_backups, c->call.arena,
+                                     (int32_t)c->backups.count);
+    c->out->backups_count = 0;
+    read_headers(c);
+}
+
+/* ---- all archives ---- */
 
 static struct wire_describe_archives_response_archives *current(const struct catalog *c)
 {
@@ -102,23 +177,34 @@ static void on_prefixes(struct archive_task *task)
     next_archive(task);
 }
 
+/* ---- life ---- */
+
 static void begin(struct archive_task *task)
 {
-    archive_list(task, (struct remote_key){""}, true, on_prefixes);
+    struct uuid id = catalog_of(task)->backups_of;
+    if (uuid_is_zero(id)) {
+        archive_list(task, (struct remote_key){""}, true, on_prefixes);
+    } else {
+        archive_list(task, remote_archive_prefix(id, REMOTE_BACKUP), false, on_series_listed);
+    }
 }
 
 static void on_ended(struct archive_task *task, enum err e, const char *why)
 {
     struct controller_archive_call call = catalog_of(task)->call;
+    for (int i = 0; i < READERS; i++) {
+        objects_cancel(catalog_of(task)->readers[i].request);
+    }
     mem_free(catalog_of(task));
     call.done(call.arg, e, arena_dup(call.arena, slice_str(why)));
 }
 
 void controller_archive_list(struct controller_archive *a, struct controller_archive_call call,
-                             struct wire_describe_archives_response *out)
+                             struct uuid backups_of, struct wire_describe_archives_response *out)
 {
     struct catalog *c = MEM_NEW(struct catalog);
     c->call = call;
+    c->backups_of = backups_of;
     c->out = out;
     archive_task_start(&a->runner, &c->task, begin, on_ended);
 }

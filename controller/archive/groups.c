@@ -1,135 +1,224 @@
-/* Carries the committed offsets over to the next generation; see groups.h. */
+/* Carries the groups' offsets over to the next generation; see groups.h. */
 #include "controller/archive/groups.h"
+
+#include <stdlib.h>
 
 #include "base/map.h"
 
-/* An old cluster that still runs may replace an object between our listing and our download. */
-enum { LISTINGS_MAX = 200 };
+/* An old cluster that still runs may delete an object between our listing and our download. */
+enum { LISTINGS_MAX = 8 };
 
 static struct archive_groups *groups_of(struct archive_task *task)
 {
     return container_of(task, struct archive_groups, task);
 }
 
-static void next_shard(struct archive_task *task);
-static void on_downloaded(struct archive_task *task);
-
-/* On the worker thread. Replaces task->body with the object of the new generation. */
-static void truncate_offsets(struct archive_task *task)
+/* Those without a time come right after that of the restore. */
+static int64_t rank_of(struct metadata_object_id id)
 {
-    struct archive_groups *g = groups_of(task);
-    const struct metadata_image *image = g->backup->image;
-    struct buf from = {0};
-    struct buf to = {0};
-    struct map names = {0};
-    if (g->has_source) {
-        task->error = remote_offsets_decode(buf_slice(&task->body), &from);
-    }
-    struct reader list = reader_of(task->error == ERR_NONE ? buf_slice(&from) : slice_str(""));
-    struct remote_group_offset entry;
-    while (remote_offsets_next(&list, &entry)) {
-        const struct metadata_topic *topic = metadata_topic_by_id(image, entry.topic_id);
-        const struct metadata_remote *pointer =
-            metadata_remote(image, entry.topic_id, entry.partition);
-        if (topic != NULL && entry.partition >= 0 && entry.partition < topic->partition_count) {
-            entry.offset = min_i64(entry.offset, pointer == NULL ? 0 : pointer->end_offset);
-            remote_offsets_add(&to, &entry);
-            map_put(&names, entry.group, g);
-        }
-    }
-    g->found = (int32_t)names.count;
-    buf_reset(&task->body);
-    remote_offsets_encode(buf_slice(&to), &task->body);
-    map_fini(&names);
-    buf_fini(&from);
-    buf_fini(&to);
+    return remote_offsets_taken_ms(id) < 0 ? 1 : remote_offsets_taken_ms(id);
 }
 
-static void choose_source(struct archive_task *task);
-
-static void on_truncated(struct archive_task *task)
+/* By time, since metadata that were set back have lower leader epochs than their lost future. */
+static int newest_first(const void *a, const void *b)
 {
-    struct archive_groups *g = groups_of(task);
-    if (task->error != ERR_NONE) {
-        g->damaged = true;
-        choose_source(task);
-        return;
+    const struct remote_object *x = a;
+    const struct remote_object *y = b;
+    if (x->id.generation == y->id.generation && rank_of(x->id) != rank_of(y->id)) {
+        return rank_of(x->id) < rank_of(y->id) ? 1 : -1;
     }
-    g->backup->groups += g->found;
-    g->backup->damaged_shards += g->damaged;
-    struct remote_object first = {
-        g->source.partition, REMOTE_OFFSETS, {.generation = g->backup->generation}};
-    g->source.partition.index++;
-    if (g->writes) {
-        archive_put(task, remote_key(&first), next_shard);
-    } else {
-        next_shard(task);
-    }
+    return remote_offsets_is_older(x->id, y->id) - remote_offsets_is_older(y->id, x->id);
 }
 
-/* The newest listed object of the partition that is older than the one tried last. */
-static void choose_source(struct archive_task *task)
+struct archive_offsets archive_listed_offsets(const struct archive_task *task, struct arena *arena)
 {
-    struct archive_groups *g = groups_of(task);
-    struct metadata_object_id limit = g->source.id;
-    g->has_source = false;
+    struct archive_offsets found = {ARENA_ARRAY(arena, task->count + 1, struct remote_object), 0};
     for (size_t i = 0; i < task->count; i++) {
-        struct remote_object object;
-        if (remote_key_parse(task->entries[i].key, &object) && object.kind == REMOTE_OFFSETS &&
-            object.partition.index == g->source.partition.index &&
-            remote_offsets_is_older(object.id, limit) &&
-            (!g->has_source || remote_offsets_is_older(g->source.id, object.id))) {
-            g->source.id = object.id;
-            g->has_source = true;
-        }
+        struct remote_object *next = &found.items[found.count];
+        found.count += remote_key_parse(task->entries[i].key, next) && next->kind == REMOTE_OFFSETS;
     }
-    task->error = ERR_NONE;
-    if (g->has_source) {
-        archive_get(task, remote_key(&g->source), 0, on_downloaded);
-    } else {
-        archive_work(task, truncate_offsets, on_truncated);
-    }
+    qsort(found.items, found.count, sizeof *found.items, newest_first);
+    return found;
 }
 
-static void next_shard(struct archive_task *task)
+/* ---- the new list; on the worker thread ---- */
+
+struct merge {
+    struct archive_groups *groups;
+    struct buf list;
+    struct buf key;
+    struct map keys;     /* of the entries in `list` */
+    struct map names[2]; /* of its groups, by is_share */
+};
+
+static bool has_topic(const struct metadata_image *image, const struct remote_group_offset *entry)
+{
+    const struct metadata_topic *topic = metadata_topic_by_id(image, entry->topic_id);
+    return topic != NULL && entry->partition >= 0 && entry->partition < topic->partition_count &&
+           (!entry->is_share ||
+            metadata_topic_by_name(image, slice_str("__share_group_state")) != NULL);
+}
+
+/* The first entry of a partition counts, and so does the first type of a group. */
+static bool maybe_add(struct merge *m, struct remote_group_offset entry)
+{
+    const struct metadata_image *image = m->groups->backup->image;
+    buf_reset(&m->key);
+    remote_offsets_add(&m->key, &(struct remote_group_offset){entry.group, entry.topic_id,
+                                                              .partition = entry.partition});
+    if (!has_topic(image, &entry) || map_get(&m->keys, buf_slice(&m->key)) != NULL ||
+        map_get(&m->names[!entry.is_share], entry.group) != NULL) {
+        return false;
+    }
+    const struct metadata_remote *p = metadata_remote(image, entry.topic_id, entry.partition);
+    if (entry.offset >= 0) {
+        entry.offset =
+            p == NULL ? 0 : max_i64(p->start_offset, min_i64(entry.offset, p->end_offset));
+    }
+    remote_offsets_add(&m->list, &entry);
+    map_put(&m->keys, arena_dup(&m->groups->shard.arena, buf_slice(&m->key)), m);
+    map_put(&m->names[entry.is_share], entry.group, m);
+    return true;
+}
+
+/* Replaces task->body with the object of the new generation. A negative offset is as good as none.
+ */
+static void merge_lists(struct archive_task *task)
 {
     struct archive_groups *g = groups_of(task);
-    if (g->source.partition.index == g->topic->partition_count) {
-        g->done(task);
-        return;
+    struct merge m = {.groups = g};
+    struct remote_group_offset entry;
+    for (struct reader r = reader_of(g->shard.lists[ARCHIVE_LIST_CHOSEN]);
+         remote_offsets_next(&r, &entry);) {
+        if (entry.offset >= 0) {
+            maybe_add(&m, entry);
+        }
     }
-    g->source.id = (struct metadata_object_id){.generation = g->from_generation + 1};
-    g->damaged = false;
-    choose_source(task);
+    for (int i = 0; i < ARCHIVE_LIST_CHOSEN; i++) {
+        for (struct reader r = reader_of(g->shard.lists[i]); remote_offsets_next(&r, &entry);) {
+            entry.offset = min_i64(entry.offset, 0);
+            entry.metadata = slice_str("");
+            g->backup->offsets.rewound += maybe_add(&m, entry) && entry.offset == 0;
+        }
+    }
+    g->backup->offsets.groups += (int32_t)m.names[false].count;
+    g->backup->offsets.share_groups += (int32_t)m.names[true].count;
+    g->backup->offsets.missing_shards += g->shard.found == 0 && !g->shard.damaged;
+    g->backup->offsets.damaged_shards += g->shard.damaged;
+    buf_reset(&task->body);
+    remote_offsets_encode(buf_slice(&m.list), &task->body);
+    map_fini(&m.keys);
+    map_fini(&m.names[false]);
+    map_fini(&m.names[true]);
+    buf_fini(&m.key);
+    buf_fini(&m.list);
 }
 
-static void list_objects(struct archive_groups *g)
+/* ---- reading the lists of a shard ---- */
+
+static void list_shard(struct archive_task *task);
+static void read_next(struct archive_task *task);
+
+static void on_merged(struct archive_task *task)
 {
-    if (g->listings++ == LISTINGS_MAX) {
-        archive_task_fail(&g->task, ERR_BUSY, "The groups' offsets change too fast to be read.");
-        return;
+    struct archive_groups *g = groups_of(task);
+    struct remote_object first = {
+        g->partition, REMOTE_OFFSETS, {.generation = g->backup->generation}};
+    g->partition.index++;
+    g->listings = 0;
+    if (g->writes) {
+        archive_put(task, remote_key(&first), list_shard);
+    } else {
+        list_shard(task);
     }
-    archive_list(&g->task, remote_topic_prefix(g->backup->archive_id, g->topic->id), false,
-                 next_shard);
+}
+
+/* For the next list that is missing. */
+static bool is_old_enough(const struct archive_groups *g, struct metadata_object_id id)
+{
+    const int64_t limits[ARCHIVE_LISTS] = {
+        INT64_MAX, max_i64(g->until_ms, g->backup->time_ms + g->margin_ms), g->until_ms};
+    return remote_offsets_taken_ms(id) <= limits[g->shard.found];
+}
+
+static void decode(struct archive_task *task)
+{
+    struct archive_groups *g = groups_of(task);
+    struct archive_shard *shard = &g->shard;
+    struct metadata_object_id id = shard->untried.items[-1].id;
+    struct buf bytes = {0};
+    if (remote_offsets_decode(buf_slice(&task->body), &bytes) != ERR_NONE) {
+        shard->damaged = true;
+    } else {
+        struct slice list = arena_dup(&shard->arena, buf_slice(&bytes));
+        while (shard->found < ARCHIVE_LISTS && is_old_enough(g, id)) {
+            shard->lists[shard->found++] = list;
+        }
+        g->backup->offsets.undated_shards += remote_offsets_taken_ms(id) < 0 && list.len > 0;
+    }
+    buf_fini(&bytes);
 }
 
 static void on_downloaded(struct archive_task *task)
 {
     if (task->error == ERR_NOT_FOUND) {
-        list_objects(groups_of(task));
+        list_shard(task);
     } else {
-        archive_work(task, truncate_offsets, on_truncated);
+        archive_work(task, decode, read_next);
+    }
+}
+
+/* Offsets of another generation are about other records. */
+static void read_next(struct archive_task *task)
+{
+    struct archive_groups *g = groups_of(task);
+    struct archive_shard *shard = &g->shard;
+    while (shard->untried.count > 0 && shard->found < ARCHIVE_LISTS) {
+        const struct remote_object *object = shard->untried.items++;
+        shard->untried.count--;
+        if (object->id.generation == metadata_archive(g->backup->image)->generation &&
+            is_old_enough(g, object->id)) {
+            archive_get(task, remote_key(object), 0, on_downloaded);
+            return;
+        }
+    }
+    archive_work(task, merge_lists, on_merged);
+}
+
+static void on_listed(struct archive_task *task)
+{
+    struct archive_shard *shard = &groups_of(task)->shard;
+    shard->untried = archive_listed_offsets(task, &shard->arena);
+    read_next(task);
+}
+
+static void list_shard(struct archive_task *task)
+{
+    struct archive_groups *g = groups_of(task);
+    archive_groups_fini(g);
+    if (g->partition.index == g->partition_count) {
+        g->done(task);
+    } else if (g->listings++ == LISTINGS_MAX) {
+        archive_task_fail(task, ERR_BUSY, "The groups' offsets change too fast to be read.");
+    } else {
+        archive_list(task, remote_partition_prefix(&g->partition), false, on_listed);
     }
 }
 
 void archive_groups_restore(struct archive_groups *g)
 {
-    g->topic = metadata_topic_by_name(g->backup->image, slice_str("__consumer_offsets"));
-    if (g->topic == NULL) {
-        g->done(&g->task);
-        return;
+    const struct metadata_image *image = g->backup->image;
+    const struct metadata_topic *topic =
+        metadata_topic_by_name(image, slice_str("__consumer_offsets"));
+    if (topic != NULL) {
+        g->partition = (struct remote_partition){metadata_archive(image)->id, topic->id, 0};
+        g->partition_count = topic->partition_count;
     }
-    g->source = (struct remote_object){.partition = {g->backup->archive_id, g->topic->id, 0},
-                                       .kind = REMOTE_OFFSETS};
-    list_objects(g);
+    list_shard(&g->task);
+}
+
+void archive_groups_fini(struct archive_groups *g)
+{
+    arena_fini(&g->shard.arena);
+    g->shard = (struct archive_shard){0};
 }

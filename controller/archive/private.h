@@ -32,6 +32,7 @@ struct controller_archive {
     struct node *node;
     const struct controller_clocks *clocks;
     const struct log *log;
+    const struct settings *settings;
     struct prng prng;
     struct passphrase passphrase; /* its key belongs to the worker thread */
     int64_t backup_interval_ms;
@@ -50,8 +51,10 @@ struct controller_archive {
     char *problem; /* why the last backup has failed; NULL: it has not */
     bool backing_up;
     bool purging;
-    bool restoring;
-    int64_t purge_due_ms; /* monotonic */
+    struct list restores;  /* of restore.c */
+    struct list deletions; /* of tails.c */
+    int64_t prune_due_ms;  /* monotonic; INT64_MAX while prune.c runs */
+    int64_t purge_due_ms;  /* monotonic */
     int64_t foreign_keys;
     int64_t purge_due_offset; /* the backup_offset that noted topics wait for; or INT64_MAX */
     struct uuid first_id;     /* for a cluster without an archive; the same in each attempt */
@@ -64,6 +67,12 @@ typedef void archive_ended(struct controller_archive *a, enum err e, const char 
 
 /* backup.c */
 void archive_back_up(struct controller_archive *a, archive_ended *ended);
+
+/* catalog.c: what an operator calls a backup. */
+struct slice archive_backup_name(const struct remote_archive_object *backup, struct arena *arena);
+
+/* prune.c; after a confirmed backup. */
+void archive_maybe_prune(struct controller_archive *a);
 
 /* purge.c */
 bool archive_has_expired_topic(const struct controller_archive *a);

@@ -1,30 +1,34 @@
 /* The brokers' reports of what they have copied; see progress.h. */
 #include "controller/archive/progress.h"
 
+#include <stdio.h>
+
 #include "base/mem.h"
 #include "metadata/image/delta.h"
+#include "metadata/retention.h"
 #include "metadata/settings/rows.h"
 #include "metadata/topic_name.h"
+#include "remote/remote.h"
+
+enum { VALUE_BYTES = 32 }; /* for a number, or both policies */
 
 struct report {
     int32_t broker_id;
     int64_t offset_min;      /* of the image in which the broker last gained a leadership */
     int64_t copied_up_to_ms; /* −1: no valid report */
+    struct {
+        bool is_known;
+        char text[VALUE_BYTES];
+    } retention[METADATA_RETENTION_SETTINGS];
 };
 
-static void forget_reports(struct archive_progress *p)
+void archive_progress_clear(struct archive_progress *p)
 {
     size_t at = 0;
     for (struct report *report; (report = map_next(&p->brokers, &at)) != NULL;) {
         mem_free(report);
     }
     map_fini(&p->brokers);
-    p->brokers = (struct map){0};
-}
-
-void archive_progress_clear(struct archive_progress *p)
-{
-    forget_reports(p);
     metadata_image_unref(p->image);
     *p = (struct archive_progress){0};
 }
@@ -35,7 +39,7 @@ static bool is_true(const struct metadata_image *image, struct slice topic, cons
     return !slice_is_null(value) && settings_list_has(value, "true");
 }
 
-static bool is_copied(const struct metadata_image *image, struct slice topic)
+bool archive_topic_is_copied(const struct metadata_image *image, struct slice topic)
 {
     return is_true(image, topic, "remote.storage.enable") &&
            !is_true(image, topic, "remote.log.copy.disable") &&
@@ -47,7 +51,7 @@ static struct report *report_of(struct archive_progress *p, int32_t broker_id)
     struct report *report = map_get(&p->brokers, MAP_KEY(broker_id));
     if (report == NULL) {
         report = MEM_NEW(struct report);
-        *report = (struct report){broker_id, p->first_offset, -1};
+        *report = (struct report){broker_id, p->first_offset, .copied_up_to_ms = -1};
         map_put(&p->brokers, MAP_KEY(report->broker_id), report);
     }
     return report;
@@ -63,7 +67,7 @@ static void on_partition(void *arg, const struct metadata_partition_diff *diff)
     struct archive_progress *p = ((struct change *)arg)->progress;
     if (diff->after == NULL || diff->after->leader == METADATA_NO_LEADER ||
         (diff->before != NULL && diff->before->leader_epoch == diff->after->leader_epoch) ||
-        !is_copied(p->image, diff->topic->name)) {
+        !archive_topic_is_copied(p->image, diff->topic->name)) {
         return;
     }
     struct report *report = report_of(p, diff->after->leader);
@@ -77,11 +81,15 @@ static void on_config(void *arg, const struct metadata_config_resource *before,
     const struct change *change = arg;
     struct archive_progress *p = change->progress;
     struct metadata_config_key key = (after != NULL ? after : before)->key;
-    if (key.type == METADATA_CONFIG_TOPIC && is_copied(p->image, key.name) &&
-        !is_copied(change->before, key.name) &&
+    if (key.type == METADATA_CONFIG_TOPIC && archive_topic_is_copied(p->image, key.name) &&
+        !archive_topic_is_copied(change->before, key.name) &&
         metadata_topic_by_name(change->before, key.name) != NULL) {
-        forget_reports(p);
         p->first_offset = metadata_image_offset(p->image);
+        size_t at = 0;
+        for (struct report *report; (report = map_next(&p->brokers, &at)) != NULL;) {
+            report->offset_min = p->first_offset;
+            report->copied_up_to_ms = -1;
+        }
     }
 }
 
@@ -108,6 +116,37 @@ void archive_progress_report(struct archive_progress *p, int32_t broker_id, int6
     }
 }
 
+void archive_progress_set_retention(struct archive_progress *p, int32_t broker_id,
+                                    struct slice name, struct slice value)
+{
+    struct report *report = report_of(p, broker_id);
+    for (int i = 0; i < METADATA_RETENTION_SETTINGS; i++) {
+        if (slice_eq_str(name, METADATA_RETENTION_NAMES[i].of_topic)) {
+            report->retention[i].is_known = snprintf(report->retention[i].text, VALUE_BYTES, "%.*s",
+                                                     SLICE_ARG(value)) < VALUE_BYTES;
+        }
+    }
+}
+
+void archive_progress_put_retention(const struct archive_progress *p, struct buf *records)
+{
+    struct metadata_iter it = metadata_brokers(p->image);
+    for (const struct metadata_broker *broker; (broker = metadata_broker_next(&it)) != NULL;) {
+        const struct report *report = map_get(&p->brokers, MAP_KEY(broker->id));
+        char id[VALUE_BYTES];
+        snprintf(id, sizeof id, "%" PRId32, broker->id);
+        for (int i = 0; report != NULL && i < METADATA_RETENTION_SETTINGS; i++) {
+            struct metadata_record record = {
+                METADATA_RECORD_CONFIG, .config = {METADATA_CONFIG_BROKER, slice_str(id),
+                                                   slice_str(METADATA_RETENTION_NAMES[i].of_broker),
+                                                   slice_str(report->retention[i].text)}};
+            if (report->retention[i].is_known) {
+                remote_backup_add(records, &record);
+            }
+        }
+    }
+}
+
 void archive_progress_copy(const struct archive_progress *from, struct archive_progress *to)
 {
     to->image = metadata_image_ref(from->image);
@@ -123,7 +162,7 @@ int64_t archive_progress_time_ms(const struct archive_progress *p, int64_t now_m
     int64_t time_ms = now_ms;
     struct metadata_iter it = metadata_topics(p->image);
     for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
-        int32_t count = is_copied(p->image, topic->name) ? topic->partition_count : 0;
+        int32_t count = archive_topic_is_copied(p->image, topic->name) ? topic->partition_count : 0;
         for (int32_t i = 0; i < count; i++) {
             const struct report *report =
                 map_get(&p->brokers, MAP_KEY(metadata_partition(topic, i)->leader));

@@ -12,8 +12,11 @@
 struct archive_progress {
     const struct metadata_image *image; /* the last one followed */
     int64_t first_offset;               /* what was known before this offset is void */
+    int64_t offsets_taken_ms;           /* of the newest backup of offsets that was reported */
     struct map brokers;
 };
+
+bool archive_topic_is_copied(const struct metadata_image *image, struct slice topic);
 
 /* Forgets everything. */
 void archive_progress_clear(struct archive_progress *p);
@@ -21,9 +24,17 @@ void archive_progress_clear(struct archive_progress *p);
 /* With every committed image, and before the first report. */
 void archive_progress_follow(struct archive_progress *p, const struct metadata_image *image);
 
-/* As controller_archive_report(). */
+/* In the partitions that the broker leads in its image at `metadata_offset`, the records that were
+ * acknowledged before `copied_up_to_ms` are below committed pointers. */
 void archive_progress_report(struct archive_progress *p, int32_t broker_id, int64_t metadata_offset,
                              int64_t copied_up_to_ms);
+
+/* The broker's default for a topic setting of metadata/retention.h. Other names are ignored. */
+void archive_progress_set_retention(struct archive_progress *p, int32_t broker_id,
+                                    struct slice name, struct slice value);
+
+/* Adds those defaults to the records of a backup. */
+void archive_progress_put_retention(const struct archive_progress *p, struct buf *records);
 
 /* `to` is zeros, and can then be handed to another thread. */
 void archive_progress_copy(const struct archive_progress *from, struct archive_progress *to);

@@ -6,6 +6,7 @@
 #include "controller/decide/drained.h"
 #include "controller/decide/names.h"
 #include "controller/decide/placement.h"
+#include "controller/decide/restore_retention.h"
 #include "metadata/image/snapshot.h"
 #include "metadata/settings/rows.h"
 
@@ -19,6 +20,8 @@ static const int64_t PRODUCER_ID_JUMP = INT64_C(1) << 32;
 
 struct restore {
     const struct decide_input *in;
+    const struct wire_restore_archive_request *request;
+    const struct decide_backup *backup;
     const struct metadata_image *from;
     struct decision *out;
     struct wire_restore_archive_response *response;
@@ -142,17 +145,91 @@ static bool names_brokers(struct slice name)
 
 /* ---- what both kinds of restore share ---- */
 
-static struct restore begin(const struct decide_input *in, const struct metadata_image *from,
-                            struct decision *out)
+void decide_backup_fini(struct decide_backup *backup)
 {
-    struct restore r = {.in = in,
-                        .from = from,
-                        .out = out,
-                        .response = wire_new(&wire_msg_restore_archive_response, in->arena)};
-    out->response = r.response;
-    decision_add(out, METADATA_RECORD_BEGIN_TRANSACTION)->begin_transaction.name =
-        slice_str("Restore");
-    return r;
+    metadata_image_unref(backup->image);
+    arena_fini(&backup->found.arena);
+}
+
+bool decide_has_transactions(const struct metadata_image *image)
+{
+    return metadata_topic_by_name(image, slice_str("__transaction_state")) != NULL;
+}
+
+static void add_setting(struct restore *r, struct slice topic, struct metadata_config_entry setting)
+{
+    decision_add(r->out, METADATA_RECORD_CONFIG)->config =
+        (struct metadata_config_record){METADATA_CONFIG_TOPIC, topic, setting.name, setting.value};
+}
+
+/* After the topic's other settings. */
+static void maybe_keep_records(struct restore *r, struct slice topic)
+{
+    if (r->request->keep_records) {
+        struct slice none = slice_str("-1");
+        add_setting(r, topic, (struct metadata_config_entry){slice_str("retention.ms"), none});
+        add_setting(r, topic, (struct metadata_config_entry){slice_str("retention.bytes"), none});
+    }
+}
+
+/* The restore's own verification counts. That of a deleted topic is still to come. */
+static void forget_damage(const struct restore *r, struct metadata_remote_pointer *pointer)
+{
+    if (metadata_deleted_topic(r->from, pointer->topic_id) == NULL ||
+        !metadata_has_holds(r->in->image)) {
+        pointer->remote.damage = (struct metadata_damage){0};
+        pointer->remote.repairs = 0;
+    }
+}
+
+static enum err add_findings(struct restore *r)
+{
+    struct arena *arena = r->in->arena;
+    const struct decide_findings *found = &r->backup->found;
+    if (found->loss_count > 0 && !r->request->accept_loss) {
+        const struct wire_restore_archive_response_losses *first = found->losses;
+        r->why =
+            decide_text(arena,
+                        "The store lacks records in some ranges (%" PRId32 ", such as %.*s-%" PRId32
+                        " from offset %" PRId64 " to %" PRId64 "). --dry-run --accept-loss lists "
+                        "them. Put the objects back, choose another backup, or give them up "
+                        "with --accept-loss.",
+                        found->loss_count, SLICE_ARG(first->topic), first->partition_index,
+                        first->start_offset, first->end_offset);
+        return ERR_INVALID_REQUEST;
+    }
+    for (int32_t i = 0; i < found->repaired_count; i++) {
+        struct metadata_remote_pointer pointer = found->repaired[i];
+        pointer.remote.repairs = metadata_has_holds(r->in->image) ? pointer.remote.repairs + 1 : 0;
+        decision_add(r->out, METADATA_RECORD_REMOTE_POINTER)->remote_pointer = pointer;
+    }
+    r->response->losses = found->losses;
+    r->response->losses_count = found->loss_count;
+    r->response->transactions = found->transactions;
+    r->response->transactions_count = found->transaction_count;
+    if (found->repaired_count > 0) {
+        warn(r,
+             decide_text(arena,
+                         "Objects of some partitions (%" PRId32 ") are missing or damaged. Their "
+                         "manifests are rebuilt from the segments in the store.",
+                         found->repaired_count));
+    }
+    if (found->unproven_count > 0) {
+        warn(r, decide_text(arena,
+                            "Some listed losses (%" PRId32
+                            ") are ranges whose rebuilt manifest cannot be proved right. They are "
+                            "served, but keys may be missing, or deleted ones be back.",
+                            found->unproven_count));
+    }
+    if (found->loss_count > found->unproven_count) {
+        warn(r,
+             slice_str("The listed losses are given up. Consumers skip them, and any transaction "
+                       "that had records there is incomplete."));
+    }
+    if (found->transaction_count > 0) {
+        warn(r, slice_str("The listed transactions may come back in part."));
+    }
+    return ERR_NONE;
 }
 
 static enum err check_records(struct restore *r)
@@ -180,7 +257,7 @@ static enum err check_records(struct restore *r)
     return ERR_NONE;
 }
 
-static void finish(struct restore *r, enum err e, bool validate_only)
+static void finish(struct restore *r, enum err e)
 {
     decision_add(r->out, METADATA_RECORD_END_TRANSACTION);
     e = e == ERR_NONE ? check_records(r) : e;
@@ -195,7 +272,7 @@ static void finish(struct restore *r, enum err e, bool validate_only)
         r->response->error_code = err_wire(ERR_INVALID_REQUEST);
         r->response->error_message = r->why;
     }
-    if (e != ERR_NONE || validate_only) {
+    if (e != ERR_NONE || r->request->validate_only) {
         decision_cut(r->out, 0);
     }
 }
@@ -240,6 +317,12 @@ struct slice decide_restore_refusal(const struct metadata_image *image, struct u
     return SLICE_NULL;
 }
 
+/* In a backup these are the brokers' reports of their retention. */
+static bool is_of_one_broker(const struct metadata_config_record *config)
+{
+    return config->resource_type == METADATA_CONFIG_BROKER && config->resource_name.len > 0;
+}
+
 /* Where the record is counted; NULL: it is not restored, or is made anew. The new cluster's users
  * keep their passwords, so that the operator can still authenticate. */
 static int32_t *counter_of(struct restore *r, const struct metadata_record *record,
@@ -249,7 +332,9 @@ static int32_t *counter_of(struct restore *r, const struct metadata_record *reco
     const struct metadata_user_scram_credential *user = &record->user_scram_credential;
     switch ((int)record->type) {
     case METADATA_RECORD_CONFIG:
-        return names_brokers(record->config.name) ? NULL : &response->settings;
+        return names_brokers(record->config.name) || is_of_one_broker(&record->config)
+                   ? NULL
+                   : &response->settings;
     case METADATA_RECORD_USER_SCRAM_CREDENTIAL:
         return metadata_scram(r->in->image, user->name, METADATA_SCRAM_SHA_256) != NULL ||
                        metadata_scram(r->in->image, user->name, METADATA_SCRAM_SHA_512) != NULL
@@ -272,6 +357,22 @@ static int32_t *counter_of(struct restore *r, const struct metadata_record *reco
     }
 }
 
+static void pin_deleted_retention(struct restore *r, struct metadata_deleted_topic_record *topic)
+{
+    struct arena *arena = r->in->arena;
+    struct decide_retention pinned = decide_restored_retention(r->from, topic->topic_id, arena);
+    size_t count = topic->settings.count;
+    struct slice *texts = ARENA_ARRAY(arena, count + METADATA_RETENTION_SETTINGS, struct slice);
+    for (size_t i = 0; i < count; i++) {
+        texts[i] = topic->settings.items[i];
+    }
+    for (int32_t i = 0; i < pinned.count; i++) {
+        texts[count++] = decide_text(arena, "%.*s=%.*s", SLICE_ARG(pinned.settings[i].name),
+                                     SLICE_ARG(pinned.settings[i].value));
+    }
+    topic->settings = (struct metadata_texts){texts, count};
+}
+
 /* These kinds of records borrow from the image alone, and not from the snapshot. */
 static void add_unchanged(struct restore *r)
 {
@@ -280,12 +381,55 @@ static void add_unchanged(struct restore *r)
     int32_t pointers = 0;
     while (metadata_snapshot_next(snapshot, &record)) {
         int32_t *counter = counter_of(r, &record, &pointers);
+        if (record.type == METADATA_RECORD_DELETED_TOPIC) {
+            pin_deleted_retention(r, &record.deleted_topic);
+        } else if (record.type == METADATA_RECORD_REMOTE_POINTER) {
+            forget_damage(r, &record.remote_pointer);
+        }
         if (counter != NULL) {
             *decision_add(r->out, record.type) = record;
             (*counter)++;
         }
     }
     metadata_snapshot_end(snapshot);
+}
+
+static void describe_offsets(struct restore *r, const struct decide_backup *backup)
+{
+    struct arena *arena = r->in->arena;
+    r->response->groups = backup->offsets.groups;
+    r->response->share_groups = backup->offsets.share_groups;
+    if (backup->offsets.damaged_shards > 0) {
+        warn(r, decide_text(arena,
+                            "A backup of the committed offsets is damaged for %" PRId32
+                            " of the partitions of __consumer_offsets. Their groups get older "
+                            "offsets, or none.",
+                            backup->offsets.damaged_shards));
+    }
+    if (backup->offsets.missing_shards > 0) {
+        warn(r,
+             decide_text(arena,
+                         "Some partitions of __consumer_offsets (%" PRId32
+                         ") have no backup. If they had groups, those come back without offsets.",
+                         backup->offsets.missing_shards));
+    }
+    if (metadata_archive(backup->image)->hold == METADATA_HOLD_STRANGER) {
+        warn(r, slice_str("Two clusters have written to this archive, and the groups' offsets may "
+                          "be the other one's. Check them."));
+    }
+    if (backup->offsets.rewound > 0) {
+        warn(r,
+             decide_text(arena,
+                         "Some offsets (%" PRId32 ") have no backup from before the stated time. "
+                         "Their groups begin at the log start; see --newest-offsets.",
+                         backup->offsets.rewound));
+    }
+    if (backup->offsets.undated_shards > 0 || r->request->newest_offsets) {
+        warn(r,
+             slice_str("The groups' offsets may be from after the stated time. A group that writes "
+                       "its results to topics may then skip input: reset its offsets to an "
+                       "earlier time."));
+    }
 }
 
 static void describe_backup(struct restore *r, const struct decide_backup *backup)
@@ -296,17 +440,20 @@ static void describe_backup(struct restore *r, const struct decide_backup *backu
     r->response->cluster_id = metadata_image_cluster_id(backup->image);
     r->response->backup_time_ms = backup->time_ms;
     r->response->copied_up_to_ms = backup->copied_up_to_ms;
-    r->response->groups = backup->groups;
-    if (backup->is_fallback) {
+    r->response->backup = backup->found.name;
+    if (backup->skipped == 1) {
         warn(r, slice_str("The newest backup is damaged. This is the one before it."));
+    } else if (backup->skipped > 1) {
+        warn(r,
+             decide_text(arena,
+                         "The newest %" PRId32 " backups are damaged. This is the one before them.",
+                         backup->skipped));
     }
-    if (backup->damaged_shards > 0) {
-        warn(r, decide_text(arena,
-                            "The newest backup of the committed offsets is damaged for %" PRId32
-                            " of the partitions of __consumer_offsets. Their groups get older "
-                            "offsets, or none.",
-                            backup->damaged_shards));
+    if (backup->has_earlier_generation && r->request->backup.len == 0) {
+        warn(r, slice_str("This backup is of a restored cluster, and lacks what that restore left "
+                          "out. --list-backups also shows the generation before it."));
     }
+    describe_offsets(r, backup);
     if (backup->omitted_secrets > 0) {
         warn(r,
              decide_text(arena,
@@ -323,39 +470,83 @@ static void describe_backup(struct restore *r, const struct decide_backup *backu
     }
 }
 
-static bool has_retention(const struct metadata_image *image, struct slice topic)
+/* The topics that a warning is about. */
+struct some_topics {
+    int32_t count;
+    struct slice example;
+};
+
+static void count_if(struct some_topics *some, bool applies, struct slice name)
 {
-    return !slice_is_null(metadata_config_get(image, METADATA_CONFIG_TOPIC, topic,
-                                              slice_str("retention.ms"))) ||
-           !slice_is_null(metadata_config_get(image, METADATA_CONFIG_BROKER, slice_str(""),
-                                              slice_str("log.retention.ms")));
+    if (applies) {
+        *some = (struct some_topics){some->count + 1, name};
+    }
 }
 
-/* The old brokers' files are not in the backup. */
-static void warn_of_retention(struct restore *r)
+static void warn_of(struct restore *r, struct some_topics some, const char *what)
 {
-    const struct wire_restore_archive_response *response = r->response;
-    struct slice example = SLICE_NULL;
-    int32_t count = 0;
-    for (int32_t i = 0; i < response->topics_count; i++) {
-        if (response->topics[i].bytes > 0 && !has_retention(r->from, response->topics[i].name)) {
-            example = response->topics[i].name;
-            count++;
+    if (some.count > 0) {
+        warn(r, decide_text(r->in->arena, "Some topics (%" PRId32 ", such as %.*s) %s", some.count,
+                            SLICE_ARG(some.example), what));
+    }
+}
+
+static void pin_retention(struct restore *r)
+{
+    struct some_topics unknown = {0};
+    struct some_topics expired = {0};
+    for (int32_t i = 0; i < r->response->topics_count; i++) {
+        const struct wire_restore_archive_response_topics *topic = &r->response->topics[i];
+        if (topic->coverage == COVERAGE_NONE) {
+            continue;
         }
+        struct decide_retention pinned =
+            decide_restored_retention(r->from, topic->topic_id, r->in->arena);
+        for (int32_t k = 0; k < pinned.count; k++) {
+            add_setting(r, topic->name, pinned.settings[k]);
+        }
+        maybe_keep_records(r, topic->name);
+        count_if(&unknown, pinned.is_unknown, topic->name);
+        count_if(&expired,
+                 topic->bytes > 0 && !r->request->keep_records && pinned.retention_ms >= 0 &&
+                     pinned.retention_ms < r->backup->age_ms,
+                 topic->name);
     }
-    if (count > 0) {
-        warn(r, decide_text(r->in->arena,
-                            "Some tiered topics have no retention.ms (%" PRId32 ", such as %.*s). "
-                            "These brokers' log.retention.* (seven days by default) applies to "
-                            "them at once, and deletes older records from the archive for good.",
-                            count, SLICE_ARG(example)));
+    warn_of(
+        r, unknown,
+        "took retention from the old brokers' files, which this backup does not tell. They get no "
+        "limit instead: check their retention.ms, retention.bytes and cleanup.policy.");
+    warn_of(r, expired,
+            "have a retention.ms below the age of the backup, so their records expire at once. "
+            "--keep-records prevents that.");
+}
+
+static void warn_of_uncovered(struct restore *r)
+{
+    struct some_topics uncovered = {0};
+    for (int32_t i = 0; decide_has_transactions(r->from) && i < r->response->topics_count; i++) {
+        const struct wire_restore_archive_response_topics *topic = &r->response->topics[i];
+        count_if(&uncovered,
+                 topic->coverage != COVERAGE_ALL && !metadata_topic_is_internal(topic->name),
+                 topic->name);
     }
+    warn_of(r, uncovered,
+            "were not being copied. Any transaction that wrote to them lacks that part.");
 }
 
 static enum err add_cluster(struct restore *r, const struct decide_backup *backup)
 {
+    r->why = decide_restore_refusal(r->in->image, r->request->archive_id, r->in->arena);
+    if (!slice_is_null(r->why)) {
+        return ERR_INVALID_REQUEST;
+    }
+    if (metadata_archive(r->from)->hold == METADATA_HOLD_STRANGER && r->request->backup.len == 0) {
+        r->why = slice_str("Two clusters, or two histories of one, have written backups to this "
+                           "archive. Choose one with --list-backups and --backup.");
+        return ERR_INVALID_REQUEST;
+    }
     decision_add(r->out, METADATA_RECORD_ARCHIVE)->archive =
-        (struct metadata_archive){backup->archive_id, backup->generation, .backup_offset = -1};
+        (struct metadata_archive){r->request->archive_id, backup->generation, .backup_offset = -1};
     decision_add(r->out, METADATA_RECORD_PRODUCER_IDS)->producer_ids =
         (struct metadata_producer_ids){-1, -1,
                                        metadata_next_producer_id(r->from) + PRODUCER_ID_JUMP};
@@ -366,62 +557,65 @@ static enum err add_cluster(struct restore *r, const struct decide_backup *backu
     }
     add_unchanged(r);
     describe_backup(r, backup);
-    warn_of_retention(r);
-    return ERR_NONE;
-}
-
-void decide_restore(const struct decide_input *in, const struct decide_backup *backup,
-                    bool validate_only, struct decision *out)
-{
-    struct restore r = begin(in, backup->image, out);
-    if (decide_is_restored(in->image, backup->archive_id)) {
-        r.response->already_restored = true;
-        decision_cut(out, 0);
-        return;
-    }
-    r.why = decide_restore_refusal(in->image, backup->archive_id, in->arena);
-    finish(&r, slice_is_null(r.why) ? add_cluster(&r, backup) : ERR_INVALID_REQUEST, validate_only);
+    pin_retention(r);
+    warn_of_uncovered(r);
+    return add_findings(r);
 }
 
 /* ---- one deleted topic ---- */
 
-static enum err find_deleted(struct restore *r, struct slice wanted,
-                             const struct metadata_deleted_topic **out)
+const struct metadata_deleted_topic *decide_find_deleted(const struct metadata_image *image,
+                                                         struct slice wanted, struct arena *arena,
+                                                         struct slice *why)
 {
+    const struct metadata_deleted_topic *found = NULL;
     struct buf ids = {0};
     size_t count = 0;
-    struct metadata_iter it = metadata_deleted_topics(r->from);
+    struct metadata_iter it = metadata_deleted_topics(image);
     for (const struct metadata_deleted_topic *t; (t = metadata_deleted_topic_next(&it)) != NULL;) {
         struct uuid_text id = uuid_text(t->record.topic_id);
         if (slice_cmp(wanted, t->record.name) == 0 || slice_cmp(wanted, slice_str(id.text)) == 0) {
-            *out = t;
+            found = t;
             buf_printf(&ids, "%s%s (deleted %" PRId64 " s ago)", count++ > 0 ? ", " : "", id.text,
-                       (metadata_image_timestamp_ms(r->from) - t->record.deleted_ms) / 1000);
+                       (metadata_image_timestamp_ms(image) - t->record.deleted_ms) / 1000);
         }
     }
     if (count == 0) {
-        r->why = decide_text(r->in->arena,
-                             "The archive has no deleted topic %.*s: it was not tiered, or "
-                             "craft.remote.deleted.topic.grace.ms has passed.",
-                             SLICE_ARG(wanted));
+        *why = decide_text(arena,
+                           "The archive has no deleted topic %.*s: it was not tiered, or "
+                           "craft.remote.deleted.topic.grace.ms has passed.",
+                           SLICE_ARG(wanted));
     } else if (count > 1) {
-        r->why = decide_text(r->in->arena,
-                             "Several deleted topics had that name; give the id of one: %.*s.",
-                             SLICE_ARG(buf_slice(&ids)));
+        *why = decide_text(arena, "Several deleted topics had that name; give the id of one: %.*s.",
+                           SLICE_ARG(buf_slice(&ids)));
     }
     buf_fini(&ids);
-    return count == 1 ? ERR_NONE : ERR_INVALID_REQUEST;
+    return count == 1 ? found : NULL;
 }
 
-/* Not under another name: a broker that missed the deletion would see a topic id change its name.
- */
+/* A broker of aac41f76 that has missed the deletion would keep the logs under the old name. */
+static enum err check_new_name(struct restore *r, struct slice name)
+{
+    TRY(metadata_topic_name_check(name, r->in->arena, &r->why));
+    if (metadata_topic_is_internal(name) || slice_eq_str(name, "__cluster_metadata")) {
+        r->why = slice_str("That is the name of an internal topic.");
+        return ERR_INVALID_REQUEST;
+    }
+    if (!metadata_has_holds(r->from)) {
+        r->why = slice_str("Another name needs " METADATA_REMOTE_FEATURE
+                           " 2; see craft feature upgrade.");
+        return ERR_INVALID_REQUEST;
+    }
+    return ERR_NONE;
+}
+
 static enum err check_name(struct restore *r, struct slice name)
 {
     const struct metadata_topic *other = metadata_topic_by_name(r->from, name);
     other = other != NULL ? other : decide_name_collision(r->from, name);
     if (other != NULL) {
         r->why = decide_text(r->in->arena,
-                             "The name is taken by topic %.*s, which has to be deleted first.",
+                             "The name is taken by topic %.*s. Choose another one with --as.",
                              SLICE_ARG(other->name));
         return ERR_INVALID_REQUEST;
     }
@@ -435,11 +629,22 @@ static enum err add_deleted(struct restore *r, struct slice wanted)
         r->why = slice_str("A restored cluster has taken this cluster's archive over.");
         return ERR_INVALID_REQUEST;
     }
-    const struct metadata_deleted_topic *deleted = NULL;
-    TRY(find_deleted(r, wanted, &deleted));
+    const struct metadata_deleted_topic *deleted =
+        decide_find_deleted(r->from, wanted, r->in->arena, &r->why);
+    if (deleted == NULL) {
+        return ERR_INVALID_REQUEST;
+    }
+    if (deleted != metadata_deleted_topic(r->backup->image, r->backup->topic_id)) {
+        r->why = slice_str("The topic has changed while it was verified. Try again.");
+        return ERR_INVALID_REQUEST;
+    }
     const struct metadata_deleted_topic_record *was = &deleted->record;
-    TRY(check_name(r, was->name));
-    struct old_topic old = {was->name,
+    struct slice name = r->request->new_name.len > 0 ? r->request->new_name : was->name;
+    if (slice_cmp(name, was->name) != 0) {
+        TRY(check_new_name(r, name));
+    }
+    TRY(check_name(r, name));
+    struct old_topic old = {name,
                             was->topic_id,
                             was->partition_count,
                             was->replication_factor,
@@ -453,17 +658,33 @@ static enum err add_deleted(struct restore *r, struct slice wanted)
     for (size_t i = 0; i < was->settings.count; i++) {
         struct metadata_config_entry setting = metadata_deleted_setting(deleted, i);
         if (!names_brokers(setting.name)) {
-            decision_add(r->out, METADATA_RECORD_CONFIG)->config = (struct metadata_config_record){
-                METADATA_CONFIG_TOPIC, was->name, setting.name, setting.value};
+            add_setting(r, name, setting);
             r->response->settings++;
         }
     }
-    return ERR_NONE;
+    maybe_keep_records(r, name);
+    return add_findings(r);
 }
 
-void decide_restore_topic(const struct decide_input *in, struct slice topic, bool validate_only,
-                          struct decision *out)
+/* ---- the request ---- */
+
+void decide_restore(const struct decide_input *in,
+                    const struct wire_restore_archive_request *request,
+                    const struct decide_backup *backup, struct decision *out)
 {
-    struct restore r = begin(in, in->image, out);
-    finish(&r, add_deleted(&r, topic), validate_only);
+    bool is_of_topic = !slice_is_null(request->topic);
+    struct restore r = {.in = in,
+                        .request = request,
+                        .backup = backup,
+                        .from = is_of_topic ? in->image : backup->image,
+                        .out = out,
+                        .response = wire_new(&wire_msg_restore_archive_response, in->arena)};
+    out->response = r.response;
+    if (!is_of_topic && decide_is_restored(in->image, request->archive_id)) {
+        r.response->already_restored = true;
+        return;
+    }
+    decision_add(out, METADATA_RECORD_BEGIN_TRANSACTION)->begin_transaction.name =
+        slice_str("Restore");
+    finish(&r, is_of_topic ? add_deleted(&r, request->topic) : add_cluster(&r, backup));
 }

@@ -31,6 +31,14 @@ static bool is_about_nodes(const struct metadata_record *r)
            r->type == METADATA_RECORD_REGISTER_CONTROLLER;
 }
 
+void remote_backup_add(struct buf *records, const struct metadata_record *record)
+{
+    size_t at = records->len;
+    buf_put_u32(records, 0);
+    metadata_record_encode(record, records);
+    buf_patch_i32(records, at, (int32_t)(records->len - at - sizeof(uint32_t)));
+}
+
 void remote_backup_collect(const struct metadata_image *image, struct remote_backup_header *header,
                            struct buf *records)
 {
@@ -55,10 +63,7 @@ void remote_backup_collect(const struct metadata_image *image, struct remote_bac
             record.archive.own = (struct metadata_backups){0};
             record.archive.aging = (struct metadata_aging){0};
         }
-        size_t at = records->len;
-        buf_put_u32(records, 0);
-        metadata_record_encode(&record, records);
-        buf_patch_i32(records, at, (int32_t)(records->len - at - sizeof(uint32_t)));
+        remote_backup_add(records, &record);
     }
     metadata_snapshot_end(snapshot);
 }

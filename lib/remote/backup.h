@@ -31,6 +31,9 @@ struct remote_backup_header {
 void remote_backup_collect(const struct metadata_image *image, struct remote_backup_header *header,
                            struct buf *records);
 
+/* Appends one more. */
+void remote_backup_add(struct buf *records, const struct metadata_record *record);
+
 /* Appends the object to `out`. The passphrase is used if header->encrypted. */
 void remote_backup_encode(const struct remote_backup_header *header, struct slice records,
                           struct passphrase *passphrase, struct buf *out);

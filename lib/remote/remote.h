@@ -10,6 +10,7 @@
  *   merge.h         from small segments to a larger one
  *   archive_keys.h  the keys of claims and metadata backups
  *   backup.h        a metadata backup
+ *   doubt.h         the transactions that a restore may bring back in part
  *   offsets.h       a backup of committed offsets
  *
  * Objects never change, and all their bytes are covered by a CRC-32C. Integers are big-endian.
@@ -21,6 +22,7 @@
 #include "remote/backup.h"
 #include "remote/compact.h"
 #include "remote/cover.h"
+#include "remote/doubt.h"
 #include "remote/edit.h"
 #include "remote/garbage.h"
 #include "remote/keys.h"

@@ -137,9 +137,15 @@ static void visit_topic(struct diff *d, const struct metadata_topic *before,
               on_chunk, d);
 }
 
+/* A deleted topic that was restored under another name has kept its id. It counts as two topics. */
+static bool is_same_topic(const struct metadata_topic *before, const struct metadata_topic *after)
+{
+    return before != NULL && after != NULL && slice_cmp(before->name, after->name) == 0;
+}
+
 static void on_topic_gone(void *arg, void *before, void *after)
 {
-    if (after == NULL) {
+    if (before != NULL && !is_same_topic(before, after)) {
         visit_topic(arg, before, NULL);
     }
 }
@@ -147,7 +153,7 @@ static void on_topic_gone(void *arg, void *before, void *after)
 static void on_topic_there(void *arg, void *before, void *after)
 {
     if (after != NULL) {
-        visit_topic(arg, before, after);
+        visit_topic(arg, is_same_topic(before, after) ? before : NULL, after);
     }
 }
 

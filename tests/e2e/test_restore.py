@@ -10,11 +10,14 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime
+from pathlib import Path
 from typing import Any
 
+import zstandard
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
+import released
 import tiers
 import txn
 from cli_lib import FAILED, USAGE, at, json_at
@@ -23,12 +26,15 @@ from lib import (DIR, Cluster, Error, External, Node, case, create_topic, free_p
                  metric, produce_all, read_all, scope, settings_of, views, wait_for)
 from load import Writer
 from mock_s3 import MockS3
+from released import bucket
 from wire import Connection
 
 OFFSETS = "__consumer_offsets"
 SMALL = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "1",
+         "share.coordinator.state.topic.num.partitions": "1",
          "group.initial.rebalance.delay.ms": "0"}
 SINGLE_COPIES = {"offsets.topic.replication.factor": "1", "transaction.state.log.min.isr": "1",
+                 "share.coordinator.state.topic.replication.factor": "1",
                  "transaction.state.log.replication.factor": "1"}
 
 
@@ -119,23 +125,34 @@ def wait_for_backup(cluster: Cluster) -> None:
     wait_for(lambda: state(cluster)["CopiedUpToMs"] > now_ms, 60, "a backup has all records")
 
 
-def offsets_keys(store: str | MockS3) -> list[str]:
+def stored_offsets(store: str | MockS3) -> dict[str, bytes]:
     if isinstance(store, str):
-        return tiers.keys(store, ".offsets")
+        return {key: Path(store, key).read_bytes() for key in tiers.keys(store, ".offsets")}
     with store.lock:
-        return [key for key in store.objects if key.endswith(".offsets")]
+        return {key: body for key, body in store.objects.items() if key.endswith(".offsets")}
 
 
-def wait_for_offsets(cluster: Cluster, store: str | MockS3, generation: int) -> None:
-    """Until the offsets that groups have committed so far are in the store."""
-    def uploaded(partition: int, end: int) -> bool:
-        names = [key.split("/")[-2:] for key in offsets_keys(store)]
-        return any(int(index) == partition and name.startswith(f"{generation}-") and
-                   int(name[-24:-8], 16) >= end for index, name in names)
-    for partition in range(3):
-        end = wait_for(lambda: tiers.offset(cluster, OFFSETS, partition, "latest") + 1, 60,
-                       "the end of the coordinator's log") - 1
-        wait_for(lambda: end == 0 or uploaded(partition, end), 60, "a backup of the offsets")
+def offset_taken_ms(store: str | MockS3, group: str, least: int) -> int:
+    """Waits for a backup in which all offsets of the group have got so far; returns its time."""
+    def find() -> int | None:
+        for key, body in stored_offsets(store).items():
+            entries = zstandard.ZstdDecompressor().decompressobj().decompress(body[8:-8])
+            found = entries.split(len(group).to_bytes(2, "big") + group.encode())[1:]
+            if found and all(int.from_bytes(entry[20:28], "big") >= least for entry in found):
+                return int(key[-24:-8], 16) % 2**62
+        return None
+    return int(wait_for(find, 60, f"a backup of the offsets of {group}"))
+
+
+def backups(cluster: Cluster, archive: str) -> Any:
+    return json_at(cluster, "restore", archive, "--list-backups")
+
+
+def wait_for_offsets(cluster: Cluster, store: str | MockS3, group: str, least: int) -> None:
+    """Until a restore would have them."""
+    taken_ms, archive = offset_taken_ms(store, group, least), archive_of(cluster)
+    wait_for(lambda: round(seconds(backups(cluster, archive)[0]["recordsUpTo"]) * 1000) >= taken_ms,
+             60, "a backup of the metadata states a later time")
 
 
 def wait_for_rounds(cluster: Cluster, count: int) -> None:
@@ -233,7 +250,8 @@ def all_disks_are_destroyed_under_load() -> None:
                                  env={**os.environ, "CRAFT_BOOTSTRAP": old.bootstrap})
     try:
         wait_for(lambda: min(committed(old, "ledger", topic, 2)) > 10, 90, "the group commits")
-        wait_for_offsets(old, old.store, 1)
+        for group, least in (("ahead", 10**9), ("plain-reader", 5), ("ledger", 11)):
+            wait_for_offsets(old, old.store, group, least)
         wait_for_backup(old)
         assert payer.poll() is None, f"see {payments}.log"
         destroyed = time.time()
@@ -284,18 +302,113 @@ def all_disks_are_destroyed_under_load() -> None:
 def offsets_are_pruned_and_restored_when_pages_of_listings_are_short() -> None:
     s3 = MockS3()
     s3.page_size = 1  # S3 may end a page early, as it does among many delete markers
-    with nodes("paged-old", s3.settings(), [1]) as old:
+    with nodes("paged-old", s3.settings(), [1], offsets_topic_num_partitions="1") as old:
         archive = archive_of(old)
         topic = tiers.new_topic(old, "paged", replicas=1)
         fill(old, topic, range(5))
-        for offset in (1, 2, 3):
+        for offset in range(4):
             commit(old, "reader", topic, offset)
-            wait_for_offsets(old, s3, 1)
-        wait_for(lambda: len(offsets_keys(s3)) == 2, 60, "the oldest offsets are deleted")
+            wait_for_offsets(old, s3, "reader", offset)
+        # The older metadata backup may need the one before the newest, and has a spare.
+        wait_for(lambda: len(stored_offsets(s3)) in (2, 3), 60, "the oldest offsets are deleted")
+        for key in stored_offsets(s3):
+            with s3.lock:
+                del s3.objects[key]
+        wait_for_offsets(old, s3, "reader", 3)  # although they have not changed
         wait_for_backup(old)
     with nodes("paged-new", s3.settings(), [1]) as new:
         restore(new, archive)
         assert committed(new, "reader", topic, 1) == [3]
+
+
+def share_call(cluster: Cluster, api: str, **fields: Any) -> Any:
+    """The only partition of the response, once it has no error."""
+    def attempt() -> Any:
+        with Connection("127.0.0.1", cluster.open_ports()[0]) as connection:
+            response = connection.call(api, 0, **fields)
+        topics = response["Groups"][0]["Topics"] if "Groups" in response else response["Responses"]
+        return topics and topics[0]["Partitions"][0]["ErrorCode"] == 0 and topics[0]["Partitions"]
+    return wait_for(attempt, 60, api)[0]
+
+
+@case
+def an_earlier_backup_comes_back_from_a_damaged_copy() -> None:
+    store = tiers.new_store()
+    with nodes("before", store, [1], log_retention_hours="1000",
+               craft_remote_delete_delay_ms="3600000") as old:
+        archive = archive_of(old)
+        topic, ledger = (tiers.new_topic(old, name, 1, 1) for name in ("jobs", "ledger"))
+        folders = [Path(store, archive, "topics", topic_id(old, name)) for name in (topic, ledger)]
+        produce_all(old, topic, ({"value": str(n), "timestamp": int(time.time() - 2e6) * 1000}
+                                 for n in range(10)))
+        commit(old, "reader", topic, 3)
+        share_call(old, "AlterShareGroupOffsets", GroupId="workers",
+                   Topics=[{"TopicName": topic, "Partitions": [{"StartOffset": 4}]}])
+        wait_for_offsets(old, store, "reader", 3)
+        wait_for_offsets(old, store, "workers", 4)
+
+        # The open transaction stops the copy within the committed one, and so the stated time.
+        payer, other = txn.producer_of(old, "payer"), txn.producer_of(old, "other")
+        payer.begin_transaction()
+        other.begin_transaction()
+        for producer, value in ((payer, "debit"), (other, "open"), (payer, "credit")):
+            producer.produce(ledger, value)
+            producer.flush(60)
+        payer.commit_transaction(60)
+        for group in ("reader", "late"):
+            commit(old, group, topic, 9)
+            offset_taken_ms(store, group, 9)
+        tiers.wait_until_tiered(old, ledger, 0, 1)
+        create_topic(old, "last", 1, 1)
+        count = len(old.metadata().topics)
+        chosen = wait_for(lambda: [row["backup"] for row in backups(old, archive)
+                                   if row["topics"] == count], 60, "a backup has all topics")[0]
+        at(old, "topic", "delete", topic)
+        wait_for(lambda: backups(old, archive)[0]["topics"] < count, 60, "a later backup")
+        other.abort_transaction(60)
+        del payer, other, producer
+
+    for manifest in folders[0].glob("*/*.manifest"):
+        manifest.unlink()
+    folders[1].rename(Path(old.dir, "away"))
+    with nodes("after", store, [1]) as new:
+        words = [archive, "--backup", chosen]
+        assert "no such backup" in at(new, "restore", archive, "--backup", "x", status=FAILED)[1]
+        for mode in ("--dry-run", "--yes"):
+            assert f"{ledger}-0 from offset 0" in at(new, "restore", *words, mode, status=FAILED)[1]
+        assert len(tiers.keys(os.path.join(store, archive), ".claim")) == 1
+        plan = json_at(new, "restore", *words, "--dry-run", "--accept-loss", "--newest-offsets")
+        first = {"topic": ledger, "partition": 0, "startOffset": 0, "endOffset": 1}
+        assert plan["losses"] == [first] and "log start" not in str(plan["warnings"]), plan
+        Path(old.dir, "away").rename(folders[1])
+
+        assert "PRODUCER ID" in at(new, "restore", *words, "--dry-run")[0]
+        plan = restore(new, *words)
+        [torn] = [row for row in plan["transactions"] if row["cut"]]
+        assert first.items() <= torn.items() and plan["shareGroups"] == 1, plan
+        assert txn.read_to_end(new, ledger) == ["debit"]
+        assert committed(new, "reader", topic, 1) == [3] and committed(new, "late", topic, 1) == [0]
+        assert share_call(new, "DescribeShareGroupOffsets",
+                          Groups=[{"GroupId": "workers", "Topics": None}])["StartOffset"] == 4
+        assert "3600000000" in at(new, "topic", "configs", topic)[0]
+        fill(new, topic, range(10, 20))
+        tiers.wait_until_tiered(new, topic, 0, 20)
+        assert values(new, topic) == list(range(20))
+
+
+@case
+def a_bucket_of_release_aac41f76_is_restored_whole() -> None:
+    store = os.path.join(tiers.new_store(), "bucket")
+    released.unpack("aac41f76-bucket", "bucket", store)
+    archive = tiers.keys(store)[0].split("/")[0]
+    with nodes("released", store, [1], craft_remote_deleted_topic_grace_ms=str(2**42)) as new:
+        warnings = restore(new, archive)["warnings"]
+        expected = ["(2) have no backup", "skip input", "no limit"]
+        assert all(words in text for words, text in zip(expected, warnings, strict=True)), warnings
+        restore(new, "--topic", "deleted")
+        wait_for_backup(new)  # the leaders have applied their retention
+        seen = json.loads(Path(released.HERE, "aac41f76-bucket.json").read_text())
+        assert bucket.observe(new) == seen
 
 
 # ---- generations ----
@@ -318,14 +431,14 @@ def an_old_cluster_that_still_runs_harms_nothing() -> None:
         assert "no backup of an archive" in at(second, "restore", "A" * 21 + "Q", "--yes",
                                                status=FAILED)[1]
         at(second, "restore", "nonsense", status=USAGE)
-        wait_for_offsets(first, store, 1)
+        wait_for_offsets(first, store, "reader", 7)
 
         # The old cluster replaces and deletes objects of this topic all the time.
         rolling = tiers.new_topic(first, "rolling", 1, 1)
         writer = Writer(first, rolling, 1)
         writer.start()
         wait_for(lambda: tiers.offset(first, rolling, 0, "earliest") > 0, 60, "retention works")
-        plan = restore(second, archive)
+        plan = restore(second, archive, "--keep-records")
         at(first, "topic", "delete", doomed)
         first.servers[0].wait_for_line("has taken this cluster's archive over")
         assert state(first)["Superseded"] and first.metric("craft_archive_superseded") == 1
@@ -341,7 +454,7 @@ def an_old_cluster_that_still_runs_harms_nothing() -> None:
         fill(second, kept, range(100, 200))
         wait_for_backup(second)
         with nodes("third", store, [3]) as third:
-            wait_for_offsets(second, store, 2)
+            wait_for_offsets(second, store, "reader", 150)
             restore(third, archive)  # while the second one runs
             wait_for(lambda: state(second)["Superseded"], 60, "the second one is superseded")
             assert state(third)["Generation"] == 3 and not state(third)["Superseded"]
@@ -441,6 +554,30 @@ def a_deleted_topic_comes_back_within_its_grace_time() -> None:
         at(cluster, "partition", "reassign", "apply", plan)
         wait_for(lambda: cluster.metadata(topic).partitions[0].leader == 2, 60, "the second leads")
         assert values(cluster, topic) == expected
+
+        # Only the deletion has these records copied, and then the name is taken again.
+        busy = "busy"
+        at(cluster, "topic", "create", busy, "--assignment", "1:2", "--config",
+           "remote.storage.enable=true", "--config", "remote.copy.lag.ms=3600000")
+        fill(cluster, busy, range(300))
+        at(cluster, "topic", "delete", busy)
+        create_topic(cluster, busy, 1, 1)
+        fill(cluster, busy, range(300, 305))
+        restore(cluster, "--topic", busy, "--as", "saved")
+        assert values(cluster, "saved") + values(cluster, busy) == list(range(305))
+
+        # The second broker runs on, and sees only that the topic id has changed its name.
+        away.pause()
+        with Connection("127.0.0.1", cluster.ports[0]) as connection:
+            # This change ends the fetch of metadata that it has under way.
+            connection.call("DeleteTopics", 5, TopicNames=[busy])
+            connection.call("DeleteTopics", 5, TopicNames=["saved"], TimeoutMs=1)
+            response = connection.call("RestoreArchive", 0, Topic="saved", NewName="renamed")
+        away.resume()
+        assert response["Topics"][0]["Name"] == "renamed", response
+        wait_for(lambda: list(Path(cluster.dir).glob("node-2/renamed-0")), 60, "its new log")
+        fill(cluster, "renamed", range(300, 310))
+        assert values(cluster, "renamed") == list(range(310))
 
 
 def plant(store: str, key: str) -> str:

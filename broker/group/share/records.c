@@ -133,3 +133,25 @@ void share_group_record_all(const struct group *g, struct group_pending_append *
     share_group_record_target_epoch(sg, p);
     share_group_record_states(sg, p);
 }
+
+void group_records_share_group(struct slice group_id,
+                               const struct wire_share_group_state_partition_metadata_value *states,
+                               struct arena *arena, struct shard_record out[GROUP_SHARE_RECORDS])
+{
+    struct wire_share_group_metadata_value group = {.epoch = GROUP_SHARE_FIRST_EPOCH};
+    struct wire_share_group_target_assignment_metadata_value target = {.assignment_epoch =
+                                                                           group.epoch};
+    const struct {
+        int16_t key;
+        const struct wire_message *form;
+        const void *value;
+    } rows[GROUP_SHARE_RECORDS] = {
+        {SHARE_KEY_GROUP, &wire_msg_share_group_metadata_value, &group},
+        {SHARE_KEY_TARGET_EPOCH, &wire_msg_share_group_target_assignment_metadata_value, &target},
+        {SHARE_KEY_STATES, &wire_msg_share_group_state_partition_metadata_value, states},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        out[i].key = group_records_typed_key(rows[i].key, group_id, SLICE_NULL, arena);
+        out[i].value = group_records_encode(rows[i].form, 0, rows[i].value, arena);
+    }
+}

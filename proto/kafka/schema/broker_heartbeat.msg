@@ -48,6 +48,11 @@ request 0-2 flexible 0+
         State int8                          # link_state.h
     # craft's own: why a broker that has been serving wants to be fenced.
     FenceReason string 0+ tag 170 ignorable
+    # craft's own, in the heartbeat after WantedTails: up to where it now copies them.
+    Tails []struct 0+ tag 210 ignorable
+        TopicId uuid
+        PartitionIndex int32
+        EndOffset int64
 
 response 0-2 flexible 0+
     ThrottleTimeMs int32
@@ -66,3 +71,7 @@ response 0-2 flexible 0+
     ClusterTimeMs int64 0+ tag 130 default -1 ignorable
     # craft's own: no other broker has reported that it reaches this one.
     IsUnreached bool 0+ tag 140 ignorable
+    # craft's own: tiered partitions that it leads, and is to copy at once because they will be deleted.
+    WantedTails []struct 0+ tag 210 ignorable
+        TopicId uuid
+        PartitionIndex int32

@@ -26,6 +26,12 @@ request 0 flexible 0+
         DamageTo int64 tag 201
         DamageCorrupt bool tag 202
         Repairs int32 tag 203
+    # What applies on this broker to a topic without settings of its own (metadata/retention.h).
+    Retention []struct 0+ tag 210 ignorable
+        Name string
+        Value string
+    # The time of its newest backup of committed offsets.
+    OffsetsTakenMs int64 0+ tag 211 default -1 ignorable
 
 response 0 flexible 0+
     ErrorCode int16

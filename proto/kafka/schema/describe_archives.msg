@@ -4,6 +4,7 @@ api 10005 DescribeArchives
 
 request 0 flexible 0+
     ListStore bool                           # fill Archives, which asks the store
+    BackupsOf uuid 0+ tag 210 ignorable      # with ListStore: fill Backups instead, for this archive
 
 response 0 flexible 0+
     ThrottleTimeMs int32
@@ -35,3 +36,9 @@ response 0 flexible 0+
         PartitionIndex int32
         FirstOffset int64
         LastOffset int64
+    Backups []struct 0+ nullable tag 210 default null ignorable  # newest first; null from aac41f76
+        Name string
+        Generation int32
+        BackupTimeMs int64 default -1        # -1: it cannot be read
+        CopiedUpToMs int64 default -1
+        Topics int32

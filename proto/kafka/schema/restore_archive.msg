@@ -7,6 +7,12 @@ request 0 flexible 0+
     Topic string nullable default null       # in place of ArchiveId: a deleted topic's name or id
     ValidateOnly bool                        # only tell what would come back
     TimeoutMs int32                          # how long the response waits for the new leaders
+    # Release aac41f76 ignores these; Backups of DescribeArchives tells whether a controller knows them.
+    Backup string 0+ tag 210 ignorable       # a name from that list; empty: the newest
+    NewName string 0+ tag 211 ignorable      # of the deleted topic; empty: the one that it had
+    AcceptLoss bool 0+ tag 212 ignorable     # restore although some records cannot be read
+    NewestOffsets bool 0+ tag 213 ignorable  # also those that groups committed after CopiedUpToMs
+    KeepRecords bool 0+ tag 214 ignorable    # tiered topics get no limit of age or size
 
 response 0 flexible 0+
     ThrottleTimeMs int32
@@ -34,3 +40,17 @@ response 0 flexible 0+
         Partitions []struct
             StartOffset int64
             EndOffset int64
+    Backup string 0+ tag 210 ignorable
+    ShareGroups int32 0+ tag 211 ignorable
+    Losses []struct 0+ tag 212 ignorable     # offsets that the metadata promise and the store lacks
+        Topic string
+        PartitionIndex int32
+        StartOffset int64
+        EndOffset int64
+    Transactions []struct 0+ tag 213 ignorable   # the producer's in this range may be incomplete
+        Topic string
+        PartitionIndex int32
+        ProducerId int64                     # -1: any
+        StartOffset int64
+        EndOffset int64
+        IsCut bool                           # the last one may also lack records of this partition

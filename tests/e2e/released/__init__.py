@@ -4,7 +4,8 @@
                         three controllers and three brokers, after a clean stop, and after
                         kill -9 of all six
     COMMIT.json         what their clients saw (contents.py) before the stop and before the kill
-    make.py             makes both files anew with the programs of a commit
+    COMMIT-bucket.*     the same for the object store of a cluster with tiered topics (bucket.py)
+    make.py             makes the files anew with the programs of a commit
     builds.py           builds those
 
 Voters are stored with their addresses, so a stored cluster has to run on the ports that it was made

@@ -2,6 +2,7 @@
 """Makes the stored clusters anew, with the programs of a commit that it builds for that.
 
     tests/e2e/released/make.py [COMMIT]       (the last release)
+    tests/e2e/released/make.py COMMIT bucket
 """
 import glob
 import json
@@ -9,6 +10,7 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 from typing import Any
 
 from builds import RELEASES, bin_of, build
@@ -39,6 +41,34 @@ def keep(cluster: Any, name: str) -> None:
         file.writelines(lines)
 
 
+def store(name: str, folders: list[str], seen: dict[str, Any]) -> None:
+    from released import pack
+    pack(name, PLACE, folders)
+    with open(f"{HERE}/{name}.json", "w", encoding="utf-8") as file:
+        json.dump(seen, file, indent=1)
+        file.write("\n")
+    shutil.rmtree(PLACE)
+
+
+def make_bucket(commit: str) -> None:
+    import tiers
+    from lib import wait_for
+    from released import bucket, contents
+    from wire import Connection
+    cluster = tiers.TieredCluster(store=tiers.new_store("bucket"), overrides=bucket.OVERRIDES,
+                                  controllers=1, brokers=1)
+    cluster.start()
+    bucket.fill(cluster)
+    seen = bucket.observe(cluster)
+    contents.craft(cluster, "topic", "delete", "deleted")
+    now_ms = time.time() * 1000
+    with Connection("127.0.0.1", cluster.open_ports()[0]) as connection:
+        wait_for(lambda: connection.call("DescribeArchives", 0)["CopiedUpToMs"] > now_ms, 60,
+                 "a backup has everything")
+    cluster.kill()
+    store(f"{commit}-bucket", ["bucket"], seen)
+
+
 def main() -> None:
     commit = sys.argv[1] if len(sys.argv) > 1 else RELEASES[-1]
     if not build(commit):
@@ -47,8 +77,11 @@ def main() -> None:
     os.environ["CRAFT_TEST_DIR"] = PLACE
     sys.path.insert(0, os.path.dirname(HERE))
     from lib import Cluster, enter_own_network  # it looks at the environment
-    from released import PORT_BASE, contents, pack
+    from released import PORT_BASE, contents
     enter_own_network()
+    if sys.argv[2:] == ["bucket"]:
+        make_bucket(commit)
+        return
     cluster = Cluster("cluster", overrides=[*contents.settings(commit), *OVERRIDES],
                       port_base=PORT_BASE)
     if commit == "aac41f76":
@@ -63,11 +96,7 @@ def main() -> None:
     seen["killed"] = contents.observe(cluster)
     cluster.kill()
     keep(cluster, "killed")
-    pack(commit, PLACE, list(seen))
-    with open(f"{HERE}/{commit}.json", "w", encoding="utf-8") as file:
-        json.dump({"commit": commit, **seen}, file, indent=1)
-        file.write("\n")
-    shutil.rmtree(PLACE)
+    store(commit, list(seen), {"commit": commit, **seen})
 
 
 if __name__ == "__main__":

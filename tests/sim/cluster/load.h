@@ -39,6 +39,7 @@
  *              to the first mode, with that local.retention.ms, segment.ms and
  *              remote.copy.lag.ms, and then among the modes
  *     audit    topic=NAME [every=TIMES]    reads what is copied, also after unclean elections
+ *     restore  topic=NAME [back=N] [lose=SUFFIX] [percent=N] [fresh=MS]   see restore.h
  *     reassign [topic=NAME] [to=ID,…] [every=TIMES]   replicas move; to: those of one partition,
  *              once. In the end no move may be under way
  *     elect    topic=NAME [partition=N] [broker=ID] [every=TIMES] [times=N] [by=ID]
@@ -150,6 +151,7 @@ extern const struct sim_load_kind sim_load_logdirs;
 extern const struct sim_load_kind sim_load_queue;
 extern const struct sim_load_kind sim_load_quorum;
 extern const struct sim_load_kind sim_load_reassign;
+extern const struct sim_load_kind sim_load_restore;
 extern const struct sim_load_kind sim_load_retire;
 extern const struct sim_load_kind sim_load_tier;
 extern const struct sim_load_kind sim_load_audit;

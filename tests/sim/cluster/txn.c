@@ -389,6 +389,7 @@ static void note_commit_asked(struct txn_client *t)
     h->asked = GROW(&txn_world(t)->arena, h->asked, h->count);
     struct txn_values *values = &h->asked[h->count++];
     values->count = t->write_count;
+    values->offsets_metadata = t->has_offsets ? t->offsets_metadata : SLICE_NULL;
     for (int i = 0; i < t->write_count; i++) {
         values->at[i] = t->writes[i].record.value;
         sim_ledger_settle(txn_world(t)->ledger, values->at[i], SIM_FATE_UNKNOWN);

@@ -1,5 +1,5 @@
 /* A transactional producer, as txn.c (the steps of a transaction) and txn_offsets.c (offsets of a
- * group in it) share it. Private to them. */
+ * group in it) share it. restore_check.c reads its history. */
 #ifndef TESTS_SIM_CLUSTER_TXN_H
 #define TESTS_SIM_CLUSTER_TXN_H
 
@@ -26,6 +26,7 @@ enum txn_coordinator { TXN_OF_GROUP, TXN_OF_TRANSACTION };
 struct txn_values {
     int64_t at[TXN_WRITES_MAX];
     int count;
+    struct slice offsets_metadata; /* of the offset that it commits; null: none */
 };
 
 /* Outlives the process. */

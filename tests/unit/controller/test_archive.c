@@ -35,6 +35,7 @@ struct cluster {
     size_t attempt_count;
     int uploads; /* of backups */
     struct arena arena;
+    struct wire_restore_archive_request request;
     struct decide_backup backup;
     bool has_ended;
     enum err result;
@@ -226,7 +227,7 @@ static void cluster_fini(struct cluster *c)
     tear_down(&c->log, c->settings);
     controller_archive_free(c->archive);
     net_loop_free(c->loop);
-    metadata_image_unref(c->backup.image);
+    decide_backup_fini(&c->backup);
     arena_fini(&c->arena);
     while (c->bucket->count > 0) {
         erase(c->bucket, 0);
@@ -272,9 +273,11 @@ static void on_prepared(void *arg, enum err e, struct slice why)
 static void begin_restore(struct cluster *c)
 {
     c->has_ended = false;
-    c->backup = (struct decide_backup){.archive_id = OLD_ARCHIVE};
-    controller_archive_prepare_restore(
-        c->archive, (struct controller_archive_call){&c->arena, on_prepared, c}, true, &c->backup);
+    c->request.archive_id = OLD_ARCHIVE;
+    c->request.backup = c->request.new_name = slice_str("");
+    controller_archive_prepare_restore(c->archive,
+                                       (struct controller_archive_call){&c->arena, on_prepared, c},
+                                       &c->request, &c->backup);
 }
 
 /* ---- tests ---- */
@@ -357,6 +360,10 @@ START_TEST(a_restore_takes_the_backup_that_is_newest_after_its_claim)
     add_topic(&old);
     settle(&old);
     begin_restore(&c);
+    RUN_UNTIL(&c, c.has_ended); /* the topic's objects are only names */
+    ck_assert(c.result == ERR_INVALID_REQUEST && count_keys(&bucket, "/owners/2-") == 0);
+    c.request.accept_loss = true;
+    begin_restore(&c);
     RUN_UNTIL(&c, is_next(&c, OBJECTS_PUT, ".claim"));
     set_pointer(&old, 2);
     settle(&old); /* it may delete the first manifest now */
@@ -388,6 +395,10 @@ START_TEST(an_interrupted_or_contested_restore_can_be_run_again)
     ck_assert_int_eq(c.result, ERR_INVALID_REQUEST);
 
     begin_restore(&c);
+    RUN_UNTIL(&c, count_keys(&bucket, "/owners/4-") == 1);
+    begin_restore(&c); /* as after a timeout: it takes the first one's place */
+    ck_assert(c.has_ended && c.result == ERR_BUSY);
+    c.has_ended = false;
     RUN_UNTIL(&c, c.has_ended);
     ck_assert(c.result == ERR_NONE && c.backup.generation == 4);
     cluster_fini(&c);

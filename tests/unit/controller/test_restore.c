@@ -43,6 +43,12 @@ static struct metadata_record pointer(struct uuid topic, int32_t index)
         .remote_pointer = {topic, index, {5, {1, 0, UINT64_MAX}, 10, 90, 0, -1, 800, 2}}};
 }
 
+static void upgrade(struct world *w)
+{
+    apply(w, (struct metadata_record){METADATA_RECORD_FEATURE_LEVEL,
+                                      .feature_level = {slice_str(METADATA_REMOTE_FEATURE), 2}});
+}
+
 static struct metadata_record user(const char *name, int8_t mechanism, const char *salt)
 {
     return (struct metadata_record){METADATA_RECORD_USER_SCRAM_CREDENTIAL,
@@ -51,24 +57,44 @@ static struct metadata_record user(const char *name, int8_t mechanism, const cha
                                                               slice_str("server"), 4096}};
 }
 
-static const struct wire_restore_archive_response *restore(struct world *w, const struct world *old,
-                                                           bool validate_only)
+static const struct wire_restore_archive_response *
+decide(struct world *w, struct wire_restore_archive_request request, struct decide_backup backup)
 {
     struct decision *out = world_begin(w);
     struct decide_input in = world_input(w);
-    struct decide_backup backup = {.archive_id = OLD_ARCHIVE, .generation = 2, .image = old->image};
-    decide_restore(&in, &backup, validate_only, out);
-    apply_at_once(w);
+    request.archive_id = OLD_ARCHIVE;
+    backup.generation = 2;
+    decide_restore(&in, &request, &backup, out);
+    if (slice_is_null(request.topic)) {
+        apply_at_once(w);
+    } else {
+        world_apply(w);
+    }
     return out->response;
+}
+
+static const struct wire_restore_archive_response *restore(struct world *w, const struct world *old,
+                                                           bool validate_only)
+{
+    return decide(w, (struct wire_restore_archive_request){.validate_only = validate_only},
+                  (struct decide_backup){.image = old->image});
+}
+
+static const struct wire_restore_archive_response *restore_as(struct world *w, const char *name,
+                                                              const char *new_name)
+{
+    struct wire_restore_archive_request request = {.topic = slice_str(name),
+                                                   .new_name = slice_str(new_name)};
+    struct slice why;
+    const struct metadata_deleted_topic *topic =
+        decide_find_deleted(w->image, request.topic, &w->arena, &why);
+    struct uuid id = topic == NULL ? UUID_ZERO : topic->record.topic_id;
+    return decide(w, request, (struct decide_backup){.image = w->image, .topic_id = id});
 }
 
 static const struct wire_restore_archive_response *restore_topic(struct world *w, const char *name)
 {
-    struct decision *out = world_begin(w);
-    struct decide_input in = world_input(w);
-    decide_restore_topic(&in, slice_str(name), false, out);
-    world_apply(w);
-    return out->response;
+    return restore_as(w, name, "");
 }
 
 static void refuses(struct world *w, const struct wire_restore_archive_response *r, const char *why)
@@ -134,7 +160,7 @@ START_TEST(a_cluster_comes_back_on_other_brokers)
 
     const struct wire_restore_archive_response *plan = restore(&w, &old, true);
     ck_assert_uint_eq(w.decision.count, 0);
-    ck_assert(plan->error_code == 0 && plan->topics_count == 1 && plan->warnings_count == 1);
+    ck_assert(plan->error_code == 0 && plan->topics_count == 1 && plan->warnings_count == 2);
     ck_assert(plan->settings == 1 && plan->users == 1 && plan->deleted_topics == 1);
     ck_assert(plan->topics[0].replication_factor == 2 && plan->topics[0].bytes == 800);
     ck_assert_int_eq(plan->topics[0].partitions[1].end_offset, 90);
@@ -161,26 +187,123 @@ START_TEST(a_cluster_comes_back_on_other_brokers)
 }
 END_TEST
 
-START_TEST(a_topic_that_would_get_the_default_retention_is_named)
+static void set_default(struct world *w, const char *broker, const char *name, const char *value)
+{
+    apply(w, (struct metadata_record){METADATA_RECORD_CONFIG,
+                                      .config = {METADATA_CONFIG_BROKER, slice_str(broker),
+                                                 slice_str(name), slice_str(value)}});
+}
+
+static bool has(const struct world *w, const char *topic, const char *name, const char *value)
+{
+    return slice_eq(
+        metadata_config_get(w->image, METADATA_CONFIG_TOPIC, slice_str(topic), slice_str(name)),
+        slice_str(value));
+}
+
+static bool says(struct slice text, const char *words)
+{
+    return memmem(text.data, text.len, words, strlen(words)) != NULL;
+}
+
+START_TEST(topics_get_the_retention_that_was_in_effect_or_else_none)
+{
+    struct world old;
+    struct world w;
+    init(&old, OLD_ARCHIVE, 1, 3);
+    init(&w, (struct uuid){2, 2000}, 7, 1);
+    world_topic(&old, "untiered", "1");
+    const char *const topics[][2] = {
+        {"known", "1"}, {"mixed", "1;2"}, {"silent", "3"}, {"own", "3"}, {"gone", "1"}};
+    for (size_t i = 0; i < ARRAY_LEN(topics); i++) {
+        apply(&old, pointer(world_topic(&old, topics[i][0], topics[i][1]), 0));
+    }
+    delete_topic(&old, metadata_topic_by_name(old.image, slice_str("gone"))->id);
+    world_config(&old, "own", "retention.ms", "9000");
+    set_default(&old, "", "log.cleanup.policy", "delete");
+    set_default(&old, "1", "log.retention.ms", "1000");
+    set_default(&old, "2", "log.retention.ms", "2000");
+    set_default(&old, "1", "log.retention.bytes", "77");
+    set_default(&old, "2", "log.retention.bytes", "77");
+
+    const struct wire_restore_archive_response *plan =
+        decide(&w, (struct wire_restore_archive_request){0},
+               (struct decide_backup){.image = old.image, .age_ms = 5000});
+    ck_assert_int_eq(plan->warnings_count, 2);
+    ck_assert(says(plan->warnings[0], "(3, such as silent) took retention"));
+    ck_assert(says(plan->warnings[1], "(1, such as known) have a retention.ms below"));
+    ck_assert(has(&w, "known", "retention.ms", "1000") && has(&w, "known", "cleanup.policy", NULL));
+    ck_assert(has(&w, "mixed", "retention.ms", "-1") && has(&w, "mixed", "retention.bytes", "77"));
+    ck_assert(has(&w, "silent", "retention.ms", "-1") && has(&w, "own", "retention.ms", "9000"));
+    ck_assert(has(&w, "untiered", "retention.ms", NULL));
+    ck_assert_ptr_null(metadata_config_resource(w.image, METADATA_CONFIG_BROKER, slice_str("1")));
+    restore_topic(&w, "gone");
+    ck_assert(has(&w, "gone", "retention.ms", "-1") && has(&w, "gone", "retention.bytes", "77"));
+    world_fini(&w);
+    world_fini(&old);
+}
+END_TEST
+
+START_TEST(an_unknown_policy_becomes_delete_only_without_limits)
 {
     struct world old;
     struct world w;
     init(&old, OLD_ARCHIVE, 1, 1);
     init(&w, (struct uuid){2, 2000}, 7, 1);
-    world_topic(&old, "untiered", "1");
-    apply(&old, pointer(world_topic(&old, "years", "1"), 0));
-    const struct wire_restore_archive_response *plan = restore(&w, &old, true);
-    const char *words = "no retention.ms (1, such as years)";
-    ck_assert_int_eq(plan->warnings_count, 1);
-    ck_assert_ptr_nonnull(
-        memmem(plan->warnings[0].data, plan->warnings[0].len, words, strlen(words)));
-    apply(&old,
-          (struct metadata_record){METADATA_RECORD_CONFIG,
-                                   .config = {METADATA_CONFIG_BROKER, slice_str(""),
-                                              slice_str("log.retention.ms"), slice_str("-1")}});
-    ck_assert_int_eq(restore(&w, &old, true)->warnings_count, 0);
+    apply(&old, pointer(world_topic(&old, "plain", "1"), 0));
+    apply(&old, pointer(world_topic(&old, "limited", "1"), 0));
+    struct metadata_record cleaned = pointer(world_topic(&old, "cleaned", "1"), 0);
+    cleaned.remote_pointer.remote.cleaned_offset = 50;
+    apply(&old, cleaned);
+    world_config(&old, "limited", "retention.ms", "9000");
+    restore(&w, &old, false);
+    ck_assert(has(&w, "plain", "cleanup.policy", "delete"));
+    ck_assert(has(&w, "limited", "cleanup.policy", NULL));
+    ck_assert(has(&w, "cleaned", "cleanup.policy", "compact"));
     world_fini(&w);
     world_fini(&old);
+}
+END_TEST
+
+START_TEST(a_backup_of_a_held_archive_has_to_be_named)
+{
+    struct world old;
+    struct world w;
+    init(&old, OLD_ARCHIVE, 1, 1);
+    init(&w, (struct uuid){2, 2000}, 7, 1);
+    upgrade(&old);
+    apply(&old,
+          (struct metadata_record){METADATA_RECORD_ARCHIVE,
+                                   .archive = {OLD_ARCHIVE, 1, .hold = METADATA_HOLD_STRANGER}});
+    refuses(&w, restore(&w, &old, false), "--backup");
+    decide(&w, (struct wire_restore_archive_request){.backup = slice_str("named")},
+           (struct decide_backup){.image = old.image});
+    ck_assert(decide_is_restored(w.image, OLD_ARCHIVE) && metadata_archive(w.image)->hold == 0);
+    world_fini(&w);
+    world_fini(&old);
+}
+END_TEST
+
+START_TEST(under_another_name_a_topic_is_new_to_a_broker_that_missed_its_deletion)
+{
+    struct world w;
+    init(&w, OLD_ARCHIVE, 1, 1);
+    struct uuid id = world_topic(&w, "t", "1");
+    world_config(&w, "t", "retention.ms", "5");
+    apply(&w, pointer(id, 0));
+    const struct metadata_image *before = metadata_image_ref(w.image);
+    delete_topic(&w, id);
+    refuses(&w, restore_as(&w, "t", "u"), "craft feature upgrade");
+    upgrade(&w);
+    refuses(&w, restore_as(&w, "t", "u v"), "u v");
+    refuses(&w, restore_as(&w, "t", "__consumer_offsets"), "internal");
+    ck_assert_int_eq(restore_as(&w, "t", "u")->error_code, 0);
+    ck_assert(has(&w, "u", "retention.ms", "5") && has(&w, "t", "retention.ms", NULL));
+    struct metadata_local_changes changes = metadata_local_changes(before, w.image, 1, &w.arena);
+    ck_assert(changes.delete_count == 1 && slice_eq_str(changes.deletes[0].topic, "t"));
+    ck_assert(changes.leader_count == 1 && changes.leaders[0].before == NULL);
+    metadata_image_unref(before);
+    world_fini(&w);
 }
 END_TEST
 
@@ -307,7 +430,10 @@ START_TEST(a_report_from_before_tiering_or_an_election_does_not_count)
 END_TEST
 
 UNIT_MAIN("restore", a_cluster_that_was_used_is_refused, a_cluster_comes_back_on_other_brokers,
-          a_topic_that_would_get_the_default_retention_is_named,
+          topics_get_the_retention_that_was_in_effect_or_else_none,
+          an_unknown_policy_becomes_delete_only_without_limits,
+          a_backup_of_a_held_archive_has_to_be_named,
+          under_another_name_a_topic_is_new_to_a_broker_that_missed_its_deletion,
           no_time_is_stated_for_a_topic_whose_recall_has_stopped_its_copies,
           what_the_log_cannot_take_at_once_is_refused,
           one_of_several_deleted_topics_is_named_by_its_id,

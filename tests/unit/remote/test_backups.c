@@ -36,8 +36,8 @@ START_TEST(offsets_survive_and_damage_is_found)
     struct buf list = {0};
     struct buf object = {0};
     struct buf read = {0};
-    remote_offsets_add(&list,
-                       &(struct remote_group_offset){slice_str("g"), {1, 2}, 3, 4, slice_str("m")});
+    remote_offsets_add(
+        &list, &(struct remote_group_offset){slice_str("g"), {1, 2}, 3, 4, slice_str("m"), false});
     remote_offsets_encode(buf_slice(&list), &object);
     for (size_t i = 0; i < object.len; i++) {
         object.data[i] ^= 1;

@@ -12,6 +12,7 @@ struct value {
     enum sim_outcome outcome; /* of its transaction there, if no loss can have changed that */
     int64_t newest; /* of a `first`: the last value behind it that was met in that log, or −1 */
     int64_t sent_us;
+    int64_t stored_us;
     int64_t leader_offset; /* acknowledged there with acks=1 … */
     int32_t leader_epoch;  /* … by the leader of this epoch; −1: it was not */
     int32_t log;
@@ -217,7 +218,19 @@ void sim_ledger_stored(struct sim_ledger *ledger, int64_t value, int64_t offset)
         return;
     }
     note_place(ledger, value, offset);
+    ledger->values[value].stored_us = sim_now_us(ledger->world);
     sim_check_acked(ledger->world->checks, ledger->logs[log].partition, offset);
+}
+
+bool sim_ledger_view(const struct sim_ledger *ledger, int64_t value, struct sim_value_view *out)
+{
+    if (value >= ledger->value_count) {
+        return false;
+    }
+    const struct value *v = &ledger->values[value];
+    *out = (struct sim_value_view){ledger->logs[v->log].topic_id, ledger->logs[v->log].index,
+                                   v->offset, v->stored_us, v->fate};
+    return true;
 }
 
 void sim_ledger_stored_by_leader(struct sim_ledger *ledger, int64_t value, int64_t offset,

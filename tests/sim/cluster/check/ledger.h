@@ -69,6 +69,17 @@ enum sim_fate {
 
 void sim_ledger_settle(struct sim_ledger *ledger, int64_t value, enum sim_fate fate);
 
+struct sim_value_view {
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t offset;
+    int64_t stored_us; /* of sim_ledger_stored(); 0: never */
+    enum sim_fate fate;
+};
+
+/* Values count from 0. False: this one has not been sent. */
+bool sim_ledger_view(const struct sim_ledger *ledger, int64_t value, struct sim_value_view *out);
+
 /* The value at an offset below sim_ledger_end(), and its fate; -1: none is known there. */
 int64_t sim_ledger_value_at(const struct sim_ledger *ledger, int log, int64_t offset,
                             enum sim_fate *fate);

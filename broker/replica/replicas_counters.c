@@ -1,0 +1,18 @@
+/* What the table of replicas counts, for metrics. */
+#include "broker/replica/replicas.h"
+#include "broker/replica/replicas_private.h"
+
+const struct traffic *broker_replicas_traffic(const struct broker *broker)
+{
+    return &broker->replicas->traffic;
+}
+
+const struct histogram *broker_replicas_flushes(const struct broker *broker)
+{
+    return &broker->replicas->flushes_took;
+}
+
+const struct producer_limit *broker_replicas_producer_limit(const struct broker *broker)
+{
+    return &broker->replicas->evictor.limit;
+}

@@ -1,0 +1,141 @@
+/* Verifies the partitions of a restore; see partitions.h. */
+#include "controller/archive/partitions.h"
+
+#include "base/grow.h"
+
+static void add_doubt(void *arg, struct remote_doubt doubt)
+{
+    const struct archive_verifier *v = arg;
+    const struct remote_report *report = remote_verify_report(v->verify);
+    struct decide_findings *found = &v->owner->backup->found;
+    found->transactions = GROW(&found->arena, found->transactions, found->transaction_count);
+    found->transactions[found->transaction_count++] =
+        (struct wire_restore_archive_response_transactions){
+            .topic = v->topic,
+            .partition_index = report->partition.index,
+            .producer_id = doubt.producer_id,
+            .start_offset = max_i64(doubt.start_offset, report->pointer.start_offset),
+            .end_offset = doubt.end_offset,
+            .is_cut = doubt.is_cut};
+}
+
+static void add_loss(const struct archive_verifier *v, int64_t from, int64_t to)
+{
+    struct decide_findings *found = &v->owner->backup->found;
+    found->losses = GROW(&found->arena, found->losses, found->loss_count);
+    found->losses[found->loss_count++] = (struct wire_restore_archive_response_losses){
+        v->topic, remote_verify_report(v->verify)->partition.index, from, to};
+}
+
+static void add_repair(struct archive_partitions *p, const struct remote_report *report)
+{
+    struct decide_findings *found = &p->backup->found;
+    struct arena *arena = &p->task->arena;
+    /* No earlier than the writer of any listed object, and earlier than the restored leaders. */
+    struct metadata_object_id writer = {p->backup->generation,
+                                        report->pointer.manifest.leader_epoch, 0};
+    struct remote_rewrite rewrite = remote_rewrite(report, writer, p->prng, arena);
+    for (size_t i = 0; i < rewrite.count; i++) {
+        p->uploads = GROW(arena, p->uploads, p->upload_count);
+        p->uploads[p->upload_count++] = rewrite.uploads[i];
+    }
+    rewrite.pointer.version++;
+    found->repaired = GROW(&found->arena, found->repaired, found->repaired_count);
+    found->repaired[found->repaired_count++] = (struct metadata_remote_pointer){
+        report->partition.topic_id, report->partition.index, rewrite.pointer};
+}
+
+static void take_report(struct archive_verifier *v, const struct remote_report *report)
+{
+    struct archive_partitions *p = v->owner;
+    for (size_t i = 0; i < report->lost_count; i++) {
+        add_loss(v, report->lost[i].from, report->lost[i].to);
+    }
+    if (report->unproven) {
+        p->backup->found.unproven_count++;
+        add_loss(v, report->damage.from, report->damage.to);
+    }
+    if (metadata_is_damaged(report->damage)) {
+        add_repair(p, report);
+    }
+    /* The footers of a repair may lack any producer. */
+    bool is_original = report->pointer.repairs == 0 && report->lost_count == 0;
+    if (report->count > 0 && decide_has_transactions(p->backup->image)) {
+        remote_doubts(&(struct remote_tail){report->segments, report->count, &report->last,
+                                            p->whole_before_ms, is_original ? p->expiration_ms : 0},
+                      add_doubt, v);
+    }
+}
+
+static void fill_verifiers(struct archive_partitions *p);
+
+static void on_verified(void *arg, enum err e, const char *why)
+{
+    struct archive_verifier *v = arg;
+    struct archive_task *task = v->owner->task;
+    if (e != ERR_NONE) {
+        archive_task_fail(task, e,
+                          arena_printf(&task->arena, "Topic %.*s cannot be verified: %s.",
+                                       SLICE_ARG(v->topic), why));
+        return;
+    }
+    take_report(v, remote_verify_report(v->verify));
+    remote_verify_free(v->verify);
+    v->verify = NULL;
+    fill_verifiers(v->owner);
+}
+
+/* Null: the topic is not restored now. */
+static struct slice name_of(const struct decide_backup *backup, struct uuid id)
+{
+    if (uuid_eq(id, backup->topic_id)) {
+        return metadata_deleted_topic(backup->image, id)->record.name;
+    }
+    const struct metadata_topic *topic = metadata_topic_by_id(backup->image, id);
+    return topic != NULL && uuid_is_zero(backup->topic_id) ? topic->name : SLICE_NULL;
+}
+
+static void maybe_start(struct archive_partitions *p, struct archive_verifier *v)
+{
+    const struct metadata_pointer *next = NULL;
+    while (v->verify == NULL && (next = metadata_pointer_next(&p->pointers)) != NULL) {
+        *v = (struct archive_verifier){.owner = p, .topic = name_of(p->backup, next->key.topic_id)};
+        if (!slice_is_null(v->topic) && metadata_remote_has_records(&next->remote)) {
+            v->verify = remote_verify_start(&(struct remote_verify_options){
+                .store = p->task->runner->store,
+                .partition = {metadata_archive(p->backup->image)->id, next->key.topic_id,
+                              next->key.index},
+                .pointer = next->remote,
+                .now_ms = net_wall_ms(p->task->runner->loop),
+                .done = on_verified,
+                .arg = v});
+        }
+    }
+}
+
+static void fill_verifiers(struct archive_partitions *p)
+{
+    bool is_done = true;
+    for (size_t i = 0; i < ARRAY_LEN(p->verifiers); i++) {
+        maybe_start(p, &p->verifiers[i]);
+        is_done = is_done && p->verifiers[i].verify == NULL;
+    }
+    if (is_done) {
+        archive_sleep(p->task, 0, p->done);
+    }
+}
+
+void archive_partitions_verify(struct archive_partitions *p)
+{
+    arena_fini(&p->backup->found.arena);
+    p->backup->found = (struct decide_findings){0};
+    p->pointers = metadata_pointers(p->backup->image);
+    fill_verifiers(p);
+}
+
+void archive_partitions_fini(struct archive_partitions *p)
+{
+    for (size_t i = 0; i < ARRAY_LEN(p->verifiers); i++) {
+        remote_verify_free(p->verifiers[i].verify);
+    }
+}
