@@ -168,7 +168,9 @@ static enum err upload(struct tiered_repair *repair, struct remote_range lost)
     }
     if (!broker_throttle_exceeded(&tiered->throttle, net_now_ms(tiered->broker->loop))) {
         repair->is_busy = true;
-        tiered_build_next(repair->build, lost.to);
+        /* With the old boundary, the object that was split fits again if it is put back. */
+        int64_t old_end = repair->report->segments[repair->listed].end_offset;
+        tiered_build_next(repair->build, from < old_end ? old_end : lost.to);
     }
     return ERR_WOULD_BLOCK;
 }
@@ -185,14 +187,24 @@ static void log_lost(const struct replica *r, const struct remote_report *report
               r->topic, r->index, report->damage.from, report->damage.to, offsets);
 }
 
+/* A clone's segments may have the same leader epochs, and only a whole list has a known size. */
+static bool needs_operator(const struct tiered_repair *repair)
+{
+    const struct remote_report *report = repair->report;
+    bool had_stranger = metadata_archive(repair->leader->tiered->broker->image)->backup_shift > 0;
+    bool has_found_any = report->count > report->lost_count;
+    return report->unproven ||
+           (had_stranger && report->is_new_list && report->lost_count > 0 && has_found_any);
+}
+
 static enum err advance(struct tiered_repair *repair)
 {
     const struct remote_report *report = repair->report;
     TRY(tiered_claim_error(repair->leader->tiered));
-    for (; !report->unproven && repair->lost < report->lost_count; repair->lost++) {
+    for (; !needs_operator(repair) && repair->lost < report->lost_count; repair->lost++) {
         TRY(upload(repair, report->lost[repair->lost]));
     }
-    if (!report->unproven && (report->is_new_list || repair->has_uploaded)) {
+    if (!needs_operator(repair) && (report->is_new_list || repair->has_uploaded)) {
         keep_listed(repair, INT64_MAX);
         commit(repair, TIERED_EDIT_REPAIR);
     } else {

@@ -138,7 +138,8 @@ static struct targets verify_all(struct cli *cli, bool reads)
 
 /* ---- what was found ---- */
 
-/* The brokers whose local log begins at or below the offset, such as "1,3"; NULL: none. */
+/* The brokers whose local log begins at or below the offset, such as "1,3?" if broker 3 does not
+ * say. NULL: none. */
 static const char *replicas_with(struct cli *cli, const struct target *t, int64_t offset)
 {
     struct wire_list_offsets_request_topics_partitions partition;
@@ -148,22 +149,19 @@ static const char *replicas_with(struct cli *cli, const struct target *t, int64_
     struct wire_list_offsets_request_topics topic = {t->topic->name, &partition, 1};
     struct wire_list_offsets_request request = {REPLICA_DEBUGGING, .topics = &topic,
                                                 .topics_count = 1};
-    const char *found = NULL;
+    const char *found = "";
     for (int32_t i = 0; i < t->partition->replica_nodes_count; i++) {
         int32_t id = t->partition->replica_nodes[i];
         const void *body = NULL;
         enum err e = client_call_once(cli, CLIENT_CALL(id, LIST_OFFSETS, 8, &request), &body);
         const struct wire_list_offsets_response *r = body;
-        if (e != ERR_NONE || r->topics_count != 1 || r->topics->partitions_count != 1 ||
-            r->topics->partitions->error_code != 0) {
-            cli_say(cli, "warning: broker %d does not say what it has of %.*s-%d", id,
-                    SLICE_ARG(topic.name), partition.partition_index);
-        } else if (r->topics->partitions->offset <= offset) {
-            found = found == NULL ? arena_printf(&cli->arena, "%d", id)
-                                  : arena_printf(&cli->arena, "%s,%d", found, id);
+        bool says = e == ERR_NONE && r->topics_count == 1 && r->topics->partitions_count == 1 &&
+                    r->topics->partitions->error_code == 0;
+        if (!says || r->topics->partitions->offset <= offset) {
+            found = arena_printf(&cli->arena, "%s,%d%s", found, id, says ? "" : "?");
         }
     }
-    return found;
+    return *found == '\0' ? NULL : found + 1;
 }
 
 static const struct table_column damage_columns[] = {{"TOPIC", "topic", TABLE_TEXT},
@@ -228,11 +226,11 @@ static void give_up(struct cli *cli, struct target *t)
         return;
     }
     const char *brokers = replicas_with(cli, t, r->lost[r->lost_count - 1].last_offset);
-    if (brokers == NULL) {
+    if (brokers == NULL || cli_has(cli, "force")) {
         send_one(cli, WIRE_REPAIR_GIVE_UP, t, -1);
     } else {
         cli_say(cli,
-                "%.*s-%d is not given up: the brokers %s have some of it, and upload that when "
+                "%.*s-%d is not given up: the brokers %s may have some of it, and upload that when "
                 "they lead",
                 SLICE_ARG(t->topic->name), t->partition->partition_index, brokers);
     }
@@ -320,6 +318,7 @@ const struct cli_verb cli_archive_verify = {
 static const struct args_option repair_options[] = {
     ARGS_FLAG("accept-loss", "give up the offsets that are lost, so that consumers skip\n"
                              "them, and accept unproven manifests"),
+    ARGS_FLAG("force", "with --accept-loss: also if a replica may have them"),
     {0}};
 
 const struct cli_verb cli_archive_repair = {

@@ -129,11 +129,15 @@ static void on_held(struct archive_task *task)
     begin_again(task);
 }
 
+/* The next backups get numbers above the stranger's, which checks no lower ones. */
 static void decide_hold(struct archive_task *task, const struct decide_input *in,
                         struct decision *out)
 {
-    if (round_of(task)->has_holds) {
-        decide_update(task, in, out);
+    struct round *r = round_of(task);
+    r->is_current = r->has_holds && decide_archive_update(in, &r->archive, out);
+    if (r->is_current && r->archive.hold == METADATA_HOLD_STRANGER) {
+        int64_t *shift = &out->records[out->count - 1].archive.backup_shift;
+        *shift = max_i64(*shift, r->stored.items[0].offset - metadata_image_offset(in->image)) + 1;
     }
 }
 

@@ -71,15 +71,19 @@ static void judge_archive(struct arena *arena, const struct wire_describe_archiv
         f->advice = "the store is slow or stalls; a restore would lack the latest changes";
     } else {
         f->severity = HEALTH_OK;
-        f->text = arena_printf(
-            arena, "%.*s%s", SLICE_ARG(a->store),
-            a->has_holds || a->generation == 0 ? "" : "; no holds below craft.remote.version 2");
+        f->text = arena_str(arena, a->store);
     }
 }
 
 /* The leaders' sweeps and `craft archive verify` have recorded these. */
 static void check_holds(const struct evaluation *e, const struct wire_describe_archives_response *a)
 {
+    if (a->generation > 0 && a->delete_delay_ms > 0 && !a->has_holds) {
+        struct health_finding *f = health_add(e->report, HEALTH_STORE, "deletions", "%s",
+                                              "neither a clone nor a lost object would hold them");
+        f->severity = HEALTH_WARNING;
+        f->advice = "when all nodes are upgraded, run craft feature upgrade craft.remote.version=2";
+    }
     if (a->hold != METADATA_HOLD_NONE) {
         struct health_finding *f = health_add(e->report, HEALTH_STORE, "deletions", "held: %s",
                                               metadata_hold_text(a->hold));

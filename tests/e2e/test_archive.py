@@ -64,9 +64,11 @@ def lost_objects_are_repaired_or_given_up(cluster: Cluster) -> None:
 
     # Nobody has it.
     segments[2].write_bytes(segments[2].read_bytes().replace(b"t 2", b"t ?"))
-    assert rows(cluster, "verify", "--read") == rows(cluster, "repair") == [("lost", 2, 2, None)]
+    assert rows(cluster, "verify", "--read") == rows(cluster, "repair") == [("lost", 2, 2, "1?")]
     at(cluster, "archive", "repair", "--accept-loss", status=USAGE)
-    assert rows(cluster, "repair", "t", "--accept-loss", status=0) == [("given up", 2, 2, None)]
+    give_up = ["repair", "t", "--accept-loss"]
+    assert rows(cluster, *give_up) == [("lost", 2, 2, "1?")]
+    assert rows(cluster, *give_up, "--force", status=0) == [("given up", 2, 2, None)]
     append(cluster, "t", 3)
     assert [m.offset() for m in read_all(cluster, "t")[0]] == [0, 1, 3]
     assert status_of(cluster)["damagedPartitions"] == 0

@@ -110,10 +110,18 @@ bool replica_rebuild_is_wanted(const struct replica *r)
            replica_rebuild_is_due(r, r->part.state.leader, r->part.state.leader_epoch);
 }
 
+/* Its records may be the last copy. */
+static bool overlaps_damage(const struct replica *r, struct metadata_damage damage)
+{
+    return max_i64(store_log_start_offset(r->log), damage.from) <
+           min_i64(store_log_end_offset(r->log), damage.to);
+}
+
 void replica_rebuild_request(struct replica *r)
 {
     const struct metadata_remote *pointer = replica_remote_part(r);
-    r->rebuild.requested = pointer != NULL && store_log_end_offset(r->log) < pointer->end_offset;
+    r->rebuild.requested = pointer != NULL && store_log_end_offset(r->log) < pointer->end_offset &&
+                           !overlaps_damage(r, pointer->damage);
     replica_rebuild_check(r);
 }
 

@@ -4,6 +4,7 @@
 
 struct conclusion {
     struct remote_report *report;
+    const struct verify_findings *findings;
     struct arena *arena;
     int64_t now_ms;
     struct remote_segment *spares; /* of the pointer's lineage */
@@ -56,6 +57,32 @@ static void add_cover(struct conclusion *c, struct remote_range rest, struct rem
     c->report->is_new_list = true;
 }
 
+static bool is_boundary(const struct verify_findings *findings, int64_t offset)
+{
+    for (size_t i = 0; i < findings->entry_count; i++) {
+        if (findings->entries[i]->segment.end_offset == offset) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An object may be put back after a leader has uploaded its end again. It then replaces that too,
+ * unless it may be the very one that was corrupt. */
+static void widen(const struct conclusion *c, struct remote_hole *hole)
+{
+    for (size_t i = 0; !c->report->pointer.damage.corrupt && i < c->spare_count; i++) {
+        const struct remote_segment *spare = &c->spares[i];
+        bool begins = spare->base_offset == hole->range.from ||
+                      (hole->is_log_start && spare->base_offset < hole->range.from);
+        if (begins && spare->end_offset > hole->range.to &&
+            is_boundary(c->findings, spare->end_offset)) {
+            hole->range.to = spare->end_offset;
+            return;
+        }
+    }
+}
+
 static void fill_hole(struct conclusion *c, const struct verify_entry *entry)
 {
     const struct metadata_remote *pointer = &c->report->pointer;
@@ -65,12 +92,16 @@ static void fill_hole(struct conclusion *c, const struct verify_entry *entry)
         .bytes = entry->bytes,
         .is_log_start = listed->base_offset <= pointer->start_offset,
         .is_compacted = listed->base_offset < pointer->cleaned_offset};
+    bool is_placeholder = entry->state != ENTRY_NO_LIST && remote_is_placeholder(listed);
+    if (is_placeholder) {
+        widen(c, &hole);
+    }
     struct remote_cover cover = remote_cover(&hole, c->spares, c->spare_count, c->arena);
     if (entry->state == ENTRY_NO_LIST) {
         c->report->unproven |= !cover.is_exact && (hole.is_compacted || !cover.has_gaps);
         add_cover(c, hole.range, cover);
-    } else if (cover.is_exact ||
-               (remote_is_placeholder(listed) && !hole.is_compacted && cover.count > 0)) {
+    } else if (cover.is_exact || (is_placeholder && cover.count > 0)) {
+        c->report->unproven |= is_placeholder && hole.is_compacted;
         add_cover(c, hole.range, cover);
     } else {
         add_lost(c, *listed);
@@ -81,9 +112,11 @@ static void add_entry(struct conclusion *c, const struct verify_entry *entry)
 {
     struct remote_report *report = c->report;
     const struct remote_segment *segment = &entry->segment;
-    bool is_deleted = segment->end_offset <= report->pointer.start_offset;
+    int64_t reached = report->count == 0 ? report->pointer.start_offset
+                                         : c->segments[report->count - 1].end_offset;
+    bool is_needless = segment->end_offset <= reached;
     if (entry->state == ENTRY_PRESENT) {
-        if (!is_deleted) {
+        if (!is_needless) {
             add_segment(c, *segment);
         }
         return;
@@ -92,8 +125,9 @@ static void add_entry(struct conclusion *c, const struct verify_entry *entry)
         report->damage.from = segment->base_offset;
     }
     report->damage.to = segment->end_offset;
-    report->damage.corrupt |= entry->state == ENTRY_CORRUPT;
-    if (is_deleted) {
+    /* What was corrupt may not have been read this time. */
+    report->damage.corrupt |= entry->state == ENTRY_CORRUPT || report->pointer.damage.corrupt;
+    if (is_needless) {
         report->is_new_list = true;
     } else {
         fill_hole(c, entry);
@@ -103,7 +137,8 @@ static void add_entry(struct conclusion *c, const struct verify_entry *entry)
 void verify_conclude(const struct verify_findings *findings, struct arena *arena,
                      struct remote_report *report)
 {
-    struct conclusion c = {.report = report, .arena = arena, .now_ms = findings->now_ms};
+    struct conclusion c = {
+        .report = report, .findings = findings, .arena = arena, .now_ms = findings->now_ms};
     if (!metadata_remote_has_records(&report->pointer)) {
         return;
     }

@@ -523,6 +523,7 @@ START_TEST(a_strangers_backup_holds_all_deletions_until_a_release)
         ck_assert_int_eq(archive_of(&c)->hold, METADATA_HOLD_STRANGER);
         ck_assert_int_eq(archive_of(&c)->backup_offset, before.backup_offset);
         ck_assert_uint_ge(count_keys(&bucket, ".backup"), 7);
+        ck_assert_int_gt(archive_of(&c)->own.to, before.own.to + ahead[i]);
         ck_assert_ptr_nonnull(
             metadata_deleted_topic(controller_committed(c.log.controller), TOPIC));
         release(&c);

@@ -272,6 +272,10 @@ START_TEST(a_wrong_crc_is_found_by_reading_and_then_by_every_verification)
     w.options.pointer.damage = expect_damage(10, 20, 1)->damage;
     w.options.read_bytes = 0;
     expect_damage(10, 20, 1);
+    object = lose(REMOTE_MANIFEST, w.list.manifest.id);
+    w.options.pointer.damage = expect_damage(0, 30, 0)->damage;
+    put(object->key.text, object->body);
+    expect_damage(10, 20, 1);
     w.options.pointer.damage = (struct metadata_damage){0};
     w.options.suspect = w.segments[1].id;
     expect_damage(10, 20, 1);
@@ -319,6 +323,16 @@ START_TEST(another_lineage_fills_no_gap_but_an_object_that_is_put_back_does)
     ck_assert(!expect_damage(10, 20, 1)->is_new_list);
     put(object->key.text, object->body);
     expect_segments(expect_damage(10, 20, 0), 0, 3);
+    tear_down();
+}
+
+START_TEST(an_object_that_is_put_back_replaces_its_end_that_was_uploaded_again)
+{
+    set_up(2, 0);
+    const struct remote_segment split[] = {remote_placeholder((struct remote_range){0, 5}, 0),
+                                           put_segment(5, 10, 1, EPOCH), w.segments[1]};
+    rewrite(&(struct remote_report){PARTITION, w.options.pointer, .segments = split, .count = 3});
+    expect_segments(expect_damage(0, 5, 0), 0, 2);
     tear_down();
 }
 
@@ -398,6 +412,7 @@ UNIT_MAIN("verify", missing_and_short_segments_are_named_and_can_be_given_up,
           a_wrong_crc_is_found_by_reading_and_then_by_every_verification,
           wrong_downloads_are_no_damage, a_page_and_a_manifest_are_rebuilt_from_footers,
           another_lineage_fills_no_gap_but_an_object_that_is_put_back_does,
+          an_object_that_is_put_back_replaces_its_end_that_was_uploaded_again,
           rounds_of_compaction_are_told_apart_by_the_size,
           garbage_is_due_when_the_backups_have_passed_its_first_note,
           a_hold_a_release_a_repair_and_a_restore_each_void_a_note)
