@@ -104,10 +104,15 @@ static enum err repair_partition(const struct decide_input *in,
                                  struct decision *out)
 {
     const struct metadata_remote *now = metadata_remote(in->image, p->topic_id, p->partition_index);
-    if (now == NULL || metadata_topic_by_id(in->image, p->topic_id) == NULL) {
+    const struct metadata_topic *topic = metadata_topic_by_id(in->image, p->topic_id);
+    if (now == NULL || topic == NULL) {
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
     bool is_rewritten = !metadata_object_id_eq(found->next.manifest, found->verified.manifest);
+    if (is_rewritten &&
+        metadata_partition(topic, p->partition_index)->leader_epoch != found->leader_epoch) {
+        return ERR_INVALID_UPDATE_VERSION; /* the new objects are garbage to the next leader */
+    }
     bool may_be_swept = metadata_archive(in->image)->backup_offset > image_offset;
     if (now->version != found->verified.version &&
         (is_rewritten || may_be_swept || now->repairs != found->verified.repairs)) {
