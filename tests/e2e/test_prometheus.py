@@ -357,7 +357,8 @@ def the_object_store_fails(cluster: Watched, watch: Prometheus) -> None:
     with watch.raises("CraftRemoteCopyBehind"):
         producer.begin_transaction()
         producer.produce(topic, b"x")
-    with watch.raises("CraftRemoteObjectDamaged", "CraftRemoteObjectsLost"), cluster.dial(1) as broker:
+    with watch.raises("CraftRemoteObjectDamaged", "CraftRemoteObjectsLost"), \
+            cluster.dial(1) as broker:
         for path in (store / key for key in tiers.keys(str(store))):
             if path.exists() and path.stat().st_size > 600_000:
                 path.write_bytes(b"?" * path.stat().st_size)
