@@ -92,9 +92,12 @@ def yield_cpu(store: Directory | Bucket) -> None:
 
 
 @contextlib.contextmanager
-def new_store(data: str) -> Iterator[Directory | Bucket]:
+def new_store(data: str, in_memory: bool) -> Iterator[Directory | Bucket]:
     if os.path.exists(CACHE + "/minio/bin/minio") or shutil.which("micromamba"):
-        with Minio(own_session=True) as server:
+        server = Minio(own_session=True)
+        if in_memory and shutil.disk_usage("/dev/shm").free > 1 << 30:
+            server.dir = tempfile.mkdtemp(dir="/dev/shm", prefix="craft-bench-")
+        with server:
             yield Bucket(server)
     else:
         with tempfile.TemporaryDirectory(dir=data) as path:
@@ -103,7 +106,7 @@ def new_store(data: str) -> Iterator[Directory | Bucket]:
 
 def offset_of(cluster: Cluster, topic: str, which: int) -> int:
     with Connection("127.0.0.1", cluster.port_base + 1) as leader:
-        response = leader.call("ListOffsets", 8, ReplicaId=-1, Topics=[
+        response = leader.call("ListOffsets", 9, ReplicaId=-1, Topics=[
             {"Name": topic, "Partitions": [{"Timestamp": which}]}])
     return int(response["Topics"][0]["Partitions"][0]["Offset"])
 
@@ -241,13 +244,14 @@ class Part(NamedTuple):
     load: Callable[[Directory | Bucket, Craft], Run]
     runs_max: int
     settings: dict[str, str]
+    in_memory: bool = False  # the store's syncs do not share the brokers' disk
 
 
 SECONDS = 10  # of a run of `producing`
 PARTS = {
     "bucket": Part(reading, 3, {"craft.remote.max.lag.ms": "6000"}),
     "bucket-apart": Part(reading_apart, 3, {"craft.remote.max.lag.ms": "6000"}),
-    "bucket-p99": Part(producing, 3, {"remote.log.manager.task.interval.ms": "1000"}),
+    "bucket-p99": Part(producing, 3, {"remote.log.manager.task.interval.ms": "1000"}, True),
     "bucket-slow": Part(slow_partition, 1, {"craft.remote.max.lag.ms": "150",
                                             "craft.http.listener": "127.0.0.1:0"}),
 }

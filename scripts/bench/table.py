@@ -261,7 +261,7 @@ class Bench:
     def bucket(self, name: str) -> None:
         Cluster.data = self.options.data
         cluster, part = Craft(self.options.bin), bucket.PARTS[name]
-        with bucket.new_store(self.options.data) as store:
+        with bucket.new_store(self.options.data, part.in_memory) as store:
             self.say(f"{name}: the store is {store.name}")
             cluster.settings = {"remote.log.storage.system.enable": "true", **part.settings,
                                 **store.settings}
@@ -297,8 +297,10 @@ class Bench:
                 for name in wanted:
                     if name in parts:
                         parts[name]()
-        buckets = [(name, partial(self.bucket, name)) for name in bucket.PARTS]
-        for name, part in (("tls", self.tls), *buckets, ("grow", self.grow), ("xfs", self.xfs)):
+        others: dict[str, Callable[[], None]] = {
+            "tls": self.tls, **{name: partial(self.bucket, name) for name in bucket.PARTS},
+            "grow": self.grow, "xfs": self.xfs}
+        for name, part in others.items():
             if name in wanted:
                 with self.surviving(name):
                     part()

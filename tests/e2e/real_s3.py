@@ -21,7 +21,7 @@ def store_conforms(s3: Server) -> None:
         body = random.Random(2).randbytes(64 << 20)
         store.put("segment", body)
         assert store.get("segment") == body
-        assert store.health()["errors"] == 4, "only the ranges beyond an object's end"
+        assert store.health()["errors"] == 4, ("only ranges beyond the end", store.run("health"))
     upload = stores.new_file(bytes(8 << 20))
     for pair, code in (("secret.access.key=wrong", "SignatureDoesNotMatch"),
                        ("access.key.id=wrong", "InvalidAccessKeyId"),

@@ -217,8 +217,9 @@ def uploads_have_the_headers_that_a_policy_demands() -> None:
 @case
 def the_region_of_the_environment_is_tried_before_the_default() -> None:
     s3 = MockS3()
-    for s3.region, more, requests in (("eu-west-1", [], 2), ("us-east-1", [], 3),
-                                      ("us-east-1", [S3 + "region=us-east-1"], 2)):
+    for s3.region, is_set, requests in (("eu-west-1", False, 2), ("us-east-1", False, 3),
+                                        ("us-east-1", True, 2)):
+        more = [S3 + "region=us-east-1"] if is_set else []
         s3.requests.clear()
         s3.objects["k"] = b""
         with Store(s3.settings() + more, AWS_REGION="eu-west-1") as store:

@@ -119,7 +119,8 @@ static void check_segments(struct sim_checks *checks, struct check_partition *p,
     int64_t covered = remote->start_offset;
     for (size_t i = 0; i < listing->count; i++) {
         const struct remote_segment *segment = &listing->segments[i];
-        if (p->compacted || may_replace || p->tiering.loses_objects || segment->end_offset > p->copied.end) {
+        if (p->compacted || may_replace || p->tiering.loses_objects ||
+            segment->end_offset > p->copied.end) {
             check_segment(checks, p, listing, segment);
         }
         covered = segment->base_offset <= covered ? max_i64(covered, segment->end_offset) : covered;
