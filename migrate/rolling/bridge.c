@@ -12,9 +12,8 @@ static void on_changed(void *arg, struct slice path)
     b->must_review = true;
     if (slice_is_null(rest)) {
         b->changed_parts |= bridge_parts_at(path);
-    } else if (!b->all_changed && map_get(&b->changed_topics, bridge_first_name(rest)) == NULL) {
-        char *name = slice_dup_str(bridge_first_name(rest));
-        (void)map_put(&b->changed_topics, slice_str(name), name);
+    } else if (!b->all_changed) {
+        bridge_mark_topic(b, bridge_first_name(rest));
     }
 }
 

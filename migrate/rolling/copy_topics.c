@@ -2,6 +2,7 @@
  *
  * Leader epochs are those of Kafka. Partition epochs are the log's own and rise with each change,
  * because an assignment can change while the version of the state znode stays. */
+#include "base/mem.h"
 #include "metadata/record/body.h"
 #include "migrate/rolling/private.h"
 #include "migrate/tree/check.h"
@@ -193,18 +194,49 @@ static void copy_topic(const struct copying *c, struct slice name)
     migrate_findings_fini(c->settings->findings);
 }
 
-static void copy_all(const struct copying *c)
+static size_t partition_count(const struct copying *c, struct slice name)
+{
+    const struct migrate_znode *all = migrate_tree_child(
+        c->reading->tree, child_of(c, "/brokers/topics", name), slice_str("partitions"));
+    size_t count = 0;
+    for (const struct migrate_znode *z = migrate_first(all); z != NULL; z = z->next) {
+        count++;
+    }
+    return count;
+}
+
+static void copy_marked(const struct copying *c)
+{
+    struct map *marked = &c->bridge->changed_topics;
+    size_t at = 0;
+    size_t count = 0;
+    for (char *name; count < BRIDGE_STEP_PARTITIONS && (name = map_next(marked, &at)) != NULL;) {
+        count += 1 + partition_count(c, slice_str(name));
+        copy_topic(c, slice_str(name));
+        mem_free(map_remove(marked, slice_str(name)));
+    }
+}
+
+void bridge_mark_topic(struct migrate_bridge *b, struct slice name)
+{
+    if (map_get(&b->changed_topics, name) == NULL) {
+        char *copy = slice_dup_str(name);
+        (void)map_put(&b->changed_topics, slice_str(copy), copy);
+    }
+}
+
+static void mark_all(const struct copying *c)
 {
     bridge_clear(&c->bridge->broken_topics);
     struct metadata_iter it = metadata_topics(c->step->image);
     for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
         if (child_of(c, "/brokers/topics", topic->name) == NULL) {
-            copy_topic(c, topic->name);
+            bridge_mark_topic(c->bridge, topic->name);
         }
     }
     const struct migrate_znode *all = migrate_tree_at(c->reading->tree, "/brokers/topics");
     for (const struct migrate_znode *z = migrate_first(all); z != NULL; z = z->next) {
-        copy_topic(c, z->name);
+        bridge_mark_topic(c->bridge, z->name);
     }
 }
 
@@ -253,13 +285,9 @@ void bridge_copy_topics(struct migrate_bridge *b, struct migrate_step *step)
     c.brokers = step_replay(step, 0, c.reading->findings);
     ASSERT(c.brokers != NULL);
     if (b->all_changed) {
-        copy_all(&c);
-    } else {
-        size_t at = 0;
-        for (const char *name; (name = map_next(&b->changed_topics, &at)) != NULL;) {
-            copy_topic(&c, slice_str(name));
-        }
+        mark_all(&c);
     }
+    copy_marked(&c);
     add_consequences(&c);
     metadata_image_unref(c.brokers);
 }

@@ -20,8 +20,10 @@ static bool copy(struct migrate_bridge *b, struct migrate_step *step)
     bridge_copy_parts(b, step);
     b->all_changed = false;
     b->changed_parts = 0;
-    bridge_clear(&b->changed_topics);
-    return step->count == 0;
+    if (step->count == 0 && b->changed_topics.count > 0) { /* an empty step would mean idle */
+        migrate_calls_add(&step->calls, MIGRATE_CALL_SYNC, slice_str(""));
+    }
+    return step->count + step->calls.count == 0;
 }
 
 static const char *objection_to_takeover(const struct migrate_bridge *b, struct migrate_step *step)
@@ -110,6 +112,8 @@ static void fence_leader(const struct migrate_bridge *b, struct migrate_step *st
 /* A fenced broker of craft counts too: Apache Kafka may have run in its place unseen. */
 static void fence_leaders(const struct migrate_bridge *b, struct migrate_step *step)
 {
+    const char *done = arena_printf(&step->arena, "{\"controller_epoch\":%" PRId32 ",",
+                                    migrate_controller_epoch(&b->mirror.tree));
     struct metadata_iter brokers = metadata_brokers(step->image);
     for (const struct metadata_broker *broker; (broker = metadata_broker_next(&brokers)) != NULL;) {
         if (!broker->is_migrating_zk_broker && !broker->fenced) {
@@ -118,9 +122,16 @@ static void fence_leaders(const struct migrate_bridge *b, struct migrate_step *s
         struct metadata_partition_iter it =
             metadata_partition_set(step->image, METADATA_SET_BROKER(broker->id));
         for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
-            if (p->leader == broker->id) {
-                fence_leader(b, step,
-                             reading_state_znode(&b->mirror.tree, it.topic->name, it.index));
+            if (p->leader != broker->id) {
+                continue;
+            }
+            const struct migrate_znode *state =
+                reading_state_znode(&b->mirror.tree, it.topic->name, it.index);
+            if (slice_is_null(bridge_behind(state->data, done))) { /* cheaper than parsing it */
+                fence_leader(b, step, state);
+            }
+            if (step->calls.op_count >= BRIDGE_STEP_PARTITIONS) {
+                return;
             }
         }
     }
@@ -162,13 +173,18 @@ static void include_stateless(struct migrate_bridge *b, const struct metadata_im
 {
     const struct migrate_znode *all = migrate_tree_at(&b->mirror.tree, "/brokers/topics");
     for (const struct migrate_znode *z = migrate_first(all); z != NULL; z = z->next) {
-        b->all_changed |= metadata_topic_by_name(image, z->name) == NULL;
+        if (metadata_topic_by_name(image, z->name) == NULL &&
+            !migrate_bridge_is_broken(b, z->name)) {
+            bridge_mark_topic(b, z->name);
+        }
     }
 }
 
 void bridge_take_over(struct migrate_bridge *b, struct migrate_step *step)
 {
-    include_stateless(b, step->image);
+    if (bridge_has_guard(b, step)) {
+        include_stateless(b, step->image);
+    }
     if (!copy(b, step)) {
         return;
     }

@@ -5,7 +5,8 @@
 #include "base/mem.h"
 #include "migrate/tree/shape.h"
 
-enum { READS_MAX = 20000 }; /* in a batch, so that applying it does not stall the main loop */
+/* In a batch, so that applying it does not stall the main loop. A listing adds many nodes. */
+enum { READS_MAX = 20000, LISTINGS_MAX = 100 };
 
 struct node {
     struct migrate_znode znode;
@@ -194,7 +195,8 @@ void mirror_apply(struct mirror *m, const struct migrate_calls *calls)
 
 void mirror_read(struct mirror *m, struct migrate_calls *calls)
 {
-    while (!list_empty(&m->stale) && calls->count < READS_MAX) {
+    size_t listings = 0;
+    while (!list_empty(&m->stale) && calls->count < READS_MAX && listings < LISTINGS_MAX) {
         struct node *n = LIST_ENTRY(m->stale.next, struct node, stale);
         list_remove(&n->stale);
         if (n->shape->has_data) {
@@ -202,6 +204,7 @@ void mirror_read(struct mirror *m, struct migrate_calls *calls)
         }
         if (n->is_listed) {
             migrate_calls_add(calls, MIGRATE_CALL_LIST, n->znode.path);
+            listings++;
         }
     }
 }
@@ -237,6 +240,10 @@ void mirror_init(struct mirror *m, void (*changed)(void *arg, struct slice path)
 
 void mirror_fini(struct mirror *m)
 {
-    remove_subtree(m, find(m, slice_str("")));
+    size_t at = 0;
+    for (struct migrate_znode *znode; (znode = map_next(&m->tree.znodes, &at)) != NULL;) {
+        mem_free((void *)znode->data.data);
+        mem_free(node_of(znode));
+    }
     migrate_tree_fini(&m->tree);
 }

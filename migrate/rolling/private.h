@@ -10,6 +10,10 @@
 
 #define BRIDGE_REASSIGNMENT "/admin/reassign_partitions"
 
+/* A step runs on the main loop. If it outlasted the quorum's fetch timeout, each new leader would
+ * begin the same step and be deposed. So it ends at about this many partitions, in whole topics. */
+enum { BRIDGE_STEP_PARTITIONS = 5000 };
+
 struct migrate_bridge {
     struct migrate_bridge_options options;
     struct mirror mirror;
@@ -98,7 +102,9 @@ bool bridge_guard_has_held(const struct migrate_bridge *b, struct migrate_step *
 /* ---- copy_*.c: the records that make the log say what the mirror says ---- */
 
 void bridge_copy_brokers(struct migrate_bridge *b, struct migrate_step *step);
+/* Takes as many topics out of changed_topics as fit into a step. */
 void bridge_copy_topics(struct migrate_bridge *b, struct migrate_step *step);
+void bridge_mark_topic(struct migrate_bridge *b, struct slice name);
 void bridge_copy_parts(struct migrate_bridge *b, struct migrate_step *step);
 unsigned bridge_parts_at(struct slice path);
 void bridge_copy_settings(struct migrate_step *step, const struct metadata_config_resource *before,

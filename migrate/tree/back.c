@@ -1,6 +1,7 @@
 /* The way back, one part after the other; see back.h. */
 #include "migrate/tree/back.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -9,15 +10,24 @@
 
 /* ---- what the release that wrote the tree can read ---- */
 
+/* Parsing the assignments would make each write of a rolling migration read all partitions. */
+static int version_of_topic(struct slice data)
+{
+    static const char field[] = "\"version\"";
+    const uint8_t *at = data.len == 0 ? NULL : memmem(data.data, data.len, field, sizeof field - 1);
+    while (at != NULL && at < data.data + data.len && !isdigit(*at)) {
+        at++;
+    }
+    return at == NULL || at == data.data + data.len ? 0 : *at - '0';
+}
+
 static int version_of_topics(const struct migrate_tree *tree)
 {
     int newest = 1;
     const struct migrate_znode *topics = migrate_tree_at(tree, "/brokers/topics");
     for (const struct migrate_znode *z = migrate_first(topics); z != NULL; z = z->next) {
-        json_t *root = json_loadb((const char *)z->data.data, z->data.len, 0, NULL);
-        int version = (int)json_integer_value(json_object_get(root, "version"));
+        int version = version_of_topic(z->data);
         newest = version > newest ? version : newest;
-        json_decref(root);
     }
     return newest;
 }

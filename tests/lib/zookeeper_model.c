@@ -111,7 +111,7 @@ static void put(struct zookeeper_model *zk, struct slice path, struct slice data
 
 void model_put(struct zookeeper_model *zk, const char *path, const char *fmt, ...)
 {
-    char text[1024];
+    char text[16 << 10];
     va_list args;
     va_start(args, fmt);
     vsnprintf(text, sizeof text, fmt, args);

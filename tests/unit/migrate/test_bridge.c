@@ -16,6 +16,7 @@ static struct zookeeper_model zk;
 static struct metadata_image *image;
 static struct migrate_bridge *bridge;
 static struct migrate_step step;
+static size_t largest_step; /* in records and writes */
 
 static void append(const struct metadata_record *records, size_t count)
 {
@@ -46,6 +47,7 @@ static void run(void)
         if (step.count + step.calls.count == 0) {
             return;
         }
+        largest_step = max_size(largest_step, step.count + step.calls.op_count);
         (void)make_calls();
         append(step.records, step.count);
     }
@@ -507,6 +509,51 @@ START_TEST(what_tools_do_to_topics_around_the_takeover_is_reported)
 }
 END_TEST
 
+START_TEST(many_partitions_are_copied_and_fenced_in_bounded_steps)
+{
+    enum { TOPICS = 11, PARTITIONS = 1000 };
+    struct buf more = {0};
+    const char *path = NULL;
+    begin();
+    for (int i = 1; i < PARTITIONS; i++) {
+        buf_printf(&more, ",'%d':[1]", i);
+    }
+    for (int t = 0; t < TOPICS; t++) {
+        const char *parent = arena_printf(&zk.arena, TOPIC "%d", t);
+        model_put(&zk, parent, "{'version':1,'partitions':{'0':[1]%.*s}}",
+                  SLICE_ARG(buf_slice(&more)));
+        for (int i = 0; i < PARTITIONS; i++) {
+            path = arena_printf(&zk.arena, "%s/partitions/%d/state", parent, i);
+            put_state(path, 1, 0, "1");
+        }
+    }
+    buf_fini(&more);
+    model_put(&zk, "/brokers/topics/stateless", "{'version':1,'partitions':{'0':[1]}}");
+    run();
+    ck_assert_uint_eq(metadata_partition_count(image), 1 + TOPICS * PARTITIONS);
+
+    /* A successor is not idle just because the first topics are unchanged. */
+    migrate_bridge_free(bridge);
+    bridge = migrate_bridge_new(&(struct migrate_bridge_options){.node_id = 3002, .epoch = 2});
+    put_state(path, 1, 1, "1");
+    run();
+    ck_assert_int_eq(metadata_partition(topic("t10"), PARTITIONS - 1)->leader_epoch, 1);
+
+    replace(3);
+    replace(2);
+    stop(1);
+    ck_assert_int_eq(metadata_migration_stage(image), METADATA_STAGE_TAKEN_OVER);
+    for (int i = 0; i < TOPICS * PARTITIONS; i++) {
+        const char *state =
+            arena_printf(&zk.arena, TOPIC "%d/partitions/%d/state", i % TOPICS, i / TOPICS);
+        ck_assert_ptr_nonnull(
+            strstr((const char *)model_get(&zk, state)->data.data, "\"controller_epoch\":2,"));
+    }
+    ck_assert_ptr_nonnull(topic("stateless"));
+    ck_assert_uint_lt(largest_step, TOPICS * PARTITIONS / 2);
+}
+END_TEST
+
 START_TEST(only_the_last_broker_starts_the_takeover)
 {
     begin();
@@ -548,7 +595,8 @@ START_TEST(the_next_broker_leaves_a_controller)
 }
 END_TEST
 
-UNIT_MAIN("bridge", a_foreign_or_emptied_zookeeper_deletes_nothing,
+UNIT_MAIN("bridge", many_partitions_are_copied_and_fenced_in_bounded_steps,
+          a_foreign_or_emptied_zookeeper_deletes_nothing,
           broken_znodes_stop_nothing_else_and_open_nothing,
           without_a_controller_a_new_process_keeps_neither_its_isr_nor_its_epoch,
           an_id_that_a_tool_drops_or_changes_stays, an_unusable_setting_never_becomes_the_default,
