@@ -198,12 +198,14 @@ class Trial:
 
     def inject(self, nemesis: Nemesis) -> None:
         """Returns when all faults are over."""
+        trouble(nemesis, self.make_plan(nemesis), self.options.load.time_limit_s)
+
+    def make_plan(self, nemesis: Nemesis) -> Drawn | Swizzled | Replayed:
         options, watcher = self.options, nemesis.scene.watcher
-        plan: Drawn | Swizzled | Replayed = Replayed(options.replay) if options.replay else \
+        return Replayed(options.replay) if options.replay else \
             Swizzled(options.seed) if options.profile == "swizzle" else \
             Drawn(PROFILES[options.profile], self.families, options.seed,
                   lambda: watcher.changes() < options.floors.given(nemesis.struck()).leader_changes)
-        trouble(nemesis, plan, options.load.time_limit_s)
 
     def start_members(self) -> None:
         for node in self.driver.nodes:
@@ -269,6 +271,9 @@ class Trial:
         brokers = [node for node in members if node.is_broker]
         replicas.check_logs(self.verdict, brokers, self.options.directory, self.assigned, flags,
                             self.options.load.workload in RECORDS and len(brokers) > 1)
+        self.check_metadata(members)
+
+    def check_metadata(self, members: list[Node]) -> None:
         if self.driver.has_our_metadata:
             replicas.check_metadata(self.verdict, members)
 

@@ -37,7 +37,7 @@ check=(git ccache clang clang-format clang-tidy check libsubunit-dev mold flake8
 # The clients of partition tests; their network and disks, which only root can make.
 jepsen=(librdkafka-dev)
 [ "$(id -u)" -ne 0 ] || jepsen+=(nftables iproute2 e2fsprogs xfsprogs util-linux
-                                 python3-confluent-kafka)
+                                 python3-confluent-kafka python3-kazoo)
 # The package, the empty Debian of its test, the certificates in the container image.
 package=(debhelper dpkg-dev fakeroot mmdebstrap ca-certificates librdkafka-dev)
 # The test of the image loads it, reads the files that start it, and makes a network.

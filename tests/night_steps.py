@@ -83,6 +83,7 @@ STEPS = [
     target("test-arm64"),
     target("jepsen-power", "root"),
     target("jepsen-lasting", "root"),
+    target("jepsen-migrate", f"root {JAVA}"),
     Step("planted-raft", ["tests/sim/plants.sh", "raft"]),
     Step("planted-partition", ["tests/sim/plants.sh", "partition"]),
     Step("planted-rolling", ["tests/sim/plants.sh", "rolling"]),

@@ -55,7 +55,11 @@ class Node:
 
     @property
     def is_broker(self) -> bool:
-        return not self.name.startswith("controller")
+        return not self.name.startswith(("controller", "zookeeper"))
+
+    @property
+    def is_zookeeper(self) -> bool:
+        return self.name.startswith("zookeeper")
 
     @property
     def controller_address(self) -> str:
@@ -281,10 +285,14 @@ class Driver(ABC):
                 process.wait()
             with self.lock:
                 if status not in expected:
-                    self.deaths.append(
-                        Death(node.name, status, True, node.output(), node.started_s))
+                    self.note_death(
+                        node, Death(node.name, status, True, node.output(), node.started_s))
                 if node.process is process:
                     node.process, node.ending = None, False
+
+    def note_death(self, node: Node, death: Death) -> None:
+        """Of a node that was told to stop."""
+        self.deaths.append(death)
 
     def expected_statuses(self, node: Node, number: signal.Signals) -> set[int]:
         if node.process is not None and node.process.poll() is not None:

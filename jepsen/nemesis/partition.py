@@ -23,10 +23,10 @@ def cut(pairs: set[Pair]) -> Value:
 
 
 def by_role(scene: Scene, rng: Random) -> list[list[str]]:
-    """The controllers and the other nodes, each in a drawn order."""
-    drawn = members(scene, rng)
-    roles = [[name for name in drawn if scene.node(name).is_controller == wanted]
-             for wanted in (True, False)]
+    """The controllers, the other brokers and the ZooKeepers, each in a drawn order."""
+    roles: tuple[list[str], ...] = ([], [], [])
+    for node in map(scene.node, members(scene, rng)):
+        roles[0 if node.is_controller else 1 if node.is_broker else 2].append(node.name)
     return [of_role for of_role in roles if of_role]
 
 

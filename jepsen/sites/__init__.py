@@ -4,6 +4,7 @@
     rootless.py   as local processes behind a proxy
     running.py    --bootstrap: the user's cluster, with the user's faults
     remote.py     --nodes: on other machines, over SSH
+    migrating.py  --migrate-from: in local namespaces, and at first Apache Kafka on ZooKeeper
 """
 import argparse
 import signal
@@ -12,12 +13,13 @@ import sys
 import isolate
 from failure import Unusable
 from nemesis import FAMILIES
+from sites.migrating import Migrating
 from sites.remote import Remote
 from sites.rootless import Rootless
 from sites.running import Running
 from sites.site import Site
 
-SITES = (Site, Rootless, Running, Remote)
+SITES = (Site, Rootless, Running, Remote, Migrating)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -27,6 +29,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
           help="here, with partitions by a proxy: the default without root")
     where("--bootstrap", metavar="HOST:PORT", help="a running cluster; you make the faults")
     where("--nodes", metavar="FILE", help="on the machines that the file names, over SSH")
+    where("--migrate-from", metavar="RELEASE",
+          help="here, on ZooKeeper with that release of Apache Kafka; craft replaces it meanwhile")
     add = group.add_argument
     add("--command-config", metavar="FILE",
         help="with --bootstrap: TLS and SASL, as the properties of a Java client")
@@ -43,6 +47,8 @@ def kind_of(arguments: argparse.Namespace) -> type[Site]:
         return Running
     if arguments.nodes is not None:
         return Remote
+    if arguments.migrate_from is not None:
+        return Migrating
     reason = isolate.why_not()
     if reason:
         print(f"partitions are made by a proxy: {reason}", file=sys.stderr)

@@ -33,6 +33,11 @@ jepsen-power: jepsen-ready ## power cuts on ext4 and XFS: of one broker, then of
 	@$(POWER_CUTS) --durable $(JEPSEN_POWER)
 jepsen-lasting: jepsen-ready ## progress and craft doctor under each lasting fault (needs root; 1 hour)
 	@jepsen/run --profile lasting --rate 40 $(JEPSEN_LASTING)
+.PHONY: jepsen-migrate
+jepsen-migrate: jepsen-ready ## faults while Apache Kafka leaves ZooKeeper broker by broker (needs root and Java; 25 min)
+	@for release in $(or $(RELEASE),2.8.2 3.9.1); do \
+	    jepsen/run --migrate-from $$release --workload append,txn --nemesis kill,pause,partition \
+	        --time-limit 300 --rate 40 $(JEPSEN_MIGRATE) || exit; done
 jepsen-soak: jepsen-ready ## two hours of drawn tests, with an account (SOAK="--jobs 3 --rate 50")
 	@$(PYTHON) -B jepsen/soak.py $(SOAK)
 # What the daemons are linked of, for programs with planted mistakes.

@@ -1,0 +1,137 @@
+"""A test in which every broker is replaced; then one after the other goes back and is replaced
+again. Each step has an equal share of the time that is left. At its end the faults are healed, and
+the command must finish and the cluster recover."""
+import time
+from collections import Counter
+from pathlib import Path
+from random import Random
+
+import failure
+import replicas
+from drivers.driver import Driver, Node
+from off_zookeeper.cluster import ZOOKEEPER_PORT, ZOOKEEPERS, Cluster, host_of
+from off_zookeeper.faults import CHANGING_STAGES, POSSIBLE, Stages, aim
+from off_zookeeper.step import Step
+from nemesis.schedule import Nemesis
+from trial import Trial, machines, make_node
+from verdict import INVALID, UNKNOWN, VALID
+
+STEP_S = 50  # at least
+FIRST_ZOOKEEPER_ID = 4001
+TICK_S = 0.005
+POLL_S = 0.5
+
+
+def steps(brokers: list[Node], time_limit_s: int, rng: Random) -> list[tuple[str, Node]]:
+    returns = rng.choices(brokers, k=(time_limit_s // STEP_S - len(brokers)) // 2)
+    return [*(("replace", node) for node in rng.sample(brokers, len(brokers))),
+            *((verb, node) for node in returns for verb in ("revert", "replace"))]
+
+
+class MigrationTrial(Trial):
+    possible = POSSIBLE
+
+    def make_driver(self) -> Driver:
+        options = self.options
+        nodes = [make_node(options, self.network, name, number, None)
+                 for name, number, _ in machines(options)]
+        for i in range(ZOOKEEPERS):
+            node = make_node(options, self.network, f"zookeeper-{i + 1}", FIRST_ZOOKEEPER_ID + i,
+                             None)
+            node.address = f"{host_of(node)}:{ZOOKEEPER_PORT}"
+            nodes.append(node)
+        self.cluster = Cluster(nodes, self.network, options.bins, options.settings)
+        for node in nodes:
+            self.cluster.format(node, founds=True)
+        self.start_kafka()
+        self.cluster.plan()
+        return self.cluster
+
+    def start_kafka(self) -> None:
+        for node in self.cluster.nodes:
+            self.cluster.start(node)
+        deadline = time.monotonic() + self.cluster.start_deadline_s
+        while not self.cluster.do_brokers_serve():
+            if self.cluster.reap() or time.monotonic() > deadline:
+                raise failure.Unusable("Apache Kafka does not start: see the logs")
+            time.sleep(POLL_S)
+
+    def inject(self, nemesis: Nemesis) -> None:
+        self.rng = Random(f"migration {self.options.seed}")
+        self.plan = self.make_plan(nemesis)
+        self.stages = Stages(self.cluster.controllers)
+        self.entered: Counter[str] = Counter()  # stages, while the clients were working
+        self.begun: list[Step] = []
+        self.await_clients(nemesis)
+        limit_s = self.options.load.time_limit_s
+        planned = steps(self.cluster.brokers, limit_s, self.rng)
+        for number, (verb, node) in enumerate(planned, 1):
+            step = Step(self.cluster, nemesis.scene, verb, node)
+            now_s = nemesis.history.now_s()
+            self.run_step(nemesis, step, now_s + (limit_s - now_s) / (len(planned) - number + 1))
+            if missing := self.await_recovery(nemesis, step):
+                self.verdict.add("migration", INVALID, f"step {number}, {step.name}: {missing}")
+                return
+        self.verdict.add("migration", VALID if self.entered["taken over"] else UNKNOWN,
+                         f"{len(planned)} steps; under load {self.entered['taken over']} takeovers "
+                         f"and {self.entered['handed back']} hand backs")
+
+    def await_clients(self, nemesis: Nemesis) -> None:
+        """On ZooKeeper they can create their topics only while all brokers are up."""
+        while not all(path.exists() and b":type :ok" in path.read_bytes()
+                      for path in map(Path, self.clients.histories)):
+            if nemesis.history.now_s() > self.options.load.time_limit_s:
+                raise failure.Unusable("the clients do not start: see their logs")
+            time.sleep(POLL_S)
+
+    def run_step(self, nemesis: Nemesis, step: Step, until_s: float) -> None:
+        self.begun.append(step)
+        step.start()
+        while (now_s := nemesis.history.now_s()) < until_s:
+            with step.drawing:
+                self.follow_stages(nemesis, aims=bool(self.families) and not self.options.replay)
+                nemesis.look_for_deaths()
+                nemesis.end_due(now_s)
+                self.plan.due(nemesis, now_s)
+            time.sleep(TICK_S)
+        with step.drawing:
+            nemesis.heal()
+
+    def follow_stages(self, nemesis: Nemesis, aims: bool = False) -> None:
+        for controller in self.stages.changes():
+            stage = self.stages.now
+            nemesis.history.nemesis("stage", [stage, controller.name])
+            self.entered[stage] += nemesis.history.now_s() < self.options.load.time_limit_s
+            if aims and stage in CHANGING_STAGES and (fault := aim(
+                    nemesis.scene, self.rng, self.rng.choice(self.families).name, controller)):
+                nemesis.begin(fault)
+
+    def await_recovery(self, nemesis: Nemesis, step: Step) -> str | None:
+        """What is missing when the time is up."""
+        deadline = time.monotonic() + self.cluster.recovery_deadline_s
+        while True:
+            failure.check_threads()
+            self.follow_stages(nemesis)
+            if not (missing := self.unready(step)) or time.monotonic() > deadline:
+                return missing
+            time.sleep(POLL_S)
+
+    def unready(self, step: Step) -> str | None:
+        left = len(self.cluster.brokers) - len(self.cluster.replaced)
+        # A fault of the last broker starts the takeover too. Until the next step it cannot serve,
+        # and `replace` waits for the partitions of which it has the only replica in sync.
+        is_early = self.stages.now == "taken over" and left > 0
+        may_wait = is_early and step.verb == "replace" and self.cluster.is_craft(step.node)
+        for one in self.begun:
+            if one.status:
+                return f"{one.name} ended with status {one.status}: {one.last_line}"
+            if one.status is None and not (may_wait and one is step):
+                return f"{one.name} does not finish: {one.last_line}"
+        if self.stages.now not in ("following", "taken over"):
+            return f"the stage is {self.stages.now}"
+        if is_early:
+            return None if left == 1 else f"the quorum has taken over from {left} brokers"
+        return self.cluster.unready()
+
+    def check_metadata(self, members: list[Node]) -> None:
+        replicas.check_metadata(self.verdict, list(filter(self.cluster.is_craft, members)))
