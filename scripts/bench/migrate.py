@@ -1,14 +1,17 @@
 #!/usr/bin/python3
-"""How long it takes to copy 100,000 partitions out of a ZooKeeper, and to compare them.
+"""How long it takes to copy 100,000 partitions out of a ZooKeeper, and to follow it.
 
     make bench-migrate     needs Java and Debian's libzookeeper-java
 
 1000 topics with 100 partitions, three replicas each, are put into a ZooKeeper on this machine as
 Apache Kafka writes them. `craft migrate copy` and `verify` are timed, with the processor time that
-they and the server took.
+they and the server took. Then three controllers of a rolling migration follow that ZooKeeper, and a
+broker without replicas shows what they have copied. The takeover is the worst case: all of Kafka's
+brokers have died as leaders, so every partition is fenced.
 """
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import resource
@@ -23,7 +26,9 @@ os.environ["CRAFT_BIN"] = os.path.join(ROOT, "build/opt/bin")
 DIR = os.environ["CRAFT_TEST_DIR"] = os.path.join(ROOT, "build/bench/migrate")
 sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
 from kazoo.client import KazooClient  # noqa: E402
-from lib import BIN  # noqa: E402
+from lib import BIN, Node, scope, wait_for  # noqa: E402
+from ports import free_port  # noqa: E402
+from wire import Connection  # noqa: E402
 from zookeeper import ZooKeeper  # noqa: E402
 
 TOPICS = 1000
@@ -31,17 +36,25 @@ PARTITIONS = 100
 BROKERS = 6
 AT_ONCE = 500  # znodes of a transaction
 AT_MOST_S = 30
+CLUSTER_ID = "bWFkZUJ5S2Fma2FDcmFmdA"
+STATE = "/brokers/topics/topic-{}/partitions/{}/state"
 
 
 def replicas(topic: int, partition: int) -> list[int]:
     return [(topic + partition + n) % BROKERS + 1 for n in range(3)]
 
 
+def state(isr: list[int], epoch: int) -> str:
+    return json.dumps({"controller_epoch": 7, "leader": isr[0], "version": 1, "leader_epoch": epoch,
+                       "isr": isr})
+
+
 def znodes() -> Iterator[tuple[str, str]]:
     """Parents first."""
     yield "/cluster", ""
-    yield "/cluster/id", json.dumps({"version": "1", "id": "bWFkZUJ5S2Fma2FDcmFmdA"})
-    for path in ("/brokers", "/brokers/ids", "/brokers/topics", "/config", "/config/topics"):
+    yield "/cluster/id", json.dumps({"version": "1", "id": CLUSTER_ID})
+    for path in ("/brokers", "/brokers/ids", "/brokers/topics", "/config", "/config/topics",
+                 "/config/changes"):
         yield path, ""
     yield "/controller_epoch", "7"
     for number in range(TOPICS):
@@ -54,10 +67,7 @@ def znodes() -> Iterator[tuple[str, str]]:
         yield f"{path}/partitions", ""
         for partition in range(PARTITIONS):
             yield f"{path}/partitions/{partition}", ""
-            isr = replicas(number, partition)
-            yield f"{path}/partitions/{partition}/state", json.dumps({
-                "controller_epoch": 7, "leader": isr[0], "version": 1, "leader_epoch": 3,
-                "isr": isr})
+            yield STATE.format(number, partition), state(replicas(number, partition), 3)
 
 
 def fill(client: KazooClient) -> None:
@@ -95,6 +105,84 @@ def measure(server: ZooKeeper, *words: str) -> float:
     return seconds
 
 
+# ---- a rolling migration ----
+class Quorum:
+    def __init__(self, server: ZooKeeper, client: KazooClient) -> None:
+        self.server, self.client, self.port = server, client, free_port()
+        self.longest_s = 0.0
+        voters = {3001 + i: f"127.0.0.1:{free_port()}" for i in range(3)}
+        shared = {"craft.migration.rolling": "true", "zookeeper.connect": server.address,
+                  "controller.quorum.voters": ",".join(f"{n}@{at}" for n, at in voters.items()),
+                  "controller.listener.names": "CONTROLLER"}
+        self.controllers = [Node(f"{DIR}/controller-{number}", {
+            **shared, "process.roles": "controller", "node.id": number,
+            "listeners": f"CONTROLLER://{address}"}) for number, address in voters.items()]
+        self.broker = Node(f"{DIR}/broker", {**shared, "node.id": BROKERS + 1,
+                                             "listeners": f"PLAINTEXT://127.0.0.1:{self.port}"})
+        self.broker.cluster_id = CLUSTER_ID
+
+    def wait_for_line(self, text: str) -> Node:
+        found: list[Node] = wait_for(lambda: [node for node in self.controllers
+                                              if node.runs() and text in node.log()], 120, text)
+        return found[0]
+
+    def wait_for_epoch(self, topic: int, partition: int, epoch: int) -> None:
+        with Connection("127.0.0.1", self.port) as connection:
+            wait_for(lambda: connection.call("Metadata", 7, Topics=[{"Name": f"topic-{topic}"}])[
+                "Topics"][0]["Partitions"][partition]["LeaderEpoch"] >= epoch, 120, "the epoch")
+
+    def elect(self, partitions: list[tuple[int, int]], epoch: int) -> None:
+        """As Kafka's controller does when their first replica stops."""
+        for first in range(0, len(partitions), AT_ONCE):
+            with self.client.transaction() as multi:
+                for at in partitions[first:first + AT_ONCE]:
+                    multi.set_data(STATE.format(*at), state(replicas(*at)[1:], epoch).encode())
+        self.wait_for_epoch(*partitions[-1], epoch)
+
+    @contextlib.contextmanager
+    def timed(self, what: str) -> Iterator[None]:
+        pids = [self.server.process.pid, *(node.pid for node in self.controllers if node.runs())]
+        begin, before = time.monotonic(), list(map(processor_s, pids))
+        yield
+        seconds = time.monotonic() - begin
+        of_server, *own = (processor_s(pid) - used for pid, used in zip(pids, before))
+        print(f"{what:16} {seconds:5.2f} s; CPU time: {max(own):.2f} s of the active controller, "
+              f"{of_server:.2f} s of ZooKeeper", flush=True)
+        self.longest_s = max(self.longest_s, seconds)
+
+
+def follow(quorum: Quorum) -> None:
+    caught_up = f"caught up partitions={TOPICS * PARTITIONS}"
+    for node in quorum.controllers:
+        node.start()
+    with quorum.timed("first copy"):
+        active = quorum.wait_for_line(caught_up)
+    quorum.broker.format()
+    quorum.broker.start()
+    quorum.broker.wait_for_line("unfenced")
+    with quorum.timed("one election"):
+        quorum.elect([(0, 0)], 4)
+    led = [(t, p) for t in range(TOPICS) for p in range(PARTITIONS) if replicas(t, p)[0] == 1]
+    with quorum.timed(f"{len(led)} elections"):
+        quorum.elect(led, 5)
+    with quorum.timed("a topic setting"):
+        subprocess.run([f"{BIN}/craft", "config", "set", "topic", "topic-0", "retention.ms=-1",
+                        "-b", quorum.broker.address], check=True, stdout=subprocess.DEVNULL)
+    active.kill()
+    with quorum.timed("failover"):
+        active = quorum.wait_for_line(caught_up)
+    subprocess.run([f"{BIN}/craft", "migrate", "take-over", "--zookeeper", quorum.server.address,
+                    "--config", active.properties], check=True, stdout=subprocess.DEVNULL)
+    with quorum.timed("takeover"):
+        quorum.wait_for_line("taken over")
+    for topic in range(TOPICS):
+        fenced, _ = quorum.client.get(STATE.format(topic, topic % PARTITIONS))
+        assert json.loads(fenced)["controller_epoch"] == 8
+    sessions = sum(node.log().count('stage="following"') for node in quorum.controllers)
+    assert sessions == 2 and "taken over" in active.log(), "the quorum had a needless election"
+    assert quorum.longest_s <= AT_MOST_S, f"more than {AT_MOST_S} s"
+
+
 def main() -> None:
     shutil.rmtree(DIR, ignore_errors=True)
     controller = f"{DIR}/controller.properties"
@@ -111,7 +199,11 @@ def main() -> None:
         seconds = measure(server, "copy", "--zookeeper", server.address, "--standalone",
                           "--controller", controller)
         seconds += measure(server, "verify")
-    print(f"both   {seconds:5.1f} s, of {AT_MOST_S}")
+        print(f"both   {seconds:5.1f} s, of {AT_MOST_S}", flush=True)
+        with server.client() as client, scope():
+            client.delete("/controller")  # the guard of `copy`
+            client.set("/controller_epoch", b"7")
+            follow(Quorum(server, client))
     sys.exit(seconds > AT_MOST_S)
 
 

@@ -84,7 +84,7 @@ bench-records: ## what looking at producers' records costs a broker, beside the 
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/records
 	@build/opt/tests/records
 .PHONY: bench-migrate
-bench-migrate: ## copy 100,000 partitions out of a ZooKeeper and compare them (needs Java)
+bench-migrate: ## copy 100,000 partitions out of a ZooKeeper, and follow it (needs Java)
 	@$(MAKE) --no-print-directory V=opt all
 	@$(PYTHON) scripts/bench/migrate.py
 .PHONY: bench-migrate-pause
