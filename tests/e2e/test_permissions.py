@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
+import tiers
 from guarded import Body, Forwarded, Guarded, Session
 from lib import ROOT, Cluster, Error, case, main, wait_for
 from probes import (DENIALS, GROUP, METADATA_LOG, NAMED, PROBES, SOME_ID, STILL, TOPIC, Names,
@@ -178,6 +179,31 @@ def a_user_who_may_describe_gets_what_kafka_tells_it() -> None:
                 response = client.call("DescribeQuorum", version, Topics=quorum()["Topics"])
                 assert not errors(response), response
                 assert response["Topics"][0]["Partitions"][0]["LeaderId"] == 1
+
+
+@case
+def describing_the_cluster_neither_names_damaged_topics_nor_releases_holds() -> None:
+    store = tiers.new_store()
+    tiered = dict(line.split("=", 1) for line in tiers.settings(store))
+    with Guarded("archive", ["viewer"], {**STILL, **tiered}) as node:
+        names = replace(Scene(node).names, topic="tiered", topic_id=node.create_topic("tiered"))
+        node.allow("viewer", ("DESCRIBE", "CLUSTER", "kafka-cluster"))
+        admin = node.broker("admin")
+        assert not errors(admin.call("Produce", 9, **produce(names)))
+        assert not errors(admin.call("IncrementalAlterConfigs", 1, Resources=[dict(
+            ResourceType=2, ResourceName=names.topic, Configs=[
+                dict(Name="remote.storage.enable", Value="true"),
+                dict(Name="retention.ms", Value="-1"),
+                dict(Name="local.retention.ms", Value="1")])]))
+        node.wait_for_line("local copy deleted")
+        for key in tiers.keys(store, ".segment"):
+            os.unlink(os.path.join(store, key))
+        wait_for(lambda: admin.call("DescribeArchives", 0)["Damage"], 60, "the damage")
+        for client in node.paths("viewer"):
+            response = client.call("DescribeArchives", 0)
+            assert (response["DamagedPartitions"], response["Damage"]) == (1, []), response
+            assert errors(client.call("RepairArchive", 0, Action=3)) == {
+                Error.CLUSTER_AUTHORIZATION_FAILED}
 
 
 @case
