@@ -19,7 +19,7 @@ def fill(cluster: tiers.TieredCluster) -> None:
     compact = {"cleanup_policy": "compact", "min_cleanable_dirty_ratio": 0}
     for name, count in {**PARTITIONS, contents.TRANSACTIONAL: 1}.items():
         create_topic(cluster, name, count, 1, remote_storage_enable="true",
-                              **(compact if name == "compacted" else {}))
+                     **(compact if name == "compacted" else {}))
     month_ago_ms = int(time.time() - 30 * 86400) * 1000
     produce_all(cluster, "aged", ({**record, "timestamp": month_ago_ms}
                                   for record in contents.records(0, 200, 2)))
