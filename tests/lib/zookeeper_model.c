@@ -95,7 +95,7 @@ static bool transact(struct zookeeper_model *zk, const struct migrate_op *ops, s
     for (size_t i = 0; i < count && succeeds; i++) {
         (void)apply(zk, &ops[i]);
     }
-    model_fini(&trial);
+    zookeeper_model_fini(&trial);
     return succeeds;
 }
 
@@ -204,7 +204,7 @@ void model_drop_watches(struct zookeeper_model *zk, int connection)
 
 /* ---- life ---- */
 
-void model_init(struct zookeeper_model *zk)
+void zookeeper_model_init(struct zookeeper_model *zk)
 {
     static const char *const parents[] = {"/brokers/ids",
                                           "/brokers/topics",
@@ -225,7 +225,7 @@ void model_init(struct zookeeper_model *zk)
     model_put(zk, "/controller_epoch", "1");
 }
 
-void model_fini(struct zookeeper_model *zk)
+void zookeeper_model_fini(struct zookeeper_model *zk)
 {
     for (int i = 0; i < MODEL_CONNECTIONS; i++) {
         buf_fini(&zk->fired[i]);

@@ -27,8 +27,8 @@ struct zookeeper_model {
 };
 
 /* With the znodes of a cluster that has no topics. */
-void model_init(struct zookeeper_model *zk);
-void model_fini(struct zookeeper_model *zk);
+void zookeeper_model_init(struct zookeeper_model *zk);
+void zookeeper_model_fini(struct zookeeper_model *zk);
 
 /* NULL: there is none. */
 const struct model_znode *model_get(const struct zookeeper_model *zk, const char *path);

@@ -28,5 +28,3 @@ response 0 flexible 0+
         IsUp bool
         Replicas int32
         OutOfSync int32                      # its replicas outside their ISRs
-        NeededBy int32                       # its partitions whose ISRs lack another replica
-        OnlyCopies int32                     # its partitions that have no other replica

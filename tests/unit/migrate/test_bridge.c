@@ -63,7 +63,7 @@ static void put_state(const char *path, int leader, int epoch, const char *isr)
 /* Three brokers of Apache Kafka, of which the first is the controller, and one partition. */
 static void begin(void)
 {
-    model_init(&zk);
+    zookeeper_model_init(&zk);
     for (int id = 1; id <= 3; id++) {
         model_register(&zk, id, UUID_ZERO);
     }

@@ -735,7 +735,7 @@ static void run_seed(uint64_t seed, bool traces, struct totals *totals)
     w->totals = totals;
     w->images[0] = model_first_image();
     prng_init(&w->prng, seed);
-    model_init(&w->zk);
+    zookeeper_model_init(&w->zk);
     model_put(&w->zk, "/brokers/topics/t", "{'version':1,'partitions':{'0':[0,1,2]}}");
     write_state(w, (struct state){.controller_epoch = 1, .isr = BIT(BROKERS) - 1});
     for (int id = 0; id < BROKERS; id++) {
@@ -757,7 +757,7 @@ static void run_seed(uint64_t seed, bool traces, struct totals *totals)
     for (size_t i = 0; i <= w->last; i++) {
         metadata_image_unref(w->images[i]);
     }
-    model_fini(&w->zk);
+    zookeeper_model_fini(&w->zk);
     mem_free(w);
 }
 
