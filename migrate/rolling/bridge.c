@@ -130,11 +130,6 @@ bool migrate_bridge_apply(struct migrate_bridge *b, const struct migrate_calls *
     return !has_conflict;
 }
 
-bool migrate_bridge_is_broken(const struct migrate_bridge *b, struct slice topic)
-{
-    return map_get(&b->broken_topics, topic) != NULL;
-}
-
 struct metadata_texts migrate_bridge_problems(const struct migrate_bridge *b,
                                               const struct metadata_image *image,
                                               struct arena *arena)

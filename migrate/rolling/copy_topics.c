@@ -291,3 +291,8 @@ void bridge_copy_topics(struct migrate_bridge *b, struct migrate_step *step)
     add_consequences(&c);
     metadata_image_unref(c.brokers);
 }
+
+bool migrate_bridge_is_broken(const struct migrate_bridge *b, struct slice topic)
+{
+    return map_get(&b->broken_topics, topic) != NULL;
+}

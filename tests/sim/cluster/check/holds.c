@@ -30,15 +30,6 @@ void check_holds(struct sim_checks *checks, const struct check_partition *p,
     sim_tally(checks->world->report, "remote repairs", p->pointer.remote.repairs - old->repairs);
 }
 
-/* A monotonic clock may drift, and the checks see a commit a moment later. */
-bool check_is_deleted_early(const struct sim_checks *checks, const struct sim_object *object)
-{
-    int64_t delay_ms =
-        sim_scenario_number(checks->world->scenario, "craft.remote.delete.delay.ms", 0);
-    return object->used_until_us > 0 &&
-           sim_now_us(checks->world) - object->used_until_us < delay_ms * SIM_MS * 9 / 10;
-}
-
 /* By the leader's own image. Followers also restart behind the remote part, and compaction and a
  * full disk have rules of their own. */
 void check_held_copies(struct sim_checks *checks, const struct sim_machine *m,
@@ -66,7 +57,7 @@ void check_held_copies(struct sim_checks *checks, const struct sim_machine *m,
 bool check_needs_repair(const struct sim_checks *checks, const struct check_partition *p)
 {
     struct check_listing list;
-    if (!p->tiering.loses_objects || check_remote_end(p) == 0) {
+    if (!p->tiering.loses_objects || !metadata_remote_has_records(&p->pointer.remote)) {
         return false;
     }
     bool is_whole =

@@ -204,7 +204,6 @@ void check_holds(struct sim_checks *checks, const struct check_partition *p,
                  const struct metadata_remote *old);
 void check_held_copies(struct sim_checks *checks, const struct sim_machine *m,
                        struct check_partition *p, const struct broker_server_partition *view);
-bool check_is_deleted_early(const struct sim_checks *checks, const struct sim_object *object);
 bool check_needs_repair(const struct sim_checks *checks, const struct check_partition *p);
 
 /* ---- log.c ---- */
