@@ -20,7 +20,7 @@ static const struct metric partitions[] = {
                     "Records delivered, redeliveries included."},
 };
 
-enum { SESSIONS, SESSIONS_REFUSED, LOADED, EXPIRED, WRITES_FAILED, LETTERS };
+enum { SESSIONS, SESSIONS_REFUSED, LOADED, EXPIRED, WRITES_FAILED, LETTERS, WITHOUT_RECORD };
 
 static const struct metric totals[] = {
     [SESSIONS] = {"kafka_server_sharesessioncache_sharesessionscount", METRIC_GAUGE,
@@ -33,6 +33,8 @@ static const struct metric totals[] = {
     [WRITES_FAILED] = {SHARE("state_write_failures_total"), METRIC_COUNTER,
                        "Writes to the share coordinator that have failed."},
     [LETTERS] = {SHARE("dead_letters_total"), METRIC_COUNTER, "Dead letters written."},
+    [WITHOUT_RECORD] = {SHARE("dead_letters_without_record_total"), METRIC_COUNTER,
+                        "Dead letters whose record was too large or malformed to be copied."},
 };
 
 static const struct metric acknowledgements[] = {
@@ -78,6 +80,7 @@ void broker_metrics_queues(struct broker_metrics *m, struct metrics_page *page)
     row[EXPIRED] = (double)all.locks_expired;
     row[WRITES_FAILED] = (double)all.writes_failed;
     row[LETTERS] = (double)all.letters;
+    row[WITHOUT_RECORD] = (double)all.letters_without_record;
 
     struct metrics_sheet *sheet = metrics_sheet(page, acknowledgements, 1);
     for (int type = 0; type < SHARE_ACK_TYPES; type++) {

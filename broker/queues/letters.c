@@ -3,7 +3,8 @@
  *
  * A job reads the source records if they are copied, builds a batch on a thread, and produces it as
  * any client would. A share partition has one job at a time. Jobs go through the window in rounds,
- * so that a letter that is too large does not hold up the others. */
+ * so that a letter that fails does not hold up the others. No record's contents may stop the queue:
+ * one that is too large or malformed gets a letter without its key and value. */
 #include "broker/clock.h"
 #include "broker/share/letters.h"
 
@@ -30,6 +31,9 @@ struct queue_letter_job {
     struct buf runs;
     struct share_letters letters;
     int64_t message_bytes_max;
+    bool copies;       /* keys and values */
+    enum err omission; /* why its only letter lacks them, though the group wants them */
+    bool is_malformed; /* the source batch is as its producer sent it, and cannot be decoded */
     struct replica_lookup *lookup;
     struct tiered_reader reader;
     struct store_read source;
@@ -80,6 +84,27 @@ static void end_job(struct queue_letter_job *job, enum queue_letter_failure fail
     job->failure = failure;
     job->error = e;
     queue_partition_kick(job->partition);
+}
+
+/* Starts the job again with less: only its first letter, or else that letter without the record.
+ * False: nothing is left to omit. */
+static bool maybe_shrink(struct queue_letter_job *job, enum err why)
+{
+    if (job->last == job->letters.runs[0].first) {
+        if (!job->copies) {
+            return false;
+        }
+        job->copies = false;
+        job->omission = why;
+    }
+    job->last = job->letters.runs[0].first;
+    job->letters.bytes_max = 0;
+    job->source = (struct store_read){0};
+    replica_lookup_free(job->lookup);
+    job->lookup = NULL;
+    buf_reset(&job->batch);
+    job->phase = JOB_READS;
+    return true;
 }
 
 /* ---- producing ---- */
@@ -149,6 +174,14 @@ static void produce(struct queue_letter_job *job)
 
 /* ---- building ---- */
 
+/* Damage on the disk, unlike a producer's mistake, may still be repaired from another replica. */
+static bool is_first_batch_intact(struct slice bytes)
+{
+    struct store_batch batch;
+    return store_batch_parse(bytes, &batch) == ERR_NONE && batch.size <= bytes.len &&
+           store_batch_is_intact(&batch, bytes.data);
+}
+
 static void build(void *arg)
 {
     struct queue_letter_job *job = arg;
@@ -157,6 +190,7 @@ static void build(void *arg)
     job->error = store_read_copy(&job->source, bytes);
     if (job->error == ERR_NONE) {
         job->error = share_letters_build(&job->letters, &job->batch, &job->last);
+        job->is_malformed = job->error != ERR_NONE && is_first_batch_intact(job->letters.source);
     }
     mem_free(bytes);
 }
@@ -207,10 +241,7 @@ static enum err read_source(struct queue_letter_job *job, struct replica *r)
 
 static void read_and_build(struct queue_letter_job *job, struct replica *r)
 {
-    struct settings_view view = broker_settings_view(r->broker);
-    bool copies =
-        settings_group_bool(&view, job->letters.group, "errors.deadletterqueue.copy.record.enable");
-    enum err e = copies ? read_source(job, r) : ERR_NONE;
+    enum err e = job->copies ? read_source(job, r) : ERR_NONE;
     if (e == ERR_WOULD_BLOCK) {
         job->phase = JOB_LOOKS_UP;
     } else if (e != ERR_NONE) {
@@ -304,6 +335,9 @@ static void begin_job(struct queue_partition *p, struct replica *r, struct buf *
     struct settings_view view = broker_settings_view(r->broker);
     job->message_bytes_max = settings_topic_long(&view, topic, "max.message.bytes");
     job->letters.bytes_max = (size_t)min_i64(job->message_bytes_max, BATCH_BYTES);
+    job->letters.needs_keys = settings_topic_has(&view, topic, "cleanup.policy", "compact");
+    job->copies =
+        settings_group_bool(&view, job->letters.group, "errors.deadletterqueue.copy.record.enable");
     read_and_build(job, r);
 }
 
@@ -315,6 +349,12 @@ static void archive(struct queue_partition *p, const struct queue_letter_job *jo
         const struct share_run *run = &job->letters.runs[i];
         share_window_archive(&p->window, run->first, min_i64(run->last, job->last));
         records += min_i64(run->last, job->last) - run->first + 1;
+    }
+    if (job->omission != ERR_NONE) {
+        p->queues->totals.letters_without_record += records;
+        log_warn(r->broker->log, "queues", "dead letter written without key and value",
+                 QUEUE_FORMAT " offset=%" PRId64 " topic=\"%s\" error=%s", QUEUE_ARG(p, r),
+                 job->last, job->topic, err_name(job->omission));
     }
     if (job->topic != NULL) {
         p->queues->totals.letters += records;
@@ -346,6 +386,11 @@ static void note_failure(struct queue_partition *p, const struct queue_letter_jo
 static void finish_job(struct queue_partition *p, const struct replica *r)
 {
     struct queue_letter_job *job = p->letters.job;
+    if ((job->failure == QUEUE_LETTER_TOO_LARGE || job->is_malformed) &&
+        maybe_shrink(job, job->error)) {
+        queue_partition_kick(p);
+        return;
+    }
     p->letters.job = NULL;
     p->letters.from = job->last + 1;
     if (job->failure == QUEUE_LETTER_OK) {

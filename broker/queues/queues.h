@@ -59,6 +59,7 @@ struct queue_totals {
     int64_t locks_expired;
     int64_t writes_failed;
     int64_t letters;
+    int64_t letters_without_record;
     int64_t letter_failures[QUEUE_LETTER_FAILURES];
 };
 

@@ -86,6 +86,7 @@ struct writing {
     struct source source;
     struct wire_builder builder;
     struct buf headers;
+    struct buf key;
     bool complete;
 };
 
@@ -96,6 +97,12 @@ static enum err add_letter(struct writing *w, const struct share_run *run, int64
     if (w->letters->source.len > 0) {
         TRY(seek_batch(&w->source, offset, &covered));
         TRY(covered ? copy_record(&w->source, offset, &letter) : ERR_NONE);
+    }
+    if (w->letters->needs_keys && slice_is_null(letter.key)) {
+        buf_reset(&w->key);
+        buf_printf(&w->key, "%.*s:%.*s:%" PRId32 ":%" PRId64, SLICE_ARG(w->letters->group),
+                   SLICE_ARG(w->letters->topic), w->letters->partition, offset);
+        letter.key = buf_slice(&w->key);
     }
     put_headers(&w->headers, w->letters, run, offset);
     letter.headers = buf_slice(&w->headers);
@@ -127,5 +134,6 @@ enum err share_letters_build(const struct share_letters *letters, struct buf *ou
     }
     arena_fini(&w.source.arena);
     buf_fini(&w.headers);
+    buf_fini(&w.key);
     return e;
 }

@@ -17,6 +17,7 @@ struct share_letters {
     struct slice source;
     size_t bytes_max; /* of the batch, unless it has only one letter */
     int64_t now_ms;   /* their timestamp; -1: none */
+    bool needs_keys;  /* a letter without a key gets GROUP:TOPIC:PARTITION:OFFSET */
 };
 
 /* Builds one batch with a letter for each offset of the runs up to `*last`: as many as fit and as

@@ -80,7 +80,10 @@ class Queue:
     def produce(self, records: int, value: bytes | None = None, age_s: int = 0,
                 codec: int = 0) -> None:
         """One batch."""
-        data = bytes(batch([int((time.time() - age_s) * 1000)] * records, value=value, codec=codec))
+        timestamps = [int((time.time() - age_s) * 1000)] * records
+        self.append(bytes(batch(timestamps, value=value, codec=codec)))
+
+    def append(self, data: bytes) -> None:
         topic = {"Name": self.topic, "PartitionData": [{"Records": data}]}
         wait_for(lambda: self.call(
             self.leader(), "Produce", 9, Acks=-1, TimeoutMs=60000, TopicData=[topic]

@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 """ShareFetch and ShareAcknowledge, dead letters and their metrics, on three brokers."""
 import re
+import time
 from contextlib import ExitStack
 
-from batches import GZIP
+from batches import AT_ATTRIBUTES, GZIP, batch, seal
+from cli_lib import at
 from confluent_kafka import Message
 from guarded import Guarded, Session
 from lib import Cluster, Error, case, main, metric, read_all, scrape, unique, wait_for
@@ -347,23 +349,48 @@ def dead_letters_wait_for_their_topic(cluster: Cluster) -> None:
         assert ann.acknowledge((0, 1, REJECT), (2, 2, ACCEPT), (3, 3, RELEASE)) == 0
         assert ann.take() == [(3, 3, 2)]
     wait_for_cause(cluster, queue, "topic_missing")
-    topic_on(cluster, target, [2], max_message_bytes=1000)  # led by another broker
+    topic_on(cluster, target, [2], max_message_bytes=100)  # led by another broker
     wait_for_cause(cluster, queue, "topic_not_enabled")
     queue.alter(TOPIC, target, dict(ENABLED))
     wait_for_cause(cluster, queue, "too_large")
-    wait_for(lambda: gauge(cluster, queue, "dead_letters_waiting") == 1, PATIENCE_S, "the others")
     assert queue.stored_start() == 0
-    queue.alter(TOPIC, target, {"max_message_bytes": 10000})
+    queue.alter(TOPIC, target, {"max_message_bytes": 1000})
     queue.wait_for_start(4)
+    assert metric(cluster.node("broker-1"), "craft_share_dead_letters_without_record_total") == 1
     rejected = "Offset rejected by client."
     exhausted = "Offset delivery count exceeded the threshold."
     letters = letters_in(cluster, target)
     assert {header(m, "offset"): (header(m, "delivery.count"), header(m, "message"), m.value())
-            for m in letters} == {"0": ("1", rejected, b"v" * 5000),
+            for m in letters} == {"0": ("1", rejected, None),
                                   "1": ("1", rejected, b"value 0"),
                                   "3": ("2", exhausted, b"value 2")}
     assert {(header(m, "topic"), header(m, "partition"), header(m, "group"), m.key())
-            for m in letters} == {(queue.topic, "0", queue.group, b"key")}
+            for m in letters} == {(queue.topic, "0", queue.group, key) for key in (b"key", None)}
+
+
+@case
+def records_that_cannot_be_copied_get_letters_without_them(cluster: Cluster) -> None:
+    """Only the target's leader knows the limit, and a compacted topic needs keys."""
+    target = unique("dlq.small")
+    topic_on(cluster, target, [3], cleanup_policy="compact", **ENABLED)
+    queue = queue_on(cluster, [2], errors_deadletterqueue_topic_name=target,
+                     errors_deadletterqueue_copy_record_enable="true")
+    queue.produce(1)
+    queue.produce(1, b"v" * 50000, codec=GZIP)
+    malformed = batch([int(time.time() * 1000)])
+    malformed[AT_ATTRIBUTES + 1] |= GZIP
+    queue.append(seal(malformed))
+    at(cluster, "config", "set", "broker", "3", "message.max.bytes=20000")
+    try:
+        with queue.member() as ann:
+            assert ann.take() == [(0, 2, 1)]
+            assert ann.acknowledge((0, 2, REJECT)) == 0
+        queue.wait_for_start(3)
+    finally:
+        at(cluster, "config", "unset", "broker", "3", "message.max.bytes")
+    source = f"{queue.group}:{queue.topic}:0"
+    assert {m.key().decode(): m.value() for m in letters_in(cluster, target)} == {
+        "key": b"value 0", f"{source}:1": None, f"{source}:2": None}
 
 
 @case
@@ -430,4 +457,4 @@ main(needs_nodes=True, controllers=1, overrides=[
     "craft.http.listener=127.0.0.1:0", "share.coordinator.state.topic.num.partitions=1",
     "transaction.state.log.num.partitions=1", "offsets.topic.num.partitions=1",
     "group.share.min.record.lock.duration.ms=1000", "quota.window.size.seconds=60",
-    f"group.share.max.share.sessions={SESSIONS_MAX}"])
+    f"group.share.max.share.sessions={SESSIONS_MAX}", "craft.produce.check.compressed=false"])
