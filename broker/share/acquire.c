@@ -70,6 +70,7 @@ struct taking {
     struct share_acquired *out;
     int64_t vacancies;
     int64_t batch_first; /* of the batch at hand */
+    int64_t suspects;    /* how many may go at once, if those taken so far are suspect; else 0 */
     bool complete;
 };
 
@@ -110,13 +111,14 @@ static void take_run(struct taking *t, size_t i, int64_t last)
     struct share_window *w = t->w;
     int64_t suspects = suspects_at_once(&w->rules, &w->runs[i]);
     int64_t wanted = t->demand->records_max - t->out->records;
-    if ((suspects > 0 && t->out->records > 0) || (t->demand->record_limit && wanted <= 0)) {
+    if ((t->out->records > 0 && suspects != t->suspects) ||
+        (t->demand->record_limit && wanted <= 0)) {
         t->complete = true;
         return;
     }
     int64_t records = min_i64(last, w->runs[i].last) - w->runs[i].first + 1;
     records = t->demand->record_limit ? min_i64(records, wanted) : records;
-    records = suspects > 0 ? min_i64(records, suspects) : records;
+    records = suspects > 0 ? min_i64(records, suspects - t->out->records) : records;
     share_runs_split(w, w->runs[i].first + records);
     struct share_run *run = &w->runs[i];
     run->state = SHARE_ACQUIRED;
@@ -124,7 +126,8 @@ static void take_run(struct taking *t, size_t i, int64_t last)
     run->due_ms = t->demand->now_ms + w->rules.lock_ms;
     run->delivery_count = (int16_t)min_i64(run->delivery_count + 1, INT16_MAX);
     report(t, run);
-    t->complete = suspects > 0;
+    t->suspects = suspects;
+    t->complete = t->out->records == suspects;
 }
 
 /* Lets records up to `last` enter the window. */
@@ -135,7 +138,7 @@ static void admit(struct taking *t, int64_t last)
     if (t->demand->record_limit) {
         records = min_i64(records, min_i64(t->vacancies, t->demand->records_max - t->out->records));
     }
-    if (records <= 0 || t->vacancies <= 0) {
+    if (records <= 0 || t->vacancies <= 0 || t->suspects > 0) {
         t->complete = true;
         return;
     }

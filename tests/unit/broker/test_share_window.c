@@ -276,6 +276,37 @@ START_TEST(suspect_records_go_out_in_smaller_ranges_up_to_their_limit)
 }
 END_TEST
 
+START_TEST(a_range_of_suspect_records_spans_batches)
+{
+    static const int64_t expected[] = {500, 500, 500, 500, 500, 250, 125, 62, 31, 1};
+    begin(125, 4);
+    f.w.rules.delivery_limit = 10;
+    f.w.rules.locks_max = 2000;
+    for (size_t i = 0; i < ARRAY_LEN(expected); i++) {
+        fetch(ANN, 500);
+        ck_assert_int_eq(f.acquired.records, expected[i]);
+        share_window_release(&f.w, ANN);
+        store();
+    }
+}
+END_TEST
+
+START_TEST(new_records_do_not_fill_a_range_of_suspect_ones)
+{
+    begin(8, 1);
+    for (int i = 0; i < 3; i++) {
+        fetch(ANN, 500);
+        share_window_release(&f.w, ANN);
+        store();
+    }
+    append(4, 1);
+    GETS(ANN, 2, "0-1x4");
+    GETS(ANN, 500, "2-5x4");
+    GETS(ANN, 500, "6-7x4");
+    GETS(ANN, 500, "8-11x1");
+}
+END_TEST
+
 START_TEST(aborted_and_compacted_records_are_archived)
 {
     begin(2, 3);
@@ -544,6 +575,7 @@ UNIT_MAIN("share window", a_state_that_others_have_replaced_does_not_match,
           a_stuck_record_stalls_nothing_until_the_runs_are_too_many,
           a_response_does_not_reach_far_across_other_records,
           suspect_records_go_out_in_smaller_ranges_up_to_their_limit,
+          a_range_of_suspect_records_spans_batches, new_records_do_not_fill_a_range_of_suspect_ones,
           aborted_and_compacted_records_are_archived,
           retention_archives_all_that_is_available_and_leaves_locks,
           each_offset_has_its_own_verdict, a_session_releases_all_of_its_own_and_nothing_else,
