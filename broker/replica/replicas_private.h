@@ -87,6 +87,7 @@ struct broker_replicas {
     struct list flushes;           /* struct replica_flush under way */
     struct list removals;          /* directories that wait for file.delete.delay.ms */
     struct list moves;             /* struct replica_move */
+    struct broker_throttle move_throttle;
     struct net_work_queue *move_queue; /* copies, apart from flushes; NULL before the first */
     struct buf futures;                /* paths found at the start, each with its NUL */
     struct map preferred;              /* struct replica_preference */

@@ -18,11 +18,8 @@ struct describing {
     RESULT *result;
 };
 
-static bool is_wanted(const struct describing *d, const struct setting *row, struct slice name)
+static bool is_wanted(const struct describing *d, struct slice name)
 {
-    if (row->internal) {
-        return false;
-    }
     if (d->of_all && slice_is_null(metadata_config_get(d->view->image, METADATA_CONFIG_BROKER,
                                                        slice_str(""), name))) {
         return false; /* only what is set there is there */
@@ -36,6 +33,15 @@ static bool is_wanted(const struct describing *d, const struct setting *row, str
         }
     }
     return false;
+}
+
+/* Tools take a throttle that is listed for one that is set, as Apache Kafka lists no other. */
+static bool shows_default(const struct describing *d, const struct setting *row)
+{
+    bool is_throttle = strcmp(row->name, "leader.replication.throttled.rate") == 0 ||
+                       strcmp(row->name, "follower.replication.throttled.rate") == 0 ||
+                       strcmp(row->name, "replica.alter.log.dirs.io.max.bytes.per.second") == 0;
+    return is_throttle ? d->resource->configuration_keys_count > 0 : !row->internal;
 }
 
 static struct slice shown(const struct setting *row, const char *value)
@@ -89,6 +95,9 @@ static void add_config(const struct describing *d, const struct setting *row,
         return; /* what is stored there is not allowed in this version */
     }
     const struct settings_effective *effective = &chain.links[at];
+    if (effective->source == SETTINGS_SOURCE_DEFAULT && !shows_default(d, row)) {
+        return;
+    }
     CONFIG *config = &d->result->configs[d->result->configs_count++];
     config->name = slice_str(row->name);
     config->value = shown(row, effective->value);
@@ -113,7 +122,7 @@ static void add_prefixed(const struct describing *d, const struct metadata_confi
     for (size_t i = 0; stored != NULL && i < stored->count; i++) {
         struct slice name = stored->entries[i].name;
         const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, name);
-        if (row == NULL || slice_eq_str(name, row->name) || !is_wanted(d, row, name) ||
+        if (row == NULL || slice_eq_str(name, row->name) || !is_wanted(d, name) ||
             (except.len > 0 && !slice_is_null(metadata_config_get(
                                    d->view->image, METADATA_CONFIG_BROKER, except, name)))) {
             continue;
@@ -157,7 +166,7 @@ static void add_all(const struct describing *d)
     at = 0;
     for (const struct setting *row = settings_next(d->scope, &at); row != NULL;
          row = settings_next(d->scope, &at)) {
-        if (is_wanted(d, row, slice_str(row->name))) {
+        if (is_wanted(d, slice_str(row->name))) {
             add_config(d, row, settings_chain(d->view, d->scope, name, row->name, d->arena));
         }
     }

@@ -481,6 +481,9 @@ const struct setting settings_server_rows[] = {
     ACTS("remote.log.storage.system.enable", BOOLEAN, "false", NULL, READ_ONLY, NULL,
          "Tiered storage, on brokers and controllers. It needs a store: craft.remote.s3.endpoint "
          "and craft.remote.s3.bucket, or craft.remote.directory."),
+    ACTS("replica.alter.log.dirs.io.max.bytes.per.second", LONG, "9223372036854775807", "0..",
+         CLUSTER_WIDE, NULL,
+         "Bytes per second that this broker copies between its log directories."),
     ACTS("replica.fetch.backoff.ms", INT, "1000", "0..", READ_ONLY, NULL,
          "Backoff after a failed fetch of a partition."),
     ACTS("replica.fetch.max.bytes", INT, "1048576", "0..", READ_ONLY, NULL,

@@ -15,6 +15,7 @@ from confluent_kafka.admin import NewTopic
 from cli_lib import FAILED, at
 from lib import (BIN, Cluster, Error, admin, case, main, new_topic, produce_all, read_all, unique,
                  wait_for)
+from raw import BROKER, Raw
 from wire import Connection
 
 DIRS = 3
@@ -124,6 +125,39 @@ def what_cannot_be_moved(cluster):
     for version in range(3):
         assert move(cluster, "broker-1", where(cluster, "broker-1", topic), topic,
                     version=version) == Error.NONE
+
+
+@case
+def a_move_is_throttled(cluster: Cluster) -> None:
+    topic, empty = new_topic(cluster, "throttled"), new_topic(cluster, "empty")
+    produce_all(cluster, topic, [{"value": bytes(600000)} for _ in range(3)], acks="all")
+    target = other_dir(cluster, "broker-1", topic)
+    replicas = cluster.metadata(topic).partitions[0].replicas
+    plan = os.path.join(cluster.dir, "throttled.json")
+    with open(plan, "w") as file:
+        json.dump({"version": 1, "partitions": [{
+            "topic": topic, "partition": 0, "replicas": replicas,
+            "log_dirs": [target if node == 1 else "any" for node in replicas]}]}, file)
+
+    def reassign(*words: str) -> None:
+        subprocess.run([BIN + "/kafka-reassign-partitions", "--reassignment-json-file", plan,
+                        "--bootstrap-server", cluster.address("broker-1"), *words],
+                       check=True, timeout=60, stdout=subprocess.DEVNULL)
+        cluster.settle()
+
+    def lag() -> list[int]:
+        return [log["OffsetLag"] for log in describe(cluster, "broker-1")[target][1][topic, 0]]
+    reassign("--execute", "--replica-alter-log-dirs-throttle", "1")
+    wait_for(lambda: lag() == [2], 30, "the first piece")
+    elsewhere = other_dir(cluster, "broker-1", empty)
+    assert move(cluster, "broker-1", elsewhere, empty) == Error.NONE
+    moved(cluster, "broker-1", elsewhere, empty)
+    assert lag() == [2]
+    reassign("--execute", "--additional", "--replica-alter-log-dirs-throttle", "100000000")
+    moved(cluster, "broker-1", target, topic)
+    reassign("--verify")
+    with Raw(cluster.address("broker-1")) as broker:
+        assert not any("log.dirs.io" in name for name in broker.describe_configs(BROKER, "1")[0])
 
 
 class Load:

@@ -578,10 +578,22 @@ static bool has_old_log(const struct replica *r)
     return false;
 }
 
+/* A move that has caught up is not throttled, because appends will wait for its swap. */
 static void copy_on(struct replica_move *move)
 {
+    struct broker *broker = move->broker;
+    struct broker_throttle *throttle = &broker->replicas->move_throttle;
+    int64_t now_ms = net_now_ms(broker->loop);
+    int64_t rate =
+        settings_long(broker->settings, "replica.alter.log.dirs.io.max.bytes.per.second");
+    broker_throttle_set_rate(throttle, rate);
+    if (move->state != MOVE_TELLING && broker_throttle_exceeded(throttle, now_ms)) {
+        net_timer_set(&move->timer, MOVE_POLL_MS);
+        return;
+    }
     enum err e = read_piece(move);
     if (e == ERR_NONE) {
+        broker_throttle_take(throttle, (int64_t)move->read.length, now_ms);
         work(move, copy_piece, work_done);
     } else if (e != ERR_WOULD_BLOCK) {
         failed(move, e, true);

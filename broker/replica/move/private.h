@@ -8,7 +8,8 @@
 
 enum {
     MOVE_PIECE_BYTES = 1 << 20,
-    MOVE_POLL_MS = 100, /* while an earlier log of the partition is in the way */
+    MOVE_POLL_MS =
+        100, /* while an earlier log of the partition is in the way, or it is throttled */
     /* The swap flushes at most about this much, while appends wait; more is flushed before. */
     MOVE_REST_UNFLUSHED_BYTES = 8 << 20
 };
