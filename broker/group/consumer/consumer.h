@@ -246,6 +246,7 @@ enum err MUST_USE consumer_read_subscription(struct slice bytes, struct arena *a
                                              struct wire_consumer_protocol_subscription *out);
 enum err MUST_USE consumer_read_assignment(struct slice bytes, const struct group_shard *shard,
                                            struct group_set *out);
+bool consumer_assignment_has_user_data(struct slice bytes);
 struct group_set consumer_owned_of(const struct wire_consumer_protocol_subscription *subscription,
                                    const struct group_shard *shard);
 /* In the version that the member's own bytes have. */

@@ -67,8 +67,31 @@ static void leave_classic(struct consumer_change *c, struct group *g)
     group_change_replace_classic(c->append, g);
 }
 
+/* The coordinator's assignors cannot supply the user data that such members expect. That of
+ * librdkafka's cooperative-sticky only repeats the member's subscription. */
+static bool has_custom_assignor(const struct group *g)
+{
+    if (!group_is_consumer(g) || slice_eq_str(g->protocol_name, "cooperative-sticky")) {
+        return false;
+    }
+    size_t at = 0;
+    for (const struct group_member *m; (m = map_next(&g->members, &at)) != NULL;) {
+        if (consumer_assignment_has_user_data(m->assignment)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err consumer_upgrade(struct consumer_change *c, struct group *g, struct slice *why)
 {
+    if (has_custom_assignor(g)) {
+        *why = slice_str(arena_printf(&c->append->arena,
+                                      "Group %.*s uses a custom assignor, so it cannot change to "
+                                      "the consumer protocol while it has members.",
+                                      SLICE_ARG(g->id)));
+        return ERR_GROUP_ID_NOT_FOUND;
+    }
     const struct group_config *config = &c->s->shard->config;
     size_t members = g->members.count;
     struct consumer_member **copies = mem_zalloc(members, sizeof *copies);

@@ -53,6 +53,16 @@ enum err consumer_read_assignment(struct slice bytes, const struct group_shard *
     return e;
 }
 
+bool consumer_assignment_has_user_data(struct slice bytes)
+{
+    struct arena arena = {0};
+    struct wire_consumer_protocol_assignment a;
+    bool has = read(&wire_msg_consumer_protocol_assignment, bytes, &arena, &a) == ERR_NONE &&
+               a.user_data.len > 0;
+    arena_fini(&arena);
+    return has;
+}
+
 struct group_set consumer_owned_of(const struct wire_consumer_protocol_subscription *subscription,
                                    const struct group_shard *shard)
 {

@@ -12,6 +12,7 @@ struct old {
     int32_t generation;
     int owned; /* partitions of "t" */
     int error;
+    const char *user_data; /* of the assignment that it makes as the leader */
 };
 
 static struct fix *start(void)
@@ -22,13 +23,14 @@ static struct fix *start(void)
 }
 
 /* The assignment of a lone classic member of partitions 0..3 of "t". */
-static struct slice assignment_of_all(struct fix *f)
+static struct slice assignment_of_all(struct fix *f, const char *user_data)
 {
     int32_t partitions[] = {0, 1, 2, 3};
     struct wire_consumer_protocol_assignment_assigned_partitions t = {slice_str("t"), partitions,
                                                                       4};
     struct wire_consumer_protocol_assignment a;
     wire_init(&wire_msg_consumer_protocol_assignment, &a);
+    a.user_data = slice_str(user_data);
     a.assigned_partitions = &t;
     a.assigned_partitions_count = 1;
     struct buf bytes = {0};
@@ -86,7 +88,7 @@ static void old_sync(struct old *o, bool leads)
     body.protocol_name = slice_str("range");
     struct wire_sync_group_request_assignments all = {slice_str(o->id), SLICE_NULL};
     if (leads) {
-        all.assignment = assignment_of_all(o->f);
+        all.assignment = assignment_of_all(o->f, o->user_data);
         body.assignments = &all;
         body.assignments_count = 1;
     }
@@ -158,6 +160,23 @@ START_TEST(up_with_the_first_consumer_member)
     ck_assert_int_eq(fix_describe(f)->members[1].member_type, 1);
     ck_assert_msg(fix_fetch(f, "g", "t", 0, true) == 5, "offsets stay");
     fix_failover_same(f, T4, 1);
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(a_custom_assignor_keeps_its_group)
+{
+    struct fix *f = start();
+    struct old o = {.f = f, .id = "", .user_data = "x"};
+    old_join(&o);
+    old_sync(&o, true);
+    struct fix_consumer c[2] = {{.f = f, .id = "early", .topics = {"t"}},
+                                {.f = f, .id = "late", .topics = {"t"}}};
+    ck_assert_int_eq(fix_beat(&c[0]), ERR_GROUP_ID_NOT_FOUND);
+    ck_assert_str_eq(fix_state(f, "g"), "Stable");
+    ck_assert_int_eq(fix_leave(f, (struct fix_who){.member = o.id}), 0);
+    ck_assert_int_eq(fix_beat(&c[1]), 0);
+    ck_assert_uint_eq(c[1].owned_count, 4);
     fix_free(f);
 }
 END_TEST
@@ -370,6 +389,7 @@ int main(void)
 {
     TCase *tc = tcase_create("migrate");
     tcase_add_test(tc, up_with_the_first_consumer_member);
+    tcase_add_test(tc, a_custom_assignor_keeps_its_group);
     tcase_add_test(tc, down_with_the_last_one);
     tcase_add_test(tc, down_is_written_again);
     tcase_add_test(tc, the_last_classic_member_takes_the_new_protocol);
