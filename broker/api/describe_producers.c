@@ -1,4 +1,4 @@
-/* DescribeProducers (KIP-664): the producers that a partition's leader remembers, and which of them
+/* DescribeProducers (KIP-664): the producers that an in-sync replica remembers, and which of them
  * have a transaction open. */
 #include "broker/api/api.h"
 #include "broker/api/topic_view.h"
@@ -28,7 +28,9 @@ static enum err fill_partition(struct broker *broker, struct arena *arena, struc
         return ERR_INVALID_TOPIC_EXCEPTION;
     }
     TRY(broker_replica_find(broker, topic, out->partition_index, &r));
-    TRY(replica_check_leader(r, -1));
+    if (r->part.role != PARTITION_ROLE_FOLLOWER || !partition_in_isr(&r->part, broker->id)) {
+        TRY(replica_check_leader(r, -1));
+    }
     out->active_producers =
         wire_new_array(&wire_msg_describe_producers_response_topics_partitions_active_producers,
                        arena, (int32_t)r->producers.by_id.count);

@@ -9,6 +9,7 @@ import time
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions
 
+from cli_lib import at
 from lib import (Error, case, committed_offsets, create_topic, main, new_topic, produce_all,
                  read_all, unique, wait_for)
 from wire import Connection, request
@@ -306,13 +307,16 @@ def producers_are_described(cluster):
     producer = found["ActiveProducers"][0]
     assert producer["ProducerId"] >= 0 and producer["LastSequence"] == 29, producer
     assert producer["LastTimestamp"] == 1029 and producer["CurrentTxnStartOffset"] == -1, producer
+    assert describe(followers(cluster, topic)[0], topic) == found
+    single = new_topic(cluster, "single", replicas=1)
     for node, name, index, error in (
-            (followers(cluster, topic)[0], topic, 0, Error.NOT_LEADER_OR_FOLLOWER),
+            (followers(cluster, single)[0], single, 0, Error.NOT_LEADER_OR_FOLLOWER),
             (leader, topic, 1, Error.UNKNOWN_TOPIC_OR_PARTITION),
             (leader, unique("nothing"), 0, Error.UNKNOWN_TOPIC_OR_PARTITION),
             (leader, "not legal", 0, Error.INVALID_TOPIC_EXCEPTION)):
         found = describe(node, name, index)
         assert found["ErrorCode"] == error and found["ErrorMessage"], found
+    at(cluster, "topic", "delete", single)
 
 
 @case
