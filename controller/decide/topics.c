@@ -92,6 +92,9 @@ static void make_defaults(struct creation *c)
     size_t at = 0;
     const struct setting *row;
     while ((row = settings_next(SETTINGS_TOPIC, &at)) != NULL) {
+        if (row->internal) {
+            continue;
+        }
         struct settings_effective now =
             settings_topic_effective(&view, slice_str(""), row->name, in->arena);
         c->defaults[c->default_count++] = (struct wire_create_topics_response_topics_configs){

@@ -3,9 +3,12 @@
 
 #include "metadata/settings/lines.h"
 #include "metadata/settings/rows.h"
+#include "metadata/topic_name.h"
 
 #define RESULT struct wire_describe_configs_response_results
 #define CONFIG struct wire_describe_configs_response_results_configs
+
+enum { VERSION_DOCUMENTATION = 3 };
 
 struct describing {
     const struct settings_view *view;
@@ -95,7 +98,8 @@ static void add_config(const struct describing *d, const struct setting *row,
         return; /* what is stored there is not allowed in this version */
     }
     const struct settings_effective *effective = &chain.links[at];
-    if (effective->source == SETTINGS_SOURCE_DEFAULT && !shows_default(d, row)) {
+    bool is_private = row->internal && row->type == SETTINGS_PASSWORD; /* the node has set it */
+    if (is_private || (effective->source == SETTINGS_SOURCE_DEFAULT && !shows_default(d, row))) {
         return;
     }
     CONFIG *config = &d->result->configs[d->result->configs_count++];
@@ -108,6 +112,8 @@ static void add_config(const struct describing *d, const struct setting *row,
     config->config_type = (int8_t)row->type;
     if (d->request->include_documentation) {
         config->documentation = documentation_of(d, row);
+    } else if (d->version >= VERSION_DOCUMENTATION) {
+        config->documentation = SLICE_NULL;
     }
     if (d->request->include_synonyms) {
         add_synonyms(d, &chain, config);
@@ -182,6 +188,7 @@ static enum err refuse(const struct describing *d, enum err e, const char *messa
 
 static enum err check_topic(const struct describing *d)
 {
+    TRY(metadata_topic_name_check(d->resource->resource_name, d->arena, &d->result->error_message));
     return metadata_topic_by_name(d->view->image, d->resource->resource_name) == NULL
                ? refuse(d, ERR_UNKNOWN_TOPIC_OR_PARTITION, "There is no such topic.")
                : ERR_NONE;

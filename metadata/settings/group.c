@@ -29,6 +29,7 @@ static const struct bounds all_bounds[] = {
     BOUNDS("streams", "heartbeat.interval.ms"),
     BOUNDS("streams", "session.timeout.ms"),
     {"streams.num.standby.replicas", NULL, "group.streams.max.standby.replicas"},
+    {"streams.num.warmup.replicas", NULL, "group.streams.max.warmup.replicas"},
 };
 
 static const struct bounds *bounds_of(struct slice name)

@@ -4,10 +4,11 @@ takes effect while everything runs."""
 import glob
 import os
 import socket
+import subprocess
 
 from confluent_kafka import TIMESTAMP_CREATE_TIME, TIMESTAMP_LOG_APPEND_TIME
 
-from lib import Error, case, main, new_topic, produce_all, read_all, wait_for
+from lib import BIN, Cluster, Error, case, main, new_topic, produce_all, read_all, wait_for
 from ports import free_port
 from raw import APPEND, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP, Raw, SET, SUBTRACT, TOPIC
 
@@ -132,6 +133,41 @@ def the_strongest_value_counts_and_all_are_told(cluster):
             assert other.describe_configs(TOPIC, topic)[0]["max.message.bytes"]["value"] == "7000"
         admin.set_config(BROKER, "", "message.max.bytes", None)
         admin.set_config(BROKER, "1", "message.max.bytes", None)
+
+
+@case
+def internal_settings_and_throttles_are_listed_while_they_are_set(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "internal")
+    with raw(cluster) as admin:
+        for kind, name, key in ((GROUP, "internal", "streams.task.offset.interval.ms"),
+                                (TOPIC, topic, "internal.segment.bytes"),
+                                (BROKER, "1", "leader.replication.throttled.rate")):
+            for value in "30000", None:
+                admin.set_config(kind, name, key, value)
+                entries = admin.describe_configs(kind, name)[0]
+                assert entries[key]["value"] == value if value else key not in entries, key
+        assert key in admin.describe_configs(BROKER, "1", [key])[0]
+        assert admin.describe_configs(TOPIC, "not legal")[1] == Error.INVALID_TOPIC_EXCEPTION
+    small = new_topic(cluster, "small", internal_segment_bytes=1000)
+    produce_all(cluster, small, [{"value": bytes(600)}] * 3, **{"batch.num.messages": 1})
+    assert len(glob.glob(f"{cluster.dir}/{cluster.leader_of(small, 0)}/{small}-0/*.log")) == 3
+
+
+@case
+def a_group_with_nothing_but_settings_is_described(cluster: Cluster) -> None:
+    warmups = "streams.num.warmup.replicas"
+    with raw(cluster) as admin:
+        assert admin.alter_configs(GROUP, "idle", [(warmups, SET, "21")])[0] == Error.INVALID_CONFIG
+        admin.set_config(GROUP, "idle", warmups, "20")
+        entry, = admin.ask("DescribeConfigs", include_synonyms=False, include_documentation=False,
+                           resources=[{"resource_type": GROUP, "resource_name": "idle",
+                                       "configuration_keys": ["streams.assignor.name"]}]
+                           )["results"][0]["configs"]
+        assert (entry["value"], entry["documentation"]) == ("sticky", None), entry
+    cluster.settle()
+    assert f"group idle are:\n  {warmups}=20 " in subprocess.check_output(
+        [BIN + "/kafka-configs", "--bootstrap-server", cluster.bootstrap, "--describe",
+         "--entity-type", "groups"], text=True, timeout=60)
 
 
 @case

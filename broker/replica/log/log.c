@@ -76,7 +76,10 @@ struct store_log_config replica_log_config(const struct replica *r)
             min_i64(config.segment_ms, replica_log_setting(r, "max.compaction.lag.ms"));
     }
     config.segment_jitter_ms = segment_jitter_ms(r, config.segment_ms);
-    config.segment_bytes = (int32_t)replica_log_setting(r, "segment.bytes");
+    config.segment_bytes = (int32_t)replica_log_setting(r, "internal.segment.bytes");
+    if (config.segment_bytes == 0) {
+        config.segment_bytes = (int32_t)replica_log_setting(r, "segment.bytes");
+    }
     config.index_interval_bytes = (int32_t)replica_log_setting(r, "index.interval.bytes");
     config.index_bytes_max = (int32_t)replica_log_setting(r, "segment.index.bytes");
     if (broker_topic_is_internal(slice_str(r->topic))) {

@@ -249,6 +249,32 @@ static void describe_one(struct cli *cli, struct slice name)
     }
 }
 
+/* Adds the groups that have nothing but settings, if the broker can list them for this user. */
+static void add_configured_groups(struct cli *cli, struct parts *names)
+{
+    int8_t type = METADATA_CONFIG_GROUP;
+    struct wire_list_config_resources_request request = {.resource_types = &type,
+                                                         .resource_types_count = 1};
+    const void *body = NULL;
+    enum err e =
+        ask_try(cli, NULL, CLIENT_CALL(CLIENT_ANY, LIST_CONFIG_RESOURCES, 1, &request), &body);
+    if (e == ERR_UNSUPPORTED_VERSION || e == ERR_CLUSTER_AUTHORIZATION_FAILED) {
+        return;
+    }
+    ask_need(cli, NULL, e);
+    const struct wire_list_config_resources_response *response = body;
+    for (int32_t i = 0; i < response->config_resources_count; i++) {
+        struct slice name = response->config_resources[i].resource_name;
+        int32_t at = 0;
+        while (at < names->count && slice_cmp(names->items[at].topic, name) != 0) {
+            at++;
+        }
+        if (at == names->count) {
+            parts_add(names, &cli->arena, arena_dup(&cli->arena, name), 0);
+        }
+    }
+}
+
 /* All that there are of the kind, in Kafka's order; NULL at the end. */
 static const char **find_names(struct cli *cli, int8_t type)
 {
@@ -278,6 +304,9 @@ static const char **find_names(struct cli *cli, int8_t type)
     ask_need(cli, NULL, e);
     for (int32_t i = 0; i < groups.count; i++) {
         parts_add(&names, &cli->arena, groups.items[i].name, 0);
+    }
+    if (type == METADATA_CONFIG_GROUP && ((const struct configs_tool *)cli->state)->name == NULL) {
+        add_configured_groups(cli, &names);
     }
     const char **out = ARENA_ARRAY(&cli->arena, (size_t)names.count + 1, const char *);
     for (int32_t i = 0; i < names.count; i++) {

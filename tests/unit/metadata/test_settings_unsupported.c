@@ -27,6 +27,8 @@ static const char *const harmless[] = {
     "*message.downconversion.enable", "leader.imbalance.per.broker.percentage",
     "eligible.leader.replicas.enable", "group.coordinator.new.enable", "group.share.enable",
     "group.share.max.groups", "share.fetch.max.fetch.records",
+    /* An upper limit of warm-up tasks, of which none are assigned. */
+    "*streams.num.warmup.replicas",
     /* Metrics are at /metrics. */
     "metric.reporters", "metrics.*", "kafka.metrics.*",
     /* When the node renews its own tickets and tokens; OpenSSL's random numbers. */
