@@ -6,7 +6,11 @@
 #include "broker/link/successors.h"
 #include "proto/kafka/wire.h"
 
-enum { METADATA_VERSION_NULL_IS_ALL = 1, METADATA_VERSION_MAY_REFUSE_CREATION = 4 };
+enum {
+    METADATA_VERSION_NULL_IS_ALL = 1,
+    METADATA_VERSION_RETRIES_UNKNOWN = 3,
+    METADATA_VERSION_MAY_REFUSE_CREATION = 4
+};
 
 #define TOPIC struct wire_metadata_response_topics
 #define PARTITION struct wire_metadata_response_topics_partitions
@@ -50,6 +54,29 @@ static void fill_brokers(struct answering *a)
 
 /* ---- topics ---- */
 
+/* Returns how many are left. */
+static int32_t keep_alive(const struct answering *a, int32_t *ids, int32_t count)
+{
+    int32_t kept = 0;
+    for (int32_t i = 0; i < count; i++) {
+        if (topic_view_is_alive(a->broker, ids[i], a->listener)) {
+            ids[kept++] = ids[i];
+        }
+    }
+    return kept;
+}
+
+/* Clients of version 0 expect each replica among the response's brokers. */
+static void omit_dead_replicas(const struct answering *a, PARTITION *out)
+{
+    int32_t all = out->replica_nodes_count;
+    out->replica_nodes_count = keep_alive(a, out->replica_nodes, all);
+    out->isr_nodes_count = keep_alive(a, out->isr_nodes, out->isr_nodes_count);
+    if (out->error_code == ERR_NONE && out->replica_nodes_count < all) {
+        out->error_code = ERR_REPLICA_NOT_AVAILABLE;
+    }
+}
+
 static void fill_partition(struct answering *a, const struct metadata_partition *p, int32_t index,
                            PARTITION *out)
 {
@@ -62,6 +89,9 @@ static void fill_partition(struct answering *a, const struct metadata_partition 
     out->offline_replicas =
         topic_view_offline(a->broker, p, a->listener, arena, &out->offline_replicas_count);
     out->error_code = out->leader_id < 0 ? ERR_LEADER_NOT_AVAILABLE : ERR_NONE;
+    if (a->req->header.api_version == 0) {
+        omit_dead_replicas(a, out);
+    }
 }
 
 static void fill_topic(struct answering *a, const struct metadata_topic *topic, TOPIC *out)
@@ -110,7 +140,10 @@ static enum err missing_topic(struct answering *a, struct slice name)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
     broker_forward_create_topic(a->broker->forward, name, a->req);
-    return ERR_LEADER_NOT_AVAILABLE; /* ask again in a moment */
+    /* Clients of the oldest versions may give up on a topic that is called unknown. */
+    return a->req->header.api_version < METADATA_VERSION_RETRIES_UNKNOWN
+               ? ERR_LEADER_NOT_AVAILABLE
+               : ERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 static void fill_named(struct answering *a, const struct wire_metadata_request_topics *wanted,

@@ -108,6 +108,11 @@ def a_silent_follower_is_waited_for_and_a_dead_one_is_not(cluster):
     wait_for(lambda: delete(cluster, leader, topic, 7) == (Error.NONE, 7), 20, "the low watermark")
     cluster.kill(silent)
     wait_for(lambda: delete(cluster, leader, topic, 9) == (Error.NONE, 9), 20, "the rest to count")
+    with connect(cluster, leader) as connection:
+        for version, code, count in (0, Error.REPLICA_NOT_AVAILABLE, 2), (1, Error.NONE, 3):
+            response = connection.call("Metadata", version, Topics=[{"Name": topic}])
+            found, = response["Topics"][0]["Partitions"]
+            assert (found["ErrorCode"], len(found["ReplicaNodes"])) == (code, count), found
     cluster.start(silent)
     cluster.wait_until_whole()
 
@@ -291,6 +296,17 @@ def offsets_are_deleted(cluster):
 
 
 # ---- what there is ----
+@case
+def metadata_tells_of_a_topic_that_it_creates(cluster):
+    with connect(cluster, "broker-1") as broker:
+        for version, code in (2, Error.LEADER_NOT_AVAILABLE), (3, Error.UNKNOWN_TOPIC_OR_PARTITION):
+            def error(version=version, name=unique("automatic")):
+                response = broker.call("Metadata", version, Topics=[{"Name": name}])
+                return response["Topics"][0]["ErrorCode"]
+            assert error() == code
+            wait_for(lambda error=error: error() == Error.NONE, 30, "the topic")
+
+
 @case
 def producers_are_described(cluster):
     topic = new_topic(cluster, "producers")
