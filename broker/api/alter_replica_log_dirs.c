@@ -26,18 +26,6 @@ static enum err check_name(struct slice topic, int32_t index)
                : ERR_NONE;
 }
 
-/* A partition that is not here yet may come, as when a reassignment names its directory first: the
- * wish is kept, and the client asks again. */
-static enum err wish(struct broker *broker, struct slice topic, int32_t index,
-                     struct broker_dir *dir)
-{
-    const struct metadata_topic *known = metadata_topic_by_name(broker->image, topic);
-    if (known != NULL && index >= 0 && index < known->partition_count) {
-        replica_place_prefer(broker, known->id, index, dir);
-    }
-    return ERR_REPLICA_NOT_AVAILABLE;
-}
-
 static enum err move(struct altering *a, struct slice path, struct slice topic, int32_t index)
 {
     struct broker *broker = a->broker;
@@ -57,18 +45,44 @@ static enum err move(struct altering *a, struct slice path, struct slice topic, 
     if (e == ERR_NONE) {
         return replica_move_to(r, dir, &a->wait);
     }
-    return e == ERR_KAFKA_STORAGE_ERROR ? e : wish(broker, topic, index, dir);
+    /* The partition may still come, as when a reassignment names its directory first. */
+    if (e != ERR_KAFKA_STORAGE_ERROR) {
+        replica_place_prefer(broker, topic, index, dir);
+    }
+    return e == ERR_NOT_LEADER_OR_FOLLOWER ? ERR_REPLICA_NOT_AVAILABLE : e;
 }
 
 static void move_topic(struct altering *a, struct slice path, const TOPIC *topic, RESULT *out)
 {
-    out->topic_name = topic->name;
-    out->partitions = wire_new_array(&wire_msg_alter_replica_log_dirs_response_results_partitions,
-                                     &a->req->arena, topic->partitions_count);
-    out->partitions_count = topic->partitions_count;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
-        out->partitions[i].partition_index = topic->partitions[i];
-        out->partitions[i].error_code = err_wire(move(a, path, topic->name, topic->partitions[i]));
+        int32_t at = out->partitions_count++;
+        out->partitions[at].partition_index = topic->partitions[i];
+        out->partitions[at].error_code = err_wire(move(a, path, topic->name, topic->partitions[i]));
+    }
+}
+
+/* One empty result for each topic, with space for its partitions of all directories. */
+static void prepare_results(struct altering *a, struct map *by_name)
+{
+    const struct wire_alter_replica_log_dirs_request *request = a->req->body;
+    for (int32_t d = 0; d < request->dirs_count; d++) {
+        for (int32_t t = 0; t < request->dirs[d].topics_count; t++) {
+            const TOPIC *topic = &request->dirs[d].topics[t];
+            RESULT *result = map_get(by_name, topic->name);
+            if (result == NULL) {
+                result = &a->response.results[a->response.results_count++];
+                result->topic_name = topic->name;
+                map_put(by_name, topic->name, result);
+            }
+            result->partitions_count += topic->partitions_count;
+        }
+    }
+    for (int32_t i = 0; i < a->response.results_count; i++) {
+        RESULT *result = &a->response.results[i];
+        result->partitions =
+            wire_new_array(&wire_msg_alter_replica_log_dirs_response_results_partitions,
+                           &a->req->arena, result->partitions_count);
+        result->partitions_count = 0;
     }
 }
 
@@ -90,12 +104,15 @@ void broker_api_alter_replica_log_dirs(void *broker, struct net_request *req)
     }
     a->response.results =
         wire_new_array(&wire_msg_alter_replica_log_dirs_response_results, &req->arena, topics);
+    struct map results = {0};
+    prepare_results(a, &results);
     for (int32_t d = 0; d < request->dirs_count; d++) {
         for (int32_t t = 0; t < request->dirs[d].topics_count; t++) {
             move_topic(a, request->dirs[d].path, &request->dirs[d].topics[t],
-                       &a->response.results[a->response.results_count++]);
+                       map_get(&results, request->dirs[d].topics[t].name));
         }
     }
+    map_fini(&results);
     if (--a->wait.pending == 0) {
         respond(&a->wait);
     }

@@ -96,7 +96,8 @@ static bool is_anywhere(struct uuid id)
 static struct broker_dir *take_preferred(struct replica *r)
 {
     struct map *map = &r->broker->replicas->preferred;
-    struct replica_preference *wanted = map_remove(map, slice_of(r->key, sizeof r->key));
+    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
+    struct replica_preference *wanted = map_remove(map, slice_str(name.text));
     struct broker_dir *dir = wanted == NULL ? NULL : wanted->dir;
     mem_free(wanted);
     return dir != NULL && dir->online ? dir : NULL;
@@ -124,18 +125,18 @@ enum err replica_place(struct replica *r, struct broker_dir **out)
     return *out == NULL ? ERR_KAFKA_STORAGE_ERROR : ERR_NONE;
 }
 
-void replica_place_prefer(struct broker *broker, struct uuid topic_id, int32_t index,
+void replica_place_prefer(struct broker *broker, struct slice topic, int32_t index,
                           struct broker_dir *dir)
 {
     struct replica_preference *preference = MEM_NEW(struct replica_preference);
-    replica_make_key(topic_id, index, preference->key);
+    preference->name = store_dir_format(topic, index);
     preference->dir = dir;
     struct map *map = &broker->replicas->preferred;
     if (map->count >= PREFERENCES_MAX) {
         size_t at = 0;
         struct replica_preference *oldest = map_next(map, &at);
-        map_remove(map, slice_of(oldest->key, sizeof oldest->key));
+        map_remove(map, slice_str(oldest->name.text));
         mem_free(oldest);
     }
-    mem_free(map_put(map, slice_of(preference->key, sizeof preference->key), preference));
+    mem_free(map_put(map, slice_str(preference->name.text), preference));
 }

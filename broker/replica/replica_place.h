@@ -23,7 +23,7 @@ struct uuid replica_assigned_dir(const struct replica *r);
 bool replica_is_assigned_to(const struct replica *r, struct uuid dir);
 
 /* A partition that is not here yet goes to `dir` if it comes without an assignment. */
-void replica_place_prefer(struct broker *broker, struct uuid topic_id, int32_t index,
+void replica_place_prefer(struct broker *broker, struct slice topic, int32_t index,
                           struct broker_dir *dir);
 
 #endif

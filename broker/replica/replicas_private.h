@@ -19,7 +19,7 @@ enum { REPLICAS_OPEN_FILES_MAX = 4096 };
 enum { PREFERENCES_MAX = 10000 };
 
 struct replica_preference {
-    uint8_t key[REPLICA_KEY_LEN];
+    struct store_dir_text name; /* not the id: the topic may not exist yet */
     struct broker_dir *dir;
 };
 

@@ -94,8 +94,6 @@ EXPECTED = [
                "Kafka 4 advertises Produce v0 and does not serve it"),
     Difference(r"ElectLeaders \(all\)", [(0, 0)],
                "Kafka lists the topics that needed no election; craft leaves them out"),
-    Difference("AlterReplicaLogDirs .* absent", [(3, 9)],
-               "craft lets the client retry: the broker may not know a new partition yet"),
     Difference("(OffsetDelete|DeleteShareGroupOffsets) .* absent", [(69, 29)],
                "craft does not look up the group when every topic is denied"),
     Difference("AlterShareGroupOffsets ", [(29, 29)],

@@ -13,8 +13,8 @@ from confluent_kafka import Producer
 from confluent_kafka.admin import NewTopic
 
 from cli_lib import FAILED, at
-from lib import (BIN, Cluster, Error, admin, case, main, new_topic, produce_all, read_all, unique,
-                 wait_for)
+from lib import (BIN, Cluster, Error, admin, case, create_topic, main, new_topic, produce_all,
+                 read_all, unique, wait_for)
 from raw import BROKER, Raw
 from wire import Connection
 
@@ -119,8 +119,8 @@ def what_cannot_be_moved(cluster):
     topic = new_topic(cluster, "refused")
     first = paths(cluster, "broker-1")[0]
     assert move(cluster, "broker-1", "/nowhere", topic) == Error.LOG_DIR_NOT_FOUND
-    assert move(cluster, "broker-1", first, unique("nothing")) == Error.REPLICA_NOT_AVAILABLE
-    assert move(cluster, "broker-1", first, topic, partition=7) == Error.REPLICA_NOT_AVAILABLE
+    assert move(cluster, "broker-1", first, unique("nothing")) == Error.UNKNOWN_TOPIC_OR_PARTITION
+    assert move(cluster, "broker-1", first, topic, partition=7) == Error.UNKNOWN_TOPIC_OR_PARTITION
     assert move(cluster, "broker-1", first, "x" * 249) == Error.INVALID_TOPIC_EXCEPTION
     for version in range(3):
         assert move(cluster, "broker-1", where(cluster, "broker-1", topic), topic,
@@ -158,6 +158,21 @@ def a_move_is_throttled(cluster: Cluster) -> None:
     reassign("--verify")
     with Raw(cluster.address("broker-1")) as broker:
         assert not any("log.dirs.io" in name for name in broker.describe_configs(BROKER, "1")[0])
+
+
+@case
+def directories_are_chosen_before_the_topic_exists(cluster: Cluster) -> None:
+    topic = unique("later")
+    wanted = dict(zip(paths(cluster, "broker-1"), ([3], [0, 1, 2])))
+    with connect(cluster, "broker-1") as connection:
+        result, = connection.call("AlterReplicaLogDirs", 2, Dirs=[
+            {"Path": path, "Topics": [{"Name": topic, "Partitions": partitions}]}
+            for path, partitions in wanted.items()])["Results"]
+    assert [p["ErrorCode"] for p in result["Partitions"]] == [Error.UNKNOWN_TOPIC_OR_PARTITION] * 4
+    create_topic(cluster, topic, partitions=4)
+    for path, partitions in wanted.items():
+        for partition in partitions:
+            moved(cluster, "broker-1", path, topic, partition)
 
 
 class Load:

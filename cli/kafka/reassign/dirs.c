@@ -42,7 +42,7 @@ void reassign_move_dirs(struct cli *cli, const struct log_dir_move *moves, int32
                        moves[i].broker);
                 begun[i] = true;
                 left--;
-            } else if (e != ERR_REPLICA_NOT_AVAILABLE) {
+            } else if (e != ERR_REPLICA_NOT_AVAILABLE && e != ERR_UNKNOWN_TOPIC_OR_PARTITION) {
                 tool_fail(cli, "Failed to alter dir for %.*s-%" PRId32 "-%" PRId32,
                           SLICE_ARG(moves[i].topic), moves[i].partition, moves[i].broker);
             }
