@@ -117,6 +117,10 @@ static enum err check_registration(const struct decide_input *in,
                          "was just restarted, this goes away when that session ends");
         return ERR_DUPLICATE_BROKER_REGISTRATION;
     }
+    if (request->features_count <= 0) {
+        *why = slice_str("the broker names no features, not even metadata.version");
+        return ERR_INVALID_REGISTRATION;
+    }
     TRY(decide_features_check(in, broker_features(in, request), why));
     return check_dirs(in, request, why);
 }

@@ -385,6 +385,11 @@ static enum err delete_one(const struct decide_input *in, struct map *done,
                            struct decision *out, struct slice *why)
 {
     bool by_id = !uuid_is_zero(result->topic_id);
+    if (!settings_bool(in->settings, "delete.topic.enable")) {
+        *why = decide_text(in->arena, "Topic deletion is disabled.");
+        return in->api_version < DELETE_KNOWS_IT_IS_DISABLED ? ERR_INVALID_REQUEST
+                                                             : ERR_TOPIC_DELETION_DISABLED;
+    }
     if (by_id != slice_is_null(result->name)) {
         *why = decide_text(in->arena, by_id ? "You may not specify both topic name and topic id."
                                             : "Neither topic name nor id were specified.");
@@ -398,11 +403,6 @@ static enum err delete_one(const struct decide_input *in, struct map *done,
     if (map_get(done, MAP_KEY(topic->id)) != NULL) {
         *why = decide_text(in->arena, "The topic is in the request more than once.");
         return ERR_INVALID_REQUEST;
-    }
-    if (!settings_bool(in->settings, "delete.topic.enable")) {
-        *why = decide_text(in->arena, "Topic deletion is disabled.");
-        return in->api_version < DELETE_KNOWS_IT_IS_DISABLED ? ERR_INVALID_REQUEST
-                                                             : ERR_TOPIC_DELETION_DISABLED;
     }
     map_put(done, MAP_KEY(topic->id), result);
     result->name = topic->name;

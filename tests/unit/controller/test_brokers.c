@@ -33,7 +33,7 @@ START_TEST(refuses_registrations)
     request.cluster_id = slice_str("another");
     ck_assert_int_eq(register_request(&w, &request), ERR_INCONSISTENT_CLUSTER_ID);
     request.cluster_id = slice_str(CLUSTER_ID);
-    ck_assert_int_eq(register_request(&w, &request), ERR_UNSUPPORTED_VERSION);
+    ck_assert_int_eq(register_request(&w, &request), ERR_INVALID_REGISTRATION);
     request.features = features;
     request.features_count = 1;
     ck_assert_int_eq(register_request(&w, &request), ERR_UNSUPPORTED_VERSION);

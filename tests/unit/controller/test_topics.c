@@ -368,6 +368,7 @@ START_TEST(deletes_nothing_when_it_is_forbidden_or_asked_twice)
     ck_assert_int_eq(response->responses[1].error_code, ERR_INVALID_REQUEST);
     world_set(&w, "delete.topic.enable=false");
     ck_assert_int_eq(delete_topic(&w, "a", UUID_ZERO), ERR_TOPIC_DELETION_DISABLED);
+    ck_assert_int_eq(delete_topic(&w, "unknown", UUID_ZERO), ERR_TOPIC_DELETION_DISABLED);
     world_fini(&w);
 }
 END_TEST
