@@ -37,16 +37,16 @@ bool broker_api_offers_protocol(const struct settings *settings, const char *pro
 
 /* The protocol of KIP-848 is in use when the cluster has finalized group.version 1, and the
  * broker's settings do not switch it off. */
-static bool is_enabled(const struct broker *broker, int16_t api_key)
+static bool has_consumer_protocol(const struct broker *broker)
 {
-    return api_key != WIRE_API_CONSUMER_GROUP_HEARTBEAT ||
-           (metadata_feature_level(broker->image, slice_str(METADATA_GROUP_FEATURE)) >= 1 &&
-            broker_api_offers_protocol(broker->settings, "consumer"));
+    return metadata_feature_level(broker->image, slice_str(METADATA_GROUP_FEATURE)) >= 1 &&
+           broker_api_offers_protocol(broker->settings, "consumer");
 }
 
 void broker_api_group(void *broker, struct net_request *req)
 {
-    if (!is_enabled(broker, req->header.api_key)) {
+    if (req->header.api_key == WIRE_API_CONSUMER_GROUP_HEARTBEAT &&
+        !has_consumer_protocol(broker)) {
         struct wire_consumer_group_heartbeat_response response;
         wire_init(&wire_msg_consumer_group_heartbeat_response, &response);
         response.error_code = err_wire(ERR_UNSUPPORTED_VERSION);
@@ -167,11 +167,13 @@ void broker_api_consumer_group_describe(void *arg, struct net_request *req)
     response.groups = wire_new_array(&wire_msg_consumer_group_describe_response_groups, &req->arena,
                                      request->group_ids_count);
     response.groups_count = request->group_ids_count;
+    bool is_enabled = has_consumer_protocol(broker);
     for (int32_t i = 0; i < request->group_ids_count; i++) {
         struct group_shard *shard = broker_groups_shard(broker->groups, request->group_ids[i]);
-        if (shard == NULL) {
+        if (shard == NULL || !is_enabled) {
             response.groups[i].group_id = request->group_ids[i];
-            response.groups[i].error_code = ERR_NOT_COORDINATOR;
+            response.groups[i].error_code =
+                is_enabled ? ERR_NOT_COORDINATOR : ERR_UNSUPPORTED_VERSION;
             continue;
         }
         group_shard_describe_consumer(shard, request->group_ids[i], &req->arena,

@@ -25,12 +25,14 @@ static struct slice text_or_empty(struct slice s, struct arena *arena)
     return slice_is_null(s) ? slice_str("") : arena_dup(arena, s);
 }
 
-static void describe_nothing(struct wire_describe_groups_response_groups *out, int16_t version)
+static void describe_nothing(struct wire_describe_groups_response_groups *out, int16_t version,
+                             struct arena *arena)
 {
     out->group_state = slice_str(group_state_name(GROUP_STATE_DEAD));
     if (version >= DESCRIBE_V_NOT_FOUND) {
         out->error_code = err_wire(ERR_GROUP_ID_NOT_FOUND);
-        out->error_message = slice_str("The group does not exist.");
+        out->error_message =
+            slice_str(arena_printf(arena, "Group %.*s not found.", SLICE_ARG(out->group_id)));
     }
 }
 
@@ -48,7 +50,7 @@ void group_shard_describe(const struct group_shard *shard, struct slice group_id
     }
     const struct group *g = group_find(shard, group_id);
     if (g == NULL || g->state == GROUP_STATE_DEAD || g->type != GROUP_TYPE_CLASSIC) {
-        describe_nothing(out, version);
+        describe_nothing(out, version, arena);
         return;
     }
     out->group_state = slice_str(group_state_name(g->state));

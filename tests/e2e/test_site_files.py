@@ -244,6 +244,8 @@ listener.name.sasl_plaintext.sasl.server.max.receive.size=200
         assert create(admin, "t", {}) == 0
         heartbeat = admin.call("ConsumerGroupHeartbeat", 0, GroupId="g", MemberEpoch=0)
         assert heartbeat["ErrorCode"] == Error.UNSUPPORTED_VERSION, heartbeat
+        described, = admin.call("ConsumerGroupDescribe", 0, GroupIds=["g"])["Groups"]
+        assert described["ErrorCode"] == Error.UNSUPPORTED_VERSION, described
         heartbeat = admin.call("StreamsGroupHeartbeat", 0, GroupId="g", MemberEpoch=0)
         assert heartbeat["ErrorCode"] != Error.UNSUPPORTED_VERSION, heartbeat
         voter = admin.call("AddRaftVoter", 0, ClusterId=ID, TimeoutMs=1, VoterId=2,

@@ -129,18 +129,15 @@ void consumer_classic_join(struct step *s, const struct group_request *rq, struc
     struct wire_consumer_protocol_subscription subscription;
     const struct group_config *config = &s->shard->config;
     bool migrates = config->consumer_upgrade || config->consumer_downgrade;
-    enum err error =
-        migrates && fits(g->consumer, body) ? ERR_NONE : ERR_INCONSISTENT_GROUP_PROTOCOL;
-    if (error == ERR_NONE) {
-        error = consumer_read_subscription(body->protocols[0].metadata, &arena, &subscription);
-    }
-    if (error == ERR_NONE && body->member_id.len == 0 && slice_is_null(body->group_instance_id) &&
+    bool may_join = migrates && fits(g->consumer, body);
+    struct group_parked parked = group_reply_park(rq);
+    if (may_join && body->member_id.len == 0 && slice_is_null(body->group_instance_id) &&
         rq->version >= JOIN_V_MEMBER_ID_REQUIRED) {
-        struct group_parked parked = group_reply_park(rq);
         group_reply_join_error(s, &parked, group_member_new_id(s, rq, SLICE_NULL),
                                ERR_MEMBER_ID_REQUIRED);
-    } else if (error != ERR_NONE) {
-        refuse(s, rq, error);
+    } else if (!may_join || consumer_read_subscription(body->protocols[0].metadata, &arena,
+                                                       &subscription) != ERR_NONE) {
+        group_reply_join_error(s, &parked, slice_str(""), ERR_INCONSISTENT_GROUP_PROTOCOL);
     } else {
         join(s, rq, g, &subscription);
     }

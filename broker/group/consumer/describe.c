@@ -25,7 +25,8 @@ static void describe_member(const struct consumer_member *m, struct arena *arena
         to->subscribed_topic_names[i] = arena_dup(arena, m->topics[i]);
     }
     to->subscribed_topic_names_count = (int32_t)m->topics_count;
-    to->subscribed_topic_regex = arena_dup(arena, m->regex);
+    to->subscribed_topic_regex =
+        slice_is_null(m->regex) ? slice_str("") : arena_dup(arena, m->regex);
     struct group_set has = group_set_or(&m->assigned, &m->revoking);
     to->assignment.topic_partitions =
         group_topics_describe(shard, &has, arena, &to->assignment.topic_partitions_count);

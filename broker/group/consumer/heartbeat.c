@@ -160,7 +160,9 @@ static enum err open_group(struct consumer_change *c,
             TRY(consumer_upgrade(c, g, why));
         } else {
             group_change_replace_classic(c->append, g);
-            consumer_group_new(g);
+            struct consumer_group *cg = consumer_group_new(g);
+            cg->epoch = 1; /* as in Apache Kafka, that of the empty assignment */
+            cg->target_epoch = cg->epoch;
         }
     }
     c->cg = g->consumer;

@@ -1,6 +1,8 @@
 /* Consumer groups as a type of group (broker/group/type.h). */
 #include "broker/group/consumer/consumer.h"
 
+enum { COMMIT_V_MEMBER_EPOCH = 9 };
+
 static const char *state(const struct group *g)
 {
     return consumer_group_state(g->consumer);
@@ -43,6 +45,10 @@ static enum err check_commit(const struct group *g, struct group_committer *c)
         return ERR_NONE;
     }
     const struct consumer_member *m = consumer_member_find(g->consumer, c->member_id);
+    if (m != NULL && m->classic_protocols == NULL && !c->transactional &&
+        c->version < COMMIT_V_MEMBER_EPOCH) {
+        return ERR_UNSUPPORTED_VERSION;
+    }
     enum err e = consumer_offsets_allowed(g->consumer, c->member_id, c->generation);
     if (e == ERR_NONE || m == NULL || c->generation < 0 || c->generation > m->base.epoch) {
         return e;

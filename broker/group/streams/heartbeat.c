@@ -41,7 +41,9 @@ static enum err open_group(struct handling *x)
                                        group_type_of(g)->name));
         }
         if (!joins(x)) {
-            return refuse(x, ERR_GROUP_ID_NOT_FOUND, "There is no such streams group.");
+            return refuse(x, ERR_GROUP_ID_NOT_FOUND,
+                          arena_printf(x->arena, "Streams group %.*s not found.",
+                                       SLICE_ARG(x->h.body->group_id)));
         }
         g = group_find_or_create(shard, x->h.body->group_id);
         group_change_replace_classic(x->change.append, g);

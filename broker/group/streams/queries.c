@@ -123,7 +123,11 @@ void group_shard_describe_streams(const struct group_shard *shard, struct slice 
     const struct streams_group *sg = find(shard, group_id);
     if (sg == NULL) {
         out->error_code = err_wire(ERR_GROUP_ID_NOT_FOUND);
-        out->error_message = slice_str("There is no such streams group.");
+        out->error_message = slice_str(arena_printf(arena,
+                                                    group_find(shard, group_id) == NULL
+                                                        ? "Group %.*s not found."
+                                                        : "Group %.*s is not a streams group.",
+                                                    SLICE_ARG(group_id)));
         return;
     }
     out->group_state = slice_str(streams_group_state(sg));

@@ -29,7 +29,7 @@ START_TEST(one_member_gets_everything)
     struct fix_consumer c;
     consumers(f, &c, 1);
     ck_assert_int_eq(fix_beat(&c), 0);
-    ck_assert_int_eq(c.epoch, 1);
+    ck_assert_int_eq(c.epoch, 2);
     ck_assert_uint_eq(c.owned_count, 6);
     ck_assert_str_eq(fix_str(f, fix_describe(f)->group_state), "Stable");
     size_t written = f->written_count;
@@ -46,11 +46,11 @@ START_TEST(a_second_member_waits_until_the_first_gives_up)
     consumers(f, c, 2);
     fix_beat(&c[0]);
     ck_assert_int_eq(fix_beat(&c[1]), 0);
-    ck_assert_int_eq(c[1].epoch, 2);
+    ck_assert_int_eq(c[1].epoch, 3);
     ck_assert_msg(c[1].owned_count == 0, "all partitions are still read by the first member");
     ck_assert_int_eq(fix_beat(&c[0]), 0); /* is told to give up three */
     ck_assert_uint_eq(c[0].owned_count, 3);
-    ck_assert_msg(c[0].epoch == 1, "it has not confirmed yet");
+    ck_assert_msg(c[0].epoch == 2, "it has not confirmed yet");
     const struct wire_consumer_group_describe_response_groups_members *first =
         &fix_describe(f)->members[0];
     ck_assert_msg(first->assignment.topic_partitions[0].partitions_count == 6,
@@ -58,7 +58,7 @@ START_TEST(a_second_member_waits_until_the_first_gives_up)
     ck_assert_int_eq(fix_beat(&c[1]), 0);
     ck_assert_uint_eq(c[1].owned_count, 0);
     ck_assert_int_eq(fix_beat(&c[0]), 0); /* confirms */
-    ck_assert_int_eq(c[0].epoch, 2);
+    ck_assert_int_eq(c[0].epoch, 3);
     ck_assert_int_eq(fix_beat(&c[1]), 0);
     ck_assert_uint_eq(c[1].owned_count, 3);
     for (size_t i = 0; i < 3; i++) {
@@ -434,12 +434,12 @@ START_TEST(offsets_need_the_epoch)
     struct fix_consumer c;
     consumers(f, &c, 1);
     fix_beat(&c);
-    struct fix_commit commit = {.who = {.member = "a", .generation = 1}, .offset = 7};
+    struct fix_commit commit = {.who = {.member = "a", .generation = 2}, .offset = 7};
     ck_assert_int_eq(fix_commit(f, commit), 0);
     ck_assert_int_eq(fix_fetch(f, "g", "t", 0, true), 7);
     commit.who.generation = 0;
     ck_assert_int_eq(fix_commit(f, commit), ERR_STALE_MEMBER_EPOCH);
-    commit.who = (struct fix_who){.member = "x", .generation = 1};
+    commit.who = (struct fix_who){.member = "x", .generation = 2};
     ck_assert_int_eq(fix_commit(f, commit), ERR_UNKNOWN_MEMBER_ID);
     commit.who = (struct fix_who){.generation = -1};
     ck_assert_msg(fix_commit(f, commit) == ERR_UNKNOWN_MEMBER_ID, "administrators must wait");
@@ -459,21 +459,21 @@ START_TEST(who_is_behind_commits_what_it_has_kept)
     uint64_t all[6];
     memcpy(all, c[0].owned, sizeof all);
     fix_settle_consumers(c, 2);
-    ck_assert_int_eq(c[0].epoch, 2);
+    ck_assert_int_eq(c[0].epoch, 3);
     fix_failover_same(f, T6, 1);
     for (size_t i = 0; i < ARRAY_LEN(all); i++) {
-        struct fix_commit commit = {.who = {.member = "a", .generation = 1},
+        struct fix_commit commit = {.who = {.member = "a", .generation = 2},
                                     .partition = (int32_t)(all[i] % 1000),
                                     .offset = 7};
         ck_assert_int_eq(fix_commit(f, commit),
                          fix_owns(&c[0], all[i]) ? ERR_NONE : ERR_STALE_MEMBER_EPOCH);
-        commit.who = (struct fix_who){.member = "b", .generation = 1};
+        commit.who = (struct fix_who){.member = "b", .generation = 2};
         ck_assert_msg(fix_commit(f, commit) == ERR_STALE_MEMBER_EPOCH, "it came later");
     }
     int32_t kept = (int32_t)(c[0].owned[0] % 1000);
     int32_t lost = (int32_t)(c[1].owned[0] % 1000);
     struct fix_commit mixed = {
-        .who = {.member = "a", .generation = 1}, .partition = kept, .offset = 8, .also = &lost};
+        .who = {.member = "a", .generation = 2}, .partition = kept, .offset = 8, .also = &lost};
     ck_assert_msg(fix_commit(f, mixed) == ERR_STALE_MEMBER_EPOCH, "all or nothing");
     ck_assert_int_eq(fix_fetch(f, "g", "t", kept, false), 7);
     fix_free(f);
@@ -516,8 +516,8 @@ START_TEST(answers_wait_for_the_log)
     fix_decide(f, ERR_NONE);
     fix_beat_answer(&c[0], first);
     fix_beat_answer(&c[1], second);
-    ck_assert_int_eq(c[0].epoch, 1);
-    ck_assert_int_eq(c[1].epoch, 2);
+    ck_assert_int_eq(c[0].epoch, 2);
+    ck_assert_int_eq(c[1].epoch, 3);
     first = fix_beat_send(&c[0]);
     size_t again = fix_beat_send(&c[1]);
     ck_assert_msg(fix_reply(f, again, WIRE_API_CONSUMER_GROUP_HEARTBEAT) == NULL,

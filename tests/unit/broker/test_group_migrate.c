@@ -159,6 +159,11 @@ START_TEST(up_with_the_first_consumer_member)
     ck_assert_int_eq(fix_describe(f)->members[0].member_type, 0);
     ck_assert_int_eq(fix_describe(f)->members[1].member_type, 1);
     ck_assert_msg(fix_fetch(f, "g", "t", 0, true) == 5, "offsets stay");
+    ck_assert(!slice_is_null(fix_describe(f)->members[1].subscribed_topic_regex));
+    struct fix_commit commit = {.who = {.member = o.id, .generation = o.generation}, .version = 8};
+    ck_assert_int_eq(fix_commit(f, commit), 0);
+    commit.who = (struct fix_who){.member = c.id, .generation = c.epoch};
+    ck_assert_int_eq(fix_commit(f, commit), ERR_UNSUPPORTED_VERSION);
     fix_failover_same(f, T4, 1);
     fix_free(f);
 }
@@ -318,7 +323,11 @@ START_TEST(bytes_that_are_no_subscription_are_refused)
     const struct wire_join_group_response *r =
         fix_joined(f, fix_send(f, WIRE_API_JOIN_GROUP, 9, &body));
     ck_assert_ptr_nonnull(r);
+    ck_assert_int_eq(r->error_code, ERR_MEMBER_ID_REQUIRED);
+    body.member_id = r->member_id;
+    r = fix_joined(f, fix_send(f, WIRE_API_JOIN_GROUP, 9, &body));
     ck_assert_int_eq(r->error_code, ERR_INCONSISTENT_GROUP_PROTOCOL);
+    ck_assert_uint_eq(r->member_id.len, 0);
     fix_free(f);
 }
 END_TEST
