@@ -170,8 +170,14 @@ def a_user_who_may_describe_gets_what_kafka_tells_it() -> None:
         assert topic["Topics"][0]["TopicAuthorizedOperations"] == describe
         groups = node.broker("groups")
         for api, version, body in (("OffsetFetch", 10, offset_fetch(names.absent(), True)),
+                                   ("Produce", 13, dict(Acks=1, TopicData=[
+                                       {"TopicId": bytes(16), "PartitionData": [{}]}])),
                                    ("Metadata", 12, metadata([{"Name": "", "TopicId": SOME_ID}]))):
             assert errors(groups.call(api, version, **body)) == {Error.UNKNOWN_TOPIC_ID}, api
+        with Connection("127.0.0.1", node.port) as late:
+            late.call("SaslHandshake", 1, Mechanism="PLAIN")
+            assert errors(late.call("ApiVersions", 0)) == {Error.ILLEGAL_SASL_STATE}
+            assert late.socket.recv(1) == b""
         group = groups.call("ConsumerGroupDescribe", 1, GroupIds=[names.consumers])["Groups"][0]
         assert (group["ErrorCode"], group["GroupState"], group["Members"]) == (TOPIC, "", [])
         for client in node.paths("quorum"):  # Kafka's brokers forward it

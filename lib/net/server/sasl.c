@@ -246,6 +246,11 @@ void login_take(struct net_request *req, enum sasl_way way)
     struct conn_login *login = req->conn->login;
     if (way == SASL_WAY_HANDSHAKE) {
         handshake(login, req);
+    } else if (way == SASL_WAY_TOO_LATE) {
+        struct wire_api_versions_response *response =
+            wire_new_array(&wire_msg_api_versions_response, &req->arena, 1);
+        response->error_code = ERR_ILLEGAL_SASL_STATE;
+        refuse(login, req, response, "ApiVersions after SaslHandshake");
     } else {
         const struct wire_sasl_authenticate_request *request = req->body;
         take_token(login, req, request->auth_bytes, respond);

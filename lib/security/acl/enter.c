@@ -34,6 +34,8 @@ static struct place place_of(const struct wire_message *owner, const char *list,
     return place;
 }
 
+enum { PRODUCE_VERSION_TOPIC_ID = 13 };
+
 /* The name of an item; null: an id that no topic has, which the handler will say. */
 static struct slice name_of(const struct acl_request *r, const struct place *place,
                             const char *item)
@@ -43,7 +45,9 @@ static struct slice name_of(const struct acl_request *r, const struct place *pla
         return name;
     }
     struct uuid id = *(const struct uuid *)(item + place->topic_id);
-    if (uuid_is_zero(id)) {
+    bool has_no_name =
+        r->api == WIRE_API_PRODUCE && r->version >= PRODUCE_VERSION_TOPIC_ID && name.len == 0;
+    if (uuid_is_zero(id) && !has_no_name) {
         return name;
     }
     const struct metadata_topic *topic =

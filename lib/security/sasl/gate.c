@@ -51,6 +51,10 @@ enum sasl_way sasl_gate_way(struct sasl_gate *gate, int16_t api_key, bool suppor
     case GATE_ASKED:
         return way_before(gate, api_key, supported);
     case GATE_SHAKEN:
+        if (api_key == WIRE_API_API_VERSIONS && supported) {
+            gate->state = GATE_SHUT;
+            return SASL_WAY_TOO_LATE;
+        }
         return api_key == WIRE_API_SASL_AUTHENTICATE && supported ? SASL_WAY_AUTHENTICATE
                                                                   : SASL_WAY_OUT;
     case GATE_OPEN:

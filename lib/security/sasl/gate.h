@@ -93,6 +93,7 @@ enum sasl_way {
     SASL_WAY_ON,           /* to its handler */
     SASL_WAY_HANDSHAKE,    /* to sasl_gate_handshake() */
     SASL_WAY_AUTHENTICATE, /* to sasl_gate_authenticate() */
+    SASL_WAY_TOO_LATE,     /* ApiVersions gets ILLEGAL_SASL_STATE, and the connection is closed */
     SASL_WAY_OUT           /* the connection is closed without an answer */
 };
 

@@ -88,6 +88,10 @@ START_TEST(nothing_else_is_served_before_the_login)
         bool allowed = api == WIRE_API_API_VERSIONS || api == WIRE_API_SASL_HANDSHAKE;
         ck_assert_msg((ask(&f, api) == SASL_WAY_OUT) == !allowed, "API %d", api);
         ck_assert_int_eq(shake(&f, 1, "PLAIN"), ERR_NONE);
+        if (api == WIRE_API_API_VERSIONS) {
+            ck_assert_int_eq(ask(&f, api), SASL_WAY_TOO_LATE);
+            ck_assert_int_eq(ask(&f, WIRE_API_SASL_AUTHENTICATE), SASL_WAY_OUT);
+        }
         allowed = api == WIRE_API_SASL_AUTHENTICATE;
         ck_assert_msg((ask(&f, api) == SASL_WAY_OUT) == !allowed, "API %d", api);
         end(&f);
