@@ -180,6 +180,8 @@ static void become_classic(struct consumer_change *c, struct group *g, int32_t g
     for (struct group_member *m; (m = map_next(&g->members, &at)) != NULL;) {
         group_member_touch(s, m);
     }
+    /* Even if the assignment is current: only a member that was told that it leads watches for new
+     * partitions, and none was (compare KIP-814). */
     group_rebalance_prepare(s, g, "the last member of the consumer protocol left");
 }
 
