@@ -547,9 +547,37 @@ static void takeover_done(struct controller_op *op, enum err e)
     }
 }
 
+/* A directory that a newer release has formatted must not begin a log that this one cannot read. */
+static void check_bootstrap_levels(struct controller *c)
+{
+    struct arena arena = {0};
+    for (int i = 0; i < c->bootstrap_count && !c->failed; i++) {
+        struct metadata_record record;
+        enum err e = metadata_record_decode(c->bootstrap[i], &arena, &record, NULL);
+        ASSERT(e == ERR_NONE);
+        if (record.type != METADATA_RECORD_FEATURE_LEVEL) {
+            continue;
+        }
+        struct slice name = record.feature_level.name;
+        int level = record.feature_level.level;
+        const struct metadata_supported_feature *row =
+            metadata_supported_find(c->options.supported, name);
+        if (level != 0 && (row == NULL || level < row->min || level > row->max)) {
+            fail(c, arena_printf(&arena,
+                                 "the directory was formatted with level %d of the feature %.*s, "
+                                 "which this release does not support; format it with this release",
+                                 level, SLICE_ARG(name)));
+        }
+    }
+    arena_fini(&arena);
+}
+
 void controller_on_claim(struct controller *c, int32_t epoch, int64_t next_offset)
 {
     ASSERT(!controller_is_active(c));
+    if (!has_level(metadata_image_stable(c->committed))) {
+        check_bootstrap_levels(c);
+    }
     if (c->failed) {
         return; /* the process is about to end */
     }

@@ -83,6 +83,26 @@ START_TEST(bootstrap_records_come_from_the_snapshot)
 }
 END_TEST
 
+START_TEST(an_unsupported_bootstrap_level_is_not_finalized)
+{
+    struct fake_log log;
+    struct settings *settings;
+    set_up(&log, &settings);
+    struct buf value = {0};
+    struct metadata_record record = {.type = METADATA_RECORD_FEATURE_LEVEL,
+                                     .feature_level = {slice_str("metadata.version"), 999}};
+    metadata_record_encode(&record, &value);
+    struct slice values = buf_slice(&value);
+    controller_on_snapshot(log.controller,
+                           &(struct node_batch){.record_values = &values, .count = 1});
+    buf_fini(&value);
+    controller_on_claim(log.controller, 1, 0);
+    ck_assert_int_eq(log.failed, 1);
+    ck_assert_int_eq(log.batch_count, 0);
+    tear_down(&log, settings);
+}
+END_TEST
+
 START_TEST(answers_come_at_commit_and_in_order)
 {
     struct fake_log log;
@@ -430,10 +450,10 @@ START_TEST(questions_wait_for_the_level_alone)
 END_TEST
 
 UNIT_MAIN("controller", a_standby_refuses_and_replays, an_empty_log_begins_with_feature_levels,
-          bootstrap_records_come_from_the_snapshot, answers_come_at_commit_and_in_order,
-          resigning_fails_what_is_parked_and_forgets_it, what_cannot_be_replayed_is_never_written,
-          what_needs_a_higher_level_is_never_written, a_full_log_refuses_and_changes_nothing,
-          large_operations_are_cut_where_they_may_be, every_batch_says_why_it_was_written,
-          answers_without_records_are_confirmed, half_an_operation_ends_the_leadership,
-          the_quorum_raises_its_own_level, questions_wait_while_the_quorum_raises_its_level,
-          questions_wait_for_the_level_alone)
+          bootstrap_records_come_from_the_snapshot, an_unsupported_bootstrap_level_is_not_finalized,
+          answers_come_at_commit_and_in_order, resigning_fails_what_is_parked_and_forgets_it,
+          what_cannot_be_replayed_is_never_written, what_needs_a_higher_level_is_never_written,
+          a_full_log_refuses_and_changes_nothing, large_operations_are_cut_where_they_may_be,
+          every_batch_says_why_it_was_written, answers_without_records_are_confirmed,
+          half_an_operation_ends_the_leadership, the_quorum_raises_its_own_level,
+          questions_wait_while_the_quorum_raises_its_level, questions_wait_for_the_level_alone)
