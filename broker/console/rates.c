@@ -179,6 +179,7 @@ static void fill_tiers(const struct broker *broker,
     response->store_failing_since_ms = health.failing_since_ms;
     response->store_last_error =
         health.last_error == NULL ? SLICE_NULL : slice_str(health.last_error);
+    response->store_untested = broker->objects != NULL && !tiered_trusts_store(broker);
     if (archive != NULL) {
         struct tiered_stats stats = tiered_stats_of_broker(broker);
         response->has_archive = true;
@@ -187,6 +188,7 @@ static void fill_tiers(const struct broker *broker,
         response->copy_lag_ms = stats.copy_lag_ms;
         response->max_lag_ms = settings_long(broker->settings, "craft.remote.max.lag.ms");
         response->copy_failing_partitions = stats.failing_partitions;
+        response->stalled_switch_offs = tiered_stalled_switch_offs(broker);
         response->foreign_keys = stats.foreign_keys;
     }
 }

@@ -23,6 +23,7 @@ struct tiered_build {
     tiered_built_fn *done;
     void *arg;
     bool running;
+    bool lacks_footer; /* the one before the first segment */
 
     /* A thread has these during its step. */
     struct store_view *view;
@@ -183,6 +184,49 @@ static void drop_expired_producers(struct tiered_build *build)
     replica_snapshot_add_bounds(snapshot, &build->replica->producers);
 }
 
+/* The batches below `offset` that may still be retried. The log has the producers' later ones. */
+static struct store_snapshot producers_before(const struct replica *r, int64_t offset)
+{
+    struct store_snapshot snapshot = replica_producers_snapshot(&r->producers, offset, true);
+    size_t kept = 0;
+    for (size_t i = 0; i < snapshot.count; i++) {
+        struct store_producer_entry entry = snapshot.entries[i];
+        if (entry.last_offset >= 0 && entry.last_offset < offset) {
+            entry.txn_first_offset = -1;
+            snapshot.entries[kept++] = entry;
+        }
+    }
+    return (struct store_snapshot){offset, snapshot.entries, kept};
+}
+
+static void reopen(struct store_snapshot *snapshot, const struct store_aborted_txn *txn)
+{
+    bool is_known = false;
+    for (size_t i = 0; i < snapshot->count; i++) {
+        if (snapshot->entries[i].producer_id == txn->producer_id) {
+            snapshot->entries[i].txn_first_offset = txn->first_offset;
+            is_known = true;
+        }
+    }
+    if (!is_known) {
+        snapshot->entries =
+            mem_realloc(snapshot->entries, (snapshot->count + 1) * sizeof *snapshot->entries);
+        snapshot->entries[snapshot->count++] = remote_open_producer(txn);
+    }
+}
+
+/* A replica that restarts from this footer indexes an abort from the first offset that it finds
+ * here. */
+static void reopen_aborted(struct tiered_build *build)
+{
+    const struct store_aborted_txn *txns = (const void *)build->aborted.data;
+    for (size_t i = 0; i < build->aborted.len / sizeof *txns; i++) {
+        if (remote_is_open_at(&txns[i], build->built.segment.end_offset)) {
+            reopen(&build->producers, &txns[i]);
+        }
+    }
+}
+
 static void add_epochs(struct tiered_build *build)
 {
     const struct store_log *log = build->replica->log;
@@ -231,6 +275,9 @@ static void maybe_seal(struct tiered_build *build, enum err e)
     if (e != ERR_NONE) {
         finish(build, e);
         return;
+    }
+    if (build->lacks_footer) {
+        reopen_aborted(build);
     }
     drop_expired_producers(build);
     add_epochs(build);
@@ -295,6 +342,11 @@ struct tiered_build *tiered_build_new(struct tiered_leader *leader, int64_t base
     build->done = done;
     build->arg = arg;
     build->built.segment.end_offset = base_offset;
+    if (before == NULL) {
+        build->lacks_footer = true;
+        build->producers = producers_before(leader->replica, base_offset);
+        return build;
+    }
     build->producers = (struct store_snapshot){
         .offset = base_offset,
         .entries = mem_zalloc(before->producer_count + 1, sizeof *before->producers),

@@ -17,7 +17,8 @@ struct tiered_built {
  * been logged. ERR_BUSY: the log has changed meanwhile. */
 typedef void tiered_built_fn(void *arg, enum err e, struct tiered_built *built);
 
-/* The first segment begins at `base_offset`. `before` is the state there, and is copied. */
+/* The first segment begins at `base_offset`. `before` is the state there, and is copied. NULL: its
+ * footer is lost, so the replica's producers and aborted transactions stand in for it. */
 struct tiered_build *tiered_build_new(struct tiered_leader *leader, int64_t base_offset,
                                       const struct remote_state *before, tiered_built_fn *done,
                                       void *arg);

@@ -58,6 +58,11 @@ static void note_wait(struct tiered_leader *leader)
     }
 }
 
+bool tiered_discard_is_late(const struct tiered_leader *leader)
+{
+    return leader->discard.waits > WAITS_BEFORE_WARNING;
+}
+
 bool tiered_discard_next(struct tiered_leader *leader, struct tiered_edit *out)
 {
     const struct replica *r = leader->replica;

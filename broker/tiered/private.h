@@ -234,6 +234,9 @@ void tiered_trim_stop(struct tiered_leader *leader);
 /* The next edit of a remote part that is being discarded. False: none is due. */
 bool tiered_discard_next(struct tiered_leader *leader, struct tiered_edit *out);
 
+/* Has it waited for a replica for some task intervals? */
+bool tiered_discard_is_late(const struct tiered_leader *leader);
+
 /* Brings copied_up_to_ms and lag_bytes up to date. The replica is online. */
 void tiered_copy_measure(struct tiered_leader *leader);
 void tiered_copy_check(struct tiered_leader *leader);

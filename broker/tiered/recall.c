@@ -225,6 +225,21 @@ static bool has_recalled(const struct replica *r, const struct partition_remote 
            (known == NULL || follower->broker_epoch < 0 || follower->broker_epoch >= known->epoch);
 }
 
+bool tiered_recall_stalls(const struct replica *r)
+{
+    const struct tiered_recall *rc = r->recall.state;
+    if (rc == NULL) {
+        return false;
+    }
+    const struct tiered_leader *leader = r->remote->leader;
+    bool waits = leader != NULL && tiered_discard_is_late(leader);
+    for (int i = 0; leader != NULL && rc->complete && i < r->part.remotes_count; i++) {
+        const struct partition_remote *follower = &r->part.remotes[i];
+        waits |= !has_recalled(r, follower) && !partition_in_maximal_isr(&r->part, follower->id);
+    }
+    return waits || (rc->failing != ERR_NONE && tiered_recall_lag(r) > 0);
+}
+
 static void maybe_drop(struct tiered_recall *rc)
 {
     struct replica *r = rc->replica;

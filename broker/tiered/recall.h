@@ -21,4 +21,8 @@ void tiered_recall_notify(struct replica *r, enum broker_news news);
 /* How many offsets of the remote part a replica that is being recalled still lacks; else 0. */
 int64_t tiered_recall_lag(const struct replica *r);
 
+/* Do its downloads fail, or does it lead and wait for a replica that is out of sync or, before a
+ * discard, late? */
+bool tiered_recall_stalls(const struct replica *r);
+
 #endif

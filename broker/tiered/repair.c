@@ -130,7 +130,7 @@ static enum err begin_build(struct tiered_repair *repair, struct remote_range lo
 {
     const struct remote_report *report = repair->report;
     struct broker_tiered *tiered = repair->leader->tiered;
-    const struct remote_footer *footer = &(struct remote_footer){0};
+    const struct remote_footer *footer = NULL;
     keep_listed(repair, from);
     if (from == lost.from && repair->listed > 0) {
         const struct remote_segment *before = &report->segments[repair->listed - 1];
@@ -142,7 +142,8 @@ static enum err begin_build(struct tiered_repair *repair, struct remote_range lo
         add_segment(repair,
                     remote_placeholder((struct remote_range){repair->end_offset, from}, newest_ms));
     }
-    repair->build = tiered_build_new(repair->leader, from, &footer->state, on_built, repair);
+    repair->build = tiered_build_new(repair->leader, from, footer == NULL ? NULL : &footer->state,
+                                     on_built, repair);
     return ERR_NONE;
 }
 

@@ -1,7 +1,9 @@
 /* Sums up the leaders of tiered partitions; see stats.h. */
 #include "broker/tiered/stats.h"
 
+#include "broker/replica/replicas.h"
 #include "broker/tiered/private.h"
+#include "broker/tiered/recall.h"
 
 /* A new leader does not know how long its predecessor has waited. */
 static int64_t lag_ms(const struct tiered_leader *leader)
@@ -48,6 +50,22 @@ struct tiered_stats tiered_stats_of_broker(const struct broker *broker)
         }
     }
     return sum;
+}
+
+bool tiered_trusts_store(const struct broker *broker)
+{
+    return broker->tiered != NULL && metadata_archive(broker->image) != NULL &&
+           tiered_claim_error(broker->tiered) == ERR_NONE;
+}
+
+int32_t tiered_stalled_switch_offs(const struct broker *broker)
+{
+    int32_t count = 0;
+    size_t at = 0;
+    for (const struct replica *r; (r = broker_replicas_next(broker, &at)) != NULL;) {
+        count += tiered_recall_stalls(r);
+    }
+    return count;
 }
 
 int64_t tiered_copy_throttle_ms(const struct broker *broker)

@@ -25,6 +25,13 @@ void tiered_stats_add(struct tiered_stats *sum, const struct replica *r);
 /* Of all partitions that the broker leads. */
 struct tiered_stats tiered_stats_of_broker(const struct broker *broker);
 
+/* Has the broker found the cluster's claim in its store, and has the probe passed? */
+bool tiered_trusts_store(const struct broker *broker);
+
+/* The replicas whose topic is no longer tiered, and that cannot download or wait for another one.
+ */
+int32_t tiered_stalled_switch_offs(const struct broker *broker);
+
 /* For how long remote.log.manager.copy.max.bytes.per.second holds up the next upload. */
 int64_t tiered_copy_throttle_ms(const struct broker *broker);
 

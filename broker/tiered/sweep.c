@@ -37,6 +37,7 @@ struct tiered_sweep {
 
     struct garbage *garbage; /* not deleted yet */
     size_t count;
+    bool has_used_note;    /* which is deleted last */
     int64_t kept_segments; /* of the garbage: not due yet */
     int64_t kept_bytes;
     int64_t foreign_keys;
@@ -145,6 +146,11 @@ static void delete_some(struct tiered_sweep *sweep)
             sweep->kept_segments++;
             sweep->kept_bytes += item->bytes;
         }
+    }
+    bool is_spent = count == 0 && may_delete && sweep->has_used_note;
+    sweep->has_used_note = count > 0;
+    if (is_spent) {
+        keys[count++] = remote_notes_due_key(sweep->notes);
     }
     if (count > 0) {
         sweep->op = objects_delete(r->broker->objects, keys, count, on_deleted, sweep);

@@ -91,6 +91,7 @@ static void on_backed_up(struct controller_archive *a, enum err e, const char *w
         net_timer_set(&a->timer, min_i64(a->backup_interval_ms, RETRY_MS));
         return;
     }
+    a->has_confirmed = true;
     /* Nothing can be deleted before there are two backups of this archive. */
     bool has_two = uuid_eq(a->backups.previous.object.archive, a->id);
     int64_t next_ms = a->began_ms + a->backup_interval_ms;
@@ -115,6 +116,7 @@ void controller_archive_start(struct controller_archive *a)
         return;
     }
     a->active = true;
+    a->has_confirmed = false;
     a->led_offset = metadata_image_offset(controller_latest(a->runner.controller));
     a->mark = prng_next(&a->prng) >> 32 | 1;
     a->id = UUID_ZERO;
@@ -221,6 +223,7 @@ void controller_archive_describe(const struct controller_archive *a, struct aren
     }
     out->store = arena_dup(arena, slice_str(objects_health(a->runner.store).name));
     out->backup_age_ms = net_now_ms(a->runner.loop) - a->backups.confirmed_ms;
+    out->unconfirmed = !a->has_confirmed;
     out->backup_interval_ms = a->backup_interval_ms;
     out->copied_up_to_ms = a->backups.restorable_ms;
     out->problem = arena_dup(arena, slice_str(a->problem));

@@ -58,11 +58,9 @@ static void take_report(struct archive_verifier *v, const struct remote_report *
     if (metadata_is_damaged(report->damage)) {
         add_repair(p, report);
     }
-    /* The footers of a repair may lack any producer. */
-    bool is_original = report->pointer.repairs == 0 && report->lost_count == 0;
     if (report->count > 0 && decide_has_transactions(p->backup->image)) {
         remote_doubts(&(struct remote_tail){report->segments, report->count, &report->last,
-                                            p->whole_before_ms, is_original ? p->expiration_ms : 0},
+                                            p->whole_before_ms},
                       add_doubt, v);
     }
 }

@@ -13,8 +13,7 @@ struct archive_partitions {
     struct archive_task *task;
     struct decide_backup *backup; /* gets `found` */
     struct prng *prng;
-    int64_t whole_before_ms; /* these two as in remote/doubt.h */
-    int64_t expiration_ms;
+    int64_t whole_before_ms; /* as in remote/doubt.h */
     archive_step *done;
 
     /* The objects of the repaired pointers, in the task's arena. */

@@ -41,6 +41,7 @@ struct controller_archive {
     int64_t delay_ms;
 
     bool active;
+    bool has_confirmed;     /* a backup, in this leadership */
     int64_t led_offset;     /* no earlier controller has backed up more of the log */
     uint64_t mark;          /* the upper half of the random number of this leadership's backups */
     struct net_timer timer; /* the next backup */

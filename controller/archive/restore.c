@@ -222,7 +222,6 @@ static void on_verified(struct archive_task *task)
     }
 }
 
-/* The old brokers' producer.id.expiration.ms is unknown, but no shorter than the lag. */
 static void verify(struct restore *r)
 {
     const struct settings *settings = r->owner->settings;
@@ -236,7 +235,7 @@ static void verify(struct restore *r)
                                                 .prng = &r->owner->prng,
                                                 .whole_before_ms = r->backup.copied_up_to_ms -
                                                                    remote_clock_margin_ms(lag_ms),
-                                                .expiration_ms = lag_ms,
+
                                                 .done = on_verified};
     archive_partitions_verify(&r->partitions);
 }

@@ -246,6 +246,20 @@ static bool check_space(const struct balance_survey *s, struct balance_status *s
     return true;
 }
 
+static bool check_holds(const struct balance_survey *s, struct balance_status *status)
+{
+    struct metadata_iter it = metadata_pointers(s->in->image);
+    for (const struct metadata_pointer *p; (p = metadata_pointer_next(&it)) != NULL;) {
+        const struct metadata_topic *topic = metadata_topic_by_id(s->in->image, p->key.topic_id);
+        if (topic != NULL && balance_is_held(s, topic->id, p->key.index)) {
+            return balance_set_status(status, BALANCE_PENDING,
+                                      "%.*s-%" PRId32 " is not moved while its deletions are held",
+                                      SLICE_ARG(topic->name), p->key.index);
+        }
+    }
+    return true;
+}
+
 void balance_explain_idle(const struct balance_survey *s, struct balance_partition lost,
                           struct balance_status *status)
 {
@@ -259,7 +273,7 @@ void balance_explain_idle(const struct balance_survey *s, struct balance_partiti
                            "%.*s-%" PRId32
                            " has a replica on a dead broker or a failed disk, but %s",
                            SLICE_ARG(lost.topic->name), lost.index, why);
-    } else if (check_space(s, status)) {
+    } else if (check_space(s, status) && check_holds(s, status)) {
         balance_set_status(status, BALANCE_BALANCED, "no move would make the brokers more even");
     }
 }

@@ -82,6 +82,10 @@ static const char *why_cancel(const struct round *r, const struct metadata_move 
         return NULL;
     }
     struct balance_partition p = {move->topic, move->index, move->partition};
+    if (balance_is_held(&r->survey, p.topic->id, p.index) &&
+        !balance_has_lost_replica(&r->survey, p.state)) {
+        return "the partition's deletions are held";
+    }
     struct metadata_ids adding = metadata_adding_replicas(move->partition);
     for (size_t i = 0; i < adding.count; i++) {
         const char *trouble = trouble_of(r, p, adding.items[i]);
@@ -181,11 +185,14 @@ static bool reserve_space(struct round *r, struct balance_partition p,
     return true;
 }
 
-/* A repair is not needed for a replica that has returned since the plan. */
+/* A repair is not needed for a replica that has returned since the plan. A hold may have begun too.
+ */
 static bool is_needed(const struct round *r, const struct metadata_partition *p,
                       const struct balance_move *move)
 {
-    for (size_t i = 0; r->balance->plan.goal == BALANCE_REPAIR && i < move->origin.count; i++) {
+    bool only_lost = r->balance->plan.goal == BALANCE_REPAIR ||
+                     balance_is_held(&r->survey, move->topic_id, move->index);
+    for (size_t i = 0; only_lost && i < move->origin.count; i++) {
         int32_t id = move->origin.items[i];
         if (!metadata_ids_contain(move->target, id) && !balance_is_lost(&r->survey, p, id)) {
             return false;

@@ -394,6 +394,14 @@ static void add_unchanged(struct restore *r)
     metadata_snapshot_end(snapshot);
 }
 
+/* After a release it takes a while until the coordinators' next backups count. */
+static bool may_have_other_offsets(const struct metadata_archive *archive)
+{
+    return archive->hold == METADATA_HOLD_STRANGER ||
+           (archive->backup_shift > 0 &&
+            archive->backup_offset + archive->backup_shift < archive->own.from);
+}
+
 static void describe_offsets(struct restore *r, const struct decide_backup *backup)
 {
     struct arena *arena = r->in->arena;
@@ -413,9 +421,9 @@ static void describe_offsets(struct restore *r, const struct decide_backup *back
                          ") have no backup. If they had groups, those come back without offsets.",
                          backup->offsets.missing_shards));
     }
-    if (metadata_archive(backup->image)->hold == METADATA_HOLD_STRANGER) {
-        warn(r, slice_str("Two clusters have written to this archive, and the groups' offsets may "
-                          "be the other one's. Check them."));
+    if (may_have_other_offsets(metadata_archive(backup->image))) {
+        warn(r, slice_str("This archive was on hold. If two clusters have written to it, the "
+                          "groups' offsets may be the other one's. Check them."));
     }
     if (backup->offsets.rewound > 0) {
         warn(r,

@@ -121,9 +121,10 @@ struct decide_retention decide_restored_retention(const struct metadata_image *f
         int64_t bytes = -1;
         (void)settings_parse_long(resolve(&s, METADATA_RETENTION_MS, &out), &out.retention_ms);
         (void)settings_parse_long(resolve(&s, METADATA_RETENTION_BYTES, &out), &bytes);
-        /* A guess must not put a limit into effect: the new brokers' policy decides. */
+        /* A guess must not put a limit into effect. An empty policy deletes nothing. */
         if (is_guessed && (out.retention_ms >= 0 || bytes >= 0)) {
-            out.settings[0] = out.settings[--out.count];
+            out.settings[0].value = slice_str("");
+            out.retention_ms = -1;
         }
     }
     if (settings_list_has(policy, "compact")) {

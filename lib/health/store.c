@@ -36,6 +36,17 @@ static void judge_broker(struct arena *arena, const struct wire_describe_broker_
         f->problem = "copy_behind";
         f->advice = "a restore would lose them. Is the store slow, a transaction open, or "
                     "remote.log.manager.copy.max.bytes.per.second too low?";
+    } else if (s->store_untested) {
+        f->severity = HEALTH_UNCHECKED;
+        f->text =
+            arena_printf(arena, "the first check of %.*s has not ended", SLICE_ARG(s->store_name));
+        f->advice = "nothing is copied until then; try again";
+    } else if (s->stalled_switch_offs > 0) {
+        f->severity = HEALTH_WARNING;
+        f->text = arena_printf(arena, "switching tiered storage off stalls in %d partitions",
+                               s->stalled_switch_offs);
+        f->advice = "their records stay in the store. The broker's log has the cause: \"recall "
+                    "stalls\" or \"waits for a replica\"";
     } else if (s->foreign_keys > 0) {
         f->severity = HEALTH_WARNING;
         f->text = arena_printf(arena, "%" PRId64 " objects in %.*s were not written by craft",
@@ -69,6 +80,11 @@ static void judge_archive(struct arena *arena, const struct wire_describe_archiv
                                SLICE_ARG(a->store), a->backup_age_ms / 1000);
         f->problem = "backup_old";
         f->advice = "the store is slow or stalls; a restore would lack the latest changes";
+    } else if (a->unconfirmed) {
+        f->severity = HEALTH_UNCHECKED;
+        f->text = arena_printf(arena, "this controller's first backup to %.*s has not ended",
+                               SLICE_ARG(a->store));
+        f->advice = "try again";
     } else {
         f->severity = HEALTH_OK;
         f->text = arena_str(arena, a->store);

@@ -17,7 +17,7 @@ static bool is_aborted_behind(const struct remote_state *state, int64_t producer
 {
     for (size_t i = 0; i < state->aborted_count; i++) {
         const struct store_aborted_txn *txn = &state->aborted[i];
-        if (txn->producer_id == producer_id && txn->first_offset < end && txn->last_offset >= end) {
+        if (txn->producer_id == producer_id && remote_is_open_at(txn, end)) {
             return true;
         }
     }
@@ -32,10 +32,7 @@ void remote_doubts(const struct remote_tail *tail,
     if (all.start_offset == all.end_offset) {
         return;
     }
-    bool names_all = last->copied_ms - tail->expiration_ms < tail->whole_before_ms;
-    if (!names_all) {
-        each(arg, all);
-    }
+    each(arg, all); /* the footer lacks producers that have expired, or that a repair has lost */
     for (size_t i = 0; i < tail->last->producer_count; i++) {
         const struct store_producer_entry *p = &tail->last->producers[i];
         if (i > 0 && p[-1].producer_id == p->producer_id) {
@@ -50,7 +47,7 @@ void remote_doubts(const struct remote_tail *tail,
         doubt.producer_id = p->producer_id;
         doubt.is_cut = p->txn_first_offset >= all.start_offset &&
                        !is_aborted_behind(tail->last, p->producer_id, all.end_offset);
-        if (doubt.is_cut || (has_late_marker && names_all)) {
+        if (doubt.is_cut || (has_late_marker && tail->whole_before_ms >= 0)) {
             each(arg, doubt);
         }
     }

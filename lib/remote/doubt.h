@@ -12,7 +12,6 @@ struct remote_tail {
     size_t count;
     const struct remote_state *last; /* of the last one's footer */
     int64_t whole_before_ms;         /* that time; negative: unknown */
-    int64_t expiration_ms;           /* a footer omits producers that were idle for so long */
 };
 
 /* The transactions that a producer has begun within a range of offsets. */

@@ -68,6 +68,22 @@ struct remote_state {
     size_t producer_count;
 };
 
+/* Does it begin below the offset, and end at or behind it? */
+static inline bool remote_is_open_at(const struct store_aborted_txn *txn, int64_t offset)
+{
+    return txn->first_offset < offset && txn->last_offset >= offset;
+}
+
+/* A producer of which only this open transaction is known. */
+static inline struct store_producer_entry remote_open_producer(const struct store_aborted_txn *txn)
+{
+    return (struct store_producer_entry){.producer_id = txn->producer_id,
+                                         .last_sequence = -1,
+                                         .last_offset = -1,
+                                         .coordinator_epoch = -1,
+                                         .txn_first_offset = txn->first_offset};
+}
+
 struct remote_footer {
     const struct remote_block *blocks;
     size_t block_count;

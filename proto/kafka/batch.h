@@ -269,4 +269,15 @@ void wire_control_key_encode(enum wire_control_type type, struct buf *out);
 enum err wire_txn_marker_decode(struct slice value, int32_t *coordinator_epoch) MUST_USE;
 void wire_txn_marker_encode(int32_t coordinator_epoch, struct buf *out);
 
+struct wire_txn_marker {
+    int64_t producer_id;
+    int16_t producer_epoch;
+    bool commit;
+    int32_t coordinator_epoch;
+    int64_t timestamp;
+};
+
+/* Appends its batch to `out`, without an offset. */
+void wire_txn_marker_build(struct wire_txn_marker marker, struct buf *out);
+
 #endif

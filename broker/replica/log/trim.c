@@ -245,8 +245,9 @@ void replica_retain(struct replica *r)
 static int64_t lowest_local_offset(const struct replica *r)
 {
     const struct metadata_remote *pointer = &r->remote->pointer;
-    int64_t compacted =
-        max_i64(pointer->cleaned_offset, min_i64(r->compaction.done_to, pointer->end_offset));
+    /* The copy of what the store has compacted is not served, but may be the last one. */
+    int64_t cleaned = keeps_copies(r) ? -1 : pointer->cleaned_offset;
+    int64_t compacted = max_i64(cleaned, min_i64(r->compaction.done_to, pointer->end_offset));
     return max_i64(pointer->start_offset, may_remove_copied(r) ? compacted : -1);
 }
 

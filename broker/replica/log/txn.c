@@ -9,22 +9,10 @@ enum { MARKER_BYTES_MAX = 4096 /* one has 78 */ };
 
 void replica_marker_build(const struct replica_marker *marker, int64_t now_ms, struct buf *out)
 {
-    struct wire_builder_options options = {
-        WIRE_BUILDER_DEFAULTS, .attributes = WIRE_BATCH_TRANSACTIONAL | WIRE_BATCH_CONTROL};
-    options.producer_id = marker->producer_id;
-    options.producer_epoch = marker->producer_epoch;
-    struct wire_builder builder;
-    struct buf key = {0};
-    struct buf value = {0};
-    wire_control_key_encode(marker->commit ? WIRE_CONTROL_COMMIT : WIRE_CONTROL_ABORT, &key);
-    wire_txn_marker_encode(marker->coordinator_epoch, &value);
-    struct wire_record record = {
-        .timestamp = now_ms, .key = buf_slice(&key), .value = buf_slice(&value)};
-    wire_builder_init(&builder, &options, out);
-    wire_builder_add(&builder, &record);
-    wire_builder_finish(&builder);
-    buf_fini(&key);
-    buf_fini(&value);
+    wire_txn_marker_build((struct wire_txn_marker){marker->producer_id, marker->producer_epoch,
+                                                   marker->commit, marker->coordinator_epoch,
+                                                   now_ms},
+                          out);
 }
 
 enum err replica_marker_check(const struct replica *r, const struct replica_marker *marker)

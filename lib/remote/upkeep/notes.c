@@ -181,6 +181,11 @@ bool remote_notes_is_due(const struct remote_notes *notes, uint64_t id)
     return remote_note_has(notes->due.ids, id);
 }
 
+const char *remote_notes_due_key(const struct remote_notes *notes)
+{
+    return notes->due.key;
+}
+
 bool remote_notes_still_apply(const struct remote_notes *notes,
                               const struct metadata_archive *archive, int32_t repairs)
 {

@@ -34,6 +34,9 @@ struct remote_notes *remote_notes_start(const struct remote_notes_options *optio
 /* After `done` without an error: may this garbage be deleted? */
 bool remote_notes_is_due(const struct remote_notes *notes, uint64_t id);
 
+/* The note that says so. It is spent when the caller has deleted all that is due. */
+const char *remote_notes_due_key(const struct remote_notes *notes);
+
 /* Does that still hold with this archive record and this count of repairs? */
 bool remote_notes_still_apply(const struct remote_notes *notes,
                               const struct metadata_archive *archive, int32_t repairs);

@@ -2,6 +2,7 @@
 #ifndef REMOTE_UPKEEP_PRIVATE_H
 #define REMOTE_UPKEEP_PRIVATE_H
 
+#include "base/map.h"
 #include "remote/upkeep/verify.h"
 
 enum entry_state {
@@ -31,7 +32,14 @@ struct verify_findings {
     struct verify_spare *spares;
     size_t spare_count;
     int64_t now_ms;
+    struct map
+        open_aborts; /* struct remote_state, by the id of the segment at whose end they are */
+    struct remote_manifest hint; /* within its segments' range, no other spares are used */
 };
+
+/* Adds to `open_aborts` what a segment's footer says. */
+void verify_note_aborts(struct verify_findings *findings, const struct remote_segment *segment,
+                        const struct remote_state *footer, struct arena *arena);
 
 /* `report` comes with its pointer and `last`. */
 void verify_conclude(const struct verify_findings *findings, struct arena *arena,

@@ -11,6 +11,7 @@ struct conclusion {
     size_t spare_count;
     struct remote_segment *segments;
     struct remote_range *lost;
+    struct remote_state *open_aborts;
 };
 
 /* Two logs that have the same epoch at an offset are the same up to there. Others were uploaded by
@@ -25,21 +26,42 @@ static bool is_of_lineage(const struct remote_report *report, const struct verif
     return epoch < 0 || epoch == spare->last_epoch;
 }
 
+static bool fits_hint(const struct remote_manifest *hint, const struct remote_segment *spare)
+{
+    if (hint->segment_count == 0 || spare->end_offset <= hint->segments[0].base_offset ||
+        spare->base_offset >= hint->segments[hint->segment_count - 1].end_offset) {
+        return true;
+    }
+    const struct remote_segment *listed = remote_manifest_segment(hint, spare->base_offset);
+    return listed != NULL && metadata_object_id_eq(listed->id, spare->id);
+}
+
 static void add_segment(struct conclusion *c, struct remote_segment segment)
 {
     c->segments = GROW(c->arena, c->segments, c->report->count);
     c->segments[c->report->count++] = segment;
 }
 
+static struct remote_state aborts_at_end(const struct conclusion *c)
+{
+    const struct remote_state *open = NULL;
+    if (c->segments != NULL) {
+        open = map_get(&c->findings->open_aborts, MAP_KEY(c->segments[c->report->count - 1].id));
+    }
+    return open == NULL ? (struct remote_state){0} : *open;
+}
+
 static void add_lost(struct conclusion *c, struct remote_segment segment)
 {
     size_t *count = &c->report->lost_count;
-    add_segment(c, segment);
     if (*count == 0 || c->lost[*count - 1].to != segment.base_offset) {
+        c->open_aborts = GROW(c->arena, c->open_aborts, *count);
+        c->open_aborts[*count] = aborts_at_end(c);
         c->lost = GROW(c->arena, c->lost, *count);
         c->lost[(*count)++].from = max_i64(segment.base_offset, c->report->pointer.start_offset);
     }
     c->lost[*count - 1].to = segment.end_offset;
+    add_segment(c, segment);
 }
 
 static void add_cover(struct conclusion *c, struct remote_range rest, struct remote_cover cover)
@@ -144,7 +166,8 @@ void verify_conclude(const struct verify_findings *findings, struct arena *arena
     }
     for (size_t i = 0; i < findings->spare_count; i++) {
         const struct verify_spare *spare = &findings->spares[i];
-        if (spare->segment.end_offset > 0 && is_of_lineage(report, spare)) {
+        if (spare->segment.end_offset > 0 && is_of_lineage(report, spare) &&
+            fits_hint(&findings->hint, &spare->segment)) {
             c.spares = GROW(arena, c.spares, c.spare_count);
             c.spares[c.spare_count++] = spare->segment;
         }
@@ -154,4 +177,5 @@ void verify_conclude(const struct verify_findings *findings, struct arena *arena
     }
     report->segments = c.segments;
     report->lost = c.lost;
+    report->open_aborts = c.open_aborts;
 }

@@ -2,6 +2,7 @@
 #include "remote/upkeep/rewrite.h"
 
 #include "base/grow.h"
+#include "proto/kafka/batch.h"
 
 struct writer {
     const struct remote_report *report;
@@ -57,12 +58,43 @@ static struct remote_state state_behind(const struct writer *w, struct remote_ra
     return (struct remote_state){.epochs = epochs, .epoch_count = count};
 }
 
-static struct remote_segment add_empty(struct writer *w, struct remote_range lost,
-                                       int64_t copied_ms)
+/* Without its marker, a local log would not index an abort, and a consumer would take the
+ * producer's later records for aborted. Transactions whose markers lie behind the range stay open.
+ */
+static void carry_aborts(const struct remote_state *open, const struct remote_segment *last,
+                         struct remote_state *state, struct buf *body)
 {
-    struct remote_segment segment = {new_id(w), lost.from, lost.to, .copied_ms = copied_ms};
+    size_t ended = 0;
+    for (int64_t next = 0;
+         ended < open->aborted_count && open->aborted[ended].last_offset < last->end_offset;
+         ended++) {
+        const struct store_producer_entry *p = &open->producers[ended];
+        int64_t offset = open->aborted[ended].last_offset;
+        size_t at = body->len;
+        if (offset >= next) { /* nothing keeps a footer from listing one twice */
+            wire_txn_marker_build(
+                (struct wire_txn_marker){p->producer_id, p->producer_epoch,
+                                         .timestamp = remote_segment_newest_ms(last)},
+                body);
+            wire_batch_stamp(body->data + at, offset, remote_state_epoch_at(state, offset));
+        }
+        next = offset + 1;
+    }
+    state->aborted = open->aborted;
+    state->aborted_count = open->aborted_count;
+    state->producer_count = open->producer_count - ended;
+    state->producers = state->producer_count == 0 ? NULL : &open->producers[ended];
+}
+
+/* `last` is the last segment of the lost range with that index. */
+static struct remote_segment give_up(struct writer *w, size_t index,
+                                     const struct remote_segment *last)
+{
+    struct remote_range lost = w->report->lost[index];
+    struct remote_segment segment = {new_id(w), lost.from, lost.to, .copied_ms = last->copied_ms};
     struct remote_state state = state_behind(w, lost);
     struct buf body = {0};
+    carry_aborts(&w->report->open_aborts[index], last, &state, &body);
     enum err e = remote_segment_seal(&body, &state, &segment);
     ASSERT(e == ERR_NONE);
     take_body(w, REMOTE_SEGMENT, segment.id, &body);
@@ -82,7 +114,7 @@ struct remote_rewrite remote_rewrite(const struct remote_report *report,
         if (lost == report->lost_count || segment->end_offset <= report->lost[lost].from) {
             segments[edit.count++] = *segment;
         } else if (segment->end_offset == report->lost[lost].to) {
-            segments[edit.count++] = add_empty(&w, report->lost[lost++], segment->copied_ms);
+            segments[edit.count++] = give_up(&w, lost++, segment);
         }
     }
     struct remote_edited edited;

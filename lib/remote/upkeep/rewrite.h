@@ -16,7 +16,7 @@ struct remote_rewrite {
     struct metadata_remote pointer; /* without damage; its version is that of the report's */
 };
 
-/* Lost ranges are given up: each becomes an empty segment, which consumers skip. The new objects
+/* Lost ranges are given up: each becomes a segment with at most abort markers. The new objects
  * have the generation and the leader epoch of `writer`. The report has damage. */
 struct remote_rewrite remote_rewrite(const struct remote_report *report,
                                      struct metadata_object_id writer, struct prng *prng,

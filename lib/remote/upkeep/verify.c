@@ -1,6 +1,7 @@
 /* The requests of a verification; see verify.h.
  *
  *     manifest → pages → listing → whole segments → last footer → after damage, the other footers
+ *     → while the result is unproven, the other manifests
  */
 #include "remote/upkeep/verify.h"
 
@@ -31,12 +32,14 @@ struct remote_verify {
     struct arena arena;
     struct objects_op *op;
     struct download download;
-    size_t at; /* the page, entry or spare that is being read */
+    size_t at; /* the page, entry, spare or hint that is being read */
 
     struct remote_manifest manifest;
     struct map lists;    /* the ids of the manifest and the pages */
     struct map segments; /* struct verify_entry, by id */
     struct verify_findings found;
+    struct metadata_object_id *hints; /* the other manifests */
+    size_t hint_count;
 
     struct arena scratch; /* of the last download */
     struct remote_footer footer;
@@ -91,11 +94,39 @@ static void on_downloaded(void *arg, struct objects_result *result)
     }
 }
 
+/* ---- other manifests ---- */
+
+/* Compaction only removes records, so two lists of one range and size have the same ones. */
+static enum err take_hint(struct remote_verify *v, struct slice bytes)
+{
+    struct remote_report report = {v->report.partition, v->report.pointer, .last = v->report.last,
+                                   .read_to = v->report.read_to};
+    arena_reset(&v->scratch);
+    TRY(remote_manifest_decode(bytes, v->download.id, &v->scratch, &v->found.hint));
+    verify_conclude(&v->found, &v->scratch, &report);
+    if (!report.unproven && report.lost_count == 0) {
+        v->report = report; /* this was the last download, so `scratch` stays */
+    }
+    return ERR_NONE;
+}
+
+static void maybe_read_hint(struct remote_verify *v, enum err e)
+{
+    (void)e;
+    if (!v->report.unproven || v->report.lost_count > 0 || v->at == v->hint_count) {
+        v->options.done(v->options.arg, ERR_NONE, NULL);
+        return;
+    }
+    download(v, (struct download){REMOTE_MANIFEST, v->hints[v->at++], .take = take_hint,
+                                  .next = maybe_read_hint});
+}
+
 /* ---- the footers of segments that the list does not have ---- */
 
 /* A later leader knows the lineage better. */
-static void maybe_keep_footer(struct remote_verify *v, const struct remote_segment *segment)
+static void note_footer(struct remote_verify *v, const struct remote_segment *segment)
 {
+    verify_note_aborts(&v->found, segment, &v->footer.state, &v->arena);
     if (segment->end_offset > v->options.pointer.end_offset ||
         segment->end_offset < v->last_from.end_offset ||
         (segment->end_offset == v->last_from.end_offset &&
@@ -122,7 +153,7 @@ static enum err take_tail(struct remote_verify *v, struct slice bytes)
     TRY(e);
     spare->segment = segment;
     spare->last_epoch = remote_state_epoch_at(&v->footer.state, segment.end_offset - 1);
-    maybe_keep_footer(v, &segment);
+    note_footer(v, &segment);
     return ERR_NONE;
 }
 
@@ -132,7 +163,8 @@ static void read_spare(struct remote_verify *v)
 {
     if (v->at == v->found.spare_count) {
         verify_conclude(&v->found, &v->arena, &v->report);
-        v->options.done(v->options.arg, ERR_NONE, NULL);
+        v->at = 0;
+        maybe_read_hint(v, ERR_NONE);
         return;
     }
     const struct verify_spare *spare = &v->found.spares[v->at];
@@ -161,7 +193,7 @@ static void maybe_read_spares(struct remote_verify *v)
     read_spare(v);
 }
 
-/* ---- the last footer ---- */
+/* ---- the last footer, and the last before each hole ---- */
 
 static enum err take_footer(struct remote_verify *v, struct slice bytes)
 {
@@ -189,8 +221,10 @@ static void on_last_footer(struct remote_verify *v, enum err e);
 
 static void read_last_footer(struct remote_verify *v)
 {
+    struct verify_entry **entries = v->found.entries;
     while (v->at > 0) {
-        if (v->found.entries[--v->at]->state == ENTRY_PRESENT) {
+        bool is_last = v->at == v->found.entry_count || entries[v->at]->state != ENTRY_PRESENT;
+        if (entries[--v->at]->state == ENTRY_PRESENT && is_last) {
             read_footer(v, on_last_footer);
             return;
         }
@@ -201,12 +235,11 @@ static void read_last_footer(struct remote_verify *v)
 static void on_last_footer(struct remote_verify *v, enum err e)
 {
     if (e == ERR_NONE) {
-        maybe_keep_footer(v, &v->found.entries[v->at]->segment);
-        maybe_read_spares(v);
+        note_footer(v, &v->found.entries[v->at]->segment);
     } else {
         note_unreadable(v, e);
-        read_last_footer(v);
     }
+    read_last_footer(v);
 }
 
 /* ---- whole segments ---- */
@@ -270,7 +303,12 @@ static void read_block(struct remote_verify *v, enum err e)
 static bool note_object(struct remote_verify *v, const struct remote_object *object, uint64_t size)
 {
     if (object->kind != REMOTE_SEGMENT) {
-        return map_get(&v->lists, MAP_KEY(object->id)) != NULL;
+        bool is_used = map_get(&v->lists, MAP_KEY(object->id)) != NULL;
+        if (!is_used && object->kind == REMOTE_MANIFEST) {
+            v->hints = GROW(&v->arena, v->hints, v->hint_count);
+            v->hints[v->hint_count++] = object->id;
+        }
+        return is_used;
     }
     struct verify_entry *entry = map_get(&v->segments, MAP_KEY(object->id));
     struct verify_findings *found = &v->found;
@@ -440,6 +478,7 @@ void remote_verify_free(struct remote_verify *verify)
     }
     objects_cancel(verify->op);
     map_fini(&verify->lists);
+    map_fini(&verify->found.open_aborts);
     map_fini(&verify->segments);
     arena_fini(&verify->scratch);
     arena_fini(&verify->of_last);

@@ -3,7 +3,8 @@
  *
  * It reads the manifest and its pages, finds each segment with its size in a listing, and reads the
  * last footer. Where something is missing, it reads the footers of the other segments under the
- * partition's prefix, and uses those that are of the same lineage (remote/cover.h). An object
+ * partition's prefix, and uses those that are of the same lineage (remote/cover.h). If their sizes
+ * do not add up, the other manifests there say which belong together. An object
  * counts as corrupt only if several downloads in a row are. */
 #ifndef REMOTE_UPKEEP_VERIFY_H
 #define REMOTE_UPKEEP_VERIFY_H
@@ -22,6 +23,9 @@ struct remote_report {
     /* The ranges that no intact object has, in order. A new list repairs the rest of the damage. */
     const struct remote_range *lost;
     size_t lost_count;
+    /* For each of them, the aborted transactions that are open where it begins, in the order of
+     * their markers, and one producer for each. */
+    const struct remote_state *open_aborts;
     /* The segments that were found do not add up to the size that the lost list had. They may be of
      * different rounds of compaction, so a key may be missing, or a deleted one be back. */
     bool unproven;

@@ -36,6 +36,7 @@ response 0 flexible 0+
         PartitionIndex int32
         FirstOffset int64
         LastOffset int64
+    Unconfirmed bool tag 205                 # this controller has confirmed no backup yet
     Backups []struct 0+ nullable tag 210 default null ignorable  # newest first; null from aac41f76
         Name string
         Generation int32

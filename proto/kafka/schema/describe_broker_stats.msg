@@ -40,6 +40,8 @@ response 0 flexible 0+
     MaxLagMs int64 tag 7                                # craft.remote.max.lag.ms; 0: no archive
     CopyFailingPartitions int64 tag 8
     ForeignKeys int64 tag 9
+    StoreUntested bool tag 10                           # its claim or its probe is not confirmed
+    StalledSwitchOffs int32 tag 11                      # replicas whose recall or discard waits
     DamagedReplicas int32 tag 20
     Damage []struct tag 21 as DamagedRange              # the first range of each
         Topic string

@@ -2,7 +2,9 @@
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/journal.h"
 #include "broker/replica/log/trim.h"
+#include "broker/tiered/build.h"
 #include "broker/tiered/recall.h"
+#include "broker/tiered/stats.h"
 #include "store/prefix.h"
 #include "tests/unit/broker/test_bucket.h"
 #include "tests/unit/broker/test_tiered_replica.h"
@@ -332,15 +334,90 @@ START_TEST(a_leader_does_not_rely_on_a_report_from_before_a_restart_or_a_commit)
 }
 END_TEST
 
+START_TEST(a_recall_that_cannot_download_is_reported)
+{
+    start_rebuilt();
+    ck_assert(!tiered_trusts_store(&f.broker)); /* this one has no claim */
+    bucket.error = ERR_CONFIG;
+    recall(true);
+    ck_assert_int_eq(tiered_stalled_switch_offs(&f.broker), 0);
+    UNTIL(tiered_stalled_switch_offs(&f.broker) == 1);
+    recall(false);
+    UNTIL(tiered_stalled_switch_offs(&f.broker) == 0);
+    end();
+}
+END_TEST
+
+/* ---- the local log as the last copy ---- */
+
+START_TEST(the_copy_of_what_the_store_has_compacted_stays_while_that_is_damaged)
+{
+    fill_bucket();
+    start("log.retention.ms=-1");
+    replicate_to(END, 3);
+    tier();
+    cluster.pointer.cleaned_offset = 20;
+    cluster.pointer.damage.to = 10;
+    publish();
+    ck_assert(replica_local_start(f.r) == 0 && replica_is_remote(f.r, 19));
+    cluster.pointer.damage.to = 0;
+    publish();
+    ck_assert_int_eq(replica_local_start(f.r), 20);
+    end();
+}
+END_TEST
+
+static void on_built(void *arg, enum err e, struct tiered_built *built)
+{
+    ck_assert_int_eq(e, ERR_NONE);
+    *(const struct tiered_built **)arg = built;
+}
+
+START_TEST(a_segment_without_the_footer_before_it_knows_idle_producers_and_open_aborts)
+{
+    const struct tiered_built *built = NULL;
+    struct arena arena = {0};
+    struct remote_footer footer;
+    fill_bucket();
+    start("log.retention.ms=-1");
+    replicate_batch((struct txn_batch){.producer_id = 5, .leader_epoch = 1});
+    for (int64_t offset = 1; offset <= MARKER; offset++) {
+        replicate_batch(batch_at(offset));
+    }
+    struct tiered_leader leader = {.tiered = f.broker.tiered, .replica = f.r};
+    struct tiered_build *build = tiered_build_new(&leader, FIRST + 1, NULL, on_built, &built);
+    tiered_build_next(build, MARKER);
+    UNTIL(built != NULL);
+    struct remote_segment segment;
+    ck_assert_int_eq(remote_footer_discover(buf_slice(&built->object), built->object.len, &arena,
+                                            &segment, &footer),
+                     ERR_NONE);
+    int found = 0;
+    for (size_t i = 0; i < footer.state.producer_count; i++) {
+        const struct store_producer_entry *p = &footer.state.producers[i];
+        found += p->producer_id == 5 || p->producer_id == PRODUCER;
+        ck_assert_int_eq(p->txn_first_offset, p->producer_id == PRODUCER ? FIRST : -1);
+    }
+    ck_assert_int_eq(found, 2);
+    tiered_build_free(build);
+    arena_fini(&arena);
+    end();
+}
+END_TEST
+
 int main(void)
 {
-    const TTest *const tests[] = {a_store_that_is_away_delays_a_rebuild_and_leaves_the_log_alone,
-                                  a_damaged_segment_does_not_get_into_the_log,
-                                  it_stops_before_the_disk_is_full,
-                                  the_journal_is_not_replayed_into_a_recalled_segment,
-                                  it_goes_on_after_a_power_cut_at_any_step,
-                                  a_segment_may_overlap_the_local_log,
-                                  a_follower_keeps_what_it_has_recalled_until_the_pointer_changes};
+    const TTest *const tests[] = {
+        a_recall_that_cannot_download_is_reported,
+        the_copy_of_what_the_store_has_compacted_stays_while_that_is_damaged,
+        a_segment_without_the_footer_before_it_knows_idle_producers_and_open_aborts,
+        a_store_that_is_away_delays_a_rebuild_and_leaves_the_log_alone,
+        a_damaged_segment_does_not_get_into_the_log,
+        it_stops_before_the_disk_is_full,
+        the_journal_is_not_replayed_into_a_recalled_segment,
+        it_goes_on_after_a_power_cut_at_any_step,
+        a_segment_may_overlap_the_local_log,
+        a_follower_keeps_what_it_has_recalled_until_the_pointer_changes};
     TCase *tc = tcase_create("recall");
     tcase_set_timeout(tc, 120);
     unit_add(tc, tests, ARRAY_LEN(tests), 0);

@@ -32,7 +32,7 @@ static const struct metadata_image *make_image(void)
     const struct uuid dirs[] = {cluster.dir, {9, 9000}};
     const struct metadata_record records[] = {
         {.type = METADATA_RECORD_FEATURE_LEVEL,
-         .feature_level = {slice_str(METADATA_REMOTE_FEATURE), 1}},
+         .feature_level = {slice_str(METADATA_REMOTE_FEATURE), METADATA_REMOTE_LEVEL_HOLDS}},
         {.type = METADATA_RECORD_ARCHIVE, .archive = {.id = archive_id, .generation = 1}},
         {.type = METADATA_RECORD_TOPIC, .topic = {slice_str("t"), fixture_topic}},
         {.type = METADATA_RECORD_CONFIG,

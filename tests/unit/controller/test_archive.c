@@ -534,6 +534,45 @@ START_TEST(a_strangers_backup_holds_all_deletions_until_a_release)
 }
 END_TEST
 
+START_TEST(offsets_of_a_lost_history_with_a_higher_epoch_do_not_displace_newer_ones)
+{
+    static const int32_t replicas[] = {1};
+    struct bucket bucket = {0};
+    struct cluster c;
+    cluster_init(&c, &bucket, OLD_ARCHIVE);
+    for (int64_t taken_ms = 11; taken_ms <= 14; taken_ms++) {
+        struct remote_object object = {{OLD_ARCHIVE, TOPIC, 0},
+                                       REMOTE_OFFSETS,
+                                       remote_offsets_id(1, taken_ms <= 12 ? 9 : 7, taken_ms)};
+        put(&bucket, remote_key(&object).text, slice_str(""));
+    }
+    write_record(&c, (struct metadata_record){METADATA_RECORD_TOPIC,
+                                              .topic = {slice_str("__consumer_offsets"), TOPIC}});
+    write_record(&c, (struct metadata_record){METADATA_RECORD_PARTITION,
+                                              .partition = {0, TOPIC, .replicas = {replicas, 1},
+                                                            .isr = {replicas, 1}, .leader = 1}});
+    RUN_UNTIL(&c, count_keys(&bucket, ".offsets") < 4);
+    ck_assert_uint_eq(count_keys(&bucket, "/0/1-7-"), 2);
+    cluster_fini(&c);
+}
+END_TEST
+
+START_TEST(a_new_controller_vouches_for_the_store_only_after_a_backup)
+{
+    struct bucket bucket = {0};
+    struct cluster c;
+    struct wire_describe_archives_response response = {0};
+    cluster_init(&c, &bucket, OLD_ARCHIVE);
+    controller_archive_describe(c.archive, &c.arena, &response);
+    ck_assert(!response.unconfirmed);
+    fail_over(&c);
+    RUN_UNTIL(&c, is_next(&c, OBJECTS_PUT, ".backup"));
+    controller_archive_describe(c.archive, &c.arena, &response);
+    ck_assert(response.unconfirmed);
+    cluster_fini(&c);
+}
+END_TEST
+
 START_TEST(an_emptied_store_is_held_and_claimed_only_by_a_release)
 {
     struct bucket bucket = {0};
@@ -609,6 +648,8 @@ END_TEST
 UNIT_MAIN("archive", a_log_that_was_set_back_keeps_the_later_backup_and_confirms_nothing,
           a_strangers_backup_holds_all_deletions_until_a_release,
           an_emptied_store_is_held_and_claimed_only_by_a_release,
+          offsets_of_a_lost_history_with_a_higher_epoch_do_not_displace_newer_ones,
+          a_new_controller_vouches_for_the_store_only_after_a_backup,
           backups_stay_for_the_delay_and_then_the_one_of_its_beginning,
           failovers_never_shorten_the_delay_and_at_most_double_it,
           a_claim_during_an_upload_confirms_nothing, backup_offset_is_that_of_the_older_backup,

@@ -172,6 +172,43 @@ START_TEST(a_repair_whose_target_lags_makes_way_for_those_that_can_end)
 }
 END_TEST
 
+static void hold(struct model *m, bool whole_archive)
+{
+    struct decision *out = world_begin(&m->w);
+    decision_add(out, METADATA_RECORD_FEATURE_LEVEL)->feature_level =
+        (struct metadata_feature_level){slice_str(METADATA_REMOTE_FEATURE), 2};
+    decision_add(out, METADATA_RECORD_ARCHIVE)->archive = (struct metadata_archive){
+        {7, 7}, 1, .hold = whole_archive ? METADATA_HOLD_NO_CLAIM : METADATA_HOLD_NONE};
+    for (int32_t i = 0; i < metadata_topic_by_id(m->w.image, m->topic)->partition_count; i++) {
+        decision_add(out, METADATA_RECORD_REMOTE_POINTER)->remote_pointer =
+            (struct metadata_remote_pointer){
+                m->topic,
+                i,
+                {1, {1, 0, 1}, 0, 10, 0, -1, 1, 1, .damage.to = whole_archive ? 0 : 5}};
+    }
+    world_apply(&m->w);
+}
+
+/* The hold finds one move running, and others planned. */
+START_TEST(of_a_held_partition_only_lost_replicas_move)
+{
+    struct model m;
+    init_stalled(&m);
+    set(&m, "craft.balancer.max.moves", "1");
+    run_until(&m, BALANCE_MOVING);
+    hold(&m, _i == 1);
+    run(&m, 3);
+    m.is_stalled = false;
+    settle(&m, BALANCE_PENDING);
+    ck_assert_int_eq(m.begun, 1);
+    ck_assert_int_eq(count_on(&m, 3), 0);
+    fail_directory(&m, 0);
+    run(&m, DEAD);
+    ck_assert_int_eq(count_on(&m, 3), 1);
+    fini(&m);
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {a_rack_without_a_spare_broker_does_not_stop_the_repair_of_another,
@@ -184,5 +221,6 @@ int main(void)
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
     tcase_add_loop_test(tc, a_dead_broker_is_replaced_while_another_is_unwell, 0, TROUBLES);
     tcase_add_loop_test(tc, a_full_disk_is_relieved_while_another_broker_is_unwell, 0, TROUBLES);
+    tcase_add_loop_test(tc, of_a_held_partition_only_lost_replicas_move, 0, 2);
     return unit_run(suite_create("balance_repair"), tc);
 }

@@ -94,6 +94,23 @@ START_TEST(the_feature_waits_for_nodes_of_older_releases)
 }
 END_TEST
 
+/* As during an upgrade. The world's brokers know only level 1. */
+START_TEST(a_broker_that_is_down_keeps_the_feature_at_its_level)
+{
+    for (int has_broker = 0; has_broker <= 1; has_broker++) {
+        struct world w;
+        world_init(&w, 1);
+        if (has_broker) {
+            world_broker(&w, 1, NULL);
+            world_fence(&w, 1);
+        }
+        ck_assert_ptr_null(enable(&w));
+        ck_assert_int_eq(remote_level(&w), has_broker ? 1 : METADATA_REMOTE_LEVEL_HOLDS);
+        world_fini(&w);
+    }
+}
+END_TEST
+
 START_TEST(the_feature_is_not_raised_in_the_encoding_of_kafka)
 {
     struct world w;
@@ -469,6 +486,7 @@ START_TEST(switching_off_says_what_becomes_of_the_remote_records)
 END_TEST
 
 UNIT_MAIN("remote", the_feature_waits_for_nodes_of_older_releases,
+          a_broker_that_is_down_keeps_the_feature_at_its_level,
           the_feature_is_not_raised_in_the_encoding_of_kafka,
           only_an_operator_ends_the_way_back_to_zookeeper, an_archive_prevents_downgrades,
           a_commit_is_refused_for_each_fault, impossible_pointers_are_refused,

@@ -258,7 +258,8 @@ START_TEST(an_unknown_policy_becomes_delete_only_without_limits)
     world_config(&old, "limited", "retention.ms", "9000");
     restore(&w, &old, false);
     ck_assert(has(&w, "plain", "cleanup.policy", "delete"));
-    ck_assert(has(&w, "limited", "cleanup.policy", NULL));
+    ck_assert(has(&w, "limited", "cleanup.policy", "") &&
+              has(&w, "limited", "retention.ms", "9000"));
     ck_assert(has(&w, "cleaned", "cleanup.policy", "compact"));
     world_fini(&w);
     world_fini(&old);
@@ -281,6 +282,26 @@ START_TEST(a_backup_of_a_held_archive_has_to_be_named)
     ck_assert(decide_is_restored(w.image, OLD_ARCHIVE) && metadata_archive(w.image)->hold == 0);
     world_fini(&w);
     world_fini(&old);
+}
+END_TEST
+
+START_TEST(offsets_are_in_doubt_until_the_delay_after_a_release_is_over)
+{
+    for (int is_over = 0; is_over <= 1; is_over++) {
+        struct world old;
+        struct world w;
+        init(&old, OLD_ARCHIVE, 1, 1);
+        init(&w, (struct uuid){2, 2000}, 7, 1);
+        upgrade(&old);
+        apply(&old, (struct metadata_record){METADATA_RECORD_ARCHIVE,
+                                             .archive = {OLD_ARCHIVE, 1, 2 + is_over,
+                                                         .backup_shift = 7, .own = {1, 10, 10}}});
+        const struct wire_restore_archive_response *plan = restore(&w, &old, false);
+        ck_assert_int_eq(plan->warnings_count, !is_over);
+        ck_assert(is_over || says(plan->warnings[0], "the other one's"));
+        world_fini(&w);
+        world_fini(&old);
+    }
 }
 END_TEST
 
@@ -433,6 +454,7 @@ UNIT_MAIN("restore", a_cluster_that_was_used_is_refused, a_cluster_comes_back_on
           topics_get_the_retention_that_was_in_effect_or_else_none,
           an_unknown_policy_becomes_delete_only_without_limits,
           a_backup_of_a_held_archive_has_to_be_named,
+          offsets_are_in_doubt_until_the_delay_after_a_release_is_over,
           under_another_name_a_topic_is_new_to_a_broker_that_missed_its_deletion,
           no_time_is_stated_for_a_topic_whose_recall_has_stopped_its_copies,
           what_the_log_cannot_take_at_once_is_refused,

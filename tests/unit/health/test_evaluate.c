@@ -197,8 +197,26 @@ START_TEST(certificates_that_expire_are_found)
 }
 END_TEST
 
+START_TEST(a_store_is_not_well_before_its_first_check_or_while_a_switch_off_stalls)
+{
+    struct wire_describe_archives_response archive = {.store = slice_str("s3://b")};
+    site_init(&s, SEPARATE);
+    s.facts.archive = &archive;
+    s.stats[0].store_name = archive.store;
+    s.stats[0].store_failing_since_ms = -1;
+    expect("", NULL);
+    s.stats[0].stalled_switch_offs = 2;
+    expect("", "broker 1: switching tiered storage off stalls in 2");
+    s.stats[0].store_untested = true;
+    expect("", "broker 1: the first check of s3://b");
+    archive.unconfirmed = true;
+    expect("", "first backup to s3://b");
+}
+END_TEST
+
 UNIT_MAIN("evaluate", certificates_that_expire_are_found,
           dead_nodes_are_named_also_without_a_quorum,
+          a_store_is_not_well_before_its_first_check_or_while_a_switch_off_stalls,
           a_leader_that_is_cut_off_is_blamed_and_not_its_followers,
           one_cut_link_names_both_ends_until_one_is_fenced,
           a_controller_that_no_broker_reaches_is_blamed_and_not_those_it_fenced,

@@ -24,7 +24,7 @@ static void put(void *text, struct remote_doubt d)
                d.end_offset, d.is_cut ? " cut" : "");
 }
 
-static void expect(int64_t whole_before_ms, int64_t expiration_ms, const char *listed)
+static void expect(int64_t whole_before_ms, const char *listed)
 {
     const struct remote_segment segments[] = {
         {.end_offset = 10, .copied_ms = 100},
@@ -35,25 +35,23 @@ static void expect(int64_t whole_before_ms, int64_t expiration_ms, const char *l
                                 .producers = producers,
                                 .producer_count = ARRAY_LEN(producers)};
     struct buf text = {0};
-    remote_doubts(&(struct remote_tail){segments, 2, &last, whole_before_ms, expiration_ms}, put,
-                  &text);
+    remote_doubts(&(struct remote_tail){segments, 2, &last, whole_before_ms}, put, &text);
     ck_assert_msg(slice_eq_str(buf_slice(&text), listed), "%.*s", SLICE_ARG(buf_slice(&text)));
     buf_fini(&text);
 }
 
 START_TEST(only_what_may_have_been_committed_after_the_time_is_listed)
 {
-    expect(150, 1000, "3:10-20 4:10-20 cut 6:10-20 ");
-    expect(201, 1000, "");
+    expect(150, "-1:10-20 3:10-20 4:10-20 cut 6:10-20 ");
+    expect(201, "");
 }
 END_TEST
 
-START_TEST(a_footer_that_may_have_forgotten_producers_lists_any)
+START_TEST(without_a_time_the_whole_partition_is_listed)
 {
-    expect(150, 50, "-1:10-20 4:10-20 cut ");
-    expect(NONE, 50, "-1:0-20 4:0-20 cut 7:0-20 cut ");
+    expect(NONE, "-1:0-20 4:0-20 cut 7:0-20 cut ");
 }
 END_TEST
 
 UNIT_MAIN("doubt", only_what_may_have_been_committed_after_the_time_is_listed,
-          a_footer_that_may_have_forgotten_producers_lists_any)
+          without_a_time_the_whole_partition_is_listed)

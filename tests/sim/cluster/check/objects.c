@@ -239,13 +239,26 @@ static bool is_needed_note(const struct sim_checks *checks, const struct sim_obj
     return notes_a_listed_topic(checks, object);
 }
 
+/* G-TIER-SWEEP allows one for each node. */
+static bool is_probe(const struct sim_checks *checks, const char *key)
+{
+    struct uuid archive = metadata_archive(checks->image)->id;
+    for (int i = 0; i < checks->world->count; i++) {
+        int32_t id = checks->world->machines[i].node_id;
+        if (strcmp(key, remote_broker_probe_key(archive, id).text) == 0) {
+            return true;
+        }
+    }
+    return strcmp(key, remote_controller_probe_key(archive).text) == 0;
+}
+
 /* Nobody sweeps for a partition that waits for an operator (X-OPERATOR). */
 static bool is_orphan(struct sim_checks *checks, const struct sim_object *object)
 {
     struct remote_object name;
     struct remote_archive_object own;
     int backups;
-    if (object->foreign || remote_key_is_probe(object->key)) {
+    if (object->foreign || is_probe(checks, object->key)) {
         return false;
     }
     if (remote_archive_key_parse(object->key, &own)) {

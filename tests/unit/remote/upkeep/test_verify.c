@@ -14,6 +14,10 @@ enum { EPOCH = 3, WIDTH = 10, SEGMENTS_MAX = 300, VALUE_BYTES = 20 };
 
 static const struct remote_partition PARTITION = {{1, 1}, {2, 2}, 0};
 
+/* Every footer lists them, by producer and not in the order of their markers. */
+static const struct store_aborted_txn ABORTED[] = {
+    {7, 1, 25, 0}, {8, 2, 17, 0}, {9, 3, 12, 0}, {9, 0, 2, 0}};
+
 static struct {
     struct arena arena;
     struct prng prng;
@@ -133,7 +137,10 @@ static struct remote_segment put_segment(int64_t from, int64_t to, size_t bytes,
 {
     struct remote_segment segment = {new_id(NULL), from, .end_offset = to};
     struct remote_state state = {
-        &(struct remote_epoch){epoch, 0}, 1,
+        &(struct remote_epoch){epoch, 0},
+        1,
+        ABORTED,
+        ARRAY_LEN(ABORTED),
         .producers = ARENA_ARRAY(&w.arena, w.producers, struct store_producer_entry),
         .producer_count = w.producers};
     struct buf body = {0};
@@ -260,6 +267,45 @@ START_TEST(missing_and_short_segments_are_named_and_can_be_given_up)
     tear_down();
 }
 
+static void expect_abort(struct wire_batches *batches, int64_t offset, int64_t producer_id)
+{
+    struct buf expected = {0};
+    struct wire_batch batch;
+    bool got = false;
+    ck_assert(wire_batch_next(batches, &batch, &got) == ERR_NONE && got);
+    wire_txn_marker_build((struct wire_txn_marker){producer_id, .commit = false, .timestamp = 20},
+                          &expected);
+    wire_batch_stamp(expected.data, offset, EPOCH);
+    ck_assert_int_eq(slice_cmp(batch.bytes, buf_slice(&expected)), 0);
+    buf_fini(&expected);
+}
+
+START_TEST(transactions_that_reach_into_a_range_that_is_given_up_stay_aborted)
+{
+    for (int has_manifest = 0; has_manifest <= 1; has_manifest++) {
+        set_up(3, 0);
+        w.options.now_ms = 20;
+        lose(REMOTE_SEGMENT, w.segments[1].id);
+        if (!has_manifest) {
+            lose(REMOTE_MANIFEST, w.list.manifest.id);
+        }
+        rewrite(verify());
+        const struct remote_segment *made = &expect_damage(0, 0, 0)->segments[1];
+        const uint8_t *bytes = lose(REMOTE_SEGMENT, made->id)->body.data;
+        struct wire_batches batches = wire_batches_of(slice_of(bytes, made->bytes));
+        expect_abort(&batches, 12, 9);
+        expect_abort(&batches, 17, 8);
+        struct remote_footer footer;
+        ck_assert_int_eq(remote_footer_decode(slice_of(bytes + made->bytes, made->footer_bytes),
+                                              made, &w.arena, &footer),
+                         ERR_NONE);
+        ck_assert(footer.state.aborted_count == 3 && footer.state.producer_count == 1);
+        ck_assert(footer.state.producers->producer_id == 7 &&
+                  footer.state.producers->txn_first_offset == 1);
+        tear_down();
+    }
+}
+
 START_TEST(a_wrong_crc_is_found_by_reading_and_then_by_every_verification)
 {
     set_up(3, 0);
@@ -350,6 +396,25 @@ START_TEST(rounds_of_compaction_are_told_apart_by_the_size)
     }
 }
 
+START_TEST(between_two_rounds_of_compaction_a_neighbouring_manifest_decides)
+{
+    for (size_t count = 2; count <= 4; count += 2) { /* from before and after a copy */
+        set_up(3, 0);
+        w.options.pointer.cleaned_offset = 30;
+        w.segments[3] = put_segment(30, 40, VALUE_BYTES, EPOCH);
+        for (size_t bytes = 1; bytes <= 50; bytes += 49) {
+            const struct remote_segment round[] = {put_segment(0, 10, bytes, EPOCH), w.segments[1]};
+            put_list(REMOTE_MANIFEST, &(struct remote_manifest){new_id(NULL), NULL, 0, round, 2});
+        }
+        lose(REMOTE_MANIFEST, w.list.manifest.id);
+        ck_assert(expect_damage(0, 30, 0)->unproven);
+        put_list(REMOTE_MANIFEST,
+                 &(struct remote_manifest){new_id(NULL), NULL, 0, w.segments, count});
+        expect_segments(expect_damage(0, 30, 0), 0, 3);
+        tear_down();
+    }
+}
+
 /* ---- notes ---- */
 
 /* Of the garbage 1 to `count`, how much is due? */
@@ -414,5 +479,7 @@ UNIT_MAIN("verify", missing_and_short_segments_are_named_and_can_be_given_up,
           another_lineage_fills_no_gap_but_an_object_that_is_put_back_does,
           an_object_that_is_put_back_replaces_its_end_that_was_uploaded_again,
           rounds_of_compaction_are_told_apart_by_the_size,
+          between_two_rounds_of_compaction_a_neighbouring_manifest_decides,
+          transactions_that_reach_into_a_range_that_is_given_up_stay_aborted,
           garbage_is_due_when_the_backups_have_passed_its_first_note,
           a_hold_a_release_a_repair_and_a_restore_each_void_a_note)
