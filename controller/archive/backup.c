@@ -108,6 +108,15 @@ static const struct remote_archive_object *find_stranger(const struct round *r)
     return NULL;
 }
 
+/* While this cluster was down, the stranger may have been released and have gone on. It would not
+ * check lower numbers, and a restore would take its backup without a word. Only in a leadership's
+ * first round, or two running clusters would overtake each other without end. */
+static bool is_overtaken(const struct round *r)
+{
+    return r->archive.hold == METADATA_HOLD_STRANGER && !r->owner->has_confirmed &&
+           r->stored.count > 0 && r->stored.items[0].offset > r->upload.object.offset;
+}
+
 /* The quorum has confirmed this leadership, so a stranger's backup is not a successor's. */
 static void on_held(struct archive_task *task)
 {
@@ -380,6 +389,8 @@ static void maybe_upload(struct archive_task *task)
         give_up(r, claim);
     } else if (find_stranger(r) != NULL) {
         hold(r, METADATA_HOLD_STRANGER, remote_archive_key(find_stranger(r)));
+    } else if (is_overtaken(r)) {
+        hold(r, METADATA_HOLD_STRANGER, remote_archive_key(&r->stored.items[0]));
     } else if (r->owner->backups.is_uncertain || needs_upload(r)) {
         announce(task);
     } else {

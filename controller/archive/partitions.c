@@ -84,10 +84,12 @@ static void on_verified(void *arg, enum err e, const char *why)
 }
 
 /* Null: the topic is not restored now. */
-static struct slice name_of(const struct decide_backup *backup, struct uuid id)
+static struct slice name_of(const struct archive_partitions *p, struct uuid id)
 {
+    struct decide_backup *backup = p->backup;
     if (uuid_eq(id, backup->topic_id)) {
-        return metadata_deleted_topic(backup->image, id)->record.name;
+        return p->new_name.len > 0 ? arena_dup(&backup->found.arena, p->new_name)
+                                   : metadata_deleted_topic(backup->image, id)->record.name;
     }
     const struct metadata_topic *topic = metadata_topic_by_id(backup->image, id);
     return topic != NULL && uuid_is_zero(backup->topic_id) ? topic->name : SLICE_NULL;
@@ -97,7 +99,7 @@ static void maybe_start(struct archive_partitions *p, struct archive_verifier *v
 {
     const struct metadata_pointer *next = NULL;
     while (v->verify == NULL && (next = metadata_pointer_next(&p->pointers)) != NULL) {
-        *v = (struct archive_verifier){.owner = p, .topic = name_of(p->backup, next->key.topic_id)};
+        *v = (struct archive_verifier){.owner = p, .topic = name_of(p, next->key.topic_id)};
         if (!slice_is_null(v->topic) && metadata_remote_has_records(&next->remote)) {
             v->verify = remote_verify_start(&(struct remote_verify_options){
                 .store = p->task->runner->store,

@@ -12,6 +12,7 @@ enum { ARCHIVE_VERIFIERS = 16 }; /* as many small requests as a store runs at a 
 struct archive_partitions {
     struct archive_task *task;
     struct decide_backup *backup; /* gets `found` */
+    struct slice new_name;        /* of a deleted topic; empty: it keeps its name */
     struct prng *prng;
     int64_t whole_before_ms; /* as in remote/doubt.h */
     archive_step *done;

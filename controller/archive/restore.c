@@ -230,13 +230,14 @@ static void verify(struct restore *r)
         r->backup.generation = metadata_archive(r->backup.image)->generation;
     }
     r->groups.margin_ms = remote_clock_margin_ms(lag_ms);
-    r->partitions = (struct archive_partitions){.task = &r->groups.task,
-                                                .backup = &r->backup,
-                                                .prng = &r->owner->prng,
-                                                .whole_before_ms = r->backup.copied_up_to_ms -
-                                                                   remote_clock_margin_ms(lag_ms),
+    r->partitions = (struct archive_partitions){
+        .task = &r->groups.task,
+        .backup = &r->backup,
+        .new_name = arena_dup(&r->groups.task.arena, r->request->new_name),
+        .prng = &r->owner->prng,
+        .whole_before_ms = r->backup.copied_up_to_ms - remote_clock_margin_ms(lag_ms),
 
-                                                .done = on_verified};
+        .done = on_verified};
     archive_partitions_verify(&r->partitions);
 }
 

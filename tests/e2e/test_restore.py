@@ -394,6 +394,9 @@ def an_earlier_backup_comes_back_from_a_damaged_copy() -> None:
         fill(new, topic, range(10, 20))
         tiers.wait_until_tiered(new, topic, 0, 20)
         assert values(new, topic) == list(range(20))
+        at(new, "topic", "delete", ledger)
+        plan = restore(new, "--topic", ledger, "--as", "books")
+        assert {row["topic"] for row in plan["transactions"]} == {"books"}, plan
 
 
 @case

@@ -573,6 +573,22 @@ START_TEST(a_new_controller_vouches_for_the_store_only_after_a_backup)
 }
 END_TEST
 
+START_TEST(a_held_cluster_that_starts_again_numbers_its_backups_above_the_strangers)
+{
+    struct bucket bucket = {0};
+    struct cluster c;
+    init_with_holds(&c, &bucket);
+    for (int64_t number = 1000; number <= 2000; number += 1000) {
+        struct remote_archive_object stranger = {OLD_ARCHIVE, REMOTE_BACKUP, 1, number, 7};
+        fail_over(&c);
+        put(&bucket, remote_archive_key(&stranger).text, slice_str(""));
+        run_rounds(&c, 2);
+        ck_assert_int_gt(archive_of(&c)->own.to, number);
+    }
+    cluster_fini(&c);
+}
+END_TEST
+
 START_TEST(an_emptied_store_is_held_and_claimed_only_by_a_release)
 {
     struct bucket bucket = {0};
@@ -648,6 +664,7 @@ END_TEST
 UNIT_MAIN("archive", a_log_that_was_set_back_keeps_the_later_backup_and_confirms_nothing,
           a_strangers_backup_holds_all_deletions_until_a_release,
           an_emptied_store_is_held_and_claimed_only_by_a_release,
+          a_held_cluster_that_starts_again_numbers_its_backups_above_the_strangers,
           offsets_of_a_lost_history_with_a_higher_epoch_do_not_displace_newer_ones,
           a_new_controller_vouches_for_the_store_only_after_a_backup,
           backups_stay_for_the_delay_and_then_the_one_of_its_beginning,
