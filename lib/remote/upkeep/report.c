@@ -134,8 +134,8 @@ static void add_entry(struct conclusion *c, const struct verify_entry *entry)
 {
     struct remote_report *report = c->report;
     const struct remote_segment *segment = &entry->segment;
-    int64_t reached = report->count == 0 ? report->pointer.start_offset
-                                         : c->segments[report->count - 1].end_offset;
+    int64_t reached = c->segments == NULL ? report->pointer.start_offset
+                                          : c->segments[report->count - 1].end_offset;
     bool is_needless = segment->end_offset <= reached;
     if (entry->state == ENTRY_PRESENT) {
         if (!is_needless) {
