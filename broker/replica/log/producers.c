@@ -59,7 +59,9 @@ static int64_t used_ms(const struct reading *r, const struct store_batch *batch)
 /* `bytes` of the batch, or null: they are in its file. */
 static enum err note(struct reading *r, const struct store_batch *batch, struct slice bytes)
 {
-    if (batch->base_offset > r->next_offset) {
+    /* Where a leader epoch begins, compaction leaves such a batch instead of a gap. */
+    bool replaces_removed = batch->record_count == 0 && batch->producer_id < 0;
+    if (batch->base_offset > r->next_offset || replaces_removed) {
         r->producers->compacted_below = batch->base_offset;
     }
     r->next_offset = batch->last_offset + 1;

@@ -123,19 +123,24 @@ END_TEST
 
 /* ---- a follower ---- */
 
-static void replicate(struct replica_fixture *f, int64_t offset, int64_t producer_id,
-                      int64_t leader_hw)
+static void replicate_batch(struct replica_fixture *f, struct slice batch, int64_t leader_hw)
 {
-    struct buf bytes = {0};
     struct wire_fetch_response_responses_partitions answer;
-    txn_batch_put(&bytes, (struct txn_batch){TXN_BATCH_IDEMPOTENT, offset, producer_id, 0,
-                                             FIXTURE_EPOCH, OLD_MS});
     wire_init(&wire_msg_fetch_response_responses_partitions, &answer);
-    answer.records = buf_slice(&bytes);
+    answer.records = batch;
     answer.high_watermark = leader_hw;
     answer.log_start_offset = 0;
     fixture_answer(f, &answer);
     fixture_settle(f);
+}
+
+static void replicate(struct replica_fixture *f, int64_t offset, int64_t producer_id,
+                      int64_t leader_hw)
+{
+    struct buf bytes = {0};
+    txn_batch_put(&bytes, (struct txn_batch){TXN_BATCH_IDEMPOTENT, offset, producer_id, 0,
+                                             FIXTURE_EPOCH, OLD_MS});
+    replicate_batch(f, buf_slice(&bytes), leader_hw);
     ck_assert_int_eq(store_log_end_offset(f->r->log), offset + 1);
     buf_fini(&bytes);
 }
@@ -211,6 +216,29 @@ START_TEST(so_does_a_follower_whose_fetch_response_was_delayed)
     ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_NONE);
     ck_assert_int_eq(offset, 3);
     fixture_stop(&f);
+}
+END_TEST
+
+/* The producer's last batch began a leader epoch, so compaction left an empty one and no gap. */
+START_TEST(so_does_a_replica_that_finds_an_empty_batch_in_its_place)
+{
+    struct replica_fixture f;
+    struct buf bytes = {0};
+    struct wire_builder builder;
+    struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS};
+    int64_t offset;
+    options.base_offset = 1;
+    options.leader_epoch = FIXTURE_EPOCH;
+    wire_builder_init(&builder, &options, &bytes);
+    wire_builder_set_last_offset(&builder, 1);
+    fixture_start(&f, FIXTURE_OTHER, NULL);
+    replicate(&f, 0, IDLE, 2);
+    replicate_batch(&f, wire_builder_finish(&builder), 2);
+    lead(&f);
+    ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_NONE);
+    ck_assert_int_eq(offset, 2);
+    fixture_stop(&f);
+    buf_fini(&bytes);
 }
 END_TEST
 
@@ -431,6 +459,7 @@ UNIT_MAIN("producer expiry", recent_and_transactional_producers_are_not_evicted,
           only_a_follower_that_catches_up_goes_by_timestamps,
           a_new_replica_of_a_compacted_log_takes_the_next_batch_of_an_expired_producer,
           so_does_a_broker_that_awaits_the_time_of_the_cluster,
+          so_does_a_replica_that_finds_an_empty_batch_in_its_place,
           so_does_a_follower_whose_fetch_response_was_delayed,
           behind_the_compacted_part_it_knows_retries_and_gaps,
           a_leader_that_may_be_deposed_reports_a_gap_as_retriable)
