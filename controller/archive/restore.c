@@ -236,7 +236,6 @@ static void verify(struct restore *r)
         .new_name = arena_dup(&r->groups.task.arena, r->request->new_name),
         .prng = &r->owner->prng,
         .whole_before_ms = r->backup.copied_up_to_ms - remote_clock_margin_ms(lag_ms),
-
         .done = on_verified};
     archive_partitions_verify(&r->partitions);
 }

@@ -40,7 +40,8 @@ static void judge_broker(struct arena *arena, const struct wire_describe_broker_
         f->severity = HEALTH_UNCHECKED;
         f->text =
             arena_printf(arena, "the first check of %.*s has not ended", SLICE_ARG(s->store_name));
-        f->advice = "nothing is copied until then; try again";
+        f->advice = s->has_archive ? "nothing is copied until then; try again"
+                                   : "it begins when the controllers have created the archive";
     } else if (s->stalled_switch_offs > 0) {
         f->severity = HEALTH_WARNING;
         f->text = arena_printf(arena, "switching tiered storage off stalls in %d partitions",

@@ -38,8 +38,9 @@ struct remote_verify {
     struct map lists;    /* the ids of the manifest and the pages */
     struct map segments; /* struct verify_entry, by id */
     struct verify_findings found;
-    struct metadata_object_id *hints; /* the other manifests */
+    struct metadata_object_id *hints; /* the other manifests, if a list is lost */
     size_t hint_count;
+    bool lacks_list;
 
     struct arena scratch; /* of the last download */
     struct remote_footer footer;
@@ -304,7 +305,7 @@ static bool note_object(struct remote_verify *v, const struct remote_object *obj
 {
     if (object->kind != REMOTE_SEGMENT) {
         bool is_used = map_get(&v->lists, MAP_KEY(object->id)) != NULL;
-        if (!is_used && object->kind == REMOTE_MANIFEST) {
+        if (!is_used && v->lacks_list && object->kind == REMOTE_MANIFEST) {
             v->hints = GROW(&v->arena, v->hints, v->hint_count);
             v->hints[v->hint_count++] = object->id;
         }
@@ -382,6 +383,7 @@ static void add_segments(struct remote_verify *v, const struct remote_manifest *
 
 static void add_lost_list(struct remote_verify *v, int64_t from, int64_t to, int64_t bytes)
 {
+    v->lacks_list = true;
     add_entry(v,
               (struct verify_entry){ENTRY_NO_LIST, {.base_offset = from, .end_offset = to}, bytes});
 }
