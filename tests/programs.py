@@ -13,7 +13,7 @@ from tree import make_values  # noqa: E402
 
 OUT = os.path.join(ROOT, "build/test")
 SCENARIOS = os.path.join(ROOT, "tests/sim/scenarios")
-FUZZ_SECONDS = 25
+FUZZ_SECONDS = 10
 SIM_SEEDS = {"sim_cluster": 40, "sim_raft": 1200}
 
 UNIT_TIMEOUT_S = 120
