@@ -23,13 +23,12 @@ from confluent_kafka import KafkaError
 from ends import finish
 from four_commands import back, finalize, prepare, rehearse, there
 from kafka_site import Site
-from nodes import run
+from nodes import enter_world_with, run
 from old_past import OldPast
 from past import Past
 from stages import Stages
 
 from load import Load  # isort: skip (ends.py finds it)
-from namespaces import enter_world  # isort: skip
 
 RELEASES = ["2.1.1", "2.4.1", "2.8.2", "3.3.2", "3.9.1"]
 TOPICS = 20
@@ -80,6 +79,7 @@ def check(release: str) -> None:
 
 
 if __name__ == "__main__":
-    enter_world()
+    releases = sys.argv[1:] or RELEASES
+    enter_world_with(releases)
     finish([run(release, check, "from ZooKeeper to craft, back, and to craft for good")
-            for release in sys.argv[1:] or RELEASES])
+            for release in releases])

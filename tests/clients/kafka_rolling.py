@@ -30,7 +30,7 @@ from confluent_kafka import Producer
 from ends import finish
 from four_commands import on_all
 from kafka_site import LEAN_JVM, SERVER, properties
-from nodes import TOOL, run
+from nodes import TOOL, enter_world_with, run
 from on_zookeeper import CHROOT
 from rolling_site import RollingSite
 from run import java  # type: ignore[attr-defined]
@@ -38,7 +38,7 @@ from stages import Stages
 
 from lib import Node, create_topic, produce_all, read_all, wait_for  # isort: skip
 from load import Load  # isort: skip
-from namespaces import Machine, enter_world  # isort: skip
+from namespaces import Machine  # isort: skip
 from old_site import write  # isort: skip
 from zookeeper import read_all as count_records  # isort: skip
 
@@ -374,8 +374,6 @@ def check(release: str, options: list[str]) -> None:
 
 if __name__ == "__main__":
     variants = [word.split("+") for word in sys.argv[1:] or VARIANTS]
-    for release, *_ in variants:  # the world has no way to Maven Central
-        subprocess.run(["env", f"KAFKA_RELEASE={release}", TOOL, "--fetch"], capture_output=True)
-    enter_world()
+    enter_world_with(release for release, *_ in variants)
     finish([run(release, partial(check, options=options), " ".join(["broker by broker", *options]))
             for release, *options in variants])

@@ -22,11 +22,11 @@ from ends import finish
 from four_commands import back, follow, line, on_all
 from kafka_migrate import QUICK, there_back_and_for_good
 from kafka_site import Site
-from nodes import run
+from nodes import enter_world_with, run
 from stages import Stages
 
 from lib import wait_for  # isort: skip (ends.py finds it)
-from namespaces import Machine, enter_world  # isort: skip
+from namespaces import Machine  # isort: skip
 
 RELEASE = "3.9.1"
 STEPS = ("check", "ready", "stop", "start", "copy", "commit", "serve")
@@ -126,5 +126,5 @@ def check(release: str) -> None:
 
 
 if __name__ == "__main__":
-    enter_world()
+    enter_world_with([RELEASE])
     finish([run(RELEASE, check, "secured, with faults at each step of run")])

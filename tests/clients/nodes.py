@@ -7,7 +7,7 @@ import shutil
 import socket
 import subprocess
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from confluent_kafka import KafkaException
@@ -17,6 +17,7 @@ import ends  # noqa: F401  finds lib
 
 from lib import (BIN, DIR, KAFKA_TOOL, SKIPPED, Node, end_nodes, free_port_base, scope, settings_of,
                  wait_for, wait_until_agreed)
+from namespaces import enter_world  # isort: skip
 
 TOOL = KAFKA_TOOL
 CLUSTER_ID = "bWFkZUJ5S2Fma2FDcmFmdA"
@@ -204,10 +205,21 @@ class Nodes:
         end_nodes(self.nodes)
 
 
+def fetch_jars(release: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([TOOL, "--fetch"], capture_output=True, text=True,
+                          env={**os.environ, "KAFKA_RELEASE": release})
+
+
+def enter_world_with(releases: Iterable[str]) -> None:
+    """Their jars are fetched first, since the namespaces have no route to Maven Central."""
+    for release in releases:
+        fetch_jars(release)
+    enter_world()
+
+
 def run(release: str, check: Callable[[str], None], what: str) -> str:
     """How it ended; the jars of that release are fetched before."""
-    fetch = subprocess.run([TOOL, "--fetch"], capture_output=True, text=True,
-                           env={**os.environ, "KAFKA_RELEASE": release})
+    fetch = fetch_jars(release)
     if fetch.returncode == SKIPPED:
         print(f"SKIPPED  Apache Kafka {release}: {fetch.stderr.strip()}", flush=True)
         return "skipped"

@@ -9,20 +9,18 @@ from __future__ import annotations
 
 import json
 import re
-import subprocess
 import sys
 from functools import partial
 from typing import Any
 
 from container_site import VOLUME, Compose, ContainerSite, Kubernetes
 from ends import finish
-from nodes import TOOL, run
+from nodes import enter_world_with, run
 from stages import Stages
 
 from lib import create_topic, produce_all, read_all, wait_for  # isort: skip (ends.py finds it)
 from load import Load  # isort: skip
 from migration import blocks_of  # isort: skip
-from namespaces import enter_world  # isort: skip
 
 EXAMPLES = {"Compose": (Compose, "3.9.1"), "Kubernetes": (Kubernetes, "2.8.2")}
 
@@ -99,7 +97,5 @@ def check(_: str, kind: type[ContainerSite]) -> None:
 
 if __name__ == "__main__":
     chosen = [EXAMPLES[name] for name in sys.argv[1:] or EXAMPLES]
-    for _, release in chosen:  # the world has no way to Maven Central
-        subprocess.run(["env", f"KAFKA_RELEASE={release}", TOOL, "--fetch"], capture_output=True)
-    enter_world()
+    enter_world_with(release for _, release in chosen)
     finish([run(release, partial(check, kind=kind), kind.title) for kind, release in chosen])

@@ -10,12 +10,12 @@ from typing import Any
 from ends import finish
 from four_commands import follow
 from kafka_site import OVERRIDE
-from nodes import TOOL, run
+from nodes import enter_world_with, run
 from on_zookeeper import CHROOT
 from rolling_site import BALANCE, RollingSite
 
 from lib import create_topic, produce_all, read_all  # isort: skip (ends.py finds it)
-from namespaces import Machine, enter_world  # isort: skip
+from namespaces import Machine  # isort: skip
 
 RELEASE = "2.1.1"
 TOPIC = "orders"
@@ -128,6 +128,5 @@ def check(release: str) -> None:
 
 
 if __name__ == "__main__":
-    subprocess.run(["env", f"KAFKA_RELEASE={RELEASE}", TOOL, "--fetch"], capture_output=True)
-    enter_world()
+    enter_world_with([RELEASE])
     finish([run(RELEASE, check, "mistakes in a rolling migration")])
