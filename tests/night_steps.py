@@ -102,7 +102,7 @@ STEPS = [
     *(target("bench-" + name) for name in ("cores", "takeover", "metadata", "scale",
                                            "crowd", "records", "clean", "jepsen", "etcd")),
     *(target("bench-" + name, "valgrind") for name in ("idempotence", "growth", "acls", "metrics")),
-    target("bench-migrate", "java"),
+    target("bench-migrate", JAVA),
     target("bench-migrate-pause", JAVA),
     target("bench-peer", JAVA),
 ]

@@ -84,9 +84,11 @@ bench-records: ## what looking at producers' records costs a broker, beside the 
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/records
 	@build/opt/tests/records
 .PHONY: bench-migrate
-bench-migrate: ## copy 100,000 partitions out of a ZooKeeper, and follow it (needs Java)
+bench-migrate: ## follow 100,000 partitions in ZooKeeper; migrate 3,000 broker by broker (needs Java and Maven Central)
+	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all
 	@$(PYTHON) scripts/bench/migrate.py
+	@$(PYTHON) scripts/bench/migrate_rolling.py $(RELEASE)
 .PHONY: bench-migrate-pause
 bench-migrate-pause: ## how long clients wait while 3,000 partitions leave Apache Kafka (needs Java and Maven Central)
 	@scripts/deps.sh test

@@ -24,10 +24,9 @@ from confluent_kafka.admin import NewTopic
 from ends import finish
 from four_commands import prepare, rehearse, there
 from kafka_site import Site
-from nodes import run
+from nodes import enter_world_with, run
 
 from lib import admin, wait_for  # isort: skip (ends.py finds it)
-from namespaces import enter_world  # isort: skip
 
 TOPICS = [f"topic-{number}" for number in range(30)]
 PARTITIONS = 100
@@ -38,31 +37,40 @@ GOAL_S = 15
 
 
 class Writer(threading.Thread):
-    def __init__(self, site: Site, name: str, **settings: Any) -> None:
+    def __init__(self, site: Site, name: str, rate: int = RATE, **settings: Any) -> None:
         super().__init__(name=name, daemon=True)
         self.producer = Producer({"bootstrap.servers": site.bootstrap, "log_level": 0, **settings})
         self.acked: list[tuple[float, float, bytes]] = []  # sent, acknowledged, value
+        self.rate = rate
+        self.sent_count = 0
+        self.pending: set[int] = set()  # the numbers of records without an acknowledgement
         self.errors: list[Any] = []
         self.stopping = threading.Event()
 
     def run(self) -> None:
         begin, number = time.monotonic(), 0
         while not self.stopping.is_set():
-            while number < (time.monotonic() - begin) * RATE:
+            while number < (time.monotonic() - begin) * self.rate:
                 self.producer.produce(TOPICS[number % len(TOPICS)], f"{self.name} {number}",
                                       partition=number // len(TOPICS) % PARTITIONS,
-                                      on_delivery=partial(self.done, time.monotonic()))
-                number += 1
+                                      on_delivery=partial(self.done, number, time.monotonic()))
+                self.pending.add(number)
+                self.sent_count = number = number + 1
             self.producer.poll(0)
             self.stopping.wait(0.02)
         if left := self.producer.flush(300):
             self.errors.append(f"{left} records are not acknowledged")
 
-    def done(self, sent: float, error: Any, message: Any) -> None:
+    def done(self, number: int, sent: float, error: Any, message: Any) -> None:
         if error:
             self.errors.append(error)
         else:
             self.acked.append((sent, time.monotonic(), message.value()))
+            self.pending.remove(number)
+
+    def has_acked(self, count: int) -> bool:
+        """Each of the first so many records."""
+        return self.sent_count >= count and min(self.pending.copy(), default=count) >= count
 
     def covers_all(self, since: float) -> bool:
         """Whether a whole round of records that were sent since then is acknowledged."""
@@ -159,6 +167,7 @@ def check(release: str) -> None:
 
 
 if __name__ == "__main__":
-    enter_world()
+    releases = sys.argv[1:] or ["3.9.1"]
+    enter_world_with(releases)
     finish([run(release, check, f"a pause of at most {GOAL_S} s")
-            for release in sys.argv[1:] or ["3.9.1"]])
+            for release in releases])

@@ -25,8 +25,8 @@ SETTINGS = {
 
 
 class RollingSite(Site):
-    def __init__(self, name: str, release: str, secured: bool = False) -> None:
-        super().__init__(name, release, secured, settings=SETTINGS)
+    def __init__(self, name: str, release: str, secured: bool = False, heap: str = "256m") -> None:
+        super().__init__(name, release, secured, heap, settings=SETTINGS)
 
     # ---- the commands ----
     def migrate(self, machine: Machine, verb: str) -> None:
