@@ -33,6 +33,59 @@ static void check_zookeeper(const struct migrate_bridge *b, struct migrate_step 
     }
 }
 
+/* It has not served with craft, which renames the logs of deleted topics as strays. */
+static bool keeps_old_logs(const struct metadata_image *image, const struct metadata_broker *broker)
+{
+    bool keeps = broker->is_migrating_zk_broker;
+    struct metadata_partition_iter it =
+        metadata_partition_set(image, METADATA_SET_BROKER(broker->id));
+    for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
+        keeps |= metadata_replica_is_migrating(image, p, broker->id);
+    }
+    return keeps;
+}
+
+/* The hand back removes this znode, so Kafka's controller will not delete the topic's logs. */
+static bool is_dropped(const struct migrate_bridge *b, const struct metadata_image *image,
+                       const struct migrate_znode *znode)
+{
+    const struct metadata_topic *topic = metadata_topic_by_name(image, znode->name);
+    return topic == NULL ? !bridge_is_being_deleted(b, znode->name)
+                         : !migrate_topic_id_is_of(image, topic->id, znode);
+}
+
+static bool had_log(struct reading *r, const struct migrate_znode *znode, int32_t broker_id)
+{
+    struct reading_topic topic;
+    if (!reading_topic(r, znode, &topic)) {
+        return true; /* it cannot be ruled out */
+    }
+    bool is_replica = false;
+    for (int32_t i = 0; i < topic.partition_count; i++) {
+        is_replica |= metadata_ids_contain(topic.records[1 + i].partition.replicas, broker_id);
+    }
+    return is_replica && topic.stateless_count < topic.partition_count;
+}
+
+/* Apache Kafka deletes no topic while one of its brokers is down, but the quorum does. Without
+ * topic ids, that broker would take its old log for that of any later topic of the same name. */
+static void check_deleted_topics(const struct migrate_bridge *b, struct migrate_step *step,
+                                 int32_t broker_id)
+{
+    struct reading *r = step_reading(step, b);
+    const struct migrate_znode *all = migrate_tree_at(r->tree, "/brokers/topics");
+    for (const struct migrate_znode *z = migrate_first(all); z != NULL; z = z->next) {
+        if (is_dropped(b, step->image, z) && had_log(r, z, broker_id)) {
+            STEP_REFUSE(step,
+                        "broker %" PRId32 " still has logs of the deleted topic %.*s, which Apache "
+                        "Kafka could use again. Replace that broker first; or remove the logs of "
+                        "all deleted topics from it, and run `craft broker unregister`",
+                        broker_id, SLICE_ARG(z->name));
+            return;
+        }
+    }
+}
+
 void migrate_bridge_check_hand_back(const struct migrate_bridge *b, struct migrate_step *step)
 {
     struct migrate_changes changes = {.items = NULL};
@@ -47,6 +100,9 @@ void migrate_bridge_check_hand_back(const struct migrate_bridge *b, struct migra
         if (!broker->fenced && bridge_broker_znode(b, broker->id) == NULL) {
             STEP_REFUSE(step, "broker %" PRId32 " serves, but has no session at ZooKeeper",
                         broker->id);
+        }
+        if (broker->fenced && keeps_old_logs(step->image, broker)) {
+            check_deleted_topics(b, step, broker->id);
         }
     }
     if (b->ignored.count > 0) {

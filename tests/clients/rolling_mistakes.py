@@ -3,6 +3,7 @@
 Apache Kafka 2.1 with two log directories. It needs what kafka_migrate.py needs."""
 from __future__ import annotations
 
+import glob
 import signal
 import subprocess
 from typing import Any
@@ -14,7 +15,7 @@ from nodes import enter_world_with, run
 from on_zookeeper import CHROOT
 from rolling_site import BALANCE, RollingSite
 
-from lib import create_topic, produce_all, read_all  # isort: skip (ends.py finds it)
+from lib import create_topic, produce_all, read_all, wait_for  # isort: skip (ends.py finds it)
 from namespaces import Machine  # isort: skip
 
 RELEASE = "2.1.1"
@@ -75,18 +76,24 @@ def without_the_quorum(site: RollingSite, canary: Machine) -> None:
 def with_kafka_lost(site: RollingSite, canary: Machine) -> None:
     first, second = site.machines[:2]
     expect(canary, "replace", "runs craft")
+    site.craft("topic", "create", "gone", "--assignment", "1:3")
+    wait_for(lambda: glob.glob(first.path("/var/lib/kafka*/gone-0")), 60, "its log")
+    site.wait_until_served()
     first.units["kafka"].stop()
     expect(canary, "may-stop 2", "nobody would elect", 1)
     expect(canary, "may-stop 3", "min.insync.replicas", 1)
     second.units["kafka"].stop()
     for _ in range(2):
         expect(canary, "take-over", "has taken over")
+    site.through(canary, "topic", "delete", "gone")
+    expect(canary, "revert --force", "broker 1 still has logs of the deleted topic gone", 1)
     with site.zookeeper() as client:
         path = client.create(f"{CHROOT}/admin/reassign_partitions", b'{"version":1,"partitions":'
                              b'[{"topic":"orders","partition":0,"replicas":[1]}]}')
         for machine in first, second:
             expect(machine, "replace", "runs craft")
         client.delete(path)
+    first.shell("rm -r /var/lib/kafka*/__craft_strays-0/gone-0.*")
 
 
 def after_the_takeover(site: Any, machine: Machine) -> None:
@@ -94,6 +101,7 @@ def after_the_takeover(site: Any, machine: Machine) -> None:
     produce_all(site, "again", [{"value": "deleted"}])
     site.broker(machine).stop()
     site.through(site.machines[0], "topic", "delete", "again")
+    expect(machine, "revert", "again-0", 1)
     site.through(site.machines[0], "topic", "create", "again", "--assignment", "1:2:3")
     expect(machine, "revert", "again-0", 1)
     machine.shell("mv /var/lib/kafka*/again-0 /var/tmp")

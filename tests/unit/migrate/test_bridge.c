@@ -482,6 +482,13 @@ START_TEST(a_deleted_guard_comes_back)
 }
 END_TEST
 
+static void delete_topic(const char *name)
+{
+    append(&(struct metadata_record){.type = METADATA_RECORD_REMOVE_TOPIC,
+                                     .remove_topic = {topic(name)->id}},
+           1);
+}
+
 START_TEST(what_tools_do_to_topics_around_the_takeover_is_reported)
 {
     begin();
@@ -502,10 +509,41 @@ START_TEST(what_tools_do_to_topics_around_the_takeover_is_reported)
     expect_problem("deleted in ZooKeeper only");
     migrate_bridge_check_hand_back(bridge, &step);
     expect_obstacle("deleted in ZooKeeper only");
-    append(&(struct metadata_record){.type = METADATA_RECORD_REMOVE_TOPIC,
-                                     .remove_topic = {topic("t")->id}},
-           1);
+    delete_topic("t");
     expect_problem(NULL);
+}
+END_TEST
+
+static void check_hand_back(void)
+{
+    run();
+    migrate_bridge_check_hand_back(bridge, &step);
+}
+
+START_TEST(no_hand_back_while_a_kafka_broker_has_the_log_of_a_deleted_topic)
+{
+    begin();
+    model_put(&zk, "/brokers/topics/elsewhere", "{'version':1,'partitions':{'0':[2]}}");
+    put_state("/brokers/topics/elsewhere/partitions/0/state", 2, 0, "2");
+    take_over();
+    delete_topic("elsewhere");
+    check_hand_back();
+    ck_assert_ptr_null(step.obstacle);
+
+    delete_topic("t");
+    check_hand_back();
+    expect_obstacle("broker 1 still has logs of the deleted topic t,");
+    model_put(&zk, "/admin/delete_topics/t", "%s", ""); /* Kafka's controller will delete them */
+    check_hand_back();
+    ck_assert_ptr_null(step.obstacle);
+    append(
+        &(struct metadata_record){.type = METADATA_RECORD_TOPIC, .topic = {slice_str("t"), {8, 8}}},
+        1);
+    check_hand_back();
+    expect_obstacle("broker 1 still has logs of the deleted topic t,");
+    replace(1);
+    check_hand_back();
+    ck_assert_ptr_null(step.obstacle);
 }
 END_TEST
 
@@ -607,4 +645,5 @@ UNIT_MAIN("bridge", many_partitions_are_copied_and_fenced_in_bounded_steps,
           a_topic_keeps_its_id_until_its_znode_is_another,
           a_write_keeps_a_concurrent_one_and_notifies, what_zookeeper_cannot_hold_is_refused,
           a_new_process_waits_for_the_election, only_the_last_broker_starts_the_takeover,
+          no_hand_back_while_a_kafka_broker_has_the_log_of_a_deleted_topic,
           the_next_broker_leaves_a_controller)

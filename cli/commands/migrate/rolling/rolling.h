@@ -57,7 +57,7 @@ void rolling_check_retention(struct machine *machine);
 /* Keeps Apache Kafka from starting on them until they are given back. */
 void rolling_take_dirs(struct machine *machine);
 
-/* The command ends if they have the log of a deleted topic whose name is in use again. */
+/* The command ends if they have the log of a deleted topic. */
 void rolling_need_current_logs(struct machine *machine);
 
 /* ---- parts of other commands ---- */

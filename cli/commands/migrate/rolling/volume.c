@@ -65,18 +65,19 @@ static void compare_id(void *arg, const char *path, const struct store_dir_name 
 {
     struct scan *scan = arg;
     struct uuid id;
+    if (name->kind != STORE_DIR_PARTITION || strcmp(name->topic, "__cluster_metadata") == 0 ||
+        store_partition_meta_read(store_fs_posix(), path, &id, NULL) != ERR_NONE) {
+        return;
+    }
     const struct metadata_topic *topic =
-        name->kind == STORE_DIR_PARTITION
-            ? metadata_topic_by_name(scan->image, slice_str(name->topic))
-            : NULL;
-    if (topic != NULL && store_partition_meta_read(store_fs_posix(), path, &id, NULL) == ERR_NONE &&
-        !uuid_eq(id, topic->id)) {
+        metadata_topic_by_name(scan->image, slice_str(name->topic));
+    if (topic == NULL || !uuid_eq(id, topic->id)) {
         scan->stale = arena_printf(scan->arena, "%s\n  %s", scan->stale, path);
     }
 }
 
-/* Without topic ids, Apache Kafka would take such a log for that of the new topic. ZooKeeper knows
- * the ids of all topics but those that the quorum has created. */
+/* Without topic ids, Apache Kafka would take such a log for that of a later topic of its name.
+ * ZooKeeper knows the ids of all topics but those that the quorum has created. */
 void rolling_need_current_logs(struct machine *machine)
 {
     struct migration *m = machine->m;
@@ -96,7 +97,8 @@ void rolling_need_current_logs(struct machine *machine)
     buf_reset(&m->cli->why);
     if (scan.stale[0] != '\0' && is_sure) {
         cli_fail(m->cli,
-                 "these logs are of deleted topics whose names are in use again. Move them out of "
+                 "these logs are of deleted topics, and Apache Kafka could use them again. Move "
+                 "them out of "
                  "the log directories, and run this again:%s",
                  scan.stale);
     }
