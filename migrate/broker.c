@@ -156,13 +156,20 @@ static void find_missing(const struct reading_file *r)
     }
 }
 
+const char *migrate_file_name(const char *path)
+{
+    static const char in_memory[] = "/proc/self/fd/";
+    return strncmp(path, in_memory, strlen(in_memory)) == 0 ? "the container's settings" : path;
+}
+
 enum err migrate_broker_read(const struct store_fs *fs, const char *file,
                              struct migrate_broker *out, struct migrate_findings *findings,
                              struct buf *why)
 {
     struct buf text = {0};
     struct store_error problem = {""};
-    *out = (struct migrate_broker){.file = file, .id = -1, .lines = {.arena = &out->arena}};
+    *out = (struct migrate_broker){
+        .file = migrate_file_name(file), .id = -1, .lines = {.arena = &out->arena}};
     struct reading_file r = {.broker = out, .findings = findings};
     enum err e = store_fs_read_text(fs, file, FILE_BYTES_MAX, &text);
     if (e != ERR_NONE) {
@@ -178,7 +185,7 @@ enum err migrate_broker_read(const struct store_fs *fs, const char *file,
         migrate_broker_locate(fs, out);
         find_missing(&r);
         if (r.idle.len > 0) {
-            migrate_find(findings, MIGRATE_NOTE, slice_str(file),
+            migrate_find(findings, MIGRATE_NOTE, slice_str(out->file),
                          "without effect in craft, kept for the way back: %.*s",
                          SLICE_ARG(buf_slice(&r.idle)));
         }

@@ -11,7 +11,7 @@ struct store_fs;
 #define MIGRATE_STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 struct migrate_broker {
-    const char *file;            /* of its settings, borrowed */
+    const char *file;            /* of its settings, for messages; borrowed */
     struct settings_lines lines; /* as they are written; in `arena` */
     struct settings *settings;   /* with the placeholders replaced that can be on this machine */
     int32_t id; /* of its settings, or else of its directories; −1: neither says it */
@@ -19,6 +19,9 @@ struct migrate_broker {
     char **log_dirs;              /* NULL at the end */
     struct arena arena;
 };
+
+/* What messages call that file. A container's variables are passed as a file in memory. */
+const char *migrate_file_name(const char *path);
 
 /* Reads the file, and what its directories say of themselves; findings are about lines that must
  * change before craft-broker can use it. Errors: NOT_FOUND, IO, CONFIG (a placeholder in the

@@ -55,10 +55,11 @@ static enum err try_zookeeper(struct machine *machine, struct buf *why)
 static void check_start(struct machine *machine, struct migrate_findings *findings)
 {
     struct cli *cli = machine->cli;
-    const char *file = machine->remote.file;
+    const char *file = migrate_file_name(machine->remote.file);
     struct migrate_broker fresh;
     struct stat status;
-    if (migrate_broker_read(store_fs_posix(), file, &fresh, findings, &cli->why) != ERR_NONE) {
+    if (migrate_broker_read(store_fs_posix(), machine->remote.file, &fresh, findings, &cli->why) !=
+        ERR_NONE) {
         migrate_find(findings, MIGRATE_STOP, slice_str(file), "%.*s",
                      SLICE_ARG(buf_slice(&cli->why)));
         return;
@@ -118,7 +119,8 @@ enum err preflight_settings(struct machine *machine)
         _exit(check_as_user(machine));
     }
     if (child < 0 || waitpid(child, &status, 0) != child || status != 0) {
-        buf_printf(&cli->why, "the check of %s has failed", machine->remote.file);
+        buf_printf(&cli->why, "the check of %s has failed",
+                   migrate_file_name(machine->remote.file));
         return ERR_CONFIG;
     }
     return machine->user == NULL ? ERR_NONE

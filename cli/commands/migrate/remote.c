@@ -52,11 +52,11 @@ static const struct net_security *read_security(struct remote *remote)
     struct cli *cli = remote->m->cli;
     char **names = settings_list(remote->settings, "controller.listener.names", &cli->arena);
     if (names[0] == NULL) {
-        cli_fail(cli, "%s has no controller.listener.names", remote->file);
+        cli_fail(cli, "%s has no controller.listener.names", migrate_file_name(remote->file));
     }
     if (remote_security_init(&remote->security, remote->settings, names[0], &cli->why) !=
         ERR_NONE) {
-        cli_fail(cli, "%s: %.*s", remote->file, SLICE_ARG(buf_slice(&cli->why)));
+        cli_fail(cli, "%s: %.*s", migrate_file_name(remote->file), SLICE_ARG(buf_slice(&cli->why)));
     }
     return remote->security.net;
 }
@@ -77,7 +77,7 @@ void remote_open(struct migration *m, const char *file, struct remote *out)
     node_settings_load(cli, file, out->settings);
     if (metadata_quorum_read(out->settings, &cli->arena, &out->controllers, &out->count,
                              &cli->why) != ERR_NONE) {
-        cli_fail(cli, "%s: %.*s", file, SLICE_ARG(buf_slice(&cli->why)));
+        cli_fail(cli, "%s: %.*s", migrate_file_name(file), SLICE_ARG(buf_slice(&cli->why)));
     }
     for (int i = 0; i < out->count; i++) {
         const struct metadata_quorum_address *c = &out->controllers[i];
@@ -122,7 +122,7 @@ static enum err explain(struct remote *remote, int32_t id, const struct wire_mig
     enum err e = (enum err)r->error_code;
     if (e == ERR_CLUSTER_AUTHORIZATION_FAILED) {
         buf_printf(why, "controller %" PRId32 " denies access to the principal of %s: %.*s", id,
-                   remote->file,
+                   migrate_file_name(remote->file),
                    SLICE_ARG(r->error_message.len > 0 ? r->error_message
                                                       : slice_str("it lacks ClusterAction")));
     } else if (e != ERR_NONE) {

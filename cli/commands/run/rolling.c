@@ -120,7 +120,6 @@ void run_rolling_convert(struct cli *cli, struct run_plan *plan, bool starts)
         buf_put_str(&cli->why, "neither a variable nor the volume has this node's id");
         run_refuse(cli);
     }
-    old->file = "the container's settings";
     plan->volume = volume_of(old);
     plan->settings = convert(cli, plan, old, findings);
     if (starts) {
