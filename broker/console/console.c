@@ -34,6 +34,7 @@ struct broker_console *broker_console_new(const struct broker *broker, struct br
     list_init(&console->all_looks);
     list_init(&console->logins);
     list_init(&console->calls);
+    list_init(&console->health_queries);
     console_rates_start(&console->rates, broker, ends);
     viewers_init(&console->viewers, broker);
     return console;
@@ -47,6 +48,7 @@ void broker_console_free(struct broker_console *console)
         console_end_looks(console);
         console_end_logins(console);
         console_cancel_requests(console);
+        console_cancel_health(console);
         net_work_queue_free(console->work);
         far_groups_free(console->far_groups);
         broker_peers_free(console->peers);

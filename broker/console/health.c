@@ -3,22 +3,33 @@
  *     {"complete": true, "findings": [{"check": …, "severity": "error" or "warning", "target": …,
  *                                      "finding": …, "advice": …, "nodes": […]}, …]}
  *
- * `complete` is false if a check could not run. While a rolling migration has a broker to replace,
- * there is also "next": {"broker": …, "mayStop": true or false, "reason": …}. */
+ * `complete` is false if a check could not run. A rolling migration adds "migrationProblems": […]
+ * and, while it has a broker to replace, "next": {"broker": …, "mayStop": true or false, "reason":
+ * …}. */
 #include "broker/health/health.h"
 
 #include "base/mem.h"
 #include "broker/console/private.h"
+#include "broker/link/channel.h"
+#include "daemon/migration.h"
 #include "metadata/record/quote.h"
 #include "metadata/way_back.h"
 #include "migrate/rolling/progress.h"
 
-enum { WAITING_MAX = 256 };
+enum {
+    WAITING_MAX = 256,
+    PROBLEMS_WAIT_MS = 3000,
+    CALL_TIMEOUT_MS = 120000, /* its expiry would close the connection of forwarded requests */
+};
 
 struct question {
     struct health_waiter waiter;
     struct broker_console *console;
     struct net_http_request *req;
+    struct list node; /* in health_queries */
+    struct arena arena;
+    struct metadata_texts problems; /* of a rolling migration; in the arena */
+    bool knows_problems;
 };
 
 /* ---- what the viewer may know ---- */
@@ -119,13 +130,39 @@ static void put_finding(const struct health_finding *f, struct buf *out)
     buf_put_str(out, "]}");
 }
 
-static void put_next_broker(const struct metadata_image *image, const struct health_facts *facts,
-                            struct arena *arena, struct buf *out)
+/* They name topics, users and ACLs, so they need the permission of the request Migrate. */
+static struct metadata_texts visible_problems(const struct question *q, const struct viewer *viewer,
+                                              struct arena *arena)
 {
-    struct wire_migrate_response progress = {.problems_count = 0};
+    if (q->knows_problems &&
+        (q->problems.count == 0 || viewer_may(viewer, WIRE_API_MIGRATE, NULL, SLICE_NULL))) {
+        return q->problems;
+    }
+    struct slice *text = ARENA_NEW(arena, struct slice);
+    *text = slice_str(q->knows_problems ? "craft migrate status lists problems"
+                                        : "the active controller could not be queried");
+    return (struct metadata_texts){text, 1};
+}
+
+static void put_migration(const struct metadata_image *image, const struct health_facts *facts,
+                          struct metadata_texts problems, struct arena *arena, struct buf *out)
+{
+    struct wire_migrate_response progress = {.problems = (struct slice *)problems.items,
+                                             .problems_count = (int32_t)problems.count};
+    buf_put_str(out, ",\"migrationProblems\":[");
+    for (size_t i = 0; i < problems.count; i++) {
+        buf_put_str(out, i == 0 ? "" : ",");
+        metadata_quote(out, problems.items[i]);
+    }
+    buf_put_str(out, "]");
     migrate_progress(image, arena, &progress);
     if (progress.next_broker_id >= 0) {
-        struct health_stop stop = health_may_stop(facts, progress.next_broker_id, arena);
+        struct health_stop stop = {
+            .verdict = HEALTH_STOP_NOT_NOW,
+            .reason = migrate_progress_obstacle(&progress, progress.next_broker_id, arena)};
+        if (stop.reason == NULL) {
+            stop = health_may_stop(facts, progress.next_broker_id, arena);
+        }
         buf_printf(out, ",\"next\":{\"broker\":%" PRId32 ",\"mayStop\":%s,\"reason\":",
                    progress.next_broker_id, health_stop_is_allowed(stop, true) ? "true" : "false");
         metadata_quote(out, slice_str(stop.reason));
@@ -161,7 +198,7 @@ static void respond(const struct question *q, const struct viewer *viewer,
     const struct metadata_image *image = q->console->broker->image;
     if (metadata_is_rolling(image) &&
         viewer_may(viewer, WIRE_API_DESCRIBE_QUORUM, NULL, SLICE_NULL)) {
-        put_next_broker(image, &facts, &arena, &out);
+        put_migration(image, &facts, visible_problems(q, viewer, &arena), &arena, &out);
     }
     buf_put_str(&out, "}\n");
     net_http_reply(q->req, NET_HTTP_OK, CONSOLE_JSON, buf_slice(&out));
@@ -179,8 +216,83 @@ static void on_facts(struct health_waiter *waiter, const struct health_facts *fa
         respond(q, &viewer, facts);
     }
     q->console->health_requests--;
+    arena_fini(&q->arena);
     mem_free(q);
 }
+
+static void await_facts(struct question *q)
+{
+    health_monitor_wait(broker_health_monitor(q->console->broker->health), &q->waiter);
+}
+
+/* ---- the problems of a rolling migration, which only the active controller knows ---- */
+
+static void on_progress(void *arg, enum err e, const void *body, struct net_response *raw)
+{
+    struct broker_console *console = arg;
+    const struct wire_migrate_response *progress = body;
+    (void)raw;
+    net_timer_stop(&console->health_timer);
+    LIST_EACH(node, &console->health_queries)
+    {
+        struct question *q = LIST_ENTRY(node, struct question, node);
+        q->knows_problems = e == ERR_NONE && progress->error_code == ERR_NONE;
+        size_t count = q->knows_problems ? (size_t)progress->problems_count : 0;
+        struct slice *texts = ARENA_ARRAY(&q->arena, count + 1, struct slice);
+        for (size_t i = 0; i < count; i++) {
+            texts[i] = arena_dup(&q->arena, progress->problems[i]);
+        }
+        q->problems = (struct metadata_texts){texts, count};
+        list_remove(node);
+        await_facts(q);
+    }
+}
+
+static void on_overdue(void *arg)
+{
+    struct broker_console *console = arg;
+    broker_channel_cancel(console->broker->channel, console);
+    on_progress(console, ERR_TIMED_OUT, NULL, NULL);
+}
+
+/* One query serves all requests that arrive before its response. */
+static void await_problems(struct question *q)
+{
+    struct broker_console *console = q->console;
+    bool is_pending = !list_empty(&console->health_queries);
+    list_add_tail(&console->health_queries, &q->node);
+    if (is_pending) {
+        return;
+    }
+    struct wire_migrate_request request;
+    wire_init(&wire_msg_migrate_request, &request);
+    request.action = DAEMON_MIGRATE_PROGRESS;
+    request.cluster_id = console->broker->cluster_id;
+    net_timer_init(&console->health_timer, console->broker->loop, on_overdue, console);
+    net_timer_set(&console->health_timer, PROBLEMS_WAIT_MS);
+    broker_channel_send(console->broker->channel,
+                        &(struct broker_channel_call){.line = BROKER_CHANNEL_FORWARDED,
+                                                      .api = WIRE_API_MIGRATE,
+                                                      .request = &request,
+                                                      .timeout_ms = CALL_TIMEOUT_MS,
+                                                      .done = on_progress,
+                                                      .arg = console});
+}
+
+void console_cancel_health(struct broker_console *console)
+{
+    if (!list_empty(&console->health_queries)) {
+        net_timer_stop(&console->health_timer);
+        broker_channel_cancel(console->broker->channel, console);
+    }
+    LIST_EACH(node, &console->health_queries)
+    {
+        list_remove(node);
+        mem_free(LIST_ENTRY(node, struct question, node));
+    }
+}
+
+/* ---- the request ---- */
 
 void console_say_health(void *arg, struct net_http_request *req)
 {
@@ -196,5 +308,9 @@ void console_say_health(void *arg, struct net_http_request *req)
     struct question *q = MEM_NEW(struct question);
     *q = (struct question){.waiter.done = on_facts, .console = console, .req = req};
     console->health_requests++;
-    health_monitor_wait(broker_health_monitor(console->broker->health), &q->waiter);
+    if (metadata_is_rolling(console->broker->image)) {
+        await_problems(q);
+    } else {
+        await_facts(q);
+    }
 }

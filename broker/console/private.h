@@ -43,9 +43,11 @@ struct broker_console {
     int looks;
     struct list calls; /* pending Kafka requests (request.c) */
     int call_count;
-    int health_requests; /* that wait for a survey */
-    int pasts;           /* looks at the metadata log, under way */
-    bool ends_all;       /* nobody waits for an answer */
+    struct list health_queries;    /* requests that wait for the problems of a rolling migration */
+    struct net_timer health_timer; /* is set while there are any */
+    int health_requests;           /* that wait for the problems or for a survey */
+    int pasts;                     /* looks at the metadata log, under way */
+    bool ends_all;                 /* nobody waits for an answer */
 };
 
 #define CONSOLE_JSON "application/json"
@@ -95,6 +97,9 @@ void console_end_logins(struct broker_console *console);
 
 /* Ends what is being asked for messages; its requests are gone already. */
 void console_end_looks(struct broker_console *console);
+
+/* Ends health_queries; their HTTP requests are gone already. */
+void console_cancel_health(struct broker_console *console);
 
 /* Cancels pending Kafka requests; their HTTP requests are gone already. */
 void console_cancel_requests(struct broker_console *console);

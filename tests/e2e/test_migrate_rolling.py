@@ -76,6 +76,11 @@ class Scene:
         self.client.create(STATE.format(name, 0), state(replicas[0], 0, list(replicas)),
                            makepath=True)
 
+    def deny_cluster_action(self) -> None:
+        self.put("/kafka-acl/Cluster/kafka-cluster", acls=[
+            {"principal": "User:*", "permissionType": kind, "operation": operation, "host": "*"}
+            for kind, operation in (("Allow", "All"), ("Deny", "ClusterAction"))])
+
     def is_registered(self) -> bool:
         return bool(self.client.exists("/brokers/ids/1"))
 
@@ -188,9 +193,7 @@ def check_permissions(scene: Scene) -> None:
     def codes() -> dict[str, int]:
         return {api: scene.call(api, 2)["ErrorCode"] for api in expected}
     assert codes() == expected
-    scene.put("/kafka-acl/Cluster/kafka-cluster", acls=[
-        {"principal": "User:*", "permissionType": kind, "operation": operation, "host": "*"}
-        for kind, operation in (("Allow", "All"), ("Deny", "ClusterAction"))])
+    scene.deny_cluster_action()
     wait_for(lambda: set(codes().values()) == {Error.CLUSTER_AUTHORIZATION_FAILED}, 30, "denial")
 
 
@@ -276,6 +279,8 @@ def check_first_start(scene: Scene) -> None:
     meta.write_text("version=0\nbroker.id=1\n")
     log.write_bytes(batch([1000]))
     assert "craft would delete" in broker.refuses() and "version=0" in meta.read_text()
+    assert "the container's settings" in broker.refuses("KAFKA_INTER_BROKER_PROTOCOL_VERSION=2.0")
+    assert "/proc/" not in broker.log(since_start=False)
     broker.launch("KAFKA_LOG_RETENTION_MS=-1")
     broker.wait_for_line("unfenced")
     assert "version=1" in meta.read_text()
@@ -298,6 +303,19 @@ def check_next_broker(scene: Scene) -> None:
     wait_for(lambda: in_console() is None, 30, "the refusal")
     for path in "/kafka-acl/Cluster/kafka-cluster", "/brokers/topics/thin":
         scene.client.delete(path, recursive=True)
+    wait_for(in_console, 30, "the permission")
+
+
+def check_problem_in_console(scene: Scene, path: str) -> None:
+    def problem() -> str:
+        health = json.loads(http_get(scene.broker, "/console/health")[1])
+        [text] = health["migrationProblems"]
+        assert health["next"] == {"broker": 2, "mayStop": False, "reason": text}, health
+        return str(text)
+    assert path in problem()
+    scene.deny_cluster_action()
+    wait_for(lambda: problem() == "craft migrate status lists problems", 30, "the refusal")
+    scene.client.delete("/kafka-acl/Cluster/kafka-cluster")
 
 
 @case
@@ -315,6 +333,7 @@ def what_the_operator_sees() -> None:
         expect_gauges(1, 0)
         scene.client.create("/config/topics/old", b"{")
         expect_gauges(1, 1)
+        check_problem_in_console(scene, "/config/topics/old")
         scene.client.delete("/config/topics/old")
         expect_gauges(1, 0)
         for path in "/controller", "/brokers/ids/2":

@@ -24,24 +24,31 @@ async function getMoves(cluster) {
   });
 }
 
-async function nextStep(stage, rolling) {
+function nextStep(stage, rolling, health) {
   if (stage === "handing back" || stage === "handed back") {
     return "let craft migrate revert finish; no leader can be elected until then";
+  }
+  if (health?.migrationProblems?.length > 0) {
+    return "fix the problems below";
   }
   if (rolling.next < 0) {
     return "craft migrate finalize";
   }
-  const { value } = await attempt(get("health"));
-  const { broker, mayStop, reason } = value?.next ?? { broker: rolling.next, reason: "the check could not run" };
+  const { broker, mayStop, reason } = health?.next ?? { broker: rolling.next, reason: "the check could not run" };
   const when = mayStop ? `which may stop now${reason ? `, although ${reason}` : ""}` : `but not yet: ${reason}`;
   return `craft migrate replace on broker ${broker}, ${when}`;
 }
 
 async function brokerByBroker({ stage, rolling }) {
-  return rolling !== undefined && [
-    h("p", {}, `Off ZooKeeper broker by broker, in the stage "${stage}". Next: ${await nextStep(stage, rolling)}.`),
+  if (rolling === undefined) {
+    return false;
+  }
+  const { value: health } = await attempt(get("health"));
+  return [
+    h("p", {}, `Off ZooKeeper broker by broker, in the stage "${stage}". Next: ${nextStep(stage, rolling, health)}.`),
     h("p", {}, "Brokers that run craft: ", progress(rolling.replaced, rolling.brokers)),
-    note("craft migrate status also checks the controllers' copy of ZooKeeper.")];
+    ...(health?.migrationProblems ?? []).map((text) => h("p", {}, `Problem: ${text}`)),
+    note("After the takeover, craft migrate status also lists settings, users and ACLs that were changed in ZooKeeper only.")];
 }
 
 function fromZooKeeper({ stage, replicas, migratingReplicas }) {
