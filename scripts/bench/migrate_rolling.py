@@ -4,9 +4,9 @@ the same cluster, broker by broker. Run it on a quiet machine.
 
     make bench-migrate [RELEASE=2.1.1]      default: Apache Kafka 3.9.1
 
-Three brokers have 3,000 partitions of three replicas. A librdkafka producer with default settings
-writes to one partition after the other; a wait is the time from sending to the acknowledgement.
-So it samples: it sees what delays many partitions, but can miss a short wait of a single one.
+Three brokers have 3,000 partitions of three replicas. The Java producer writes to each of them once
+a second (java/Prober.java); a wait is the time from sending to the acknowledgement. librdkafka
+would send a request for each partition, and so measure the queue of its requests instead.
 
 It fails if a partition waits longer in the migration than in the restart, or longer than 3 s at
 the takeover, or if the producer reports an error.
@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import sys
 import time
 from collections.abc import Callable
@@ -23,18 +24,37 @@ from functools import partial
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests/clients"))
 from ends import finish
-from migrate_pause import ALL, Writer, create_topics
+from migrate_pause import ALL, TOPICS, create_topics
 from namespaces import Machine
 from nodes import enter_world_with, run
 from on_zookeeper import CHROOT
 from rolling_site import RollingSite
+from run import java  # type: ignore[attr-defined]
 
-from lib import wait_for  # isort: skip (ends.py finds it)
+from lib import Node, wait_for  # isort: skip (ends.py finds it)
 
-RATE = 50  # each record makes two followers of Apache Kafka fetch 1,000 partitions
+CLIENT = "3.9.1"
+WARM_UP_S = 20
+SETTLE_S = 3  # the last election of a step may delay these rounds
 TAKEOVER_GOAL_S = 3
 TIMEOUT_S = 600
 QUERY_PERIOD_S = 1  # a query of all partitions takes CPU time from the brokers
+
+
+class Prober(Node):
+    def __init__(self, site: RollingSite) -> None:
+        super().__init__(f"{site.dir}/prober",
+                         command=[*java(CLIENT, "Prober"), site.bootstrap, *TOPICS])
+
+    def rounds(self, since: float) -> list[tuple[float, float]]:
+        """The longest wait and the start of each, in seconds."""
+        self.check()
+        found = re.findall(r"^round (\d+) (\d+)\n", self.log(), re.M)
+        return [(int(wait) / 1000, int(at) / 1000) for at, wait in found if int(at) / 1000 > since]
+
+    def go_on(self, seconds: float) -> None:
+        """Until all that is sent within that time is acknowledged."""
+        wait_for(partial(self.rounds, time.time() + seconds), TIMEOUT_S, "acknowledgements")
 
 
 def controller_last(site: RollingSite) -> list[Machine]:
@@ -63,29 +83,23 @@ def take_over(site: RollingSite, machine: Machine) -> None:
     site.craft("partition", "elect", "--all")
 
 
-def await_records(writer: Writer, more: int) -> None:
-    """All that were sent so far, and so many more."""
-    count = writer.sent_count + more
-    wait_for(lambda: writer.errors or writer.has_acked(count), TIMEOUT_S, "acknowledgements")
-    assert not writer.errors, writer.errors[:5]
-
-
-def measure(site: RollingSite, writer: Writer, what: str, action: Callable[[], None]) -> float:
+def measure(site: RollingSite, prober: Prober, what: str, action: Callable[[], None]) -> float:
     """Until the broker leads again, and all that was sent by then is acknowledged."""
-    since = time.monotonic()
+    since = time.time()
     action()
     wait_for(partial(is_balanced, site), TIMEOUT_S, "full ISRs and preferred leaders")
-    until = time.monotonic()
-    await_records(writer, RATE)  # the last election may delay these
-    wait_s, at = max((acked - sent, sent) for sent, acked, _ in writer.acked if sent > since)
+    until = time.time()
+    prober.go_on(SETTLE_S)
+    wait_s, at = max(prober.rounds(since))
     print(f"    {what:22} longest wait {wait_s:5.2f} s, from {at - since:5.1f} s of "
           f"{until - since:5.1f}; load average {os.getloadavg()[0]:.1f}", flush=True)
     return wait_s
 
 
-def compare(site: RollingSite, writer: Writer) -> None:
-    step = partial(measure, site, writer)
-    await_records(writer, ALL)
+def compare(site: RollingSite, prober: Prober) -> None:
+    step = partial(measure, site, prober)
+    prober.go_on(WARM_UP_S)
+    step("undisturbed", partial(prober.go_on, SETTLE_S))
     restart_s = max(step(f"restart of {machine}", partial(restart, site, machine))
                     for machine in controller_last(site))
     *first, last = controller_last(site)
@@ -93,7 +107,6 @@ def compare(site: RollingSite, writer: Writer) -> None:
              *(step(f"replace of {machine}", partial(site.migrate, machine, "replace"))
                for machine in first),
              step(f"takeover from {last}", partial(take_over, site, last))]
-    await_records(writer, ALL)
     print(f"    rolling restart {restart_s:.2f} s, migration {max(waits):.2f} s", flush=True)
     assert max(waits) <= restart_s, "a longer wait than in the rolling restart"
     assert waits[-1] <= TAKEOVER_GOAL_S, f"more than {TAKEOVER_GOAL_S} s at the takeover"
@@ -104,18 +117,15 @@ def check(release: str) -> None:
     with site:
         site.start()
         create_topics(site)
-        writer = Writer(site, "acks=all", RATE)
-        writer.start()
-        try:
-            compare(site, writer)
-        finally:
-            writer.stopping.set()
-        writer.join()
+        prober = Prober(site)
+        prober.start()
+        compare(site, prober)
+        prober.kill()
 
 
 if __name__ == "__main__":
     releases = sys.argv[1:] or ["3.9.1"]
     os.environ["_JAVA_OPTIONS"] = "-XX:TieredStopAtLevel=4"  # as on a server
-    enter_world_with(releases)
+    enter_world_with([CLIENT, *releases])
     finish([run(release, check, "no longer waits than in a rolling restart")
             for release in releases])

@@ -37,40 +37,31 @@ GOAL_S = 15
 
 
 class Writer(threading.Thread):
-    def __init__(self, site: Site, name: str, rate: int = RATE, **settings: Any) -> None:
+    def __init__(self, site: Site, name: str, **settings: Any) -> None:
         super().__init__(name=name, daemon=True)
         self.producer = Producer({"bootstrap.servers": site.bootstrap, "log_level": 0, **settings})
         self.acked: list[tuple[float, float, bytes]] = []  # sent, acknowledged, value
-        self.rate = rate
-        self.sent_count = 0
-        self.pending: set[int] = set()  # the numbers of records without an acknowledgement
         self.errors: list[Any] = []
         self.stopping = threading.Event()
 
     def run(self) -> None:
         begin, number = time.monotonic(), 0
         while not self.stopping.is_set():
-            while number < (time.monotonic() - begin) * self.rate:
+            while number < (time.monotonic() - begin) * RATE:
                 self.producer.produce(TOPICS[number % len(TOPICS)], f"{self.name} {number}",
                                       partition=number // len(TOPICS) % PARTITIONS,
-                                      on_delivery=partial(self.done, number, time.monotonic()))
-                self.pending.add(number)
-                self.sent_count = number = number + 1
+                                      on_delivery=partial(self.done, time.monotonic()))
+                number += 1
             self.producer.poll(0)
             self.stopping.wait(0.02)
         if left := self.producer.flush(300):
             self.errors.append(f"{left} records are not acknowledged")
 
-    def done(self, number: int, sent: float, error: Any, message: Any) -> None:
+    def done(self, sent: float, error: Any, message: Any) -> None:
         if error:
             self.errors.append(error)
         else:
             self.acked.append((sent, time.monotonic(), message.value()))
-            self.pending.remove(number)
-
-    def has_acked(self, count: int) -> bool:
-        """Each of the first so many records."""
-        return self.sent_count >= count and min(self.pending.copy(), default=count) >= count
 
     def covers_all(self, since: float) -> bool:
         """Whether a whole round of records that were sent since then is acknowledged."""
