@@ -354,6 +354,21 @@ def what_the_operator_sees() -> None:
 
 
 @case
+def a_broker_with_a_failed_directory_exits() -> None:
+    with new_scene() as scene:
+        second = Path(f"{scene.broker.path}-second")
+        scene.broker.settings["log.dirs"] = f"{scene.broker.path},{second}"
+        scene.start_controller()
+        scene.start_broker()
+        second.rename(f"{second}.away")
+        second.touch()
+        for name in "ab":  # one for each directory
+            scene.add_topic(name, 1)
+        assert "cannot be notified" in scene.broker.exits(1)
+        assert not scene.is_registered()
+
+
+@case
 def a_leader_with_a_hung_or_full_disk_gives_way() -> None:
     if preload.why_not() or subprocess.run(["unshare", "--mount", "true"]).returncode != 0:
         raise Skip(preload.why_not() or "this machine does not allow namespaces")
