@@ -57,6 +57,9 @@ static bool is_dropped(const struct migrate_bridge *b, const struct metadata_ima
 static bool had_log(struct reading *r, const struct migrate_znode *znode, int32_t broker_id)
 {
     struct reading_topic topic;
+    if (znode->czxid > migrate_tree_at(r->tree, "/controller")->czxid) {
+        return false; /* written behind the guard, by a tool or by a hand back that was given up */
+    }
     if (!reading_topic(r, znode, &topic)) {
         return true; /* it cannot be ruled out */
     }
@@ -64,7 +67,7 @@ static bool had_log(struct reading *r, const struct migrate_znode *znode, int32_
     for (int32_t i = 0; i < topic.partition_count; i++) {
         is_replica |= metadata_ids_contain(topic.records[1 + i].partition.replicas, broker_id);
     }
-    return is_replica && topic.stateless_count < topic.partition_count;
+    return is_replica;
 }
 
 /* Apache Kafka deletes no topic while one of its brokers is down, but the quorum does. Without
@@ -78,8 +81,8 @@ static void check_deleted_topics(const struct migrate_bridge *b, struct migrate_
         if (is_dropped(b, step->image, z) && had_log(r, z, broker_id)) {
             STEP_REFUSE(step,
                         "broker %" PRId32 " still has logs of the deleted topic %.*s, which Apache "
-                        "Kafka could use again. Replace that broker first; or remove the logs of "
-                        "all deleted topics from it, and run `craft broker unregister`",
+                        "Kafka could use again. Replace that broker first; or, if its disks are "
+                        "gone for good, run `craft broker unregister`",
                         broker_id, SLICE_ARG(z->name));
             return;
         }

@@ -527,6 +527,8 @@ START_TEST(no_hand_back_while_a_kafka_broker_has_the_log_of_a_deleted_topic)
     put_state("/brokers/topics/elsewhere/partitions/0/state", 2, 0, "2");
     take_over();
     delete_topic("elsewhere");
+    model_put(&zk, "/brokers/topics/later", "{'version':1,'partitions':{'0':[1]}}");
+    put_state("/brokers/topics/later/partitions/0/state", 1, 0, "1");
     check_hand_back();
     ck_assert_ptr_null(step.obstacle);
 

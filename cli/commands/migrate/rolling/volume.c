@@ -98,8 +98,7 @@ void rolling_need_current_logs(struct machine *machine)
     if (scan.stale[0] != '\0' && is_sure) {
         cli_fail(m->cli,
                  "these logs are of deleted topics, and Apache Kafka could use them again. Move "
-                 "them out of "
-                 "the log directories, and run this again:%s",
+                 "them out of the log directories, and run this again:%s",
                  scan.stale);
     }
     if (scan.stale[0] != '\0' &&
