@@ -90,7 +90,7 @@ def measure(site: RollingSite, prober: Prober, what: str, action: Callable[[], N
     wait_for(partial(is_balanced, site), TIMEOUT_S, "full ISRs and preferred leaders")
     until = time.time()
     prober.go_on(SETTLE_S)
-    wait_s, at = max(prober.rounds(since))
+    wait_s, at = max((wait, at) for wait, at in prober.rounds(0) if at + wait > since)
     print(f"    {what:22} longest wait {wait_s:5.2f} s, from {at - since:5.1f} s of "
           f"{until - since:5.1f}; load average {os.getloadavg()[0]:.1f}", flush=True)
     return wait_s
