@@ -161,6 +161,8 @@ void verify_conclude(const struct verify_findings *findings, struct arena *arena
 {
     struct conclusion c = {
         .report = report, .findings = findings, .arena = arena, .now_ms = findings->now_ms};
+    report->count = 0;
+    report->lost_count = 0;
     if (!metadata_remote_has_records(&report->pointer)) {
         return;
     }
