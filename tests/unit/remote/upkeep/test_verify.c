@@ -255,8 +255,8 @@ START_TEST(missing_and_short_segments_are_named_and_can_be_given_up)
     w.options.pointer.start_offset = 3;
     w.options.pointer.end_epoch = EPOCH + 1;
     const struct remote_report *report = expect_damage(0, 50, 2);
-    const struct remote_range lost[] = {{3, 20}, {40, 50}};
-    ck_assert_mem_eq(report->lost, lost, sizeof lost);
+    ck_assert(report->lost[0].from == 3 && report->lost[0].to == 20);
+    ck_assert(report->lost[1].from == 40 && report->lost[1].to == 50);
     ck_assert(!report->is_new_list);
     rewrite(report);
     report = expect_damage(0, 0, 0);
