@@ -252,6 +252,13 @@ static const struct metadata_endpoint *broker_address(void *arg, int32_t broker_
     return has_tls && broker_security(s, found) == NULL ? NULL : found;
 }
 
+static bool broker_is_reached(void *arg, int32_t broker_id)
+{
+    struct controller_server *s = arg;
+    struct decide_input in = {.image = controller_latest(s->controller), .links = &s->links};
+    return decide_links_reach(&in, broker_id);
+}
+
 /* ---- putting it together ---- */
 
 static void make_controller(struct controller_server *s)
@@ -281,6 +288,7 @@ static void make_controller(struct controller_server *s)
         .progress = progress,
         .address = broker_address,
         .security = broker_security,
+        .is_reached = broker_is_reached,
         .arg = s,
     };
     controller_heartbeats_init(&s->heartbeats);

@@ -132,6 +132,17 @@ int decide_links_witnesses(const struct decide_input *in, int32_t to)
     return count;
 }
 
+bool decide_links_reach(const struct decide_input *in, int32_t to)
+{
+    struct metadata_iter it = metadata_brokers(in->image);
+    for (const struct metadata_broker *from; (from = metadata_broker_next(&it)) != NULL;) {
+        if (wire_link_works(decide_link(in, from->id, to))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int64_t decide_links_rank(const struct decide_input *in, struct metadata_ids replicas,
                           int32_t candidate)
 {

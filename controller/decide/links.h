@@ -30,6 +30,9 @@ enum wire_link_state decide_link(const struct decide_input *in, int32_t from, in
 /* How many brokers cannot reach `to`. One of only two brokers also reports on its own address. */
 int decide_links_witnesses(const struct decide_input *in, int32_t to);
 
+/* Does some broker report that it reaches `to`? */
+bool decide_links_reach(const struct decide_input *in, int32_t to);
+
 /* Have `to` and a broker that reaches it both reported since `from` began to report its failures?
  * Older reports prove nothing: their senders may have died together, and not be fenced yet. */
 bool decide_links_refute(const struct decide_input *in, int32_t from, int32_t to);

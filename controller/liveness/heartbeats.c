@@ -5,6 +5,8 @@
 #include "controller/liveness/reach.h"
 #include "metadata/way_back.h"
 
+enum { RECHECK_MS = 250 };
+
 struct session {
     struct list node; /* in `silent` or `lost` while the broker is tracked */
     struct heartbeats *owner;
@@ -144,25 +146,6 @@ static void report(struct heartbeats *h, struct session *s, enum metadata_event 
     h->stale(h->arg, s->id, event);
 }
 
-static void on_timer(void *arg)
-{
-    struct heartbeats *h = arg;
-    int64_t now = net_now_ms(h->loop);
-    if (now - h->due_ms > h->session_timeout_ms / 2) {
-        /* We were stopped or starved ourselves: the silence is not the brokers' fault. */
-        log_warn(h->log, "controller", "sessions begin anew", "asleep_ms=%" PRId64,
-                 now - h->due_ms);
-        touch_all(h);
-    } else if (lost_deadline(h) <= now) {
-        report(h, LIST_ENTRY(h->lost.next, struct session, node), METADATA_EVENT_CONNECTION_LOST);
-    } else if (silent_deadline(h) <= now) {
-        report(h, LIST_ENTRY(h->silent.next, struct session, node), METADATA_EVENT_SESSION_ENDED);
-    }
-    set_timer(h);
-}
-
-/* ---- connections ---- */
-
 /* The grace of a broker runs from `lost_ms` on; the list stays in that order. */
 static void lose(struct session *s, int64_t lost_ms)
 {
@@ -177,6 +160,38 @@ static void lose(struct session *s, int64_t lost_ms)
     become_tracked(s);
     set_timer(s->owner);
 }
+
+/* A broker that has not come yet, but that others reach, did not die with the former controller.
+ * It has a whole session, in which this one can hand over instead of fencing it. */
+static void end_grace(struct heartbeats *h, struct session *s, int64_t now)
+{
+    int64_t session_end_ms = h->begun_ms + h->session_timeout_ms;
+    if (s->heartbeat_ms < 0 && now < session_end_ms && h->is_reached != NULL &&
+        h->is_reached(h->arg, s->id)) {
+        lose(s, min_i64(now + RECHECK_MS, session_end_ms) - h->grace_ms);
+    } else {
+        report(h, s, METADATA_EVENT_CONNECTION_LOST);
+    }
+}
+
+static void on_timer(void *arg)
+{
+    struct heartbeats *h = arg;
+    int64_t now = net_now_ms(h->loop);
+    if (now - h->due_ms > h->session_timeout_ms / 2) {
+        /* We were stopped or starved ourselves: the silence is not the brokers' fault. */
+        log_warn(h->log, "controller", "sessions begin anew", "asleep_ms=%" PRId64,
+                 now - h->due_ms);
+        touch_all(h);
+    } else if (lost_deadline(h) <= now) {
+        end_grace(h, LIST_ENTRY(h->lost.next, struct session, node), now);
+    } else if (silent_deadline(h) <= now) {
+        report(h, LIST_ENTRY(h->silent.next, struct session, node), METADATA_EVENT_SESSION_ENDED);
+    }
+    set_timer(h);
+}
+
+/* ---- connections ---- */
 
 static void on_gone(void *arg)
 {
@@ -230,7 +245,8 @@ void controller_heartbeats_begin(struct heartbeats *h, const struct metadata_ima
 {
     struct metadata_iter it = metadata_brokers(image);
     const struct metadata_broker *broker;
-    h->unheard_until_ms = net_now_ms(h->loop) + h->session_timeout_ms;
+    h->begun_ms = net_now_ms(h->loop);
+    h->unheard_until_ms = h->begun_ms + h->session_timeout_ms;
     while ((broker = metadata_broker_next(&it)) != NULL) {
         struct session *s = find_or_add(h, broker->id);
         s->epoch = broker->epoch;

@@ -34,6 +34,8 @@ struct heartbeats {
     const struct metadata_endpoint *(*address)(void *arg, int32_t broker_id);
     /* How to dial it; NULL, or no function: plain. */
     const struct net_security *(*security)(void *arg, const struct metadata_endpoint *at);
+    /* Does another broker report that it reaches this one? May be NULL. */
+    bool (*is_reached)(void *arg, int32_t broker_id);
     void *arg;
 
     /* Private. */
@@ -45,6 +47,7 @@ struct heartbeats {
     /* A new controller that hears no broker may be the one that is cut off, and will hand over. So
      * until it hears one, all have a whole session. */
     int64_t unheard_until_ms;
+    int64_t begun_ms; /* when this controller became active */
 };
 
 /* The caller has set the members above the private ones. */
