@@ -171,10 +171,10 @@ def follow(quorum: Quorum) -> None:
     active.kill()
     with quorum.timed("failover"):
         active = quorum.wait_for_line(caught_up)
-    subprocess.run([f"{BIN}/craft", "migrate", "take-over", "--zookeeper", quorum.server.address,
-                    "--config", active.properties], check=True, stdout=subprocess.DEVNULL)
     with quorum.timed("takeover"):
-        quorum.wait_for_line("taken over")
+        subprocess.run([f"{BIN}/craft", "migrate", "take-over", "--config", active.properties,
+                        "--zookeeper", quorum.server.address, "--timeout", "120"],
+                       check=True, stdout=subprocess.DEVNULL)
     for topic in range(TOPICS):
         fenced, _ = quorum.client.get(STATE.format(topic, topic % PARTITIONS))
         assert json.loads(fenced)["controller_epoch"] == 8
