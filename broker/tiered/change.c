@@ -175,6 +175,7 @@ static enum err load(struct tiered_change *change, const struct remote_edit *edi
 {
     struct tiered_leader *leader = change->leader;
     const struct remote_manifest *found = NULL;
+    ASSERT(!edit->replaces_prefix || change->edit.report != NULL);
     bool replaces_all = edit->replaces_prefix && change->edit.report->pointer.end_offset ==
                                                      tiered_pointer(leader)->end_offset;
     if (replica_remote_part(leader->replica) == NULL || replaces_all) {
@@ -252,6 +253,7 @@ static enum err prepare(struct tiered_change *change)
     if (change->edit.kind == TIERED_EDIT_RAISE_START) {
         raise_start(change);
     } else if (change->edit.kind == TIERED_EDIT_SET_DAMAGE) {
+        ASSERT(change->edit.report != NULL);
         if (metadata_has_holds(change->leader->tiered->broker->image)) {
             change->next.damage = change->edit.report->damage;
         }
