@@ -51,7 +51,7 @@ static const char *objection(const struct migrate_bridge *b, struct migrate_step
     struct migrate_claim claim = migrate_claim_read(tree, &step->arena);
     struct slice cluster_id =
         migrate_cluster_id(tree, &step->arena, step_reading(step, b)->findings);
-    if (!slice_eq(cluster_id, metadata_image_cluster_id(step->image))) {
+    if (slice_cmp(cluster_id, metadata_image_cluster_id(step->image)) != 0) {
         return "/cluster/id in ZooKeeper is not that of the controllers: check zookeeper.connect";
     }
     if (migrate_tree_at(tree, "/migration") != NULL ||

@@ -31,7 +31,8 @@ void bridge_copy_settings(struct migrate_step *step, const struct metadata_confi
 {
     for (size_t i = 0; after != NULL && i < after->count; i++) {
         const struct metadata_config_entry *entry = &after->entries[i];
-        if (!slice_eq(entry->value, value_in(before, entry->name))) {
+        struct slice old = value_in(before, entry->name);
+        if (slice_is_null(old) || slice_cmp(entry->value, old) != 0) {
             set(step, after->key, entry->name, entry->value);
         }
     }
