@@ -77,7 +77,7 @@ bool bridge_claim(struct migrate_bridge *b, struct migrate_step *step)
     if (step->obstacle != NULL) {
         return false;
     }
-    if (b->has_claimed && znode != NULL && slice_eq(znode->data, wanted)) {
+    if (b->has_claimed && znode != NULL && slice_cmp(znode->data, wanted) == 0) {
         return true;
     }
     migrate_calls_add(&step->calls, MIGRATE_CALL_MULTI, slice_str(MIGRATE_CLAIM_PATH));

@@ -12,7 +12,7 @@ struct comparing {
 static struct slice value_in(const struct metadata_config_resource *resource, struct slice name)
 {
     for (size_t i = 0; resource != NULL && i < resource->count; i++) {
-        if (slice_eq(resource->entries[i].name, name)) {
+        if (slice_cmp(resource->entries[i].name, name) == 0) {
             return resource->entries[i].value;
         }
     }
