@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "broker/fetcher/fetcher.h"
@@ -29,11 +30,17 @@ struct disk {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     bool held;
-    int syncs; /* begun ever */
+    int syncs;                /* begun ever */
+    _Atomic bool passes_logs; /* syncs in partitions' directories are not held, and count apart */
+    _Atomic int log_syncs;
 };
 
-static void wait_for(struct disk *disk)
+static void wait_for(struct disk *disk, const char *path)
 {
+    if (disk->passes_logs && strstr(path, "/t-") != NULL) {
+        disk->log_syncs++;
+        return;
+    }
     pthread_mutex_lock(&disk->lock);
     disk->syncs++;
     while (disk->held) {
@@ -58,16 +65,22 @@ static int syncs_of(struct disk *disk)
     return syncs;
 }
 
+/* No power is cut here, so the real disk is not synced. */
 static enum err slow_sync(void *state, int fd)
 {
-    wait_for(state);
-    return store_fs_posix()->ops->sync(NULL, fd);
+    char name[32];
+    char path[256] = "";
+    snprintf(name, sizeof name, "/proc/self/fd/%d", fd);
+    ssize_t len = readlink(name, path, sizeof path - 1);
+    ASSERT(len > 0);
+    wait_for(state, path);
+    return ERR_NONE;
 }
 
 static enum err slow_sync_dir(void *state, const char *path)
 {
-    wait_for(state);
-    return store_fs_posix()->ops->sync_dir(NULL, path);
+    wait_for(state, path);
+    return ERR_NONE;
 }
 
 /* ---- the broker ---- */
@@ -236,7 +249,7 @@ static void lead(struct replica *r, struct replica_append *append)
 /* ---- tests ---- */
 
 /* A leader dies, and its followers have more than the next one. */
-START_TEST(logs_are_made_and_cut_while_no_sync_ends)
+START_TEST(logs_are_made_while_no_sync_ends_but_a_truncation_waits)
 {
     struct fixture f;
     set_up(&f, 2);
@@ -245,10 +258,14 @@ START_TEST(logs_are_made_and_cut_while_no_sync_ends)
     for (int i = 0; i < PARTITIONS; i++) {
         follow(partition(&f, i));
         follow(partition(&f, i));
+    }
+    for (int i = 0; i < PARTITIONS; i++) {
         ck_assert(replica_cut(partition(&f, i), 1));
         ck_assert(replica_is_busy(partition(&f, i)));
     }
+    hold(&f.disk, false);
     wait_for_logs(&f);
+    ck_assert_int_ge(syncs_of(&f.disk), PARTITIONS);
     for (int i = 0; i < PARTITIONS; i++) {
         ck_assert_int_eq(store_log_end_offset(partition(&f, i)->log), 1);
         ck_assert_int_eq(partition(&f, i)->part.log_end_offset, 1);
@@ -320,12 +337,15 @@ START_TEST(what_was_durable_is_taken_back_before_the_log_goes_on)
     stop(&f);
     ck_assert_int_eq(promised(&f), 2);
     start(&f);
+    f.disk.passes_logs = true;
     hold(&f.disk, true);
     int syncs = syncs_of(&f.disk);
     for (int i = 0; i < PARTITIONS; i++) {
         ck_assert(replica_cut(partition(&f, i), 1));
     }
-    while (syncs_of(&f.disk) == syncs) {
+    /* Each truncation syncs a segment and a directory. */
+    for (int turns = 0; syncs_of(&f.disk) == syncs || f.disk.log_syncs < 2 * PARTITIONS; turns++) {
+        ck_assert_int_lt(turns, TURNS_MAX);
         net_loop_step(f.broker.loop, TURN_MS);
     }
     for (int i = 0; i < PARTITIONS; i++) {
@@ -393,7 +413,7 @@ int main(void)
     Suite *suite = suite_create("slow_disk");
     TCase *tc = tcase_create("slow disk");
     tcase_set_timeout(tc, 120);
-    tcase_add_test(tc, logs_are_made_and_cut_while_no_sync_ends);
+    tcase_add_test(tc, logs_are_made_while_no_sync_ends_but_a_truncation_waits);
     tcase_add_test(tc, after_a_crash_only_records_of_old_epochs_wait_for_a_sync);
     tcase_add_test(tc, what_was_durable_is_taken_back_before_the_log_goes_on);
     tcase_add_test(tc, with_flush_messages_records_count_when_they_are_durable);
