@@ -121,7 +121,7 @@ START_TEST(the_result_has_each_abort_once_and_the_state_at_its_end)
                                           s, &arena, &footer),
                      ERR_NONE);
     ck_assert(footer.state.aborted_count == 2 && footer.state.producer_count == 1);
-    ck_assert_mem_eq(footer.state.aborted, aborted, sizeof aborted);
+    ck_assert_int_eq(memcmp(footer.state.aborted, aborted, sizeof aborted), 0);
     arena_fini(&arena);
     buf_fini(&merged.object);
 }
