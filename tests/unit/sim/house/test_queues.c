@@ -347,8 +347,9 @@ START_TEST(a_refused_letter_waits_until_the_cause_or_the_setting_is_removed)
     assert_acquired(fetch(2, 60000), 0, 1, 1);
     configure("errors.deadletterqueue.copy.record.enable", "false");
     alter(METADATA_CONFIG_TOPIC, "dlq.t", "cleanup.policy", "compact"); /* which needs keys */
-    reject_until(0, "cause=produce error=INVALID_RECORD");
-    alter(METADATA_CONFIG_TOPIC, "dlq.t", "cleanup.policy", "delete");
+    alter(METADATA_CONFIG_TOPIC, "dlq.t", "max.message.bytes", "100");  /* less than the headers */
+    reject_until(0, "cause=too_large");
+    alter(METADATA_CONFIG_TOPIC, "dlq.t", "max.message.bytes", "10000");
     await_line("no dead letters wait any more");
     ck_assert_int_eq(letters_written(), 1);
 
