@@ -375,7 +375,7 @@ static void on_built(void *arg, enum err e, struct tiered_built *built)
 
 START_TEST(a_segment_without_the_footer_before_it_knows_idle_producers_and_open_aborts)
 {
-    const struct tiered_built *built = NULL;
+    static const struct tiered_built *built;
     struct arena arena = {0};
     struct remote_footer footer;
     fill_bucket();

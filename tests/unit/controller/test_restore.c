@@ -40,7 +40,8 @@ static struct metadata_record pointer(struct uuid topic, int32_t index)
 {
     return (struct metadata_record){
         METADATA_RECORD_REMOTE_POINTER,
-        .remote_pointer = {topic, index, {5, {1, 0, UINT64_MAX}, 10, 90, 0, -1, 800, 2}}};
+        .remote_pointer = {
+            topic, index, {5, {1, 0, UINT64_MAX}, 10, 90, 0, -1, 800, .segments = 2}}};
 }
 
 static void upgrade(struct world *w)
