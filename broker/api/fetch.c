@@ -159,7 +159,7 @@ static enum err check_range(const struct fetch *fetch, const struct fetch_result
     }
     /* The consumer may have read on at a successor, and would reset its position. */
     if (!fetch_is_follower(fetch) && offset > partition_replication_end(part) &&
-        part->role == PARTITION_ROLE_LEADER && !replica_has_authority(r)) {
+        part->role == PARTITION_ROLE_LEADER && replica_may_have_successor(r)) {
         return ERR_NOT_LEADER_OR_FOLLOWER;
     }
     return offset < part->log_start_offset || offset > partition_replication_end(part)

@@ -106,7 +106,7 @@ static enum err check_producer(struct replica *r, struct replica_append *append)
     }
     /* A successor may have the batches or the marker that this log lacks. */
     bool may_be_stale = e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER || e == ERR_INVALID_TXN_STATE;
-    return may_be_stale && !replica_has_authority(r) ? ERR_NOT_LEADER_OR_FOLLOWER : e;
+    return may_be_stale && replica_may_have_successor(r) ? ERR_NOT_LEADER_OR_FOLLOWER : e;
 }
 
 static enum err check_client(struct write *w, struct replica_append *append)

@@ -28,3 +28,19 @@ bool replica_has_authority(const struct replica *r)
            has_isr_fetched_since(
                &r->part, now_ms - settings_int(broker->settings, "broker.session.timeout.ms"));
 }
+
+bool replica_may_have_successor(struct replica *r)
+{
+    const struct broker *broker = r->broker;
+    int64_t since_ms = net_now_ms(broker->loop) -
+                       settings_int(broker->settings, "replica.fetch.wait.max.ms") -
+                       settings_int(broker->settings, "broker.heartbeat.interval.ms");
+    replica_state_changed(r); /* updates last_fetch_ms of idle followers */
+    for (int i = 0; i < r->part.remotes_count; i++) {
+        const struct partition_remote *follower = &r->part.remotes[i];
+        if (partition_in_isr(&r->part, follower->id) && follower->last_fetch_ms < since_ms) {
+            return true;
+        }
+    }
+    return !replica_has_authority(r);
+}

@@ -13,4 +13,9 @@
  * session with the controller, or else fetches of all its in-sync followers. */
 bool replica_has_authority(const struct replica *r);
 
+/* Could a client of this leader have been at a successor already? A session does not exclude that:
+ * a deposed controller may have renewed it, or the active one before the metadata with the
+ * successor arrived. So it is also true while the fetch of an in-sync follower is overdue. */
+bool replica_may_have_successor(struct replica *r);
+
 #endif
