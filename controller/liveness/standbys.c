@@ -22,6 +22,18 @@ static bool is_voter(struct node *node, int32_t id)
     return false;
 }
 
+/* Changes when a voter restarts. */
+static uint64_t hash_incarnations(const struct metadata_image *image, struct node *node)
+{
+    const struct node_voter *voters;
+    uint64_t hash = 0;
+    for (int i = node_voters(node, &voters) - 1; i >= 0; i--) {
+        const struct metadata_controller *voter = metadata_controller(image, voters[i].id);
+        hash ^= voter == NULL ? 0 : voter->record.incarnation_id.lo;
+    }
+    return hash;
+}
+
 static struct standby *standby_of(struct standbys *s, int32_t id)
 {
     for (int i = 0; i < s->count; i++) {
@@ -84,10 +96,12 @@ void controller_standbys_on_fetch(struct standbys *s, struct node *node,
     }
     int64_t now_ms = net_now_ms(s->heartbeats->loop);
     int64_t quiet_ms = s->heartbeats->session_timeout_ms + 2 * s->heartbeats->discovery_ms;
-    if (now_ms - s->fault_seen_ms > quiet_ms) {
+    uint64_t incarnations = hash_incarnations(controller_latest(s->controller), node);
+    if (now_ms - s->fault_seen_ms > quiet_ms || incarnations != s->incarnations) {
         s->count = 0; /* another fault */
     }
     s->fault_seen_ms = now_ms;
+    s->incarnations = incarnations;
     struct standby *standby = standby_of(s, id);
     if (now_ms >= standby->next_check_ms) {
         standby->next_check_ms = now_ms + CHECK_INTERVAL_MS;

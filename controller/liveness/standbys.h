@@ -23,6 +23,7 @@ struct standbys {
     int count;
     int64_t active_since_ms;
     int64_t fault_seen_ms;
+    uint64_t incarnations; /* a hash of the voters', at that time: a restart is another fault */
 };
 
 /* This controller has become active. */
