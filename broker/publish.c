@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "broker/clients/telemetry.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/share_states.h"
 #include "broker/coordinator/txns.h"
@@ -200,6 +201,8 @@ static void see_config(void *arg, const struct metadata_config_resource *before,
         char id[16];
         snprintf(id, sizeof id, "%" PRId32, changes->broker->id);
         changes->own_configs |= key.name.len == 0 || slice_eq_str(key.name, id);
+    } else if (key.type == METADATA_CONFIG_CLIENT_METRICS) {
+        broker_telemetry_subscriptions_changed(changes->broker->telemetry);
     } else if (is_of_known_topic(changes, key)) {
         broker_replicas_configure(changes->broker, key.name);
     }

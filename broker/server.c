@@ -293,6 +293,7 @@ static enum err build(struct broker_server *server, struct buf *why)
         return REFUSE(why, ERR_IO, "log.dirs cannot be used; the lines before say why");
     }
     init_alterer(server);
+    TRY(broker_telemetry_check(broker->settings, why));
     TRY(broker_listening_bind(broker, why));
     return daemon_pages_wanted(broker->settings) ? open_pages(server, why) : ERR_NONE;
 }

@@ -1,6 +1,7 @@
-/* GetTelemetrySubscriptions and PushTelemetry (KIP-714). Without a subscription neither is in
- * ApiVersions, so that clients do not ask. */
+/* GetTelemetrySubscriptions and PushTelemetry (KIP-714). Unless the broker collects client metrics,
+ * neither is in ApiVersions, so that clients do not ask. */
 #include "broker/api/api.h"
+#include "broker/clients/client.h"
 #include "broker/clients/telemetry.h"
 #include "proto/kafka/compress.h"
 #include "proto/kafka/messages.h"
@@ -8,6 +9,24 @@
 /* Clients take what they know. */
 static const int8_t codecs[] = {WIRE_COMPRESSION_ZSTD, WIRE_COMPRESSION_LZ4, WIRE_COMPRESSION_GZIP,
                                 WIRE_COMPRESSION_SNAPPY};
+
+static struct client_subscription subscription_of(const struct broker *broker,
+                                                  struct net_request *req, struct uuid instance)
+{
+    struct uuid_text id = uuid_text(instance);
+    struct client_software software = broker_client_software(broker, req->conn);
+    const char *colon = strrchr(net_conn_peer(req->conn), ':');
+    struct slice attributes[CLIENT_SELECTORS] = {
+        [CLIENT_SELECTOR_INSTANCE_ID] = slice_str(id.text),
+        [CLIENT_SELECTOR_ID] = req->header.client_id,
+        [CLIENT_SELECTOR_SOFTWARE_NAME] = software.name,
+        [CLIENT_SELECTOR_SOFTWARE_VERSION] = software.version,
+        [CLIENT_SELECTOR_SOURCE_ADDRESS] = slice_str(net_conn_peer_host(req->conn)),
+        [CLIENT_SELECTOR_SOURCE_PORT] = colon == NULL ? SLICE_NULL : slice_str(colon + 1),
+    };
+    return broker_subscriptions_match(broker_telemetry_subscriptions(broker->telemetry), attributes,
+                                      &req->arena);
+}
 
 void broker_api_get_telemetry_subscriptions(void *arg, struct net_request *req)
 {
@@ -20,29 +39,29 @@ void broker_api_get_telemetry_subscriptions(void *arg, struct net_request *req)
         net_reply(req, &response);
         return;
     }
-    /* The standard metrics of all clients begin so. */
-    struct slice wanted = slice_str("org.apache.kafka.");
     bool is_new = uuid_is_zero(request->client_instance_id);
     response.client_instance_id = is_new ? uuid_random() : request->client_instance_id;
-    response.subscription_id = broker_telemetry_subscription(broker->telemetry);
+    struct client_subscription wanted = subscription_of(broker, req, response.client_instance_id);
+    response.subscription_id = wanted.id;
     response.accepted_compression_types = (int8_t *)(uintptr_t)codecs;
     response.accepted_compression_types_count = ARRAY_LEN(codecs);
-    response.push_interval_ms = broker_telemetry_interval_ms(broker->telemetry);
+    response.push_interval_ms = wanted.interval_ms;
     response.telemetry_max_bytes = settings_int(broker->settings, "telemetry.max.bytes");
-    response.requested_metrics = &wanted;
-    response.requested_metrics_count = 1;
+    response.requested_metrics = wanted.metrics;
+    response.requested_metrics_count = wanted.metrics_count;
     net_reply(req, &response);
 }
 
 /* What may be decompressed: what would be allowed without. */
-static enum err take(const struct broker *broker, const struct net_request *req)
+static enum err take(const struct broker *broker, struct net_request *req)
 {
     const struct wire_push_telemetry_request *request = req->body;
     size_t max = (size_t)settings_int(broker->settings, "telemetry.max.bytes");
     if (broker->telemetry == NULL || uuid_is_zero(request->client_instance_id)) {
         return ERR_INVALID_REQUEST;
     }
-    if (request->subscription_id != broker_telemetry_subscription(broker->telemetry)) {
+    struct client_subscription wanted = subscription_of(broker, req, request->client_instance_id);
+    if (request->subscription_id != wanted.id) {
         return ERR_UNKNOWN_SUBSCRIPTION_ID;
     }
     if (request->metrics.len > max) {
@@ -51,7 +70,8 @@ static enum err take(const struct broker *broker, const struct net_request *req)
     struct telemetry_push push = {.instance = request->client_instance_id,
                                   .client_id = req->header.client_id,
                                   .metrics = request->metrics,
-                                  .terminating = request->terminating};
+                                  .terminating = request->terminating,
+                                  .interval_ms = wanted.interval_ms};
     struct buf plain = {0};
     enum err e = ERR_NONE;
     if (request->compression_type != WIRE_COMPRESSION_NONE) {
@@ -59,7 +79,7 @@ static enum err take(const struct broker *broker, const struct net_request *req)
                             &plain);
         push.metrics = buf_slice(&plain);
     }
-    if (e == ERR_NONE) {
+    if (e == ERR_NONE && wanted.metrics_count > 0) {
         e = broker_telemetry_take(broker->telemetry, &push);
     }
     buf_fini(&plain);

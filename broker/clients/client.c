@@ -11,7 +11,9 @@ enum {
      * before. */
     SEEK_AGE_MS = 11000,
     /* Who writes to more partitions of a broker than are remembered is taken to write to all. */
-    WRITTEN_MAX = 1000
+    WRITTEN_MAX = 1000,
+    /* A longer name or version is truncated: it comes before authentication. */
+    SOFTWARE_BYTES_MAX = 255
 };
 
 /* A partition that a client writes to. */
@@ -21,10 +23,13 @@ struct written {
     uint8_t key[REPLICA_KEY_LEN];
 };
 
-/* A connection of librdkafka, in broker->clients. */
+/* A connection of librdkafka, or with telemetry of any client, in broker->clients. */
 struct client {
     struct broker *broker;
     struct net_conn *conn; /* the key */
+    struct buf software_name;
+    struct buf software_version;
+    bool is_librdkafka;
     int64_t seen_ms;
     bool came_late;     /* the broker was leaving already */
     struct map written; /* struct written by key */
@@ -44,9 +49,11 @@ static bool is_librdkafka(struct slice name)
     return name.len >= sizeof prefix && memcmp(name.data, prefix, sizeof prefix - 1) == 0;
 }
 
+/* NULL for any client but librdkafka. */
 static struct client *find(const struct broker *broker, const struct net_conn *conn)
 {
-    return map_get(&broker->clients, MAP_KEY(conn));
+    struct client *client = map_get(&broker->clients, MAP_KEY(conn));
+    return client != NULL && client->is_librdkafka ? client : NULL;
 }
 
 static void on_timer(void *arg)
@@ -66,6 +73,8 @@ static void on_closed(void *arg)
         mem_free(w);
     }
     map_fini(&client->written);
+    buf_fini(&client->software_name);
+    buf_fini(&client->software_version);
     mem_free(client);
     if (clients->count == 0) {
         map_fini(clients);
@@ -75,17 +84,34 @@ static void on_closed(void *arg)
 void broker_client_seen(struct broker *broker, struct net_conn *conn,
                         const struct wire_api_versions_request *request)
 {
-    if (!is_librdkafka(request->client_software_name) || find(broker, conn) != NULL) {
+    struct slice name = request->client_software_name;
+    struct slice version = request->client_software_version;
+    bool is_wanted = is_librdkafka(name) || (broker->telemetry != NULL && name.len > 0);
+    if (!is_wanted || map_get(&broker->clients, MAP_KEY(conn)) != NULL) {
         return;
     }
     struct client *client = MEM_NEW(struct client);
     client->broker = broker;
     client->conn = conn;
+    buf_put(&client->software_name, name.data, min_size(name.len, SOFTWARE_BYTES_MAX));
+    buf_put(&client->software_version, version.data, min_size(version.len, SOFTWARE_BYTES_MAX));
+    client->is_librdkafka = is_librdkafka(name);
     client->seen_ms = net_now_ms(net_conn_loop(conn));
     client->came_late = broker_lifecycle_is_leaving(broker->lifecycle);
     net_timer_init(&client->timer, net_conn_loop(conn), on_timer, client);
     map_put(&broker->clients, MAP_KEY(client->conn), client);
     net_conn_on_close(conn, on_closed, client);
+}
+
+struct client_software broker_client_software(const struct broker *broker,
+                                              const struct net_conn *conn)
+{
+    const struct client *client = map_get(&broker->clients, MAP_KEY(conn));
+    if (client == NULL) {
+        return (struct client_software){SLICE_NULL, SLICE_NULL};
+    }
+    return (struct client_software){buf_slice(&client->software_name),
+                                    buf_slice(&client->software_version)};
 }
 
 bool broker_client_is_librdkafka(const struct broker *broker, const struct net_conn *conn)

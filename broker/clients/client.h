@@ -36,6 +36,16 @@ enum { BROKER_CLIENT_SEEK_DELAY_MS = 25 };
 void broker_client_seen(struct broker *broker, struct net_conn *conn,
                         const struct wire_api_versions_request *request);
 
+/* What the client named in ApiVersions; null if nothing. Valid while the connection is open. Kept
+ * for all clients only while the broker collects their metrics. */
+struct client_software {
+    struct slice name;
+    struct slice version;
+};
+
+struct client_software broker_client_software(const struct broker *broker,
+                                              const struct net_conn *conn);
+
 bool broker_client_is_librdkafka(const struct broker *broker, const struct net_conn *conn);
 
 /* May the connection of a consumer whose leader is elsewhere be closed in place of an answer? */

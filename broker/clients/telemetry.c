@@ -16,13 +16,15 @@ struct client {
     struct list node; /* in order of the last push */
     struct uuid instance;
     int64_t pushed_ms;
+    int32_t interval_ms;
     struct buf client_id;
     struct buf numbers; /* the texts of a number, each behind its length, and its value */
 };
 
 struct broker_telemetry {
     struct broker *broker;
-    int32_t interval_ms;
+    struct broker_subscriptions subscriptions;
+    bool is_loaded;     /* they are those of the broker's image */
     struct map clients; /* struct client by instance */
     struct list by_age;
     size_t bytes;
@@ -121,13 +123,17 @@ static void forget(struct broker_telemetry *t, struct client *client)
     mem_free(client);
 }
 
+static bool is_silent(const struct client *client, int64_t now_ms)
+{
+    return now_ms - client->pushed_ms >= (int64_t)SILENT_INTERVALS * client->interval_ms;
+}
+
 /* Those that are silent, and, when there is too much, the oldest. */
 static void forget_old(struct broker_telemetry *t, int64_t now_ms)
 {
     while (!list_empty(&t->by_age)) {
         struct client *client = LIST_ENTRY(t->by_age.next, struct client, node);
-        if (t->bytes <= BYTES_MAX &&
-            now_ms - client->pushed_ms < (int64_t)SILENT_INTERVALS * t->interval_ms) {
+        if (t->bytes <= BYTES_MAX && !is_silent(client, now_ms)) {
             return;
         }
         forget(t, client);
@@ -138,6 +144,7 @@ static void keep(struct broker_telemetry *t, const struct telemetry_push *push, 
 {
     struct client *client = MEM_NEW(struct client);
     client->instance = push->instance;
+    client->interval_ms = push->interval_ms;
     client->pushed_ms = net_now_ms(t->broker->loop);
     buf_put_slice(&client->client_id,
                   slice_of(push->client_id.data, min_size(push->client_id.len, TEXT_MAX)));
@@ -151,7 +158,8 @@ enum err broker_telemetry_take(struct broker_telemetry *t, const struct telemetr
 {
     struct client *before = map_get(&t->clients, MAP_KEY(push->instance));
     int64_t now_ms = net_now_ms(t->broker->loop);
-    if (before != NULL && !push->terminating && now_ms - before->pushed_ms < t->interval_ms / 2) {
+    if (before != NULL && !push->terminating &&
+        now_ms - before->pushed_ms < min_i64(before->interval_ms, push->interval_ms) / 2) {
         return ERR_THROTTLING_QUOTA_EXCEEDED;
     }
     struct taking taking = {.full = false};
@@ -174,10 +182,14 @@ void broker_telemetry_visit(struct broker_telemetry *t,
                                          const struct telemetry_number *number),
                             void *arg)
 {
-    forget_old(t, net_now_ms(t->broker->loop));
+    int64_t now_ms = net_now_ms(t->broker->loop);
+    forget_old(t, now_ms);
     LIST_EACH(node, &t->by_age)
     {
         const struct client *client = LIST_ENTRY(node, struct client, node);
+        if (is_silent(client, now_ms)) {
+            continue; /* it is behind a client with a longer interval */
+        }
         struct reader r = reader_of(buf_slice(&client->numbers));
         struct telemetry_number number;
         while (take_number(&r, &number)) {
@@ -188,26 +200,46 @@ void broker_telemetry_visit(struct broker_telemetry *t,
 
 /* ---- life ---- */
 
-int32_t broker_telemetry_interval_ms(const struct broker_telemetry *t)
+static bool uses_subscriptions(const struct settings *settings)
 {
-    return t->interval_ms;
+    return settings_bool(settings, "craft.client.telemetry.subscriptions");
 }
 
-/* Clients ask anew when it is another one. */
-int32_t broker_telemetry_subscription(const struct broker_telemetry *t)
+void broker_telemetry_subscriptions_changed(struct broker_telemetry *t)
 {
-    return t->interval_ms;
+    if (t != NULL) {
+        t->is_loaded = false;
+    }
+}
+
+const struct broker_subscriptions *broker_telemetry_subscriptions(struct broker_telemetry *t)
+{
+    if (!t->is_loaded && uses_subscriptions(t->broker->settings)) {
+        broker_subscriptions_load(&t->subscriptions, t->broker->image, t->broker->log);
+    }
+    t->is_loaded = true;
+    return &t->subscriptions;
+}
+
+enum err broker_telemetry_check(const struct settings *settings, struct buf *why)
+{
+    if (uses_subscriptions(settings) && settings_str(settings, "craft.http.listener")[0] == '\0') {
+        buf_put_str(why, "craft.client.telemetry.subscriptions needs craft.http.listener, whose "
+                         "/metrics shows what clients push");
+        return ERR_CONFIG;
+    }
+    return ERR_NONE;
 }
 
 struct broker_telemetry *broker_telemetry_new(struct broker *broker)
 {
     int32_t interval_ms = settings_int(broker->settings, "craft.client.telemetry.interval.ms");
-    if (interval_ms == 0) {
+    if (interval_ms == 0 && !uses_subscriptions(broker->settings)) {
         return NULL;
     }
     struct broker_telemetry *t = MEM_NEW(struct broker_telemetry);
     t->broker = broker;
-    t->interval_ms = interval_ms;
+    t->subscriptions.standard_interval_ms = interval_ms;
     list_init(&t->by_age);
     return t;
 }
@@ -219,6 +251,7 @@ void broker_telemetry_free(struct broker_telemetry *t)
             forget(t, LIST_ENTRY(t->by_age.next, struct client, node));
         }
         map_fini(&t->clients);
+        broker_subscriptions_fini(&t->subscriptions);
         mem_free(t);
     }
 }

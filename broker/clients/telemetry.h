@@ -1,14 +1,18 @@
 /* Metrics that clients push (KIP-714), the last word of each of them, for /metrics.
  *
- * Clients are asked for them while craft.client.telemetry.interval.ms is set. What comes from
- * strangers is bounded: so many bytes in all, the oldest go first; who has not pushed for a while,
- * or says goodbye, is forgotten. */
+ * Clients are asked for them if craft.client.telemetry.interval.ms or .subscriptions is set.
+ * Memory is bounded: the oldest pushes are dropped first. A client is forgotten when it terminates,
+ * or has missed three pushes. */
 #ifndef BROKER_TELEMETRY_H
 #define BROKER_TELEMETRY_H
 
 #include "broker/broker.h"
+#include "broker/clients/subscriptions.h"
 
 struct broker_telemetry;
+
+/* Errors: ERR_CONFIG with a sentence in `why`, if nobody could read what subscriptions collect. */
+enum err broker_telemetry_check(const struct settings *settings, struct buf *why) MUST_USE;
 
 /* NULL: nobody asks clients for anything. */
 struct broker_telemetry *broker_telemetry_new(struct broker *broker);
@@ -16,9 +20,12 @@ struct broker_telemetry *broker_telemetry_new(struct broker *broker);
 /* NULL is allowed. */
 void broker_telemetry_free(struct broker_telemetry *telemetry);
 
-/* What clients are told: how often, and the number of this subscription. */
-int32_t broker_telemetry_interval_ms(const struct broker_telemetry *telemetry);
-int32_t broker_telemetry_subscription(const struct broker_telemetry *telemetry);
+/* The broker's image has other subscriptions. NULL is allowed. */
+void broker_telemetry_subscriptions_changed(struct broker_telemetry *telemetry);
+
+/* The subscriptions in effect. */
+const struct broker_subscriptions *
+broker_telemetry_subscriptions(struct broker_telemetry *telemetry);
 
 /* A client's push; texts are borrowed for the call. */
 struct telemetry_push {
@@ -26,6 +33,7 @@ struct telemetry_push {
     struct slice client_id;
     struct slice metrics; /* plain MetricsData */
     bool terminating;     /* its last one */
+    int32_t interval_ms;  /* of its subscription */
 };
 
 /* Errors: INVALID_RECORD (no MetricsData), THROTTLING_QUOTA_EXCEEDED (too early). */

@@ -56,13 +56,13 @@ static void accepted(void *arg, const char *what)
 void controller_serve_voters(struct rpc *rpc)
 {
     if (rpc->header.api_key == WIRE_API_ADD_RAFT_VOTER &&
-        daemon_controllers_use_scram(rpc->server->options.settings)) {
+        daemon_controllers_use_stored_scram(rpc->server->options.settings)) {
         struct wire_add_raft_voter_response response;
         wire_init(wire_response(WIRE_API_ADD_RAFT_VOTER), &response);
         response.error_code = err_wire(ERR_INVALID_REQUEST);
         response.error_message =
-            slice_str("Several controllers cannot authenticate to each other by SCRAM; change "
-                      "sasl.mechanism.controller.protocol first.");
+            slice_str("Several controllers cannot authenticate to each other by SCRAM with the "
+                      "users of the metadata; set craft.controller.scram.users=jaas first.");
         controller_rpc_reply(rpc, &response);
         return;
     }

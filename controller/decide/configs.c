@@ -8,6 +8,7 @@
 #include "controller/decide/elr.h"
 #include "controller/decide/lags.h"
 #include "controller/decide/tiers.h"
+#include "metadata/settings/client_metrics.h"
 #include "metadata/settings/group.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
@@ -16,7 +17,7 @@
 struct resource {
     int8_t type; /* enum metadata_config_type */
     struct slice name;
-    enum settings_scope scope;
+    enum settings_scope scope; /* not of a subscription to client metrics */
 };
 
 /* ---- resources ---- */
@@ -77,13 +78,26 @@ static enum err check_resource(const struct decide_input *in, struct resource *r
             return ERR_INVALID_REQUEST;
         }
         return ERR_NONE;
+    case METADATA_CONFIG_CLIENT_METRICS:
+        if (resource->name.len == 0) {
+            *why = slice_str("A subscription to client metrics needs a name.");
+            return ERR_INVALID_REQUEST;
+        }
+        return ERR_NONE;
     default:
         *why = decide_text(in->arena,
                            "Resource type %d cannot be configured: there are settings of topics "
-                           "(2), brokers (4) and groups (32).",
+                           "(2), brokers (4), client metrics (16) and groups (32).",
                            resource->type);
         return ERR_INVALID_REQUEST;
     }
+}
+
+static const struct setting *row_of(const struct resource *resource, struct slice name)
+{
+    return resource->type == METADATA_CONFIG_CLIENT_METRICS
+               ? settings_client_metrics_find(name)
+               : settings_find_prefixed(resource->scope, name);
 }
 
 /* ---- values ---- */
@@ -111,10 +125,8 @@ static enum err check_supported(const struct decide_input *in, enum settings_sco
     return ERR_NONE;
 }
 
-enum err decide_config_check(const struct decide_input *in, enum settings_scope scope,
-                             struct slice name, struct slice value, struct slice *why)
+static enum err check_length(struct arena *arena, struct slice value, struct slice *why)
 {
-    struct arena *arena = in->arena;
     if (value.len > DECIDE_CONFIG_BYTES_MAX) {
         *why = decide_text(arena,
                            "The configuration value cannot be added because it exceeds the maximum "
@@ -122,6 +134,14 @@ enum err decide_config_check(const struct decide_input *in, enum settings_scope 
                            DECIDE_CONFIG_BYTES_MAX);
         return ERR_INVALID_CONFIG;
     }
+    return ERR_NONE;
+}
+
+enum err decide_config_check(const struct decide_input *in, enum settings_scope scope,
+                             struct slice name, struct slice value, struct slice *why)
+{
+    struct arena *arena = in->arena;
+    TRY(check_length(arena, value, why));
     const struct setting *row = settings_find_prefixed(scope, name);
     struct buf message = {0};
     enum err e =
@@ -142,7 +162,7 @@ enum err decide_config_check(const struct decide_input *in, enum settings_scope 
 static enum err check_level(const struct decide_input *in, const struct resource *resource,
                             struct slice name, struct slice *why)
 {
-    if (resource->scope != SETTINGS_SERVER || !slice_eq_str(name, "cordoned.log.dirs") ||
+    if (resource->type != METADATA_CONFIG_BROKER || !slice_eq_str(name, "cordoned.log.dirs") ||
         decide_level(in->image) >= METADATA_LEVEL_4_3_IV0) {
         return ERR_NONE;
     }
@@ -157,8 +177,8 @@ static enum err check_level(const struct decide_input *in, const struct resource
 static enum err check_mode(const struct decide_input *in, const struct resource *resource,
                            struct slice name, struct slice *why)
 {
-    const struct setting *row = settings_find_prefixed(resource->scope, name);
-    if (row == NULL || resource->scope != SETTINGS_SERVER) {
+    const struct setting *row = row_of(resource, name);
+    if (row == NULL || resource->type != METADATA_CONFIG_BROKER) {
         return ERR_NONE;
     }
     if (row->mode == SETTINGS_READ_ONLY) {
@@ -187,10 +207,10 @@ static enum err check_mode(const struct decide_input *in, const struct resource 
 static struct slice value_in_effect(const struct decide_input *in, const struct resource *resource,
                                     const struct setting *row, struct slice name)
 {
-    if (resource->scope == SETTINGS_SERVER && decide_is_cluster_setting(name)) {
+    if (resource->type == METADATA_CONFIG_BROKER && decide_is_cluster_setting(name)) {
         return slice_str(decide_cluster_setting(in->settings, in->image, row->name, in->arena));
     }
-    if (resource->scope == SETTINGS_SERVER) {
+    if (resource->type == METADATA_CONFIG_BROKER) {
         return metadata_config_list_start(in->image, resource->name, name);
     }
     struct slice own = metadata_config_get(in->image, resource->type, resource->name, name);
@@ -228,7 +248,7 @@ static enum err new_value(const struct decide_input *in, const struct resource *
         *why = decide_text(in->arena, "Unknown operation %d for %.*s.", a->op, SLICE_ARG(a->name));
         return ERR_INVALID_REQUEST;
     }
-    const struct setting *row = settings_find_prefixed(resource->scope, a->name);
+    const struct setting *row = row_of(resource, a->name);
     if (row == NULL || row->type != SETTINGS_LIST) {
         *why = decide_text(in->arena, "Can't %s to key %.*s because its type is not LIST.",
                            a->op == METADATA_CONFIG_APPEND ? "APPEND" : "SUBTRACT",
@@ -257,11 +277,35 @@ static enum err check_group_bounds(const struct decide_input *in, struct slice n
     return e;
 }
 
+static enum err check_subscription(const struct decide_input *in, struct slice name,
+                                   struct slice value, struct slice *why)
+{
+    TRY(check_length(in->arena, value, why));
+    struct buf message = {0};
+    enum err e = settings_client_metrics_validate(name, value, &message);
+    if (e != ERR_NONE) {
+        *why = arena_dup(in->arena, buf_slice(&message));
+    }
+    buf_fini(&message);
+    return e;
+}
+
+static enum err check_value(const struct decide_input *in, const struct resource *resource,
+                            struct slice name, struct slice value, struct slice *why)
+{
+    if (resource->type == METADATA_CONFIG_CLIENT_METRICS) {
+        return check_subscription(in, name, value, why);
+    }
+    TRY(check_level(in, resource, name, why));
+    TRY(decide_config_check(in, resource->scope, name, value, why));
+    return resource->scope == SETTINGS_GROUP ? check_group_bounds(in, name, value, why) : ERR_NONE;
+}
+
 /* A certificate is renewed by naming its file again: the record tells the broker to read it
  * (KAFKA-14136). */
 static bool is_read_again(const struct resource *resource, struct slice name)
 {
-    const struct setting *row = settings_find_prefixed(resource->scope, name);
+    const struct setting *row = row_of(resource, name);
     return resource->type == METADATA_CONFIG_BROKER && resource->name.len > 0 && row != NULL &&
            strncmp(row->name, "ssl.", 4) == 0;
 }
@@ -281,10 +325,7 @@ static enum err alter_key(const struct decide_input *in, const struct resource *
         return ERR_NONE; /* also one that could not be set any more */
     }
     if (!slice_is_null(value) && !slice_eq(value, now)) {
-        TRY(check_level(in, resource, a->name, why));
-        TRY(decide_config_check(in, resource->scope, a->name, value, why));
-        TRY(resource->scope == SETTINGS_GROUP ? check_group_bounds(in, a->name, value, why)
-                                              : ERR_NONE);
+        TRY(check_value(in, resource, a->name, value, why));
     }
     decision_add(out, METADATA_RECORD_CONFIG)->config =
         (struct metadata_config_record){resource->type, resource->name, a->name, value};

@@ -8,6 +8,7 @@
 #include "base/system.h"
 #include "daemon/login_issuer.h"
 #include "daemon/login_kerberos.h"
+#include "daemon/login_scram.h"
 #include "metadata/metadata.h"
 #include "net/net.h"
 #include "security/sasl/gate.h"
@@ -23,7 +24,8 @@ struct listener_login {
     struct arena arena; /* what was read from the settings */
     struct net_login net;
     struct sasl_rules rules;
-    struct jaas_entry plain; /* its users */
+    struct jaas_entry plain;      /* its users */
+    struct login_scram own_scram; /* if it has users, those of the metadata do not count */
     struct login_issuer issuer;
     struct kerberos *kerberos; /* NULL: there is no GSSAPI */
 };
@@ -43,14 +45,14 @@ struct daemon_logins {
 static const struct metadata_image *image_of(const struct listener_login *l)
 {
     const struct daemon_logins_options *options = &l->all->options;
-    return options->image == NULL ? NULL : options->image(options->arg);
+    return options->image == NULL || l->own_scram.count > 0 ? NULL : options->image(options->arg);
 }
 
 static bool is_loaded(void *arg, enum sasl_mechanism mechanism)
 {
     const struct listener_login *l = arg;
     return mechanism == SASL_OAUTHBEARER        ? login_issuer_is_known(&l->issuer)
-           : sasl_mechanism_is_scram(mechanism) ? image_of(l) != NULL
+           : sasl_mechanism_is_scram(mechanism) ? l->own_scram.count > 0 || image_of(l) != NULL
                                                 : true;
 }
 
@@ -68,7 +70,11 @@ static int8_t stored_mechanism(enum sasl_mechanism mechanism)
 static bool scram(void *arg, enum sasl_mechanism mechanism, struct slice user,
                   struct scram_credential *out)
 {
-    const struct metadata_image *image = image_of(arg);
+    const struct listener_login *l = arg;
+    if (l->own_scram.count > 0) {
+        return login_scram_find(&l->own_scram, mechanism, user, out);
+    }
+    const struct metadata_image *image = image_of(l);
     const struct metadata_scram *found =
         image == NULL ? NULL : metadata_scram(image, user, stored_mechanism(mechanism));
     if (found == NULL || found->record.stored_key.len != scram_key_len(mechanism)) {
@@ -83,7 +89,11 @@ static bool scram(void *arg, enum sasl_mechanism mechanism, struct slice user,
 /* The server's key of the first user: the same on all nodes, and known to him at most. */
 static struct slice decoy_key(void *arg, int32_t *iterations)
 {
-    const struct metadata_image *image = image_of(arg);
+    const struct listener_login *l = arg;
+    if (l->own_scram.count > 0) { /* random, like the salts of those users */
+        return slice_of(l->own_scram.decoy_key, sizeof l->own_scram.decoy_key);
+    }
+    const struct metadata_image *image = image_of(l);
     if (image == NULL) {
         return SLICE_NULL;
     }
@@ -158,6 +168,8 @@ static enum err add_mechanism(struct listener_login *l, const char *name, struct
         TRY(login_issuer_read(&l->issuer, &issuer, &at, &l->arena, why));
     } else if (at.mechanism == SASL_GSSAPI) {
         TRY(login_kerberos_read(&at, &l->arena, &l->kerberos, why));
+    } else if (login_scram_is_from_jaas(options->settings, l->name)) {
+        TRY(login_scram_read(&l->own_scram, &at, &l->arena, why));
     }
     rules->mechanisms[rules->count++] = at.mechanism;
     rules->reauth_ms[at.mechanism] = login_long(&at, "connections.max.reauth.ms");

@@ -1,6 +1,7 @@
 /* See node_login.h. */
 #include "daemon/node_login.h"
 
+#include "daemon/login_scram.h"
 #include "daemon/login_settings.h"
 #include "metadata/settings/addresses.h"
 #include "security/sasl/client.h"
@@ -16,7 +17,7 @@ static bool is_only_controller(const struct settings *settings, struct arena *ar
     return named[0] == NULL || named[1] == NULL;
 }
 
-bool daemon_controllers_use_scram(const struct settings *settings)
+bool daemon_controllers_use_stored_scram(const struct settings *settings)
 {
     struct arena arena = {0};
     struct buf why = {0};
@@ -24,7 +25,7 @@ bool daemon_controllers_use_scram(const struct settings *settings)
     const char *name = settings_str(settings, "sasl.mechanism.controller.protocol");
     enum metadata_security_protocol protocol;
     enum sasl_mechanism mechanism;
-    bool is_scram = listener != NULL &&
+    bool is_scram = listener != NULL && !login_scram_is_from_jaas(settings, listener) &&
                     metadata_listener_protocol(settings, listener, &protocol, &why) == ERR_NONE &&
                     metadata_protocol_has_sasl(protocol) &&
                     sasl_mechanism_parse(slice_str(name), &mechanism) &&
@@ -54,11 +55,14 @@ static enum err read_mechanism(const struct settings *settings, const char *list
     bool of_brokers =
         metadata_names_contain(roles, "broker") && !metadata_names_contain(controllers, listener);
     if (sasl_mechanism_is_scram(*out) && metadata_names_contain(roles, "controller") &&
-        !of_brokers && !is_only_controller(settings, arena)) {
-        return REFUSE(why,
-                      "%s = %s: controllers cannot log in at each other by SCRAM, as its users are "
-                      "in the log that they have yet to read; use PLAIN, or a single controller",
-                      setting, name);
+        !of_brokers && !login_scram_is_from_jaas(settings, listener) &&
+        !is_only_controller(settings, arena)) {
+        return REFUSE(
+            why,
+            "%s = %s: controllers cannot authenticate each other by SCRAM with the users "
+            "in the log that they have yet to read; set craft.controller.scram.users=jaas, "
+            "and add user_NAME=\"password\" to the listener's JAAS entry",
+            setting, name);
     }
     return ERR_NONE;
 }

@@ -14,8 +14,9 @@ struct settings;
 enum err daemon_node_login(const struct settings *settings, const char *listener,
                            struct sasl_login **out, struct buf *why) MUST_USE;
 
-/* Whether controllers would authenticate to each other by SCRAM. Only a single one can: after a
- * stop of several, none could read its users before they had elected a leader. */
-bool daemon_controllers_use_scram(const struct settings *settings);
+/* Whether controllers would authenticate to each other as SCRAM users of the metadata. Only a
+ * single one can: after a stop of several, none could read its users before they had elected a
+ * leader. */
+bool daemon_controllers_use_stored_scram(const struct settings *settings);
 
 #endif

@@ -1,6 +1,7 @@
 /* Settings in effect, for DescribeConfigs. */
 #include "metadata/describe/configs.h"
 
+#include "metadata/settings/client_metrics.h"
 #include "metadata/settings/lines.h"
 #include "metadata/settings/rows.h"
 #include "metadata/topic_name.h"
@@ -230,12 +231,32 @@ static enum err check_resource(struct describing *d)
     default:
         return refuse(d, ERR_INVALID_REQUEST,
                       "Unsupported resource type: there are settings of topics (2), brokers (4), "
-                      "loggers (8) and groups (32).");
+                      "loggers (8), client metrics (16) and groups (32).");
     }
+}
+
+static enum err describe_subscription(const struct describing *d)
+{
+    struct slice name = d->resource->resource_name;
+    if (name.len == 0) {
+        return refuse(d, ERR_INVALID_REQUEST, "A subscription to client metrics needs a name.");
+    }
+    d->result->configs = wire_new_array(&wire_msg_describe_configs_response_results_configs,
+                                        d->arena, SETTINGS_CLIENT_METRICS_COUNT);
+    for (int i = 0; i < SETTINGS_CLIENT_METRICS_COUNT; i++) {
+        const struct setting *row = &settings_client_metrics_rows[i];
+        if (is_wanted(d, slice_str(row->name))) {
+            add_config(d, row, settings_client_metrics_chain(d->view->image, name, row, d->arena));
+        }
+    }
+    return ERR_NONE;
 }
 
 static enum err describe(struct describing *d)
 {
+    if (d->resource->resource_type == METADATA_CONFIG_CLIENT_METRICS) {
+        return describe_subscription(d);
+    }
     TRY(check_resource(d));
     add_all(d);
     return ERR_NONE;

@@ -24,6 +24,7 @@ static const struct {
     {"craft.broker.disconnect.", SETTINGS_CONTROLLER},
     {"craft.client.", SETTINGS_BROKER},
     {"craft.console.", SETTINGS_BROKER},
+    {"craft.controller.scram.", SETTINGS_CONTROLLER},
     {"craft.drained.", SETTINGS_CONTROLLER},
     {"craft.journal.", SETTINGS_BROKER},
     {"craft.log.", SETTINGS_BROKER},

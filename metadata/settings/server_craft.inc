@@ -19,11 +19,17 @@
          "A broker whose connection to the controller closed is fenced unless it reconnects within "
          "this time; broker.session.timeout.ms also applies."),
     ACTS("craft.client.telemetry.interval.ms", INT, "0", "0..", READ_ONLY, NULL,
-         "With craft.http.listener: the interval at which clients push their metrics (KIP-714) for "
-         "/metrics; 0: never."),
+         "With craft.http.listener: the interval at which all clients push their standard metrics "
+         "(KIP-714) for /metrics, without a subscription; 0: never."),
+    ACTS("craft.client.telemetry.subscriptions", BOOLEAN, "false", NULL, READ_ONLY, NULL,
+         "Clients push what the subscriptions of kafka-client-metrics select (KIP-714), for "
+         "/metrics. Needs craft.http.listener."),
     ACTS("craft.console.changes", BOOLEAN, "false", NULL, READ_ONLY, NULL,
          "The console may create, configure and delete topics, produce records, and reset or "
          "delete groups, within its user's ACLs."),
+    ACTS("craft.controller.scram.users", STRING, "metadata", "metadata|jaas", READ_ONLY, NULL,
+         "The SCRAM users of the first controller listener: the cluster's, or only the user_NAME "
+         "options of the listener's JAAS entry. SCRAM between controllers needs jaas."),
     ACTS("craft.disk.reserve.bytes", LONG, "16777216", "0..", READ_ONLY, NULL,
          "Space that each log directory keeps in the file .reserve, at most a sixteenth of its "
          "disk, so that the node can run and start when the disk is full; 0: none."),

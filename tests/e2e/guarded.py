@@ -39,6 +39,30 @@ def password_of(user: str) -> str:
     return f"{user}-password"
 
 
+def scram(port: int, user: str, password: str, is_token: bool = False) -> Connection | None:
+    """A connection that has authenticated with SCRAM-SHA-256; None if that is refused."""
+    connection = Connection("127.0.0.1", port, 60)
+    connection.call("SaslHandshake", 1, Mechanism="SCRAM-SHA-256")
+    first = f"n={user},r=nonce" + (",tokenauth=true" if is_token else "")
+    response = connection.call("SaslAuthenticate", 2, AuthBytes=f"n,,{first}".encode())
+    if response["ErrorCode"] == 0:
+        challenge = response["AuthBytes"].decode()
+        fields = dict(field.split("=", 1) for field in challenge.split(","))
+        salted = hashlib.pbkdf2_hmac("sha256", password.encode(),
+                                     base64.b64decode(fields["s"]), int(fields["i"]))
+        key = hmac.digest(salted, b"Client Key", "sha256")
+        final = f"c=biws,r={fields['r']}"
+        signature = hmac.digest(hashlib.sha256(key).digest(),
+                                f"{first},{challenge},{final}".encode(), "sha256")
+        proof = base64.b64encode(bytes(a ^ b for a, b in zip(key, signature))).decode()
+        response = connection.call("SaslAuthenticate", 2,
+                                   AuthBytes=f"{final},p={proof}".encode())
+    if response["ErrorCode"] == 0:
+        return connection
+    connection.socket.close()
+    return None
+
+
 class Session(Connection):
     """A connection that has authenticated with PLAIN."""
 
@@ -177,27 +201,7 @@ class Guarded(Node):
         return [self.broker(user), self.controller(user), self.forwarded(user)]
 
     def scram(self, user: str, password: str, is_token: bool = False) -> Connection | None:
-        """A connection that has authenticated with SCRAM-SHA-256; None if that is refused."""
-        connection = Connection("127.0.0.1", self.port, 60)
-        connection.call("SaslHandshake", 1, Mechanism="SCRAM-SHA-256")
-        first = f"n={user},r=nonce" + (",tokenauth=true" if is_token else "")
-        response = connection.call("SaslAuthenticate", 2, AuthBytes=f"n,,{first}".encode())
-        if response["ErrorCode"] == 0:
-            challenge = response["AuthBytes"].decode()
-            fields = dict(field.split("=", 1) for field in challenge.split(","))
-            salted = hashlib.pbkdf2_hmac("sha256", password.encode(),
-                                         base64.b64decode(fields["s"]), int(fields["i"]))
-            key = hmac.digest(salted, b"Client Key", "sha256")
-            final = f"c=biws,r={fields['r']}"
-            signature = hmac.digest(hashlib.sha256(key).digest(),
-                                    f"{first},{challenge},{final}".encode(), "sha256")
-            proof = base64.b64encode(bytes(a ^ b for a, b in zip(key, signature))).decode()
-            response = connection.call("SaslAuthenticate", 2,
-                                       AuthBytes=f"{final},p={proof}".encode())
-        if response["ErrorCode"] == 0:
-            return connection
-        connection.socket.close()
-        return None
+        return scram(self.port, user, password, is_token)
 
     # ---- what the super user sets up ----
 

@@ -59,7 +59,15 @@ def refusals(cluster):
             error, why = alter(BROKER, "1", "advertised.listeners", text)
             assert error == Error.INVALID_CONFIG, (text, error, why)
         assert alter(GROUP, "", "consumer.session.timeout.ms", "45000")[0] == Error.INVALID_REQUEST
-        for kind in CLIENT_METRICS, BROKER_LOGGER, 1, 77:
+        assert alter(CLIENT_METRICS, "", "metrics", "*")[0] == Error.INVALID_REQUEST
+        assert admin.describe_configs(CLIENT_METRICS, "") == ({}, Error.INVALID_REQUEST)
+        for key, text in ("interval.ms", "99"), ("interval.ms", "3600001"), ("log.dirs", "a"):
+            assert alter(CLIENT_METRICS, "x", key, text)[0] == Error.INVALID_REQUEST, text
+        for key, text in (("interval.ms", "soon"), ("metrics", "a,,b"), ("match", "client_id"),
+                          ("match", "client_id="), ("match", "client_id=a=b"),
+                          ("match", "user=a"), ("match", "client_id=a,client_id=(")):
+            assert alter(CLIENT_METRICS, "x", key, text)[0] == Error.INVALID_CONFIG, text
+        for kind in BROKER_LOGGER, 1, 77:
             assert alter(kind, "x", "interval.ms")[0] == Error.INVALID_REQUEST, kind
             assert admin.describe_configs(kind, "x") == ({}, Error.INVALID_REQUEST), kind
         assert admin.describe_configs(TOPIC, "nothing") == ({}, Error.UNKNOWN_TOPIC_OR_PARTITION)

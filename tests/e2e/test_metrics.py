@@ -7,6 +7,7 @@ from typing import Any
 from confluent_kafka import Consumer
 
 from lib import Cluster, case, http_get, main, new_topic, produce_all, scrape, unique, wait_for
+from raw import APPEND, CLIENT_METRICS, DELETE, SET, Raw
 from wire import Connection, uvarint
 
 # Series that the boards of Strimzi, of kafka_exporter and Confluent's are made of, by who has them.
@@ -169,6 +170,52 @@ def what_clients_push_is_shown(cluster: Cluster) -> None:
 
 
 @case
+def subscriptions_select_clients_and_metrics(cluster: Cluster) -> None:
+    node, standard, unknown_subscription = cluster.brokers[0], "org.apache.kafka.", 117
+    instance = bytes(15) + b"\xff"
+    with Raw(cluster.address(node)) as admin, Connection("127.0.0.1", cluster.port(node)) as client:
+        def alter(name: str, *operations: tuple[str, int, str | None]) -> None:
+            assert admin.alter_configs(CLIENT_METRICS, name, operations)[0] == 0
+
+        def subscription(interval_ms: int, *metrics: str) -> int:
+            """Its id, once it is as given."""
+            def current() -> Any:
+                told = client.call("GetTelemetrySubscriptions", 0, ClientInstanceId=instance)
+                return (told["PushIntervalMs"] == interval_ms and
+                        sorted(told["RequestedMetrics"]) == sorted(metrics) and told)
+            return int(wait_for(current, 20, f"{metrics} every {interval_ms} ms")["SubscriptionId"])
+
+        def push(subscription_id: int) -> int:
+            return int(client.call("PushTelemetry", 0, ClientInstanceId=instance, Terminating=True,
+                                   SubscriptionId=subscription_id, Metrics=b"")["ErrorCode"])
+
+        client.call("ApiVersions", 3, ClientSoftwareName="shop", ClientSoftwareVersion="1.2")
+        assert subscription(1000, standard) == 1000, "the id that earlier releases give"
+        selectors = ["client_instance_id=A+_w", "client_id=te.t", "client_software_name=shop",
+                     r"client_software_version=1\.\d", "client_source_address=127.0.0.1",
+                     f"client_source_port={client.socket.getsockname()[1]}"]
+        for i, selector in enumerate(selectors):  # all but one match; that one only a prefix
+            others = [*selectors[:i], selector[:-2], *selectors[i + 1:]]
+            alter(f"other-{i}", ("match", SET, ",".join(others)), ("metrics", SET, "other"))
+        alter("shop", ("match", SET, ",".join(selectors)), ("metrics", SET, "a,b"),
+              ("interval.ms", SET, "500"))
+        first = subscription(500, standard, "a", "b")
+        assert (push(1000), push(first)) == (unknown_subscription, 0)
+
+        alter("all", ("metrics", SET, "b,c"))
+        second = subscription(500, standard, "a", "b", "c")
+        assert (push(first), push(second)) == (unknown_subscription, 0)
+        alter("all", ("metrics", APPEND, "*"))
+        subscription(500, "*")
+        assert {name: (entry["value"], entry["config_source"]) for name, entry
+                in admin.describe_configs(CLIENT_METRICS, "all")[0].items()} == {
+                    "metrics": ("b,c,*", 7), "interval.ms": ("300000", 5), "match": ("", 5)}
+        for name in "all", "shop":
+            alter(name, *((key, DELETE, None) for key in ("match", "metrics", "interval.ms")))
+        subscription(1000, standard)
+
+
+@case
 def ready_is_true(cluster: Cluster) -> None:
     for node in cluster.nodes:
         assert get(cluster, node, "/health/live") == (200, "live\n")
@@ -207,4 +254,5 @@ def a_dead_broker_is_seen(cluster: Cluster) -> None:
 
 
 main(needs_nodes=True, overrides=["craft.http.listener=127.0.0.1:0",
-                                  "craft.client.telemetry.interval.ms=1000"])
+                                  "craft.client.telemetry.interval.ms=1000",
+                                  "craft.client.telemetry.subscriptions=true"])

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from guarded import scram
 from lib import BIN, DIR, ROOT, Error, Node, case, free_port_base, main, refusal, wait_for
 from wire import Connection
 
@@ -238,6 +239,8 @@ listener.name.sasl_plaintext.sasl.server.max.receive.size=200
 """)
     site.format(ID, "--no-initial-controllers", "--override", f"log.dirs={site.dir}/other")
     site.format(ID, "--standalone", "--add-scram", "SCRAM-SHA-256=[name=n,password=p]")
+    assert "needs craft.http.listener" in site.refusal(
+        "--override", "craft.client.telemetry.subscriptions=true")
     assert "by SCRAM" in site.refusal(
         "--override", "controller.quorum.bootstrap.servers=127.0.0.1:1,127.0.0.1:2")
     with site.running(), site.admin() as admin:
@@ -260,9 +263,62 @@ listener.name.sasl_plaintext.sasl.server.max.receive.size=200
             raise AssertionError("a request over the listener's own limit was read")
 
 
+def scram_between_controllers(options: str) -> str:
+    return f"""
+listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT
+sasl.mechanism.controller.protocol=SCRAM-SHA-256
+craft.controller.scram.users=jaas
+listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-256
+listener.name.controller.scram-sha-256.sasl.jaas.config={SCRAM} {options};
+"""
+
+
+def controller_admits(site: Site, user: str, password: str) -> bool:
+    connection = scram(int(str(site.words["CONTROLLER"])), user, password)
+    if connection is not None:
+        connection.socket.close()
+    return connection is not None
+
+
+@case
+def controllers_use_the_scram_users_of_their_files() -> None:
+    first, second = sites = [Site(f"scram-{i}", "container") for i in (1, 2)]
+    addresses = [f"127.0.0.1:{site.words['CONTROLLER']}" for site in sites]
+
+    def configure(site: Site, user: str, users: str) -> None:
+        site.write("server.properties", site.text + f"""
+node.id={sites.index(site) + 1}
+controller.quorum.voters=1@{addresses[0]},2@{addresses[1]}
+controlled.shutdown.enable=false
+""" + scram_between_controllers(f'username="{user}" password="{user}-secret" {users}'))
+
+    old, new = 'user_old="old-secret"', 'user_new="new-secret"'
+    for site in sites:
+        configure(site, "old", old)
+        site.format(ID, "--add-scram", "SCRAM-SHA-256=[name=old,password=old-secret]",
+                    "--add-scram", "SCRAM-SHA-256=[name=new,password=stored]")
+    for users, problem in (("", "has no user_NAME"), ('user_old=""', "empty password"),
+                           ('user_old="other"', "its own username")):
+        configure(first, "old", users)
+        assert problem in first.refusal()
+    second.node.options["env"] = second.env
+    # The first start is as in the middle of a rotation. The second restarts the whole quorum.
+    for user, users in ("old", f"{old} {new}"), ("new", new):
+        configure(first, "new", users)
+        configure(second, user, users)
+        second.node.launch()
+        with first.running():
+            assert controller_admits(first, "new", "new-secret")
+            assert controller_admits(first, "old", "old-secret") == (user == "old")
+            assert not controller_admits(first, "new", "stored")
+        second.node.check()
+        second.node.kill()  # without a quorum, a clean stop takes seconds
+
+
 @case
 def nodes_may_spell_a_listener_differently() -> None:
-    both = ("controlled.shutdown.enable=false\ncontroller.quorum.voters=\n"
+    both = (scram_between_controllers('username="n" password="p" user_n="p"') +
+            "controlled.shutdown.enable=false\ncontroller.quorum.voters=\n"
             "controller.quorum.bootstrap.servers=127.0.0.1:")
     topics = [{"TopicName": "__cluster_metadata", "Partitions": [{"PartitionIndex": 0}]}]
     first = Site("capitals", "container", both + "@CONTROLLER@\n")

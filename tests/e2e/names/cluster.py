@@ -66,4 +66,6 @@ CLIENT_METRICS = [
     metrics("--list"),
     metrics("--describe", "--name", "{t}-none"),
     metrics("--alter", "--name", "{t}-m", "--interval", "1000", "--metrics", "org.apache.kafka."),
+    metrics("--describe", "--name", "{t}-m"),
+    metrics("--delete", "--name", "{t}-m"),
 ]

@@ -110,7 +110,8 @@ static void set_up(struct shop *shop)
     shop->broker.settings = shop->settings;
     shop->broker.loop = net_loop_new(NULL);
     shop->broker.telemetry = broker_telemetry_new(&shop->broker);
-    ck_assert_int_eq(broker_telemetry_interval_ms(shop->broker.telemetry), INTERVAL_MS);
+    ck_assert_int_eq(broker_telemetry_subscriptions(shop->broker.telemetry)->standard_interval_ms,
+                     INTERVAL_MS);
 }
 
 static void tear_down(struct shop *shop)
@@ -126,7 +127,8 @@ static enum err push(struct shop *shop, uint64_t client, struct slice metrics, b
                                  &(struct telemetry_push){.instance = {1, client},
                                                           .client_id = slice_str("app"),
                                                           .metrics = metrics,
-                                                          .terminating = last});
+                                                          .terminating = last,
+                                                          .interval_ms = INTERVAL_MS});
 }
 
 static void count(void *arg, struct uuid instance, struct slice client_id,
@@ -193,5 +195,19 @@ START_TEST(many_clients_do_not_fill_the_memory)
 }
 END_TEST
 
+START_TEST(a_client_without_a_subscription_pushes_nothing_and_asks_again)
+{
+    struct broker_subscriptions none = {0};
+    struct slice attributes[CLIENT_SELECTORS] = {0};
+    struct arena arena = {0};
+    struct client_subscription wanted = broker_subscriptions_match(&none, attributes, &arena);
+    ck_assert_int_eq(wanted.metrics_count, 0);
+    ck_assert_int_eq(wanted.interval_ms, 300000);
+    arena_fini(&arena);
+}
+END_TEST
+
 UNIT_MAIN("telemetry", numbers_are_found, what_is_cut_or_changed_is_refused_or_read,
-          the_last_word_of_each_client_counts, many_clients_do_not_fill_the_memory)
+          the_last_word_of_each_client_counts, many_clients_do_not_fill_the_memory,
+
+          a_client_without_a_subscription_pushes_nothing_and_asks_again)

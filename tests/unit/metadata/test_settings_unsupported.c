@@ -12,7 +12,7 @@ static const char *const harmless[] = {
     "*.append.linger.ms", "*.load.buffer.size", "*.cached.buffer.max.bytes", "*.quota.window.*",
     "*.checkpoint.interval.ms", "*assignment.interval.ms", "add.partitions.to.txn.retry.*",
     "controlled.shutdown.*retr*", "controller.socket.timeout.ms", "queued.max.requests",
-    "replica.socket.*", "socket.connection.setup.*", "early.start.listeners",
+    "replica.socket.*", "socket.connection.setup.*", "early.start.listeners", "*.offload.enable",
     /* They trade CPU time and disk space; clients see the same records. */
     "compression.*.level", "*.topic.compression.codec", "*preallocate",
     /* A node that cannot register keeps trying, and is not ready meanwhile. */
