@@ -47,9 +47,15 @@ test-prometheus test-browser: test-%:
 	@$(MAKE) --no-print-directory V=asan all build/asan/jepsen/faults.so
 	@$(PYTHON) tests/run.py e2e/test_$*
 
+.PHONY: e2e-java-settings
+e2e-java-settings: ## compare the settings with Apache Kafka's definitions (needs Java and Maven)
+	@$(MAKE) --no-print-directory V=opt build/opt/tests/e2e/settings
+	@tests/clients/kafka_settings.py
+
 e2e-java: ## tools, data directories and Streams of Apache Kafka (needs Java and Maven Central)
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all
+	@[ -n "$(TOOLS)" ] || $(MAKE) --no-print-directory e2e-java-settings
 	@tests/clients/java_tools.py $(TOOLS)
 	@[ -n "$(TOOLS)" ] || { tests/clients/kafka_dirs.py && tests/clients/streams.py && \
 	    tests/clients/kafka_permissions.py && tests/clients/kafka_share_groups.py && \
