@@ -6,7 +6,9 @@
 
 static bool is_usable(const struct metadata_broker *broker, struct metadata_ids drained)
 {
-    return !broker->in_controlled_shutdown && metadata_broker_has_room(broker) &&
+    /* The flag outlasts the shutdown, until the broker registers again. */
+    bool is_shutting_down = broker->in_controlled_shutdown && !broker->fenced;
+    return !is_shutting_down && metadata_broker_has_room(broker) &&
            !metadata_ids_contain(drained, broker->id);
 }
 

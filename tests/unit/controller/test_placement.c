@@ -145,6 +145,10 @@ START_TEST(brokers_that_shut_down_get_nothing)
     for (int i = 0; i < 20; i++) {
         ck_assert(!metadata_ids_contain(decide_place(&placer, &w.arena), 0));
     }
+    world_fence(&w, 0); /* it has stopped, and counts like one that has crashed */
+    in = world_input(&w);
+    ck_assert_int_eq(decide_placer_init(&placer, &in, 3, &why), ERR_NONE);
+    ck_assert_int_eq(decide_place(&placer, &w.arena).items[2], 0);
     world_fini(&w);
 }
 END_TEST
