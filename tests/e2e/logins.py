@@ -158,17 +158,19 @@ def tokens_are_taken_from_their_issuer_alone(cluster: Cluster) -> None:
 
 
 class TokenEndpoint(http.server.BaseHTTPRequestHandler):
-    """Gives a token to whoever shows the right name and secret."""
+    """Gives a token to whoever shows the right name and secret, and keeps the connection open."""
     def do_POST(self) -> None:  # noqa: N802
         form = self.rfile.read(int(self.headers["Content-Length"])).decode()
         known = base64.b64encode(b"app:app-secret").decode()
         good = (self.headers["Authorization"] == "Basic " + known
                 and form == "grant_type=client_credentials&scope=read%20write")
         self.send_response(200 if good else 401)
+        answer = {"access_token": Tokens(ISSUER).token(), "expires_in": 60} if good else {}
+        body = json.dumps(answer).encode()
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
-        if good:
-            answer = {"access_token": Tokens(ISSUER).token(), "expires_in": 60}
-            self.wfile.write(json.dumps(answer).encode())
+        self.wfile.write(body)
+        self.close_connection = not good
 
     def log_message(self, format: str, *args: object) -> None:
         pass
@@ -193,6 +195,11 @@ def tools_get_tokens_from_their_issuer(cluster: Cluster) -> None:
 
 class PrivateIssuer(TokenEndpoint):
     def do_GET(self) -> None:  # noqa: N802
+        if self.path == "/keys":
+            self.send_response(302)
+            self.send_header("Location", "/current-keys")
+            self.end_headers()
+            return
         self.send_response(200)
         self.end_headers()
         with open(KEYS, "rb") as keys:

@@ -3,6 +3,7 @@
 
 #include <openssl/err.h>
 #include <openssl/http.h>
+#include <openssl/httperr.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
@@ -10,7 +11,11 @@
 #include "security/sasl/issuer_tls.h"
 #include "security/tls/tls.h"
 
-enum { NAP_MS = 100 }; /* where OpenSSL cannot wait for a socket */
+enum {
+    NAP_MS = 100,       /* where OpenSSL cannot wait for a socket */
+    REDIRECTS_MAX = 50, /* as in OSSL_HTTP_get() */
+    SAME_DEADLINE = -1, /* a request's timeout: that of its connection */
+};
 
 struct http_target {
     struct tls *tls; /* NULL: without TLS */
@@ -38,12 +43,17 @@ static enum err http_tls_new(char *const *options, struct tls **out, struct buf 
     return tls_new(&from, out, why) == ERR_NONE ? ERR_NONE : ERR_IO;
 }
 
-/* False: the body takes too long, or is too large. */
-static bool http_read(BIO *from, size_t bytes_max, int timeout_s, struct buf *out)
+/* A body ends after `length` bytes, because some servers keep the connection open; with 0, when the
+ * connection does. False: it takes too long, or is too large. */
+static bool http_read(BIO *from, size_t length, const struct net_url *limits, struct buf *out)
 {
-    time_t end = time(NULL) + timeout_s;
+    time_t end = time(NULL) + limits->timeout_s;
+    size_t start = out->len;
     char part[4096];
-    while (out->len <= bytes_max && time(NULL) <= end) {
+    while (out->len <= limits->bytes_max && time(NULL) <= end) {
+        if (length > 0 && out->len - start >= length) {
+            return true;
+        }
         int n = BIO_read(from, part, sizeof part);
         if (n > 0) {
             buf_put(out, part, (size_t)n);
@@ -68,40 +78,6 @@ static void describe_failure(struct buf *why, const char *url)
     }
     ERR_clear_error();
 }
-
-enum err net_http_get(const struct net_url *from, struct buf *out, struct buf *why)
-{
-    int tls = 0;
-    char *host = NULL;
-    ERR_clear_error();
-    if (OSSL_HTTP_parse_url(from->url, &tls, NULL, &host, NULL, NULL, NULL, NULL, NULL) != 1) {
-        describe_failure(why, from->url);
-        return ERR_IO;
-    }
-    struct http_target target = {.host = host};
-    enum err e = tls ? http_tls_new(from->tls, &target.tls, why) : ERR_NONE;
-    if (e == ERR_NONE) {
-        BIO *answer = OSSL_HTTP_get(from->url, NULL, NULL, NULL, NULL, http_secure, &target, 0,
-                                    NULL, NULL, 0, from->bytes_max, from->timeout_s);
-        if (answer == NULL || !http_read(answer, from->bytes_max, from->timeout_s, out)) {
-            describe_failure(why, from->url);
-            e = ERR_IO;
-        }
-        BIO_free_all(answer);
-    }
-    tls_free(target.tls);
-    OPENSSL_free(host);
-    return e;
-}
-
-/* ---- POST ---- */
-
-struct url_parts {
-    int tls;
-    char *host;
-    char *port;
-    char *path;
-};
 
 /* Of OpenSSL's `headers`; NULL: none. */
 static STACK_OF(CONF_VALUE) * authorization(const struct net_http_form *form)
@@ -130,42 +106,106 @@ static void headers_free(STACK_OF(CONF_VALUE) * headers)
     sk_CONF_VALUE_pop_free(headers, X509V3_conf_free);
 }
 
-static BIO *post(const struct net_http_form *form, struct http_target *target,
-                 const struct url_parts *parts)
+struct transfer {
+    struct net_url from;
+    const struct net_http_form *form; /* NULL: GET */
+    int tls;                          /* this and the following are the parts of the URL */
+    char *host;
+    char *port;
+    char *path;
+    size_t length;  /* the response's Content-Length; 0: none */
+    char *location; /* of a redirect */
+};
+
+/* Returns the body of the response, or NULL. OpenSSL's shortcuts for this hide its length. */
+static BIO *exchange(struct transfer *t, struct http_target *target)
 {
-    BIO *fields = BIO_new_mem_buf(form->fields.data, (int)form->fields.len);
-    STACK_OF(CONF_VALUE) *headers = authorization(form);
-    BIO *answer = OSSL_HTTP_transfer(NULL, parts->host, parts->port, parts->path, parts->tls, NULL,
-                                     NULL, NULL, NULL, http_secure, target, 0, headers,
-                                     "application/x-www-form-urlencoded", fields, NULL, 0,
-                                     form->bytes_max, form->timeout_s, 0);
+    const struct net_http_form *form = t->form;
+    OSSL_HTTP_REQ_CTX *http = OSSL_HTTP_open(t->host, t->port, NULL, NULL, t->tls, NULL, NULL,
+                                             http_secure, target, 0, t->from.timeout_s);
+    if (http == NULL) {
+        return NULL;
+    }
+    BIO *fields = form == NULL ? NULL : BIO_new_mem_buf(form->fields.data, (int)form->fields.len);
+    STACK_OF(CONF_VALUE) *headers = form == NULL ? NULL : authorization(form);
+    const char *type = form == NULL ? NULL : "application/x-www-form-urlencoded";
+    BIO *body = NULL;
+    if (OSSL_HTTP_set1_request(http, t->path, headers, type, fields, NULL, 0, t->from.bytes_max,
+                               SAME_DEADLINE, 0) == 1) {
+        body = OSSL_HTTP_exchange(http, form == NULL ? &t->location : NULL);
+        t->length = OSSL_HTTP_REQ_CTX_get_resp_len(http);
+    }
+    (void)OSSL_HTTP_close(http, body != NULL);
     headers_free(headers);
     BIO_free(fields);
-    return answer;
+    return body;
+}
+
+/* False: there is no redirect, or it would leave TLS. */
+static bool put_redirect(const struct transfer *t, struct buf *url)
+{
+    if (t->location == NULL) {
+        return false;
+    }
+    if (t->location[0] == '/') {
+        buf_printf(url, "%s%s:%s", t->tls ? OSSL_HTTPS_PREFIX : OSSL_HTTP_PREFIX, t->host, t->port);
+    } else if (t->tls && strncmp(t->location, OSSL_HTTPS_PREFIX, strlen(OSSL_HTTPS_PREFIX)) != 0) {
+        ERR_raise(ERR_LIB_HTTP, HTTP_R_REDIRECTION_FROM_HTTPS_TO_HTTP);
+        return false;
+    }
+    buf_put(url, t->location, strlen(t->location) + 1);
+    return true;
+}
+
+/* Appends the body to `out`, or for a GET that is redirected the new URL to `redirect`. */
+static enum err transfer(struct transfer t, struct buf *out, struct buf *redirect, struct buf *why)
+{
+    ERR_clear_error();
+    if (OSSL_HTTP_parse_url(t.from.url, &t.tls, NULL, &t.host, &t.port, NULL, &t.path, NULL,
+                            NULL) != 1) {
+        describe_failure(why, t.from.url);
+        return ERR_IO;
+    }
+    struct http_target target = {.host = t.host};
+    enum err e = t.tls ? http_tls_new(t.from.tls, &target.tls, why) : ERR_NONE;
+    if (e == ERR_NONE) {
+        BIO *body = exchange(&t, &target);
+        if (body == NULL ? !put_redirect(&t, redirect) : !http_read(body, t.length, &t.from, out)) {
+            describe_failure(why, t.from.url);
+            e = ERR_IO;
+        }
+        BIO_free_all(body);
+    }
+    tls_free(target.tls);
+    OPENSSL_free(t.host);
+    OPENSSL_free(t.port);
+    OPENSSL_free(t.path);
+    OPENSSL_free(t.location);
+    return e;
+}
+
+enum err net_http_get(const struct net_url *from, struct buf *out, struct buf *why)
+{
+    struct transfer get = {.from = *from};
+    struct buf url = {0};
+    time_t end = time(NULL) + from->timeout_s;
+    for (int i = 0; i < REDIRECTS_MAX && time(NULL) <= end; i++) {
+        struct buf redirect = {0};
+        enum err e = transfer(get, out, &redirect, why);
+        buf_fini(&url);
+        if (redirect.len == 0) {
+            return e;
+        }
+        url = redirect;
+        get.from.url = (const char *)url.data;
+    }
+    buf_fini(&url);
+    buf_printf(why, "%s: too many redirections", from->url);
+    return ERR_IO;
 }
 
 enum err net_http_post(const struct net_http_form *form, struct buf *out, struct buf *why)
 {
-    struct url_parts parts = {0};
-    ERR_clear_error();
-    if (OSSL_HTTP_parse_url(form->url, &parts.tls, NULL, &parts.host, &parts.port, NULL,
-                            &parts.path, NULL, NULL) != 1) {
-        describe_failure(why, form->url);
-        return ERR_IO;
-    }
-    struct http_target target = {.host = parts.host};
-    enum err e = parts.tls ? http_tls_new(form->tls, &target.tls, why) : ERR_NONE;
-    if (e == ERR_NONE) {
-        BIO *answer = post(form, &target, &parts);
-        if (answer == NULL || !http_read(answer, form->bytes_max, form->timeout_s, out)) {
-            describe_failure(why, form->url);
-            e = ERR_IO;
-        }
-        BIO_free_all(answer);
-    }
-    tls_free(target.tls);
-    OPENSSL_free(parts.host);
-    OPENSSL_free(parts.port);
-    OPENSSL_free(parts.path);
-    return e;
+    struct net_url to = {form->url, form->tls, form->bytes_max, form->timeout_s};
+    return transfer((struct transfer){.from = to, .form = form}, out, NULL, why);
 }
