@@ -183,8 +183,9 @@ static enum err check_per_ip(const struct daemon_trial *trial, struct buf *why)
 enum err broker_dynamic_try(struct broker *broker, const struct daemon_own_controller *own,
                             const struct daemon_trial *trial, struct buf *why)
 {
-    if (daemon_trial_names(trial, "cordoned.log.dirs")) {
-        TRY(broker_dirs_check_cordoned(broker, trial->settings, why));
+    if (daemon_trial_names(trial, "cordoned.log.dirs") &&
+        broker_dirs_check_cordoned(broker, trial->settings, why) != ERR_NONE) {
+        return ERR_CONFIG;
     }
     TRY(check_per_ip(trial, why));
     TRY(keep_controller_protocol(broker, trial, why));

@@ -37,10 +37,6 @@ decide_deletion(const struct decide_input *in,
                 const struct wire_alter_user_scram_credentials_request_deletions *wanted,
                 struct decision *out)
 {
-    struct verdict verdict = check_user(in, wanted->name, wanted->mechanism);
-    if (verdict.error != ERR_NONE) {
-        return verdict;
-    }
     if (metadata_scram(in->image, wanted->name, wanted->mechanism) == NULL) {
         return (struct verdict){ERR_RESOURCE_NOT_FOUND,
                                 "Attempt to delete a user credential that does not exist"};
@@ -72,13 +68,9 @@ decide_upsertion(const struct decide_input *in,
                  const struct wire_alter_user_scram_credentials_request_upsertions *wanted,
                  struct decision *out)
 {
-    struct verdict verdict = check_user(in, wanted->name, wanted->mechanism);
-    if (verdict.error != ERR_NONE) {
-        return verdict;
-    }
     enum sasl_mechanism mechanism =
         wanted->mechanism == METADATA_SCRAM_SHA_256 ? SASL_SCRAM_SHA_256 : SASL_SCRAM_SHA_512;
-    verdict = check_credential(wanted, mechanism);
+    struct verdict verdict = check_credential(wanted, mechanism);
     if (verdict.error != ERR_NONE) {
         return verdict;
     }
@@ -137,11 +129,17 @@ static void answer(struct wire_alter_user_scram_credentials_response *response, 
 }
 
 /* True: the name is answered here, or has been. */
-static bool is_refused(const struct wire_alter_user_scram_credentials_request *request,
-                       struct slice name,
+static bool is_refused(const struct decide_input *in,
+                       const struct wire_alter_user_scram_credentials_request *request,
+                       struct slice name, int8_t mechanism,
                        struct wire_alter_user_scram_credentials_response *response)
 {
     if (is_answered(response, name)) {
+        return true;
+    }
+    struct verdict verdict = check_user(in, name, mechanism);
+    if (verdict.error != ERR_NONE) {
+        answer(response, name, verdict);
         return true;
     }
     if (times_named(request, name) > 1) {
@@ -171,14 +169,14 @@ void controller_decide_users(struct rpc *rpc, const struct decide_input *in, str
     for (int32_t i = 0; i < request->deletions_count; i++) {
         const struct wire_alter_user_scram_credentials_request_deletions *wanted =
             &request->deletions[i];
-        if (!is_refused(request, wanted->name, response)) {
+        if (!is_refused(in, request, wanted->name, wanted->mechanism, response)) {
             answer(response, wanted->name, decide_deletion(in, wanted, out));
         }
     }
     for (int32_t i = 0; i < request->upsertions_count; i++) {
         const struct wire_alter_user_scram_credentials_request_upsertions *wanted =
             &request->upsertions[i];
-        if (!is_refused(request, wanted->name, response)) {
+        if (!is_refused(in, request, wanted->name, wanted->mechanism, response)) {
             answer(response, wanted->name, decide_upsertion(in, wanted, out));
         }
     }

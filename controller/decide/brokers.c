@@ -96,6 +96,16 @@ broker_endpoints(const struct decide_input *in,
     return (struct metadata_endpoints){items, count};
 }
 
+static bool names_metadata_version(const struct wire_broker_registration_request *request)
+{
+    for (int32_t i = 0; i < request->features_count; i++) {
+        if (slice_eq_str(request->features[i].name, METADATA_VERSION_FEATURE)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err check_registration(const struct decide_input *in,
                                    const struct wire_broker_registration_request *request,
                                    const struct metadata_broker *known, bool live,
@@ -117,8 +127,12 @@ static enum err check_registration(const struct decide_input *in,
                          "was just restarted, this goes away when that session ends");
         return ERR_DUPLICATE_BROKER_REGISTRATION;
     }
-    if (request->features_count <= 0) {
-        *why = slice_str("the broker names no features, not even metadata.version");
+    if (request->is_migrating_zk_broker && decide_level(in->image) < METADATA_LEVEL_3_4_IV0) {
+        *why = slice_str("a ZooKeeper broker needs metadata.version 3.4-IV0 or higher");
+        return ERR_BROKER_ID_NOT_REGISTERED;
+    }
+    if (!names_metadata_version(request)) {
+        *why = slice_str("the broker's features do not include metadata.version");
         return ERR_INVALID_REGISTRATION;
     }
     TRY(decide_features_check(in, broker_features(in, request), why));

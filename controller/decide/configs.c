@@ -62,6 +62,10 @@ static enum err check_resource(const struct decide_input *in, struct resource *r
     switch (resource->type) {
     case METADATA_CONFIG_TOPIC:
         resource->scope = SETTINGS_TOPIC;
+        if (resource->name.len == 0) {
+            *why = slice_str("The topic name is empty. Defaults for topics are broker settings.");
+            return ERR_INVALID_REQUEST;
+        }
         if (metadata_topic_by_name(in->image, resource->name) == NULL) {
             *why = decide_text(in->arena, "The topic '%.*s' does not exist.",
                                SLICE_ARG(resource->name));

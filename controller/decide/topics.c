@@ -105,6 +105,24 @@ static void make_defaults(struct creation *c)
     }
 }
 
+/* As in DescribeConfigs, an internal setting is listed only if it is set. */
+static void add_internal_configs(const struct wire_create_topics_request_topics *topic,
+                                 struct wire_create_topics_response_topics *result)
+{
+    size_t at = 0;
+    const struct setting *row;
+    while ((row = settings_next(SETTINGS_TOPIC, &at)) != NULL) {
+        struct slice given = row->internal ? given_config(topic, row->name) : SLICE_NULL;
+        if (!slice_is_null(given)) {
+            result->configs[result->configs_count++] =
+                (struct wire_create_topics_response_topics_configs){.name = slice_str(row->name),
+                                                                    .value = given,
+                                                                    .config_source =
+                                                                        SETTINGS_SOURCE_TOPIC};
+        }
+    }
+}
+
 static void tell_configs(struct creation *c, const struct wire_create_topics_request_topics *topic,
                          struct wire_create_topics_response_topics *result)
 {
@@ -120,8 +138,8 @@ static void tell_configs(struct creation *c, const struct wire_create_topics_req
         return;
     }
     size_t count = (size_t)c->default_count;
-    result->configs =
-        ARENA_ARRAY(c->in->arena, count, struct wire_create_topics_response_topics_configs);
+    result->configs = ARENA_ARRAY(c->in->arena, count + (size_t)topic->configs_count,
+                                  struct wire_create_topics_response_topics_configs);
     memcpy(result->configs, c->defaults, count * sizeof result->configs[0]);
     for (size_t i = 0; i < count; i++) {
         struct slice given = given_config(topic, (const char *)result->configs[i].name.data);
@@ -130,6 +148,7 @@ static void tell_configs(struct creation *c, const struct wire_create_topics_req
             result->configs[i].config_source = SETTINGS_SOURCE_TOPIC;
         }
     }
+    add_internal_configs(topic, result);
 }
 
 /* ---- partitions ---- */

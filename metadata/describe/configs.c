@@ -60,13 +60,20 @@ static bool is_told(const struct describing *d, const struct settings_effective 
     return !d->of_all || link->source == SETTINGS_SOURCE_CLUSTER;
 }
 
+/* As in Kafka, a subscription's default is not listed: no broker setting stands behind it. */
+static bool is_synonym(const struct describing *d, const struct settings_effective *link)
+{
+    return is_told(d, link) && (d->resource->resource_type != METADATA_CONFIG_CLIENT_METRICS ||
+                                link->source != SETTINGS_SOURCE_DEFAULT);
+}
+
 static void add_synonyms(const struct describing *d, const struct settings_chain *chain,
                          CONFIG *config)
 {
     config->synonyms = wire_new_array(&wire_msg_describe_configs_response_results_configs_synonyms,
                                       d->arena, (int32_t)chain->count);
     for (size_t i = 0; i < chain->count; i++) {
-        if (is_told(d, &chain->links[i])) {
+        if (is_synonym(d, &chain->links[i])) {
             struct wire_describe_configs_response_results_configs_synonyms *synonym =
                 &config->synonyms[config->synonyms_count++];
             synonym->name = slice_str(chain->links[i].source_name);

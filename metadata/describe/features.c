@@ -16,12 +16,12 @@ static void add_supported(const struct metadata_features_view *view, int16_t ver
         wire_new_array(&wire_msg_api_versions_response_supported_features, arena, count);
     for (int32_t i = 0; i < count; i++) {
         const struct metadata_supported_feature *row = &view->supported->rows[i];
-        if (row->max < least) {
-            continue; /* not in use, and cannot be */
+        if (row->min < least) {
+            continue; /* a range from 1 would say that the feature cannot be off (KAFKA-17492) */
         }
         out->supported_features[out->supported_features_count++] =
-            (struct wire_api_versions_response_supported_features){
-                slice_str(row->name), row->min < least ? least : row->min, row->max};
+            (struct wire_api_versions_response_supported_features){slice_str(row->name), row->min,
+                                                                   row->max};
     }
 }
 

@@ -61,6 +61,7 @@ def refusals(cluster):
         assert alter(GROUP, "", "consumer.session.timeout.ms", "45000")[0] == Error.INVALID_REQUEST
         assert alter(CLIENT_METRICS, "", "metrics", "*")[0] == Error.INVALID_REQUEST
         assert admin.describe_configs(CLIENT_METRICS, "") == ({}, Error.INVALID_REQUEST)
+        assert admin.describe_configs(CLIENT_METRICS, "x")[0]["interval.ms"]["synonyms"] == []
         for key, text in ("interval.ms", "99"), ("interval.ms", "3600001"), ("log.dirs", "a"):
             assert alter(CLIENT_METRICS, "x", key, text)[0] == Error.INVALID_REQUEST, text
         for key, text in (("interval.ms", "soon"), ("metrics", "a,,b"), ("match", "client_id"),
@@ -165,6 +166,7 @@ def internal_settings_and_throttles_are_listed_while_they_are_set(cluster: Clust
 def a_group_with_nothing_but_settings_is_described(cluster: Cluster) -> None:
     warmups = "streams.num.warmup.replicas"
     with raw(cluster) as admin:
+        assert warmups not in admin.describe_configs(GROUP, "idle")[0], "internal, and not set"
         assert admin.alter_configs(GROUP, "idle", [(warmups, SET, "21")])[0] == Error.INVALID_CONFIG
         admin.set_config(GROUP, "idle", warmups, "20")
         entry, = admin.ask("DescribeConfigs", include_synonyms=False, include_documentation=False,

@@ -34,8 +34,10 @@ START_TEST(refuses_registrations)
     ck_assert_int_eq(register_request(&w, &request), ERR_INCONSISTENT_CLUSTER_ID);
     request.cluster_id = slice_str(CLUSTER_ID);
     ck_assert_int_eq(register_request(&w, &request), ERR_INVALID_REGISTRATION);
-    request.features = features;
+    request.features = &features[1];
     request.features_count = 1;
+    ck_assert_int_eq(register_request(&w, &request), ERR_INVALID_REGISTRATION);
+    request.features = features;
     ck_assert_int_eq(register_request(&w, &request), ERR_UNSUPPORTED_VERSION);
     request.features_count = ARRAY_LEN(features);
     features[0].max_supported_version = METADATA_LEVEL_NEWEST - 1;
@@ -55,6 +57,9 @@ START_TEST(refuses_registrations)
     ck_assert_int_eq(register_request(&w, &request), ERR_INVALID_REGISTRATION);
     request.broker_id = 0;
     ck_assert_int_eq(register_request(&w, &request), 0);
+    world_level(&w, METADATA_LEVEL_3_4_IV0 - 1);
+    request.is_migrating_zk_broker = true;
+    ck_assert_int_eq(register_request(&w, &request), ERR_BROKER_ID_NOT_REGISTERED);
     world_fini(&w);
 }
 END_TEST

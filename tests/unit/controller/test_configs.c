@@ -58,8 +58,7 @@ START_TEST(refuses_resources)
     const char *name = "retention.ms";
     ck_assert_int_eq(ONE(METADATA_CONFIG_TOPIC, "x", name, SET, "1"),
                      ERR_UNKNOWN_TOPIC_OR_PARTITION);
-    ck_assert_int_eq(ONE(METADATA_CONFIG_TOPIC, "", name, SET, "1"),
-                     ERR_UNKNOWN_TOPIC_OR_PARTITION);
+    ck_assert_int_eq(ONE(METADATA_CONFIG_TOPIC, "", name, SET, "1"), ERR_INVALID_REQUEST);
     ck_assert_int_eq(ONE(METADATA_CONFIG_BROKER, "two", name, SET, "1"), ERR_INVALID_REQUEST);
     ck_assert_int_eq(ONE(METADATA_CONFIG_BROKER, "2", name, SET, "1"),
                      ERR_BROKER_ID_NOT_REGISTERED);

@@ -87,6 +87,12 @@ START_TEST(controllers_describe_themselves)
     ck_assert_int_eq(ranges->error_code, 0);
     ck_assert_int_eq(ranges->finalized_features_count, 7);
     ck_assert_int_gt(ranges->api_keys_count, 20);
+    ck_assert_int_gt(ranges->supported_features_count, 1);
+    forget(&a);
+    a = ask(&f, WIRE_API_API_VERSIONS, 3, &versions);
+    ranges = a.response;
+    ck_assert_int_eq(ranges->supported_features_count, 1); /* the others begin at level 0 */
+    ck_assert(slice_eq_str(ranges->supported_features[0].name, "metadata.version"));
     forget(&a);
     struct wire_describe_configs_request_resources resource = {
         .resource_type = 4, .resource_name = slice_str("3001"), .configuration_keys_count = -1};

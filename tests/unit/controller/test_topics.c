@@ -237,6 +237,12 @@ START_TEST(defaults_and_effective_configs)
         }
     }
     ck_assert_int_eq(seen, 2);
+    int32_t usual = response->topics[0].configs_count;
+    response = create_all(
+        &w, &(struct request){"small", 1, 1, "internal.segment.bytes", "1000", false}, 1);
+    ck_assert_int_eq(response->topics[0].configs_count, usual + 1);
+    ck_assert(slice_eq_str(response->topics[0].configs[usual].name, "internal.segment.bytes"));
+    ck_assert(slice_eq_str(response->topics[0].configs[usual].value, "1000"));
     world_fini(&w);
 }
 END_TEST

@@ -78,6 +78,8 @@ START_TEST(what_is_no_credential_is_refused)
     struct wire_alter_user_scram_credentials_request_upsertions twice[] = {user("alice", 1, 4096),
                                                                            user("alice", 2, 4096)};
     ck_assert_int_eq(alter(&f, twice, 2, NULL, 0), ERR_DUPLICATE_RESOURCE);
+    twice[0].mechanism = 0;
+    ck_assert_int_eq(alter(&f, twice, 2, NULL, 0), ERR_UNSUPPORTED_SASL_MECHANISM);
     tear_down(&f);
 }
 END_TEST
