@@ -7,6 +7,7 @@
 #   scripts/kafka-tool.sh --class CLASS …   any class of that release
 #   scripts/kafka-tool.sh --where           the directory of the jars
 #   KAFKA_ARTIFACT=connect-mirror …         that part of the release instead of the tools
+#   KAFKA_DEPENDENCIES="GROUP:ARTIFACT:VERSION[:CLASSIFIER] …"   more jars beside it
 #
 # The jars come from Maven Central (by mvn, once for each release) and stay in
 # $KAFKA_TOOL_CACHE (~/.cache/craft-kafka). Exit status 77: Java or Maven is not there, or the jars
@@ -18,6 +19,7 @@ set -euo pipefail
 release=${KAFKA_RELEASE:-4.4.0}
 cache=${KAFKA_TOOL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/craft-kafka}
 home=$cache/$release${KAFKA_ARTIFACT:+-$KAFKA_ARTIFACT}
+home+=${KAFKA_DEPENDENCIES:+-$(cksum <<< "$KAFKA_DEPENDENCIES" | cut -d ' ' -f 1)}
 java=java
 
 # Name, then the classes that it has been in one release or another.
@@ -92,7 +94,7 @@ fetch() {
     mkdir -p "$home"
     dependency() {
         echo "<dependency><groupId>$1</groupId><artifactId>$2</artifactId><version>$3</version>" \
-            "</dependency>"
+            "${4:+<classifier>$4</classifier>}</dependency>"
     }
     {
         echo '<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>'
@@ -100,6 +102,10 @@ fetch() {
         echo "<dependencies>"
         for artifact in ${KAFKA_ARTIFACT:-$(artifacts)}; do
             dependency org.apache.kafka "$artifact" "$release"
+        done
+        for artifact in ${KAFKA_DEPENDENCIES:-}; do
+            IFS=: read -ra coordinates <<< "$artifact"
+            dependency "${coordinates[@]}"
         done
         case $release in
             2.*) dependency org.slf4j slf4j-log4j12 1.7.30 ;;

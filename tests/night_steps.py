@@ -75,6 +75,7 @@ STEPS = [
     target("e2e-java", JAVA,
            parts="java-tools java-directories java-permissions java-streams e2e-java-settings"),
     target("e2e-java-names", JAVA),
+    target("e2e-upstream", f"{JAVA} javac"),
     target("e2e-migrate", JAVA, hours_max=4),
     target("e2e-s3", "micromamba"),
     target("test-package", "root"),

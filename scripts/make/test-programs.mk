@@ -71,7 +71,8 @@ $(SIM_PROGRAMS):
 	$(call link,)
 
 # tests/e2e/versions: the client of tests/e2e/test_versions.py.
-E2E_SOURCES := $(sort $(wildcard tests/e2e/versions/*.c tests/e2e/objects/*.c tests/e2e/settings/*.c))
+E2E_SOURCES := $(sort $(wildcard tests/e2e/versions/*.c tests/e2e/objects/*.c tests/e2e/settings/*.c \
+                                 tests/upstream/*.c))
 E2E_PROGRAMS := $(O)/tests/e2e/versions $(O)/tests/e2e/objects $(O)/tests/e2e/killer.so
 $(O)/tests/e2e/versions: $(patsubst %.c,$(O)/obj/%.o,$(filter tests/e2e/versions/%,$(E2E_SOURCES))) \
                          $(call libs_for,proto/kafka)
@@ -81,6 +82,9 @@ $(O)/tests/e2e/objects: $(O)/obj/tests/e2e/objects/driver.o $(call libs_for,lib/
 	$(call link,)
 # tests/e2e/settings: the tables of settings, for tests/clients/kafka_settings.py.
 $(O)/tests/e2e/settings: $(O)/obj/tests/e2e/settings/table.o $(call libs_for,metadata)
+	$(call link,)
+# tests/upstream/recode: converts metadata records, for `make e2e-upstream`.
+$(O)/tests/upstream/recode: $(O)/obj/tests/upstream/recode.o $(call libs_for,metadata)
 	$(call link,)
 # tests/e2e/killer: ends a command at any of its steps, for tests/e2e/test_migrate_killed.py.
 $(O)/tests/e2e/killer.so: tests/e2e/killer/killer.c

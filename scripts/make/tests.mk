@@ -61,6 +61,11 @@ e2e-java: ## tools, data directories and Streams of Apache Kafka (needs Java and
 	    tests/clients/kafka_permissions.py && tests/clients/kafka_share_groups.py && \
 	    tests/clients/companions.py connect mirrormaker kafka-ui; }
 
+.PHONY: e2e-upstream
+e2e-upstream: ## Apache Kafka's own integration tests, or only CLASS=TopicCommandTest (needs Java and Maven Central)
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/upstream/recode
+	@tests/upstream/suite.py $(foreach name,$(value CLASS),'$(name)')
+
 .PHONY: e2e-s3
 e2e-s3: ## tiered storage on MinIO and Ceph on loopback, or only SERVERS=minio (needs micromamba and conda-forge)
 	@scripts/deps.sh test

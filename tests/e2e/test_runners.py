@@ -19,6 +19,7 @@ import run
 from night import Night
 from night_steps import STEPS, Step
 from programs import Test
+from upstream.verdict import Expected, Result
 
 NO_TESTS = {"all", "clean", "cluster", "cluster-stop", "deb", "format", "help", "image", "install",
             "install-jepsen", "manual", "night", "prometheus", "uninstall"}
@@ -188,6 +189,21 @@ def good_seeds_do_not_hide_a_failed_one() -> None:
     search = Step("s", [*sh("case $0 in 11) exit 1;; 31) exit 77;; esac"), "SEED"], seeds=10)
     night = one_night([search], scratch(), "a1")
     assert rows(night) == {"s": ["-", "FAILED on a1: exit 1"]} and night.done["s"].next_seed == 31
+
+
+@case
+def only_the_listed_tests_of_kafka_may_fail() -> None:
+    expected = Expected("wording: why\n    ATest#one\n    ATest#two#2\n    GoneTest\n"
+                        "    ATest#luck (sometimes)\n")
+    for test, status, fails_the_run in (
+            ("ATest#one#1", "failed", False), ("ATest#two#2", "failed", False),
+            ("ATest#two#1", "passed", False), ("ATest#one", "passed", True),
+            ("ATest#luck", "passed", False), ("ATest#luck", "failed", False),
+            ("ATest#one", "crashed", True), ("ATest#oneMore", "failed", True),
+            ("ATest#two#21", "failed", True), ("NotATest#one", "failed", True)):
+        assert bool(expected.surprise(Result("kafka." + test, status))) == fails_the_run, test
+    assert expected.unused([Result("kafka.ATest#one", "failed")]) == ["ATest#two#2", "GoneTest"]
+    assert Expected(Path(ROOT, "tests/upstream/expected_failures.txt").read_text()).reasons
 
 
 main(own_clusters=True)
