@@ -61,6 +61,7 @@ def slow_nodes_are_named_and_no_others(cluster: Cluster) -> None:
 
     def finds_under_load(expected: list[tuple[str, list[int]]]) -> None:
         def matches() -> bool:
+            produce_all(cluster, topic, [{"value": b"x"}], acks=1)  # however fast doctor is
             with ThreadPoolExecutor() as pool:
                 found = pool.submit(findings, cluster)
                 while wait([found], PRODUCE_INTERVAL_S).not_done:
