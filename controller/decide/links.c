@@ -122,6 +122,13 @@ bool decide_links_refute(const struct decide_input *in, int32_t from, int32_t to
     return false;
 }
 
+bool decide_links_isolate(const struct decide_input *in, int32_t from, int32_t to)
+{
+    const struct report *report = report_of(in, from);
+    return report != NULL && has_reported_since(in, to, report->failing_since) &&
+           decide_links_witnesses(in, from) > 1 && !decide_links_reach(in, from);
+}
+
 int decide_links_witnesses(const struct decide_input *in, int32_t to)
 {
     int count = 0;

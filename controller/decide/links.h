@@ -37,6 +37,9 @@ bool decide_links_reach(const struct decide_input *in, int32_t to);
  * Older reports prove nothing: their senders may have died together, and not be fenced yet. */
 bool decide_links_refute(const struct decide_input *in, int32_t from, int32_t to);
 
+/* Has `to` reported since then, while several brokers cannot reach `from`, and none can? */
+bool decide_links_isolate(const struct decide_input *in, int32_t from, int32_t to);
+
 /* Orders the candidates for leading these replicas, the best first: by how many replicas cannot
  * reach it, then by how many brokers. 0: no replica reports it. */
 int64_t decide_links_rank(const struct decide_input *in, struct metadata_ids replicas,

@@ -80,15 +80,19 @@ static bool hand_over(const struct decide_input *in, int32_t follower, int32_t l
 static bool remove_follower(const struct decide_input *in, int32_t follower, int32_t leader,
                             struct decision *out)
 {
-    if (!decide_links_refute(in, follower, leader)) {
+    bool is_leader_reached = decide_links_refute(in, follower, leader);
+    if (!is_leader_reached && !decide_links_isolate(in, follower, leader)) {
         return false;
     }
     size_t before = out->count;
     struct metadata_partition_iter it =
         metadata_partition_set(in->image, METADATA_SET_BROKER(follower));
     for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
-        if (p->leader == leader && metadata_ids_contain(metadata_isr(p), follower) &&
-            p->isr_count > needed_replicas(in, it.topic, p)) {
+        if (p->leader != leader || !metadata_ids_contain(metadata_isr(p), follower)) {
+            continue;
+        }
+        size_t needed = needed_replicas(in, it.topic, p);
+        if (p->isr_count > needed && (is_leader_reached || needed == 1)) {
             struct decide_change change = decide_change_begin(it.topic, it.index, p);
             remove_from_isr(in, &change, follower);
             decide_change_build(in, &change, out);

@@ -3,7 +3,9 @@
 
 #include "controller/decide/unreachable.h"
 
-enum { CHECK_INTERVAL_MS = 1000 };
+/* Below the interval of an idle standby's fetches. So the hand-over comes before a broker is fenced
+ * for having closed its connection. */
+enum { CHECK_INTERVAL_MS = 400 };
 
 void controller_standbys_begin(struct standbys *s)
 {

@@ -101,9 +101,12 @@ END_TEST
 
 START_TEST(nothing_changes_if_nobody_reaches_anybody)
 {
-    set_up(3, "1,2,3", "1");
+    set_up(3, "1,2,3", "2");
     ck_assert_uint_eq(report(1, "-ss") + report(2, "s-s") + report(3, "ss-"), 0);
     ck_assert_uint_eq(report(1, "-LL") + report(2, "L-L") + report(3, "LL-"), 0);
+    world_config(&world, "t", "min.insync.replicas", "1"); /* unless the leader alone suffices */
+    ck_assert_uint_eq(report(1, "-LL") + report(2, "L-L") + report(3, "LL-"), 2);
+    ck_assert_str_eq(state(), "1/0/2 isr=1");
     tear_down();
 }
 END_TEST
