@@ -74,11 +74,12 @@ static void on_probed(void *arg, const struct peer_probe_result *result)
 {
     struct controller_waiting *w = arg;
     if (result->running_id >= 0) {
-        log_warn(w->options.log, "controller", "the quorum runs without this controller",
-                 "voter=%" PRId32
-                 " hint=\"if it missed the cutover, run `craft migrate run` again on one machine. "
-                 "If it has lost its disk, no copy will come: see docs/troubleshooting.md\"",
-                 result->running_id);
+        log_warn(
+            w->options.log, "controller", "the quorum runs without this controller",
+            "voter=%" PRId32
+            " hint=\"if it missed the cutover, run `craft migrate run` again on one machine. "
+            "If it has lost its disk, no copy will come: see docs/operators/troubleshooting.md\"",
+            result->running_id);
     }
     end_probe(w, result);
 }

@@ -1,4 +1,4 @@
-# Three controllers and three brokers on one machine, to try craft: docs/containers.md.
+# Three controllers and three brokers on one machine, to try craft: docs/operators/containers.md.
 # Clients in the network of the file begin at broker-1:9092, those of the machine at localhost:19091.
 # Everybody who reaches the ports may do everything.
 x-arguments:

@@ -46,8 +46,7 @@ install: manual ## install programs, manual, completions and units below PREFIX 
 	@install -m 644 packaging/*.properties packaging/monitoring/* $(DESTDIR)$(EXAMPLES)
 	@install -D -m 644 -t $(DESTDIR)$(EXAMPLES)/migrate packaging/migrate/*
 	@install -m 644 README.md SECURITY.md $(DESTDIR)$(DOCDIR)
-	@install -m 644 docs/*.md $(DESTDIR)$(DOCDIR)/docs
-	@install -D -m 644 -t $(DESTDIR)$(DOCDIR)/docs/images docs/images/*
+	@find docs -type f -exec install -D -m 644 {} $(DESTDIR)$(DOCDIR)/{} \;
 	@echo "installed below $(DESTDIR)$(PREFIX)"
 
 # The partition tests are a package of their own: a node does not need Python or librdkafka.

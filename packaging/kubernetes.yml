@@ -1,4 +1,4 @@
-# Three controllers and three brokers in the namespace where this is applied: docs/containers.md.
+# Three controllers and three brokers in the namespace where this is applied: docs/operators/containers.md.
 # Kubernetes 1.28 or newer, which tells a pod its index. Everybody who reaches the ports may do
 # everything.
 apiVersion: v1

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Compares the role of each setting (metadata/settings/roles.c, as docs/settings.md shows it) with
-the folders whose source names the setting. Every name that the source reads must be in a table."""
+"""Compares the role of each setting (metadata/settings/roles.c, as docs/reference/settings.md shows
+it) with the folders whose source names the setting. Every name that the source reads must be in a
+table."""
 import re
 
 from tree import Report, read, tracked
@@ -37,9 +38,9 @@ def main() -> None:
     report = Report("setting roles")
     named = {server: names_in(server + "/") for server in SERVERS}
     shared = names_in("lib/", "raft/", "metadata/")
-    rows = ROW.findall(read("docs/settings.md") or "")
+    rows = ROW.findall(read("docs/reference/settings.md") or "")
     if not rows:
-        report.error("docs/settings.md", "has no column of roles")
+        report.error("docs/reference/settings.md", "has no column of roles")
     for name, role in rows:
         readers = [s for s in SERVERS if name in named[s] and (s, name) not in NOT_READ]
         if not readers or (role == "both" and name in shared):

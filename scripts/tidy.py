@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The rules of docs/style.md that a machine can check, file by file."""
+"""The rules of docs/developers/style.md that a machine can check, file by file."""
 import concurrent.futures
 import os
 import re

@@ -24,7 +24,7 @@ static const char usage[] =
     "  --dir DIR              data directory; default: a temporary one, removed at exit\n"
     "  --brokers N            default: 1\n"
     "  --controllers N        default: 1\n"
-    "  --override NAME=VALUE  a setting for every node (docs/settings.md); may be repeated\n"
+    "  --override NAME=VALUE  a setting for every node (docs/reference/settings.md); repeatable\n"
     "  --verbose              log to stderr\n"
     "  --help\n"
     "\n"

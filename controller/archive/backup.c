@@ -127,7 +127,7 @@ static void on_held(struct archive_task *task)
             arena_printf(
                 &task->arena,
                 "%s has metadata that this cluster's log lacks: the log was set back, or a "
-                "clone uses the archive. No object is deleted; see docs/archive.md",
+                "clone uses the archive. No object is deleted; see docs/operators/archive.md",
                 r->evidence.text));
         return;
     }

@@ -1,4 +1,5 @@
-"""Where the cluster of a test runs (docs/jepsen-own-cluster.md). site.py is the interface.
+"""Where the cluster of a test runs (docs/developers/jepsen-own-cluster.md). site.py is the
+interface.
 
     site.py       in local network namespaces; needs root
     rootless.py   as local processes behind a proxy
@@ -23,7 +24,8 @@ SITES = (Site, Rootless, Running, Remote, Migrating)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    group = parser.add_argument_group("where the cluster runs (docs/jepsen-own-cluster.md)")
+    group = parser.add_argument_group(
+        "where the cluster runs (docs/developers/jepsen-own-cluster.md)")
     where = group.add_mutually_exclusive_group().add_argument
     where("--proxy", action="store_true",
           help="here, with partitions by a proxy: the default without root")

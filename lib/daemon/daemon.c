@@ -26,7 +26,7 @@ static const char usage[] =
     "\n"
     "%s\n"
     "\n"
-    "  --config FILE           settings, with Kafka's names (docs/settings.md)\n"
+    "  --config FILE           settings, with Kafka's names (docs/reference/settings.md)\n"
     "  --override NAME=VALUE   overrides a setting of the file; may be repeated\n"
     "  --log-level LEVEL       trace, debug, info (default), warn or error\n"
     "  --version\n"

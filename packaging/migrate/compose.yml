@@ -1,4 +1,4 @@
-# Three brokers on ZooKeeper that move to craft one at a time: docs/migrate-containers.md.
+# Three brokers on ZooKeeper that move to craft one at a time: docs/migration/migrate-containers.md.
 # Clients in the network of the file bootstrap from kafka-1:9092. Nothing is secured.
 x-settings: &settings
   KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181

@@ -1,4 +1,4 @@
-# Before the migration of docs/migrate-containers.md: brokers 100 to 102, on a ZooKeeper that is
+# Before the migration of docs/migration/migrate-containers.md: brokers 100 to 102, on a ZooKeeper that is
 # behind the service `zookeeper`. For Kubernetes 1.28 or newer. Nothing is secured.
 apiVersion: v1
 kind: ConfigMap

@@ -47,7 +47,7 @@ them.
   client       keyed, unkeyed and spread by librdkafka alone, with mock brokers that keep nothing
 
 Throughputs are taken after a warm-up; the CPU of a load is user + system of all six processes.
-The page cache is filled with a clean file first (see measure.py and docs/benchmarks.md).
+The page cache is filled with a clean file first (see measure.py and docs/reference/benchmarks.md).
 """
 import argparse
 import os

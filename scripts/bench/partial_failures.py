@@ -5,7 +5,7 @@
     scripts/bench/partial_failures.py --driver craft --kinds hung-syncs,one-link
 
 The clusters and the faults are those of the partition tests, with default settings. Each fault gets
-a new topic of one partition and new clients. docs/benchmarks.md explains the columns.
+a new topic of one partition and new clients. docs/reference/benchmarks.md explains the columns.
 """
 import argparse
 import contextlib

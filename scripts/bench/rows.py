@@ -1,4 +1,4 @@
-"""The rows of the table in docs/benchmarks.md, from the samples of table.py."""
+"""The rows of the table in docs/reference/benchmarks.md, from the samples of table.py."""
 from statistics import median
 from typing import NamedTuple
 

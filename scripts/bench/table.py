@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measures the table of docs/benchmarks.md: craft beside Apache Kafka, or beside another build.
+"""Measures the table of docs/reference/benchmarks.md: craft beside Apache Kafka or another build.
 
     table.py                                    everything, beside Apache Kafka: about 15 minutes
     table.py --short --peer none                the small-batch load on one build

@@ -69,7 +69,7 @@ bench-metadata: ## measure an image of a million partitions: replay, deltas, com
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/metadata
 	@build/opt/tests/metadata
 .PHONY: bench-scale
-bench-scale: ## what partitions, connections and groups cost: a table (docs/capacity.md)
+bench-scale: ## what partitions, connections and groups cost: a table (docs/operators/capacity.md)
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load
 	@$(PYTHON) scripts/bench/scale.py

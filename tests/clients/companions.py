@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Programs that people run beside Kafka, on a cluster of ours; docs/companions.md has
+"""Programs that people run beside Kafka, on a cluster of ours; docs/users/companions.md has
 their settings.
 
     tests/clients/companions.py                    all

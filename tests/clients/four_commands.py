@@ -1,4 +1,4 @@
-"""The lines of docs/migrate.md, run as they stand there on each machine of a site."""
+"""The lines of docs/migration/migrate.md, run as they stand there on each machine of a site."""
 from __future__ import annotations
 
 import ctypes
@@ -20,7 +20,7 @@ STEP = re.compile(r"^ *\d+\.\d s  (\w+): ")
 PAGE_BYTES = 4096
 
 
-def line(beginning: str, page: str = "docs/migrate.md") -> str:
+def line(beginning: str, page: str = "docs/migration/migrate.md") -> str:
     """The first command on the page that begins so, without its comment."""
     with open(os.path.join(ROOT, page), encoding="utf-8") as file:
         blocks = re.findall(r"^ *```sh.*\n((?:.*\n)*?) *```$", file.read(), re.M)

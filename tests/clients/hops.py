@@ -4,7 +4,7 @@ to KRaft, then node by node.
 
     tests/clients/hops.py
 
-The steps and commands are those of Kafka's own manual, and of docs/migrate-kafka.md.
+The steps and commands are those of Kafka's own manual, and of docs/migration/migrate-kafka.md.
 An idempotent producer with acks=all and a group go on all the time; every acknowledged record is
 counted in the end, and the longest pauses of both are printed. After each step every process is
 killed (stages.py). What had been there before is compared after each hop (past.py). The jars come

@@ -6,15 +6,14 @@ for good.
     tests/clients/mixed.py 3.9.1     one of them
 
 Three controllers and three brokers keep their ids, ports, settings and directories; only who runs
-them changes. The commands are those of docs/migrate-kafka.md, in the order of `craft migrate plan`.
-After each move every process is killed (stages.py): one after the other on the way there and back,
-all at once on the last. The producer is idempotent with acks=all, a group reads; every acknowledged
-record is counted in the end, and the longest pauses of both are printed. What had been there before
-(past.py) is compared after each part of the way, and more is added. While the brokers are of both
-kinds, transactions run between each coordinator and each leader (crossing.py).
+them changes. The commands are those of docs/migration/migrate-kafka.md, in the order of `craft
+migrate plan`. After each move every process is killed (stages.py): one after the other on the way
+there and back, all at once on the last. The producer is idempotent with acks=all, a group reads;
+every acknowledged record is counted in the end, and the longest pauses of both are printed. What
+had been there before (past.py) is compared after each part of the way, and more is added. While the
+brokers are of both kinds, transactions run between each coordinator and each leader (crossing.py).
 The jars come from Maven Central (scripts/kafka-tool.sh); where they cannot be had, this is skipped.
-CRAFT_BIN is where our programs are (build/bin).
-"""
+CRAFT_BIN is where our programs are (build/bin). """
 from __future__ import annotations
 
 import sys

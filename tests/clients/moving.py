@@ -1,5 +1,5 @@
-"""A cluster of Apache Kafka that becomes ours node by node, as docs/migrate-kafka.md says, in the
-order of `craft migrate plan`."""
+"""A cluster of Apache Kafka that becomes ours node by node, as docs/migration/migrate-kafka.md
+says, in the order of `craft migrate plan`."""
 from __future__ import annotations
 
 import json
@@ -22,7 +22,7 @@ def page_of(node: MixedNode) -> Page:
             node.stop()
         else:
             node.start(APACHE if unit == "kafka" else OURS)
-    return Page(node.cluster.dir, "migrate-kafka.md", systemctl,
+    return Page(node.cluster.dir, "migration/migrate-kafka.md", systemctl,
                 BOOTSTRAP=node.cluster.bootstrap, NODE=f"{node.role}@{node.id}")
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The examples of packaging/migrate, by the commands of docs/migrate-containers.md: a canary, back,
-all, hand back, all, finalize. Every acknowledged record is counted (load.py).
+"""The examples of packaging/migrate, by the commands of docs/migration/migrate-containers.md: a
+canary, back, all, hand back, all, finalize. Every acknowledged record is counted (load.py).
 
     tests/clients/rolling_containers.py [Compose] [Kubernetes]
 
@@ -26,7 +26,7 @@ EXAMPLES = {"Compose": (Compose, "3.9.1"), "Kubernetes": (Kubernetes, "2.8.2")}
 
 
 def follow(site: ContainerSite, title: str, number: int = 0) -> None:
-    [block] = [text for text in blocks_of("migrate-containers.md")
+    [block] = [text for text in blocks_of("migration/migrate-containers.md")
                if text.startswith(f"# {site.title}: {title}")]
     for line in block.splitlines()[1:]:
         site.type(re.sub(r"N\b", str(number), line))

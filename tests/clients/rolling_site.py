@@ -15,7 +15,7 @@ from on_zookeeper import CHROOT
 from lib import BIN, wait_for  # isort: skip (kafka_site.py finds it)
 from namespaces import Machine, Unit  # isort: skip
 
-PAGE = "docs/migrate-rolling.md"
+PAGE = "docs/migration/migrate-rolling.md"
 BALANCE = "leader.imbalance.check.interval.seconds"  # a broker of craft would warn of it
 SETTINGS = {
     "group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 3,

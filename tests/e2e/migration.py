@@ -1,5 +1,6 @@
-"""What tests of migrations share: the commands of docs/migrate.md and docs/migrate-kafka.md, run as
-they stand there, and a cluster that Apache Kafka left on ZooKeeper."""
+"""What tests of migrations share: the commands of docs/migration/migrate.md and
+docs/migration/migrate-kafka.md, run as they stand there, and a cluster that Apache Kafka left on
+ZooKeeper."""
 from __future__ import annotations
 
 import json
@@ -25,8 +26,8 @@ def blocks_of(name: str) -> list[str]:
 
 
 def line_of(verb: str) -> str:
-    """The first line of docs/migrate.md that runs `craft migrate VERB`."""
-    return next(line for block in blocks_of("migrate.md") for line in block.splitlines()
+    """The first line of docs/migration/migrate.md that runs `craft migrate VERB`."""
+    return next(line for block in blocks_of("migration/migrate.md") for line in block.splitlines()
                 if line.startswith(f"craft migrate {verb} "))
 
 
@@ -34,7 +35,7 @@ class Page:
     """A shell in `directory`, with the names that the page's example sets. `systemctl` does what
     that command would: it gets the verb and the unit."""
 
-    def __init__(self, directory: str, name: str = "migrate.md",
+    def __init__(self, directory: str, name: str = "migration/migrate.md",
                  systemctl: Systemctl | None = None, **settings: str) -> None:
         self.blocks = blocks_of(name)
         examples = [block for block in self.blocks if re.match(r" *[A-Z_]+=", block)]

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""craft archive: lost objects and clones hold deletions. docs/archive.md."""
+"""craft archive: lost objects and clones hold deletions. docs/operators/archive.md."""
 import json
 import shutil
 from pathlib import Path

@@ -57,7 +57,7 @@ def every_command_has_help_with_examples(cluster):
 
 @case
 def the_manual_has_every_command(cluster):
-    with open(os.path.join(ROOT, "docs/cli.md")) as file:
+    with open(os.path.join(ROOT, "docs/users/cli.md")) as file:
         table = [line for line in file if line.startswith("| `")]
     missing = []
     for command in commands():

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""The controllers' listener is locked by rolling restarts, as docs/security.md describes it. After
-each restart a topic is created, and every controller has it."""
+"""The controllers' listener is locked by rolling restarts, as docs/operators/security.md describes
+it. After each restart a topic is created, and every controller has it."""
 import itertools
 
 from lib import case, enter_own_network, free_port, main, wait_for

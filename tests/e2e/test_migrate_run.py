@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""craft migrate run and its rollback on stored clusters: the lines of docs/migrate.md, waiting
-controllers, and failures before and after the decision."""
+"""craft migrate run and its rollback on stored clusters: the lines of docs/migration/migrate.md,
+waiting controllers, and failures before and after the decision."""
 from __future__ import annotations
 
 import atexit

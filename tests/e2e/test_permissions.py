@@ -26,7 +26,7 @@ SETTINGS = {**STILL, "craft.http.listener": "127.0.0.1:0",
 
 def documented() -> set[str]:
     """The served APIs as the manual lists them; a unit test holds it to the dispatch tables."""
-    with open(os.path.join(ROOT, "docs/protocol.md"), encoding="utf-8") as page:
+    with open(os.path.join(ROOT, "docs/reference/protocol.md"), encoding="utf-8") as page:
         rows = [line.split("|") for line in page if re.match(r"\| \d+ \| \w+ \|", line)]
     return {row[2].strip() for row in rows if (row[5] + row[6]).strip()}
 

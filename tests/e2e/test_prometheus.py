@@ -118,7 +118,8 @@ def tiered() -> list[str]:
 @case
 def every_alert_has_a_scenario_and_is_documented() -> None:
     shipped = set(re.findall(r"- alert: (\w+)", RULES))
-    documented = set(re.findall(r"`(Craft\w+)`", Path(ROOT, "docs/monitoring.md").read_text()))
+    page = Path(ROOT, "docs/operators/monitoring.md").read_text()
+    documented = set(re.findall(r"`(Craft\w+)`", page))
     assert shipped == COVERED, shipped ^ COVERED
     assert shipped == documented, shipped ^ documented
 

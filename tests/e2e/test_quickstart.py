@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Kafka's quickstart as docs/getting-started.md has it, and kafka-server-start and -stop.
+"""Kafka's quickstart as docs/users/getting-started.md has it, and kafka-server-start and -stop.
 
 The test runs in network and PID namespaces of its own. There ports 9092 and 9093 are free, and
 kafka-server-stop sees no process but ours. Without the right to create them it uses other ports and
@@ -89,7 +89,7 @@ def need_isolation() -> None:
 
 @case
 def the_quickstart_runs_word_for_word() -> None:
-    with open(f"{ROOT}/docs/getting-started.md", encoding="utf-8") as file:
+    with open(f"{ROOT}/docs/users/getting-started.md", encoding="utf-8") as file:
         section = file.read().split("## Kafka's quickstart")[1].split("\n## ")[0]
     new_id, format_, start, create, describe, produce, consume, remove = \
         re.findall(r"^    (.*)$", section, re.M)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """craft restore: a cluster back from its object store, a deleted topic back within its grace time,
-and the active controller's backups and purges. docs/restore.md."""
+and the active controller's backups and purges. docs/operators/restore.md."""
 import json
 import os
 import shutil

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""docs/runbook-quorum-lost.md, carried out as it stands there: its code blocks are the commands."""
+"""docs/operators/runbook-quorum-lost.md, run as written: its code blocks are the commands."""
 import os
 import re
 import shutil
@@ -8,7 +8,7 @@ import subprocess
 
 from lib import BIN, ROOT, Cluster, Node, case, create_topic, main, unique, wait_for
 
-RUNBOOK = ROOT + "/docs/runbook-quorum-lost.md"
+RUNBOOK = ROOT + "/docs/operators/runbook-quorum-lost.md"
 
 
 def blocks():

@@ -174,8 +174,8 @@ def secrets_are_not_told(cluster: Cluster) -> None:
 
 @case
 def an_open_cluster_is_locked_while_it_serves(_: Cluster) -> None:
-    """As docs/security.md has it: more listeners, their use by brokers and clients, the end of the
-    first one."""
+    """As docs/operators/security.md has it: more listeners, their use by brokers and clients, the
+    end of the first one."""
     cluster = Cluster("open", controllers=1, brokers=2)
     cluster.start()
     secure = os.path.join(cluster.dir, "secure")

@@ -180,7 +180,7 @@ def fit(patches):
     stale = [os.path.relpath(patch, ROOT) for patch in patches
              if plant(patch, os.path.join(OUT, "fit")) is None]
     for patch in stale:
-        print(f"{patch} does not apply any more; make it anew (docs/testing.md)")
+        print(f"{patch} does not apply any more; make it anew (docs/developers/testing.md)")
     print(f"injected bugs: {len(patches)} patches, {len(stale) or 'all'} "
           f"{'do not' if stale else ''} apply".replace("  ", " "))
     return not stale

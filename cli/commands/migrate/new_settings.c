@@ -164,7 +164,7 @@ static void note_monitoring(struct migration *m, const struct node_file *broker)
                                                            strstr(options, "jmxremote") != NULL));
     migrate_find(&m->findings, has_jmx ? MIGRATE_LOSS : MIGRATE_NOTE, slice_str("monitoring"),
                  "JMX_PORT and Java agents such as the JMX exporter end with Apache Kafka. craft "
-                 "serves metrics for Prometheus (docs/monitoring.md) %s%s",
+                 "serves metrics for Prometheus (docs/operators/monitoring.md) %s%s",
                  listener == NULL ? "only with " HTTP_LISTENER ": add --http :9404 to --write"
                                   : "at ",
                  listener == NULL ? "" : listener);

@@ -413,7 +413,8 @@ const struct cli_verb cli_quorum_recover = {
     .more =
         "Run it once, on the controller with the most complete log. Records missing from that log "
         "are\n"
-        "lost. The log records who forced the change and when. See docs/runbook-quorum-lost.md.",
+        "lost. The log records who forced the change and when. See "
+        "docs/operators/runbook-quorum-lost.md.",
     .examples = "craft quorum recover --config controller.properties --show\n"
                 "craft quorum recover --config controller.properties --compare /mnt/broker-1/data",
     .options = recover_options,

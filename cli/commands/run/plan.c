@@ -195,19 +195,20 @@ static enum err refuse_zookeeper(struct run_draft *d)
     }
     const char *prefix = d->is_bitnami ? BITNAMI_PREFIX : PREFIX;
     settings_line_put_origin(&lines->items[at], d->why);
-    buf_printf(d->why,
-               "craft has no ZooKeeper mode. To keep the data of a cluster with ZooKeeper, see "
-               "docs/migrate-containers.md or `craft migrate --help`. For a new, empty cluster, "
-               "remove zookeeper.connect and the "
-               "ZooKeeper service. A "
-               "single node needs nothing in their place. In a cluster, give each node:\n"
-               "    %sPROCESS_ROLES=broker,controller\n"
-               "    %sNODE_ID=1                 (its own)\n"
-               "    %sCONTROLLER_LISTENER_NAMES=CONTROLLER\n"
-               "    %sCONTROLLER_QUORUM_VOTERS=1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093\n"
-               "and add CONTROLLER://:9093 to %sLISTENERS and CONTROLLER:PLAINTEXT to the protocol "
-               "map",
-               prefix, prefix, prefix, prefix, prefix);
+    buf_printf(
+        d->why,
+        "craft has no ZooKeeper mode. To keep the data of a cluster with ZooKeeper, see "
+        "docs/migration/migrate-containers.md or `craft migrate --help`. For a new, empty cluster, "
+        "remove zookeeper.connect and the "
+        "ZooKeeper service. A "
+        "single node needs nothing in their place. In a cluster, give each node:\n"
+        "    %sPROCESS_ROLES=broker,controller\n"
+        "    %sNODE_ID=1                 (its own)\n"
+        "    %sCONTROLLER_LISTENER_NAMES=CONTROLLER\n"
+        "    %sCONTROLLER_QUORUM_VOTERS=1@kafka-1:9093,2@kafka-2:9093,3@kafka-3:9093\n"
+        "and add CONTROLLER://:9093 to %sLISTENERS and CONTROLLER:PLAINTEXT to the protocol "
+        "map",
+        prefix, prefix, prefix, prefix, prefix);
     return ERR_CONFIG;
 }
 

@@ -314,7 +314,7 @@ const struct cli_verb cli_run = {
         "three for a hyphen. Bitnami's KAFKA_CFG_* variables work too. Variables override\n"
         "/mnt/shared/config/server.properties, and arguments override variables.\n"
         "\nWithout process.roles and a quorum, it is a single node on port 9092. Empty log\n"
-        "directories are formatted with CLUSTER_ID. See docs/containers.md.",
+        "directories are formatted with CLUSTER_ID. See docs/operators/containers.md.",
     .examples = "craft run KAFKA_LOG_DIRS=/tmp/data\n"
                 "craft run --print",
     .options = options,

@@ -1,5 +1,5 @@
-/* docs/protocol.md is what the schemas and the dispatch tables say: every API with the versions
- * that brokers and controllers serve. With the word `write` it prints the page. */
+/* docs/reference/protocol.md is what the schemas and the dispatch tables say: every API with the
+ * versions that brokers and controllers serve. With the word `write` it prints the page. */
 #include <stdio.h>
 
 #include "base/mem.h"
@@ -130,7 +130,7 @@ START_TEST(page_matches_the_tables)
     struct buf page = {0};
     struct buf file = {0};
     put_page(&page);
-    FILE *f = fopen("docs/protocol.md", "rb");
+    FILE *f = fopen("docs/reference/protocol.md", "rb");
     ck_assert_msg(f != NULL, "run from the project's root");
     for (size_t got = 1; got > 0;) {
         uint8_t *room = buf_room(&file, 65536);
@@ -138,9 +138,10 @@ START_TEST(page_matches_the_tables)
         file.len += got;
     }
     fclose(f);
-    ck_assert_msg(slice_eq(buf_slice(&page), buf_slice(&file)),
-                  "docs/protocol.md is not what the tables say; write it anew (see the head of "
-                  "this file)");
+    ck_assert_msg(
+        slice_eq(buf_slice(&page), buf_slice(&file)),
+        "docs/reference/protocol.md is not what the tables say; write it anew (see the head of "
+        "this file)");
     buf_fini(&page);
     buf_fini(&file);
 }

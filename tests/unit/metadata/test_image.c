@@ -160,7 +160,7 @@ END_TEST
 
 /* ---- memory ---- */
 
-/* Documented in docs/metadata.md. */
+/* Documented in docs/developers/metadata.md. */
 enum { PARTITION_BYTES_MAX = 100 };
 
 /* `topics` topics of `partitions` partitions with three replicas on `brokers` brokers. */

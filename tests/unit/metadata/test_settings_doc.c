@@ -1,5 +1,5 @@
-/* docs/settings.md says what the tables say. With an argument the program writes the page to
- * stdout: build/asan/tests/unit/metadata/test_settings_doc write > docs/settings.md */
+/* docs/reference/settings.md says what the tables say. With an argument the program writes the page
+ * to stdout: build/asan/tests/unit/metadata/test_settings_doc write > docs/reference/settings.md */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -145,7 +145,7 @@ static void put_page(struct buf *out)
                      "Names, types, defaults and ranges are Apache Kafka's; names that start with "
                      "`craft.` are craft's own. A server reads a\n"
                      "`.properties` file, and `--override name=value` takes precedence. Values may "
-                     "contain [placeholders](security.md#config-providers).\n"
+                     "contain [placeholders](../operators/security.md#config-providers).\n"
                      "\n"
                      "An invalid value stops startup with the file, line and valid range. An "
                      "unknown setting is ignored with a warning, and so is a\n"
@@ -204,7 +204,7 @@ START_TEST(page_matches_the_tables)
     struct buf page = {0};
     struct buf file = {0};
     put_page(&page);
-    FILE *f = fopen("docs/settings.md", "rb");
+    FILE *f = fopen("docs/reference/settings.md", "rb");
     ck_assert_msg(f != NULL, "run from the project's root");
     for (size_t got = 1; got > 0;) {
         uint8_t *room = buf_room(&file, 65536);
@@ -212,9 +212,10 @@ START_TEST(page_matches_the_tables)
         file.len += got;
     }
     fclose(f);
-    ck_assert_msg(slice_eq(buf_slice(&page), buf_slice(&file)),
-                  "docs/settings.md is not what the tables say; write it anew (see the head of "
-                  "this file)");
+    ck_assert_msg(
+        slice_eq(buf_slice(&page), buf_slice(&file)),
+        "docs/reference/settings.md is not what the tables say; write it anew (see the head of "
+        "this file)");
     buf_fini(&page);
     buf_fini(&file);
 }

@@ -1,5 +1,5 @@
-/* The limits on connections and requests of docs/architecture.md, on the listener of each role.
- * Real servers run on one simulated machine, so that timeouts take no time. */
+/* The limits on connections and requests of docs/developers/architecture.md, on the listener of
+ * each role. Real servers run on one simulated machine, so that timeouts take no time. */
 #include <errno.h>
 
 #include "broker/combined/server.h"
