@@ -26,7 +26,7 @@ sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from harness.barrier import views, wait_until_agreed
 from harness.base import (BIN, DIR, EXTERNAL, KAFKA_TOOL, ROOT, SCRIPT, SKIPPED, fresh_dir,
                           wait_for)
-from harness.cases import CASES, Skip, case, main, run_case
+from harness.cases import CASES, Skip, case, main, require_free_space, run_case
 from harness.clients import (admin, committed_offsets, create_topic, new_topic, produce_all,
                              read_all, unique)
 from harness.cluster import NOTHING_IS_OLD, Cluster, External

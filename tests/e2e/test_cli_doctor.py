@@ -9,7 +9,7 @@ import threading
 import time
 
 from cli_lib import FAILED, USAGE, at, craft, json_at, rows, topic_of
-from lib import BIN, case, main, unique, wait_for
+from lib import BIN, case, main, require_free_space, unique, wait_for
 
 
 def closed_port():
@@ -209,4 +209,5 @@ def shells_complete(cluster):
     assert "bash or zsh" in craft("completion", "fish", status=USAGE)[1]
 
 
+require_free_space()
 main()

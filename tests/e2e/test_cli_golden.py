@@ -12,7 +12,7 @@ import re
 import shlex
 import subprocess
 
-from lib import BIN, ROOT, Cluster, case, main, wait_for
+from lib import BIN, ROOT, Cluster, case, main, require_free_space, wait_for
 
 GOLDEN = os.path.join(ROOT, "tests/golden/craft.txt")
 MASKS = (  # of the same width where tables have them
@@ -87,4 +87,5 @@ def output_is_that_of_the_release(cluster):
     assert not wrong, f"{len(wrong)} commands print something else:\n" + "\n".join(wrong)
 
 
+require_free_space()
 main(controllers=1, brokers=2)

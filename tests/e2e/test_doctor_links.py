@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import contextmanager
 
-from lib import Cluster, case, main, produce_all, unique, wait_for
+from lib import Cluster, case, main, produce_all, require_free_space, unique, wait_for
 from recorded import serve, take_frame
 
 TIMEOUT_S = 60
@@ -75,4 +75,5 @@ def slow_nodes_are_named_and_no_others(cluster: Cluster) -> None:
     finds_under_load([])
 
 
+require_free_space()
 main(needs_nodes=True, controllers=1, overrides=["offsets.topic.num.partitions=1"])

@@ -1,7 +1,9 @@
 """Runs the cases of a test file."""
 import fcntl
 import os
+import shutil
 import signal
+import subprocess
 import sys
 import time
 import traceback
@@ -47,6 +49,19 @@ def run_case(function: Case, cluster: Cluster | None, heal: bool = False) -> str
         word, note = "FAIL", "\n" + traceback.format_exc()
     print(f"{word:4} {time.monotonic() - start:6.1f}s  {function.__name__}{note}", flush=True)
     return word
+
+
+def require_free_space() -> None:
+    """For tests that expect no health finding. A nearly full disk is one, so there the program
+    runs again with a tmpfs on its directory. The nodes' logs then end with the test."""
+    os.makedirs(DIR, exist_ok=True)
+    disk = shutil.disk_usage(DIR)
+    if EXTERNAL or disk.free > disk.total // 4:
+        return
+    on_tmpfs = ["unshare", "--map-root-user", "--mount",
+                "sh", "-c", 'mount -t tmpfs none "$0" && exec "$@"', DIR]
+    if subprocess.run([*on_tmpfs, "true"], capture_output=True).returncode == 0:
+        os.execvp(on_tmpfs[0], [*on_tmpfs, sys.executable, *sys.argv])
 
 
 def main(needs_nodes: bool = False, own_clusters: bool = False, **options: Any) -> NoReturn:
