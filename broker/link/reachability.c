@@ -87,6 +87,9 @@ static void update(struct peer_link *link, int64_t elapsed_ms)
     } else if (link->silent_ms >= session_ms / 2) {
         link->state = WIRE_LINK_SUSPECT;
     }
+    if (link->state == WIRE_LINK_REACHED && link->is_refused) {
+        link->state = WIRE_LINK_RECOVERED; /* not yet suspect, but no place for more leaders */
+    }
     if (wire_link_fails(link->state) != wire_link_fails(before)) {
         log_change(link, failure);
     }
@@ -106,6 +109,8 @@ static void on_probe(void *arg, enum err e, const void *response, struct net_res
     if (e == ERR_NONE) {
         link->is_other_node = !broker_peers_probe_matches(response);
         link->awaits_probe = link->is_other_node;
+    }
+    if (e == ERR_NONE || link->is_refused) {
         update(link, 0);
     }
 }

@@ -167,17 +167,21 @@ int64_t decide_links_rank(const struct decide_input *in, struct metadata_ids rep
 bool decide_links_confirm(const struct decide_input *in, int32_t broker_id, bool steadily)
 {
     bool has_witness = false;
+    int reached = 0;
+    int recovered = 0;
+    int waiting = 0;
     struct metadata_iter it = metadata_brokers(in->image);
     for (const struct metadata_broker *from; (from = metadata_broker_next(&it)) != NULL;) {
         if (in->links == NULL || from->id == broker_id || !metadata_broker_is_active(from)) {
             continue;
         }
         enum wire_link_state state = decide_link(in, from->id, broker_id);
-        if (steadily ? state == WIRE_LINK_REACHED : wire_link_works(state)) {
-            return true;
-        }
+        reached += state == WIRE_LINK_REACHED;
+        recovered += state == WIRE_LINK_RECOVERED;
         const struct report *report = report_of(in, from->id);
+        waiting += state == WIRE_LINK_UNKNOWN && report != NULL && report->is_supported;
         has_witness = has_witness || report == NULL || report->is_supported;
     }
-    return !has_witness;
+    /* One report is not enough against others: its sender may have been cut off since. */
+    return !has_witness || (steadily ? reached > recovered + waiting : reached + recovered > 0);
 }

@@ -45,8 +45,8 @@ bool decide_links_isolate(const struct decide_input *in, int32_t from, int32_t t
 int64_t decide_links_rank(const struct decide_input *in, struct metadata_ids replicas,
                           int32_t candidate);
 
-/* Does another broker reach it, or is there none that could tell? With `steadily`, a link that was
- * recently lost does not count. */
+/* Does another broker reach it, or is there none that could tell? With `steadily`, more must reach
+ * it than have recently lost it, were refused, or still wait for its first response. */
 bool decide_links_confirm(const struct decide_input *in, int32_t broker_id, bool steadily);
 
 #endif

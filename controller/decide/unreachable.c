@@ -152,6 +152,9 @@ static size_t count_within(struct metadata_ids ids, struct metadata_ids set)
 
 static bool has_leader_within(const struct metadata_partition *p, struct metadata_ids set)
 {
+    if (p->isr_count + metadata_elr(p).count == 0) { /* it waits for an unclean recovery */
+        return count_within(metadata_last_known_elr(p), set) > 0;
+    }
     return count_within(metadata_isr(p), set) + count_within(metadata_elr(p), set) > 0;
 }
 
