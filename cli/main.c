@@ -88,7 +88,12 @@ static enum cli_exit no_verb(char **argv)
         for (int i = 0; i < known; i++) {
             fprintf(stderr, " %s", argv[i]);
         }
-        fputs(" --help.\n", stderr);
+        fputs(" --help.", stderr);
+        struct slice nearest = help_nearest_word(argv, known);
+        if (!slice_is_null(nearest)) {
+            fprintf(stderr, " Did you mean \"%.*s\"?", SLICE_ARG(nearest));
+        }
+        fputs("\n", stderr);
     }
     return CLI_USAGE;
 }

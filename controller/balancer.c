@@ -316,13 +316,14 @@ void controller_balancer_gather(const struct balancer *b, struct metrics_page *p
         [RUNNING] = {"craft_balancer_moves_running", METRIC_GAUGE,
                      "Partitions that the balancer is moving."},
         [PLANNED] = {"craft_balancer_moves_planned", METRIC_GAUGE,
-                     "Moves of its plan that have not begun."},
-        [BEGUN] = {"craft_balancer_moves_begun_total", METRIC_COUNTER, "Moves that it has begun."},
+                     "Planned moves that the balancer has not started."},
+        [BEGUN] = {"craft_balancer_moves_begun_total", METRIC_COUNTER,
+                   "Moves that the balancer has started."},
         [CANCELLED] = {"craft_balancer_moves_cancelled_total", METRIC_COUNTER,
-                       "Moves that it has cancelled."},
+                       "Moves that the balancer has cancelled."},
     };
     static const struct metric state = {"craft_balancer_state", METRIC_GAUGE,
-                                        "1 for what the balancer does or waits for."};
+                                        "1 for the balancer's current state."};
     double *row = metrics_row(metrics_sheet(page, moves, ARRAY_LEN(moves)));
     row[BEGUN] = (double)b->begun;
     row[CANCELLED] = (double)b->cancelled;

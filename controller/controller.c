@@ -371,7 +371,7 @@ void controller_submit(struct controller *c, struct controller_op *op)
 static void fail(struct controller *c, const char *what)
 {
     c->failed = true;
-    log_error(c->options.log, "controller", "cannot go on", "reason=\"%s\"", what);
+    log_error(c->options.log, "controller", "cannot continue", "reason=\"%s\"", what);
     if (c->options.hooks.failed != NULL) {
         c->options.hooks.failed(c->options.hooks.arg, what);
     }

@@ -22,19 +22,19 @@ enum {
 static const struct metric metrics[] = {
     [ACTIVE] = {NAME("activecontrollercount"), METRIC_GAUGE,
                 "1 on the active controller, 0 on the others."},
-    [BROKERS] = {NAME("activebrokercount"), METRIC_GAUGE, "Brokers that serve."},
-    [FENCED] = {NAME("fencedbrokercount"), METRIC_GAUGE,
-                "Brokers that are registered and do not serve."},
+    [BROKERS] = {NAME("activebrokercount"), METRIC_GAUGE, "Brokers that are unfenced."},
+    [FENCED] = {NAME("fencedbrokercount"), METRIC_GAUGE, "Brokers that are fenced."},
     [TOPICS] = {NAME("globaltopiccount"), METRIC_GAUGE, "Topics of the cluster."},
     [PARTITIONS] = {NAME("globalpartitioncount"), METRIC_GAUGE, "Partitions of the cluster."},
     [OFFLINE] = {NAME("offlinepartitionscount"), METRIC_GAUGE, "Partitions without a leader."},
     [NOT_PREFERRED] = {NAME("preferredreplicaimbalancecount"), METRIC_GAUGE,
-                       "Partitions that their first replica does not lead."},
+                       "Partitions whose leader is not the preferred replica."},
     [UNCLEAN] = {"kafka_controller_controllerstats_uncleanleaderelections_total", METRIC_COUNTER,
-                 "Elections that may have lost records."},
+                 "Unclean leader elections, which may have lost records."},
     [SHRINKS] = {"craft_controller_isr_shrinks_total", METRIC_COUNTER,
                  "ISRs that lost a member while this controller was active, also by fencing."},
-    [EXPANDS] = {"craft_controller_isr_expands_total", METRIC_COUNTER, "ISRs that gained one."},
+    [EXPANDS] = {"craft_controller_isr_expands_total", METRIC_COUNTER,
+                 "ISRs that gained a member while this controller was active."},
 };
 
 void controller_metrics_init(struct controller_metrics *m, struct controller_server *server)
@@ -129,10 +129,10 @@ enum { REQUESTS, ANSWERS, BYTES_IN, BYTES_OUT };
 
 #define CHANNEL(what) "kafka_server_raftchannelmetrics_" what "_total"
 static const struct metric channel[] = {
-    [REQUESTS] = {CHANNEL("request"), METRIC_COUNTER, "Requests of the quorum's protocol."},
-    [ANSWERS] = {CHANNEL("response"), METRIC_COUNTER, "Their answers."},
-    [BYTES_IN] = {CHANNEL("incoming_byte"), METRIC_COUNTER, "Bytes of the requests."},
-    [BYTES_OUT] = {CHANNEL("outgoing_byte"), METRIC_COUNTER, "Bytes of the answers."},
+    [REQUESTS] = {CHANNEL("request"), METRIC_COUNTER, "Raft requests."},
+    [ANSWERS] = {CHANNEL("response"), METRIC_COUNTER, "Raft responses."},
+    [BYTES_IN] = {CHANNEL("incoming_byte"), METRIC_COUNTER, "Bytes of Raft requests."},
+    [BYTES_OUT] = {CHANNEL("outgoing_byte"), METRIC_COUNTER, "Bytes of Raft responses."},
 };
 
 static void gather_channel(const struct controller_metrics *m, struct metrics_page *page)

@@ -74,7 +74,7 @@ static enum err read_pair(void *arg, int line, struct slice key, struct slice va
         strcmp(added->value, MIGRATE_STANDARD_AUTHORIZER) != 0) {
         find(r, MIGRATE_CHANGE, key,
              "set it to " MIGRATE_STANDARD_AUTHORIZER
-             ", on all brokers and controllers; the ACLs come along");
+             ", on all brokers and controllers; the ACLs are migrated");
     }
     return ERR_NONE;
 }
@@ -186,7 +186,7 @@ enum err migrate_broker_read(const struct store_fs *fs, const char *file,
         find_missing(&r);
         if (r.idle.len > 0) {
             migrate_find(findings, MIGRATE_NOTE, slice_str(out->file),
-                         "without effect in craft, kept for the way back: %.*s",
+                         "without effect in craft, kept for a rollback: %.*s",
                          SLICE_ARG(buf_slice(&r.idle)));
         }
     } else {

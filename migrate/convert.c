@@ -115,12 +115,12 @@ static const char *reason_to_stop(const struct settings_line *line)
          slice_eq_str(name, "quota.consumer.default")) &&
         strcmp(line->value, LONG_MAX_TEXT) != 0) {
         return "clients would have no limit. Set it as the default quota of clients, with "
-               "kafka-configs; that comes along";
+               "kafka-configs; that is migrated";
     }
     if (slice_eq_str(name, "authorizer.class.name") && line->value[0] != '\0' &&
         !migrate_is_kafka_authorizer(line->value)) {
-        return "craft runs no Java classes. Only ACLs that are in ZooKeeper come along; the rules "
-               "and role bindings of this authorizer do not";
+        return "craft runs no Java classes. Only ACLs that are in ZooKeeper are migrated; the "
+               "rules and role bindings of this authorizer are not";
     }
     return settings_unsupported_reason(SETTINGS_SERVER, name, slice_str(line->value));
 }

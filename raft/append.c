@@ -180,7 +180,7 @@ static void truncate_diverging(struct raft *raft, const struct raft_fetch_respon
         return;
     }
     if (end >= raft->log_end) {
-        log_warn(raft->options.log, "raft", "diverging answer does not shorten the log",
+        log_warn(raft->options.log, "raft", "diverging epoch does not shorten the log",
                  "node=%d epoch=%d end=%" PRId64, raft->options.self.id, fetch->diverging_epoch,
                  fetch->diverging_end);
         raft_peers_back_off(&raft->peers, raft->hard.leader_id, raft->now_ms);
@@ -208,7 +208,7 @@ static int count_fitting(const struct raft *raft, const struct raft_fetch_respon
                                                    batch->voters_offset > batch->last_offset);
         if (batch->base_offset != end || batch->last_offset < end || batch->epoch < epoch ||
             batch->epoch < 1 || batch->epoch > raft->hard.epoch || misplaced) {
-            log_warn(raft->options.log, "raft", "batch does not fit",
+            log_warn(raft->options.log, "raft", "batch does not continue the log",
                      "node=%d end=%" PRId64 " base=%" PRId64 " last=%" PRId64 " epoch=%d",
                      raft->options.self.id, end, batch->base_offset, batch->last_offset,
                      batch->epoch);

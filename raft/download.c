@@ -36,7 +36,7 @@ static void give_up(struct raft *raft, const char *why)
     struct raft_loading *loading = &raft->loading;
     int64_t pause_ms = min_i64((int64_t)RAFT_LOAD_BACKOFF_MS << min_i64(loading->failures, 20),
                                RAFT_LOAD_BACKOFF_MAX_MS);
-    log_warn(raft->options.log, "raft", "gives up a snapshot",
+    log_warn(raft->options.log, "raft", "snapshot fetch abandoned",
              "node=%d leader=%d end=%" PRId64 " epoch=%d reason=\"%s\" again_in_ms=%" PRId64,
              raft->options.self.id, raft->hard.leader_id, loading->snapshot.offset,
              loading->snapshot.epoch, why, pause_ms);
@@ -127,7 +127,7 @@ static void install(struct raft *raft, const struct raft_voter_set *voters)
 {
     struct raft_position snapshot = raft->loading.snapshot;
     raft->loading = (struct raft_loading){0};
-    log_info(raft->options.log, "raft", "goes on from a snapshot",
+    log_info(raft->options.log, "raft", "resuming from a snapshot",
              "node=%d end=%" PRId64 " epoch=%d log_end=%" PRId64, raft->options.self.id,
              snapshot.offset, snapshot.epoch, raft->log_end);
     ASSERT(raft->flushed == raft->log_end);

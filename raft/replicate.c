@@ -168,7 +168,7 @@ static void note_progress(struct raft *raft, struct raft_progress *replica,
     if (fetch->offset < replica->end_offset) {
         /* An old request come late, or a disk that was lost: believe what it says now, since
          * counting too little is safe (KAFKA-12181). */
-        log_warn(raft->options.log, "raft", "replica went back",
+        log_warn(raft->options.log, "raft", "replica's end offset decreased",
                  "node=%d replica=%d from=%" PRId64 " to=%" PRId64, raft->options.self.id,
                  fetch->replica.id, replica->end_offset, fetch->offset);
     }

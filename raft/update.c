@@ -31,7 +31,7 @@ void raft_update_reset(struct raft_update *update)
 void raft_break(struct raft *raft, const char *why)
 {
     raft->broken = why;
-    log_error(raft->options.log, "raft", "cannot go on", "node=%d epoch=%d reason=\"%s\"",
+    log_error(raft->options.log, "raft", "cannot continue", "node=%d epoch=%d reason=\"%s\"",
               raft->options.self.id, raft->hard.epoch, why);
 }
 

@@ -73,7 +73,7 @@ void raft_on_upgrade(struct raft *raft, const struct raft_voter_set *voters)
     if (update->error != ERR_NONE) {
         return;
     }
-    log_info(raft->options.log, "raft", "voters become records",
+    log_info(raft->options.log, "raft", "static voters become dynamic",
              "node=%d voters=%d offset=%" PRId64, raft->options.self.id, voters->count,
              raft->log_end);
     raft_append_voters(raft, RAFT_APPEND_UPGRADE, voters);

@@ -55,7 +55,7 @@ static void look_at(struct broker_cleaner *cleaner, struct replica *r)
     maybe_roll_coordinator(r);
     enum err e = replica_compact_range(r, &range);
     if (e != ERR_NONE) {
-        log_warn(r->broker->log, "cleaner", "log not looked at", "partition=%s-%d error=%s",
+        log_warn(r->broker->log, "cleaner", "log could not be scanned", "partition=%s-%d error=%s",
                  r->topic, r->index, err_name(e));
     } else if (range.is_due && range.ratio > cleaner->ratio) {
         cleaner->ratio = range.ratio;

@@ -118,16 +118,16 @@ static void fail(struct cleaner_round *round, enum err e)
     } else if (e == ERR_IO) {
         replica_offline(r, "compaction cannot read or write");
     } else if (e == ERR_NOT_FOUND) {
-        log_info(log, "cleaner", "log has changed meanwhile", "partition=%s-%d", r->topic,
+        log_info(log, "cleaner", "log changed during compaction", "partition=%s-%d", r->topic,
                  r->index);
     } else if (e == ERR_NO_SPACE && replica_lacks_space(r)) {
         /* The directory has said so. */
     } else if (e == ERR_NO_SPACE || e == ERR_BUSY) {
-        log_warn(log, "cleaner", "no room to compact", "partition=%s-%d dir=%s error=%s", r->topic,
-                 r->index, r->dir->path, err_name(e));
+        log_warn(log, "cleaner", "not enough free space to compact",
+                 "partition=%s-%d dir=%s error=%s", r->topic, r->index, r->dir->path, err_name(e));
     } else {
         r->compaction.impossible = true;
-        log_error(log, "cleaner", "log is not compacted any more before the next start",
+        log_error(log, "cleaner", "log is uncleanable until the next restart",
                   "partition=%s-%d dir=%s error=%s", r->topic, r->index, r->dir->path, err_name(e));
     }
     give_up(round);

@@ -97,7 +97,7 @@ static void set_limits(struct broker *broker)
         }
     }
     if (failed) {
-        log_error(broker->log, "server", "a limit of connections is left out", "reason=\"%.*s\"",
+        log_error(broker->log, "server", "a connection limit is not applied", "reason=\"%.*s\"",
                   SLICE_ARG(buf_slice(&why)));
     }
     buf_fini(&why);
@@ -377,7 +377,7 @@ static bool adopt(struct broker *broker, struct broker_listening *next)
     }
     for (int i = 0; i < now->count; i++) {
         if (now->sockets[i] != NULL) {
-            log_info(broker->log, "server", "listening no more", "listener=%s",
+            log_info(broker->log, "server", "listener closed", "listener=%s",
                      now->listeners[i].name);
             net_listener_free(now->sockets[i]);
         }
@@ -414,7 +414,7 @@ bool broker_listening_update(struct broker *broker)
         log_error(broker->log, "server", "a listener cannot be opened", "reason=\"%.*s\"",
                   SLICE_ARG(buf_slice(&why)));
     } else if (e != ERR_NONE && !is_closed) {
-        log_error(broker->log, "server", "listeners stay as they were", "reason=\"%.*s\"",
+        log_error(broker->log, "server", "listeners are unchanged", "reason=\"%.*s\"",
                   SLICE_ARG(buf_slice(&why)));
     }
     arena_fini(&next.arena);

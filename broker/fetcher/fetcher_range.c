@@ -50,7 +50,7 @@ static enum err use_range(struct fetch_partition *p, int64_t start, int64_t end)
 static void not_resolved(struct fetch_partition *p, enum err e)
 {
     p->resolving = false;
-    log_warn(p->replica->broker->log, "fetcher", "range not resolved",
+    log_warn(p->replica->broker->log, "fetcher", "leader's offset range is unknown",
              "partition=%s-%d leader=%d error=%s", p->replica->topic, p->replica->index,
              p->source->lane.leader_id, err_name(e));
     fetch_partition_back_off(p);

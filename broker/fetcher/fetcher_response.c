@@ -205,7 +205,7 @@ static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer
         fetch_partition_back_off(p);
         return;
     }
-    log_warn(r->broker->log, "fetcher", "answer not used",
+    log_warn(r->broker->log, "fetcher", "fetch response discarded",
              "partition=%s-%d leader=%d offset=%" PRId64 " error=%s", r->topic, r->index,
              p->source->lane.leader_id, p->sent_offset, err_name(e));
     if (replica_is_disk_error(r, e)) {

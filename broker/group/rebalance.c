@@ -201,7 +201,7 @@ void group_rebalance_complete_join(struct step *s, struct group *g)
     remove_absent_dynamic_members(s, g);
     if (!elect_joined_leader(g)) {
         /* Only absent static members are left: their sessions will end, or one comes back. */
-        log_warn(s->shard->log, "group", "nobody rejoined", "group=%.*s members=%zu",
+        log_warn(s->shard->log, "group", "no member rejoined", "group=%.*s members=%zu",
                  SLICE_ARG(g->id), g->members.count);
         wait_for_joins(s, g);
         return;

@@ -93,7 +93,7 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
     }
     if (e != ERR_NONE) {
         const struct wire_api_info *api = wire_api(f->req->header.api_key);
-        log_warn(f->forward->broker->log, "forward", "the controller did not answer",
+        log_warn(f->forward->broker->log, "forward", "the controller did not respond",
                  "api=%s client=%s error=%s", api->name, net_conn_peer(f->req->conn), err_name(e));
         net_request_close(f->req);
     }
@@ -132,7 +132,8 @@ static bool send_enveloped(const struct broker *broker, const struct broker_forw
     struct buf principal = {0};
     uint8_t address[16];
     if (put_principal(call, &principal) != ERR_NONE) {
-        log_warn(broker->log, "forward", "the client's name is too long", "client=%s", call->host);
+        log_warn(broker->log, "forward", "the client's principal is too long", "client=%s",
+                 call->host);
         buf_fini(&principal);
         return false;
     }

@@ -413,8 +413,8 @@ void broker_lifecycle_ready(struct broker_lifecycle *l, net_fn *unfenced, void *
 static void on_shutdown_timeout(void *arg)
 {
     struct broker_lifecycle *l = arg;
-    log_warn(l->broker->log, "lifecycle", "the controller does not let us go, leaving",
-             "waited_ms=%d", SHUTDOWN_TIMEOUT_MS);
+    log_warn(l->broker->log, "lifecycle", "controlled shutdown timed out", "waited_ms=%d",
+             SHUTDOWN_TIMEOUT_MS);
     end_shutdown(l);
 }
 

@@ -5,7 +5,7 @@
 
 static const struct metric metrics[] = {
     {"craft_client_metric", METRIC_GAUGE,
-     "What a client pushed last; the label metric has its name for it."},
+     "The last value that a client pushed; the label metric has its name."},
 };
 
 static void add_label(struct metrics_sheet *sheet, const char *name, struct slice value)

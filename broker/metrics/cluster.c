@@ -14,12 +14,12 @@ static const struct metric clock_state[] = {
 };
 
 static const struct metric info[] = {
-    {"kafka_broker_info", METRIC_GAUGE, "1 for this broker."},
+    {"kafka_broker_info", METRIC_GAUGE, "Always 1; the labels identify this broker."},
 };
 
 static const struct metric topics[] = {
     {"kafka_topic_partitions", METRIC_GAUGE,
-     "Partitions of the topic; told by the leader of its first one."},
+     "Partitions of the topic, reported by the leader of partition 0."},
 };
 
 enum { FAILURES, AGE };
@@ -41,7 +41,7 @@ static void add_heartbeats(const struct broker *broker, struct metrics_page *pag
 
 static const struct metric peers[] = {
     {"craft_broker_peer_unreachable", METRIC_GAUGE,
-     "1: that unfenced broker does not respond to this one."},
+     "1 if the unfenced peer does not respond to this broker."},
 };
 
 static void add_peers(const struct broker *broker, struct metrics_page *page)

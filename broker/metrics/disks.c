@@ -15,10 +15,12 @@ static const struct metric sums[] = {
 enum { TOTAL, FREE, FULL, LOGS };
 
 static const struct metric metrics[] = {
-    [TOTAL] = {"craft_log_directory_total_bytes", METRIC_GAUGE, "Size of its file system."},
-    [FREE] = {"craft_log_directory_free_bytes", METRIC_GAUGE, "What is free there."},
+    [TOTAL] = {"craft_log_directory_total_bytes", METRIC_GAUGE,
+               "Size of the log directory's file system."},
+    [FREE] = {"craft_log_directory_free_bytes", METRIC_GAUGE,
+              "Free bytes in the log directory's file system."},
     [FULL] = {"craft_log_directory_full", METRIC_GAUGE,
-              "1: it takes no records for lack of space."},
+              "1 if the log directory refuses writes because its disk is full."},
     [LOGS] = {"craft_log_directory_logs", METRIC_GAUGE, "Replicas in the log directory."},
 };
 
@@ -27,27 +29,30 @@ enum { JOURNAL_FILE, JOURNAL_LIVE, COMMITS, ENTRIES, WRITTEN, CHECKPOINTS };
 static const struct metric journals[] = {
     [JOURNAL_FILE] = {"craft_journal_size_bytes", METRIC_GAUGE,
                       "Size of the journal. 0: there is none, and each log is synced by itself."},
-    [JOURNAL_LIVE] = {"craft_journal_used_bytes", METRIC_GAUGE,
-                      "What a start would replay. Near its size, commits wait for checkpoints."},
+    [JOURNAL_LIVE] =
+        {"craft_journal_used_bytes", METRIC_GAUGE,
+         "Journal bytes that a restart would replay. Near the journal's size, commits wait."},
     [COMMITS] = {"craft_journal_commits_total", METRIC_COUNTER, "Syncs of the journal."},
     [ENTRIES] = {"craft_journal_entries_total", METRIC_COUNTER,
-                 "Syncs of logs that commits have replaced."},
-    [WRITTEN] = {"craft_journal_written_bytes_total", METRIC_COUNTER, "Bytes of all commits."},
+                 "Syncs of logs that journal commits have replaced."},
+    [WRITTEN] = {"craft_journal_written_bytes_total", METRIC_COUNTER,
+                 "Bytes committed to the journal."},
     [CHECKPOINTS] = {"craft_journal_checkpoints_total", METRIC_COUNTER,
                      "Times that the segments were synced to free half of the journal."},
 };
 
 static const struct metric flushes[] = {
     {"craft_log_flush_seconds", METRIC_HISTOGRAM,
-     "From the wish to have records on the disk until they are there."},
+     "Time from a request to sync records until they are durable."},
 };
 
 enum { OLDEST, HUNG };
 
 static const struct metric stalls[] = {
     [OLDEST] = {"craft_disk_oldest_operation_seconds", METRIC_GAUGE,
-                "Age of the oldest file call that an acknowledgement waits for."},
-    [HUNG] = {"craft_disk_hung", METRIC_GAUGE, "1: that has exceeded a session."},
+                "Age of the oldest disk operation that an acknowledgement waits for."},
+    [HUNG] = {"craft_disk_hung", METRIC_GAUGE,
+              "1 if a disk operation has taken longer than broker.session.timeout.ms."},
 };
 
 static void add_stalls(const struct broker *broker, struct metrics_page *page)

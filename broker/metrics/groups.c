@@ -8,16 +8,18 @@ enum { OFFSET, LAG, LAG_SECONDS };
 #define NAME(what) "kafka_consumergroup_" what
 static const struct metric metrics[] = {
     [OFFSET] = {NAME("current_offset"), METRIC_GAUGE, "The offset that the group committed."},
-    [LAG] = {NAME("lag"), METRIC_GAUGE, "Records behind it."},
-    [LAG_SECONDS] = {NAME("lag_seconds"), METRIC_GAUGE,
-                     "Age of the first of them, by the timestamp of its batch."},
+    [LAG] = {NAME("lag"), METRIC_GAUGE, "Records after the group's committed offset."},
+    [LAG_SECONDS] =
+        {NAME("lag_seconds"), METRIC_GAUGE,
+         "Age of the first record after the committed offset, by its batch's timestamp."},
 };
 
 enum { OFFSET_SUM, LAG_SUM };
 
 static const struct metric sums[] = {
-    [OFFSET_SUM] = {NAME("current_offset_sum"), METRIC_GAUGE, "The sum over the topic."},
-    [LAG_SUM] = {NAME("lag_sum"), METRIC_GAUGE, "The sum over the topic."},
+    [OFFSET_SUM] = {NAME("current_offset_sum"), METRIC_GAUGE,
+                    "Committed offsets, summed over the topic."},
+    [LAG_SUM] = {NAME("lag_sum"), METRIC_GAUGE, "Lag of the group, summed over the topic."},
 };
 
 static const struct metric members[] = {
@@ -29,13 +31,13 @@ enum { GROUPS, STABLE, EMPTY, DEAD, PREPARING, COMPLETING, OFFSETS, STATES };
 #define MANAGER(what) "kafka_coordinator_group_groupmetadatamanager_" what
 static const struct metric states[STATES] = {
     [GROUPS] = {MANAGER("numgroups"), METRIC_GAUGE, "Groups coordinated here."},
-    [STABLE] = {MANAGER("numgroupsstable"), METRIC_GAUGE, "Of them, stable."},
-    [EMPTY] = {MANAGER("numgroupsempty"), METRIC_GAUGE, "Of them, without members."},
-    [DEAD] = {MANAGER("numgroupsdead"), METRIC_GAUGE, "Of them, about to go."},
+    [STABLE] = {MANAGER("numgroupsstable"), METRIC_GAUGE, "Groups in the state Stable."},
+    [EMPTY] = {MANAGER("numgroupsempty"), METRIC_GAUGE, "Groups in the state Empty."},
+    [DEAD] = {MANAGER("numgroupsdead"), METRIC_GAUGE, "Groups in the state Dead."},
     [PREPARING] = {MANAGER("numgroupspreparingrebalance"), METRIC_GAUGE,
-                   "Of them, waiting for members to join."},
+                   "Groups in the state PreparingRebalance."},
     [COMPLETING] = {MANAGER("numgroupscompletingrebalance"), METRIC_GAUGE,
-                    "Of them, waiting for an assignment."},
+                    "Groups in the state CompletingRebalance."},
     [OFFSETS] = {MANAGER("numoffsets"), METRIC_GAUGE, "Committed offsets kept here."},
 };
 

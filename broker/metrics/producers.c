@@ -11,7 +11,7 @@ static const struct metric metrics[] = {
              "Producer ids known here, summed over the replicas."},
     [IDS_MAX] = {"craft_producer_ids_max", METRIC_GAUGE, "craft.producer.ids.max."},
     [EVICTIONS] = {"craft_producer_evictions_total", METRIC_COUNTER,
-                   "Idle producers evicted from a replica because of that limit."},
+                   "Idle producers evicted because a replica reached its limit of producer ids."},
     [REFUSALS] = {"craft_producer_refused_batches_total", METRIC_COUNTER,
                   "Batches refused as possible retries of an evicted producer."},
     [VERIFICATIONS] = {"craft_transaction_verifications", METRIC_GAUGE,

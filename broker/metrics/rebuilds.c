@@ -11,7 +11,7 @@ static const struct metric by_topic[] = {
     [REBUILDS] = {TOPIC("buildremotelogauxstaterequests"), METRIC_COUNTER,
                   "Attempts to rebuild a log from the end of its remote part."},
     [REBUILD_ERRORS] = {TOPIC("buildremotelogauxstateerrors"), METRIC_COUNTER,
-                        "Attempts that failed, in the store or on the disk."},
+                        "Failed attempts to rebuild a log from the end of its remote part."},
     [RECALLED_BYTES] = {"craft_remote_recall_bytes_total", METRIC_COUNTER,
                         "Bytes of records that were brought back to the disks."},
 };
@@ -36,7 +36,7 @@ static const struct metric by_broker[] = {
     [RECALLING] = {"craft_remote_recall_replicas", METRIC_GAUGE,
                    "Replicas of recalled topics whose remote part has not been dropped yet."},
     [RECALL_LAG] = {"craft_remote_recall_lag_offsets", METRIC_GAUGE,
-                    "Offsets that those replicas have still to bring back."},
+                    "Offsets that replicas of recalled topics still have to download."},
 };
 
 void broker_metrics_rebuilds(struct broker_metrics *m, struct metrics_page *page)

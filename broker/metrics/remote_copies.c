@@ -23,10 +23,12 @@ static const struct metric by_topic[] = {
     [COPIES] = {TOPIC("remotecopyrequests_total"), METRIC_COUNTER, "Uploads of segments."},
     [COPY_BYTES] = {TOPIC("remotecopybytes_total"), METRIC_COUNTER,
                     "Bytes of records whose copy was committed."},
-    [COPY_ERRORS] = {TOPIC("remotecopyerrors_total"), METRIC_COUNTER, "Copies that failed."},
+    [COPY_ERRORS] = {TOPIC("remotecopyerrors_total"), METRIC_COUNTER,
+                     "Segment uploads that failed."},
     [DELETES] = {TOPIC("remotedeleterequests_total"), METRIC_COUNTER,
-                 "Segments that the store was told to delete."},
-    [DELETE_ERRORS] = {TOPIC("remotedeleteerrors_total"), METRIC_COUNTER, "Sweeps that failed."},
+                 "Requests to delete a segment from the object store."},
+    [DELETE_ERRORS] = {TOPIC("remotedeleteerrors_total"), METRIC_COUNTER,
+                       "Failed attempts to delete from the object store."},
     [COPY_LAG_BYTES] = {TOPIC("remotecopylagbytes"), METRIC_GAUGE,
                         "Bytes of records that are not in the store yet."},
     [COPY_LAG_SEGMENTS] = {TOPIC("remotecopylagsegments"), METRIC_GAUGE,
@@ -107,7 +109,8 @@ static const struct metric by_broker[] = {
                  "For how long requests to the object store have failed. 0: they succeed."},
     [REQUESTS] = {"craft_remote_store_requests_total", METRIC_COUNTER,
                   "Requests to the object store, retries included."},
-    [ERRORS] = {"craft_remote_store_errors_total", METRIC_COUNTER, "Those that failed."},
+    [ERRORS] = {"craft_remote_store_errors_total", METRIC_COUNTER,
+                "Requests to the object store that failed."},
 };
 
 void broker_metrics_remote_copies(struct broker_metrics *m, struct metrics_page *page)

@@ -10,7 +10,8 @@ enum { FETCHES, FETCH_BYTES, FETCH_ERRORS };
 static const struct metric by_topic[] = {
     [FETCHES] = {TOPIC("remotefetchrequests"), METRIC_COUNTER,
                  "Partitions of responses whose records came from the object store."},
-    [FETCH_BYTES] = {TOPIC("remotefetchbytes"), METRIC_COUNTER, "Bytes of those records."},
+    [FETCH_BYTES] = {TOPIC("remotefetchbytes"), METRIC_COUNTER,
+                     "Bytes of records served from the object store."},
     [FETCH_ERRORS] = {TOPIC("remotefetcherrors"), METRIC_COUNTER,
                       "Reads that got nothing because a download had failed."},
 };
@@ -51,7 +52,7 @@ static const struct metric by_broker[] = {
     [DOWNLOADS] = {"kafka_log_remote_remotelogmanager_remotelogreaderfetchrateandtimems_count",
                    METRIC_COUNTER, "Downloads into the cache."},
     [EXPIRED_FETCHES] = {"kafka_server_delayedremotefetchmetrics_expires_total", METRIC_COUNTER,
-                         "Fetches whose time was up while they waited for the object store."},
+                         "Fetches that timed out while waiting for the object store."},
     [EXPIRED_LISTINGS] = {"kafka_server_delayedremotelistoffsetsmetrics_expires_total",
                           METRIC_COUNTER, "Searches by time that timed out in the object store."},
     [THROTTLE_MS] = {"kafka_server_remotelogmanager_remote_fetch_throttle_time_avg", METRIC_GAUGE,
@@ -62,7 +63,7 @@ static const struct metric by_broker[] = {
     [DOWNLOAD_BYTES] = {"craft_remote_download_bytes_total", METRIC_COUNTER,
                         "Bytes downloaded into the cache."},
     [DOWNLOAD_SECONDS] = {"craft_remote_download_seconds_total", METRIC_COUNTER,
-                          "The sum of the durations of those downloads."},
+                          "Total duration of downloads into the cache."},
     [FAILURES] = {"craft_remote_download_failures_total", METRIC_COUNTER,
                   "Downloads that failed, after their retries."},
     [DAMAGED] = {"craft_remote_damaged_objects_total", METRIC_COUNTER,

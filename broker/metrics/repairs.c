@@ -8,7 +8,7 @@ static const struct metric metrics[] = {
     [DAMAGED] = {"craft_log_damaged_replicas", METRIC_GAUGE,
                  "Replicas with damage that is not repaired yet."},
     [UNREPAIRABLE] = {"craft_log_unrepairable_replicas", METRIC_GAUGE,
-                      "Those of them whose last repair has failed."},
+                      "Damaged replicas whose last repair failed."},
     [FOUND] = {"craft_log_damaged_segments_total", METRIC_COUNTER,
                "Segments in which new damage was found."},
     [REPAIRED] = {"craft_log_repairs_total", METRIC_COUNTER, "Repairs that have succeeded."},

@@ -19,15 +19,16 @@ enum {
 #define NAME(what) "kafka_server_replicamanager_" what
 static const struct metric metrics[] = {
     [STATE] = {"kafka_server_kafkaserver_brokerstate", METRIC_GAUGE,
-               "1 starting, 2 recovering, 3 running, 6 leaving, 7 gone."},
+               "Broker state: 1 starting, 2 recovery, 3 running, 6 controlled shutdown, 7 shutting "
+               "down."},
     [LEADERS] = {NAME("leadercount"), METRIC_GAUGE, "Partitions led here."},
     [PARTITIONS] = {NAME("partitioncount"), METRIC_GAUGE, "Replicas here."},
     [UNDER_REPLICATED] = {NAME("underreplicatedpartitions"), METRIC_GAUGE,
                           "Partitions led here whose ISR lacks a replica."},
     [UNDER_MIN_ISR] = {NAME("underminisrpartitioncount"), METRIC_GAUGE,
-                       "Partitions led here that take no acks=all: the ISR is too small."},
+                       "Partitions led here whose ISR is below min.insync.replicas."},
     [AT_MIN_ISR] = {NAME("atminisrpartitioncount"), METRIC_GAUGE,
-                    "Partitions led here that take none after one more failure."},
+                    "Partitions led here whose ISR is at min.insync.replicas."},
     [OFFLINE] = {NAME("offlinereplicacount"), METRIC_GAUGE, "Replicas whose disk failed."},
     [LATE_TRANSACTIONS] = {NAME("partitionswithlatetransactionscount"), METRIC_GAUGE,
                            "Partitions with a transaction that is open for longer than "

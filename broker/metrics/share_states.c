@@ -8,10 +8,11 @@ enum { ACTIVE, LOADING, KEYS, WAITING, COUNT };
 static const struct metric metrics[COUNT] = {
     [ACTIVE] = {NAME("active_partitions"), METRIC_GAUGE,
                 "Partitions of the share state topic that are led and loaded here."},
-    [LOADING] = {NAME("loading_partitions"), METRIC_GAUGE, "Those that are still being loaded."},
+    [LOADING] = {NAME("loading_partitions"), METRIC_GAUGE,
+                 "Partitions of the share state topic that are loading."},
     [KEYS] = {NAME("share_partitions"), METRIC_GAUGE, "Share partitions whose state is kept here."},
     [WAITING] = {NAME("waiting_calls"), METRIC_GAUGE,
-                 "Reads and writes of that state that wait for replication."},
+                 "Reads and writes of share state that wait for replication."},
 };
 
 void broker_metrics_share_states(struct broker_metrics *m, struct metrics_page *page)

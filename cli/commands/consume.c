@@ -193,7 +193,8 @@ static void check_group(struct cli *cli)
     const char *group = cli_text(cli, "group");
     for (size_t i = 0; i < ARRAY_LEN(others); i++) {
         cli_require(cli, group == NULL || !cli_has(cli, others[i]),
-                    "give --group or --%s, not both: a group goes on where it was", others[i]);
+                    "give --group or --%s, not both: a group resumes at its committed offsets",
+                    others[i]);
     }
     cli_require(cli, group == NULL || group[0] != '\0', "--group must not be empty");
     cli_require(cli, group != NULL || !cli_has(cli, "no-commit"),
@@ -255,7 +256,7 @@ static void check(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_TEXT("group,G", "GROUP", "as a member of this group: go on where it was, and commit"),
+    ARGS_TEXT("group,G", "GROUP", "as a member of this group: resume at its offsets, and commit"),
     ARGS_FLAG("no-commit", "do not commit offsets for the group"),
     ARGS_TEXT("queue", "GROUP", "as a member of this share group: each record goes to one\nmember"),
     ARGS_TEXT("ack", "KIND",

@@ -1,6 +1,7 @@
 /* The text of --help; see help.h. */
 #include "cli/frame/help.h"
 
+#include "base/spelling.h"
 #include "cli/commands/commands.h"
 
 enum { COMMAND_WIDTH = 31, OPTION_WIDTH = 34 };
@@ -23,11 +24,77 @@ static void print_line(FILE *out, const struct cli_verb *verb)
     fprintf(out, "  %-*s  %s\n", COMMAND_WIDTH + extra_bytes(command), command, verb->about);
 }
 
+/* By the first word of a command. The last section takes the rest. */
+static const struct {
+    const char *heading;
+    const char *nouns;
+} sections[] = {
+    {"Run a node or a local cluster", "dev run format cluster"},
+    {"Topics and records", "topic records produce consume"},
+    {"Groups and transactions", "group txn"},
+    {"Health", "ready doctor may-stop top"},
+    {"Controllers, brokers and replicas", "quorum broker rebalance partition"},
+    {"Settings and upgrades", "config feature upgrade"},
+    {"Security and quotas", "secure user token acl quota"},
+    {"Backup and restore", "restore archive"},
+    {"Migration from Apache Kafka", "migrate"},
+    {"Inspection and repair", "metadata log api-versions"},
+    {"This tool", ""},
+};
+
+/* Empty if the name has fewer words. */
+static struct slice word_at(const struct cli_verb *verb, int index)
+{
+    struct slice rest = slice_str(verb->name);
+    struct slice word;
+    while (args_item(&rest, ' ', &word)) {
+        if (index-- == 0) {
+            return word;
+        }
+    }
+    return slice_str("");
+}
+
+static size_t section_of(const struct cli_verb *verb)
+{
+    for (size_t i = 0; i < ARRAY_LEN(sections); i++) {
+        struct slice rest = slice_str(sections[i].nouns);
+        struct slice noun;
+        while (args_item(&rest, ' ', &noun)) {
+            if (slice_cmp(noun, word_at(verb, 0)) == 0) {
+                return i;
+            }
+        }
+    }
+    return ARRAY_LEN(sections) - 1;
+}
+
+struct slice help_nearest_word(char **argv, int known)
+{
+    struct slice typed = slice_str(argv[known]);
+    struct slice best = SLICE_NULL;
+    size_t least = typed.len < 4 ? 2 : 3; /* two swapped letters count as two errors */
+    for (const struct cli_verb *const *at = commands; *at != NULL; at++) {
+        struct slice word = word_at(*at, known);
+        size_t distance = spelling_distance(typed, word);
+        if (word.len > 0 && distance < least && commands_begins(*at, argv, known)) {
+            least = distance;
+            best = word;
+        }
+    }
+    return best;
+}
+
 void help_print_all(FILE *out)
 {
-    fputs("usage: craft COMMAND [OPTIONS]\n\n", out);
-    for (const struct cli_verb *const *at = commands; *at != NULL; at++) {
-        print_line(out, *at);
+    fputs("usage: craft COMMAND [OPTIONS]\n", out);
+    for (size_t i = 0; i < ARRAY_LEN(sections); i++) {
+        fprintf(out, "\n%s:\n", sections[i].heading);
+        for (const struct cli_verb *const *at = commands; *at != NULL; at++) {
+            if (section_of(*at) == i) {
+                print_line(out, *at);
+            }
+        }
     }
     fputs("\n`craft COMMAND --help` shows options and examples. Exit codes: 0 success, 1 failure,\n"
           "2 usage error. `craft --version` prints the version.\n",

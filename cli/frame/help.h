@@ -20,4 +20,7 @@ void help_print_verb(FILE *out, const struct cli_verb *verb,
 void help_print_tool(FILE *out, const struct cli_verb *tool,
                      const struct args_option *const *tables);
 
+/* The word of a command that argv[known] may be a misspelling of; null if there is none. */
+struct slice help_nearest_word(char **argv, int known);
+
 #endif

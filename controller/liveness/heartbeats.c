@@ -180,7 +180,7 @@ static void on_timer(void *arg)
     int64_t now = net_now_ms(h->loop);
     if (now - h->due_ms > h->session_timeout_ms / 2) {
         /* We were stopped or starved ourselves: the silence is not the brokers' fault. */
-        log_warn(h->log, "controller", "sessions begin anew", "asleep_ms=%" PRId64,
+        log_warn(h->log, "controller", "broker sessions restarted", "asleep_ms=%" PRId64,
                  now - h->due_ms);
         touch_all(h);
     } else if (lost_deadline(h) <= now) {

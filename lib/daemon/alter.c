@@ -326,7 +326,7 @@ static void not_tried(struct daemon_alter *alter, struct resource *r, const char
                          SLICE_ARG(r->name), reason);
         answer(alter, r, ERR_INVALID_REQUEST, slice_str(text));
     } else {
-        log_warn(alter->alterer->log, "settings", "a change is not tried by its node",
+        log_warn(alter->alterer->log, "settings", "a change was not validated by its node",
                  "node=%" PRId32 " reason=\"%s\"", r->asked, reason);
     }
 }

@@ -182,7 +182,8 @@ static void raise_file_limit(const struct log *log)
     }
     limit.rlim_cur = limit.rlim_max;
     if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
-        log_warn(log, "daemon", "open files stay limited", "reason=\"%s\"", strerror(errno));
+        log_warn(log, "daemon", "the limit on open files could not be raised", "reason=\"%s\"",
+                 strerror(errno));
     }
 }
 

@@ -99,7 +99,7 @@ enum err login_issuer_read(struct login_issuer *issuer, const struct login_issue
     if (rules->unsecured) {
         rules->any_issuer = rules->any_issuer || rules->issuer == NULL;
         rules->any_audience = rules->any_audience || rules->audiences == NULL;
-        log_warn(options->log, "login", "anybody may log in as anybody",
+        log_warn(options->log, "login", "any client can authenticate as any user",
                  "listener=%s reason=\"craft.sasl.oauthbearer.unsecured is true\"", at->listener);
         return ERR_NONE;
     }

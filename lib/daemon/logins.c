@@ -284,7 +284,7 @@ void daemon_logins_renew(struct daemon_logins *logins, const struct settings *se
         struct listener_login *l = LIST_ENTRY(node, struct listener_login, link);
         struct buf why = {0};
         if (!l->is_released && renew(l, &why) != ERR_NONE) {
-            log_error(logins->options.log, "login", "settings of logins stay as they were",
+            log_error(logins->options.log, "login", "SASL settings are unchanged",
                       "listener=%s reason=\"%.*s\"", l->name, SLICE_ARG(buf_slice(&why)));
         }
         buf_fini(&why);

@@ -6,18 +6,17 @@
 enum { NETWORK_IDLE, HANDLERS_IDLE };
 
 static const struct metric idle[] = {
-    [NETWORK_IDLE] =
-        {"kafka_network_socketserver_networkprocessoravgidle_percent", METRIC_GAUGE,
-         "Share of the time (0 to 1) in which the threads of sockets had nothing to do."},
-    [HANDLERS_IDLE] =
-        {"kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", METRIC_GAUGE,
-         "The same of the thread that handles all requests. With num.network.threads=1 "
-         "it has the sockets, too."},
+    [NETWORK_IDLE] = {"kafka_network_socketserver_networkprocessoravgidle_percent", METRIC_GAUGE,
+                      "Fraction of the time (0 to 1) that the network threads were idle."},
+    [HANDLERS_IDLE] = {"kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
+                       METRIC_GAUGE,
+                       "Fraction of the time (0 to 1) that the main loop was idle. With "
+                       "num.network.threads=1 it also serves the sockets."},
 };
 
 static const struct metric turns[] = {
     {"craft_loop_turn_seconds", METRIC_HISTOGRAM,
-     "Turns of the event loop that handles requests; what comes during one waits for its end."},
+     "Duration of main loop iterations; a request that arrives during one waits for its end."},
 };
 
 static double idle_share(struct metrics_rate *rate, int64_t now_ms, int64_t busy_us, int threads)
@@ -50,9 +49,9 @@ static const struct metric connections[] = {
     [OPEN] = {"kafka_server_socket_server_metrics_connection_count", METRIC_GAUGE,
               "Connections that are open."},
     [OPENED_RATE] = {"kafka_server_socket_server_metrics_connection_creation_rate", METRIC_GAUGE,
-                     "Connections opened in a second."},
+                     "Connections opened per second."},
     [CLOSED_RATE] = {"kafka_server_socket_server_metrics_connection_close_rate", METRIC_GAUGE,
-                     "Connections closed in a second."},
+                     "Connections closed per second."},
     [OPENED] = {"kafka_server_socket_server_metrics_connection_creation_total", METRIC_COUNTER,
                 "Connections opened since the start."},
 };

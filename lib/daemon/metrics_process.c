@@ -13,12 +13,13 @@ static const struct metric metrics[] = {
     [MEMORY] = {"process_resident_memory_bytes", METRIC_GAUGE, "Memory in use."},
     [FILES] = {"process_open_fds", METRIC_GAUGE, "Descriptors in use: connections and files."},
     [FILES_MAX] = {"process_max_fds", METRIC_GAUGE, "Descriptors that the process may have."},
-    [STARTED] = {"process_start_time_seconds", METRIC_GAUGE, "When it started, since 1970."},
+    [STARTED] = {"process_start_time_seconds", METRIC_GAUGE,
+                 "Start time of the process, in seconds since 1970."},
     [CLOCK] = {"craft_time_seconds", METRIC_GAUGE, "This node's clock, since 1970."},
     [DISK_READ] = {"kafka_server_kafkaserver_linux_disk_read_bytes", METRIC_GAUGE,
-                   "Bytes that this process had disks read."},
+                   "Bytes that this process has read from disks."},
     [DISK_WRITTEN] = {"kafka_server_kafkaserver_linux_disk_write_bytes", METRIC_GAUGE,
-                      "Bytes that this process had disks write."},
+                      "Bytes that this process has written to disks."},
 };
 
 static double cpu_seconds(void)

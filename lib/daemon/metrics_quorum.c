@@ -9,27 +9,27 @@ static const struct metric metrics[] = {
                 "Id of the active controller; -1: none is known here."},
     [EPOCH] = {"kafka_server_raftmetrics_current_epoch", METRIC_GAUGE, "Epoch of the quorum."},
     [VOTE] = {"kafka_server_raftmetrics_current_vote", METRIC_GAUGE,
-              "Whom this node voted for in the epoch; -1: nobody."},
+              "The candidate that this node voted for in the epoch; -1: none."},
     [HIGH_WATERMARK] = {"kafka_server_raftmetrics_high_watermark", METRIC_GAUGE,
-                        "Metadata records before it are committed."},
+                        "High watermark of the metadata log."},
     [LOG_END] = {"kafka_server_raftmetrics_log_end_offset", METRIC_GAUGE,
                  "End of this node's metadata log."},
     [APPEND_RATE] = {"kafka_server_raftmetrics_append_records_rate", METRIC_GAUGE,
-                     "Metadata records that the leader appended in a second."},
+                     "Metadata records that the leader appended per second."},
     [FETCH_RATE] = {"kafka_server_raftmetrics_fetch_records_rate", METRIC_GAUGE,
-                    "Metadata records that a follower or broker fetched in a second."},
+                    "Metadata records that a follower or broker fetched per second."},
     [COMMIT_MS] = {"kafka_server_raftmetrics_commit_latency_avg", METRIC_GAUGE,
                    "Milliseconds from an append to its commit, at the leader."},
 };
 
 static const struct metric states[] = {
     {"kafka_server_raftmetrics_current_state", METRIC_GAUGE,
-     "1 for what this node is in the quorum."},
+     "1 for this node's current Raft state."},
 };
 
 static const struct metric syncs[] = {
     {"craft_metadata_sync_seconds", METRIC_HISTOGRAM,
-     "From the wish to have metadata on the disk until they are there."},
+     "Time from a request to sync metadata until it is durable."},
 };
 
 static double mean_ms(struct daemon_mean *mean, const struct histogram *h, int64_t now_ms)

@@ -8,11 +8,11 @@ enum { TOTAL, LOCAL, REMOTE, TIMES };
 
 static const struct metric quantiles[] = {
     [TOTAL] = {"kafka_network_requestmetrics_totaltimems", METRIC_GAUGE,
-               "Milliseconds from a request to its answer, in the last minutes."},
+               "Milliseconds from a request to its response, in the last minutes."},
     [LOCAL] = {"kafka_network_requestmetrics_localtimems", METRIC_GAUGE,
-               "Of them, the work of this node before the request had to wait."},
+               "Milliseconds that a request was processed locally."},
     [REMOTE] = {"kafka_network_requestmetrics_remotetimems", METRIC_GAUGE,
-                "Of them, the wait for followers, for data or for others."},
+                "Milliseconds that a request waited for followers, records or other nodes."},
 };
 
 static const struct metric versions[] = {
@@ -20,12 +20,11 @@ static const struct metric versions[] = {
 };
 
 static const struct metric seconds[] = {
-    {"craft_request_seconds", METRIC_HISTOGRAM, "From a request to its answer."},
+    {"craft_request_seconds", METRIC_HISTOGRAM, "Time from a request to its response."},
 };
 
 static const struct metric work[] = {
-    {"craft_request_work_seconds", METRIC_HISTOGRAM,
-     "The work of this node on a request, before it had to wait."},
+    {"craft_request_work_seconds", METRIC_HISTOGRAM, "Time that a request was processed locally."},
 };
 
 static void add_histogram(struct histogram *to, const struct histogram *h)

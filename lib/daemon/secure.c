@@ -192,7 +192,7 @@ void daemon_secure_metrics(const struct daemon_secure *secure, const char *role,
 {
     static const struct metric metric = {"craft_tls_certificate_expiry_timestamp_seconds",
                                          METRIC_GAUGE,
-                                         "When the first certificate of that kind expires."};
+                                         "Earliest expiry time of the certificates, by kind."};
     struct metrics_sheet *sheet = metrics_sheet(page, &metric, 1);
     LIST_EACH(node, &secure->sides)
     {
@@ -243,7 +243,7 @@ void daemon_secure_renew(struct daemon_secure *secure, const struct settings *se
             renew(secure, side);
         }
         if (!side->is_released && logs_in(side) && read_login(secure, side, &why) != ERR_NONE) {
-            log_error(secure->log, "login", "the node's own login stays as it was",
+            log_error(secure->log, "login", "the node's own credentials are unchanged",
                       "listener=%s reason=\"%.*s\"", side->listener, SLICE_ARG(buf_slice(&why)));
         }
         buf_fini(&why);

@@ -98,10 +98,10 @@ static const char *address_problem(const struct evaluation *e, const struct heal
         return broker->failure;
     }
     if (slice_cmp(broker->cluster_id, e->facts->cluster_id) != 0) {
-        return arena_printf(e->arena, "a broker of another cluster answers, %.*s",
+        return arena_printf(e->arena, "a broker of another cluster responds, %.*s",
                             SLICE_ARG(broker->cluster_id));
     }
-    return broker->is_other_broker ? "another broker answers" : NULL;
+    return broker->is_other_broker ? "another broker responds" : NULL;
 }
 
 static void check_address(const struct evaluation *e, const struct health_broker *broker)
@@ -116,10 +116,11 @@ static void check_address(const struct evaluation *e, const struct health_broker
                     is_unclear ? HEALTH_NOBODY : broker->id, advise_address(e, broker));
     } else if (is_loopback(broker->host) && is_observed_remotely(e->facts)) {
         health_warn(health_add(e->report, HEALTH_ADDRESS, target,
-                               "it is reached, but only by clients on this machine"),
+                               "reachable only by clients on this machine"),
                     broker->id, advise_address(e, broker));
     } else {
-        health_add(e->report, HEALTH_ADDRESS, target, "it is reached, and it is the right one");
+        health_add(e->report, HEALTH_ADDRESS, target,
+                   "reachable, and the expected broker responds");
     }
 }
 

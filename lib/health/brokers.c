@@ -61,7 +61,7 @@ static void check_fenced(const struct evaluation *e, const struct health_broker 
         health_fail(f, broker->id,
                     arena_printf(e->arena,
                                  "craft broker list says since when and why. Start it; if it is "
-                                 "gone for good: craft broker unregister %" PRId32,
+                                 "decommissioned: craft broker unregister %" PRId32,
                                  broker->id));
     } else if (lacks_controller(e, broker)) {
         int32_t active = e->facts->quorum.leader_id;

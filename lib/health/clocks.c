@@ -65,13 +65,13 @@ void health_check_clocks(const struct evaluation *e)
                                    skew_ms < 0 ? "behind" : "ahead of",
                                    is_tie ? "this machine's" : "the others"),
                         is_tie ? HEALTH_NOBODY : id,
-                        "retention and timestamps go by clocks: see timedatectl");
+                        "retention and timestamps depend on the clocks: see timedatectl");
             health_name_problem(e->report, "clock");
         }
     }
     if (e->report->count == count_before && has_leader_clock(e->facts)) {
         health_add(e->report, HEALTH_CLOCK,
                    arena_printf(e->arena, "controller %" PRId32, e->facts->quorum.leader_id),
-                   "as this machine's");
+                   "in sync with this machine");
     }
 }

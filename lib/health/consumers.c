@@ -81,10 +81,10 @@ void health_check_transactions(const struct evaluation *e)
     }
     if (count > 0) {
         health_fail(
-            health_add(e->report, HEALTH_TRANSACTIONS, "all topics", "%" PRId64 " hang", count),
+            health_add(e->report, HEALTH_TRANSACTIONS, "all topics", "%" PRId64 " hanging", count),
             HEALTH_NOBODY, "they block read_committed consumers: craft txn abort --hanging");
         health_name_problem(e->report, "hanging_transaction");
     } else if (facts->has_searched_transactions) {
-        health_add(e->report, HEALTH_TRANSACTIONS, "all topics", "0 hang");
+        health_add(e->report, HEALTH_TRANSACTIONS, "all topics", "0 hanging");
     }
 }

@@ -44,7 +44,7 @@ static void check_dir(const struct evaluation *e, int32_t id,
                     id,
                     arena_printf(e->arena,
                                  "delete a topic, or keep less, e.g. %s; or grow the disk. The "
-                                 "broker goes on by itself",
+                                 "broker resumes by itself",
                                  advise_retention(e, dir)));
         health_name_problem(e->report, "disk_full");
     } else {
@@ -74,10 +74,10 @@ static void check_metadata_logs(const struct evaluation *e)
             const char *target = arena_printf(e->arena, "%s %" PRId32 ", metadata log",
                                               votes ? "controller" : "node", id);
             health_fail(health_add(e->report, HEALTH_DISK, target,
-                                   "the disk is full; the node lives on its reserve"),
+                                   "the disk is full; the node is using its reserved space"),
                         id,
                         "free space there or grow the disk; the node's log names the directory. It "
-                        "goes on by itself");
+                        "resumes by itself");
         }
     }
 }

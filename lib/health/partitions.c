@@ -102,6 +102,6 @@ void health_check_replicas(const struct evaluation *e)
                              "min.insync.replicas of some topics could not be read");
     }
     if (e->report->count == count_before && e->facts->partition_count > 0) {
-        health_add(e->report, HEALTH_REPLICAS, "all topics", "each may lose a broker");
+        health_add(e->report, HEALTH_REPLICAS, "all topics", "all tolerate a broker failure");
     }
 }

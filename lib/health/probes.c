@@ -23,7 +23,7 @@ const char *health_broker_unready(const struct health_own_broker *broker)
            : !broker->knows_controller     ? no_controller
            : not_serving != NULL           ? not_serving
            : !broker->has_session          ? "it has no session with the active controller"
-           : broker->is_opening_logs       ? "logs are being opened"
+           : broker->is_opening_logs       ? "logs are loading"
            : !broker->knows_leaders        ? "leaders are not known yet"
            : !broker->was_in_sync          ? "followers here are catching up"
            : !broker->is_reached           ? "other brokers do not reach its advertised address"
@@ -33,7 +33,7 @@ const char *health_broker_unready(const struct health_own_broker *broker)
 const char *health_controller_not_serving(const struct health_own_controller *controller)
 {
     return !controller->has_live_leader        ? no_controller
-           : !controller->knows_high_watermark ? "it has not heard yet what is committed"
+           : !controller->knows_high_watermark ? "it does not know the high watermark yet"
                                                : NULL;
 }
 

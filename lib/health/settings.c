@@ -72,6 +72,6 @@ void health_check_settings(const struct evaluation *e)
     }
     map_fini(&values);
     if (first != NULL && e->report->count == count_before) {
-        health_add(e->report, HEALTH_SETTINGS, "all brokers", "the brokers have the same");
+        health_add(e->report, HEALTH_SETTINGS, "all brokers", "consistent");
     }
 }

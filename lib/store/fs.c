@@ -24,7 +24,7 @@ enum err store_fail(struct store_error *why, enum err e, const char *fmt, ...)
 
 enum err store_fail_errno(struct store_error *why, enum err e, const char *verb, const char *path)
 {
-    const char *hint = e == ERR_NO_SPACE ? "; make room on this disk"
+    const char *hint = e == ERR_NO_SPACE ? "; free space on this disk"
                        : e == ERR_BUSY   ? "; raise the limit of open files (ulimit -n)"
                                          : "";
     return store_fail(why, e, "cannot %s %s: %s%s", verb, path,

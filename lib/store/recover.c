@@ -72,7 +72,7 @@ static enum err cut(struct store_log *log, uint32_t i, const struct segment_scan
     log->recovery.reason = scan->reason;
     TRY(cut_file(log, seg, scan->valid_bytes));
     TRY(store_fs_sync_dir(log->fs, log->dir));
-    log_warn(log->log, "store", "cut log",
+    log_warn(log->log, "store", "log truncated in recovery",
              "dir=%s offset=%" PRId64 " position=%" PRIu32 " bytes=%" PRIu64
              " segments_deleted=%" PRIu32 " reason=\"%s\"",
              log->dir, scan->next_offset, scan->valid_bytes, log->recovery.bytes_cut,
@@ -382,7 +382,7 @@ enum err log_trust(struct store_log *log, const struct store_log_options *option
     if (e != ERR_CORRUPT && e != ERR_IO && !is_oversized) {
         return e;
     }
-    log_warn(log->log, "store", "not as clean as it says", "dir=%s", log->dir);
+    log_warn(log->log, "store", "log needs recovery despite a clean shutdown", "dir=%s", log->dir);
     return log_recover(log, options);
 }
 

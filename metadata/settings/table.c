@@ -1,6 +1,8 @@
 /* Looking settings up in the tables, and judging values that come from clients. */
 #include "metadata/settings/rows.h"
 
+#include "base/spelling.h"
+
 struct table {
     const struct setting *rows;
     size_t count;
@@ -79,40 +81,13 @@ const struct setting *settings_next(enum settings_scope scope, size_t *at)
 
 /* ---- the nearest name ---- */
 
-/* Longer than any name; a longer one has no neighbour. */
-enum { NAME_MAX_LEN = 80 };
-
-/* Levenshtein's distance: insertions, deletions and replacements from one to the other. */
-static size_t distance(struct slice a, struct slice b)
-{
-    size_t row[NAME_MAX_LEN + 1];
-    for (size_t j = 0; j <= b.len; j++) {
-        row[j] = j;
-    }
-    for (size_t i = 1; i <= a.len; i++) {
-        size_t diagonal = row[0];
-        row[0] = i;
-        for (size_t j = 1; j <= b.len; j++) {
-            size_t replaced = diagonal + (a.data[i - 1] != b.data[j - 1]);
-            diagonal = row[j];
-            row[j] = min_size(replaced, 1 + min_size(row[j], row[j - 1]));
-        }
-    }
-    return row[b.len];
-}
-
 const char *settings_nearest(enum settings_scope scope, struct slice name)
 {
-    if (name.len > NAME_MAX_LEN) {
-        return NULL;
-    }
     const char *best = NULL;
     size_t least = 2 + name.len / 5; /* what is farther was not meant */
     size_t at = 0;
     for (const struct setting *row; (row = settings_next(scope, &at)) != NULL;) {
-        struct slice other = slice_str(row->name);
-        ASSERT(other.len <= NAME_MAX_LEN);
-        size_t d = row->internal ? SIZE_MAX : distance(name, other);
+        size_t d = row->internal ? SIZE_MAX : spelling_distance(name, slice_str(row->name));
         if (d < least) {
             least = d;
             best = row->name;

@@ -168,8 +168,8 @@ bool settings_is_ignored(const char *ignored, struct slice name)
 void settings_put_unsupported(struct slice name, const char *reason, struct buf *out)
 {
     buf_printf(out,
-               "%.*s is not supported with this value: %s. To go on without it, remove it or name "
-               "it in " SETTINGS_IGNORED,
+               "%.*s is not supported with this value: %s. To continue without it, remove it or "
+               "name it in " SETTINGS_IGNORED,
                SLICE_ARG(name), reason);
 }
 

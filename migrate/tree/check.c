@@ -91,7 +91,7 @@ static void check_controller(const struct migrate_tree *tree, struct slice attem
                          "back, which ends with deleting this znode");
         } else if (!slice_eq(guard, attempt)) {
             migrate_find(findings, MIGRATE_STOP, znode->path,
-                         "another migration to craft (%.*s) holds this cluster: go on with its "
+                         "another migration to craft (%.*s) holds this cluster: continue with its "
                          "--state, or give it up with `craft migrate rollback`",
                          SLICE_ARG(guard));
         }

@@ -151,7 +151,7 @@ void reading_topic_settings(struct reading *r)
             reading_settings_of_topic(r, z);
         } else if (migrate_tree_child(r->tree, topics, z->name) == NULL) {
             migrate_find(r->findings, MIGRATE_NOTE, z->path,
-                         "these are settings of no topic, and do not come along");
+                         "these settings belong to no topic, and are not migrated");
         }
         arena_reset(&r->arena);
     }

@@ -50,8 +50,8 @@ void migrate_find_unsupported(struct migrate_findings *findings, struct slice ab
     if (settings_is_ignored(ignored, slice_str(name))) {
         migrate_find(findings, MIGRATE_LOSS, about, "%s is ignored: %s", name, reason);
     } else {
-        migrate_find(findings, MIGRATE_STOP, about, "%s: %s. To go on without it, say --ignore %s",
-                     name, reason, name);
+        migrate_find(findings, MIGRATE_STOP, about,
+                     "%s: %s. To continue without it, give --ignore %s", name, reason, name);
     }
 }
 
@@ -228,7 +228,7 @@ static void check_topics(struct survey *s)
     }
     report(s, &observed,
            "they become plain replicas, which join the ISR and for which acks=all then waits");
-    report(s, &internal, "they come along, but are unused by craft's brokers");
+    report(s, &internal, "they are migrated, but are unused by craft's brokers");
 }
 
 void migrate_check_support(const struct migrate_tree *tree, const char *ignored,

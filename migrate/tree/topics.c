@@ -124,7 +124,7 @@ static int32_t read_partitions(struct reading *r, struct doc *doc,
         }
         if (p->adding_replicas.count + p->removing_replicas.count > 0) {
             migrate_find(r->findings, MIGRATE_NOTE, topic->path,
-                         "partition %" PRId32 " is on its way to other brokers; it goes on", i);
+                         "partition %" PRId32 " is being reassigned; that continues", i);
         }
     }
     return without;
@@ -169,8 +169,8 @@ void reading_topics(struct reading *r)
     for (const struct migrate_znode *t = migrate_first(topics); t != NULL; t = t->next) {
         if (migrate_tree_child(r->tree, deleted, t->name) != NULL) {
             migrate_find(r->findings, MIGRATE_NOTE, t->path,
-                         "the topic is being deleted and does not come along; brokers set its "
-                         "directories aside");
+                         "the topic is being deleted and is not migrated; brokers rename its "
+                         "directories as stray");
         } else {
             read_topic(r, t);
         }

@@ -135,7 +135,7 @@ enum err node_boot_scan(struct node *node, struct node_boot *boot, struct store_
     if (e != ERR_NONE) {
         return store_fail(why, ERR_CORRUPT,
                           "%s: a control record cannot be read (%s); remove the directory and let "
-                          "the node copy the log anew under a new directory id",
+                          "the node copy the log again under a new directory id",
                           node->log_dir, err_text(e));
     }
     return ERR_NONE;

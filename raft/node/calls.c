@@ -136,7 +136,7 @@ static void on_response(struct node *node, const struct node_call *call, const v
         }
     }
     if (response.error == ERR_INCONSISTENT_CLUSTER_ID || response.error == ERR_CORRUPT_MESSAGE) {
-        log_warn(node->options.log, "raft", "peer is of no use", "node=%d peer=%d error=%s",
+        log_warn(node->options.log, "raft", "peer's response rejected", "node=%d peer=%d error=%s",
                  node->options.node_id, call->peer->id, err_name(response.error));
     }
     struct raft_event event = {.type = RAFT_EVENT_RESPONSE,

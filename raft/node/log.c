@@ -66,8 +66,8 @@ void node_log_close(struct node *node)
     log->queue = NULL;
     if (log->store != NULL) {
         if (!node->broken && store_log_cut_ahead(log->store) != ERR_NONE) {
-            log_warn(node->options.log, "raft", "room behind the log stays", "dir=%s",
-                     node->log_dir);
+            log_warn(node->options.log, "raft", "preallocated space could not be released",
+                     "dir=%s", node->log_dir);
         }
         store_log_abandon(log->store);
         log->store = NULL;

@@ -98,11 +98,10 @@ static void on_begun(void *arg, enum err e, const void *response, struct net_res
     codec_begin_response_read(probe->node, response, &answer);
     /* This leader itself finds that an invalid request. */
     if (answer.error == ERR_INVALID_VOTER_KEY || answer.error == ERR_INVALID_REQUEST) {
-        finish(probe, ERR_INVALID_REQUEST,
-               "who answers at %s:%d is another node, or has another directory id", probe->host,
-               probe->port);
+        finish(probe, ERR_INVALID_REQUEST, "the node at %s:%d has another node id or directory id",
+               probe->host, probe->port);
     } else if (answer.error == ERR_INCONSISTENT_CLUSTER_ID) {
-        finish(probe, ERR_INVALID_REQUEST, "who answers at %s:%d is of another cluster",
+        finish(probe, ERR_INVALID_REQUEST, "the node at %s:%d belongs to another cluster",
                probe->host, probe->port);
     } else if (answer.error != ERR_NONE) {
         finish(probe, ERR_REQUEST_TIMED_OUT, "%s:%d does not accept this leader (%s); try again",
@@ -152,8 +151,8 @@ static void on_versions(void *arg, enum err e, const void *response, struct net_
     if (result->kraft_version_min > NODE_KRAFT_VERSION_MAX ||
         result->kraft_version_max < NODE_KRAFT_VERSION_MAX) {
         finish(probe, ERR_INVALID_REQUEST,
-               "who answers at %s:%d supports kraft.version %d to %d, the quorum has %d",
-               probe->host, probe->port, result->kraft_version_min, result->kraft_version_max,
+               "the node at %s:%d supports kraft.version %d to %d, the quorum has %d", probe->host,
+               probe->port, result->kraft_version_min, result->kraft_version_max,
                NODE_KRAFT_VERSION_MAX);
         return;
     }

@@ -64,7 +64,7 @@ static enum err parse(const json_t *root, const char *path, struct raft_hard_sta
         return store_fail(why, ERR_CORRUPT,
                           "%s: leaderId, leaderEpoch, votedId or votedDirectoryId is missing or "
                           "wrong; restore the file, or remove the whole directory and let the node "
-                          "copy the log anew under a new directory id",
+                          "copy the log again under a new directory id",
                           path);
     }
     *out = (struct raft_hard_state){(int32_t)epoch, (int32_t)leader, {(int32_t)voted, directory}};

@@ -65,7 +65,7 @@ static enum err remove_leftovers(struct node *node, struct node_boot *boot)
         char path[NODE_PATH_MAX];
         snprintf(path, sizeof path, "%.*s/%s", NODE_PATH_MAX - NODE_NAME_MAX - 1, node->log_dir,
                  left.names[i]);
-        log_info(node->options.log, "raft", "removes what is left of a snapshot", "file=%s", path);
+        log_info(node->options.log, "raft", "removing a partial snapshot", "file=%s", path);
         e = store_fs_unlink(node->options.fs, path);
     }
     mem_free(left.names);
@@ -185,12 +185,12 @@ static enum err mend_gap(struct node *node, struct raft_position newest, struct 
         return store_fail(
             why, ERR_CORRUPT,
             "%s: the log begins at offset %" PRId64 " but the newest snapshot that can "
-            "be read ends at %" PRId64 "; the records in between are missing. Put the "
-            "snapshot file back, or remove the directory and let the node copy "
-            "everything anew under a new directory id",
+            "be read ends at %" PRId64
+            "; the records in between are missing. Put the snapshot file back, or remove the "
+            "directory and let the node copy everything again under a new directory id",
             node->log_dir, start, newest.offset);
     }
-    log_warn(node->options.log, "raft", "copies the metadata anew, as some of it is missing here",
+    log_warn(node->options.log, "raft", "local metadata is incomplete, fetching it again",
              "node=%d log_start=%" PRId64 " snapshot=%" PRId64, node->options.node_id, start,
              newest.offset);
     return begin_log_at(node, newest, why);
@@ -203,13 +203,13 @@ static enum err mend_behind(struct node *node, struct raft_position newest, stru
     const struct store_log *log = node->log.store;
     bool inside = newest.offset <= store_log_end_offset(log);
     if (inside && store_log_epoch_at(log, newest.offset - 1) > newest.epoch) {
-        return store_fail(
-            why, ERR_CORRUPT,
-            "%s: the record before offset %" PRId64 " is of epoch %d in the log but of "
-            "epoch %d in the snapshot; they are not of one cluster. Restore the "
-            "directory, or remove it and let the node copy everything anew under a "
-            "new directory id",
-            node->log_dir, newest.offset, store_log_epoch_at(log, newest.offset - 1), newest.epoch);
+        return store_fail(why, ERR_CORRUPT,
+                          "%s: the record before offset %" PRId64
+                          " is of epoch %d in the log but of epoch %d in the snapshot; they are "
+                          "not of one cluster. Restore the directory, or remove it and let the "
+                          "node copy everything again under a new directory id",
+                          node->log_dir, newest.offset, store_log_epoch_at(log, newest.offset - 1),
+                          newest.epoch);
     }
     log_info(node->options.log, "raft", "the snapshot is ahead of the log, which is emptied",
              "node=%d snapshot=%" PRId64 " log_end=%" PRId64, node->options.node_id, newest.offset,
@@ -244,13 +244,13 @@ static enum err check_damaged(const struct node *node, const struct node_boot *b
     if (!node->options.is_controller || end >= boot->damaged_end) {
         return ERR_NONE;
     }
-    return store_fail(why, ERR_CORRUPT,
-                      "%s: the snapshot that ends at offset %" PRId64
-                      " is damaged, and the log ends at "
-                      "%" PRId64 ". Put a whole copy of the snapshot file in the place of the "
-                      "one that has " CORRUPT_SUFFIX " behind its name, or remove the directory "
-                      "and let the node copy everything anew under a new directory id",
-                      node->log_dir, boot->damaged_end, end);
+    return store_fail(
+        why, ERR_CORRUPT,
+        "%s: the snapshot that ends at offset %" PRId64 " is damaged, and the log ends at "
+        "%" PRId64 ". Put a whole copy of the snapshot file in the place of the "
+        "one that has " CORRUPT_SUFFIX " behind its name, or remove the directory and let the node "
+                                       "copy everything again under a new directory id",
+        node->log_dir, boot->damaged_end, end);
 }
 
 enum err node_snapshots_fit_log(struct node *node, struct node_boot *boot, struct store_error *why)

@@ -72,7 +72,7 @@ static void wait_for_space(struct node *node)
 {
     if (!node_waits_for_space(node)) {
         log_error(node->options.log, "raft", "no space left for the metadata log",
-                  "node=%d dir=%s hint=\"make room on this disk; the node goes on by itself\"",
+                  "node=%d dir=%s hint=\"free space on this disk; the node resumes by itself\"",
                   node->options.node_id, node->log_dir);
     }
     node->no_space_until_ms = net_now_ms(node->options.loop) + NO_SPACE_MS;

@@ -101,8 +101,8 @@ void node_synced_done(struct node *node, const struct node_synced_note *note)
     /* A write that failed may have arrived nevertheless. */
     node->log.noted = max_i64(node->log.noted, note->offset);
     if (note->result != ERR_NONE && note->result != ERR_NO_SPACE) {
-        log_warn(node->options.log, "raft", "synced end not noted", "file=%s error=%s", note->path,
-                 err_name(note->result));
+        log_warn(node->options.log, "raft", "synced offset could not be checkpointed",
+                 "file=%s error=%s", note->path, err_name(note->result));
     }
 }
 

@@ -72,6 +72,8 @@ def wrong_usage_exits_with_2(cluster):
     server = ["--bootstrap-server", cluster.bootstrap]
     for words, said in [
             ([], "usage:"), (["nonsense"], "nonsense"), (["topic"], "topic create"),
+            (["topics"], 'Did you mean "topic"?'), (["topic", "lsit"], 'Did you mean "list"?'),
+            (["topic", "doctr"], "--help.\n"), (["x" * 200], "--help.\n"),
             (["topic", "nonsense"], "nonsense"), (["format"], "--config"),
             (["broker", "list"], "CRAFT_BOOTSTRAP_SERVER"),
             (["broker", "list", "--bootstrap-server", "nonsense"], "HOST:PORT"),

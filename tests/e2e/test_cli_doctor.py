@@ -62,7 +62,7 @@ def a_healthy_cluster(cluster):
     assert checks.count("connect") == 3 and checks.count("advertised address") == 3, checks
     assert {"controller", "group coordinator", "partitions"} <= set(checks), checks
     text = craft("doctor", "--bootstrap-server", cluster.bootstrap)[0]
-    assert "it is the right one" in text, text
+    assert "the expected broker responds" in text, text
 
 
 @case

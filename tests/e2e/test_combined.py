@@ -184,7 +184,7 @@ def all_stop_at_once() -> None:
     cluster.stop()
     for node in cluster.nodes:
         log = cluster.log_text(node)
-        assert "does not let us go" not in log, node
+        assert "controlled shutdown timed out" not in log, node
         assert log.index("replicas: closed") < log.index("daemon: stopped"), node
     cluster.start()
     assert values(cluster, topic) == Counter(sent)

@@ -87,7 +87,7 @@ def a_listener_that_is_added_again_has_its_new_settings() -> None:
             with at.connect(ports["NODES"]) as admin:
                 closing: Changes = {"listeners": listeners(**without(ports, "CLIENT"))}
                 opening: Changes = {"listeners": listeners(**ports)}
-                for step, line in ((closing, "listening no more listener=CLIENT"),
+                for step, line in ((closing, "listener closed listener=CLIENT"),
                                    (opening | changes, "listening listener=CLIENT")):
                     before = node.log().count(line)
                     change(admin, 1, step)

@@ -153,7 +153,7 @@ def a_long_absence_is_no_loss() -> None:
         controller.kill()
         start_and_grow(controller, broker, TRIMS_ITS_LOG)
         serve(broker)
-        assert "goes on from a snapshot" in broker.log()
+        assert "resuming from a snapshot" in broker.log()
 
 
 def delete_topic(controller: Node) -> None:
@@ -190,7 +190,7 @@ def a_running_broker_deletes_only_by_a_snapshot_that_continues_its_log() -> None
                 controller.start()
             broker.resume()
             renamed, = wait_for(lambda: glob.glob(f"{broker.path}/kept-0.*"), 30, "the renaming")
-            assert renamed.endswith(suffix) and "goes on from a snapshot" in broker.log(), renamed
+            assert renamed.endswith(suffix) and "resuming from a snapshot" in broker.log(), renamed
 
 
 @case

@@ -49,7 +49,7 @@ def what_would_lose_data_or_open_a_door_stops_it() -> None:
         name = line.split("=")[0]
         found = plan(site, line, status=FAILED)
         says(found, "stop", f"--ignore {name}")
-        assert not any("the ACLs come along" in text for _, text in found), found
+        assert not any("the ACLs are migrated" in text for _, text in found), found
         says(plan(site, line, "--ignore", name), "loss", f"{name} is ignored")
 
 

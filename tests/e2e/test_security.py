@@ -234,7 +234,7 @@ def an_open_cluster_is_locked_while_it_serves(_: Cluster) -> None:
                         "--command-config", f"{secure}/admin.properties", "--alter",
                         "--entity-type", "brokers", "--entity-name", node[-1], "--add-config",
                         f"advertised.listeners=[{own}],listeners=[{own}]"], check=True, timeout=30)
-        wait_for(lambda: "listening no more" in cluster.log_text(node), 30, "the last of the open")
+        wait_for(lambda: "listener closed" in cluster.log_text(node), 30, "the last of the open")
         produce_some(new)
     assert len(errors) == 800 and not any(errors), errors[0]
     assert list(new.list_topics(timeout=10).topics) == [topic], "what ACLs allow"

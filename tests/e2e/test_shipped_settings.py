@@ -64,7 +64,7 @@ def a_local_cluster_gives_three_replicas() -> None:
     cluster.start()
     assert replicas(cluster.port("broker-1"), "automatic", True) == [3]
     assert replicas(cluster.port("broker-1"), "explicit", False) == [3]
-    assert "each may lose a broker" in cluster.craft("doctor", "-b", cluster.bootstrap)[1]
+    assert "tolerate a broker failure" in cluster.craft("doctor", "-b", cluster.bootstrap)[1]
     create_topic(cluster, "single", 2, 1)
     report = cluster.craft("doctor", "-b", cluster.bootstrap)[1]
     assert "only one replica: 2, for example in single" in report, report

@@ -214,7 +214,7 @@ def a_broker_that_was_paused_gets_one_in_the_middle_of_its_life(cluster):
         churn(Rest, replicas=2)
     cluster.resume(sleeper)
     cluster.up.add(sleeper)
-    wait_for(lambda: "goes on from a snapshot" in cluster.log_text(sleeper), 30,
+    wait_for(lambda: "resuming from a snapshot" in cluster.log_text(sleeper), 30,
              "the broker to load a snapshot")
     cluster.wait_until_whole()
     assert topics(cluster, sleeper) == topics(cluster, cluster.brokers[1])

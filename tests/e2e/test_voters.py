@@ -159,7 +159,7 @@ def what_would_do_harm_is_refused():
     fourth.start()
     wait_for(lambda: 3004 in ids(quorum.state(), "observers"), 20, "it follows")
     quorum.refused("Connection refused", "add", "3004", "--address", "127.0.0.1:1", timeout=3)
-    quorum.refused("is another node", "add", "3004", "--address",
+    quorum.refused("another node id", "add", "3004", "--address",
                    cluster.address("controller-1"), timeout=3)
     quorum.refused("it is a voter already", "add", "3001", timeout=3)
     quorum.refused("it is not a voter", "remove", "3004", timeout=3)

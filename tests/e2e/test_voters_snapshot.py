@@ -21,7 +21,7 @@ def log_start(directory):
 def loaded(path):
     """The node's log says that it got a snapshot from its leader."""
     with open(path, errors="replace") as log:
-        return re.search(r"goes on from a snapshot node=\d+ end=[1-9]", log.read()) is not None
+        return re.search(r"resuming from a snapshot node=\d+ end=[1-9]", log.read()) is not None
 
 
 def trim(cluster):

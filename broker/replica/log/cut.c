@@ -118,7 +118,7 @@ static void start(struct replica *r, int64_t offset, bool anew)
 
 bool replica_cut(struct replica *r, int64_t offset)
 {
-    log_info(r->broker->log, "replica", "log cut",
+    log_info(r->broker->log, "replica", "log truncated",
              "partition=%s-%d from=%" PRId64 " to=%" PRId64 " hw=%" PRId64 " epoch=%d", r->topic,
              r->index, store_log_end_offset(r->log), offset, r->part.high_watermark,
              r->part.state.leader_epoch);
@@ -182,7 +182,7 @@ void replica_assume_cut(struct replica *r)
 
 static void log_restart(const struct replica *r, int64_t offset)
 {
-    log_info(r->broker->log, "replica", "log begun anew at the leader's start",
+    log_info(r->broker->log, "replica", "log truncated fully to the leader's start offset",
              "partition=%s-%d from=%" PRId64 " to=%" PRId64, r->topic, r->index,
              store_log_end_offset(r->log), offset);
 }

@@ -87,7 +87,7 @@ static enum err explain(struct opening *o, enum err e, const char *step)
 static enum err mend_topic_id(struct opening *o)
 {
     struct broker *broker = o->job.broker;
-    log_warn(broker->log, "replica", "damaged file written anew, as the metadata know the topic",
+    log_warn(broker->log, "replica", "damaged file rewritten from the metadata",
              "file=%s/" STORE_PARTITION_META_FILE " topic_id=%s", o->path,
              uuid_text(o->topic_id).text);
     enum err e = store_partition_meta_write(broker->fs, o->path, o->topic_id, true);
@@ -136,7 +136,7 @@ static enum err check_topic_id(struct opening *o)
     if (e != ERR_NONE && !torn) {
         return e == ERR_CORRUPT && o->is_ours ? mend_topic_id(o) : e;
     }
-    log_warn(broker->log, "replica", "directory is of another topic, set aside",
+    log_warn(broker->log, "replica", "directory has another topic id, renamed as stray",
              "dir=%s found=%s wanted=%s", o->path, torn ? "torn" : uuid_text(found).text,
              uuid_text(o->topic_id).text);
     return explain(o, replicas_set_aside(broker, o->path), "rename the directory as stray");

@@ -23,7 +23,7 @@ bool broker_dirs_suffice(const struct broker *broker)
 static void on_not_told(void *arg)
 {
     struct broker_dir *dir = arg;
-    log_error(dir->broker->log, "dirs", "the controller was not told", "dir=%s", dir->path);
+    log_error(dir->broker->log, "dirs", "the controller was not notified", "dir=%s", dir->path);
     end_broker(dir->broker, "the controller could not be told of a failed log directory within "
                             "log.dir.failure.timeout.ms");
 }

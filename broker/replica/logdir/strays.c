@@ -28,7 +28,7 @@ enum err replicas_set_aside(struct broker *broker, const char *path)
     if (e == ERR_NONE || e == ERR_EXISTS) {
         e = store_fs_rename(broker->fs, path, (const char *)to.data);
     }
-    log_warn(broker->log, "replicas", "directory set aside", "dir=%s as=%s error=%s", path,
+    log_warn(broker->log, "replicas", "directory renamed as stray", "dir=%s as=%s error=%s", path,
              (const char *)to.data + (slash + 1 - path), err_name(e));
     buf_fini(&to);
     return e;

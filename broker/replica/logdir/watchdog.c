@@ -200,7 +200,7 @@ static void report(const struct disk_watchdog *w, struct disk *disk, bool was_hu
         disk->has_warned = true;
         disk->quiet_until_ms = w->now_ms + LOG_INTERVAL_MS;
     } else if (!s->is_stalled && disk->has_warned) {
-        log_info(broker->log, "disk", "writes go on", "dir=%s", s->path);
+        log_info(broker->log, "disk", "writes resumed", "dir=%s", s->path);
         disk->has_warned = false;
     }
     if (s->is_hung != was_hung) {

@@ -38,8 +38,8 @@ static enum err make_log(struct replica *r, const char *path, struct store_log *
     TRY(move_first_offset(r, &base));
     enum err e = replica_open_future(r, path, base, out, &why);
     if (e != ERR_NONE) {
-        log_error(r->broker->log, "move", "future log not made", "dir=%s error=%s reason=\"%s\"",
-                  path, err_name(e), why.text);
+        log_error(r->broker->log, "move", "future log could not be created",
+                  "dir=%s error=%s reason=\"%s\"", path, err_name(e), why.text);
     }
     return e;
 }
@@ -251,8 +251,8 @@ static void look_at_future(struct finding *f, const char *path)
     }
     char *plain = plain_path(f->dir, &name);
     enum err e = store_fs_rename(broker->fs, path, plain);
-    log_warn(broker->log, "move", "future log takes the place of one that is gone",
-             "dir=%s as=%s error=%s", path, plain, err_name(e));
+    log_warn(broker->log, "move", "future log replaces a missing log", "dir=%s as=%s error=%s",
+             path, plain, err_name(e));
     mem_free(plain);
 }
 

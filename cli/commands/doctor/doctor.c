@@ -70,18 +70,22 @@ static void examine_consumers(struct doctor *d)
 
 static void print_finding(struct cli *cli, const struct health_finding *f, int64_t took_ms)
 {
-    static const char *const results[] = {[HEALTH_OK] = "ok",
-                                          [HEALTH_UNCHECKED] = "doubtful",
-                                          [HEALTH_WARNING] = "doubtful",
-                                          [HEALTH_ERROR] = "FAILED"};
+    static const struct {
+        const char *for_scripts;
+        const char *for_people;
+    } results[] = {[HEALTH_OK] = {"ok", "ok"},
+                   [HEALTH_UNCHECKED] = {"doubtful", "warning"},
+                   [HEALTH_WARNING] = {"doubtful", "warning"},
+                   [HEALTH_ERROR] = {"FAILED", "FAILED"}};
     const char *check = health_check_name(f->check);
     if (cli->format != TABLE_FOR_PEOPLE) {
-        TABLE_ROW(&cli->out, check, f->target, results[f->severity], took_ms, f->text, f->advice,
-                  table_cell_list(f->nodes, f->node_count));
+        TABLE_ROW(&cli->out, check, f->target, results[f->severity].for_scripts, took_ms, f->text,
+                  f->advice, table_cell_list(f->nodes, f->node_count));
         return;
     }
     struct buf out = {0}; /* a table with sentences is too wide */
-    buf_printf(&out, "%-8s  %s %s: %s\n", results[f->severity], check, f->target, f->text);
+    buf_printf(&out, "%-8s  %s %s: %s\n", results[f->severity].for_people, check, f->target,
+               f->text);
     if (f->advice != NULL) {
         buf_printf(&out, "          -> %s\n", f->advice);
     }

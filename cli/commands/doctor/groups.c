@@ -102,7 +102,7 @@ void doctor_groups(struct doctor *d)
     if (done < list.count) {
         health_add_unchecked(
             &d->report, HEALTH_GROUP, "all groups",
-            arena_printf(&d->cli->arena, "%" PRId32 " more were not looked at", list.count - done));
+            arena_printf(&d->cli->arena, "%" PRId32 " more were not checked", list.count - done));
     }
 }
 
@@ -116,7 +116,7 @@ void doctor_transactions(struct doctor *d)
             &d->report, HEALTH_TRANSACTIONS, "all topics",
             arena_printf(
                 &d->cli->arena,
-                "%zu partitions are too many to ask each: see craft txn abort --hanging --dry-run",
+                "%zu partitions are too many to check: see craft txn abort --hanging --dry-run",
                 d->facts.partition_count));
         return;
     }

@@ -70,14 +70,13 @@ static struct slice quorum_text(struct migration *m, const char *file)
 static void need_same_quorum(struct migration *m, struct slice quorum)
 {
     if (m->is_joining && !slice_is_null(m->guard.attempt) && !slice_eq(quorum, m->guard.quorum)) {
-        cli_fail(
-            m->cli,
-            "another migration to craft (%.*s) holds this cluster, with the controllers %.*s: go "
-            "on with its --state or with the same controllers, or give it up with `craft "
-            "migrate rollback`",
-            SLICE_ARG(m->guard.attempt),
-            SLICE_ARG(slice_is_null(m->guard.quorum) ? slice_str("of its state")
-                                                     : m->guard.quorum));
+        cli_fail(m->cli,
+                 "another migration to craft (%.*s) holds this cluster, with the controllers %.*s: "
+                 "continue with its --state or with the same controllers, or give it up with "
+                 "`craft migrate rollback`",
+                 SLICE_ARG(m->guard.attempt),
+                 SLICE_ARG(slice_is_null(m->guard.quorum) ? slice_str("of its state")
+                                                          : m->guard.quorum));
     }
 }
 
@@ -248,7 +247,7 @@ static const struct args_option options[] = {
 
 const struct cli_verb cli_migrate_copy = {
     .name = "migrate copy",
-    .about = "Makes the controllers of craft begin with what ZooKeeper has",
+    .about = "Copies ZooKeeper's metadata to craft's controllers",
     .more = "All brokers must be stopped. The directories of the controllers are formatted, and "
             "their log\nbegins with the cluster's metadata. The brokers' directories stay as they "
             "are.\n\nWhere controllers are on several machines, run it on each of them, with the "

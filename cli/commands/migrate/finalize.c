@@ -98,7 +98,7 @@ static void run_finalize(struct cli *cli)
 }
 
 static const struct args_option options[] = {
-    ARGS_FLAG("yes", "do not ask, where --bootstrap-server is given"),
+    ARGS_FLAG("yes", "with --bootstrap-server, do not ask for confirmation"),
     ARGS_FLAG("discard-zookeeper-changes", "those that tools have made there since the cutover"),
     MIGRATION_CONTROLLER_OPTION,
     REMOTE_CONFIG_OPTION,
@@ -110,12 +110,12 @@ static const struct args_option options[] = {
 const struct cli_verb cli_migrate_finalize = {
     .name = "migrate finalize",
     .uses = CLI_USES_CLUSTER,
-    .about = "Ends a migration for good",
+    .about = "Completes a migration; no rollback is possible afterwards",
     .more =
-        "Refused while a broker does not serve with craft, or runs with ZooKeeper: the way back "
-        "may\nbe needed. Afterwards there is none.\n\n"
-        "Of a cluster that never had ZooKeeper, or has left it, name --bootstrap-server: when all\n"
-        "nodes are craft's, its metadata are written as craft does.",
+        "Refused while a broker does not serve with craft, or runs with ZooKeeper: a rollback may\n"
+        "be needed.\n\n"
+        "For a KRaft cluster, give --bootstrap-server. When all nodes run craft, the metadata log\n"
+        "changes to craft's encoding.",
     .examples = "craft migrate finalize\n"
                 "craft migrate finalize {B}",
     .options = options,

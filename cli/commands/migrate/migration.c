@@ -270,7 +270,7 @@ void migration_need_own(struct migration *m)
                  SLICE_ARG(m->state.cluster_id), SLICE_ARG(cluster_id));
     }
     migrate_check_holder(&m->tree, m->state.attempt, &others);
-    if (migration_print(&others, MIGRATE_STOP, "To be mended first", &out) > 0) {
+    if (migration_print(&others, MIGRATE_STOP, "Must be fixed first", &out) > 0) {
         cli_fail(m->cli, "nothing was changed%.*s", SLICE_ARG(buf_slice(&out)));
     }
     migrate_findings_fini(&others);
@@ -420,7 +420,7 @@ void migration_need_clear(struct migration *m)
         return;
     }
     struct buf out = {0};
-    (void)migration_print(&m->findings, MIGRATE_STOP, "To be mended first", &out);
+    (void)migration_print(&m->findings, MIGRATE_STOP, "Must be fixed first", &out);
     cli_fail(m->cli, "nothing was changed%.*s", SLICE_ARG(buf_slice(&out)));
 }
 
@@ -431,7 +431,7 @@ enum err migration_check_clear(struct migration *m)
         return ERR_NONE;
     }
     buf_put_str(why, "a check has failed");
-    (void)migration_print(&m->findings, MIGRATE_STOP, "To be mended first", why);
+    (void)migration_print(&m->findings, MIGRATE_STOP, "Must be fixed first", why);
     why->len--; /* the last newline */
     return ERR_INVALID_REQUEST;
 }

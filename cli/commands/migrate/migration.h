@@ -33,8 +33,7 @@ struct migration {
 #define MIGRATION_USER "craft" /* that the units of the packages run as */
 
 #define MIGRATION_STATE_OPTION \
-    ARGS_TEXT("state", "DIR", \
-              "where this migration remembers how far it is;\ndefault: craft-migration")
+    ARGS_TEXT("state", "DIR", "where the migration's progress is saved;\ndefault: craft-migration")
 
 #define MIGRATION_SOURCE_OPTIONS \
     ARGS_TEXT("broker", "FILE", \
@@ -50,15 +49,14 @@ struct migration {
                   "default: the one that KAFKA_OPTS names"), \
         ARGS_TEXT("zookeeper-login", "FILE", \
                   "has user:password for ZooKeeper's scheme digest, which is not SASL"), \
-        ARGS_TEXT("tree", "FILE", "read what was saved of a ZooKeeper in its place")
+        ARGS_TEXT("tree", "FILE", "read a saved dump instead of ZooKeeper")
 
 #define MIGRATION_IGNORE_OPTION \
-    ARGS_TEXT("ignore", "NAME", \
-              "go on without this setting, and without what it does; may be repeated")
+    ARGS_TEXT("ignore", "NAME", "continue without this setting and its effect; may be repeated")
 
 /* Of commands that ask no cluster: those have a --timeout of their own. */
 #define MIGRATION_TIMEOUT_OPTION \
-    ARGS_NUMBER("timeout", "SECONDS", 1, 86400, "how long ZooKeeper may be silent; default: 10")
+    ARGS_NUMBER("timeout", "SECONDS", 1, 86400, "how long to wait for ZooKeeper; default: 10")
 
 /* Whether an option says where ZooKeeper is. */
 bool migration_names_zookeeper(const struct cli *cli);

@@ -42,7 +42,7 @@ static const char *next_text(const struct mixed *m, const struct migrate_next *n
     const char *who =
         node == NULL ? "" : arena_printf(arena, "%s %" PRId32, role_of(node), node->id);
     if (m->findings.stops > 0 && next->step != MIGRATE_START && next->step != MIGRATE_WAIT) {
-        return "mend what stands under \"To be mended first\", then run this again";
+        return "fix what is listed under \"Must be fixed first\", then run this again";
     }
     switch (next->step) {
     case MIGRATE_START:
@@ -115,13 +115,13 @@ static void print_page(const struct mixed *m, const struct migrate_next *next, b
     fill(m, &table);
     table_print(&table, TABLE_FOR_PEOPLE, out);
     table_fini(&table);
-    (void)migration_print(&m->findings, MIGRATE_STOP, "To be mended first", out);
+    (void)migration_print(&m->findings, MIGRATE_STOP, "Must be fixed first", out);
     if (with_findings) {
         (void)migration_print(&m->findings, MIGRATE_CHANGE,
                               "To be changed in a copy of the node's settings, before it is "
                               "started with craft",
                               out);
-        (void)migration_print(&m->findings, MIGRATE_LOSS, "Does not come along", out);
+        (void)migration_print(&m->findings, MIGRATE_LOSS, "Will not be migrated", out);
         (void)migration_print(&m->findings, MIGRATE_NOTE, "Good to know", out);
     }
     buf_printf(out, "\nNext: %s\n", next_text(m, next, commands));

@@ -55,7 +55,7 @@ static void count_rows(const struct metadata_image *image, struct row rows[ROWS]
          metadata_partition_count(image)},
         {"topicSettings", "settings of topics", count_settings(image, METADATA_CONFIG_TOPIC)},
         {"brokerSettings", "settings of brokers", count_settings(image, METADATA_CONFIG_BROKER)},
-        {"credentials", "passwords of users (SCRAM)", count_users(image)},
+        {"credentials", "SCRAM credentials", count_users(image)},
         {"quotas", "users, clients and addresses with quotas", metadata_quota_count(image)},
         {"acls", "ACLs", metadata_acl_count(image)},
         {"tokens", "delegation tokens", metadata_token_count(image)},
@@ -68,14 +68,13 @@ static const char *next_online(const struct migration *m)
 {
     for (size_t i = 0; i < m->findings.count; i++) {
         if (m->findings.items[i].severity == MIGRATE_CHANGE) {
-            return "change the brokers' settings, start them again one after the other, then run "
-                   "this again";
+            return "change the brokers' settings, do a rolling restart, then run this again";
         }
     }
     switch (migrate_kraft(&m->tree)) {
     case MIGRATE_KRAFT_NONE:
         return "start the controllers of Apache Kafka 3.9 with "
-               "zookeeper.metadata.migration.enable=true, and go on as Kafka's manual says";
+               "zookeeper.metadata.migration.enable=true, and continue as Kafka's manual says";
     case MIGRATE_KRAFT_WAITS:
         return "the controllers of Apache Kafka take over when the last broker has been started "
                "with these settings; their log says so";
@@ -94,7 +93,7 @@ static const char *next_step(struct plan *plan)
         return "craft migrate status";
     }
     if (m->findings.stops > 0) {
-        return "mend what stands under \"To be mended first\", then run this again";
+        return "fix what is listed under \"Must be fixed first\", then run this again";
     }
     if (cli_has(m->cli, "online")) {
         return next_online(m);
@@ -123,7 +122,7 @@ static void print_page(struct plan *plan, struct buf *out)
     struct row rows[ROWS];
     if (m->image != NULL) {
         count_rows(m->image, rows);
-        buf_printf(out, "Cluster %.*s\n\nComes along\n",
+        buf_printf(out, "Cluster %.*s\n\nWill be migrated\n",
                    SLICE_ARG(metadata_image_cluster_id(m->image)));
         for (size_t i = 0; i < ROWS; i++) {
             buf_printf(out, "  %8zu  %s\n", rows[i].count, rows[i].about);
@@ -131,7 +130,7 @@ static void print_page(struct plan *plan, struct buf *out)
         buf_put_str(out, "  Records, offsets of groups and transactions stay where they are, in "
                          "the brokers' directories.\n");
     }
-    (void)migration_print(&m->findings, MIGRATE_STOP, "To be mended first", out);
+    (void)migration_print(&m->findings, MIGRATE_STOP, "Must be fixed first", out);
     (void)migration_print(&m->findings, MIGRATE_CHANGE,
                           cli_has(m->cli, "online")      ? "To be changed in the brokers' settings"
                           : cli_has(m->cli, "container") ? "Done by `craft run`"
@@ -140,7 +139,7 @@ static void print_page(struct plan *plan, struct buf *out)
                               : "To be changed in a copy of the brokers' settings, "
                                 "before craft-broker is started with it",
                           out);
-    (void)migration_print(&m->findings, MIGRATE_LOSS, "Does not come along", out);
+    (void)migration_print(&m->findings, MIGRATE_LOSS, "Will not be migrated", out);
     (void)migration_print(&m->findings, MIGRATE_NOTE, "Good to know", out);
     for (size_t i = 0; i < plan->written.count; i++) {
         buf_printf(out, "%s  %s\n", i == 0 ? "\nWritten\n" : "", plan->written.files[i]);
@@ -256,14 +255,14 @@ static const struct args_option options[] = {
 const struct cli_verb cli_migrate_plan = {
     .name = "migrate plan",
     .uses = CLI_USES_FORMAT | CLI_USES_CLUSTER | CLI_USES_CONTROLLERS,
-    .about = "Says how an Apache Kafka cluster becomes one of craft, and what is in the way",
+    .about = "Plans the migration of an Apache Kafka cluster, and lists what blocks it",
     .more = "Nothing is changed in the cluster.\n\n"
-            "Of a cluster on ZooKeeper, give --broker for each broker of this machine: their\n"
-            "settings and directories are looked at, too; do so on every machine. With --write it\n"
-            "writes their settings for craft, and those of the controllers.\n\n"
-            "Without ZooKeeper (--bootstrap-server), nodes move one by one while the cluster\n"
-            "serves: it says who runs which, who is next, and the commands to type.\n\n"
-            "The exit code is 1 while something must be mended or waited for.",
+            "For a cluster on ZooKeeper, run it on every machine, with --broker for each broker\n"
+            "there: their settings and directories are checked too. --write writes craft's\n"
+            "settings for them and for the controllers.\n\n"
+            "In a KRaft cluster (--bootstrap-server), nodes move one by one while the cluster\n"
+            "serves. It shows what each node runs, which is next, and the commands.\n\n"
+            "The exit code is 1 while something must be fixed or waited for.",
     .examples =
         "craft migrate plan --broker /etc/kafka/server.properties\n"
         "craft migrate plan --broker /etc/kafka/server.properties --write new --controllers a,b,c\n"

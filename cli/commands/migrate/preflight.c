@@ -102,7 +102,7 @@ static int check_as_user(struct machine *machine)
         return CLI_FAILED;
     }
     check_start(machine, &findings);
-    if (migration_print(&findings, MIGRATE_STOP, "To be mended first", &out) == 0) {
+    if (migration_print(&findings, MIGRATE_STOP, "Must be fixed first", &out) == 0) {
         return CLI_OK;
     }
     cli_say(machine->cli, "craft-broker would not start%s%s%.*s", user == NULL ? "" : " as ",

@@ -415,16 +415,20 @@ static const struct args_option options[] = {
 
 const struct cli_verb cli_migrate_rollback = {
     .name = "migrate rollback",
-    .about = "Gives the cluster back to Apache Kafka on ZooKeeper, with all that happened since",
-    .more =
-        "After `craft migrate run`: run it on each broker's machine with the same options, while "
-        "the\ncluster serves. It stops craft, writes ZooKeeper, and starts Apache Kafka.\n\n"
-        "After `craft migrate copy`, or with --controller: the brokers and controllers of craft "
-        "must be\nstopped. ZooKeeper gets what has changed "
-        "since the copy, from the newest log of a majority of\nthe controllers. If these are on "
-        "several machines, run it with --retire on each of them first;\nit says where to go "
-        "on.\n\nAfterwards run it with --broker on the machine of each other broker. The "
-        "directories of the\nbrokers keep their records.",
+    .about = "Returns the cluster to Apache Kafka on ZooKeeper, with all changes since the cutover",
+    .more = "After `craft migrate run`: run it on each broker's machine with the same options, "
+            "while the\n"
+            "cluster serves. It stops craft, writes ZooKeeper, and starts Apache Kafka.\n\n"
+            "After `craft migrate copy`, or with --controller: the brokers and controllers of "
+            "craft must be\n"
+            "stopped. ZooKeeper gets what has changed since the copy, from the newest log of a "
+            "majority of\n"
+            "the controllers. If these are on several machines, run it with --retire on each of "
+            "them first;\n"
+            "it says where to continue.\n\n"
+            "Afterwards run it with --broker on the machine of each other broker. The directories "
+            "of the\n"
+            "brokers keep their records.",
     .examples = "craft migrate rollback --broker /etc/kafka/server.properties\n"
                 "craft migrate rollback\n"
                 "craft migrate rollback --retire",

@@ -158,7 +158,7 @@ static const struct args_option options[] = {MIGRATION_STATE_OPTION,   MIGRATION
 const struct cli_verb cli_migrate_status = {
     .name = "migrate status",
     .uses = CLI_USES_FORMAT | CLI_USES_CLUSTER | CLI_USES_CONTROLLERS,
-    .about = "Says where a migration stands, what it waits for, and what comes next",
+    .about = "Shows a migration's state, what it waits for, and the next step",
     .more =
         "From ZooKeeper: read from the state and from the log of a controller on this machine;\n"
         "ZooKeeper is asked only if an option names it. Without it, name --bootstrap-server.",

@@ -132,7 +132,7 @@ static void run_verify(struct cli *cli)
                !cli->has_failed && unchecked.count > 0
                    ? "`craft migrate verify --broker FILE` on their machines; then "
                    : "",
-               cli->has_failed  ? "mend this, then run it again"
+               cli->has_failed  ? "fix this, then run it again"
                : m.guard.is_run ? "craft migrate status"
                                 : "start the controllers, then the brokers with their settings "
                                   "for craft; craft migrate status");

@@ -198,7 +198,7 @@ static void queue_job(struct net_work_queue *queue, struct job job)
     int refused = 0;
     bool taken = os_threads_run(queue->threads, &copy->os, &refused);
     if (refused != 0 && !atomic_exchange(&queue->was_refused, true)) {
-        log_error(queue->loop->log, "net", "thread refused",
+        log_error(queue->loop->log, "net", "thread could not be created",
                   "queue=%s reason=\"%s\" hint=\"raise the limit of processes (ulimit -u, "
                   "pids.max)\"",
                   queue->name, strerror(refused));

@@ -169,7 +169,7 @@ static int64_t accept_delay_ms(struct net_listener *listener)
     }
     pthread_mutex_unlock(&registry->lock);
     if (full && is_news(listener, &listener->limit_say_ms)) {
-        log_warn(listener->server->options.log, "net", "connections wait",
+        log_warn(listener->server->options.log, "net", "connection limit reached",
                  "listener=%s limit=max.connections", listener->name);
     }
     return full ? UNTIL_CALLED : wait_ms;

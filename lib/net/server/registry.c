@@ -161,7 +161,7 @@ static void looked_up(void *arg)
     struct net_listener *listener = lookup->listener;
     struct conn_limits *conn_limits = conn_limits_of(registry, listener);
     if (lookup->found.lacks_names) {
-        log_error(registry->main_loop->log, "net", "a limit of connections is left out",
+        log_error(registry->main_loop->log, "net", "a connection limit is not applied",
                   "reason=\"%s\"", lookup->found.why.text);
     }
     pthread_mutex_lock(&registry->lock);

@@ -64,7 +64,7 @@ static enum err read_encoded(struct slice text, struct encoded *out, struct buf 
                                                                 : NULL;
     if (out->hash == NULL || (!out->is_gcm && !slice_eq_str(cipher, "AES/CBC/PKCS5Padding"))) {
         buf_printf(why,
-                   "cipher %.*s with a key by %.*s is not known here; encrypt it anew with "
+                   "cipher %.*s with a key by %.*s is not known here; encrypt it again with "
                    "AES/CBC/PKCS5Padding",
                    SLICE_ARG(cipher), SLICE_ARG(factory));
         return ERR_UNSUPPORTED;

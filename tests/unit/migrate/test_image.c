@@ -176,7 +176,7 @@ static const struct {
     {"/brokers/topics/x", "{\"version\":1,\"partitions\":{\"0\":[-5]}}", MIGRATE_STOP, "broker id"},
     {"/brokers/topics/x", "{\"version\":3,\"topic_id\":\"?\",\"partitions\":{\"0\":[1]}}",
      MIGRATE_STOP, "topic_id"},
-    {"/config/topics/gone", "{\"version\":1,\"config\":{}}", MIGRATE_NOTE, "of no topic"},
+    {"/config/topics/gone", "{\"version\":1,\"config\":{}}", MIGRATE_NOTE, "to no topic"},
     {"/config/brokers/1", "{\"version\":1,\"config\":{\"log.cleaner.threads\":\"many\"}}",
      MIGRATE_LOSS, "not moved"},
     {"/config/brokers/1", "{\"version\":1,\"config\":{\"a\":1}}", MIGRATE_STOP, "is no text"},

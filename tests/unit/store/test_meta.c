@@ -210,7 +210,7 @@ START_TEST(checkpoints_round_trip)
     store_checkpoint_add(&c, slice_str("more"), 1, 1);
     sim_disk_set_rule(b.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
     ck_assert_int_eq(store_checkpoint_write(b.fs, "/d/c", &c, &b.why), ERR_NO_SPACE);
-    ck_assert_ptr_nonnull(strstr(b.why.text, "make room"));
+    ck_assert_ptr_nonnull(strstr(b.why.text, "free space"));
     expect(&b, "/d/c", "0\n2\norders 3 17\na.b-c_d 0 5\n");
     ck_assert(!store_fs_exists(b.fs, "/d/c.tmp"));
     store_checkpoint_fini(&c);

@@ -109,7 +109,7 @@ START_TEST(test_addresses_are_called)
     wrong.port = 1;
     add(&q, &wrong, ERR_REQUEST_TIMED_OUT, "cannot be reached: 127.0.0.1:1: Connection refused");
     wrong.port = follower->self.port;
-    add(&q, &wrong, ERR_INVALID_REQUEST, "is another node");
+    add(&q, &wrong, ERR_INVALID_REQUEST, "another node id");
     wrong.port = spare->self.port;
     wrong.host = "no-such-host.invalid";
     add(&q, &wrong, ERR_REQUEST_TIMED_OUT, "no-such-host.invalid");
