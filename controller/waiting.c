@@ -78,7 +78,7 @@ static void on_probed(void *arg, const struct peer_probe_result *result)
             w->options.log, "controller", "the quorum runs without this controller",
             "voter=%" PRId32
             " hint=\"if it missed the cutover, run `craft migrate run` again on one machine. "
-            "If it has lost its disk, no copy will come: see docs/operators/troubleshooting.md\"",
+            "If it has lost its disk, no copy will come: see docs/operators/nodes.md\"",
             result->running_id);
     }
     end_probe(w, result);

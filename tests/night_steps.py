@@ -92,6 +92,7 @@ STEPS = [
     Step("planted-cluster", ["make", "sim-mutants"]),
     target("jepsen-mutants", "root"),
     end_to_end("many-topics"),
+    end_to_end("manual"),
     end_to_end("exactly-once", CRAFT_EXACTLY_ONCE_S="600"),
     end_to_end("full-speed", CRAFT_FULL_SPEED_S="3600"),
     target("jepsen"),

@@ -29,7 +29,7 @@ MEASURING = {"test_burn", "test_faults", "test_moves", "test_topics"}
 # Those that compute, or start hundreds of programs; the others mostly wait.
 BUSY = {"test_attack", "test_console", "test_names", "test_cluster_sh"}
 # Those that only show something after minutes, or at a size that would disturb the others.
-LONG = {"test_full_speed", "test_many_topics"}
+LONG = {"test_full_speed", "test_many_topics", "test_manual"}
 # The prefixes of unit tests that mostly wait for timers.
 WAITING_UNITS = ("unit/raft/node/", "unit/jepsen/client/", "unit/cli/dev/",
                  "unit/broker/test_slow_disk", "unit/broker/test_replica_write")

@@ -13,6 +13,7 @@ check: ## static checks: style, layers, linters, two compilers
 	@$(PYTHON) scripts/lint.py
 	@$(PYTHON) scripts/clang_tidy.py
 	@$(MAKE) --no-print-directory V=opt WERROR=-Werror all test-programs
+	@$(PYTHON) scripts/references.py build/opt/bin --check
 	@$(PYTHON) scripts/purity.py
 	@$(PYTHON) scripts/hardening.py
 	@$(PYTHON) scripts/circles.py
@@ -21,6 +22,14 @@ check: ## static checks: style, layers, linters, two compilers
 
 format: ## format every C file
 	@scripts/format.sh
+
+SETTINGS_DOC := build/opt/tests/unit/metadata/test_settings_doc
+PROTOCOL_DOC := build/opt/tests/unit/house/test_protocol_doc
+docs: ## regenerate the references of commands, metrics, settings and APIs in docs/reference
+	@$(MAKE) --no-print-directory V=opt all $(SETTINGS_DOC) $(PROTOCOL_DOC)
+	@$(SETTINGS_DOC) write > docs/reference/settings.md
+	@$(PROTOCOL_DOC) write > docs/reference/protocol.md
+	@$(PYTHON) scripts/references.py build/opt/bin
 
 # For the scripts: every file that some target compiles, and the values of variables NAMES.
 SOURCES = $(foreach f,$(FOLDERS),$(call sources,$(f))) $(PROGRAM_SOURCES) \
@@ -39,4 +48,4 @@ objects: $(foreach f,$(FOLDERS),$(OBJS_$(f))) \
                                      $(ON_SIM_SOURCES) $(ON_LOOPS_SOURCES) $(SIM_SOURCES) $(E2E_SOURCES))
 	@:
 
-.PHONY: check format show gen objects
+.PHONY: check format docs show gen objects

@@ -31,7 +31,7 @@ def karapace(cluster: Cluster, name: str) -> None:
     """A schema outlives the registry, which has nothing but the cluster to keep it in."""
     program = shutil.which("karapace")
     if program is None:
-        raise Unavailable("no karapace on PATH; see docs/users/companions.md")
+        raise Unavailable("no karapace on PATH; see tests/clients/README.md")
     # The command of 6.2 calls a main() that is not there; the Python beside it runs the module.
     python = os.path.join(os.path.dirname(os.path.realpath(program)), "python3")
     need(python)
@@ -70,7 +70,7 @@ def kafka_ui(cluster: Cluster, name: str) -> None:
     """What its pages ask of its server."""
     jar = os.environ.get("KAFKA_UI_JAR")
     if not jar:
-        raise Unavailable("KAFKA_UI_JAR names no jar; see docs/users/companions.md")
+        raise Unavailable("KAFKA_UI_JAR names no jar; see tests/clients/README.md")
     need("java")
     topic, group, lag, port = new_topic(cluster, "shown"), unique("behind"), 40, free_port()
     produce_all(cluster, topic, ({"value": word} for word in WORDS))

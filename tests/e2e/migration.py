@@ -57,11 +57,12 @@ class Page:
 
     def type(self, line: str, status: int = 0) -> str:
         """One line of a block."""
-        words = shlex.split(re.sub(r"\$([A-Z]+)", lambda m: self.environment[m[1]], line))
+        words = shlex.split(re.sub(r"\$([A-Z]+)", lambda m: self.environment[m[1]], line),
+                            comments=True)
         if words[:1] != ["systemctl"]:
             return self.shell(line + "\n", status)
-        assert self.systemctl is not None and len(words) == 3, line
-        self.systemctl(words[1], words[2])
+        assert self.systemctl is not None, line
+        self.systemctl(" ".join(words[1:-1]), words[-1])
         return ""
 
     def shell(self, text: str, status: int) -> str:

@@ -57,13 +57,10 @@ def every_command_has_help_with_examples(cluster):
 
 @case
 def the_manual_has_every_command(cluster):
-    with open(os.path.join(ROOT, "docs/users/cli.md")) as file:
-        table = [line for line in file if line.startswith("| `")]
-    missing = []
-    for command in commands():
-        noun, name = command[0], command[-1].split("|")[0]
-        if not any(f"`{noun}" in line and f"{name}`" in line for line in table):
-            missing.append(" ".join(command))
+    with open(os.path.join(ROOT, "docs/reference/commands.md")) as file:
+        usages = [line.split() for line in file if line.startswith("`craft ")]
+    missing = [command for command in commands()
+               if not any(usage[1:len(command) + 1] == list(command) for usage in usages)]
     assert not missing, missing
 
 

@@ -138,10 +138,8 @@ START_TEST(page_matches_the_tables)
         file.len += got;
     }
     fclose(f);
-    ck_assert_msg(
-        slice_eq(buf_slice(&page), buf_slice(&file)),
-        "docs/reference/protocol.md is not what the tables say; write it anew (see the head of "
-        "this file)");
+    ck_assert_msg(slice_eq(buf_slice(&page), buf_slice(&file)),
+                  "docs/reference/protocol.md is out of date: run `make docs`");
     buf_fini(&page);
     buf_fini(&file);
 }

@@ -1,5 +1,5 @@
 /* docs/reference/settings.md says what the tables say. With an argument the program writes the page
- * to stdout: build/asan/tests/unit/metadata/test_settings_doc write > docs/reference/settings.md */
+ * to stdout, for `make docs`. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,6 +7,40 @@
 #include "base/mem.h"
 #include "metadata/settings/roles.h"
 #include "metadata/settings/unsupported.h"
+
+/* A server setting is listed under the first subject that has a part of its name. */
+static const struct subject {
+    const char *title;
+    const char *parts[12];
+} SUBJECTS[] = {
+    {"Security",
+     {"ssl.", "sasl.", "acl.", "authorizer", "super.users", "delegation", "jaas", "scram",
+      "security.", "config.providers"}},
+    {"Metrics and the console", {"http", "console", "metric", "telemetry"}},
+    {"Tiered storage", {"remote.", "tiered", "local.retention"}},
+    {"Migration", {"craft.migration", "zookeeper"}},
+    {"Queues", {"share.", "deadletter"}},
+    {"Consumer and streams groups", {"group.", "offsets.", "offset.metadata"}},
+    {"Transactions and producers", {"transaction", "producer."}},
+    {"Listeners, connections and quotas",
+     {"listener", "connection", "socket.", "network", "queued.", "quota"}},
+    {"The quorum and metadata", {"controller.", "metadata.", "features"}},
+    {"Replication and balancing",
+     {"replica", "leader", "unclean", "balancer", "drained", "throttle"}},
+    {"Logs and disks", {"log.", "disk", "journal", "compression", "message.", ".io."}},
+    {"General", {""}},
+};
+
+static const struct subject *subject_of(const struct setting *row)
+{
+    for (const struct subject *subject = SUBJECTS;; subject++) {
+        for (const char *const *part = subject->parts; *part != NULL; part++) {
+            if (strstr(row->name, *part) != NULL) {
+                return subject;
+            }
+        }
+    }
+}
 
 static const char *type_name(const struct setting *row)
 {
@@ -26,7 +60,11 @@ static const char *mode_name(const struct setting *row)
         [SETTINGS_CLUSTER_WIDE] = "cluster-wide",
         [SETTINGS_DYNAMIC] = "always",
     };
-    return names[row->mode];
+    /* These have Kafka's mode, but a dynamic value has no effect. */
+    bool is_fixed = strcmp(row->name, "num.io.threads") == 0 ||
+                    strcmp(row->name, "num.network.threads") == 0 ||
+                    strcmp(row->name, "num.replica.fetchers") == 0;
+    return names[is_fixed ? SETTINGS_READ_ONLY : row->mode];
 }
 
 /* A cell must not contain a bar. */
@@ -48,7 +86,8 @@ static void put_code(struct buf *out, const char *text)
     }
 }
 
-static void put_table(struct buf *out, enum settings_scope scope)
+/* `subject` is NULL for all settings of the scope. */
+static void put_table(struct buf *out, enum settings_scope scope, const struct subject *subject)
 {
     static const char *const roles[] = {[SETTINGS_BROKER] = "broker",
                                         [SETTINGS_CONTROLLER] = "controller",
@@ -60,7 +99,8 @@ static void put_table(struct buf *out, enum settings_scope scope)
                has_role ? " role |" : "", has_role ? "---|" : "");
     size_t at = 0;
     for (const struct setting *row; (row = settings_next(scope, &at)) != NULL;) {
-        if (!row->has_effect || row->internal) {
+        bool is_set_by_node = row->internal && row->type == SETTINGS_PASSWORD;
+        if (!row->has_effect || is_set_by_node || (subject != NULL && subject_of(row) != subject)) {
             continue;
         }
         buf_printf(out, "| `%s` | %s | ", row->name, type_name(row));
@@ -140,48 +180,50 @@ static void put_ignored(struct buf *out)
 
 static void put_page(struct buf *out)
 {
-    buf_put_str(out, "# Settings\n"
-                     "\n"
-                     "Names, types, defaults and ranges are Apache Kafka's; names that start with "
-                     "`craft.` are craft's own. A server reads a\n"
-                     "`.properties` file, and `--override name=value` takes precedence. Values may "
-                     "contain [placeholders](../operators/security.md#config-providers).\n"
-                     "\n"
-                     "An invalid value stops startup with the file, line and valid range. An "
-                     "unknown setting is ignored with a warning, and so is a\n"
-                     "Kafka setting that has no effect here (listed at the end). One that "
-                     "restricts or promises something is [rejected](#unsupported).\n"
-                     "\n"
-                     "*allowed*: `1..` at least 1, `0..1` a range, `a|b` one of these, `~` "
-                     "case-insensitive, `@voters` a list of `id@host:port`,\n"
-                     "`@servers` of `host:port`, `@throttled` `*` or a list of `partition:broker`, "
-                     "`@counts` a list of `host:number`,\n"
-                     "`@reset` `latest`, `earliest` or `by_duration:PnDTnHnMn.nS`, `@topic` a name "
-                     "that does not begin with `__`.\n"
-                     "\n"
-                     "*change*: *at start* means only in the file; *per broker*, *cluster-wide* "
-                     "and *always* mean also dynamically, with immediate effect.\n"
-                     "A topic's value overrides a per-broker value, which overrides the "
-                     "cluster-wide value, which overrides the file. A topic inherits the\n"
-                     "corresponding server setting (`segment.ms`: `log.roll.ms`, else "
-                     "`log.roll.hours`). Controllers apply dynamic topic defaults, but take\n"
-                     "their own listeners and limits from the file.\n"
-                     "\n"
-                     "*role*: the nodes on which a setting takes effect. A node of the other role "
-                     "warns about it at startup.\n"
-                     "\n"
-                     "`listener.name.<listener>.<setting>`, with the listener in lower case, sets "
-                     "a value for one listener.\n"
-                     "\n"
-                     "`tests/unit/metadata/test_settings_doc.c` generates this page from the "
-                     "tables, and checks it.\n"
-                     "\n"
-                     "## Servers\n\n");
-    put_table(out, SETTINGS_SERVER);
+    buf_put_str(out,
+                "# Settings\n"
+                "\n"
+                "Names, types, defaults and ranges are Apache Kafka's; names that start with "
+                "`craft.` are craft's own. A server reads a\n"
+                "`.properties` file, and `--override name=value` takes precedence. Values may "
+                "contain placeholders of config providers (`docs/operators/security.md`).\n"
+                "\n"
+                "An invalid value stops startup with the file, line and valid range. An "
+                "unknown setting is ignored with a warning, and so is a\n"
+                "Kafka setting that has no effect here (listed at the end). One that "
+                "restricts or promises something is [rejected](#unsupported).\n"
+                "\n"
+                "*allowed*: `1..` at least 1, `0..1` a range, `a|b` one of these, `~` "
+                "case-insensitive, `@voters` a list of `id@host:port`,\n"
+                "`@servers` of `host:port`, `@throttled` `*` or a list of `partition:broker`, "
+                "`@counts` a list of `host:number`,\n"
+                "`@reset` `latest`, `earliest` or `by_duration:PnDTnHnMn.nS`, `@topic` a name "
+                "that does not begin with `__`, `@ids` a list of node ids, `!` not empty.\n"
+                "\n"
+                "*change*: *at start* means only in the file; *per broker*, *cluster-wide* "
+                "and *always* mean also dynamically, with immediate effect.\n"
+                "A topic's value overrides a per-broker value, which overrides the "
+                "cluster-wide value, which overrides the file. A topic inherits the\n"
+                "corresponding server setting (`segment.ms`: `log.roll.ms`, else "
+                "`log.roll.hours`). Controllers apply dynamic topic defaults, but take\n"
+                "their own listeners and limits from the file. A dynamic `num.io.threads`, "
+                "`num.network.threads` or `num.replica.fetchers` is stored but has no effect.\n"
+                "\n"
+                "*role*: the nodes on which a setting takes effect. A node of the other role "
+                "warns about it at startup.\n"
+                "\n"
+                "`listener.name.<listener>.<setting>`, with the listener in lower case, sets "
+                "a value for one listener.\n"
+                "\n"
+                "`make docs` generates this page.\n\n## Servers\n");
+    for (size_t i = 0; i < ARRAY_LEN(SUBJECTS); i++) {
+        buf_printf(out, "\n### %s\n\n", SUBJECTS[i].title);
+        put_table(out, SETTINGS_SERVER, &SUBJECTS[i]);
+    }
     buf_put_str(out, "\n## Topics\n\n");
-    put_table(out, SETTINGS_TOPIC);
+    put_table(out, SETTINGS_TOPIC, NULL);
     buf_put_str(out, "\n## Groups\n\n");
-    put_table(out, SETTINGS_GROUP);
+    put_table(out, SETTINGS_GROUP, NULL);
     buf_put_str(out, "\n## Unsupported\n\n"
                      "Ignoring these would leave a cluster less secure or less capable than its "
                      "operator believes. With a value that is not accepted,\n"
@@ -212,10 +254,8 @@ START_TEST(page_matches_the_tables)
         file.len += got;
     }
     fclose(f);
-    ck_assert_msg(
-        slice_eq(buf_slice(&page), buf_slice(&file)),
-        "docs/reference/settings.md is not what the tables say; write it anew (see the head of "
-        "this file)");
+    ck_assert_msg(slice_eq(buf_slice(&page), buf_slice(&file)),
+                  "docs/reference/settings.md is out of date: run `make docs`");
     buf_fini(&page);
     buf_fini(&file);
 }
