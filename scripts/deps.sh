@@ -12,7 +12,7 @@
 #   scripts/deps.sh browser  the browser that the console is tested in
 #   scripts/deps.sh arm64    the cross compiler and the emulator, build included
 #   scripts/deps.sh roots    what scripts/root.sh needs
-#   scripts/deps.sh --list sysroot|debian13    print what scripts/root.sh puts into a root
+#   scripts/deps.sh --list sysroot|server|debian13    print what scripts/root.sh puts into a root
 #
 # Silent when nothing is missing. Otherwise: as root it says what is missing and installs it, as
 # anybody else it prints the line to run and exits 1. Nothing but these packages is touched.
@@ -51,6 +51,8 @@ sysroot=("${libraries[@]}" check libsubunit-dev librdkafka-dev bash busybox netc
 debian13=("${build[@]}" make ccache mold check libsubunit-dev librdkafka-dev kcat openssl procps
           python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard
           krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit)
+# A machine before craft is installed.
+server=(systemd-sysv dbus openssh-server)
 
 die() {
     echo "deps.sh: $*" >&2
@@ -59,6 +61,7 @@ die() {
 
 case $* in
 "--list sysroot") echo "${sysroot[*]}" && exit ;;
+"--list server") echo "${server[*]}" && exit ;;
 "--list debian13") echo "${debian13[*]}" && exit ;;
 roots) wanted=("${roots[@]}") ;;
 arm64) wanted=("${build[@]}" "${arm64[@]}") ;;

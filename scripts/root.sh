@@ -3,6 +3,7 @@
 #
 #   scripts/root.sh amd64|arm64         this machine's release, only unpacked: the sysroot of a
 #                                       cross build, and the files of the container image
+#   scripts/root.sh server              this machine's release with systemd: `make test-systemd`
 #   scripts/root.sh debian13            Debian 13, installed, for `make test-debian13`
 #   scripts/root.sh debian13 COMMAND…   runs in it, in this tree, with build/debian13 as build
 #
@@ -13,6 +14,7 @@ cd "$(dirname "$0")/.."
 
 name=${1:-}
 root=build/roots/$name
+release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
 
 # An absolute link, such as libz.so, would lead the linker out of the root.
 make_links_relative() {
@@ -73,11 +75,15 @@ case $name in
 amd64 | arm64)
     packages=$(scripts/deps.sh --list sysroot)
     is_current && exit
-    bootstrap "$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)" --variant=extract \
-        --architectures="$name" \
+    bootstrap "$release" --variant=extract --architectures="$name" \
         --extract-hook='mkdir "$1/DEBIAN" && cp "$1"/var/cache/apt/archives/*.deb "$1/DEBIAN"'
     index_packages
     make_links_relative
+    ;;
+server)
+    packages=$(scripts/deps.sh --list server)
+    is_current && exit
+    bootstrap "$release" --variant=apt
     ;;
 debian13)
     [ $# -eq 1 ] || enter "${@:2}"
@@ -87,7 +93,7 @@ debian13)
     printf '127.0.0.1 localhost %s\n' "$(hostname)" > "$root/etc/hosts"
     ;;
 *)
-    sed -n '2,10s/^# \{0,1\}//p' "$0" >&2
+    sed -n '2,11s/^# \{0,1\}//p' "$0" >&2
     exit 2
     ;;
 esac

@@ -88,6 +88,9 @@ enum err daemon_node_login(const struct settings *settings, const char *listener
             .client_secret = login_value(&at, "sasl.oauthbearer.client.credentials.client.secret"),
             .scope = login_value(&at, "sasl.oauthbearer.scope")};
         e = sasl_login_read(&from, out, why);
+        if (e != ERR_NONE) {
+            buf_printf(why, " (nodes authenticate on the listener %s)", listener);
+        }
     }
     arena_fini(&arena);
     return e;

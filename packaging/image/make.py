@@ -49,10 +49,15 @@ SCRIPTS = {
     "etc/confluent/docker/ensure":
         f'exec kafka-storage format --ignore-formatted -t "$CLUSTER_ID" -c {CONFLUENT_FILE}',
     "etc/confluent/docker/launch": f"exec kafka-server-start {CONFLUENT_FILE}",
+    "opt/bitnami/scripts/kafka/entrypoint.sh": 'exec "$@"',
+    "opt/bitnami/scripts/kafka/setup.sh": "",  # craft run does that work
+    "opt/bitnami/scripts/kafka/run.sh": RUN,
 }
 LINKS = {
     "bin": "usr/bin", "lib": "usr/lib", "usr/bin/sh": "bash", "usr/bin/nc": "nc.openbsd",
     "opt/bitnami/kafka/bin": "/opt/kafka/bin",
+    "entrypoint.sh": "opt/bitnami/scripts/kafka/entrypoint.sh",
+    "run.sh": "opt/bitnami/scripts/kafka/run.sh",
     # Apache's image works in /, and health checks run ./opt/kafka/bin/….
     "var/lib/craft/opt": "/opt",
 }

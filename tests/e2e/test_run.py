@@ -57,6 +57,7 @@ def mistakes_name_their_variable_and_format_nothing() -> None:
             ("KAFKA_ZOOKEEPER_CONNECT=zk:2181", "KAFKA_CONTROLLER_QUORUM_VOTERS=1@"),
             ("KAFKA_OPTS=-Xmx1g -Djdk.tls.server.protocols=TLSv1.3", "ssl.enabled.protocols"),
             ("KAFKA_PRINCIPAL_BUILDER_CLASS=com.example.Own", "is not supported"),
+            ("KAFKA_AUTHORISER_CLASS_NAME=hunter2", "authorizer.class.name is not set"),
             ("STORAGE_FORMAT_ARGS=--add-scram x hunter2", "STORAGE_FORMAT_ARGS: it takes only"),
             ("KAFKA_SKIP_KRAFT_STORAGE_INIT=Yes", "meta.properties"),
             ("hunter2", "argument 1 is not of the form NAME=VALUE")):

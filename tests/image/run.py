@@ -343,7 +343,7 @@ def bitnami_with_pem_files(world: World) -> None:
            "CONTROLLER_QUORUM_VOTERS": "0@kafka:9093", "CONTROLLER_LISTENER_NAMES": "CONTROLLER"}
     service = Service(["kafka"], {f"KAFKA_CFG_{name}": value for name, value in env.items()},
                       mounts={"/opt/bitnami/kafka/config/certs": certificates}, ports={9094: 9094},
-                      user="1001:0")
+                      user="1001:0", command=["/entrypoint.sh", "/run.sh"])
     service.env |= {"KAFKA_TLS_TYPE": "PEM", "ALLOW_PLAINTEXT_LISTENER": "yes"}
     with world.running([service]) as (container,):
         world.check_round_trip(9094, TLS_CLIENT + TLS_CLIENT_KEY)

@@ -9,6 +9,7 @@
 #include "metadata/settings/rows.h"
 
 #define MODULES "org.apache.kafka.common.security."
+#define JAAS_FILE "kafka_jaas.conf"
 
 struct users {
     struct run_user *items;
@@ -47,14 +48,17 @@ static char *in_case(struct run_draft *d, int (*convert)(int), const char *text)
     return copy;
 }
 
+const char *run_bitnami_path(struct run_draft *d, const char *name)
+{
+    const char *mounted = arena_printf(d->arena, "/bitnami/kafka/config/%s", name);
+    return run_draft_exists(d, mounted) ? mounted : arena_printf(d->arena, "/opt%s", mounted);
+}
+
 /* ---- TLS ---- */
 
 static const char *certificate_path(struct run_draft *d, const char *name)
 {
-    const char *mounted = arena_printf(d->arena, "/bitnami/kafka/config/certs/%s", name);
-    return run_draft_exists(d, mounted)
-               ? mounted
-               : arena_printf(d->arena, "/opt/bitnami/kafka/config/certs/%s", name);
+    return run_bitnami_path(d, arena_printf(d->arena, "certs/%s", name));
 }
 
 static enum err add_key_store(struct run_draft *d, bool is_pem, const char *password)
@@ -211,12 +215,27 @@ static bool is_scram(const char *mechanisms)
     return mechanisms != NULL && strcasestr(mechanisms, "SCRAM") != NULL;
 }
 
+static const char *jaas_name(struct run_draft *d, const char *listener, const char *mechanism)
+{
+    return in_case(
+        d, tolower,
+        arena_printf(d->arena, "listener.name.%s.%s.sasl.jaas.config", listener, mechanism));
+}
+
+/* Whether the variables make this JAAS entry. A mounted JAAS file takes their place. */
+static bool makes_jaas_entry(struct run_draft *d, const char *listener, const char *mechanism)
+{
+    return mechanism != NULL && (strcasecmp(mechanism, "PLAIN") == 0 || is_scram(mechanism)) &&
+           run_draft_get(d, jaas_name(d, listener, mechanism)) == NULL &&
+           !run_draft_exists(d, run_bitnami_path(d, JAAS_FILE));
+}
+
 /* `own` is who the nodes authenticate as on this listener, if they connect to it. */
 static void add_jaas_entry(struct run_draft *d, const char *listener, const char *mechanism,
                            const struct users *own, const struct users *clients)
 {
     bool is_plain = strcasecmp(mechanism, "PLAIN") == 0;
-    if ((!is_plain && !is_scram(mechanism)) || own->count + clients->count == 0) {
+    if (!makes_jaas_entry(d, listener, mechanism) || own->count + clients->count == 0) {
         return;
     }
     struct buf entry = {0};
@@ -231,9 +250,7 @@ static void add_jaas_entry(struct run_draft *d, const char *listener, const char
         put_accepted(d, clients, &entry);
     }
     buf_put_u8(&entry, ';');
-    const char *name =
-        arena_printf(d->arena, "listener.name.%s.%s.sasl.jaas.config", listener, mechanism);
-    run_draft_default(d, in_case(d, tolower, name), arena_str(d->arena, buf_slice(&entry)));
+    run_draft_default(d, jaas_name(d, listener, mechanism), arena_str(d->arena, buf_slice(&entry)));
     buf_fini(&entry);
 }
 
@@ -263,6 +280,7 @@ static enum err add_sasl(struct run_draft *d)
     TRY(read_users(d, "KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS", ",; \n", &clients));
     TRY(read_users(d, "KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD", "", &broker));
     TRY(read_users(d, "KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD", "", &controller));
+    const char *of_brokers = run_draft_get(d, "sasl.mechanism.inter.broker.protocol");
     const char *inter_broker = run_draft_get(d, "inter.broker.listener.name");
     inter_broker =
         inter_broker != NULL ? inter_broker : run_draft_get(d, "security.inter.broker.protocol");
@@ -274,13 +292,21 @@ static enum err add_sasl(struct run_draft *d)
             add_sasl_listener(d, *name, &controller, &nobody);
         } else {
             bool is_inter_broker = inter_broker != NULL && strcasecmp(inter_broker, *name) == 0;
+            if (is_inter_broker && broker.count == 0 && clients.count > 0 &&
+                makes_jaas_entry(d, *name, of_brokers)) {
+                buf_printf(d->why,
+                           "brokers authenticate on the listener %s: set "
+                           "KAFKA_INTER_BROKER_USER and KAFKA_INTER_BROKER_PASSWORD",
+                           *name);
+                return ERR_CONFIG;
+            }
             add_sasl_listener(d, *name, is_inter_broker ? &broker : &nobody, &clients);
         }
     }
     if (is_scram(run_draft_get(d, "sasl.enabled.mechanisms"))) {
         add_first_users(d, &clients);
     }
-    if (is_scram(run_draft_get(d, "sasl.mechanism.inter.broker.protocol"))) {
+    if (is_scram(of_brokers)) {
         add_first_users(d, &broker);
     }
     if (is_scram(run_draft_get(d, "sasl.mechanism.controller.protocol"))) {
@@ -293,6 +319,9 @@ enum err run_bitnami_secure(struct run_draft *d)
 {
     if (run_listeners_use_tls(d)) {
         TRY(add_tls(d));
+    }
+    if (run_draft_exists(d, run_bitnami_path(d, JAAS_FILE))) {
+        run_draft_default(d, "craft.jaas.file", run_bitnami_path(d, JAAS_FILE));
     }
     return add_sasl(d);
 }

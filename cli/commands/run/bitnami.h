@@ -11,6 +11,9 @@ bool run_bitnami_has_variable(const char *name);
 /* The value of NAME, or the text of the file NAME_FILE; NULL: neither. Errors: ERR_CONFIG. */
 enum err run_bitnami_variable(struct run_draft *d, const char *name, const char **out) MUST_USE;
 
+/* A file of its settings directory. One in the volume hides one in the image. */
+const char *run_bitnami_path(struct run_draft *d, const char *name);
+
 /* Adds key stores, JAAS entries and the users of SCRAM for the listeners that need them. Settings
  * that were given stay. Errors: ERR_CONFIG. */
 enum err run_bitnami_secure(struct run_draft *d) MUST_USE;

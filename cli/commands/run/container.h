@@ -36,6 +36,7 @@ struct run_plan {
     enum run_volume volume; /* of a broker; set by that conversion */
     const char **notes;     /* for the operator; they contain no value of a variable */
     size_t note_count;
+    const char *refusal; /* lines that say why the node must not start (unread.h), or NULL */
 };
 
 #endif

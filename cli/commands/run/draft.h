@@ -1,8 +1,10 @@
-/* A plan while it is made: what plan.c, listeners.c and bitnami.c share. */
+/* A plan while it is made: what plan.c shares with the files of its steps. */
 #ifndef CLI_COMMANDS_RUN_DRAFT_H
 #define CLI_COMMANDS_RUN_DRAFT_H
 
 #include "cli/commands/run/container.h"
+
+#define RUN_SETTINGS_FILE "/mnt/shared/config/server.properties"
 
 struct run_draft {
     const struct run_container *container;
@@ -10,6 +12,8 @@ struct run_draft {
     struct arena *arena;
     struct buf *why;
     bool is_bitnami; /* the container is written for Bitnami's image */
+    /* KAFKA_ variables that are no settings, under the names that they would have as settings. */
+    struct settings_lines other_variables;
 };
 
 /* The value of a variable; NULL if it is not set or empty. */

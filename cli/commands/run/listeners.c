@@ -194,3 +194,13 @@ bool run_listeners_use_tls(const struct run_draft *d)
     }
     return false;
 }
+
+bool run_listeners_are_secured(const struct run_draft *d)
+{
+    for (const char **name = run_listeners_names(d); *name != NULL; name++) {
+        if (run_listeners_protocol(d, *name) != METADATA_PLAINTEXT) {
+            return true;
+        }
+    }
+    return false;
+}

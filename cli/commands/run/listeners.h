@@ -25,4 +25,7 @@ enum metadata_security_protocol run_listeners_protocol(const struct run_draft *d
 
 bool run_listeners_use_tls(const struct run_draft *d);
 
+/* Whether any has TLS or SASL. */
+bool run_listeners_are_secured(const struct run_draft *d);
+
 #endif

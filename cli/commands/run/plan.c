@@ -7,11 +7,11 @@
 #include "base/grow.h"
 #include "cli/commands/run/bitnami.h"
 #include "cli/commands/run/listeners.h"
+#include "cli/commands/run/unread.h"
 #include "metadata/settings/rows.h"
 
 #define PREFIX "KAFKA_"
 #define BITNAMI_PREFIX "KAFKA_CFG_"
-#define BITNAMI_FILE "/bitnami/kafka/config/server.properties"
 
 static bool begins(const char *text, const char *prefix)
 {
@@ -103,10 +103,15 @@ static enum err add_variable(struct run_draft *d, const char *pair, const char *
     const char *variable = arena_str(d->arena, slice_of(pair, strcspn(pair, "=")));
     const char *value = strchr(pair, '=') + 1;
     const char *name = setting_name(d, variable, prefix);
+    bool is_setting = settings_find_prefixed(SETTINGS_SERVER, slice_str(name)) != NULL;
+    if (!is_setting && !describes_service(variable, value) && !d->plan->is_rolling) {
+        settings_lines_add(&d->other_variables, slice_str(name), slice_str(value))->origin =
+            variable;
+    }
     if (d->is_bitnami && run_bitnami_has_variable(variable)) {
         return ERR_NONE;
     }
-    if (settings_find_prefixed(SETTINGS_SERVER, slice_str(name)) != NULL) {
+    if (is_setting) {
         return run_draft_set_escaped(d, name, value, variable);
     }
     if (strcmp(variable, "KAFKA_JMX_PORT") == 0) {
@@ -388,12 +393,14 @@ enum err run_plan_make(const struct run_container *container, struct arena *aren
 {
     *out = (struct run_plan){.settings = {.arena = arena}};
     struct run_draft d = {.container = container, .plan = out, .arena = arena, .why = why};
-    d.is_bitnami = run_draft_exists(&d, BITNAMI_FILE);
+    d.other_variables.arena = arena;
+    const char *bitnami_file = run_bitnami_path(&d, "server.properties");
+    d.is_bitnami = run_draft_exists(&d, bitnami_file);
     for (const char *const *at = container->environment; *at != NULL; at++) {
         d.is_bitnami = d.is_bitnami || begins(*at, BITNAMI_PREFIX);
     }
-    TRY(add_file(&d, "/mnt/shared/config/server.properties"));
-    TRY(add_file(&d, BITNAMI_FILE));
+    TRY(add_file(&d, RUN_SETTINGS_FILE));
+    TRY(add_file(&d, bitnami_file));
     out->is_rolling = is_rolling(&d);
     TRY(add_variables(&d, PREFIX));
     TRY(add_variables(&d, BITNAMI_PREFIX));
@@ -412,6 +419,7 @@ enum err run_plan_make(const struct run_container *container, struct arena *aren
     if (d.is_bitnami) {
         TRY(run_bitnami_secure(&d));
     }
+    run_unread_check(&d);
     TRY(read_log_level(&d));
     TRY(read_cluster_id(&d));
     return read_format_args(&d);

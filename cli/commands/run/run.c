@@ -284,6 +284,13 @@ static void run(struct cli *cli)
         cli_print(cli, &text);
         return;
     }
+    if (plan.refusal != NULL) {
+        buf_printf(&cli->why,
+                   "%sThe node could be more open than intended. To start anyway, list what each "
+                   "line begins with in KAFKA_CRAFT_IGNORED_SETTINGS",
+                   plan.refusal);
+        run_refuse(cli);
+    }
     const struct settings *settings = load_settings(cli, &plan);
     const char *path = cli_text(cli, "write");
     if (path != NULL) {

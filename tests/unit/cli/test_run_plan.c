@@ -307,7 +307,95 @@ START_TEST(bitnami_users_get_only_their_listeners)
 }
 END_TEST
 
-UNIT_MAIN("run plan", zookeeper_is_refused_with_what_to_write,
+START_TEST(bitnami_files_are_read_in_both_directories)
+{
+    plan(LIST("KAFKA_CLIENT_USERS=a", "KAFKA_CLIENT_PASSWORDS=1"),
+         LIST("/opt/bitnami/kafka/config/server.properties", "listeners=SASL_PLAINTEXT://k:1",
+              "/bitnami/kafka/config/kafka_jaas.conf", ""));
+    IS("listeners", "SASL_PLAINTEXT://k:1,CONTROLLER://127.0.0.1:9093");
+    IS("log.dirs", "/bitnami/kafka/data");
+    IS("craft.jaas.file", "/bitnami/kafka/config/kafka_jaas.conf");
+    IS("listener.name.sasl_plaintext.plain.sasl.jaas.config", NULL);
+    refused(LIST(SASL, "KAFKA_CLIENT_USERS=a", "KAFKA_CLIENT_PASSWORDS=hunter2",
+                 "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN"),
+            NONE, "listener IN: set KAFKA_INTER_BROKER_USER");
+}
+END_TEST
+
+static void starts(const char *const *environment, const char *const *files)
+{
+    plan(environment, files);
+    ck_assert_pstr_eq(t.plan.refusal, NULL);
+}
+
+/* Until `name` is ignored on purpose. */
+static void does_not_start(const char *variable, const char *const *files, const char *name)
+{
+    plan(LIST(variable), files);
+    ck_assert_msg(t.plan.refusal != NULL, "%s", name);
+    ck_assert_ptr_eq(strstr(t.plan.refusal, name), t.plan.refusal);
+    ck_assert_ptr_null(strstr(t.plan.refusal, "hunter2"));
+    starts(LIST(variable, arena_printf(&t.arena, "KAFKA_CRAFT_IGNORED_SETTINGS=%s", name)), files);
+}
+
+START_TEST(a_restriction_that_is_not_read_stops_the_node)
+{
+    static const char *const variables[] = {"KAFKA_AUTHORISER_CLASS_NAME=hunter2",
+                                            "KAFKA_CFG_LISTENER=SASL_SSL://:1",
+                                            "KAFKA_CLIENT_PASSWORDS=hunter2",
+                                            "KAFKA_SSL_KEYSTORE_FILENAME=k",
+                                            "KAFKA_SECURITY_PROTOCOL=SSL",
+                                            "KAFKA_CRAFT_HTTP_METRICS_TOKEN_FILE=/t",
+                                            "KAFKA_EXTRA_FLAGS=--override a=hunter2",
+                                            "ALLOW_PLAINTEXT_LISTENER=no"};
+    for (size_t i = 0; i < ARRAY_LEN(variables); i++) {
+        const char *pair = variables[i];
+        does_not_start(pair, NONE, arena_str(&t.arena, slice_of(pair, strcspn(pair, "="))));
+    }
+    does_not_start(
+        TLS,
+        LIST("/mnt/shared/config/server.properties", "listener.name.ssl.ssl.clientauth=required"),
+        "listener.name.ssl.ssl.clientauth");
+    starts(LIST(TLS, "KAFKA_SECURITY_PROTOCOL=SSL", "KAFKA_SASL_MECHANISM=PLAIN",
+                "ALLOW_PLAINTEXT_LISTENER=no"),
+           NONE);
+    starts(LIST("KAFKA_NUM_PARTITION=3", "KAFKA_ZOOKEEPER_SASL_ENABLED=false",
+                "KAFKA_TLS_SERVICE_HOST=10.0.0.2"),
+           NONE);
+    starts(LIST("KAFKA_CFG_LISTENERS=PLAINTEXT://:1", "KAFKA_TLS_CLIENT_AUTH=required",
+                "KAFKA_SSL_TRUSTSTORE_FILENAME=t", "KAFKA_SSL_TRUSTSTORE_CREDENTIALS=c"),
+           NONE);
+}
+END_TEST
+
+#define IMAGE "/etc/kafka/docker/run", ""
+#define UNREAD "/opt/kafka/config/server.properties"
+
+START_TEST(a_secured_file_at_another_path_stops_the_node)
+{
+    does_not_start("A=b", LIST(IMAGE, UNREAD, "listeners=SSL://:1"), UNREAD);
+    does_not_start("A=b", LIST(IMAGE, UNREAD, "listener.security.protocol.map=A:SSL"), UNREAD);
+    does_not_start(TLS, LIST(IMAGE, UNREAD, "authorizer.class.name=hunter2"), UNREAD);
+    does_not_start(TLS, LIST(IMAGE, UNREAD, "a=\\user"), UNREAD);
+    does_not_start("KAFKA_CFG_NODE_ID=1", LIST(IMAGE, "/docker-entrypoint-initdb.d", ""),
+                   "/docker-entrypoint-initdb.d");
+    starts(NONE, LIST(UNREAD, "listeners=SSL://:1"));
+    starts(NONE, LIST(IMAGE, "/mnt/shared/config/server.properties", "listeners=SSL://:1"));
+    starts(NONE, LIST(IMAGE, UNREAD,
+                      "listeners=PLAINTEXT://ssl:1\nlistener.security.protocol.map=SSL:SSL"));
+
+    struct buf written = {0};
+    plan(LIST(TLS), NONE);
+    run_plan_write(&t.plan, false, &written);
+    starts(LIST(TLS),
+           LIST(IMAGE, "/etc/kafka/kafka.properties", arena_str(&t.arena, buf_slice(&written))));
+    buf_fini(&written);
+}
+END_TEST
+
+UNIT_MAIN("run plan", bitnami_files_are_read_in_both_directories,
+          a_restriction_that_is_not_read_stops_the_node,
+          a_secured_file_at_another_path_stops_the_node, zookeeper_is_refused_with_what_to_write,
           errors_name_the_variable_and_no_secret, nothing_is_a_single_node,
           a_single_node_keeps_what_is_given,
           a_node_of_a_cluster_gets_no_quorum_and_no_lower_replication,

@@ -1,0 +1,218 @@
+/* See unread.h. */
+#include "cli/commands/run/unread.h"
+
+#include "cli/commands/run/bitnami.h"
+#include "cli/commands/run/listeners.h"
+#include "metadata/settings/rows.h"
+#include "metadata/settings/unsupported.h"
+
+#define LISTENER_PREFIX "listener.name."
+
+/* Settings without which a node admits more clients, or lets them do more. */
+static const struct guard {
+    const char *name;
+    bool has_protocols; /* it restricts only if it selects TLS or SASL */
+} guards[] = {
+    {"listeners", true},
+    {"advertised.listeners", true},
+    {"listener.security.protocol.map", true},
+    {"security.inter.broker.protocol", true},
+    {"authorizer.class.name", false},
+    {"connections.max.reauth.ms", false},
+    {"craft.http.metrics.token", false},
+    {"sasl.enabled.mechanisms", false},
+    {"sasl.oauthbearer.expected.audience", false},
+    {"sasl.oauthbearer.expected.issuer", false},
+    {"sasl.oauthbearer.jwks.endpoint.url", false},
+    {"ssl.cipher.suites", false},
+    {"ssl.client.auth", false},
+    {"ssl.enabled.protocols", false},
+    {"ssl.principal.mapping.rules", false},
+    {"ssl.truststore.certificates", false},
+    {"ssl.truststore.location", false},
+};
+
+static void refuse(struct run_draft *d, const char *name, const char *reason)
+{
+    if (!settings_is_ignored(run_draft_get(d, SETTINGS_IGNORED), slice_str(name))) {
+        d->plan->refusal = arena_printf(
+            d->arena, "%s%s %s.\n", d->plan->refusal == NULL ? "" : d->plan->refusal, name, reason);
+    }
+}
+
+/* By a variable or a file that is read, and not by a default. */
+static bool is_given(const struct run_draft *d, const char *name)
+{
+    const struct settings_lines *lines = &d->plan->settings;
+    for (size_t i = 0; i < lines->count; i++) {
+        if (lines->items[i].origin != NULL && strcmp(lines->items[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The items of Kafka's default protocol map select nothing. */
+static bool selects_security(struct run_draft *d, const char *list)
+{
+    static const char defaults[] = "SSL:SSL,SASL_SSL:SASL_SSL,SASL_PLAINTEXT:SASL_PLAINTEXT";
+    struct slice rest = slice_str(list);
+    for (struct slice item; rest.len > 0 && settings_next_item(&rest, &item);) {
+        char *text = arena_str(d->arena, item);
+        text[strcspn(text, "/")] = '\0';
+        if (!settings_list_has(slice_str(defaults), text) &&
+            (strcasestr(text, "SSL") != NULL || strcasestr(text, "SASL") != NULL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_off(const char *value)
+{
+    return value[0] == '\0' || settings_list_has(slice_str("0,false,no,none"), value);
+}
+
+static bool restricts(struct run_draft *d, const char *name, const char *value)
+{
+    const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, slice_str(name));
+    for (size_t i = 0; i < ARRAY_LEN(guards) && row != NULL; i++) {
+        if (strcmp(guards[i].name, row->name) == 0) {
+            return guards[i].has_protocols ? selects_security(d, value) : !is_off(value);
+        }
+    }
+    return false;
+}
+
+/* Whether it is a restriction that the plan neither has nor overrides on purpose. */
+static bool is_lost(struct run_draft *d, const char *name, const char *value)
+{
+    const char *planned = run_draft_get(d, name);
+    return restricts(d, name, value) && !is_given(d, name) &&
+           (planned == NULL || strcmp(planned, value) != 0);
+}
+
+/* ---- names ---- */
+
+/* The setting that an unknown name was probably meant for, or NULL. Other images take values from
+ * NAME_FILE and NAME_COMMAND. */
+static const char *intended_name(struct run_draft *d, const char *name)
+{
+    const char *own = name;
+    if (strncmp(name, LISTENER_PREFIX, strlen(LISTENER_PREFIX)) == 0) {
+        const char *dot = strchr(name + strlen(LISTENER_PREFIX), '.');
+        own = dot == NULL ? name : dot + 1;
+    }
+    const char *last = strrchr(own, '.');
+    bool is_indirect = last != NULL && settings_list_has(slice_str(".file,.command"), last);
+    const char *nearest = settings_nearest(
+        SETTINGS_SERVER, is_indirect ? slice_of(own, (size_t)(last - own)) : slice_str(own));
+    return nearest == NULL ? NULL
+                           : arena_printf(d->arena, "%.*s%s", (int)(own - name), name, nearest);
+}
+
+static bool is_about_security(const char *name)
+{
+    static const char *const words[] = {"auth", "jaas", "password", "sasl", "ssl", "tls"};
+    bool found = false;
+    for (size_t i = 0; i < ARRAY_LEN(words); i++) {
+        found = found || strstr(name, words[i]) != NULL;
+    }
+    return found;
+}
+
+static void check_unknown(struct run_draft *d, const struct settings_line *line, const char *shown)
+{
+    bool is_of_bitnami = d->is_bitnami && run_bitnami_has_variable(shown);
+    const char *intended = is_of_bitnami ? NULL : intended_name(d, line->name);
+    if (intended != NULL && is_lost(d, intended, line->value)) {
+        refuse(d, shown, arena_printf(d->arena, "is not read, and %s is not set", intended));
+    } else if (!is_given(d, "listeners") && !is_given(d, "advertised.listeners") &&
+               !run_listeners_are_secured(d) && !is_off(line->value) &&
+               (is_about_security(line->name) ||
+                (strstr(line->name, "protocol") != NULL && selects_security(d, line->value)))) {
+        refuse(d, shown, "has no effect: listeners is not set, and its default is PLAINTEXT");
+    }
+}
+
+static void check_names(struct run_draft *d)
+{
+    static const char *const indirect[] = {"KAFKA_CONF_FILE", "KAFKA_EXTRA_FLAGS",
+                                           "KAFKA_MOUNTED_CONF_DIR"};
+    for (size_t i = 0; i < ARRAY_LEN(indirect); i++) {
+        if (run_draft_variable(d, indirect[i]) != NULL) {
+            refuse(d, indirect[i], "is not read: give its settings as variables");
+        }
+    }
+    const char *allowed = run_draft_variable(d, "ALLOW_PLAINTEXT_LISTENER");
+    if (allowed != NULL && is_off(allowed) && !run_listeners_are_secured(d)) {
+        refuse(d, "ALLOW_PLAINTEXT_LISTENER", "is off, but no listener has TLS or SASL");
+    }
+    for (size_t i = 0; i < d->other_variables.count; i++) {
+        check_unknown(d, &d->other_variables.items[i], d->other_variables.items[i].origin);
+    }
+    /* The conversion of a migration knows older names, and reports the rest. */
+    for (size_t i = 0; i < d->plan->settings.count && !d->plan->is_rolling; i++) {
+        const struct settings_line *line = &d->plan->settings.items[i];
+        if (settings_find_prefixed(SETTINGS_SERVER, slice_str(line->name)) == NULL) {
+            check_unknown(d, line, line->name);
+        }
+    }
+}
+
+/* ---- files ---- */
+
+/* The image's own examples restrict nothing, and a file of --write agrees with the plan. */
+static void check_file(struct run_draft *d, const char *path)
+{
+    struct settings_lines lines = {.arena = d->arena};
+    struct slice text;
+    struct buf ignored = {0};
+    bool is_readable = d->container->read(d->container->arg, path, &text, &ignored) == ERR_NONE &&
+                       settings_lines_parse(&lines, text, path, &ignored) == ERR_NONE;
+    buf_fini(&ignored);
+    const char *lost = is_readable ? NULL : "settings that cannot be checked";
+    for (size_t i = 0; i < lines.count && lost == NULL; i++) {
+        const struct settings_line *line = &lines.items[i];
+        if (is_lost(d, line->name, line->value)) {
+            lost = line->name;
+        }
+    }
+    if (lost != NULL) {
+        refuse(d, path,
+               arena_printf(d->arena, "has %s, but is not read: mount it at " RUN_SETTINGS_FILE,
+                            lost));
+    }
+}
+
+static void check_files(struct run_draft *d)
+{
+    static const char *const dirs[] = {
+        "/bitnami/kafka/config", "/etc/craft",         "/etc/kafka",
+        "/etc/kafka/docker",     "/mnt/shared/config", "/opt/bitnami/kafka/config",
+        "/opt/kafka/config"};
+    static const char *const names[] = {"server",       "broker",       "controller",      "kafka",
+                                        "kraft/server", "kraft/broker", "kraft/controller"};
+    static const char scripts[] = "/docker-entrypoint-initdb.d";
+    /* Outside the image, such files belong to other nodes of the machine. */
+    if (!run_draft_exists(d, "/etc/kafka/docker/run")) {
+        return;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(dirs); i++) {
+        for (size_t k = 0; k < ARRAY_LEN(names); k++) {
+            const char *path = arena_printf(d->arena, "%s/%s.properties", dirs[i], names[k]);
+            if (run_draft_exists(d, path)) {
+                check_file(d, path);
+            }
+        }
+    }
+    if (d->is_bitnami && run_draft_exists(d, scripts)) {
+        refuse(d, scripts, "is for scripts that may change settings, and they are not run");
+    }
+}
+
+void run_unread_check(struct run_draft *d)
+{
+    check_names(d);
+    check_files(d);
+}
