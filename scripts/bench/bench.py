@@ -56,7 +56,7 @@ import subprocess
 import sys
 import time
 
-from confluent_kafka.admin import NewTopic
+from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 from measure import BATCHING, KEYED, LOADS, ONCE, RATIOS, ROOT, SETTINGS, Cluster, FullPageCache
 from measure import machine, options_of, save, show, show_ratios, wait_for, wait_for_rest
 
@@ -91,6 +91,17 @@ class Craft(Cluster):
         overrides = [x for kv in settings.items() for x in ("--override", "%s=%s" % kv)]
         self.sh("start", *overrides, *(["--certificates"] if self.secure else []))
         return time.monotonic() - began
+
+    def add_tls_listeners(self):
+        self.make_certificates()
+        admin = self.admin()
+        for number in 1, 2, 3:
+            broker = ConfigResource("broker", str(number), self.tls_listener(number))
+            admin.alter_configs([broker])[broker].result(30)
+        secured = AdminClient({"bootstrap.servers": self.tls_address(1), "log_level": 0,
+                               "security.protocol": "SSL",
+                               "ssl.ca.location": f"{self.secured()}/ca.pem"})
+        wait_for(lambda: len(secured.list_topics(timeout=5).brokers) == 3, "the TLS listeners")
 
     def kill(self, node):
         self.sh("kill", node)

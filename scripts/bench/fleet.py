@@ -29,7 +29,8 @@ GROUPS = 3
 BATCH_BYTES = 1102  # one record of `pump fleet`, as stored
 SYNCED = {"flush.messages": "1"}
 SINGLE = ["--connections", 1, "--in-flight", 1, "--batches", 1, "--record-bytes", 200]
-QUIET = [*SINGLE, "--rate", 500]
+QUIET_RATE = 200
+SUSTAINED = 0.98  # of the offered rate
 PERCENTILES = ("p50_ms", "p99_ms", "p99.9_ms")
 GRACE_S = 90  # beyond its duration, before a client counts as hung
 
@@ -69,24 +70,34 @@ class Client:
         with self.process:
             self.process.kill()
 
-    def read_until(self, prefix: str, seconds: float) -> str:
+    def read_until(self, prefix: str, seconds: float) -> list[str]:
+        """The lines up to and including the first with this prefix."""
         output: IO[Any] | None = self.process.stdout
         assert output is not None
         end, skipped = time.monotonic() + seconds + GRACE_S, ""
         while select.select([output], [], [], max(end - time.monotonic(), 0))[0]:
             line = output.readline().decode()
             if line.startswith(prefix):
-                return line
+                return [*skipped.splitlines(keepends=True), line]
             if not line:
                 raise RuntimeError(f"the client has exited: {skipped[-2000:].strip()}")
             skipped += line
         raise TimeoutError(f"the client does not respond: {skipped[-2000:].strip()}")
 
-    def request(self, line: object, seconds: float = 0) -> Figures:
+    def send(self, line: object) -> None:
         assert self.process.stdin is not None
         with contextlib.suppress(BrokenPipeError):  # its output says why
             self.process.stdin.write(f"{line}\n".encode())
-        return json.loads(self.read_until("{", seconds))
+
+    def request(self, line: object, seconds: float = 0) -> Figures:
+        self.send(line)
+        return json.loads(self.read_until("{", seconds)[-1])
+
+
+def java_client(jars: str, source: str, *arguments: object) -> Client:
+    log = f"-Dlog4j2.configurationFile={os.path.dirname(jars)}/log4j2.properties"
+    return Client("java", "-Xms1g", "-Xmx1g", "-Duser.language=en", log, "-cp", f"{jars}/*",
+                  os.path.join(ROOT, "tests", "bench", source), *arguments)
 
 
 def pump_consume(cluster: Cluster, topic: str, *options: object) -> Client:
@@ -121,13 +132,19 @@ def shared_topic(cluster: Cluster) -> str:
     return create_topic(cluster, PARTITIONS, {})
 
 
+def thread_cpu_s(thread: int) -> float:
+    with open(f"/proc/{thread}/task/{thread}/stat") as stat:
+        return sum(map(int, stat.read().rsplit(")", 1)[1].split()[11:13])) / HZ
+
+
 def main_loops_cpu_s(cluster: Cluster) -> float:
     """The main loop of a craft broker runs on the first thread of its process."""
-    ticks = 0
-    for pid in cluster.pids("broker"):
-        with open(f"/proc/{pid}/task/{pid}/stat") as stat:
-            ticks += sum(map(int, stat.read().rsplit(")", 1)[1].split()[11:13]))
-    return ticks / HZ
+    return sum(map(thread_cpu_s, cluster.pids("broker")))
+
+
+def offered(rate: int, figures: Figures) -> Figures:
+    """Marks a run that fell behind: its latency only says how long the run was."""
+    return {**figures, "saturated": float(figures["records/s"] < SUSTAINED * rate)}
 
 
 def produce(cluster: Cluster, topic: str, seconds: float, *options: object) -> Figures:
@@ -177,6 +194,12 @@ def light(*options: object) -> Load:
         lambda seconds: produce(cluster, shared_topic(cluster), seconds, *options))
 
 
+@contextlib.contextmanager
+def quiet(cluster: Cluster) -> Iterator[Run]:
+    with light(*SINGLE, "--rate", QUIET_RATE)(cluster) as run:
+        yield lambda seconds: offered(QUIET_RATE, run(seconds))
+
+
 def bare_appends(directory: str, seconds: float) -> Figures:
     """What the replicas of a record cost in a loop that only appends to as many files."""
     words = [FLOOR, directory, BATCH_BYTES, seconds, PARTITIONS]
@@ -192,8 +215,8 @@ def end_to_end(cluster: Cluster, seconds: float, rate: int) -> Figures:
     with pump_consume(cluster, topic, "--consumers", GROUPS) as consumers:
         produced = produce(cluster, topic, seconds, "--rate", rate)
         consumed = consumers.request(int(produced["records"]))
-    return {"records/s": produced["records/s"], "cpu_us": produced["cpu_us"],
-            **{key: consumed[key] for key in PERCENTILES}}
+    return offered(rate, {"records/s": produced["records/s"], "cpu_us": produced["cpu_us"],
+                          **{key: consumed[key] for key in PERCENTILES}})
 
 
 def at_the_end(rate: int) -> Load:
@@ -253,36 +276,25 @@ def beside_disk_reader(rate: int, longest_s: float) -> Load:
     return load
 
 
-def beside_retention(rate: int, runs: int, longest_s: float) -> Load:
+def beside_retention(rate: int) -> Load:
     """Each run lowers retention.bytes of another topic. The brokers check it every second, and
     unlink the segments a second later, so a run needs three seconds to include all of it."""
-    records_a_run = int(DELETED_RATE * longest_s)
-
-    @contextlib.contextmanager
-    def load(cluster: Cluster) -> Iterator[Run]:
-        kept = iter(range(runs, 0, -1))
-
-        def run(seconds: float) -> Figures:
+    def run(cluster: Cluster, seconds: float) -> Figures:
+        with backlog(cluster, int(DELETED_RATE * seconds)) as old:
             before, admin = stored_bytes(cluster, old), cluster.admin()
-            limit = next(kept) * records_a_run * 1024 // BACKLOG_PARTITIONS
-            config = ConfigResource("topic", old, {**BACKLOG, "retention.bytes": str(limit)})
+            config = ConfigResource("topic", old, {**BACKLOG, "retention.bytes": "1"})
             admin.alter_configs([config])[config].result(30)
             figures = end_to_end(cluster, seconds, rate)
             return {**figures, "deleted_MB": (before - stored_bytes(cluster, old)) / 1e6}
 
-        with backlog(cluster, (runs + 1) * records_a_run) as old:
-            yield run
-
-    return load
+    return lambda cluster: contextlib.nullcontext(functools.partial(run, cluster))
 
 
 def java_clients(rate: int, jars: str) -> Load:
     @contextlib.contextmanager
     def load(cluster: Cluster) -> Iterator[Run]:
-        log = f"-Dlog4j2.configurationFile={os.path.dirname(jars)}/log4j2.properties"
-        source = os.path.join(ROOT, "tests", "bench", "EndToEnd.java")
-        with Client("java", "-Xms1g", "-Xmx1g", log, "-cp", f"{jars}/*", source, cluster.bootstrap,
-                    shared_topic(cluster), GROUPS, rate) as client:
-            yield lambda seconds: client.request(seconds, seconds)
+        with java_client(jars, "EndToEnd.java", cluster.bootstrap, shared_topic(cluster), GROUPS,
+                         rate) as client:
+            yield lambda seconds: offered(rate, client.request(seconds, seconds))
 
     return load

@@ -82,6 +82,20 @@ class Cluster:
         """Where `craft secure init` has put the cluster's certificates."""
         return os.path.join(self.dir, "secure")
 
+    def make_certificates(self):
+        subprocess.run([self.craft, "secure", "init", "--certificates", self.secured()],
+                       check=True, stdout=subprocess.DEVNULL)
+
+    def tls_address(self, number):
+        return f"127.0.0.1:{self.port_base + 2000 + number}"
+
+    def tls_listener(self, number):
+        """Settings that give a broker of a plaintext cluster a second listener, with TLS."""
+        both = f"PLAINTEXT://127.0.0.1:{self.port_base + number},SSL://{self.tls_address(number)}"
+        return {"listeners": both, "advertised.listeners": both,
+                "listener.name.ssl.ssl.keystore.type": "PEM",
+                "listener.name.ssl.ssl.keystore.location": f"{self.secured()}/node.pem"}
+
     def login(self):
         """What clients are configured with to get in."""
         if not self.secure:

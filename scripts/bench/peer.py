@@ -27,7 +27,7 @@ from measure import show, show_ratios, wait_for, wait_for_rest
 
 SKIPPED = 77
 CLUSTER_ID = "bWFkZUJ5S2Fma2FDcmFmdA"
-HEAP = {"broker": "512m", "controller": "256m"}
+HEAP = {"broker": "2g", "controller": "256m"}
 COMMON = {
     "controller.listener.names": "CONTROLLER",
     "default.replication.factor": 3,
@@ -62,10 +62,13 @@ class Kafka(Cluster):
         voters = [f"{3000 + n}@127.0.0.1:{self.port_base + 1000 + n}" for n in (1, 2, 3)]
         if kind == "broker":
             address = f"://127.0.0.1:{self.port_base + number}"
-            own = {"node.id": number, "listeners": "PLAINTEXT" + address}
+            own = {"node.id": number}
             if self.secure:
-                among = f"NODES://127.0.0.1:{self.port_base + 2000 + number}"
-                own["listeners"] = f"CLIENT{address},{among}"
+                own["listeners"] = f"CLIENT{address},NODES://{self.tls_address(number)}"
+            else:  # Apache Kafka cannot advertise another listener later
+                own |= self.tls_listener(number)
+                own["listener.security.protocol.map"] = (
+                    "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL")
         else:
             port = self.port_base + 1000 + number
             own = {"node.id": 3000 + number, "listeners": f"CONTROLLER://127.0.0.1:{port}"}
@@ -87,9 +90,7 @@ class Kafka(Cluster):
         shutil.rmtree(self.dir, ignore_errors=True)
         os.makedirs(self.dir)
         self.jars_dir = self.jars()
-        if self.secure:
-            init = [self.craft, "secure", "init", "--certificates"]
-            subprocess.run([*init, self.secured()], check=True)
+        self.make_certificates()
         for node in self.nodes:
             self.write_properties(node)
             format_args = ["format", "-t", CLUSTER_ID, "-c", self.file(node, "properties")]
@@ -108,6 +109,7 @@ class Kafka(Cluster):
         settings = os.path.join(os.path.dirname(self.jars_dir), "log4j2.properties")
         command = ["java", f"-Xmx{heap}", f"-Xms{heap}", "-XX:+UseG1GC"]
         command += ["-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
+        command += ["-XX:-UseDynamicNumberOfCompilerThreads"]  # warmup.py watches them
         command += ["-Djava.awt.headless=true", f"-Dlog4j2.configurationFile={settings}"]
         command += ["-cp", f"{self.jars_dir}/*", "kafka.Kafka", self.file(node, "properties")]
         # A session for each, as craft's have: Linux shares out busy cores by session.

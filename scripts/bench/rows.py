@@ -11,6 +11,11 @@ class Row(NamedTuple):
     load: str = ""  # none: a heading
     figure: str = ""
     relative_to: str = ""  # another load; the row shows the quotient of the two figures
+    to_baseline: bool = False  # the row shows craft's figure divided by the baseline's
+
+
+def with_baseline(row: Row) -> list[Row]:
+    return [row, row._replace(label="– relative to the baseline", to_baseline=True)]
 
 
 def percentiles(label: str, load: str) -> list[Row]:
@@ -22,11 +27,17 @@ def throughput(label: str, load: str) -> list[Row]:
     return [Row(f"{label}, MB/s", load, "MB/s"), Row("– server CPU per GB, s", load, "cpu_s/GB")]
 
 
+CURVE = {rate: Row(f"p99 at {rate:,} records/s, ms", f"curve-{rate}", "p99_ms")
+         for rate in (500, 1500, 5000, 15_000, 50_000)}
+SOAK = {"records/s": "records/s", "p99_ms": "p99 from producer to consumer, ms",
+        "broker_MiB": "resident memory of the largest broker, MiB",
+        "controller_MiB": "– of the largest controller, MiB",
+        "descriptors": "file descriptors of all nodes",
+        "retained_MB": "logs under retention, MB", "compacted_MB": "compacted logs, MB"}
 ROWS = [
     Row("Small batches"),
     Row("records/s", "fleet", "records/s"),
-    Row("– server CPU per record, µs", "fleet", "cpu_us"),
-    Row("– the same, relative to three bare appends", "fleet", "cpu_us", "floor"),
+    *with_baseline(Row("– server CPU per record, µs", "fleet", "cpu_us")),
     Row("– main loops' share of broker CPU, %", "fleet", "main_loop_%"),
     Row("with `flush.messages=1`, records/s", "fleet-sync", "records/s"),
     Row("– relative to no flush", "fleet-sync", "records/s", "fleet"),
@@ -35,8 +46,8 @@ ROWS = [
     Row("one record at a time: p50, ms", "single", "p50_ms"),
     Row("– with `flush.messages=1`, ms", "single-sync", "p50_ms"),
     Row("– relative to no flush", "single-sync", "p50_ms", "single"),
-    Row("500 records/s: p50, ms", "quiet", "p50_ms"),
-    Row("– p99, ms", "quiet", "p99_ms"),
+    *with_baseline(Row("200 records/s: p50, ms", "quiet", "p50_ms")),
+    *with_baseline(Row("– p99, ms", "quiet", "p99_ms")),
     Row("– server CPU per request, µs", "quiet", "cpu_us"),
     Row("Producer-to-consumer latency"),
     Row("load, records/s", "tail", "records/s"),
@@ -45,6 +56,12 @@ ROWS = [
     *percentiles("while a fourth reads from disk", "disk"),
     *percentiles("while retention deletes", "retention"),
     *percentiles("with Java's producer and consumers", "java"),
+    *CURVE.values(),
+    Row("Kafka's perf tools, with idempotence, lz4 and TLS"),
+    Row("`kafka-producer-perf-test`, records/s", "perf-producer", "records/s"),
+    Row("– server CPU per record, µs", "perf-producer", "cpu_us"),
+    Row("`kafka-consumer-perf-test`, records/s", "perf-consumer", "records/s"),
+    Row("– server CPU per record, µs", "perf-consumer", "cpu_us"),
     Row("Queues: 50 consumers on 3 partitions"),
     Row("500 records to a fetch, records/s", "queue", "records/s"),
     Row("– server CPU per record, µs", "queue", "cpu_us"),
@@ -55,7 +72,8 @@ ROWS = [
     Row("– with `flush.messages=1`", "xfs-fleet-sync", "records/s"),
     *percentiles("producer to consumer", "xfs-tail"),
     Row("Large batches"),
-    *throughput("produce, records of 1 KiB", "flood1k"),
+    *with_baseline(Row("produce, records of 1 KiB, MB/s", "flood1k", "MB/s")),
+    *with_baseline(Row("– server CPU per GB, s", "flood1k", "cpu_s/GB")),
     *throughput("produce, records of 100 B", "flood100"),
     *throughput("fetch", "drain100"),
     *throughput("with TLS: produce, records of 1 KiB", "tls-flood1k"),
@@ -80,8 +98,12 @@ ROWS = [
     Row("kill -9 of a leader: longest time without an acknowledgement, ms", "leader",
         "longest_gap_ms"),
     Row("restart of a killed broker until it is in sync, ms", "restart", "in_sync_ms"),
-    Row("resident memory of an idle broker, MiB", "idle", "broker_MiB"),
+    *with_baseline(Row("resident memory of an idle broker, MiB", "idle", "broker_MiB")),
     Row("– of an idle controller, MiB", "idle", "controller_MiB"),
+    Row("Steady load: the last sixth"),
+    *(row for figure, label in SOAK.items() for row in (
+        Row(label, "soak-last", figure),
+        Row("– relative to the first sixth", "soak-last", figure, "soak-first"))),
 ]
 
 
@@ -92,13 +114,23 @@ def digits(value: float) -> str:
 
 
 def value_of(results: Results, row: Row, cluster: str) -> float | None:
-    def of(load: str) -> float | None:
+    def of(load: str, cluster: str = cluster) -> float | None:
         runs = results.get(load, {}).get(cluster, [])
         values = [figures[row.figure] for figures in runs if row.figure in figures]
         return median(values) if values else None
 
     value, base = of(row.load), of(row.relative_to) if row.relative_to else 1
+    if row.to_baseline:
+        base = of(row.load, "baseline") if cluster == "craft" else None
     return value / base if value is not None and base else None
+
+
+def flaw_of(results: Results, row: Row, cluster: str) -> str:
+    """Why a figure must not be compared, if there is a reason."""
+    runs = [figures for load in (row.load, row.relative_to)
+            for name in ([cluster, "baseline"] if row.to_baseline else [cluster])
+            for figures in results.get(load, {}).get(name, [])]
+    return next((flaw for flaw in ("saturated", "cold") if any(run.get(flaw) for run in runs)), "")
 
 
 def markdown(results: Results, titles: dict[str, str]) -> str:
@@ -111,9 +143,11 @@ def markdown(results: Results, titles: dict[str, str]) -> str:
         if not row.load:
             heading = [f"| **{row.label}** |" + " |" * len(columns)]
         elif any(value is not None for value in values):
-            cells = ["" if value is None else digits(value) for value in values]
+            flaws = [flaw_of(results, row, cluster) for cluster in titles]
+            cells = ["" if value is None else flaw or digits(value)
+                     for value, flaw in zip(values, flaws)]
             if len(titles) == 2:
-                (ours, theirs), comparable = values, not row.relative_to
+                (ours, theirs), comparable = values, not row.relative_to and not any(flaws)
                 cells.append(digits(ours / theirs) + " ×" if ours and theirs and comparable else "")
             lines += [*heading, "| " + " | ".join([row.label, *cells]) + " |"]
             heading = []

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures the table of docs/reference/benchmarks.md: craft beside Apache Kafka or another build.
 
-    table.py                                    everything, beside Apache Kafka: about 15 minutes
+    table.py                                    everything, beside Apache Kafka: hours
     table.py --short --peer none                the small-batch load on one build
     table.py --short --peer OLD/build/bin       the same on two builds, in turn
 
@@ -9,21 +9,25 @@ Each system is three controllers and three brokers on this machine. Both are up 
 and take turns. Medians and ranges are printed as they come, and the table in Markdown at the end,
 also after ^C. A part that fails is reported and the others go on; the exit status is then 1.
 
+Apache Kafka runs each load until it is steady (warmup.py). In place of a figure the table says
+"cold" if --warm was too short for that, and "saturated" if a system fell behind a fixed rate.
+
 Parts, for --only:
 
   idle        resident memory after the start
   fleet       300 partitions, 60 connections with 5 requests in flight; a request is 10 records of
               1 KiB, each for another partition
-  floor       CPU time of three bare appends of such a record to one of 300 files
   fleet-sync  fleet with flush.messages=1
   single      one record of 200 B at a time to each broker
   single-sync the same with flush.messages=1
-  quiet       500 such records a second
-  tail        from producer to consumer: fleet at half of the slower system's rate (or at --rate),
+  quiet       200 such records a second
+  tail        from producer to consumer: fleet at a tenth of the slower system's rate (or --rate),
               with three consumers at the end of all logs
   disk        tail while another consumer reads 100 MB/s from the disk
   retention   tail while retention deletes segments
   java        tail with Java's producer and three of its consumer groups
+  curve       tail at rising rates, until a system falls behind; draws build/bench/latency.svg
+  perf-tools  kafka-producer-perf-test and kafka-consumer-perf-test, with idempotence, lz4 and TLS
   queue       a share group of 50 consumers accepts a backlog in 3 partitions: records of 100 B in
               batches of 100, 500 to a fetch; queue-one: one record of 1 KiB to a batch and a fetch
   flood1k     batches of 1 MB with records of 1 KiB; flood100: of 100 B; drain100: fetches of 10 MiB
@@ -36,6 +40,9 @@ Parts, for --only:
   bucket-slow the requests to read a partition that was copied in small pieces
   grow        a fourth broker gets its share of --grow-gb, with tiers and without; only craft
   xfs         fleet, fleet-sync and tail on new clusters on a loop mount of XFS; needs root
+  soak        --soak-minutes of steady load (soak.py); fails if the end is worse; only craft
+  floor       only if named, and not in the table, as it varies threefold: CPU time of three bare
+              appends of a record of fleet
 """
 import argparse
 import contextlib
@@ -48,21 +55,42 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from functools import partial
-from math import inf
+from typing import NamedTuple
 
 import bucket
+import chart
 import fleet
 import fourth_broker
 import measure
+import perf_tools
+import soak
+import warmup
 import workers
 from bench import Craft
 from fleet import Figures, Load, Run
 from measure import BENCH_DIR, LOADS, Cluster, FullPageCache, machine, save, wait_for_rest
 from peer import SKIPPED, Kafka
-from rows import Results, digits, markdown
+from released import builds
+from rows import CURVE, Results, digits, markdown
 
-SHORT_PARTS = "fleet,floor,fleet-sync"
+SHORT_PARTS = "fleet,fleet-sync"
+JAVA_PARTS = ("java", "perf-tools")
+BASELINE_PARTS = ("idle", "fleet", "quiet", "flood1k")
+BASELINE = builds.RELEASES[-1]
 XFS_BYTES = 40 << 30  # a sparse file
+FLOOD_BYTES_A_SECOND = 2e9  # an estimate for all replicas, to fit a run on the disk
+CURVE_WARM_RATE = 5000
+
+
+class Plan(NamedTuple):
+    runs: int
+    seconds: float
+    warm_s: float = 1  # of craft, which only opens files; 0: no system is warmed up
+    renews: bool = False  # craft gets a new topic for each run, or it would fill the disk
+
+
+def line_of(figures: Figures) -> str:
+    return "  ".join(f"{key} {digits(value)}" for key, value in figures.items())
 
 
 def plain(name: str) -> Load:
@@ -142,6 +170,15 @@ class Bench:
             return [ours, Kafka(ours.craft, self.options.release)]
         return [ours] if peer == "none" else [ours, Craft(os.path.abspath(peer), "peer")]
 
+    def baseline(self) -> list[Cluster]:
+        programs = self.options.baseline
+        if programs is None and self.options.peer == "kafka":
+            if builds.build(BASELINE, optimized=True):
+                programs = builds.bin_of(BASELINE, optimized=True)
+            else:
+                self.say(f"SKIPPED baseline: {BASELINE} is not in the history of this clone")
+        return [] if programs in (None, "none") else [Craft(os.path.abspath(programs), "baseline")]
+
     @contextlib.contextmanager
     def running(self, clusters: list[Cluster]) -> Iterator[None]:
         """The data are removed afterwards. The servers' logs stay if something has failed."""
@@ -160,27 +197,50 @@ class Bench:
                     self.clusters.insert(0, cluster)
             yield
 
-    def compare(self, name: str, load: Load, runs: int, seconds: float,
-                warm_s: Callable[[Cluster], float]) -> None:
+    def rest(self) -> None:
+        wait_for_rest(Cluster.data)  # first, so that deleted topics are not written
+        os.sync()
+        self.page_cache.refill()
+
+    def warm_jvms(self, name: str, cluster: Cluster, run: Run, seconds: float) -> Figures:
+        return warmup.warm_up(cluster, warmup.with_jit_cores(cluster, run), seconds,
+                              self.options.warm,
+                              lambda window: self.say(f"# warm-up of {name}: {line_of(window)}"))
+
+    @contextlib.contextmanager
+    def warmed(self, name: str, load: Load, plan: Plan, cluster: Cluster) -> Iterator[Run]:
+        with load(cluster) as run:
+            if plan.warm_s and isinstance(cluster, Kafka):
+                outcome = self.warm_jvms(name, cluster, run, plan.seconds)
+                yield lambda seconds: warmup.with_jit_cores(cluster, run)(seconds) | outcome
+            else:
+                if plan.warm_s:
+                    run(min(plan.warm_s, plan.seconds))
+                yield run
+
+    def clusters_of(self, name: str) -> list[Cluster]:
+        return [c for c in self.clusters if c.name != "baseline" or name in BASELINE_PARTS]
+
+    def compare(self, name: str, load: Load, plan: Plan) -> None:
         with self.surviving(name), contextlib.ExitStack() as undo:
-            wait_for_rest(Cluster.data)
-            ready: list[tuple[Cluster, Run]] = []
-            for cluster in self.clusters:
-                with self.surviving(f"{name} on {cluster.name}"):
-                    run = undo.enter_context(load(cluster))
-                    if warm_s(cluster) > 0:
-                        run(warm_s(cluster))
-                    ready.append((cluster, run))
-            for _ in range(runs):
-                ready.reverse()
-                for cluster, run in ready:
-                    os.sync()
-                    self.page_cache.refill()
-                    with self.surviving(f"a run of {name} on {cluster.name}"):
-                        figures = run(seconds)
-                        by_cluster = self.results.setdefault(name, {})
-                        by_cluster.setdefault(cluster.name, []).append(figures)
+            turns = self.clusters_of(name)
+            ready: dict[Cluster, Run] = {}
+            for _ in range(plan.runs):
+                turns.reverse()
+                for cluster in turns:
+                    with self.surviving(f"a run of {name} on {cluster.name}"), \
+                            contextlib.ExitStack() as after_run:
+                        renews = plan.renews and isinstance(cluster, Craft)
+                        if renews or cluster not in ready:
+                            ready[cluster] = (after_run if renews else undo).enter_context(
+                                self.warmed(name, load, plan, cluster))
+                        self.rest()
+                        self.record(name, cluster, ready[cluster](plan.seconds))
             self.show(name)
+
+    def record(self, name: str, cluster: Cluster, figures: Figures) -> None:
+        self.results.setdefault(name, {}).setdefault(cluster.name, []).append(figures)
+        save(self.options.json, self.results)
 
     def show(self, name: str) -> None:
         for cluster, runs in sorted(self.results.get(name, {}).items()):
@@ -190,11 +250,6 @@ class Bench:
                 spread = f" [{digits(min(values))}..{digits(max(values))}]" if runs[1:] else ""
                 cells.append(f"{key} {digits(statistics.median(values))}{spread}")
             self.say(f"{name:12} {cluster:6} " + "  ".join(cells))
-        save(self.options.json, self.results)
-
-    def warm_up(self, jvm_s: float) -> Callable[[Cluster], float]:
-        """Native code only needs its files to be open."""
-        return lambda cluster: max(min(jvm_s, self.options.warm) * isinstance(cluster, Kafka), 0.5)
 
     def rate(self) -> int:
         if self.options.rate:
@@ -203,52 +258,84 @@ class Bench:
         if not highest:
             raise RuntimeError("needs the part fleet before it, or --rate")
         return int(min(statistics.median(figures["records/s"] for figures in runs)
-                       for runs in highest.values()) / 2)
+                       for runs in highest.values()) / 10)
 
     # ---- parts ----
 
     def shared_parts(self, prefix: str = "") -> dict[str, Callable[[], None]]:
         """Those that run on one set of clusters, in their order."""
-        runs, seconds, warm_up = self.options.runs, self.options.seconds, self.warm_up
-        few = min(runs, 3)
-        if prefix:
-            runs = few
+        seconds = self.options.seconds
+        few = Plan(min(self.options.runs, 3), seconds)
+        many = few if prefix else Plan(self.options.runs, seconds)
+        once = Plan(1, 0, warm_s=0)
 
-        def cold(_: Cluster) -> float:
-            return 0
+        def flood(name: str) -> tuple[Load, Plan]:
+            room_s = shutil.disk_usage(Cluster.data).free / 2 // FLOOD_BYTES_A_SECOND
+            if room_s < seconds:
+                self.say(f"{name}: the disk has room for runs of {room_s:.0f} s")
+            return plain(name), few._replace(seconds=min(seconds, room_s))
 
-        def java() -> Load:
-            return fleet.java_clients(self.rate(), Kafka("", self.options.release).jars())
-
-        # The load, made when its turn comes; runs; seconds of each; warm-up.
-        parts: dict[str, tuple[Callable[[], Load], int, float, Callable[[Cluster], float]]] = {
-            "idle": (lambda: idle, 1, 0, cold),
-            "fleet": (lambda: fleet.producers({}), runs, seconds, warm_up(45 if prefix else inf)),
-            "floor": (lambda: floor, runs, seconds / 6, cold),
-            "fleet-sync": (lambda: fleet.producers(fleet.SYNCED), runs, seconds, warm_up(3)),
-            "single": (lambda: fleet.light(*fleet.SINGLE), runs, seconds / 3, warm_up(6)),
-            "single-sync": (lambda: fleet.producers(fleet.SYNCED, *fleet.SINGLE), runs, seconds / 3,
-                            warm_up(1)),
-            "quiet": (lambda: fleet.light(*fleet.QUIET), few, seconds * 2 / 3, warm_up(0)),
-            "tail": (lambda: fleet.at_the_end(self.rate()), few, seconds, warm_up(15)),
-            "disk": (lambda: fleet.beside_disk_reader(self.rate(), seconds), few, seconds,
-                     warm_up(2)),
-            "retention": (lambda: fleet.beside_retention(self.rate(), few + 1, seconds), few,
-                          seconds, lambda _: seconds),
-            "java": (java, few, seconds, lambda _: min(self.options.warm, 15)),
-            "queue": (lambda: workers.BATCHED, runs, seconds, warm_up(45)),
-            "queue-one": (lambda: workers.SINGLE, few, seconds, warm_up(15)),
-            **{name: (partial(plain, name), few, seconds * 2 / 3, cold)
-               for name in ("flood1k", "flood100", "drain100")},
-            "restart": (lambda: fleet.restarts, runs, seconds, cold),
-            **{name: (partial(plain, name), 1, 0, cold) for name in ("controller", "leader")},
+        # Each is made when its turn comes.
+        parts: dict[str, Callable[[], tuple[Load, Plan]]] = {
+            "idle": lambda: (idle, once),
+            "fleet": lambda: (fleet.producers({}), many._replace(renews=True)),
+            "floor": lambda: (floor, Plan(many.runs, 0.5, warm_s=0)),
+            "fleet-sync": lambda: (fleet.producers(fleet.SYNCED), many._replace(renews=True)),
+            "single": lambda: (fleet.light(*fleet.SINGLE), many),
+            "single-sync": lambda: (fleet.producers(fleet.SYNCED, *fleet.SINGLE), many),
+            "quiet": lambda: (fleet.quiet, few._replace(warm_s=5)),
+            "tail": lambda: (fleet.at_the_end(self.rate()), few),
+            "disk": lambda: (fleet.beside_disk_reader(self.rate(), seconds), few),
+            "retention": lambda: (fleet.beside_retention(self.rate()), few),
+            "java": lambda: (fleet.java_clients(self.rate(), self.jars()), few._replace(warm_s=20)),
+            "queue": lambda: (workers.BATCHED, many),
+            "queue-one": lambda: (workers.SINGLE, few),
+            "flood1k": lambda: flood("flood1k"),
+            "flood100": lambda: flood("flood100"),
+            "drain100": lambda: (plain("drain100"), few),
+        }
+        kills: dict[str, Callable[[], tuple[Load, Plan]]] = {  # last: they leave cold JVMs
+            "restart": lambda: (fleet.restarts, Plan(many.runs, min(seconds, 3), warm_s=0)),
+            "controller": lambda: (plain("controller"), once),
+            "leader": lambda: (plain("leader"), once),
         }
 
         def run(name: str) -> None:
             with self.surviving(prefix + name):
-                self.compare(prefix + name, parts[name][0](), *parts[name][1:])
+                self.compare(prefix + name, *(parts | kills)[name]())
 
-        return {name: partial(run, name) for name in parts}
+        return {**{name: partial(run, name) for name in parts},
+                "perf-tools": partial(self.perf_tools, few), "curve": self.curve,
+                **{name: partial(run, name) for name in kills}}
+
+    def jars(self) -> str:
+        return Kafka("", self.options.release).jars()
+
+    def perf_tools(self, plan: Plan) -> None:
+        with self.surviving("perf-tools"), fleet.java_client(self.jars(), "PerfTools.java") as jvm:
+            for cluster in self.clusters_of("perf-tools"):
+                if isinstance(cluster, Craft):
+                    cluster.add_tls_listeners()
+            if self.options.peer != "kafka":  # whose warm-up is also that of the tools
+                plan = plan._replace(warm_s=plan.seconds)
+            self.compare("perf-producer", partial(perf_tools.producer, jvm), plan)
+            self.compare("perf-consumer", partial(perf_tools.consumer, jvm, plan.seconds), plan)
+
+    def curve(self) -> None:
+        seconds = self.options.seconds
+        for cluster in reversed(self.clusters_of("curve")):
+            with self.surviving(f"curve on {cluster.name}"):
+                warm, outcome = partial(fleet.end_to_end, cluster, rate=CURVE_WARM_RATE), {}
+                warm(1)
+                if isinstance(cluster, Kafka):
+                    outcome = self.warm_jvms("curve", cluster, warm, seconds)
+                for rate, row in CURVE.items():
+                    self.rest()
+                    figures = fleet.end_to_end(cluster, seconds, rate) | outcome
+                    self.record(row.load, cluster, figures)
+                    self.say(f"{row.load:12} {cluster.name:6} {line_of(figures)}")
+                    if figures["saturated"]:
+                        break
 
     def tls(self) -> None:
         clusters = [c for c in self.new_clusters(self.options.data) if isinstance(c, Craft)]
@@ -267,7 +354,7 @@ class Bench:
                                 **store.settings}
             with self.running([cluster]):
                 self.compare(name, lambda _: contextlib.nullcontext(part.load(store, cluster)),
-                             min(self.options.runs, part.runs_max), bucket.SECONDS, lambda _: 0)
+                             Plan(min(self.options.runs, part.runs_max), bucket.SECONDS, warm_s=0))
 
     def xfs(self) -> None:
         if os.geteuid() != 0:
@@ -287,19 +374,38 @@ class Bench:
             cluster = fourth_broker.FourBrokers(self.options.bin)
             with self.running([cluster]), self.surviving(name):
                 figures = fourth_broker.measure(cluster, gb, tiered=name == "grow-tiered")
-                self.results[name] = {"craft": [figures]}
+                self.record(name, cluster, figures)
                 self.show(name)
+
+    def soak(self) -> None:
+        Cluster.data = self.options.data
+        cluster = Craft(self.options.bin)
+        cluster.settings = soak.SETTINGS
+        with self.running([cluster]), self.surviving("soak"):
+            for figures in soak.minutes(cluster, self.options.soak_minutes):
+                self.record("soak", cluster, figures)
+                self.say("soak " + line_of(figures))
+            first, last = soak.ends(self.results["soak"]["craft"])
+            self.record("soak-first", cluster, first)
+            self.record("soak-last", cluster, last)
+            drifted = soak.drifted(first, last)
+            if drifted:
+                raise RuntimeError("worse at the end than at the start: " + ", ".join(drifted))
 
     def run(self, wanted: list[str]) -> None:
         parts = self.shared_parts()
         if set(wanted) & set(parts):
-            with self.running(self.new_clusters(self.options.data)):
+            clusters = self.new_clusters(self.options.data)
+            if set(wanted) & set(BASELINE_PARTS):
+                with self.surviving("baseline"):
+                    clusters[:0] = self.baseline()
+            with self.running(clusters):
                 for name in wanted:
                     if name in parts:
                         parts[name]()
         others: dict[str, Callable[[], None]] = {
             "tls": self.tls, **{name: partial(self.bucket, name) for name in bucket.PARTS},
-            "grow": self.grow, "xfs": self.xfs}
+            "grow": self.grow, "xfs": self.xfs, "soak": self.soak}
         for name, part in others.items():
             if name in wanted:
                 with self.surviving(name):
@@ -311,22 +417,27 @@ def read_options() -> argparse.Namespace:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", default="build/opt/bin", help="craft's programs")
     parser.add_argument("--peer", default="kafka", help="kafka, none, or another build's programs")
+    parser.add_argument("--baseline", help="none, or an earlier build's programs, for the parts "
+                        f"{', '.join(BASELINE_PARTS)}; beside Apache Kafka the default is to "
+                        f"build release {BASELINE}")
     parser.add_argument("--release", default="4.4.0", help="of Apache Kafka")
     parser.add_argument("--only", help="parts, with commas between them")
     parser.add_argument("--runs", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=3, help="of a run of fleet")
-    parser.add_argument("--warm", type=float, default=90,
-                        help="seconds of fleet for cold JVMs; no other warm-up is longer")
+    parser.add_argument("--seconds", type=float, default=20, help="of a run")
+    parser.add_argument("--warm", type=float, default=600,
+                        help="the longest warm-up of Apache Kafka for one load, in seconds")
     parser.add_argument("--rate", type=int, help="records a second, from producer to consumer")
     parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")
     parser.add_argument("--grow-gb", type=float, default=20,
                         help="records of the part grow; it needs 2.5 times as much free space")
+    parser.add_argument("--soak-minutes", type=int, default=30)
     parser.add_argument("--data", default=BENCH_DIR, help="a directory")
     parser.add_argument("--json", help="a file for the figures of all runs")
     parser.add_argument("--short", action="store_true",
-                        help=f"--only {SHORT_PARTS} --runs 3 --seconds 1.5 --fill-gib 0")
+                        help=f"--only {SHORT_PARTS} --runs 3 --seconds 1.5 --fill-gib 0 "
+                        "--baseline none")
     if parser.parse_args().short:
-        parser.set_defaults(only=SHORT_PARTS, runs=3, seconds=1.5, fill_gib=0)
+        parser.set_defaults(only=SHORT_PARTS, runs=3, seconds=1.5, fill_gib=0, baseline="none")
     return parser.parse_args()
 
 
@@ -347,12 +458,12 @@ def main() -> None:
     measure.SETTINGS["log.initial.task.delay.ms"] = 1000
     options.data = os.path.abspath(options.data)
     bench = Bench(options, FullPageCache(options.fill_gib))
-    known = [*bench.shared_parts(), "tls", *bucket.PARTS, "grow", "xfs"]
-    wanted = options.only.split(",") if options.only else known
+    known = [*bench.shared_parts(), "tls", *bucket.PARTS, "grow", "xfs", "soak"]
+    wanted = options.only.split(",") if options.only else [n for n in known if n != "floor"]
     if not set(wanted) <= set(known):
         sys.exit(f"--only {options.only}: the parts are {', '.join(known)}")
     if options.peer == "kafka" and not has_kafka(options.release):
-        options.peer, wanted = "none", [name for name in wanted if name != "java"]
+        options.peer, wanted = "none", [name for name in wanted if name not in JAVA_PARTS]
     titles = {"craft": "craft"}
     if options.peer == "kafka":
         titles["kafka"] = f"Apache Kafka {options.release}"
@@ -367,6 +478,9 @@ def main() -> None:
         bench.failed.append("interrupted")
     bench.say("done\n")
     print(markdown(bench.results, titles))
+    if drawing := chart.svg(bench.results, titles):
+        with open(os.path.join(BENCH_DIR, "latency.svg"), "w", encoding="utf-8") as file:
+            file.write(drawing)
     if bench.failed:
         sys.exit("\nFAILED: " + "; ".join(bench.failed))
 

@@ -3,7 +3,8 @@
 
     tests/e2e/released/builds.py [COMMIT…]      (the releases whose programs the tests run)
 
-They stay in build/released/COMMIT. They are not optimised, as that takes a third of the time.
+They stay in build/released/COMMIT. They are not optimised, as that takes a third of the time;
+the benchmark asks for a build that is.
 """
 import os
 import shutil
@@ -14,25 +15,27 @@ ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), os.pardir, os.par
 RELEASES = ("72b5ae2", "cf807b4", "aac41f76")
 
 
-def bin_of(commit: str) -> str:
-    return os.path.join(ROOT, "build/released", commit, "bin")
+def bin_of(commit: str, optimized: bool = False) -> str:
+    return os.path.join(ROOT, "build/released", commit + ("-opt" if optimized else ""), "bin")
 
 
-def build(commit: str) -> bool:
+def build(commit: str, optimized: bool = False) -> bool:
     """False: this is no clone that has the commit."""
-    if os.path.isdir(bin_of(commit)):
+    programs = bin_of(commit, optimized)
+    if os.path.isdir(programs):
         return True
     files = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True)
     if files.returncode != 0:
         return False
-    tree = os.path.join(os.path.dirname(bin_of(commit)), "tree")
+    tree = os.path.join(os.path.dirname(programs), "tree")
     os.makedirs(tree, exist_ok=True)
     subprocess.run(["tar", "-x", "-C", tree], input=files.stdout, check=True)
     print(f"  building release {commit}", flush=True)
     env = {name: value for name, value in os.environ.items() if not name.startswith("MAKE")}
-    subprocess.run(["make", "-C", tree, "V=opt", "FLAGS_opt=-O0", "WARN=", "all"], env=env,
+    flags = [] if optimized else ["FLAGS_opt=-O0"]
+    subprocess.run(["make", "-C", tree, "V=opt", *flags, "WARN=", "all"], env=env,
                    stdout=subprocess.DEVNULL, check=True)
-    os.rename(os.path.join(tree, "build/opt/bin"), bin_of(commit))
+    os.rename(os.path.join(tree, "build/opt/bin"), programs)
     shutil.rmtree(tree)
     return True
 
