@@ -46,7 +46,8 @@ static void end(struct cleaner_round *round)
 {
     struct cleaner_rounds *rounds = round->rounds;
     bool failed = round->failed;
-    net_work_queue_free(round->queue);
+    net_work_queue_free(rounds->idle_queue);
+    rounds->idle_queue = round->queue;
     replica_claim_end(rounds->broker, round->claim);
     free_round(round);
     rounds->ended(rounds, failed);
@@ -225,7 +226,10 @@ void cleaner_round_begin(struct cleaner_rounds *rounds, struct replica *r,
     round->replica = r;
     round->began_ms = net_now_ms(r->broker->loop);
     round->cleaning = store_cleaning_new(r->log, &options);
-    round->queue = net_work_queue_new(r->broker->loop, "craft-cleaner", 1);
+    round->queue = rounds->idle_queue != NULL
+                       ? rounds->idle_queue
+                       : net_work_queue_new(r->broker->loop, "craft-cleaner", 1);
+    rounds->idle_queue = NULL;
     net_timer_init(&round->pause, r->broker->loop, go_on, round);
     list_add_tail(&rounds->list, &round->node);
     rounds->count++;
@@ -251,6 +255,8 @@ void cleaner_rounds_forget(struct cleaner_rounds *rounds, const struct replica *
 void cleaner_rounds_end(struct cleaner_rounds *rounds)
 {
     rounds->ended = NULL;
+    net_work_queue_free(rounds->idle_queue);
+    rounds->idle_queue = NULL;
     while (!list_empty(&rounds->list)) {
         struct cleaner_round *round = LIST_ENTRY(rounds->list.next, struct cleaner_round, node);
         net_work_queue_free(round->queue);

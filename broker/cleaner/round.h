@@ -12,6 +12,9 @@ struct cleaner_rounds {
     struct broker *broker;
     struct list list; /* struct cleaner_round */
     int count;
+    /* The thread of an ended round, for the next one. A new thread may get another of malloc's
+     * arenas, and each arena keeps what a round has freed. */
+    struct net_work_queue *idle_queue;
     struct broker_throttle throttle;
     /* A round is over; `failed`: it should not be tried again at once. */
     void (*ended)(struct cleaner_rounds *rounds, bool failed);

@@ -4,6 +4,7 @@
 #include "broker/repair/repair.h"
 #include "broker/replica/log/damage.h"
 
+#include <glob.h>
 #include <stdio.h>
 
 #include "broker/replica/log/cut.h"
@@ -111,6 +112,46 @@ START_TEST(a_dirty_log_is_compacted)
     /* The log goes on. */
     fixture_replicate(&f, END, RECORDS, 0);
     ck_assert_int_eq(f.r->part.log_end_offset, END + RECORDS);
+    end(&f);
+}
+END_TEST
+
+/* The path in /proc of each cleaner thread. */
+static struct buf cleaner_threads(void)
+{
+    struct buf paths = {0};
+    glob_t found;
+    ck_assert_int_eq(glob("/proc/self/task/*/comm", 0, NULL, &found), 0);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        char name[32];
+        FILE *file = fopen(found.gl_pathv[i], "re");
+        if (file != NULL) {
+            if (fgets(name, sizeof name, file) != NULL && strcmp(name, "craft-cleaner\n") == 0) {
+                buf_put_str(&paths, found.gl_pathv[i]);
+            }
+            fclose(file);
+        }
+    }
+    globfree(&found);
+    return paths;
+}
+
+START_TEST(the_next_round_runs_on_the_same_thread)
+{
+    struct replica_fixture f;
+    begin(&f);
+    broker_cleaner_start(&f.broker);
+    UNTIL(&f, f.r->compaction.done_to == END);
+    struct buf first = cleaner_threads();
+    fixture_replicate(&f, END, RECORDS, 0);
+    fixture_settle(&f);
+    ck_assert_int_eq(store_log_roll(f.r->log, 1000), ERR_NONE);
+    UNTIL(&f, f.r->compaction.done_to == END + RECORDS);
+    struct buf second = cleaner_threads();
+    ck_assert_uint_gt(first.len, 0);
+    ck_assert_int_eq(slice_cmp(buf_slice(&first), buf_slice(&second)), 0);
+    buf_fini(&first);
+    buf_fini(&second);
     end(&f);
 }
 END_TEST
@@ -395,7 +436,7 @@ START_TEST(a_full_disk_ends_the_round_and_no_more)
 }
 END_TEST
 
-UNIT_MAIN("cleaner", a_dirty_log_is_compacted,
+UNIT_MAIN("cleaner", a_dirty_log_is_compacted, the_next_round_runs_on_the_same_thread,
           a_loaded_snapshot_delays_compaction_until_its_markers_are_replicated,
           the_log_of_a_coordinator_is_closed_early, nobody_compacts_without_a_thread,
           the_pace_may_change, a_round_ends_with_its_policy, a_cut_ends_the_round,
