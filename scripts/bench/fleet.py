@@ -167,6 +167,9 @@ def producers(config: dict[str, str], *options: object) -> Load:
     @contextlib.contextmanager
     def load(cluster: Cluster) -> Iterator[Run]:
         with new_topic(cluster, PARTITIONS, config) as topic:
+            # Under the full load, cold followers that still create their logs drop out of the ISR.
+            pump_fleet(cluster, topic, GRACE_S, "--connections", 1, "--in-flight", 1,
+                       "--total", PARTITIONS)
             yield lambda seconds: produce(cluster, topic, seconds, *options)
 
     return load

@@ -234,6 +234,7 @@ class Bench:
                         if renews or cluster not in ready:
                             ready[cluster] = (after_run if renews else undo).enter_context(
                                 self.warmed(name, load, plan, cluster))
+                        cluster.wait_whole()
                         self.rest()
                         self.record(name, cluster, ready[cluster](plan.seconds))
             self.show(name)

@@ -51,7 +51,7 @@ def compilers_first(cluster: Cluster) -> Iterator[None]:
             with contextlib.suppress(PermissionError, ProcessLookupError):
                 os.setpriority(os.PRIO_PROCESS, thread, priority + by)
 
-    renice(-10)
+    renice(-5)
     try:
         yield
     finally:
