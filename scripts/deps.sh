@@ -21,8 +21,8 @@ set -euo pipefail
 # The programs: compilers, the generators of metadata records and messages, the libraries.
 libraries=(libc6-dev libprotobuf-c-dev libevent-dev libjansson-dev libpcre2-dev libssl-dev
            libkrb5-dev zlib1g-dev liblz4-dev libzstd-dev libisal-dev libsnappy-dev libxxhash-dev
-           libcurl4-openssl-dev libexpat1-dev)
-build=(gcc binutils python3 protobuf-c-compiler "${libraries[@]}")
+           libcurl4-openssl-dev libexpat1-dev libavro-dev libprotobuf-dev libprotoc-dev)
+build=(gcc g++ binutils python3 protobuf-c-compiler "${libraries[@]}")
 unit=(check libsubunit-dev librdkafka-dev)
 # The clients of end-to-end tests, the codecs of kafka-python, and ZooKeeper.
 clients=(kcat python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard
@@ -44,7 +44,7 @@ package=(debhelper dpkg-dev fakeroot mmdebstrap ca-certificates librdkafka-dev)
 image=(podman docker-compose python3-yaml kcat openssl procps nftables iproute2 util-linux)
 browser=(chromium chromium-driver python3-selenium)
 roots=(mmdebstrap debian-archive-keyring iproute2)
-arm64=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user)
+arm64=(gcc-aarch64-linux-gnu g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user)
 # What programs and unit tests link, and the shell and the utilities of the container image.
 sysroot=("${libraries[@]}" check libsubunit-dev librdkafka-dev bash busybox netcat-openbsd)
 # The build, the unit tests, and the clients of the end-to-end tests that run there.

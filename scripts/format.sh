@@ -8,14 +8,14 @@ format() {
 }
 
 if [ "${1:-}" != --check ]; then
-    scripts/tree.py .c .h | format -i
+    scripts/tree.py .c .h .cc | format -i
     exit
 fi
 passed=build/.formatted
 mkdir -p build
 touch "$passed.new"
 [ "$passed" -nt .clang-format ] || rm -f "$passed"
-scripts/tree.py .c .h | while read -r file; do
+scripts/tree.py .c .h .cc | while read -r file; do
     [ "$file" -ot "$passed" ] || echo "$file"
 done | format --dry-run -Werror
 mv "$passed.new" "$passed"

@@ -35,7 +35,7 @@ def check_commands(report: Report) -> None:
 
 def main() -> None:
     report = Report("hardening")
-    programs = make_values("PROGRAMS")["PROGRAMS"].split()
+    programs = " ".join(make_values("PROGRAMS", "DECODER").values()).split()
     for program in programs:
         shown = subprocess.run(["readelf", "--wide", "--dynamic", "--segments", "--dyn-syms",
                                 program], cwd=ROOT, env={**os.environ, "LC_ALL": "C"},

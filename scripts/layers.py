@@ -11,6 +11,7 @@ from tree import Report, code_only, make_values, read, tracked
 
 FLOORS = {
     "lib/base": 0,
+    "decode": 0,  # a process of its own, which links nothing of ours
     "proto": 1, "proto/kafka": 1, "lib/planner": 1,
     "lib/net/os": 1,  # tests/sim/net takes its place in simulations
     "raft": 2, "metadata": 2, "lib/store": 2,
@@ -43,7 +44,7 @@ PURE_ROOMS_NEED = ["lib/base", "proto/kafka", "metadata"]
 # Rooms of others that a folder may look into.
 GUESTS = {"tests/sim/cluster": {"broker/partition", "broker/group", "broker/share_state"},
           "migrate/rolling": {"migrate/tree"},
-          "controller": {"migrate/rolling"}, "broker": {"migrate/rolling"},
+          "controller": {"migrate/rolling"}, "broker": {"migrate/rolling", "decode"},
           "cli": {"migrate/rolling"},
           "controller/balance": {"controller/decide", "lib/planner"}}
 
@@ -74,6 +75,7 @@ ROOF = 9
 # those that its text mentions by name; and those named behind it. "*": all of them but private.h.
 PUBLIC = {
     "lib/base": "*",
+    "decode": ["decode.h"],
     "proto": "*",
     "proto/kafka": ["wire.h", "batch.h", "legacy.h", "compress.h", "field.h", "messages.h",
                     "mirror.h", "tags.h", "aborted.h", "fetched.h", "list_offsets.h", "one_way.h",
@@ -87,7 +89,8 @@ PUBLIC = {
     "lib/security": "*",
     "lib/security/security": "*",
     "lib/net/os": ["os.h", "socket.h", "http.h"],
-    "lib/net": "net.h client/tokens.h http/url.h http/http_request.h http/http_status.h",
+    "lib/net": "net.h client/tokens.h http/url.h http/http_request.h http/http_status.h "
+               "http/http_rest.h",
     "lib/objects": "objects.h backend.h",
     "lib/remote": "remote.h",
     "lib/remote/upkeep": "verify.h rewrite.h notes.h",
@@ -154,7 +157,8 @@ LIBRARIES = {
     r"event2/": ["lib/net/os/"],
     r"openssl/": ["lib/net/", "lib/security/", "lib/objects/s3/sign", "migrate/zookeeper_link"],
     r"jansson\.h": ["lib/store/", "lib/security/", "raft/node/", "migrate/", "controller/",
-                    "broker/", "cli/", "jepsen/check/", "lib/objects/s3/renewal"],
+                    "broker/", "cli/", "jepsen/check/", "lib/objects/s3/renewal", "decode/"],
+    r"avro\.h": ["decode/avro"],
     r"curl/": ["lib/objects/s3/libcurl"],
     r"expat\.h": ["lib/objects/s3/xml"],
     r"(lz4\w*|zstd|snappy-c)\.h": ["proto/kafka/compress"],

@@ -55,6 +55,8 @@ GLOBALS_ALLOWED = {
     ("lib/store/fs.o", "job_steps"): "thread-local, and set only during one job: store/progress.h",
     # These programs never share a process with a node.
     ("cli/commands/migrate/drive.o", "is_interrupted"): "a signal handler has no argument",
+    ("decode/main.o", "input"): "a buffer that is too large for the stack",
+    ("decode/main.o", "output"): "the same",
     ("jepsen/client/admin.o", "replication_factor"): "an option, set once before any thread",
     ("jepsen/client/command_config.o", "config"): "the same",
     ("jepsen/client/names.o", "prefix"): "the same",

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/console/far_groups.h"
 #include "broker/console/private.h"
+#include "broker/console/registry.h"
 #include "broker/link/peers.h"
 
 #define SCRIPT_PATH(name) {"/console/" #name ".js", console_say_##name##_js},
@@ -31,6 +32,8 @@ struct broker_console *broker_console_new(const struct broker *broker, struct br
     console->peers = broker_peers_new(broker, "console");
     console->far_groups = far_groups_new(broker, console->peers, ends);
     console->work = net_work_queue_new(broker->loop, "console", 2);
+    console->record_work = net_work_queue_new(broker->loop, "console-records", 2);
+    console->registry = console_registry_new(broker->settings);
     list_init(&console->all_looks);
     list_init(&console->logins);
     list_init(&console->calls);
@@ -50,6 +53,8 @@ void broker_console_free(struct broker_console *console)
         console_cancel_requests(console);
         console_cancel_health(console);
         net_work_queue_free(console->work);
+        net_work_queue_free(console->record_work);
+        console_registry_free(console->registry);
         far_groups_free(console->far_groups);
         broker_peers_free(console->peers);
         viewers_fini(&console->viewers);

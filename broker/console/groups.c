@@ -22,6 +22,7 @@ struct telling {
     struct arena *arena;
     struct health_group *groups;
     size_t group_count;
+    bool truncated; /* a broker has more than FAR_GROUPS_MAX */
     bool lacks_ends;
 };
 
@@ -127,6 +128,7 @@ static void put_far_offsets(struct telling *t,
 
 static void put_far(struct telling *t, const struct far_answer *answer)
 {
+    t->truncated |= answer->groups->groups_count > FAR_GROUPS_MAX;
     for (int32_t i = 0; i < answer->groups->groups_count && i < FAR_GROUPS_MAX; i++) {
         const struct wire_list_groups_response_groups *group = &answer->groups->groups[i];
         const struct wire_offset_fetch_response_groups *offsets = far_answer_offsets(answer, i);
@@ -166,7 +168,7 @@ bool console_add_group_facts(struct broker_console *console, const struct viewer
     buf_fini(&t.out);
     facts->groups = t.groups;
     facts->group_count = t.group_count;
-    return waits == 0 && !t.lacks_ends;
+    return waits == 0 && !t.lacks_ends && !t.truncated;
 }
 
 void console_say_groups(void *arg, struct net_http_request *req)
@@ -180,7 +182,7 @@ void console_say_groups(void *arg, struct net_http_request *req)
     struct telling t = {.viewer = &viewer, .arena = &arena};
     buf_put_str(&t.out, "{\"groups\":[");
     int waits = put_all(console, &t);
-    buf_printf(&t.out, "],\"waits\":%d}\n", waits);
+    buf_printf(&t.out, "],\"waits\":%d%s}\n", waits, t.truncated ? ",\"truncated\":true" : "");
     net_http_reply(req, NET_HTTP_OK, CONSOLE_JSON, buf_slice(&t.out));
     buf_fini(&t.out);
     arena_fini(&arena);

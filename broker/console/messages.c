@@ -5,8 +5,12 @@
  *     /console/messages?topic=T&partition=N   from the oldest on, or
  *         &offset=O  &time=MS  &newest=N      where to begin; `newest`: so many before the end
  *         &until=O  &max=N  &key=TEXT         records before, at most, whose key has the text
+ *         &value=  &headers=  &anywhere=      in place of `key`
+ *         &decode=1                           with the schema registry, if there is one
  *         &uncommitted=1                      with those of transactions that aborted or go on
- *     /console/message?topic=T&partition=N&offset=O&part=key|value   the bytes, whole */
+ *     /console/message?topic=T&partition=N&offset=O&part=key|value   the bytes, whole; or &decode=1
+ *
+ * A response covers the offsets before its `next`. The page continues from there (search.js). */
 #include "net/http/http_request.h"
 #include "base/mem.h"
 #include "broker/console/private.h"
@@ -22,6 +26,7 @@ enum {
     FETCH_VERSION = 12,
     LIST_OFFSETS_VERSION = 5,
     ANSWER_MS = 10000,
+    SCAN_MS = 5000,         /* after which a search responds with what it has found so far */
     DOWNLOAD_WAIT_MS = 500, /* of a fetch whose records are on their way from the object store */
 };
 
@@ -39,6 +44,7 @@ struct look {
     bool uncommitted;
     bool moved;                /* what was asked for is not there: it begins with the oldest */
     int64_t download_until_ms; /* 0: it does not wait for the object store */
+    int64_t scan_until_ms;
     struct console_records records;
     int64_t start; /* of the log; −1: not known */
     int64_t end;
@@ -84,6 +90,10 @@ static void say_bytes(struct look *look)
         refuse(look, NET_HTTP_NOT_FOUND, "There is no such message.");
         return;
     }
+    if (look->records.undecoded > 0) {
+        refuse(look, NET_HTTP_UNAVAILABLE, "The message could not be decoded.");
+        return;
+    }
     net_http_add_header(look->req, "Content-Disposition", "attachment");
     net_http_reply(look->req, NET_HTTP_OK, "application/octet-stream",
                    buf_slice(&look->records.out));
@@ -98,6 +108,9 @@ static void say_records(struct look *look)
                look->start, look->end, look->records.next);
     buf_put_slice(&out, buf_slice(&look->records.out));
     buf_put_str(&out, "]");
+    if (look->records.undecoded > 0) {
+        buf_printf(&out, ",\"undecoded\":%" PRId32, look->records.undecoded);
+    }
     if (look->error != ERR_NONE) {
         buf_printf(&out, ",\"unreadable\":\"%s\"", err_text(look->error));
     }
@@ -190,8 +203,10 @@ static void open_records(void *arg)
 static void on_opened(void *arg)
 {
     struct look *look = arg;
-    bool over = look->fetched->records.len == 0 || look->error != ERR_NONE ||
-                console_records_are_enough(&look->records);
+    bool over =
+        look->fetched->records.len == 0 || look->error != ERR_NONE ||
+        console_records_are_enough(&look->records) ||
+        (look->needle.len > 0 && net_now_ms(look->console->broker->loop) >= look->scan_until_ms);
     net_kept_free(look->kept);
     look->kept = NULL;
     if (look->console->ends_all) { /* the server is gone, and its requests with it */
@@ -213,7 +228,7 @@ static void take_fetched(struct look *look, struct net_response *raw)
     if (look->fetched->records.len > 0 || look->records.next >= look->end) {
         look->download_until_ms = 0;
         look->kept = net_response_take(raw);
-        net_work_on(look->console->work, open_records, on_opened, look);
+        net_work_on(look->console->record_work, open_records, on_opened, look);
         return;
     }
     if (look->download_until_ms == 0) {
@@ -304,6 +319,24 @@ static const struct metadata_partition *find_partition(const struct look *look)
                : metadata_partition(topic, look->partition);
 }
 
+/* False: there is more than one. */
+static bool read_search(struct look *look)
+{
+    static const char *const parameters[] = {[CONSOLE_IN_KEY] = "key",
+                                             [CONSOLE_IN_VALUE] = "value",
+                                             [CONSOLE_IN_HEADERS] = "headers",
+                                             [CONSOLE_IN_ALL] = "anywhere"};
+    int count = 0;
+    for (size_t i = 0; i < ARRAY_LEN(parameters); i++) {
+        if (net_http_parameter(look->req, parameters[i], &look->needle)) {
+            look->records.scope = (enum console_scope)i;
+            count++;
+        }
+    }
+    look->records.needle = look->needle.len > 0 ? buf_slice(&look->needle) : SLICE_NULL;
+    return count <= 1;
+}
+
 /* NULL: it is understood; `*time`: where to begin, −1: by `records` and `newest`. */
 static const char *read_wishes(struct look *look, int64_t *time)
 {
@@ -311,17 +344,19 @@ static const char *read_wishes(struct look *look, int64_t *time)
     int64_t max = MESSAGES_MAX;
     int64_t offset = -1;
     int64_t uncommitted = 0;
+    int64_t decode = 0;
     net_http_parameter(look->req, "topic", &look->topic);
     if (!read_number(look, "partition", &partition) || !read_number(look, "max", &max) ||
         !read_number(look, "offset", &offset) || !read_number(look, "time", time) ||
-        !read_number(look, "newest", &look->newest) ||
+        !read_number(look, "newest", &look->newest) || !read_number(look, "decode", &decode) ||
         !read_number(look, "until", &look->records.until) ||
         !read_number(look, "uncommitted", &uncommitted) || partition > INT32_MAX) {
         return "Expected a number or a time.";
     }
-    if (net_http_parameter(look->req, "key", &look->needle) && look->needle.len > 0) {
-        look->records.needle = buf_slice(&look->needle);
+    if (!read_search(look)) {
+        return "Expected only one of key, value, headers and anywhere.";
     }
+    look->records.decoder.registry = decode != 0 ? look->console->registry : NULL;
     look->partition = (int32_t)partition;
     look->uncommitted = uncommitted != 0;
     look->records.count_max = (int32_t)max_i64(min_i64(max, MESSAGES_MAX), 1);
@@ -351,6 +386,7 @@ static struct look *new_look(struct broker_console *console, struct net_http_req
     look->console = console;
     look->req = req;
     look->viewer = viewer;
+    look->scan_until_ms = net_now_ms(console->broker->loop) + SCAN_MS;
     look->start = -1;
     look->end = -1;
     look->records.until = INT64_MAX;

@@ -7,6 +7,7 @@
 #include "broker/console/viewer.h"
 
 struct broker_peers;
+struct console_registry;
 struct far_groups;
 struct health_facts;
 
@@ -34,7 +35,9 @@ struct broker_console {
     struct broker_log_ends *ends;
     struct broker_peers *peers; /* whom it asks */
     struct far_groups *far_groups;
-    struct net_work_queue *work; /* for what takes longer */
+    struct net_work_queue *work;        /* for what takes longer */
+    struct net_work_queue *record_work; /* apart, so that no login waits for a schema registry */
+    struct console_registry *registry;  /* NULL: none */
     struct console_rates rates;
     struct viewers viewers;
     struct list logins; /* under way */
@@ -64,7 +67,8 @@ void console_say_css(void *console, struct net_http_request *req);
 /* clang-format off */
 #define CONSOLE_SCRIPTS(X) \
     X(access) X(api) X(brokers) X(charts) X(console) X(dom) X(groups) X(history) \
-    X(messages) X(operations) X(overview) X(queues) X(settings) X(table) X(topics)
+    X(messages) X(operations) X(overview) X(position) X(queues) X(reset) X(search) X(settings) \
+    X(table) X(tiers) X(time) X(topics)
 /* clang-format on */
 #define CONSOLE_DECLARE_SCRIPT(name) \
     void console_say_##name##_js(void *console, struct net_http_request *req);

@@ -38,25 +38,102 @@ static void put_hex(struct buf *out, struct slice s)
     buf_put_str(out, "\"");
 }
 
+static void put_members(struct buf *out, struct slice s, bool as_text, size_t bytes_max)
+{
+    struct slice shown = slice_of(s.data, min_size(s.len, bytes_max / 4));
+    if (as_text) {
+        shown = cut_text(s, bytes_max);
+        buf_put_str(out, "\"text\":");
+        metadata_quote(out, shown);
+    } else {
+        buf_put_str(out, "\"hex\":");
+        put_hex(out, shown);
+    }
+    if (shown.len < s.len) {
+        buf_printf(out, ",\"bytes\":%zu", s.len);
+    }
+}
+
 static void put_bytes(struct buf *out, struct slice s, size_t bytes_max)
 {
     if (slice_is_null(s)) {
         buf_put_str(out, "null");
         return;
     }
-    struct slice shown = slice_of(s.data, min_size(s.len, bytes_max / 4));
-    if (is_text(s)) {
-        shown = cut_text(s, bytes_max);
-        buf_put_str(out, "{\"text\":");
-        metadata_quote(out, shown);
-    } else {
-        buf_put_str(out, "{\"hex\":");
-        put_hex(out, shown);
-    }
-    if (shown.len < s.len) {
-        buf_printf(out, ",\"bytes\":%zu", s.len);
-    }
+    buf_put_str(out, "{");
+    put_members(out, s, is_text(s), bytes_max);
     buf_put_str(out, "}");
+}
+
+/* ---- keys and values ---- */
+
+struct field {
+    struct slice raw;
+    bool has_decoded; /* it is decoded when it is first needed */
+    struct console_decoded decoded;
+};
+
+/* Null if it has no schema or cannot be decoded. */
+static struct slice json_of(struct console_records *r, struct field *field)
+{
+    if (!field->has_decoded) {
+        field->has_decoded = true;
+        field->decoded = console_decode(&r->decoder, field->raw);
+        r->undecoded += field->decoded.failed;
+    }
+    bool is_json = field->decoded.schema_id != 0 && !field->decoded.failed;
+    return is_json ? buf_slice(&field->decoded.text) : SLICE_NULL;
+}
+
+static void put_field(struct console_records *r, struct field *field)
+{
+    struct slice json = json_of(r, field);
+    if (field->decoded.schema_id == 0) {
+        put_bytes(&r->out, field->raw, CONSOLE_SHOWN_BYTES_MAX);
+        return;
+    }
+    bool failed = slice_is_null(json);
+    buf_printf(&r->out, "{\"schema\":%" PRId32 ",", field->decoded.schema_id);
+    put_members(&r->out, failed ? field->raw : json, !failed, CONSOLE_SHOWN_BYTES_MAX);
+    if (failed) {
+        buf_put_str(&r->out, ",\"undecoded\":");
+        metadata_quote(&r->out, buf_slice(&field->decoded.text));
+    }
+    buf_put_str(&r->out, "}");
+}
+
+/* ---- searching ---- */
+
+static bool contains(struct slice bytes, struct slice needle)
+{
+    return !slice_is_null(bytes) && memmem(bytes.data, bytes.len, needle.data, needle.len) != NULL;
+}
+
+static bool field_matches(struct console_records *r, struct field *field)
+{
+    return contains(field->raw, r->needle) || contains(json_of(r, field), r->needle);
+}
+
+static bool headers_match(const struct wire_record *record, struct slice needle)
+{
+    struct reader r = reader_of(record->headers);
+    for (int32_t i = 0; i < record->header_count; i++) {
+        struct wire_record_header header = wire_record_header_next(&r);
+        if (contains(header.key, needle) || contains(header.value, needle)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_wanted(struct console_records *r, const struct wire_record *record,
+                      struct field *key, struct field *value)
+{
+    bool all = r->scope == CONSOLE_IN_ALL;
+    return slice_is_null(r->needle) ||
+           ((all || r->scope == CONSOLE_IN_HEADERS) && headers_match(record, r->needle)) ||
+           ((all || r->scope == CONSOLE_IN_KEY) && field_matches(r, key)) ||
+           ((all || r->scope == CONSOLE_IN_VALUE) && field_matches(r, value));
 }
 
 /* ---- records ---- */
@@ -74,40 +151,33 @@ static void put_headers(struct buf *out, const struct wire_record *record)
         buf_put_str(out, "]");
     }
     buf_put_str(out, "]");
+    if (record->header_count > CONSOLE_HEADERS_MAX) {
+        buf_printf(out, ",\"headerCount\":%" PRId32, record->header_count);
+    }
 }
 
-static void put_record(struct buf *out, const struct wire_record *record)
-{
-    buf_printf(out, "{\"offset\":%" PRId64 ",\"ms\":%" PRId64 ",\"key\":", record->offset,
-               record->timestamp);
-    put_bytes(out, record->key, CONSOLE_SHOWN_BYTES_MAX);
-    buf_put_str(out, ",\"value\":");
-    put_bytes(out, record->value, CONSOLE_SHOWN_BYTES_MAX);
-    put_headers(out, record);
-    buf_put_str(out, "}");
-}
-
-static bool is_wanted(const struct console_records *r, const struct wire_record *record)
-{
-    return slice_is_null(r->needle) ||
-           (!slice_is_null(record->key) &&
-            memmem(record->key.data, record->key.len, r->needle.data, r->needle.len) != NULL);
-}
-
-static void take_record(struct console_records *r, const struct wire_record *record)
+static void take_record(struct console_records *r, const struct wire_record *record,
+                        struct field *key, struct field *value)
 {
     if (r->part == CONSOLE_RECORD) {
-        buf_put_str(&r->out, r->count == 0 ? "" : ",");
-        put_record(&r->out, record);
+        buf_printf(&r->out, "%s{\"offset\":%" PRId64 ",\"ms\":%" PRId64 ",\"key\":",
+                   r->count == 0 ? "" : ",", record->offset, record->timestamp);
+        put_field(r, key);
+        buf_put_str(&r->out, ",\"value\":");
+        put_field(r, value);
+        put_headers(&r->out, record);
+        buf_put_str(&r->out, "}");
     } else {
-        buf_put_slice(&r->out, r->part == CONSOLE_KEY ? record->key : record->value);
+        struct field *field = r->part == CONSOLE_KEY ? key : value;
+        struct slice json = json_of(r, field);
+        buf_put_slice(&r->out, slice_is_null(json) ? field->raw : json);
     }
     r->count++;
 }
 
 static bool is_full(const struct console_records *r)
 {
-    return r->count >= r->count_max ||
+    return r->count >= r->count_max || r->decoder.spent_ms >= CONSOLE_DECODE_MS ||
            (r->part == CONSOLE_RECORD && r->out.len >= CONSOLE_TOLD_BYTES_MAX);
 }
 
@@ -120,9 +190,13 @@ static bool visit(void *arg, const struct wire_batch *batch, const struct wire_r
 {
     (void)batch;
     struct console_records *r = arg;
-    if (is_wanted(r, record)) {
-        take_record(r, record);
+    struct field key = {.raw = record->key};
+    struct field value = {.raw = record->value};
+    if (is_wanted(r, record, &key, &value)) {
+        take_record(r, record, &key, &value);
     }
+    buf_fini(&key.decoded.text);
+    buf_fini(&value.decoded.text);
     return !is_full(r);
 }
 
@@ -140,6 +214,7 @@ enum err console_records_read(struct console_records *r,
                                   .each = visit,
                                   .arg = r};
     enum err e = wire_fetched_read(&reader, from);
+    console_decoder_stop(&r->decoder);
     r->looked_at = reader.bytes;
     return e;
 }

@@ -6,7 +6,8 @@
  *
  * `error` is the response's first error, if it has one. Requests for the controller travel in an
  * Envelope with the user's principal. Others are authorized here, by the table that applies to
- * clients, and then sent to `broker` (default: this one) over the inter-broker listener. */
+ * clients, and then sent to `broker` (default: this one) over the inter-broker listener. An
+ * optional `version` chooses among an API's rows in `apis`. */
 #include "base/mem.h"
 #include "broker/console/private.h"
 #include "broker/console/request_json.h"
@@ -95,6 +96,7 @@ static const struct console_api apis[] = {
     {.key = WIRE_API_API_VERSIONS, .version = 2},
     {.key = WIRE_API_CONSUMER_GROUP_DESCRIBE},
     {.key = WIRE_API_DESCRIBE_ACLS, .version = 2},
+    {.key = WIRE_API_DESCRIBE_BROKERS, .to_controller = true},
     {.key = WIRE_API_DESCRIBE_BROKER_STATS},
     {.key = WIRE_API_DESCRIBE_CONFIGS, .version = 4},
     {.key = WIRE_API_DESCRIBE_GROUPS, .version = 5},
@@ -103,7 +105,9 @@ static const struct console_api apis[] = {
     {.key = WIRE_API_DESCRIBE_SHARE_GROUP_OFFSETS, .version = 1},
     {.key = WIRE_API_DESCRIBE_USER_SCRAM_CREDENTIALS},
     {.key = WIRE_API_LIST_OFFSETS, .version = 5},
+    {.key = WIRE_API_LIST_OFFSETS, .version = 9}, /* for tiers; older brokers lack it */
     {.key = WIRE_API_LIST_PARTITION_REASSIGNMENTS, .to_controller = true},
+    {.key = WIRE_API_OFFSET_FETCH, .version = 5},
     {.key = WIRE_API_SHARE_GROUP_DESCRIBE, .version = 1},
     {.key = WIRE_API_STREAMS_GROUP_DESCRIBE},
     {WIRE_API_ALTER_SHARE_GROUP_OFFSETS, 0, false, restarted, "GROUP"},
@@ -115,10 +119,11 @@ static const struct console_api apis[] = {
     {WIRE_API_PRODUCE, 9, false, produced, "TOPIC"},
 };
 
-static const struct console_api *find_api(const char *name)
+static const struct console_api *find_api(const char *name, const json_t *version)
 {
     for (size_t i = 0; name != NULL && i < ARRAY_LEN(apis); i++) {
-        if (strcmp(wire_api(apis[i].key)->name, name) == 0) {
+        if (strcmp(wire_api(apis[i].key)->name, name) == 0 &&
+            (version == NULL || json_integer_value(version) == apis[i].version)) {
             return &apis[i];
         }
     }
@@ -259,7 +264,8 @@ static void send_to_broker(struct call *call)
 static const char *parse(struct call *call, json_t *json)
 {
     const json_t *broker = json_object_get(json, "broker");
-    call->api = find_api(json_string_value(json_object_get(json, "api")));
+    call->api =
+        find_api(json_string_value(json_object_get(json, "api")), json_object_get(json, "version"));
     if (call->api == NULL || (broker != NULL && !json_is_integer(broker))) {
         return "Expected JSON with the name of a request that the console supports.";
     }

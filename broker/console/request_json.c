@@ -14,12 +14,33 @@ static enum err read_text(const json_t *json, struct arena *arena, struct slice 
     return json_is_null(json) ? ERR_NONE : ERR_INVALID_REQUEST;
 }
 
+static enum err read_headers(const json_t *json, struct arena *arena, struct wire_record *record)
+{
+    struct buf encoded = {0};
+    bool valid = json == NULL || json_is_array(json);
+    for (size_t i = 0; valid && i < json_array_size(json); i++) {
+        const json_t *pair = json_array_get(json, i);
+        struct wire_record_header header;
+        valid = read_text(json_array_get(pair, 0), arena, &header.key) == ERR_NONE &&
+                read_text(json_array_get(pair, 1), arena, &header.value) == ERR_NONE &&
+                !slice_is_null(header.key);
+        if (valid) {
+            wire_record_header_put(&encoded, header.key, header.value);
+            record->header_count++;
+        }
+    }
+    record->headers = arena_dup(arena, buf_slice(&encoded));
+    buf_fini(&encoded);
+    return valid ? ERR_NONE : ERR_INVALID_REQUEST;
+}
+
 static enum err read_record(const struct console_json_reader *reader, const json_t *json,
                             struct slice *out)
 {
     struct wire_record record = {.timestamp = reader->now_ms};
     TRY(read_text(json_object_get(json, "key"), reader->arena, &record.key));
     TRY(read_text(json_object_get(json, "value"), reader->arena, &record.value));
+    TRY(read_headers(json_object_get(json, "headers"), reader->arena, &record));
     struct buf batch = {0};
     struct wire_builder builder;
     wire_builder_init(&builder, &(struct wire_builder_options){WIRE_BUILDER_DEFAULTS}, &batch);

@@ -1,5 +1,6 @@
 /* Builds a Kafka request from JSON with the schema's field names. Missing fields keep their
- * defaults. A `records` field takes one record, {"key": …, "value": …}, each a string or null. */
+ * defaults. A `records` field takes one record, {"key": …, "value": …}, each a string or null, with
+ * optional "headers": [[name, value], …]. */
 #ifndef BROKER_CONSOLE_REQUEST_JSON_H
 #define BROKER_CONSOLE_REQUEST_JSON_H
 

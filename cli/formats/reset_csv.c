@@ -149,6 +149,23 @@ static char find_separator(struct slice text, bool with_groups, struct arena *ar
     return likely == '\0' ? separators[0] : likely;
 }
 
+/* Might it be a row with other separators or a missing field, such as "orders 1 20"? A title may
+ * have one number, such as a year, after several words. */
+static bool resembles_row(struct slice text)
+{
+    int words = 0;
+    int numbers = 0;
+    size_t start = 0;
+    for (size_t i = 0; i <= text.len; i++) {
+        if (i == text.len || strchr(" \t,;:|=\"", text.data[i]) != NULL) {
+            words += i > start;
+            numbers += i > start && text.data[i - 1] >= '0' && text.data[i - 1] <= '9';
+            start = i + 1;
+        }
+    }
+    return numbers > 1 || (numbers == 1 && words <= FIELDS_MAX - 1);
+}
+
 /* A title has one field, as has "sep=;" for spreadsheets. It may be a topic whose numbers are
  * missing, unless a header follows or no topic is called so. */
 static bool is_title(const struct fields *f, struct lines lines, char separator,
@@ -159,9 +176,12 @@ static bool is_title(const struct fields *f, struct lines lines, char separator,
     while (next.count == 0 && next_line(&lines, &line)) {
         next = split(line, separator, arena);
     }
-    return f->count == 1 && f->is_whole &&
-           (is_header(&next) || memchr(f->at[0].data, ' ', f->at[0].len) != NULL ||
-            memchr(f->at[0].data, '=', f->at[0].len) != NULL);
+    if (f->count != 1 || !f->is_whole) {
+        return false;
+    }
+    bool is_no_topic = memchr(f->at[0].data, ' ', f->at[0].len) != NULL ||
+                       memchr(f->at[0].data, '=', f->at[0].len) != NULL;
+    return is_header(&next) || (is_no_topic && !resembles_row(f->at[0]));
 }
 
 enum err reset_read_csv(struct slice text, bool with_groups, struct arena *arena,
@@ -179,6 +199,10 @@ enum err reset_read_csv(struct slice text, bool with_groups, struct arena *arena
             continue;
         }
         const char *fault = read_row(&f, with_groups, &out->items[out->count]);
+        if (fault == NULL &&
+            slice_is_null(out->items[out->count].group) != slice_is_null(out->items[0].group)) {
+            fault = "has a different number of fields than the first row";
+        }
         if (fault != NULL) {
             buf_printf(why, "line %d %s: %.*s", lines.number, fault, SLICE_ARG(line));
             return ERR_INVALID_REQUEST;
@@ -186,6 +210,16 @@ enum err reset_read_csv(struct slice text, bool with_groups, struct arena *arena
         out->count++;
     }
     return ERR_NONE;
+}
+
+bool reset_csv_has_group(const struct reset_rows *rows, struct slice group)
+{
+    for (int32_t i = 0; i < rows->count; i++) {
+        if (slice_is_null(rows->items[i].group) || slice_eq(rows->items[i].group, group)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- writing ---- */

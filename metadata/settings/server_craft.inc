@@ -27,6 +27,15 @@
     ACTS("craft.console.changes", BOOLEAN, "false", NULL, READ_ONLY, NULL,
          "The console may create, configure and delete topics, produce records, and reset or "
          "delete groups, within its user's ACLs."),
+    ACTS("craft.console.schema.registry.ca.file", STRING, NULL, NULL, READ_ONLY, NULL,
+         "A PEM file with the CAs of an https:// schema registry. If not set, the system's."),
+    ACTS("craft.console.schema.registry.password", PASSWORD, NULL, NULL, READ_ONLY, NULL,
+         "The password of craft.console.schema.registry.user."),
+    ACTS("craft.console.schema.registry.url", STRING, "", "@url", READ_ONLY, NULL,
+         "The schema registry with which the console decodes Avro, Protobuf and JSON Schema "
+         "records, such as http://registry:8081. Off if not set."),
+    ACTS("craft.console.schema.registry.user", STRING, NULL, NULL, READ_ONLY, NULL,
+         "The user for basic authentication at the schema registry."),
     ACTS("craft.controller.scram.users", STRING, "metadata", "metadata|jaas", READ_ONLY, NULL,
          "The SCRAM users of the first controller listener: the cluster's, or only the user_NAME "
          "options of the listener's JAAS entry. SCRAM between controllers needs jaas."),

@@ -250,6 +250,18 @@ static bool items_allowed(const struct setting *row, struct slice value)
     return true;
 }
 
+/* One URL to which paths can be appended, and which holds no password. */
+static bool is_base_url(struct slice value)
+{
+    for (size_t i = 0; i < value.len; i++) {
+        if (strchr("@?#, ", value.data[i]) != NULL) {
+            return false;
+        }
+    }
+    return (value.len > 7 && memcmp(value.data, "http://", 7) == 0) ||
+           (value.len > 8 && memcmp(value.data, "https://", 8) == 0);
+}
+
 static bool text_allowed(const struct setting *row, struct slice value)
 {
     if (row->range == NULL) {
@@ -261,6 +273,9 @@ static bool text_allowed(const struct setting *row, struct slice value)
     if (strcmp(row->range, "@reset") == 0) {
         struct settings_offset_reset reset;
         return settings_parse_offset_reset(value, &reset);
+    }
+    if (strcmp(row->range, "@url") == 0) {
+        return value.len == 0 || is_base_url(value);
     }
     if (strcmp(row->range, "@topic") == 0) {
         return value.len < 2 || memcmp(value.data, "__", 2) != 0;
@@ -365,6 +380,8 @@ static void describe_text(const struct setting *row, struct buf *out)
         buf_put_str(out, "a list of broker ids");
     } else if (strcmp(row->range, "@reset") == 0) {
         buf_put_str(out, "latest, earliest or by_duration:PnDTnHnMn.nS");
+    } else if (strcmp(row->range, "@url") == 0) {
+        buf_put_str(out, "one http:// or https:// URL without a user or a query");
     } else if (strcmp(row->range, "@topic") == 0) {
         buf_put_str(out, "the name of a topic that does not begin with __");
     } else {

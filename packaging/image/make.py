@@ -24,7 +24,7 @@ from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOTS = os.path.join(os.path.dirname(os.path.dirname(HERE)), "build/roots")
-PROGRAMS = ["craft", "craft-broker", "craft-controller"]
+PROGRAMS = ["craft", "craft-broker", "craft-controller", "craft-decode"]
 # Testcontainers' scripts and </dev/tcp/… need bash; BusyBox's nc has no -z.
 TOOLS = ["bash", "busybox", "nc.openbsd"]
 APPLETS = """awk basename cat chmod chown cp cut date df dirname du echo env expr false find grep

@@ -42,7 +42,7 @@ gen: $(GEN)
 
 # What `all` and `test-programs` compile, and no programs of it: for a compiler that only reads.
 PROGRAM_SOURCES := controller/main.c broker/main.c cli/main.c cli/dev/main.c \
-                   jepsen/client/main.c jepsen/check/main.c
+                   jepsen/client/main.c jepsen/check/main.c $(filter %.c,$(DECODER_SOURCES))
 objects: $(foreach f,$(FOLDERS),$(OBJS_$(f))) \
          $(patsubst %.c,$(O)/obj/%.o,$(PROGRAM_SOURCES) $(TESTLIB_SOURCES) $(UNIT_SOURCES) \
                                      $(ON_SIM_SOURCES) $(ON_LOOPS_SOURCES) $(SIM_SOURCES) $(E2E_SOURCES))

@@ -58,11 +58,21 @@ $(O)/bin/craft-dev: $(O)/obj/cli/dev/main.o $(call libs_for,cli/dev)
 $(PROGRAMS): $(O)/link-flags
 	$(call link,)
 
+# Never with sanitizers: they cannot run under its limit of address space.
+DECODER := $(O)/bin/craft-decode
+DECODER_SOURCES := $(wildcard decode/*.c decode/*.cc)
+$(O)/obj/decode/%.o: private ALL_CFLAGS += -fno-sanitize=all
+$(O)/obj/decode/%.o: decode/%.cc $(FLAG_FILES) | $(DEPS)
+	@mkdir -p $(@D); echo "  CXX $<"; $(CCACHE) $(CC) -std=gnu++17 -Wall -Wextra $(WERROR) \
+	    $(filter-out -std=% -Werror=implicit-%,$(ALL_CFLAGS)) -c $< -o $@
+$(DECODER): $(patsubst %,$(O)/obj/%.o,$(basename $(DECODER_SOURCES))) $(O)/link-flags
+	$(call link,-fno-sanitize=all -lavro -lprotobuf -lstdc++)
+
 # The names of Kafka's tools, with and without .sh: craft knows itself by them.
 KAFKA_TOOLS := $(sort $(shell sed -n 's/^ *\.name = "\(kafka-[a-z0-9-]*\)".*/\1/p' $(wildcard cli/kafka/*.c cli/kafka/*/*.c)))
 KAFKA_LINKS := $(foreach t,$(KAFKA_TOOLS),$(O)/bin/$(t) $(O)/bin/$(t).sh)
 $(KAFKA_LINKS): | $(O)/bin/craft
 	@ln -sf craft $@
 
-all: $(PROGRAMS) $(KAFKA_LINKS) ## build the three programs into build/$(V)/bin
+all: $(PROGRAMS) $(DECODER) $(KAFKA_LINKS) ## build the programs into build/$(V)/bin
 	@if [ $(V) = opt ]; then ln -sfn opt/bin build/bin; ln -sfn ../packaging/config build/config; fi

@@ -4,6 +4,8 @@ from __future__ import annotations
 import importlib.util
 import os
 import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from lib import Cluster, http_port, wait_for
@@ -79,6 +81,16 @@ class Browser:
         self.wait_for_text(text)
         wait_for(lambda: not self.has("main[aria-busy=true]:not([hidden])"), DEADLINE_S,
                  "the page has loaded")
+
+    @contextmanager
+    def holding(self, path: str) -> Iterator[None]:
+        """Delays the page's requests for `path` until the block ends."""
+        self.driver.execute_script("""const [path] = arguments, send = fetch;
+            const held = new Promise((resolve) => window.release = resolve);
+            window.fetch = (url, options) => url.startsWith(path)
+                ? held.then(() => send(url)) : send(url, options)""", path)
+        yield
+        self.driver.execute_script("release()")
 
     def has(self, selector: str) -> bool:
         return bool(self.driver.execute_script("return !!document.querySelector(arguments[0])",

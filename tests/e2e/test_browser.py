@@ -1,6 +1,7 @@
 """The console in a real browser, which `scripts/deps.sh browser` installs."""
 import json
 import os
+import re
 import ssl
 import subprocess
 import sys
@@ -12,10 +13,12 @@ from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
 
+import registry
+import tiers
 import txn
 from browser import HOST, LISTENER, Browser, is_installed, place
-from lib import (BIN, DIR, SKIPPED, Cluster, case, create_topic, enter_own_network, main, new_topic,
-                 produce_all, read_all, unique, wait_for)
+from lib import (BIN, SKIPPED, Cluster, case, create_topic, enter_own_network, main, new_topic,
+                 produce_all, read_all, require_free_space, unique, wait_for)
 from queues import ACCEPT, REJECT, Queue
 from wire import Connection
 
@@ -187,6 +190,97 @@ def messages_are_found_by_offset_time_and_key(cluster: Cluster) -> None:
         assert get(cluster, "broker-1", f"/console/messages?{wish}")[0] == 404, wish
 
 
+def places(browser: Browser) -> list[str]:
+    return re.findall(r"^\d+:\d+$", browser.text(), re.M)
+
+
+@case
+def a_search_misses_nothing_and_says_what_it_covered(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "searched", 17, replicas=1)
+    produce_all(cluster, topic, ({"partition": 16, "value": "x",
+                                  "key": "rare" if i == 101 else "k" if i % 100 else "often"}
+                                 for i in range(60000)))
+    produce_all(cluster, topic, [{"partition": 1, "value": "rare"},
+                                 {"partition": 2, "headers": [("trace", b"rare")]},
+                                 {"partition": 3, "value": registry.order(registry.LARGEST)},
+                                 {"partition": 3, "value": registry.order(1)[:-3]}])
+    page, whole = f"/topics/{topic}/messages", "Searched all 60,004 offsets in 17 partitions."
+    with Browser(place(cluster, "broker-1")) as browser:
+        for query, wanted in [("key=rare", "16:101"), ("text=rare&scope=value&from=oldest", "1:0"),
+                              ("text=rare&scope=headers", "2:0"), ("text=PAID", "3:0")]:
+            browser.open(f"{page}?{query}", f"1 message. {whole}")
+            assert places(browser) == [wanted], query
+        assert f'"id":{registry.LARGEST}' in browser.text()
+        assert "could not be decoded, and were searched as bytes" in browser.text()
+
+        browser.open(f"{page}?text=often&partition=16", "50 messages. Searched 5,000 of 60,000")
+        browser.press("Earlier")
+        browser.wait_for_text("100 messages. Searched 10,000 of 60,000")
+        assert places(browser) == [f"16:{i}" for i in range(59900, 49999, -100)]
+        browser.press("Offsets by partition")
+        assert browser.rows("Ranges")[0][:3] == ["16", "50,000 to 59,999", "0 to 59,999"]
+        browser.open(f"{page}?text=x&partition=16", "50 messages. Searched 50 of 60,000")
+        assert places(browser)[0] == "16:59999"
+
+        with browser.holding("/console/messages"):
+            browser.driver.get(f"{browser.origin}/#{page}?text=rare")
+            browser.wait_for_text("0 messages so far. Searched 0 of 60,004 offsets")
+            browser.press("Stop")
+        browser.wait_for_text("Stopped.")
+        assert whole not in browser.text()
+        browser.press("Earlier")
+        browser.wait_for_text(f"3 messages. {whole}")
+    assert cluster.craft("topic", "delete", topic, "-b", cluster.bootstrap)[0] == 0
+
+
+@case
+def a_reset_reads_times_strictly_and_is_previewed(cluster: Cluster) -> None:
+    topic, group = new_topic(cluster, "hourly", 2, retention_ms=-1), unique("late")
+    noon_ms = 1577880000000  # 2020-01-01 12:00 UTC
+    produce_all(cluster, topic, ({"partition": 0, "value": "x", "timestamp": noon_ms + i * 3600000}
+                                 for i in range(24)))
+    commit(cluster, group, topic, 20)
+    with Browser(place(cluster, "broker-1")) as browser:
+        browser.driver.execute_cdp_cmd("Emulation.setTimezoneOverride",
+                                       {"timezoneId": "Asia/Tokyo"})
+        browser.open(f"/topics/{topic}/messages", "2020-01-01 21:00:00 +09:00")
+        browser.open(f"/groups/{group}", f"{topic}-0")
+
+        def enter(time: str, shown: str, partition: str = "") -> None:
+            browser.press("Reset offsets")
+            assert browser.has("dialog [name=at][hidden]"), "a field that would be ignored"
+            browser.keys("TAB", partition, "TAB", "a", "TAB", time, "ENTER")
+            browser.wait_for_text(shown)
+        for time in ["5", "01.12.2026", "2020-02-30"]:
+            enter(time, "Enter a time such as")
+            browser.press("Cancel")
+        for time in ["2020-01-02", "2020-01-02 00:00", "2020-01-01T15:00Z"]:
+            enter(time, "to 2020-01-02 00:00:00 +09:00?")
+            assert browser.rows("Preview") == [["0", "20", "3", "-17", ""],
+                                               ["1", "–", "0", "–", "no later record"]]
+            browser.press("Cancel")
+        enter("2020-01-02", "Nothing has changed yet.", partition="0")
+        browser.press("Reset")
+        wait_for(lambda: browser.rows("Offsets") == [[f"{topic}-0", "3", "24", "21"]], 60,
+                 "one partition is reset")
+
+
+@case
+def sizes_tiers_and_the_balancer_are_shown(_cluster: Cluster) -> None:
+    tiered = Cluster("tiered", 1, 1, [LISTENER, *tiers.settings(tiers.new_store())])
+    tiered.start()
+    topic = tiers.new_topic(tiered, "cold", replicas=1, local_retention_bytes=-2)
+    produce_all(tiered, topic, [{"value": "x" * 100000}] * 3)
+    tiers.wait_until_tiered(tiered, topic, 0, 3)
+    with Browser(place(tiered, "broker-1")) as browser:
+        browser.open("/topics", "300 kB")
+        browser.open(f"/topics/{topic}", "Tiers")
+        assert browser.rows("Tiers") == [["0", "0 to 2", "0 to 2", "0"]]
+        browser.open("/operations", "reachable")
+        assert "Balancer\n\noff" in browser.text()
+    tiered.stop()
+
+
 @case
 def aborted_messages_are_shown_when_asked_for(cluster: Cluster) -> None:
     topic = new_topic(cluster, "aborted")
@@ -243,15 +337,19 @@ def changes_are_made_by_keyboard_on_a_phone(cluster: Cluster) -> None:
         browser.wait_for_text("0 messages.")
         browser.press("Follow live", "SPACE")
         browser.press("Produce")
-        browser.keys("TAB", "key", "TAB", "typed value", "TAB", "TAB", "TAB", "ENTER")
+        browser.keys("TAB", "key", "TAB", "typed value", "TAB", "a=b", "TAB", "TAB", "TAB", "ENTER")
         browser.wait_for_text("1 message.")
+        [typed] = messages(cluster, "broker-1", topic)["messages"]
+        assert typed["headers"] == [[{"text": "a"}, {"text": "b"}]], typed
         produce_all(cluster, topic, [{"key": "k", "value": "from a client"}])
         browser.wait_for_text("from a client")
 
         commit(cluster, group, topic, 2)
         browser.open(f"/groups/{group}", f"{topic}-0")
         browser.press("Reset offsets")
-        browser.keys("TAB", "TAB", "ENTER")
+        browser.press("Preview")
+        browser.wait_for_text("Nothing has changed yet.")
+        browser.press("Reset")
         wait_for(lambda: browser.rows("Offsets")[0][1] == "0", 30, "the offset is reset")
         for path, text in [("/", "Metadata quorum"), ("/brokers", "serving"),
                            ("/brokers/1", "node.id"), ("/access", "No SCRAM users."),
@@ -293,7 +391,9 @@ def a_queue_shows_what_waits_and_is_reset(cluster: Cluster) -> None:
             browser.open("/", "cannot write its dead letters: topic_missing")
         browser.open(f"/groups/{queue.group}", f"{topic}-0")
         browser.press("Reset offsets")
-        browser.keys("TAB", "END", "TAB", "5", "TAB", "TAB", "ENTER")
+        browser.keys("TAB", "TAB", "END", "TAB", "5", "ENTER")
+        browser.wait_for_text("Nothing has changed yet.")
+        browser.press("Reset")
         wait_for(lambda: browser.rows("Partitions")[0][1:3] == ["5", "0"], 60, "the reset")
     assert cluster.craft("topic", "delete", topic, "-b", cluster.bootstrap)[0] == 0
 
@@ -456,7 +556,8 @@ if not is_installed():
     print("no chromium: `scripts/deps.sh browser` installs it")
     sys.exit(SKIPPED)
 enter_own_network()
-os.makedirs(DIR, exist_ok=True)
+require_free_space()
 main(needs_nodes=True, overrides=[LISTENER, "craft.console.changes=true",
+                                  *map("=".join, registry.Registry().settings.items()),
                                   "share.coordinator.state.topic.num.partitions=1",
                                   "group.share.max.record.lock.duration.ms=600000"])

@@ -108,6 +108,12 @@ def offsets_go_through_a_file(cluster):
     err = at(cluster, "group", "reset-offsets", first, "--from-file", path, "--dry-run",
              status=USAGE)[1]
     assert "line 2" in err and path in err, err
+    for text in ["", "topic,partition,offset\n", f"{topic},0,12,345\n"]:
+        with open(path, "w") as file:
+            file.write(text)
+        err = at(cluster, "group", "reset-offsets", first, "--from-file", path, "--execute",
+                 status=USAGE)[1]
+        assert "has no offsets" in err, err
 
 
 @case

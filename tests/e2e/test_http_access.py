@@ -9,6 +9,7 @@ import ssl
 import subprocess
 from typing import Any
 
+import registry
 from guarded import Guarded, Session, password_of
 from lib import BIN, DIR, case, main, wait_for
 from queues import Queue
@@ -193,6 +194,7 @@ READS: list[tuple[str, Any, str]] = [
     ("DescribeAcls", {"resourceTypeFilter": 1, "resourceNameFilter": None, "patternTypeFilter": 1,
                       "principalFilter": None, "hostFilter": None, "operation": 1,
                       "permissionType": 1}, "CLUSTER"),
+    ("DescribeBrokers", {}, "CLUSTER"),
     ("DescribeBrokerStats", {"includeSamples": True}, "CLUSTER"),
     ("DescribeConfigs", {"resources": [{"resourceType": TOPIC, "resourceName": "secret",
                                         "configurationKeys": None}]}, "TOPIC"),
@@ -204,6 +206,7 @@ READS: list[tuple[str, Any, str]] = [
         {"partitionIndex": 0, "timestamp": -1}]}]}, "TOPIC"),
     ("ListPartitionReassignments", {}, "CLUSTER"),
     ("DescribeShareGroupOffsets", {"groups": [{"groupId": "workers", "topics": None}]}, "GROUP"),
+    ("OffsetFetch", {"groupId": "readers", "topics": None}, "GROUP"),
     ("DescribeGroups", {"groups": ["readers"]}, "GROUP"),
 ]
 CHANGES: list[tuple[str, Any, str]] = [
@@ -271,6 +274,52 @@ def the_console_has_the_permissions_of_its_user_and_audits_changes() -> None:
         assert [admin.request("Produce", produce("secret"), **headers) for headers in forged] == \
             [FORBIDDEN, BAD_REQUEST]
         assert node.end_offset("secret") == 1
+
+
+def values(browser: Browser, query: str) -> list[dict[str, Any]]:
+    found, offset = [], 0
+    while True:
+        assert browser.send(f"/console/messages?{query}&offset={offset}") == OK, browser.text
+        response = json.loads(browser.text)
+        found += [message["value"] for message in response["messages"]]
+        assert response["next"] > offset, response
+        offset = response["next"]
+        if offset == response["end"]:
+            return found
+
+
+@case
+def records_are_decoded_only_for_those_who_may_read_them() -> None:
+    schemas = registry.Registry(authority("registry"))
+    with with_pages("decoded", **schemas.settings) as node:
+        node.create_topic("orders")
+        queue = Queue(lambda _: Session(node.port, "admin"), "orders")
+        for value, _ in registry.BAD + registry.GOOD:
+            queue.produce(1, value)
+        alice = logged_in(node, "alice")
+        node.allow("alice", ("DESCRIBE", "TOPIC", "orders"))
+        query = "topic=orders&decode=1"
+        download = f"/console/message?{query}&offset={len(registry.BAD)}"
+        for path in f"/console/messages?{query}", download:
+            assert (Browser(node).send(path), alice.send(path)) == (UNAUTHORIZED, FORBIDDEN)
+        node.allow("alice", ("READ", "TOPIC", "orders"))
+        assert all("hex" in value for value in values(alice, "topic=orders"))
+        assert schemas.requests == []
+
+        found = values(alice, query)
+        wrong = [(reason, value.get("undecoded")) for (_, reason), value in zip(registry.BAD, found)
+                 if reason not in value.get("undecoded", "") or "hex" not in value]
+        assert not wrong, wrong
+        good = found[len(registry.BAD):]
+        assert [value.get("text") for value in good] == [text for _, text in registry.GOOD], good
+        assert values(alice, f"{query}&value={registry.LARGEST}") == good[:1]
+        assert alice.send(download) == OK and alice.text == good[0]["text"]
+        assert schemas.requests.count(f"/schemas/ids/{registry.ORDER}") == 1
+        assert registry.PASSWORD not in json.dumps(found) + node.log(since_start=False)
+        node.stop()
+        for url in "file:///schemas", "http://user:password@127.0.0.1":
+            node.settings["craft.console.schema.registry.url"] = url
+            assert "one http:// or https:// URL" in node.refuses()
 
 
 @case

@@ -18,8 +18,8 @@ export const post = async (subject, body) => parse(await fetch(`/console/${subje
 
 /* Sends a Kafka request with the user's permissions (request.c). Throws the response's first error,
  * with its name in `code`. Without `broker` it goes to this broker, or to the controller. */
-export async function kafka(api, body = {}, broker = undefined) {
-  const { response, error } = await post("request", { api, body, broker });
+export async function kafka(api, body = {}, broker = undefined, version = undefined) {
+  const { response, error } = await post("request", { api, body, broker, version });
   if (error !== undefined) {
     throw Object.assign(new Error(error.message), { code: error.name });
   }
@@ -87,7 +87,7 @@ async function getShareOffsets(groups) {
 
 /* Each group with `offsets` and `lag`; a lag is null while a log end offset is unknown. */
 export async function getGroups() {
-  const { groups, waits } = await get("groups");
+  const { groups, waits, truncated } = await get("groups");
   const shares = await getShareOffsets(groups);
   const all = groups.map((group) => {
     const offsets = group.kind === "share" ? shares.get(group.id)
@@ -97,7 +97,7 @@ export async function getGroups() {
     return { ...group, offsets: offsets ?? [], lagSeconds: group.kind === "share" ? undefined : group.lagSeconds,
       lag: known ? offsets.reduce((sum, { lag }) => sum + lag, 0) : null };
   });
-  return Object.assign(all, { incomplete: waits > 0 || all.some(({ lag }) => lag === null) });
+  return Object.assign(all, { truncated, incomplete: waits > 0 || all.some(({ lag }) => lag === null) });
 }
 
 export const EARLIEST = -2;
@@ -105,8 +105,8 @@ export const LATEST = -1;
 const OFFSETS_PER_REQUEST = 500; /* keeps a request below the size limit of request.c */
 
 /* The offsets of partitions of one topic at a timestamp, by partition id. Leaderless ones are
- * missing. */
-export async function listOffsets(partitions, timestamp) {
+ * missing. With `committed` a log ends at its last stable offset. */
+export async function listOffsets(partitions, timestamp, { committed = false, version } = {}) {
   const requests = [];
   for (const leader of new Set(partitions.map((p) => p.leader).filter((id) => id >= 0))) {
     const led = partitions.filter((p) => p.leader === leader);
@@ -115,10 +115,10 @@ export async function listOffsets(partitions, timestamp) {
     }
   }
   const responses = await mapLimited(requests, (some) => kafka("ListOffsets", {
-    replicaId: -1,
+    replicaId: -1, isolationLevel: Number(committed),
     topics: [{
       name: some[0].topic, partitions: some.map(({ id }) => ({ partitionIndex: id, timestamp })) }],
-  }, some[0].leader));
+  }, some[0].leader, version));
   return new Map(responses.flatMap(({ topics }) =>
     topics[0].partitions.map(({ partitionIndex, offset }) => [partitionIndex, offset])));
 }

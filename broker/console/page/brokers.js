@@ -1,11 +1,12 @@
 /* The list of brokers, and the page of one. */
 import { attempt, getTopics, kafka, replicasIn } from "./api.js";
 import { charts } from "./charts.js";
-import { badge, brokerLink, bytes, fill, h, note, number, partitionLink, progress, section, tiles, time }
+import { badge, brokerLink, bytes, fill, h, note, number, partitionLink, progress, section, tiles }
   from "./dom.js";
 import { history } from "./history.js";
 import { BROKER, settings } from "./settings.js";
 import { table } from "./table.js";
+import { time } from "./time.js";
 
 const stateBadge = ({ state }) => badge({ serving: "good", fenced: "bad" }[state] ?? "warn", state);
 const endpoint = ({ host, port }) => host === undefined ? "" : `${host}:${port}`;

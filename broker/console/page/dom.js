@@ -49,7 +49,8 @@ export const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
 export const number = (value) => value?.toLocaleString("en") ?? "–";
 export const count = (value, one, many = one + "s") => `${number(value)} ${value === 1 ? one : many}`;
 export const duration = (seconds) => seconds === undefined ? "–" : `${number(Math.round(seconds))} s`;
-export const time = (ms) => new Date(ms).toLocaleString();
+/* The offsets from `start` up to, but not including, `end`. */
+export const offsetRange = (start, end) => start < end ? `${number(start)} to ${number(end - 1)}` : start >= end ? "none" : "–";
 
 export function short(value, unit = "") {
   if (value === null || value === undefined) {
@@ -84,8 +85,20 @@ export const button = (text, onclick, label = text) =>
 export const field = (label, input) => h("label", {}, label, input);
 export const input = (name, properties = {}) =>
   h("input", { name, autocomplete: "off", spellcheck: false, ...properties });
+export const lines = (name, rows) => h("textarea", { name, rows, spellcheck: false });
 export const select = (name, options) =>
   h("select", { name }, options.map(([value, text]) => h("option", { value }, text)));
+
+/* The lines NAME=VALUE of a text field, as [{name, value}]. */
+export function parsePairs(text) {
+  return text.split("\n").map((line) => line.trim()).filter(Boolean).map((line) => {
+    const [, name, value] = line.match(/^([^=]+?)\s*=\s*(.*)$/) ?? [];
+    if (name === undefined) {
+      throw new Error(`"${line}" is not NAME=VALUE.`);
+    }
+    return { name, value };
+  });
+}
 
 export const tiles = (pairs) => pairs.map(([label, value]) =>
   h("div.tile", {}, h("span", {}, label), h("strong", {}, value)));
@@ -94,7 +107,8 @@ export const progress = (done, total) => h("span.progress", {},
   h("progress", { max: Math.max(total, 1), value: total === 0 ? 1 : Math.min(done, total) }),
   `${total === 0 ? 100 : Math.min(Math.floor(100 * done / total), 100)} %`);
 
-/* A modal form. `submit` gets its values; an exception is shown and keeps the dialog open. */
+/* A modal form. `submit` gets its values; an exception is shown and keeps the dialog open. If it
+ * returns a function, that opens the next step. */
 export function formDialog({ title, fields, action, danger = false, submit }) {
   const status = h("p.bad", { role: "alert" });
   const send = h(danger ? "button.danger" : "button.primary", {}, action);
@@ -105,9 +119,14 @@ export function formDialog({ title, fields, action, danger = false, submit }) {
     event.preventDefault();
     send.disabled = true;
     try {
-      await submit(Object.fromEntries(new FormData(form)));
+      const next = await submit(Object.fromEntries(new FormData(form)));
+      const cancelled = !dialog.open;
       dialog.close();
-      dispatchEvent(new Event("changed"));
+      if (typeof next !== "function") {
+        dispatchEvent(new Event("changed"));
+      } else if (!cancelled) {
+        next();
+      }
     } catch (error) {
       fill(status, error.message);
       send.disabled = false;

@@ -1,9 +1,12 @@
 /* The list of groups of every kind, and the page of one. */
-import { attempt, EARLIEST, getGroups, getTopic, kafka, LATEST, listOffsets } from "./api.js";
-import { address, brokerLink, button, confirmDelete, duration, field, fill, formDialog, groupLink, h, input, note,
-  number, partitionLink, section, select, stateBadge, tiles } from "./dom.js";
+import { attempt, getGroups, kafka } from "./api.js";
+import { address, brokerLink, button, confirmDelete, duration, fill, groupLink, h, note, number, partitionLink,
+  section, stateBadge, tiles } from "./dom.js";
 import { getQueues, sharePartitions, totals } from "./queues.js";
+import { resetOffsets } from "./reset.js";
 import { table } from "./table.js";
+
+const TRUNCATED = "A broker coordinates more groups than are listed here. Its own console shows them all.";
 
 export function groups() {
   const list = table({ label: "Groups", empty: "No groups.", sort: ~4, columns: [
@@ -13,11 +16,13 @@ export function groups() {
     { title: "Topics", value: (g) => [...new Set(g.offsets.map((one) => one.topic))].join(", ") },
     { title: "Lag", numeric: true, value: (g) => g.lag },
     { title: "Lag in time", numeric: true, value: (g) => g.lagSeconds, format: duration }] });
+  const omitted = note("");
   return {
-    title: "Groups", elements: [h("h1", {}, "Groups"), list.element],
+    title: "Groups", elements: [h("h1", {}, "Groups"), omitted, list.element],
     async refresh() {
       const all = await getGroups();
       list.update(all);
+      fill(omitted, all.truncated && TRUNCATED);
       return all.incomplete;
     },
   };
@@ -70,58 +75,11 @@ async function getConsumers({ id, coordinator }) {
     assigned: group.protocolType === "consumer" ? classicAssignment(member.memberAssignment) : [] }));
 }
 
-/* `partitions` is [[partition, offset]]. */
-const commit = (group, topic, partitions) => kafka("OffsetCommit", { groupId: group.id, topics: [{ name: topic,
-  partitions: partitions.map(([partitionIndex, committedOffset]) => ({ partitionIndex, committedOffset })) }],
-}, group.coordinator);
-
-const restart = (group, topicName, partitions) => kafka("AlterShareGroupOffsets", { groupId: group.id,
-  topics: [{ topicName, partitions: partitions.map(([partitionIndex, startOffset]) => ({ partitionIndex, startOffset })) }],
-}, group.coordinator);
-
-const KINDS = {
-  consumer: { members: getConsumers, reset: commit },
-  share: { members: (group) => describe("ShareGroupDescribe", group, partitionsIn), reset: restart },
-  streams: { members: (group) => describe("StreamsGroupDescribe", group, tasksIn), reset: commit },
+const MEMBERS = {
+  consumer: getConsumers,
+  share: (group) => describe("ShareGroupDescribe", group, partitionsIn),
+  streams: (group) => describe("StreamsGroupDescribe", group, tasksIn),
 };
-
-/* The new offset of each partition, clamped to its log. */
-async function targetOffsets(partitions, { to, at }) {
-  const [starts, ends] = await Promise.all([listOffsets(partitions, EARLIEST), listOffsets(partitions, LATEST)]);
-  if (ends.size < partitions.length) {
-    throw new Error("A partition has no leader.");
-  }
-  if (to === "time") {
-    const ms = Date.parse(at.trim().replace(" ", "T"));
-    if (!(ms >= 0)) {
-      throw new Error("Enter a time such as 2026-12-31 23:59.");
-    }
-    const found = await listOffsets(partitions, ms);
-    return partitions.map(({ id }) => found.get(id) < 0 ? ends.get(id) : found.get(id));
-  }
-  if (to === "offset" && !/^\d+$/.test(at.trim())) {
-    throw new Error("Enter an offset.");
-  }
-  const wanted = { earliest: 0, latest: Infinity, offset: Number(at) }[to];
-  return partitions.map(({ id }) => Math.min(Math.max(wanted, starts.get(id)), ends.get(id)));
-}
-
-const resetOffsets = (group) => formDialog({
-  title: `Reset offsets of ${group.id}`, action: "Reset", danger: true,
-  fields: [note("The group must have no members. All partitions of the topic are reset."),
-    field("Topic", select("topic", [...new Set(group.offsets.map((one) => one.topic))].map((t) => [t, t]))),
-    field("To", select("to", [["earliest", "the start of the log"], ["latest", "the end of the log"],
-      ["time", "a time"], ["offset", "an offset"]])),
-    field("Time or offset", input("at", { placeholder: "2026-12-31 23:59" }))],
-  async submit(values) {
-    const { partitions } = await getTopic(values.topic);
-    const offsets = await targetOffsets(partitions, values);
-    await KINDS[group.kind].reset(group, values.topic, partitions.map(({ id }, i) => [id, offsets[i]])).catch((error) => {
-      const hasMembers = error.code === "UNKNOWN_MEMBER_ID" || error.code === "NON_EMPTY_GROUP";
-      throw hasMembers ? new Error("The group has members. Stop them first.") : error;
-    });
-  },
-});
 
 export function group([id], cluster) {
   let current = null;
@@ -160,9 +118,9 @@ export function group([id], cluster) {
         return true;
       }
       if (current === undefined) {
-        throw new Error("This group does not exist, or you may not describe it.");
+        throw new Error(all.truncated ? TRUNCATED : "This group does not exist, or you may not describe it.");
       }
-      const { value, error } = await attempt(KINDS[current.kind].members(current));
+      const { value, error } = await attempt(MEMBERS[current.kind](current));
       const isQueue = current.kind === "share";
       const queues = isQueue ? (await getQueues(cluster)).filter((q) => q.groupId === id) : [];
       fill(facts, tiles([["Kind", current.kind], ["State", stateBadge(current)], ["Members", number(value?.length)],

@@ -1,7 +1,8 @@
 /* What the metadata log says about a partition or a broker, newest change first. */
 import { attempt, get } from "./api.js";
-import { section, time } from "./dom.js";
+import { fill, note, number, section } from "./dom.js";
 import { table } from "./table.js";
+import { time } from "./time.js";
 
 const describe = ({ leader, isr, replicas, state }) => [
   state,
@@ -16,13 +17,16 @@ export function history(query) {
     { title: "Time", value: (c) => c.ms, format: time },
     { title: "Change", value: describe },
     { title: "Cause", value: (c) => c.snapshot ? "state in the oldest snapshot" : c.why ?? "unknown" }] });
+  const omitted = note("");
   let loaded = null;
   return {
-    element: section("History", list.element),
+    element: section("History", list.element, omitted),
     async refresh(version) {
       if (loaded !== JSON.stringify(version)) {
         const { value, error } = await attempt(get("history", query));
         list.update(value?.changes ?? [], error?.message ?? value.trouble);
+        fill(omitted, value?.count > value?.changes.length && `The newest ${value.changes.length} of ${number(value.count)} changes. `,
+          value?.changes.length > 0 && value.trouble);
         loaded = error?.status === 503 ? null : JSON.stringify(version);
       }
     },

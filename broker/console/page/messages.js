@@ -1,12 +1,14 @@
 /* The messages of a topic: browse, search, follow and produce. The search is in the address, so it
  * can be shared. */
-import { get, getTopic, kafka, mapLimited } from "./api.js";
-import { address, button, count, field, fill, formDialog, h, input, note, select, time, topicLink } from "./dom.js";
+import { getTopic, kafka } from "./api.js";
+import { address, button, count, field, fill, formDialog, h, input, lines, note, number, offsetRange, parsePairs,
+  progress, select, sum, topicLink } from "./dom.js";
+import { parsePosition, positionFields } from "./position.js";
+import { covered, newSearch, step, trim } from "./search.js";
+import { table } from "./table.js";
+import { time } from "./time.js";
 
-const SHOWN = 50; /* of a partition at a time */
-const SEARCHED = 20000; /* how many offsets a search for a key goes back in a partition */
-const PARTITIONS_MAX = 16; /* that are read together */
-const FOLLOWED_MAX = 500; /* messages that stay on the page while following */
+const REDRAW_MS = 200;
 const FOLLOW_MS = 1000;
 
 /* ---- a message ---- */
@@ -36,20 +38,22 @@ function indent(text) {
   }).join("");
 }
 
-const preview = (data) => data === null ? "null" : (data.text ?? `0x${data.hex}`).slice(0, 200);
+const asText = (data) => data === null ? "null" : (data.text ?? `0x${data.hex}`) + (data.bytes ? "…" : "");
+const preview = (data) => asText(data).slice(0, 200);
 
 function showBytes(title, data, href) {
   if (data === null) {
     return [h("h3", {}, title), h("p.none", {}, title === "Value" ? "null (a tombstone)" : "null")];
   }
   const hex = data.hex?.replace(/(.{2})/g, "$1 ").replace(/(.{48})/g, "$1\n");
-  return [h("h3", {}, hex === undefined ? title : `${title}, binary`),
+  return [h("h3", {}, hex === undefined ? title : `${title}, binary`, data.schema && `, schema ${data.schema}`),
+    data.undecoded && h("p.bad", {}, `Not decoded: ${data.undecoded}`),
     h("pre", {}, hex ?? indent(data.text) ?? data.text),
-    (data.bytes !== undefined || hex !== undefined) && h("a", { href, download: "" },
+    (data.bytes !== undefined || hex !== undefined) && h("a", { href: `${href}&decode=${Number(hex === undefined)}`, download: "" },
       data.bytes === undefined ? "Download" : `Truncated: download all ${count(data.bytes, "byte")}`)];
 }
 
-function showMessage(topic, { partition, offset, ms, key, value, headers }) {
+function showMessage(topic, { partition, offset, ms, key, value, headers, headerCount }) {
   const details = h("details.message", {}, h("summary", {},
     h("span.place", {}, `${partition}:${offset}`), h("time", {}, ms < 0 ? "no timestamp" : time(ms)),
     h(key === null ? "span.key.none" : "span.key", {}, preview(key)),
@@ -57,8 +61,8 @@ function showMessage(topic, { partition, offset, ms, key, value, headers }) {
   details.addEventListener("toggle", () => {
     const href = (part) => `/console/message?${new URLSearchParams({ topic, partition, offset, part })}`;
     details.append(h("div.body", {}, showBytes("Value", value, href("value")), showBytes("Key", key, href("key")),
-      headers.length > 0 && [h("h3", {}, "Headers"),
-        h("pre", {}, headers.map(([name, text]) => `${preview(name)}: ${preview(text)}`).join("\n"))]));
+      headers.length > 0 && [h("h3", {}, "Headers", headerCount && `, the first ${headers.length} of ${headerCount}`),
+        h("pre", {}, headers.map(([name, text]) => `${asText(name)}: ${asText(text)}`).join("\n"))]));
   }, { once: true });
   return details;
 }
@@ -86,9 +90,10 @@ export const produceButton = (topic) => button("Produce", () => formDialog({
   title: `Produce a record to ${topic}`, action: "Produce",
   fields: [field("Partition", input("partition", { type: "number", min: 0, placeholder: "by key" })),
     field("Key (empty: null)", input("key")),
-    field("Value", h("textarea", { name: "value", rows: 6, spellcheck: false })),
+    field("Value", lines("value", 6)),
+    field("Headers, one NAME=VALUE per line", lines("headers", 2)),
     h("label.check", {}, h("input", { type: "checkbox", name: "tombstone" }), "Null value (a tombstone)")],
-  async submit({ partition, key, value, tombstone }) {
+  async submit({ partition, key, value, headers, tombstone }) {
     const { partitions } = await getTopic(topic);
     const hash = key === "" ? Date.now() : murmur2(new TextEncoder().encode(key));
     const target = partitions[partition === "" ? hash % partitions.length : partition];
@@ -96,67 +101,30 @@ export const produceButton = (topic) => button("Produce", () => formDialog({
       throw new Error("This partition does not exist or has no leader.");
     }
     await kafka("Produce", { acks: -1, timeoutMs: 10000, topicData: [{ name: topic, partitionData: [{
-      index: target.id, records: { key: key === "" ? null : key, value: tombstone ? null : value } }] }],
+      index: target.id, records: { key: key === "" ? null : key, value: tombstone ? null : value,
+        headers: parsePairs(headers).map((header) => [header.name, header.value]) } }] }],
     }, target.leader);
   },
 }));
 
 /* ---- reading ---- */
 
-function startOf({ from, at, key }) {
-  switch (from) {
-    case "newest": return { newest: key === "" ? SHOWN : SEARCHED };
-    case "offset": return { offset: at.trim() };
-    case "time": return { time: Date.parse(at.trim().replace(" ", "T")) };
-    default: return {};
-  }
-}
-
-/* Reads partitions and remembers where it was in each. */
-function reader(topic, partitions, { key, uncommitted }) {
-  const places = new Map();
-  const read = async (position) => {
-    const responses = await mapLimited(partitions, async (partition) => {
-      const response = await get("messages", { topic, partition, max: SHOWN, ...key === "" ? {} : { key },
-        ...uncommitted ? { uncommitted: 1 } : {}, ...position(places.get(partition)) });
-      places.set(partition, { ...response, first: response.messages[0]?.offset ?? response.next });
-      return { ...response, partition };
-    });
-    const bad = responses.find((response) => response.unreadable !== undefined);
-    return {
-      messages: responses.flatMap(({ partition, messages }) => messages.map((one) => ({ partition, ...one })))
-        .sort((a, b) => a.ms - b.ms || a.partition - b.partition || a.offset - b.offset),
-      problem: bad && `Partition ${bad.partition} is unreadable at offset ${bad.next}: ${bad.unreadable}.`,
-    };
-  };
-  return {
-    from: (start) => read(() => start),
-    earlier: () => read((place) => ({ until: Math.max(place.first, 0),
-      offset: Math.max(place.first - (key === "" ? SHOWN : SEARCHED), place.start, 0) })),
-    later: () => read((place) => ({ offset: Math.max(place.next, 0) })),
-  };
-}
-
-function searchForm(topic, ids, search) {
-  const all = ids.length > 1 && ids.length <= PARTITIONS_MAX ? [["", "all"]] : [];
+function searchForm(topic, partitions, parameters) {
   const form = h("form.tools", {},
-    field("Partition", select("partition", [...all, ...ids.map((id) => [id, id])])),
-    field("From", select("from",
-      [["newest", "the newest"], ["oldest", "the oldest"], ["offset", "an offset"], ["time", "a time"]])),
-    input("at", { ariaLabel: "Offset or time" }),
-    field("Key contains", input("key", { type: "search" })),
-    h("label.check", {}, h("input", { type: "checkbox", name: "uncommitted", checked: search.has("uncommitted") }),
+    field("Contains", input("text", { type: "search" })),
+    field("In", select("scope",
+      [["anywhere", "key, value or headers"], ["key", "the key"], ["value", "the value"], ["headers", "the headers"]])),
+    field("Partition", select("partition", [["", "all"], ...partitions.map(({ id }) => [id, id])])),
+    positionFields("From", "from", [["newest", "the newest"], ["oldest", "the oldest"]]),
+    h("label.check", {}, h("input", { type: "checkbox", name: "uncommitted", checked: parameters.has("uncommitted") }),
       "Include uncommitted"),
     h("button", {}, "Search"));
-  const { from, at } = form.elements;
-  for (const name of ["partition", "from", "at", "key"].filter((one) => search.has(one))) {
-    form.elements[name].value = search.get(name);
+  const given = Object.fromEntries(parameters);
+  Object.assign(given, given.key && { scope: "key", text: given.key }); /* an address of an older release */
+  for (const name of ["text", "scope", "partition", "from", "at"].filter((one) => one in given)) {
+    form.elements[name].value = given[name];
   }
-  form.oninput = () => {
-    at.hidden = from.value !== "offset" && from.value !== "time";
-    at.placeholder = from.value === "time" ? "2026-12-31 23:59" : "0";
-  };
-  form.oninput();
+  form.elements.from.oninput();
   form.onsubmit = (event) => {
     event.preventDefault();
     history.pushState(null, "", `${address("topics", topic, "messages")}?${new URLSearchParams(new FormData(form))}`);
@@ -165,53 +133,120 @@ function searchForm(topic, ids, search) {
   return form;
 }
 
-export function messages([topic], cluster, search) {
+function searchOf(topic, partitions, { text, scope, partition, from, at, uncommitted }) {
+  if ([scope, partition, from].includes(undefined)) {
+    throw new Error("The address names a partition or a choice that does not exist.");
+  }
+  return newSearch(topic, partitions.filter(({ id }) => partition === "" || id === Number(partition)),
+    { text, scope, from, at: parsePosition(from, at), uncommitted: uncommitted !== undefined });
+}
+
+/* What was found, and in how much of the topic. */
+function summary({ query, ranges }, running) {
+  const done = sum(ranges.map(covered));
+  const all = sum(ranges.map(({ start, end }) => end - start || 0));
+  const failed = ranges.filter(({ problem }) => problem);
+  const whole = ranges.every((range) => !range.problem && covered(range) === range.end - range.start);
+  return [running && all > 0 && [progress(done, all), " · "],
+    `${count(sum(ranges.map(({ found }) => found.length)), "message")}${running ? " so far" : ""}. `,
+    `${query.text === "" ? "Read" : "Searched"} ${whole ? "all" : `${number(done)} of`} ${count(all, "offset")} `,
+    `in ${count(ranges.length, "partition")}${query.from === "time" ? `, starting at ${time(query.at)}` : ""}. `,
+    failed.length > 0 && h("strong.bad", {},
+      `${count(failed.length, "partition")} failed. Partition ${failed[0].id}: ${failed[0].problem} `),
+    ranges.some(({ undecoded }) => undecoded) && h("strong.bad", {},
+      `Some keys or values could not be decoded${query.text === "" ? "" : ", and were searched as bytes"}.`)];
+}
+
+function results(topic) {
+  const list = h("div");
+  const ranges = table({ label: "Ranges", empty: "", columns: [
+    { title: "Partition", value: (r) => r.id },
+    { title: "Covered", numeric: true, value: covered, show: (r) => offsetRange(Math.max(r.low, r.start), r.high) },
+    { title: "In the log", numeric: true, value: (r) => r.end, show: (r) => offsetRange(r.start, r.end) },
+    { title: "Messages", numeric: true, value: (r) => r.found.length },
+    { title: "Problem", value: (r) => r.problem || "" }] });
+  return {
+    elements: [h("details.ranges", {}, h("summary", {}, "Offsets by partition"), ranges.element), list],
+    /* A message that is on the page stays in place, open or focused as it is. */
+    update(search) {
+      ranges.update(search.ranges);
+      const order = search.query.from === "newest" ? -1 : 1;
+      const wanted = new Set(search.ranges.flatMap(({ found }) => found)
+        .sort((a, b) => order * (a.ms - b.ms || a.partition - b.partition || a.offset - b.offset))
+        .map((one) => one.element ??= showMessage(topic, one)));
+      [...list.children].filter((element) => !wanted.has(element)).forEach((element) => element.remove());
+      let next = list.firstChild;
+      for (const element of wanted) {
+        next = (element === next ? next : list.insertBefore(element, next)).nextSibling;
+      }
+    },
+  };
+}
+
+export function messages([topic], cluster, parameters) {
   const tools = h("div");
   const status = note("");
-  const list = h("div");
+  const found = results(topic);
   const follow = h("input", { type: "checkbox", name: "follow" });
-  let source = null;
-  let newestFirst = true;
-  let queue = Promise.resolve(); /* one read at a time, so that positions stay in order */
+  let search = null;
+  let generation = 0; /* a job runs until this changes, or the user leaves the page */
+  let queue = Promise.resolve(); /* one job at a time, so that a range has one reader */
 
-  const run = (work) => queue = queue.then(work).catch((error) => fill(status, error.message));
-  async function show(reading, prepend = false) {
-    const { messages: found, problem } = await reading;
-    const elements = (newestFirst || prepend ? found.reverse() : found).map((one) => showMessage(topic, one));
-    list.replaceChildren(...[...elements, ...prepend ? list.children : []].slice(0, prepend ? FOLLOWED_MAX : undefined));
-    fill(status, `${count(list.children.length, "message")}. ${problem ?? ""}`.trim());
+  function draw(running) {
+    fill(status, summary(search, running));
+    found.update(search);
   }
-  let timer = 0;
-  async function poll() {
-    if (follow.checked && follow.isConnected) {
-      await run(() => document.hidden || show(source.later(), true));
-      clearTimeout(timer);
-      timer = setTimeout(poll, FOLLOW_MS);
-    }
+  function run(job) {
+    const mine = ++generation;
+    return queue = queue.then(() => search && job(() => mine === generation && tools.isConnected))
+      .catch((error) => fill(status, error.message));
   }
-  follow.oninput = () => follow.checked && run(() => {
-    newestFirst = true;
-    return show(source.from({ newest: SHOWN }));
-  }).then(poll);
-  const step = (direction) => () => {
+  const stop = Object.assign(button("Stop", () => generation++), { hidden: true });
+  function extend(direction) {
     follow.checked = false;
-    run(() => show(source[direction]()));
-  };
+    return run(async (proceed) => {
+      const timer = setInterval(draw, REDRAW_MS, true);
+      stop.hidden = false;
+      await step(search, direction, proceed).finally(() => {
+        clearInterval(timer);
+        stop.hidden = true;
+      });
+      draw(false);
+      status.prepend(proceed() ? "" : "Stopped. ");
+    });
+  }
+  follow.oninput = () => run(async (proceed) => {
+    if (follow.checked && search.query.from !== "newest") {
+      search = newSearch(topic, search.ranges, { ...search.query, from: "newest" });
+    }
+    while (follow.checked && proceed()) {
+      if (!document.hidden) {
+        await step(search, "later", proceed).then(() => {
+          trim(search);
+          draw(false);
+        }, (error) => fill(status, error.message));
+      }
+      await new Promise((resolve) => setTimeout(resolve, FOLLOW_MS));
+    }
+  });
 
   return {
     title: `Messages of ${topic}`,
     elements: [h("header", {}, h("h1", {}, "Messages of ", topicLink(topic)),
-      h("label.check", {}, follow, "Follow live"), cluster.changes && produceButton(topic)), tools, status, list,
-    h("p.pager", {}, button("Earlier", step("earlier")), button("Later", step("later")))],
+      h("label.check", {}, follow, "Follow live"), cluster.changes && produceButton(topic)), tools,
+    h("div.status", {}, status, stop, button("Earlier", () => extend("earlier")), button("Later", () => extend("later"))),
+    ...found.elements],
     async refresh() {
-      if (source === null) {
-        const ids = (await getTopic(topic)).partitions.map(({ id }) => id);
-        const form = searchForm(topic, ids, search);
-        const values = Object.fromEntries(new FormData(form));
+      if (tools.children.length === 0) {
+        const { partitions } = await getTopic(topic);
+        const form = searchForm(topic, partitions, parameters);
         tools.replaceChildren(form);
-        source = reader(topic, values.partition === "" ? ids : [Number(values.partition ?? 0)], values);
-        newestFirst = values.from === "newest";
-        await run(() => show(source.from(startOf(values))));
+        try {
+          search = searchOf(topic, partitions, Object.fromEntries(new FormData(form)));
+          extend(search.query.from === "newest" ? "earlier" : "later");
+        } catch (error) {
+          fill(status, h("strong.bad", {}, error.message));
+        }
       }
     },
   };

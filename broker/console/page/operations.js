@@ -1,7 +1,8 @@
-/* Reassignments and migration, with their progress. */
+/* Reassignments, the balancer, tiered storage and migration. */
 import { askBrokers, attempt, get, getTopics, kafka, replicasIn } from "./api.js";
-import { bytes, count, fill, h, note, partitionLink, progress, section, sum } from "./dom.js";
+import { badge, bytes, count, fill, h, note, partitionLink, progress, section, sum } from "./dom.js";
 import { table } from "./table.js";
+import { stores } from "./tiers.js";
 
 const DESCRIBE_BROKERS = 10001; /* only craft's brokers advertise this API */
 const MEASURED_MAX = 200; /* reassignments whose sizes are requested */
@@ -22,6 +23,22 @@ async function getMoves(cluster) {
     return { ...move, total: size === undefined ? undefined : size * move.addingReplicas.length,
       copied: sum(move.addingReplicas.map((broker) => on(broker) ?? 0)) };
   });
+}
+
+const BALANCER_LEVELS = { off: "", pending: "", balanced: "good", moving: "good", "cannot-repair": "bad", "no-space": "bad" };
+
+/* What `craft rebalance status` says, from a DescribeBrokers response. */
+function showBalancer({ value, error }) {
+  if (!value?.balancerState) {
+    return note(error?.message ?? "The active controller has no balancer.");
+  }
+  const { balancerState: state, balancerDetail, balancerPlanned, balancerMoves = [], brokers } = value;
+  const drained = brokers.filter(({ isDrained }) => isDrained).map(({ brokerId }) => brokerId);
+  return [h("p", {}, badge(BALANCER_LEVELS[state] ?? "warn", state), " ", balancerDetail),
+    balancerMoves.map(({ topic, partitionIndex, origin, target }) =>
+      h("p", {}, partitionLink(topic, partitionIndex), `: from brokers ${origin.join(", ")} to ${target.join(", ")}`)),
+    balancerPlanned > 0 && note(`${count(balancerPlanned, "more move")} planned.`),
+    drained.length > 0 && note(`Drained brokers: ${drained.join(", ")}.`)];
 }
 
 function nextStep(stage, rolling, health) {
@@ -80,16 +97,21 @@ export function operations() {
     { title: "Progress", value: (m) => m.copied / m.total || 0,
       show: (m) => m.total === undefined ? "–" : progress(m.copied, m.total) },
     { title: "To copy", numeric: true, value: (m) => m.total && Math.max(m.total - m.copied, 0), format: bytes }] });
+  const balancer = h("div");
+  const tiered = stores();
   const migration = h("div");
   return {
     title: "Operations",
-    elements: [h("h1", {}, "Operations"), section("Reassignments", list.element), section("Migration", migration)],
+    elements: [h("h1", {}, "Operations"), section("Reassignments", list.element), section("Balancer", balancer),
+      tiered.element, section("Migration", migration)],
     async refresh(cluster) {
       const { value, error } = await attempt(getMoves(cluster));
       list.update(value ?? [], error?.message ?? "No reassignment is running.");
       fill(migration, cluster.migration === undefined ? note("This needs DESCRIBE on the cluster.")
         : await brokerByBroker(cluster.migration) || fromZooKeeper(cluster.migration)
           || await fromKraft(cluster) || note("No migration is in progress."));
+      await Promise.all([tiered.refresh(cluster),
+        attempt(kafka("DescribeBrokers")).then((response) => fill(balancer, showBalancer(response)))]);
     },
   };
 }

@@ -60,7 +60,7 @@ export function overview() {
       format: (ms) => ms === null ? "–" : `${number(ms)} ms` }] });
   const disks = diskTable();
   const perSecond = (unit) => (value) => `${short(value, unit)}/s`;
-  const busiest = table({ label: "Busiest topics", empty: "No traffic.", sort: ~1, columns: [
+  const busiest = table({ label: "Busiest topics", empty: "", sort: ~1, columns: [
     { title: "Topic", value: (t) => t.name, show: (t) => topicLink(t.name) },
     { title: "In", numeric: true, value: (t) => t.bytesIn, format: perSecond("B") },
     { title: "Out", numeric: true, value: (t) => t.bytesOut, format: perSecond("B") }] });
@@ -68,6 +68,7 @@ export function overview() {
     { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
     { title: "Lag", numeric: true, value: (g) => g.lag }] });
   const ratesOf = topicRates();
+  let measured = false; /* a rate takes two refreshes */
 
   async function refresh(cluster) {
     /* The findings are shown first: the other requests may wait long for a node that is down. */
@@ -93,7 +94,9 @@ export function overview() {
     disks.update(dirs, logDirs[0]?.error?.message);
     const top = (rows, weight) => rows.filter((row) => weight(row) > 0)
       .sort((a, b) => weight(b) - weight(a)).slice(0, TOP_ROWS);
-    busiest.update(top([...ratesOf(stats).values()], (t) => t.bytesIn + t.bytesOut));
+    busiest.update(top([...ratesOf(stats).values()], (t) => t.bytesIn + t.bytesOut),
+      stats.find(({ error }) => error)?.error.message ?? (measured ? "No traffic since the last refresh." : "Measuring…"));
+    measured = true;
     lagging.update(top(groups, (g) => g.lag));
     return groups.incomplete;
   }

@@ -43,6 +43,7 @@ export function settings(type, name, editable) {
       const { value, error } = await attempt(kafka("DescribeConfigs", describeConfigs(type, name, true),
         type === BROKER ? name : undefined));
       list.update(value?.results[0].configs ?? [], error?.message);
+      return value?.results[0].configs ?? [];
     },
   };
 }

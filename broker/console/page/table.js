@@ -16,7 +16,7 @@ function compare(a, b) {
 /* A column is {title, value(row), show?(row), format?(value), numeric?}. `value` is what sorts and
  * filters; a column without it holds actions. `sort` is the first column to sort by, and a
  * negative one (~index) sorts descending. Returns {element, update(rows)}. */
-export function table({ label, columns, empty, sort = 0 }) {
+export function table({ label, columns, empty, sort = 0, filters = true }) {
   let rows = [];
   let page = 0;
   let by = sort < 0 ? ~sort : sort;
@@ -61,7 +61,7 @@ export function table({ label, columns, empty, sort = 0 }) {
     heads.forEach((head, i) => {
       head.ariaSort = i !== by ? null : descending ? "descending" : "ascending";
     });
-    filter.hidden = rows.length < FILTER_FROM_ROWS && filter.value === "";
+    filter.hidden = !filters || rows.length < FILTER_FROM_ROWS && filter.value === "";
     pager.hidden = pages === 1;
     fill(status, `${number(first + 1)}–${number(first + shown.length)} of ${number(found.length)}`);
     previous.ariaDisabled = page === 0;

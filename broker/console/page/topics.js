@@ -3,13 +3,15 @@ import { askBrokers, attempt, EARLIEST, getGroups, getTopic, getTopics, kafka, L
   replicasIn } from "./api.js";
 import { topicRates } from "./charts.js";
 import { address, badge, brokerLink, button, bytes, confirmDelete, field, fill, formDialog, groupLink, h, input,
-  link, number, section, short, sum, tiles, topicLink } from "./dom.js";
+  lines, link, note, number, parsePairs, section, short, sum, tiles, topicLink } from "./dom.js";
 import { history } from "./history.js";
 import { produceButton } from "./messages.js";
 import { settings, TOPIC } from "./settings.js";
 import { table } from "./table.js";
+import { topicTiers } from "./tiers.js";
 
 const TIMEOUT_MS = 10000;
+const SIZES_MS = 30000; /* how often the list asks for the sizes of all replicas */
 
 /* [rank, level, text]; a higher rank is worse. */
 function health(partitions) {
@@ -19,33 +21,32 @@ function health(partitions) {
     : behind > 0 ? [1, "warn", `${behind} under-replicated`] : [0, "good", "in sync"];
 }
 
+const total = (values) => values.some((v) => v === undefined || Number.isNaN(v)) ? null : sum(values);
 const healthBadge = (partitions) => badge(...health(partitions).slice(1));
 const brokerLinks = (ids) => ids.map((id, i) => [i > 0 && ", ", brokerLink(id)]);
 const messagesLink = (name, query) =>
   h("a.button", { href: address("topics", name, "messages") + query }, "Messages");
-
-function parseConfigs(text) {
-  return text.split("\n").map((line) => line.trim()).filter(Boolean).map((line) => {
-    const [, name, value] = line.match(/^([^=]+?)\s*=\s*(.*)$/) ?? [];
-    if (name === undefined) {
-      throw new Error(`"${line}" is not NAME=VALUE.`);
-    }
-    return { name, value };
-  });
-}
 
 const create = () => formDialog({
   title: "Create a topic", action: "Create",
   fields: [field("Name", input("name", { required: true })),
     field("Partitions", input("partitions", { type: "number", min: 1, placeholder: "cluster default" })),
     field("Replication factor", input("replicas", { type: "number", min: 1, placeholder: "cluster default" })),
-    field("Settings, one NAME=VALUE per line", h("textarea", { name: "configs", rows: 3, spellcheck: false }))],
+    field("Settings, one NAME=VALUE per line", lines("configs", 3))],
   async submit({ name, partitions, replicas, configs }) {
-    await kafka("CreateTopics", { timeoutMs: TIMEOUT_MS, topics: [{ name, configs: parseConfigs(configs),
+    await kafka("CreateTopics", { timeoutMs: TIMEOUT_MS, topics: [{ name, configs: parsePairs(configs),
       numPartitions: Number(partitions || -1), replicationFactor: Number(replicas || -1) }] });
     location.hash = address("topics", name);
   },
 });
+
+/* Returns a function that gives the bytes on the leaders of some partitions; null if one is unknown. */
+async function getSizes(cluster) {
+  const responses = await askBrokers(cluster, "DescribeLogDirs", () => ({ topics: null }));
+  const sizes = new Map(responses.flatMap(({ id, value }) => (value ? replicasIn(value) : [])
+    .filter((r) => !r.future).map((r) => [`${id} ${r.topic}-${r.id}`, r.bytes])));
+  return (partitions) => total(partitions.map((p) => sizes.get(`${p.leader} ${p.topic}-${p.id}`)));
+}
 
 export function topics(_path, cluster) {
   const perSecond = (value) => value ? `${short(value, "B")}/s` : "–";
@@ -54,20 +55,27 @@ export function topics(_path, cluster) {
     { title: "Health", value: (t) => t.health[0], show: (t) => badge(...t.health.slice(1)) },
     { title: "Partitions", numeric: true, value: (t) => t.partitions.length },
     { title: "Replicas", numeric: true, value: (t) => t.partitions[0]?.replicas.length },
+    { title: "Size", numeric: true, value: (t) => t.bytes, format: bytes },
     { title: "In", numeric: true, value: (t) => t.rate?.bytesIn, format: perSecond },
     { title: "Out", numeric: true, value: (t) => t.rate?.bytesOut, format: perSecond }] });
   let all = [];
+  let sizes = { ms: 0 };
   const show = () => list.update(all.filter(({ name }) => internal.checked || !name.startsWith("__")));
   const internal = h("input", { type: "checkbox", oninput: show });
   const ratesOf = topicRates();
   return {
     title: "Topics",
     elements: [h("header", {}, h("h1", {}, "Topics"), h("label.check", {}, internal, "Show internal topics"),
-      cluster.changes && button("Create topic", create)), list.element],
+      cluster.changes && button("Create topic", create)), list.element,
+    note("A size is that of one copy, on the leaders' disks.")],
     async refresh(now) {
-      const [found, stats] = await Promise.all([getTopics(), askBrokers(now, "DescribeBrokerStats", () => ({}))]);
+      if (Date.now() - sizes.ms > SIZES_MS) {
+        sizes = { ms: Date.now(), pending: getSizes(now) };
+      }
+      const [found, sizeOf, stats] = await Promise.all([getTopics(), sizes.pending,
+        askBrokers(now, "DescribeBrokerStats", () => ({}))]);
       const rates = ratesOf(stats);
-      all = found.map((t) => ({ ...t, health: health(t.partitions), rate: rates.get(t.name) }))
+      all = found.map((t) => ({ ...t, health: health(t.partitions), bytes: sizeOf(t.partitions), rate: rates.get(t.name) }))
         .sort((a, b) => a.name < b.name ? -1 : 1);
       show();
     },
@@ -107,6 +115,7 @@ export function topic([name], cluster) {
     { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
     { title: "State", value: (g) => g.state },
     { title: "Lag", numeric: true, value: (g) => g.lag }] });
+  const tiers = topicTiers();
   const config = settings(TOPIC, name, cluster.changes);
   const remove = () => confirmDelete({
     kind: "topic", name, cluster, consequence: "All its records will be lost.",
@@ -118,11 +127,10 @@ export function topic([name], cluster) {
     title: name,
     elements: [h("header", {}, h("h1", {}, name), messagesLink(name, ""),
       cluster.changes && [produceButton(name), button("Delete topic", remove)]),
-    facts, section("Partitions", list.element), section("Groups", readers.element), config.element],
+    facts, section("Partitions", list.element), tiers.element, section("Groups", readers.element), config.element],
     async refresh(now) {
       const { partitions } = await getTopic(name);
-      const [rows, groups] = await Promise.all([addDetails(now, name, partitions), getGroups(), config.refresh()]);
-      const total = (values) => values.some((v) => v === undefined || Number.isNaN(v)) ? null : sum(values);
+      const [rows, groups, configs] = await Promise.all([addDetails(now, name, partitions), getGroups(), config.refresh()]);
       fill(facts, tiles([["Health", healthBadge(partitions)], ["Partitions", number(partitions.length)],
         ["Offsets in the log", number(total(rows.map((p) => p.end - p.start)))],
         ["Size of one copy", bytes(total(rows.map((p) => p.bytes)))]]));
@@ -131,6 +139,7 @@ export function topic([name], cluster) {
         const lags = group.offsets.filter((one) => one.topic === name).map((one) => one.lag ?? undefined);
         return lags.length === 0 ? [] : [{ ...group, lag: total(lags) }];
       }));
+      await tiers.refresh(rows, configs);
       return groups.incomplete;
     },
   };

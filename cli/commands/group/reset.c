@@ -70,6 +70,16 @@ static void read_file(struct cli *cli, struct reset *reset)
     buf_printf(&cli->why, "%s: ", path);
     cli_need(cli,
              reset_read_csv(text, cli->args.word_count > 1, &cli->arena, &reset->file, &cli->why));
+    cli_require(cli, reset->file.count > 0, "%s has no offsets", path);
+    bool is_used = false;
+    for (int i = 0; i < cli->args.word_count; i++) {
+        if (reset_csv_has_group(&reset->file, slice_str(cli->args.words[i]))) {
+            is_used = true;
+        } else {
+            cli_say(cli, "%s has no offsets for group %s", path, cli->args.words[i]);
+        }
+    }
+    cli_require(cli, is_used, "nothing to reset: four fields are group,topic,partition,offset");
 }
 
 /* ---- one group ---- */

@@ -8,6 +8,7 @@
 #include "net/http/http_client.h"
 #include "net/loop/loop_struct.h"
 #include "net/http/url.h"
+#include "net/http/http_rest.h"
 #include "security/sasl/bearer_client.h"
 #include "security/sasl/client.h"
 #include "security/sasl/secret.h"
@@ -42,16 +43,6 @@ struct net_tokens {
 
 /* ---- asking: on a thread ---- */
 
-/* Letters and digits stay, the rest is %XX. */
-static void put_encoded(struct buf *out, const char *text)
-{
-    for (; *text != '\0'; text++) {
-        bool plain = (*text >= '0' && *text <= '9') || (*text >= 'a' && *text <= 'z') ||
-                     (*text >= 'A' && *text <= 'Z') || strchr("-._~", *text) != NULL;
-        buf_printf(out, plain ? "%c" : "%%%02X", (uint8_t)*text);
-    }
-}
-
 static enum err ask_issuer(struct asking *a)
 {
     struct buf form = {0};
@@ -59,7 +50,7 @@ static enum err ask_issuer(struct asking *a)
     buf_put_str(&form, "grant_type=client_credentials");
     if (a->login->scope != NULL) {
         buf_put_str(&form, "&scope=");
-        put_encoded(&form, a->login->scope);
+        net_url_put_encoded(&form, a->login->scope);
     }
     struct net_http_form post = {.url = a->login->endpoint,
                                  .tls = a->login->issuer_tls,

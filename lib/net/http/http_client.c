@@ -8,6 +8,7 @@
 #include <openssl/x509v3.h>
 
 #include "base/text.h"
+#include "net/http/http_rest.h"
 #include "security/sasl/issuer_tls.h"
 #include "security/tls/tls.h"
 
@@ -80,12 +81,12 @@ static void describe_failure(struct buf *why, const char *url)
 }
 
 /* Of OpenSSL's `headers`; NULL: none. */
-static STACK_OF(CONF_VALUE) * authorization(const struct net_http_form *form)
+static STACK_OF(CONF_VALUE) * authorization(const char *user, const char *password)
 {
     struct buf pair = {0};
     struct buf value = {0};
     STACK_OF(CONF_VALUE) *headers = NULL;
-    buf_printf(&pair, "%s:%s", form->user, form->password);
+    buf_printf(&pair, "%s:%s", user, password);
     buf_put_str(&value, "Basic ");
     text_put_base64(&value, buf_slice(&pair));
     buf_put_u8(&value, 0);
@@ -109,7 +110,10 @@ static void headers_free(STACK_OF(CONF_VALUE) * headers)
 struct transfer {
     struct net_url from;
     const struct net_http_form *form; /* NULL: GET */
-    int tls;                          /* this and the following are the parts of the URL */
+    const char *user;                 /* NULL: no authentication */
+    const char *password;
+    bool follows_redirects;
+    int tls; /* this and the following are the parts of the URL */
     char *host;
     char *port;
     char *path;
@@ -127,12 +131,12 @@ static BIO *exchange(struct transfer *t, struct http_target *target)
         return NULL;
     }
     BIO *fields = form == NULL ? NULL : BIO_new_mem_buf(form->fields.data, (int)form->fields.len);
-    STACK_OF(CONF_VALUE) *headers = form == NULL ? NULL : authorization(form);
+    STACK_OF(CONF_VALUE) *headers = t->user == NULL ? NULL : authorization(t->user, t->password);
     const char *type = form == NULL ? NULL : "application/x-www-form-urlencoded";
     BIO *body = NULL;
     if (OSSL_HTTP_set1_request(http, t->path, headers, type, fields, NULL, 0, t->from.bytes_max,
                                SAME_DEADLINE, 0) == 1) {
-        body = OSSL_HTTP_exchange(http, form == NULL ? &t->location : NULL);
+        body = OSSL_HTTP_exchange(http, t->follows_redirects ? &t->location : NULL);
         t->length = OSSL_HTTP_REQ_CTX_get_resp_len(http);
     }
     (void)OSSL_HTTP_close(http, body != NULL);
@@ -186,7 +190,7 @@ static enum err transfer(struct transfer t, struct buf *out, struct buf *redirec
 
 enum err net_http_get(const struct net_url *from, struct buf *out, struct buf *why)
 {
-    struct transfer get = {.from = *from};
+    struct transfer get = {.from = *from, .follows_redirects = true};
     struct buf url = {0};
     time_t end = time(NULL) + from->timeout_s;
     for (int i = 0; i < REDIRECTS_MAX && time(NULL) <= end; i++) {
@@ -204,8 +208,26 @@ enum err net_http_get(const struct net_url *from, struct buf *out, struct buf *w
     return ERR_IO;
 }
 
+enum err net_http_get_as(const struct net_url *from, const char *user, const char *password,
+                         struct buf *out, struct buf *why)
+{
+    struct transfer get = {.from = *from, .user = user, .password = password};
+    return transfer(get, out, NULL, why);
+}
+
 enum err net_http_post(const struct net_http_form *form, struct buf *out, struct buf *why)
 {
     struct net_url to = {form->url, form->tls, form->bytes_max, form->timeout_s};
-    return transfer((struct transfer){.from = to, .form = form}, out, NULL, why);
+    struct transfer post = {
+        .from = to, .form = form, .user = form->user, .password = form->password};
+    return transfer(post, out, NULL, why);
+}
+
+void net_url_put_encoded(struct buf *out, const char *text)
+{
+    for (; *text != '\0'; text++) {
+        bool plain = (*text >= '0' && *text <= '9') || (*text >= 'a' && *text <= 'z') ||
+                     (*text >= 'A' && *text <= 'Z') || strchr("-._~", *text) != NULL;
+        buf_printf(out, plain ? "%c" : "%%%02X", (uint8_t)*text);
+    }
 }

@@ -98,6 +98,10 @@ START_TEST(refuses_what_is_not_clear)
         {"t;0;5\nu,1,5", "line 2 is not topic,partition,offset: u,1,5"},
         {"t,0,5\ntopic,partition,offset", "line 2 has no whole number as its partition"},
         {"partition,topic,offset\n0,t,5", "line 1 has no whole number as its partition"},
+        {"orders 1 20", "line 1 is not topic,partition,offset: orders 1 20"},
+        {"orders-1 = 20\nt,0,5", "line 1 is not topic,partition,offset"},
+        {"orders 20\nt,0,5", "line 1 is not topic,partition,offset"},
+        {"t,0,5\nledger,0,12,345", "line 2 has a different number of fields"},
         {";0;5", "line 1 has no topic"},
     };
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {

@@ -197,6 +197,7 @@ static void put_page(struct buf *out)
                 "case-insensitive, `@voters` a list of `id@host:port`,\n"
                 "`@servers` of `host:port`, `@throttled` `*` or a list of `partition:broker`, "
                 "`@counts` a list of `host:number`,\n"
+                "`@url` one HTTP or HTTPS URL, "
                 "`@reset` `latest`, `earliest` or `by_duration:PnDTnHnMn.nS`, `@topic` a name "
                 "that does not begin with `__`, `@ids` a list of node ids, `!` not empty.\n"
                 "\n"

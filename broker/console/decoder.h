@@ -1,0 +1,33 @@
+/* Decodes keys and values in a schema registry's wire format: a zero byte, a schema id of four
+ * bytes, and the payload. The work is done by a child process (decode/decode.h), which starts when
+ * it is first needed and serves one user's request. Calls block: not for a loop's thread. */
+#ifndef BROKER_CONSOLE_DECODER_H
+#define BROKER_CONSOLE_DECODER_H
+
+#include <sys/types.h>
+
+#include "broker/console/registry.h"
+#include "decode/decode.h"
+
+/* Zeroed but for `registry`. */
+struct console_decoder {
+    struct console_registry *registry; /* borrowed; NULL: nothing is decoded */
+    int64_t spent_ms;                  /* in all calls so far */
+    pid_t pid;                         /* 0: no process */
+    int fd;
+    int32_t slots[DECODE_SLOTS]; /* the ids of the schemas that the process has */
+    uint32_t slot_count;
+};
+
+struct console_decoded {
+    int32_t schema_id; /* 0: the bytes are not in that format */
+    bool failed;
+    struct buf text; /* UTF-8: JSON, or the reason of the failure. The caller frees it. */
+};
+
+struct console_decoded console_decode(struct console_decoder *decoder, struct slice bytes);
+
+/* Ends the process, if there is one. The decoder can be used again. */
+void console_decoder_stop(struct console_decoder *decoder);
+
+#endif

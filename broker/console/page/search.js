@@ -1,0 +1,116 @@
+/* Reads a topic's messages in many short requests, so that a search can show progress and stop.
+ *
+ * Each partition has one range of offsets, [low, high), within its log, [start, end). `found` has
+ * every match in that range. The range grows at either end and never has a gap. */
+import { attempt, EARLIEST, get, getTopic, LATEST, listOffsets, mapLimited } from "./api.js";
+
+const STEP_MATCHES = 500; /* that one step looks for, over all partitions */
+const PARTITION_MATCHES = 50; /* and at most in one */
+const RESPONSE_MATCHES = 200; /* the limit of messages.c */
+const FIRST_WINDOW = 2000; /* offsets, of a search backwards */
+const GROWTH = 4;
+
+/* Where a range begins. `from` is newest, oldest, offset or time. */
+function origin({ from, at }, { start, end }, offsetAtTime) {
+  const wanted = { newest: end, oldest: start, offset: at, time: offsetAtTime < 0 ? end : offsetAtTime }[from];
+  return Math.min(Math.max(wanted, start), end);
+}
+
+/* Updates the logs' bounds, leader by leader, so that a dead one hides only its own partitions. */
+async function locate({ topic, query, ranges }) {
+  if (ranges.some(({ problem }) => problem)) {
+    const { partitions } = await getTopic(topic);
+    ranges.forEach((range) => range.leader = partitions[range.id]?.leader ?? -1);
+  }
+  await mapLimited([...new Set(ranges.map(({ leader }) => leader))], async (leader) => {
+    const led = ranges.filter((range) => range.leader === leader);
+    const timestamps = [EARLIEST, LATEST, ...query.from === "time" ? [query.at] : []];
+    const { value: [starts, ends, timed] = [], error } = await attempt(Promise.all(
+      timestamps.map((timestamp) => listOffsets(led, timestamp, { committed: !query.uncommitted }))));
+    for (const range of led) {
+      range.problem = leader < 0 ? "It has no leader." : error?.message;
+      if (!range.problem) {
+        Object.assign(range, { start: starts.get(range.id), end: ends.get(range.id) });
+        if (range.low === undefined) {
+          range.low = range.high = origin(query, range, timed?.get(range.id));
+        }
+      }
+    }
+  });
+}
+
+/* The matches in [offset, next). `problem` says why `next` cannot be passed. */
+async function read({ topic, query }, range, offset, until, max) {
+  const { messages, next, unreadable, undecoded } = await get("messages", { topic, partition: range.id, offset,
+    until, max, [query.scope]: query.text, decode: 1, uncommitted: Number(query.uncommitted) });
+  Object.assign(range, undecoded > 0 && { undecoded: true });
+  return { messages: messages.map((one) => ({ partition: range.id, ...one })), next: Math.min(next, until),
+    problem: (unreadable || next <= offset) && `Offset ${next} is unreadable: ${unreadable ?? "the log ends before it"}.` };
+}
+
+async function* later(search, range, wanted) {
+  while (wanted > 0 && range.high < range.end && !range.problem) {
+    const { messages, next, problem } = await read(search, range, range.high, range.end, wanted);
+    Object.assign(range, { high: next, problem, found: [...range.found, ...messages] });
+    wanted -= messages.length;
+    yield;
+  }
+}
+
+/* A log can only be read forwards, so this reads one window after another in front of the range.
+ * The window grows while one request covers it, and shrinks if it has too many matches or damage. */
+async function* earlier(search, range, wanted) {
+  let size = search.query.text === "" ? wanted : FIRST_WINDOW;
+  while (wanted > 0 && range.low > range.start && !range.problem) {
+    size = Math.min(size, range.low - range.start);
+    const matches = [];
+    let last = { next: range.low - size };
+    let requests = 0;
+    for (; last.next < range.low && !last.problem && matches.length < RESPONSE_MATCHES; requests++) {
+      last = await read(search, range, last.next, range.low, RESPONSE_MATCHES);
+      matches.push(...last.messages);
+      yield;
+    }
+    if (last.next === range.low) {
+      const kept = matches.slice(-wanted);
+      range.low = kept.length < matches.length ? kept[0].offset : range.low - size;
+      range.found.unshift(...kept);
+      wanted -= kept.length;
+      size *= requests === 1 ? GROWTH : 1;
+    } else {
+      range.problem = size === 1 && last.problem;
+      size = Math.ceil(size / GROWTH ** 2);
+    }
+  }
+}
+
+/* `query` is {from, at, scope, text, uncommitted}. An empty text matches every message. */
+export const newSearch = (topic, partitions, query) =>
+  ({ topic, query, ranges: partitions.map(({ id, leader }) => ({ topic, id, leader, found: [] })) });
+
+/* Extends every range, "earlier" or "later", until it has more matches or reaches its log's end.
+ * `proceed()` is called between requests, and stops the step by returning false. */
+export async function step(search, direction, proceed) {
+  await locate(search);
+  const wanted = Math.min(PARTITION_MATCHES, Math.ceil(STEP_MATCHES / search.ranges.length));
+  await mapLimited(search.ranges, async (range) => {
+    const requests = { earlier, later }[direction](search, range, wanted);
+    for (let done = false; !done && proceed();) {
+      ({ done } = await requests.next().catch((error) => {
+        range.problem = error.message;
+        return { done: true };
+      }));
+    }
+  });
+}
+
+/* Forgets the oldest matches, and the offsets up to them. */
+export function trim({ ranges }) {
+  for (const range of ranges) {
+    const dropped = range.found.splice(0, range.found.length - Math.ceil(STEP_MATCHES / ranges.length));
+    range.low = dropped.length > 0 ? dropped.at(-1).offset + 1 : range.low;
+  }
+}
+
+/* How many of the log's offsets the range covers. */
+export const covered = ({ start, low, high, end }) => Math.max(Math.min(high, end) - Math.max(low, start), 0) || 0;

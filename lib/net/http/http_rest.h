@@ -1,0 +1,14 @@
+/* What a client of a REST API, such as a schema registry's, needs beside http_client.h. */
+#ifndef NET_HTTP_HTTP_REST_H
+#define NET_HTTP_HTTP_REST_H
+
+#include "net/http/url.h"
+
+/* net_http_get() with basic authentication, unless `user` is NULL. A redirect is an error. */
+enum err net_http_get_as(const struct net_url *from, const char *user, const char *password,
+                         struct buf *out, struct buf *why) MUST_USE;
+
+/* Appends `text` percent-encoded, for a path segment or a form. */
+void net_url_put_encoded(struct buf *out, const char *text);
+
+#endif
