@@ -9,6 +9,7 @@
 #include "broker/replica/replicas.h"
 #include "daemon/snapshots.h"
 #include "raft/node/follow.h"
+#include "store/cause.h"
 
 struct broker_observer {
     struct broker *broker;
@@ -175,7 +176,7 @@ static enum err make_node(struct broker_observer *observer,
     enum err e = node_new(&options, &observer->own);
     return e == ERR_NONE ? ERR_NONE
                          : REFUSE(why, e, "the metadata log in %s cannot be opened: %s",
-                                  options.dir, err_text(e));
+                                  options.dir, store_cause(e));
 }
 
 /* ---- life ---- */

@@ -9,6 +9,7 @@
 #include "controller/health.h"
 #include "controller/server_struct.h"
 #include "raft/node/change.h"
+#include "store/cause.h"
 
 /* ---- the log, as the controller sees it ---- */
 
@@ -436,7 +437,8 @@ static enum err make_node(struct controller_server *s, struct buf *why)
     daemon_snapshots_init(&s->snapshots, s->options.loop, s->options.settings, s->options.log);
     enum err e = node_new(&options, &s->node);
     if (e != ERR_NONE) {
-        buf_printf(why, "the metadata log in %s cannot be opened: %s", s->config.dir, err_text(e));
+        buf_printf(why, "the metadata log in %s cannot be opened: %s", s->config.dir,
+                   store_cause(e));
     }
     return e;
 }

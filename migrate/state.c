@@ -4,6 +4,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "store/cause.h"
 #include "store/store.h"
 
 enum { VERSION = 1, STATE_BYTES_MAX = 1 << 20, PATH_BYTES_MAX = 4096 };
@@ -84,7 +85,7 @@ enum err migrate_state_read(const struct store_fs *fs, const char *dir, struct a
     } else if (e == ERR_NOT_FOUND) {
         e = ERR_NONE;
     } else {
-        buf_printf(why, "%s cannot be read: %s", path, err_text(e));
+        buf_printf(why, "%s cannot be read: %s", path, store_cause(e));
     }
     buf_fini(&text);
     return e;

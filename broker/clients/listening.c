@@ -321,7 +321,7 @@ static enum err try_port(const struct broker *broker, const struct broker_listen
     if (e != ERR_NONE) {
         buf_put_str(why, error.text);
     }
-    return e;
+    return e == ERR_NETWORK_EXCEPTION ? ERR_CONFIG : e; /* an admin client must not retry */
 }
 
 static enum err try_security(const struct settings *settings, const struct metadata_listener *l,

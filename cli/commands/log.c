@@ -6,6 +6,7 @@
 #include "cli/logfiles/dump.h"
 #include "base/grow.h"
 #include "cli/commands/metadata/metadata.h"
+#include "store/cause.h"
 
 enum { PATH_BYTES_MAX = 4096, NAMES_MAX = 1000000 };
 
@@ -114,7 +115,7 @@ static void dump_dir(struct dump *dump, const char *dir)
     enum err e = store_fs_list(dump->fs, dir, add_name, &names);
     if (e != ERR_NONE) {
         dump->path = dir;
-        dump_error(dump, 0, "the directory cannot be read: %s", err_text(e));
+        dump_error(dump, 0, "the directory cannot be read: %s", store_cause(e));
     } else if (names.count > 0) {
         qsort(names.items, names.count, sizeof *names.items, compare_names);
     }
@@ -130,7 +131,7 @@ static void dump_path(struct dump *dump, const char *path)
     enum err e = store_fs_stat(dump->fs, path, &stat);
     if (e != ERR_NONE) {
         dump->path = path;
-        dump_error(dump, 0, "%s", e == ERR_NOT_FOUND ? "there is no such file" : err_text(e));
+        dump_error(dump, 0, "%s", e == ERR_NOT_FOUND ? "there is no such file" : store_cause(e));
     } else if (stat.is_dir) {
         dump_dir(dump, path);
     } else {

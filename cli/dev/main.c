@@ -11,6 +11,7 @@
 #include "base/uuid.h"
 #include "cli/dev/cluster.h"
 #include "net/net.h"
+#include "store/cause.h"
 #include "store/store.h"
 
 enum { EXIT_OK = 0, EXIT_FAILED = 1, EXIT_USAGE = 2, NO_EXIT = -1 };
@@ -125,7 +126,7 @@ static bool make_dir(struct dev *d)
     }
     enum err e = store_fs_mkdir(store_fs_posix(), d->options.dir);
     if (e != ERR_NONE && e != ERR_EXISTS) {
-        fprintf(stderr, "craft dev: --dir %s cannot be made: %s\n", d->options.dir, err_text(e));
+        fprintf(stderr, "craft dev: --dir %s cannot be made: %s\n", d->options.dir, store_cause(e));
         return false;
     }
     return true;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/cause.h"
 #include "store/store.h"
 
 enum { FILE_BYTES_MAX = 1 << 16, PATH_BYTES_MAX = 4096 };
@@ -98,7 +99,7 @@ enum err dev_state_read(const struct store_fs *fs, const char *dir, struct dev_s
         e = read_line(next_line(&rest), out) ? ERR_NONE : ERR_CORRUPT;
     }
     if (e != ERR_NONE) {
-        buf_printf(why, "%s cannot be used: %s; give another --dir", path, err_text(e));
+        buf_printf(why, "%s cannot be used: %s; give another --dir", path, store_cause(e));
     }
     buf_fini(&text);
     return e;
@@ -122,7 +123,7 @@ enum err dev_state_write(const struct store_fs *fs, const char *dir, const struc
     }
     enum err e = store_fs_write_file(fs, path, buf_slice(&text), false);
     if (e != ERR_NONE) {
-        buf_printf(why, "%s cannot be written: %s", path, err_text(e));
+        buf_printf(why, "%s cannot be written: %s", path, store_cause(e));
     }
     buf_fini(&text);
     return e;

@@ -4,6 +4,7 @@
 #include <jansson.h>
 
 #include "base/map.h"
+#include "store/cause.h"
 #include "store/store.h"
 
 enum { FILE_BYTES_MAX = 256 << 20 };
@@ -127,7 +128,7 @@ enum err partition_file_load(const char *path, unsigned needs, struct arena *are
     enum err e = store_fs_read_text(store_fs_posix(), path, FILE_BYTES_MAX, &text);
     buf_printf(why, "%s: ", path);
     if (e != ERR_NONE) {
-        buf_put_str(why, e == ERR_NOT_FOUND ? "there is no such file" : err_text(e));
+        buf_put_str(why, e == ERR_NOT_FOUND ? "there is no such file" : store_cause(e));
         e = ERR_INVALID_REQUEST;
     } else {
         e = read_text(buf_slice(&text), &reading, out);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/frame/programs.h"
+#include "store/cause.h"
 #include "store/store.h"
 
 /* NULL: there is no home directory. */
@@ -27,7 +28,7 @@ json_t *profiles_load(struct cli *cli)
     struct slice text;
     enum err e = cli_read_file(cli, path, &text);
     if (e != ERR_NONE) {
-        cli_fail(cli, "%s cannot be read: %s", path, err_text(e));
+        cli_fail(cli, "%s cannot be read: %s", path, store_cause(e));
     }
     json_error_t error;
     json_t *file = json_loadb((const char *)text.data, text.len, JSON_REJECT_DUPLICATES, &error);
@@ -51,7 +52,7 @@ void profiles_save(struct cli *cli, const json_t *file)
         store_fs_write_file(store_fs_posix(), path_in(cli, directory), buf_slice(&text), true);
     buf_fini(&text);
     if (e != ERR_NONE) {
-        cli_fail(cli, "%s cannot be written: %s", path_in(cli, directory), err_text(e));
+        cli_fail(cli, "%s cannot be written: %s", path_in(cli, directory), store_cause(e));
     }
 }
 

@@ -6,6 +6,7 @@
 #include "cli/frame/times.h"
 #include "daemon/batch.h"
 #include "raft/node/log_reader.h"
+#include "store/cause.h"
 
 enum { PATH_BYTES_MAX = 4096 };
 
@@ -43,7 +44,7 @@ struct history *history_open(struct cli *cli, const char *dir)
     }
     enum err e = node_snapshot_list(h->fs, h->dir, &h->snapshots);
     if (e != ERR_NONE) {
-        cli_fail(cli, "%s cannot be read: %s", h->dir, err_text(e));
+        cli_fail(cli, "%s cannot be read: %s", h->dir, store_cause(e));
     }
     read_cluster_id(h);
     return h;

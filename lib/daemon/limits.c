@@ -64,5 +64,5 @@ enum err daemon_limits_try(const char *value, struct buf *why)
         buf_put_str(why, error.text);
     }
     net_server_free(unused);
-    return e;
+    return e == ERR_NONE ? ERR_NONE : ERR_CONFIG;
 }

@@ -7,6 +7,7 @@
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
 #include "security/sasl/secret.h"
+#include "store/cause.h"
 #include "store/store.h"
 
 enum { FILE_BYTES_MAX = 1 << 20 };
@@ -24,7 +25,7 @@ static enum err read_lines(const struct daemon_settings_source *source,
         e = store_fs_read_text(store_fs_posix(), source->path, FILE_BYTES_MAX, &text);
         if (e != ERR_NONE) {
             buf_printf(why, "--config: %s cannot be read: %s", source->path,
-                       e == ERR_CORRUPT ? "it is larger than 1 MiB" : err_text(e));
+                       e == ERR_CORRUPT ? "it is larger than 1 MiB" : store_cause(e));
             e = ERR_CONFIG;
         } else {
             e = settings_lines_parse(lines, buf_slice(&text), source->path, why);

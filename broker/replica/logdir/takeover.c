@@ -2,6 +2,7 @@
 #include "broker/replica/logdir/dirs.h"
 
 #include "metadata/way_back.h"
+#include "store/cause.h"
 
 enum { NAMED_MAX = 10 }; /* partitions in a message */
 
@@ -61,7 +62,7 @@ static enum err list_dirs(struct takeover *t, struct buf *why)
         const struct broker_dir *dir = dirs->items[i];
         enum err e = dir->online ? store_dir_scan(t->broker->fs, dir->path, note_dir, t) : ERR_NONE;
         if (e != ERR_NONE) {
-            buf_printf(why, "%s cannot be read: %s", dir->path, err_text(e));
+            buf_printf(why, "%s cannot be read: %s", dir->path, store_cause(e));
             return e;
         }
     }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "cli/commands/cluster/local.h"
+#include "store/cause.h"
 #include "store/store.h"
 
 enum { LINES_OF_LOG = 40 };
@@ -92,7 +93,7 @@ static void wipe(struct cli *cli)
     }
     enum err e = store_fs_remove_tree(store_fs_posix(), l.dir);
     if (e != ERR_NONE) {
-        cli_fail(cli, "%s: %s", l.dir, err_text(e));
+        cli_fail(cli, "%s: %s", l.dir, store_cause(e));
     }
 }
 

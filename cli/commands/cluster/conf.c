@@ -9,6 +9,7 @@
 #include "base/grow.h"
 #include "cli/commands/cluster/local.h"
 #include "cli/frame/programs.h"
+#include "store/cause.h"
 #include "store/store.h"
 
 enum {
@@ -216,7 +217,7 @@ void local_open(struct cli *cli, struct local *l)
     l->dir = resolve(cli, dir == NULL ? usual_dir(cli) : dir);
     const char *path = arena_printf(&cli->arena, "%s/cluster.conf", l->dir);
     enum err e = cli_read_file(cli, path, &l->conf);
-    cli_require(cli, e == ERR_NONE || e == ERR_NOT_FOUND, "%s: %s", path, err_text(e));
+    cli_require(cli, e == ERR_NONE || e == ERR_NOT_FOUND, "%s: %s", path, store_cause(e));
     l->conf = e == ERR_NONE ? l->conf : slice_str("");
     l->combined = number(l, "combined", "0");
     l->controllers = number(l, "controllers", l->combined > 0 ? "0" : "3");

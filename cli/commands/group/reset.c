@@ -1,6 +1,7 @@
 /* craft group reset-offsets: lets a group go on elsewhere. */
 #include "cli/formats/reset_csv.h"
 #include "cli/frame/times.h"
+#include "store/cause.h"
 
 struct job {
     struct reset reset;
@@ -66,7 +67,7 @@ static void read_file(struct cli *cli, struct reset *reset)
     }
     struct slice text;
     enum err e = cli_read_file(cli, path, &text);
-    cli_require(cli, e == ERR_NONE, "%s cannot be read: %s", path, err_text(e));
+    cli_require(cli, e == ERR_NONE, "%s cannot be read: %s", path, store_cause(e));
     buf_printf(&cli->why, "%s: ", path);
     cli_need(cli,
              reset_read_csv(text, cli->args.word_count > 1, &cli->arena, &reset->file, &cli->why));

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "daemon/jvm_options.h"
+#include "store/cause.h"
 #include "store/store.h"
 
 #define METADATA_LOG "__cluster_metadata-0"
@@ -263,7 +264,7 @@ static void give_back_dir(struct migration *m, const char *dir)
         e = store_fs_remove_tree(fs, arena_printf(&m->cli->arena, "%s/" METADATA_LOG, dir));
     }
     if (e != ERR_NONE) {
-        cli_complain(m->cli, "%s: %s", dir, err_text(e));
+        cli_complain(m->cli, "%s: %s", dir, store_cause(e));
         return;
     }
     if (write_old_meta(dir, &problem) != ERR_NONE) { /* last, since it lets Apache Kafka in */

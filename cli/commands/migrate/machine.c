@@ -10,6 +10,7 @@
 #include "base/system.h"
 #include "cli/commands/migrate/give_back.h"
 #include "cli/commands/migrate/moved.h"
+#include "cli/frame/node_user.h"
 #include "store/store.h"
 
 enum {
@@ -39,7 +40,7 @@ static void read_user(struct machine *machine)
 {
     struct cli *cli = machine->cli;
     const char *name = cli_text(cli, "user");
-    name = name == NULL && machine->craft.unit != NULL ? MIGRATION_USER : name;
+    name = name == NULL && machine->craft.unit != NULL ? NODE_USER : name;
     if (name == NULL) {
         return;
     }

@@ -30,8 +30,6 @@ struct migration {
     const char **skipped; /* of `rollback --skip`, with NULL at the end; or NULL */
 };
 
-#define MIGRATION_USER "craft" /* that the units of the packages run as */
-
 #define MIGRATION_STATE_OPTION \
     ARGS_TEXT("state", "DIR", "where the migration's progress is saved;\ndefault: craft-migration")
 

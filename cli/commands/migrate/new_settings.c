@@ -1,13 +1,13 @@
 /* See new_settings.h. */
 #include "cli/commands/migrate/new_settings.h"
 
-#include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/client/client.h"
 #include "cli/commands/migrate/access.h"
+#include "cli/frame/node_user.h"
 #include "daemon/jvm_options.h"
 #include "daemon/settings_load.h"
 #include "metadata/settings/rows.h"
@@ -191,20 +191,6 @@ static void need_own_file(struct cli *cli, const char *path)
     }
 }
 
-/* The package's /etc/craft belongs to the group of the user that the units run as. */
-static enum err share_with_craft(const char *dir, const char *path)
-{
-    const struct passwd *user = getpwnam(MIGRATION_USER);
-    struct stat status;
-    if (geteuid() != 0 || user == NULL || stat(dir, &status) != 0 ||
-        status.st_gid != user->pw_gid) {
-        return ERR_NONE;
-    }
-    return chown(path, 0, user->pw_gid) == 0 && chmod(path, S_IRUSR | S_IWUSR | S_IRGRP) == 0
-               ? ERR_NONE
-               : ERR_IO;
-}
-
 /* The files hold passwords, so only their owner and craft's user can read them. */
 static struct new_settings write_files(struct cli *cli, const struct node_file *files, size_t count)
 {
@@ -225,7 +211,7 @@ static struct new_settings write_files(struct cli *cli, const struct node_file *
         buf_put_str(&text, HEADER);
         migrate_print_lines(&files[i].lines, &text);
         e = store_fs_write_file(fs, path, buf_slice(&text), true);
-        e = e == ERR_NONE ? share_with_craft(dir, path) : e;
+        e = e == ERR_NONE ? node_user_share(dir, path) : e;
         secret_buf_fini(&text);
     }
     if (e != ERR_NONE) {

@@ -12,6 +12,7 @@
 #include "metadata/metadata.h"
 #include "net/net.h"
 #include "raft/node/recover.h"
+#include "store/cause.h"
 
 #define LOG_DIR "__cluster_metadata-0"
 
@@ -125,7 +126,7 @@ static void open_node(struct recovery *r)
         cli_fail(cli, "the controller runs: stop it first");
     }
     if (e != ERR_NONE) {
-        cli_fail(cli, "the metadata log in %s cannot be opened: %s", r->dir, err_text(e));
+        cli_fail(cli, "the metadata log in %s cannot be opened: %s", r->dir, store_cause(e));
     }
 }
 

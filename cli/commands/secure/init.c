@@ -4,9 +4,17 @@
 #include <stdlib.h>
 
 #include "cli/commands/secure/dir.h"
+#include "cli/frame/node_user.h"
 #include "security/tls/issue.h"
 
 enum { DAYS = 825 }; /* what clients of the web accept at most */
+
+static void share(const struct secure_dir *dir, const char *parent, const char *path)
+{
+    if (node_user_share(parent, path) != ERR_NONE) {
+        cli_fail(dir->cli, "%s: %s", path, strerror(errno));
+    }
+}
 
 /* ---- the authority ---- */
 
@@ -71,6 +79,8 @@ static void make_node(struct secure_dir *dir, const char *name, const char *host
 {
     struct buf text = {0};
     secure_issue(dir, name, hosts, "key and certificate of a node");
+    share(dir, dir->path, secure_path(dir, name, ".pem"));
+    share(dir, dir->path, secure_path(dir, "ca", ".pem"));
     put_listeners(dir, &text);
     secure_put_stores(dir, name, &text);
     secure_write_settings(dir, secure_path(dir, name, ".properties"), &text,
@@ -146,10 +156,14 @@ static void run(struct cli *cli)
 {
     const char *given = cli->args.words[0];
     char full[PATH_MAX];
-    if ((mkdir(given, 0700) != 0 && errno != EEXIST) || realpath(given, full) == NULL) {
+    bool is_created = mkdir(given, 0700) == 0;
+    if ((!is_created && errno != EEXIST) || realpath(given, full) == NULL) {
         cli_fail(cli, "%s: %s", given, strerror(errno));
     }
     struct secure_dir dir = {.cli = cli, .path = full, .days = (int)cli_number(cli, "days", DAYS)};
+    if (is_created) {
+        share(&dir, secure_path(&dir, "..", ""), full);
+    }
     bool is_new = !secure_exists(secure_path(&dir, "ca", ".pem"));
     dir.passwords = is_new ? !cli_has(cli, "certificates")
                            : secure_exists(secure_path(&dir, SECURE_ADMIN, ".password"));

@@ -5,6 +5,7 @@
 
 #include "cli/kafka/configs/tool.h"
 #include "cli/kafka/properties.h"
+#include "store/cause.h"
 
 struct changes {
     struct cli *cli;
@@ -89,7 +90,7 @@ static void read_changes(struct changes *changes)
     struct slice text;
     enum err e = path == NULL ? ERR_NONE : cli_read_file(cli, path, &text);
     if (e != ERR_NONE) {
-        cli_fail(cli, "%s cannot be read: %s", path, err_text(e));
+        cli_fail(cli, "%s cannot be read: %s", path, store_cause(e));
     }
     properties_add_file(&file, "add-config-file");
     for (size_t i = 0; i < file.count; i++) {

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cli/kafka/reassign/tool.h"
+#include "store/cause.h"
 
 /* Of a topic that the cluster does not have. */
 static noreturn void fail_topic(struct cli *cli, struct slice name)
@@ -22,7 +23,8 @@ static struct parts read_topics(struct cli *cli)
     struct slice text;
     enum err e = cli_read_file(cli, path, &text);
     if (e != ERR_NONE) {
-        tool_fail(cli, "%s: %s", path, e == ERR_NOT_FOUND ? "there is no such file" : err_text(e));
+        tool_fail(cli, "%s: %s", path,
+                  e == ERR_NOT_FOUND ? "there is no such file" : store_cause(e));
     }
     json_t *root = json_loadb((const char *)text.data, text.len, 0, NULL);
     if (root == NULL) {

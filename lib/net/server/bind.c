@@ -50,7 +50,7 @@ static enum err listen_on(const char *host, int port, int backlog, int *fd, stru
         struct address_list found;
         const char *error = os_resolve(host, port, false, &found);
         if (error != NULL) {
-            return refuse(why, ERR_CONFIG, host, port, error);
+            return refuse(why, ERR_NETWORK_EXCEPTION, host, port, error);
         }
         *fd = os_listen(&found.items[0], backlog);
     }
@@ -61,7 +61,7 @@ static enum err listen_on(const char *host, int port, int backlog, int *fd, stru
     case EADDRINUSE:
         return refuse(why, ERR_ADDRESS_IN_USE, host, port, "the port is in use");
     case EADDRNOTAVAIL:
-        return refuse(why, ERR_CONFIG, host, port, "not an address of this machine");
+        return refuse(why, ERR_NETWORK_EXCEPTION, host, port, "not an address of this machine");
     case EACCES:
         return refuse(why, ERR_CONFIG, host, port, "no permission for this port");
     default:

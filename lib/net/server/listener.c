@@ -163,7 +163,8 @@ static enum err set_first_limits(struct conn_limits *conn_limits,
     if (found.lacks_names && why != NULL) {
         *why = found.why;
     }
-    enum err e = found.lacks_names ? ERR_CONFIG : conn_limits_set(conn_limits, limits, why);
+    enum err e =
+        found.lacks_names ? ERR_NETWORK_EXCEPTION : conn_limits_set(conn_limits, limits, why);
     if (e == ERR_NONE) {
         conn_limits_looked_up(conn_limits, text, &found);
     } else {

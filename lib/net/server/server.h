@@ -251,8 +251,8 @@ struct net_listener_options {
 };
 
 /* Listens on options->host and port.
- * Errors: ERR_ADDRESS_IN_USE, ERR_CONFIG (a host that does not resolve or is not ours), ERR_IO;
- * `why` (may be NULL) then names the address. */
+ * Errors: ERR_ADDRESS_IN_USE, ERR_NETWORK_EXCEPTION (a host that does not resolve or is not ours,
+ * which may pass), ERR_CONFIG, ERR_IO; `why` (may be NULL) then names the address. */
 enum err net_listen(struct net_loop *loop, const struct net_listener_options *options,
                     struct net_listener **out, struct net_error *why) MUST_USE;
 
@@ -280,7 +280,7 @@ void net_listener_open(struct net_listener *listener);
  * for longest are closed; over the other limits they stay. On the listening loop. Host names are
  * looked up by a worker thread: the previous limits of addresses count until then, and a name that
  * is not found is logged, left out, and tried again by the next call.
- * Errors: ERR_CONFIG (overrides that cannot be read; `why` may be NULL); the rest applies. */
+ * Errors: ERR_CONFIG, ERR_NETWORK_EXCEPTION (overrides; `why` may be NULL); the rest applies. */
 enum err net_listener_set_limits(struct net_listener *listener,
                                  const struct net_connection_limits *limits,
                                  struct net_error *why) MUST_USE;

@@ -327,7 +327,7 @@ START_TEST(an_unknown_name_is_an_error_before_the_first_listener)
     struct net_server *server = net_server_new(&(struct net_server_options){0});
     struct net_connection_limits limits = {.per_ip_overrides = "gone.test:1,here.test:1"};
     struct net_error why;
-    ck_assert_int_eq(net_server_set_limits(server, &limits, &why), ERR_CONFIG);
+    ck_assert_int_eq(net_server_set_limits(server, &limits, &why), ERR_NETWORK_EXCEPTION);
     ck_assert_ptr_nonnull(strstr(why.text, "gone.test:1"));
     limits.per_ip_overrides = "here.test:1";
     ck_assert_int_eq(net_server_set_limits(server, &limits, &why), ERR_NONE);
