@@ -87,6 +87,12 @@ test-package: ## install, run, upgrade and purge the package in an empty Debian
 	@$(MAKE) --no-print-directory deb
 	@tests/package.py
 
+test-systemd: ## run the installation page on four machines with systemd, in namespaces
+	@scripts/deps.sh systemd
+	@$(MAKE) --no-print-directory deb
+	@scripts/root.sh server
+	@tests/systemd/install.py
+
 test-jepsen-package: ## run craft-jepsen from its package: without root, on a running cluster, over SSH
 	@scripts/deps.sh jepsen
 	@$(MAKE) --no-print-directory deb
@@ -103,4 +109,5 @@ test-image: ## start our examples, Kafka's cluster shapes and Testcontainers' st
 	@$(MAKE) --no-print-directory image
 	@tests/image/run.py
 
+.PHONY: test-systemd
 .PHONY: manual install install-jepsen uninstall deb test-package test-jepsen-package image test-image

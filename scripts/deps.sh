@@ -11,6 +11,7 @@
 #   scripts/deps.sh image    what `make test-image` needs, package included
 #   scripts/deps.sh browser  the browser that the console is tested in
 #   scripts/deps.sh arm64    the cross compiler and the emulator, build included
+#   scripts/deps.sh systemd  what `make test-systemd` needs beside the package
 #   scripts/deps.sh roots    what scripts/root.sh needs
 #   scripts/deps.sh --list sysroot|server|debian13    print what scripts/root.sh puts into a root
 #
@@ -63,6 +64,7 @@ case $* in
 "--list sysroot") echo "${sysroot[*]}" && exit ;;
 "--list server") echo "${server[*]}" && exit ;;
 "--list debian13") echo "${debian13[*]}" && exit ;;
+systemd) wanted=(curl procps nftables iproute2 util-linux) ;;
 roots) wanted=("${roots[@]}") ;;
 arm64) wanted=("${build[@]}" "${arm64[@]}") ;;
 build) wanted=("${build[@]}") ;;
@@ -83,7 +85,7 @@ browser) wanted=("${browser[@]}") ;;
 package) wanted=("${build[@]}" "${package[@]}") ;;
 image) wanted=("${build[@]}" "${package[@]}" "${image[@]}") ;;
 *)
-    sed -n '2,18s/^# \{0,1\}//p' "$0" >&2
+    sed -n '2,19s/^# \{0,1\}//p' "$0" >&2
     exit 2
     ;;
 esac

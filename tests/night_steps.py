@@ -79,6 +79,7 @@ STEPS = [
     target("e2e-migrate", JAVA, hours_max=4),
     target("e2e-s3", "micromamba"),
     target("test-package", "root"),
+    target("test-systemd", f"root {JAVA}"),
     Step("jepsen-package", ["make", "test-jepsen-package"], needs="root"),
     target("test-image", "root"),
     target("test-debian13", "root"),

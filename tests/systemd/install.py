@@ -1,0 +1,298 @@
+#!/usr/bin/python3
+"""The commands of the installation page, unchanged, on four machines with systemd (booted.py), and
+what it says about the units. Each step builds on those before it. Run it by `make test-systemd`.
+
+Needs root, Debian's archive and Apache Kafka's jars. The journals are kept in build/test/systemd.
+"""
+import glob
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from typing import Any
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path[1:1] = [f"{ROOT}/jepsen", f"{ROOT}/tests"]
+import isolate
+from booted import DEADLINE_S, Machine, new_cgroup, own_cgroup
+from harness.base import KAFKA_TOOL, SKIPPED, wait_for
+from isolate import must
+from network import Network
+
+DEBIAN = os.path.realpath(f"{ROOT}/build/roots/server")
+JOURNALS = f"{ROOT}/build/test/systemd"
+INSTALL = "apt-get install -y --no-install-recommends"
+JAVA = "/usr/bin/java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '/opt/kafka/libs/*'"
+KAFKA_SETTINGS = "/opt/kafka/config/server.properties"
+
+
+def blocks(heading: str) -> list[str]:
+    """The shell blocks of a section of the page."""
+    with open(f"{ROOT}/docs/operators/install.md", encoding="utf-8") as file:
+        section = file.read().split(f"## {heading}\n")[1].split("\n##")[0]
+    return re.findall(r"^```sh\n(.*?)^```$", section, re.M | re.S)
+
+
+class Site:
+    """Empty machines that know each other's names. The first reaches the others by SSH."""
+
+    def __init__(self, cgroup: str, jars: str) -> None:
+        network = Network()
+        self.machines = [Machine(name, DEBIAN, network, cgroup)
+                         for name in ("admin", "node-1", "node-2", "node-3")]
+        self.admin, *self.nodes = self.machines
+        self.jars = jars
+        self.variables = blocks("Name the machines")[0]
+        self.records = ["hello"]  # of the topic orders
+
+    def paste(self, heading: str) -> str:
+        (block,) = blocks(heading)
+        return self.admin.must(self.variables + block)
+
+    def show_all(self, name: str) -> list[str]:
+        return [node.show(unit, name) for n, node in enumerate(self.nodes, 1)
+                for unit in (f"craft-controller@300{n}", f"craft-broker@{n}")]
+
+    def check_records(self) -> None:
+        self.admin.must(f"craft ready --brokers 3 --in-sync --timeout {DEADLINE_S}")
+        read = self.admin.must("craft consume orders --from-beginning --until-end").split()
+        assert sorted(read) == sorted(self.records), (len(read), len(self.records))
+
+    def prometheus(self, path: str) -> Any:
+        return json.loads(must(*self.admin.in_network, "curl", "-sf", "--noproxy", "*",
+                               f"http://127.0.0.1:9090/api/v1/{path}"))["data"]
+
+
+STEPS: list[Callable[[Site], None]] = []
+
+
+def step(function: Callable[[Site], None]) -> Callable[[Site], None]:
+    STEPS.append(function)
+    return function
+
+
+@step
+def the_machines_boot(site: Site) -> None:
+    hosts = "".join(f"{each.address} {each.name}.example.org {each.name}\n"
+                    for each in site.machines)
+    for machine in site.machines:
+        machine.write("/etc/hosts", f"127.0.0.1 localhost\n{hosts}")
+        machine.write("/etc/ssh/sshd_config.d/test.conf", "UsePAM no\n")  # no audit sessions
+        machine.write("/etc/systemd/system/timers.target", "")  # no daily apt
+        machine.boot()
+    key = site.admin.must("mkdir -p .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519\n"
+                          "ssh-keyscan -t ed25519 node-{1,2,3}.example.org > .ssh/known_hosts\n"
+                          "cat .ssh/id_ed25519.pub")
+    for node in site.nodes:
+        node.write("/root/.ssh/authorized_keys", key)
+
+
+@step
+def the_page_leads_to_a_cluster(site: Site) -> None:
+    for heading in "Install", "Write keys and settings", "Format and start", "Add users":
+        said = site.paste(heading)
+    assert "\nhello\n" in said and "FAILED" not in said, said
+    site.check_records()
+    for node in site.nodes:
+        assert node.must("stat -c %U /proc/$(pidof craft-broker)/task") == "craft"
+        assert "is ignored" not in node.journal("-u 'craft-*'")
+
+
+@step
+def it_is_secured(site: Site) -> None:
+    def refused(command: str, words: str) -> None:
+        site.admin.fails(site.variables + command, words)
+
+    refused("craft topic delete orders --yes -b $BOOTSTRAP "
+            "--command-config $SECURE/shop.properties", "authoriz")
+    refused("sed 's/password=\"/&x/' $SECURE/shop.properties > wrong\n"
+            "craft topic list -b $BOOTSTRAP --command-config wrong", "uthentication")
+    for server in "-b ${HOST[1]}:9094", "--bootstrap-controller $QUORUM":
+        refused("grep -v keystore $SECURE/admin-controllers.properties > wrong\n"
+                f"craft ready --timeout 2 {server} --command-config wrong", "certificate")
+    for port, path, status in (9404, "metrics", 401), (9405, "metrics", 401), (9404, "", 200):
+        assert must("curl", "-so", "/dev/null", "-w", "%{http_code}", "--noproxy", "*",
+                    "--cacert", f"{site.admin.root}/etc/craft/secure/ca.pem",
+                    "--resolve", f"node-1.example.org:{port}:{site.nodes[0].address}",
+                    f"https://node-1.example.org:{port}/{path}") == str(status), (port, path)
+    for name in "ca.key", "admin.pem", "admin.password", "admin.properties":
+        refused(f"runuser -u craft -- cat $SECURE/{name}", "Permission denied")
+    node = site.nodes[0]
+    assert node.must("ls /etc/craft/secure").split() == [
+        "broker-1.pem", "ca.pem", "controller-3001.pem"]
+    node.fails("runuser -u nobody -- craft-broker --config /etc/craft/broker-1.properties",
+               "cannot be read: Permission denied")
+
+
+@step
+def prometheus_scrapes_all_nodes(site: Site) -> None:
+    site.paste("Monitor")
+    wait_for(lambda: [target["health"] for target in site.prometheus("targets")["activeTargets"]]
+             == ["up"] * 6, DEADLINE_S, "six targets are up")
+
+
+@step
+def a_rolling_restart_under_load_loses_nothing(site: Site) -> None:
+    before = site.show_all("InvocationID")
+    site.nodes[0].must("dpkg -i /tmp/craft.deb")
+    assert site.show_all("InvocationID") == before, "a new package restarts nothing"
+    count = site.admin.must(f"""{site.variables}
+        until [ -e restarted ]; do echo $((++n)); sleep 0.02; done |
+            tee written | craft produce orders &
+        {blocks("Rolling restart")[0]}
+        touch restarted; wait $!; tail -n 1 written""").split()[-1]
+    site.records += map(str, range(1, int(count) + 1))
+    assert not set(before) & set(site.show_all("InvocationID")), "all were restarted"
+    assert site.show_all("NRestarts") == ["0"] * 6
+    site.check_records()
+
+
+@step
+def a_machine_that_is_off_raises_an_alert_and_returns(site: Site) -> None:
+    node = site.nodes[2]
+    site.admin.must("craft may-stop 3 --wait 60; craft may-stop 3003 --wait 60")
+    node.power_off()
+    site.admin.fails("craft may-stop 3001", "3003")
+    wait_for(lambda: "CraftBrokerFenced" in str(site.prometheus("alerts")), DEADLINE_S, "an alert")
+    node.boot()
+    node.wait_for_state("craft-broker@3", "active")
+    events = re.findall(r"^(Stop\w+) craft-(\w+)@", node.journal("_PID=1"), re.M)
+    assert events[-4:] == [("Stopping", "broker"), ("Stopped", "broker"),
+                           ("Stopping", "controller"), ("Stopped", "controller")], events
+    site.check_records()
+
+
+@step
+def only_a_configuration_error_is_final(site: Site) -> None:
+    node, unit, settings = site.nodes[1], "craft-broker@2", "/etc/craft/broker-2.properties"
+    node.fails("systemctl start craft-broker@22", "Assertion failed")
+    node.fails(f"echo num.partitions=many >> {settings}; systemctl restart {unit}", "failed")
+    node.wait_for_state(unit, "failed")
+    assert (node.show(unit, "ExecMainStatus"), node.show(unit, "NRestarts")) == ("2", "0")
+
+    node.must(f"sed -i '$c craft.http.listener=https://late.example.org:9404' {settings}\n"
+              f"systemctl start --no-block {unit}")
+    wait_for(lambda: int(node.show(unit, "NRestarts")) > 5, DEADLINE_S,
+             "more restarts than systemd allows by default")
+    node.must("echo 10.0.9.9 late.example.org >> /etc/hosts")
+    wait_for(lambda: "not an address of this machine" in node.journal(f"-u {unit}"), DEADLINE_S,
+             "the name resolves")
+    must(*node.in_network, "ip", "address", "add", "10.0.9.9/16", "dev", "eth0")
+    node.wait_for_state(unit, "active")
+    site.check_records()
+
+
+@step
+def a_node_needs_its_disk(site: Site) -> None:
+    node, data = site.nodes[0], "/var/lib/craft/broker-1"
+    node.must(f"systemctl stop craft-broker@1; mv {data} /srv/disk")
+    node.write("/etc/fstab", f"/srv/disk {data} none bind,noauto\n")
+    node.must(f"systemctl daemon-reload; systemctl start craft-broker@1; mountpoint {data}")
+    site.check_records()
+
+
+@step
+def the_cluster_returns_after_all_machines_were_off(site: Site) -> None:
+    for node in site.nodes:
+        node.must("systemctl stop 'craft-broker@*'")
+    for node in site.nodes:
+        node.power_off()
+    for node in site.nodes:
+        node.boot()
+    site.check_records()
+
+
+@step
+def a_purge_stops_and_disables_the_nodes(site: Site) -> None:
+    for node in site.nodes:
+        node.must("systemctl stop 'craft-broker@[23].service'")  # while there is a quorum
+    for n, node in enumerate(site.nodes, 1):
+        node.must(f"dpkg --purge craft; test -f /var/lib/craft/broker-{n}/meta.properties")
+        assert node.run("pidof craft-broker craft-controller").stdout == ""
+        assert node.must("find /etc -name 'craft*'") == ""
+        node.power_off()
+
+
+def start_apache_kafka(machine: Machine, jars: str) -> None:
+    """A single node, whose files only the user kafka can read."""
+    shutil.copytree(jars, f"{machine.root}/opt/kafka/libs")
+    machine.write("/etc/systemd/system/kafka.service",
+                  f"[Service]\nUser=kafka\nExecStart={JAVA} kafka.Kafka {KAFKA_SETTINGS}\n"
+                  "SuccessExitStatus=143\n[Install]\nWantedBy=multi-user.target\n")
+    machine.must(f"""{INSTALL} default-jre-headless
+        adduser --system --group --home /var/lib/kafka kafka; chmod 700 /var/lib/kafka
+        install -D -m 600 -o kafka /usr/lib/craft/config/server.properties {KAFKA_SETTINGS}
+        printf '%s\\n' node.id=2 log.dirs=/var/lib/kafka >> {KAFKA_SETTINGS}
+        runuser -u kafka -- {JAVA} kafka.tools.StorageTool format --standalone \\
+            -t $(craft format --new-id) -c {KAFKA_SETTINGS}
+        systemctl enable --now kafka""")
+
+
+@step
+def a_node_of_the_user_kafka_moves_to_craft_and_back(site: Site) -> None:
+    machine, server = site.admin, f"-b localhost:9092 --timeout {DEADLINE_S}"
+
+    def append(record: str) -> list[str]:
+        machine.must(f"craft ready --topic kept {server}\n"
+                     f"echo {record} | craft produce kept {server}")
+        return machine.must(f"craft consume kept --from-beginning --until-end {server}").split()
+
+    machine.must("craft profile remove production")
+    start_apache_kafka(machine, site.jars)
+    machine.must(f"craft ready {server}; craft topic create kept {server}")
+    assert append("one") == ["one"]
+    prepare, keep = blocks("As the user kafka")
+    machine.must(f"{prepare}systemctl stop kafka; systemctl start craft-$NODE\n{keep}")
+    machine.power_off()
+    machine.boot()
+    machine.wait_for_state("craft-broker@2", "active")
+    assert machine.show("kafka", "ActiveState") == "inactive"
+    assert append("two") == ["one", "two"]
+    assert machine.must("stat -c %U /var/lib/craft") == "craft"
+    machine.must("systemctl stop craft-broker@2; systemctl start kafka")
+    assert append("three") == ["one", "two", "three"]
+
+
+def run_steps(cgroup: str, jars: str) -> int:
+    site = Site(cgroup, jars)
+    try:
+        for function in STEPS:
+            began = time.monotonic()
+            function(site)
+            print(f"ok {time.monotonic() - began:6.1f}s  {function.__name__}", flush=True)
+    finally:
+        os.makedirs(JOURNALS, exist_ok=True)
+        for machine in site.machines:
+            with open(f"{JOURNALS}/{machine.name}.log", "w", encoding="utf-8") as file:
+                subprocess.run(["unshare", "--mount-proc", "--root", machine.root, "journalctl",
+                                "-D", "/var/log/journal"], stdout=file, stderr=file)
+    return 0
+
+
+def download(package: str) -> None:
+    """The machines reach no archive, so apt's cache gets what they will install."""
+    shutil.copy(package, f"{DEBIAN}/root/craft_test.deb")
+    must("chroot", DEBIAN, "sh", "-ec", f"""apt-get update
+        apt-get install -y --download-only /root/craft_test.deb
+        {INSTALL} --download-only prometheus default-jre-headless""")
+
+
+def main() -> int:
+    parent = own_cgroup()
+    jars = subprocess.run([KAFKA_TOOL, "--where"], capture_output=True, text=True)
+    why = isolate.why_not() or (jars.stderr if jars.returncode != 0 else None)
+    if why is not None or parent is None:
+        print(why or "systemd needs a cgroup v2 that can be written")
+        return SKIPPED
+    (package,) = glob.glob(f"{ROOT}/build/deb/craft_*.deb")
+    download(package)
+    with new_cgroup(parent) as cgroup:
+        return isolate.run(lambda: run_steps(cgroup, jars.stdout.strip()))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
