@@ -17,7 +17,7 @@ from network import Network
 
 DEADLINE_S = 300
 CAPABILITIES = """chown dac_override fowner fsetid kill setgid setuid setpcap net_bind_service
-    net_admin sys_chroot sys_ptrace sys_admin mknod""".split()
+    net_admin sys_chroot sys_ptrace sys_admin mknod setfcap""".split()
 CONFINED = ["setpriv", "--bounding-set", ",+".join(["-all", *CAPABILITIES]),
             "env", "-i", "PATH=/usr/sbin:/usr/bin", "HOME=/root", "container=other"]
 # Arguments: the root, the command.

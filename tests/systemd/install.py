@@ -88,11 +88,12 @@ def the_machines_boot(site: Site) -> None:
                           "ssh-keyscan -t ed25519 node-{1,2,3}.example.org > .ssh/known_hosts\n"
                           "cat .ssh/id_ed25519.pub")
     for node in site.nodes:
-        node.write("/root/.ssh/authorized_keys", key)
+        node.must(f"mkdir -p .ssh; echo '{key}' > .ssh/authorized_keys")
 
 
 @step
 def the_page_leads_to_a_cluster(site: Site) -> None:
+    site.admin.must("cp /srv/craft_test.deb .")
     for heading in "Install", "Write keys and settings", "Format and start", "Add users":
         said = site.paste(heading)
     assert "\nhello\n" in said and "FAILED" not in said, said
@@ -107,13 +108,17 @@ def it_is_secured(site: Site) -> None:
     def refused(command: str, words: str) -> None:
         site.admin.fails(site.variables + command, words)
 
-    refused("craft topic delete orders --yes -b $BOOTSTRAP "
+    refused("craft topic delete orders -b $BOOTSTRAP "
             "--command-config $SECURE/shop.properties", "authoriz")
     refused("sed 's/password=\"/&x/' $SECURE/shop.properties > wrong\n"
             "craft topic list -b $BOOTSTRAP --command-config wrong", "uthentication")
-    for server in "-b ${HOST[1]}:9094", "--bootstrap-controller $QUORUM":
+    node = site.nodes[0]
+    for unit, server in (("broker@1", "-b ${HOST[1]}:9094"),
+                         ("controller@3001", "--bootstrap-controller ${HOST[3001]}:9093")):
         refused("grep -v keystore $SECURE/admin-controllers.properties > wrong\n"
-                f"craft ready --timeout 2 {server} --command-config wrong", "certificate")
+                f"craft ready --timeout 2 {server} --command-config wrong", "node-1.example.org")
+        wait_for(lambda: "no certificate" in node.journal(f"-u craft-{unit}"), DEADLINE_S,
+                 f"{unit} logs the refusal")
     for port, path, status in (9404, "metrics", 401), (9405, "metrics", 401), (9404, "", 200):
         assert must("curl", "-so", "/dev/null", "-w", "%{http_code}", "--noproxy", "*",
                     "--cacert", f"{site.admin.root}/etc/craft/secure/ca.pem",
@@ -121,7 +126,6 @@ def it_is_secured(site: Site) -> None:
                     f"https://node-1.example.org:{port}/{path}") == str(status), (port, path)
     for name in "ca.key", "admin.pem", "admin.password", "admin.properties":
         refused(f"runuser -u craft -- cat $SECURE/{name}", "Permission denied")
-    node = site.nodes[0]
     assert node.must("ls /etc/craft/secure").split() == [
         "broker-1.pem", "ca.pem", "controller-3001.pem"]
     node.fails("runuser -u nobody -- craft-broker --config /etc/craft/broker-1.properties",
@@ -275,9 +279,9 @@ def run_steps(cgroup: str, jars: str) -> int:
 
 def download(package: str) -> None:
     """The machines reach no archive, so apt's cache gets what they will install."""
-    shutil.copy(package, f"{DEBIAN}/root/craft_test.deb")
+    shutil.copy(package, f"{DEBIAN}/srv/craft_test.deb")
     must("chroot", DEBIAN, "sh", "-ec", f"""apt-get update
-        apt-get install -y --download-only /root/craft_test.deb
+        apt-get install -y --download-only /srv/craft_test.deb
         {INSTALL} --download-only prometheus default-jre-headless""")
 
 
