@@ -209,6 +209,7 @@ def a_disk_is_added_replaced_and_removed() -> None:
         assert disk in page.run_block("# Restart broker")
         move_all(disk)
 
+        node.stop()
         shutil.rmtree(disk)
         os.mkdir(disk)
         page.run_block("# Restart broker")
