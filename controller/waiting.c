@@ -74,12 +74,11 @@ static void on_probed(void *arg, const struct peer_probe_result *result)
 {
     struct controller_waiting *w = arg;
     if (result->running_id >= 0) {
-        log_warn(
-            w->options.log, "controller", "the quorum runs without this controller",
-            "voter=%" PRId32
-            " hint=\"if it missed the cutover, run `craft migrate run` again on one machine. "
-            "If it has lost its disk, no copy will come: see docs/operators/nodes.md\"",
-            result->running_id);
+        log_warn(w->options.log, "controller", "the quorum runs without this controller",
+                 "voter=%" PRId32
+                 " hint=\"if it missed the cutover, run `craft migrate run` again on one machine. "
+                 "If it has lost its disk, no copy will come: see docs/operators/nodes.md\"",
+                 result->running_id);
     }
     end_probe(w, result);
 }
