@@ -132,7 +132,7 @@ def task(name: str, *variables: str) -> Iterator[tuple[Cluster, Page]]:
 @contextmanager
 def fourth(role: str, id: int) -> Iterator[tuple[Cluster, Page, Node]]:
     with task("nodes", "CLUSTER", "ETC", "DISK") as (cluster, page):
-        node = cluster.add(role, id, f"{role}-4")
+        node = cluster.add(role, id, f"{role}-{id}")
         node.write()
         page.environment.update(CLUSTER=node.cluster_id, ETC=cluster.dir, DISK=node.path + "-b")
         page.run_block(f"# Add {role}")
