@@ -214,12 +214,6 @@ static enum err open_listeners(struct controller_waiting *w, struct buf *why)
                                why);
 }
 
-static void no_metrics(void *arg, struct metrics_page *page)
-{
-    (void)arg;
-    (void)page;
-}
-
 static const char *unready(void *arg)
 {
     (void)arg;
@@ -232,7 +226,8 @@ static enum err open_pages(struct controller_waiting *w, struct buf *why)
                                            .log = w->options.log,
                                            .settings = w->options.settings,
                                            .secure = w->front.secure,
-                                           .gather = no_metrics,
+                                           .node_id = w->config.node_id,
+                                           .not_serving = unready,
                                            .unready = unready};
     return daemon_pages_wanted(options.settings) ? daemon_pages_new(&options, &w->pages, why)
                                                  : ERR_NONE;

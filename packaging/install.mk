@@ -109,5 +109,16 @@ test-image: ## start our examples, Kafka's cluster shapes and Testcontainers' st
 	@$(MAKE) --no-print-directory image
 	@tests/image/run.py
 
+.PHONY: manifest test-kubernetes
+manifest: ## generate packaging/kubernetes.yml from the chart (installs helm from conda-forge, with micromamba)
+	@mkdir -p build; scripts/kubernetes.sh --manifest > build/kubernetes.yml
+	@mv build/kubernetes.yml packaging/
+
+test-kubernetes: ## the chart on a real API server (installs helm, etcd and Kubernetes from conda-forge, with micromamba)
+	@scripts/deps.sh image
+	@scripts/kubernetes.sh --manifest | diff packaging/kubernetes.yml -
+	@$(MAKE) --no-print-directory image ARCH=$(NATIVE_ARCH)
+	@scripts/kubernetes.sh tests/image/chart.py
+
 .PHONY: test-systemd
 .PHONY: manual install install-jepsen uninstall deb test-package test-jepsen-package image test-image

@@ -1,33 +1,5 @@
-# Three controllers and three brokers in the namespace where this is applied: docs/operators/containers.md.
-# Kubernetes 1.28 or newer, which tells a pod its index. Everybody who reaches the ports may do
-# everything.
-apiVersion: v1
-kind: ConfigMap
-metadata: {name: craft}
-data:
-  # One for each cluster: craft format --new-id
-  cluster: 4L6g3nShT-eMCtK--X86sw
-  # Voters that are settings: a controller whose volume is lost must not begin anew in an empty one.
-  voters: 3000@craft-controller-0.craft-controller:9093,3001@craft-controller-1.craft-controller:9093,3002@craft-controller-2.craft-controller:9093
----
-apiVersion: v1
-kind: Service
-metadata: {name: craft-controller}
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true # they find each other before they are ready
-  selector: {app: craft-controller}
-  ports: [{name: controller, port: 9093}]
----
-# Clients begin at craft-broker:9092.
-apiVersion: v1
-kind: Service
-metadata: {name: craft-broker}
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector: {app: craft-broker}
-  ports: [{name: kafka, port: 9092}]
+# Generated from packaging/chart by `make manifest`; see docs/operators/kubernetes.md.
+# Three controllers and three brokers. Everybody who reaches the ports may do everything.
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -43,20 +15,131 @@ spec:
   maxUnavailable: 1
   selector: {matchLabels: {app: craft-broker}}
 ---
+# Pods read these when they start, so a change of the number of brokers restarts none.
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: craft}
+data:
+  # One for each cluster: craft format --new-id
+  cluster: "4L6g3nShT-eMCtK--X86sw"
+  protocol: PLAINTEXT
+  voters: 3000@craft-controller-0.craft-controller:9093,3001@craft-controller-1.craft-controller:9093,3002@craft-controller-2.craft-controller:9093
+  servers: craft-controller-0.craft-controller:9093,craft-controller-1.craft-controller:9093,craft-controller-2.craft-controller:9093
+  # Every controller and broker. A quorum is founded only if all of them report an empty volume.
+  peers: http://craft-controller-0.craft-controller:9404,http://craft-controller-1.craft-controller:9404,http://craft-controller-2.craft-controller:9404,http://craft-broker-0.craft-broker:9404,http://craft-broker-1.craft-broker:9404,http://craft-broker-2.craft-broker:9404
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: craft-controller}
+data:
+  server.properties: |
+    process.roles=controller
+    log.dirs=/var/lib/craft/data
+    listeners=CONTROLLER://:9093
+    listener.security.protocol.map=CONTROLLER:PLAINTEXT
+    controller.listener.names=CONTROLLER
+    craft.http.listener=http://:9404
+    default.replication.factor=3
+    min.insync.replicas=2
+  admin.properties: |
+    security.protocol=PLAINTEXT
+  start.sh: |
+    #!/bin/bash
+    # Starts a node. The arguments are those of `craft run`.
+    set -eu
+    trap 'exit 0' TERM
+    if [ -e hold ]; then
+        echo "not starting while $PWD/hold exists"
+        while [ -e hold ]; do sleep 1; done
+    fi
+    if [ -z "${KAFKA_BROKER_RACK-unused}" ]; then
+        echo "racksFromZones: this pod has no label topology.kubernetes.io/zone" >&2
+        exit 2
+    fi
+    if [ -n "${EXTERNAL_HOST-}" ]; then
+        KAFKA_ADVERTISED_LISTENERS+=",EXTERNAL://$EXTERNAL_HOST:$((EXTERNAL_FIRST_PORT + INDEX))"
+    fi
+    exec craft run "$@"
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: craft-broker}
+data:
+  server.properties: |
+    process.roles=broker
+    log.dirs=/var/lib/craft/data
+    listeners=PLAINTEXT://:9092
+    listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT
+    controller.listener.names=CONTROLLER
+    craft.http.listener=http://:9404
+    default.replication.factor=3
+    min.insync.replicas=2
+  admin.properties: |
+    security.protocol=PLAINTEXT
+  start.sh: |
+    #!/bin/bash
+    # Starts a node. The arguments are those of `craft run`.
+    set -eu
+    trap 'exit 0' TERM
+    if [ -e hold ]; then
+        echo "not starting while $PWD/hold exists"
+        while [ -e hold ]; do sleep 1; done
+    fi
+    if [ -z "${KAFKA_BROKER_RACK-unused}" ]; then
+        echo "racksFromZones: this pod has no label topology.kubernetes.io/zone" >&2
+        exit 2
+    fi
+    if [ -n "${EXTERNAL_HOST-}" ]; then
+        KAFKA_ADVERTISED_LISTENERS+=",EXTERNAL://$EXTERNAL_HOST:$((EXTERNAL_FIRST_PORT + INDEX))"
+    fi
+    exec craft run "$@"
+---
+apiVersion: v1
+kind: Service
+metadata: {name: craft-controller}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true # nodes find each other before they are ready
+  selector: {app: craft-controller}
+  ports: [{name: controller, port: 9093}, {name: http, port: 9404}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: craft-broker}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true # nodes find each other before they are ready
+  selector: {app: craft-broker}
+  ports: [{name: kafka, port: 9092}, {name: http, port: 9404}]
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: craft-controller}
 spec:
   serviceName: craft-controller
   replicas: 3
-  podManagementPolicy: Parallel # all begin together; an update still takes one after the other
+  podManagementPolicy: Parallel # all start together; an update still restarts one at a time
   minReadySeconds: 10
   selector: {matchLabels: {app: craft-controller}}
   template:
-    metadata: {labels: {app: craft-controller}}
+    metadata:
+      labels: {app: craft-controller}
+      annotations:
+        checksum/settings: b7327b6f09b837215f2fa0070839bb7619613133bfb83e3b58a53d424f2e2727
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "9404"
+        prometheus.io/scheme: http
     spec:
       terminationGracePeriodSeconds: 180
-      securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -64,35 +147,46 @@ spec:
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector: {matchLabels: {app: craft-controller}}
+      volumes:
+        - {name: config, configMap: {name: craft-controller}}
+        - {name: tmp, emptyDir: {}}
       containers:
         - name: controller
           image: craft:0.3.0
-          args:
-            - craft-controller
-            - --config=/etc/craft/controller.properties
-            - --override=craft.format.cluster.id=$(CLUSTER)
-            - --override=controller.quorum.voters=$(VOTERS)
-            - --override=node.id=300$(INDEX)
-            - --override=craft.http.listener=:9404
-          env:
-            - name: CLUSTER
-              valueFrom: {configMapKeyRef: {name: craft, key: cluster}}
-            - name: VOTERS
-              valueFrom: {configMapKeyRef: {name: craft, key: voters}}
-            - name: INDEX
-              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
-          ports: [{name: controller, containerPort: 9093}, {name: http, containerPort: 9404}]
-          # It waits for others, or reads its logs, for as long as it takes: only a loop that stands still is ended.
-          startupProbe: {httpGet: {path: /health/live, port: http}, periodSeconds: 5, failureThreshold: 720}
-          livenessProbe: {httpGet: {path: /health/live, port: http}, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6}
-          readinessProbe: {httpGet: {path: /health/ready, port: http}, periodSeconds: 10, timeoutSeconds: 5}
-          # Delays a stop, by a minute at most, while the other nodes cannot do without this one.
-          lifecycle: {preStop: {httpGet: {path: "/health/may-stop?wait=60&outage=accept", port: http}}}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          volumeMounts: [{name: data, mountPath: /var/lib/craft}]
+          volumeMounts:
+            - {name: config, mountPath: /mnt/shared/config}
+            - {name: tmp, mountPath: /tmp}
+            - {name: data, mountPath: /var/lib/craft}
+          args: [bash, /mnt/shared/config/start.sh, --peers=$(PEERS)]
+          env:
+            - name: INDEX
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+            - name: CLUSTER_ID
+              valueFrom: {configMapKeyRef: {name: craft, key: cluster}}
+            - {name: KAFKA_NODE_ID, value: 300$(INDEX)}
+            - name: KAFKA_CONTROLLER_QUORUM_VOTERS
+              valueFrom: {configMapKeyRef: {name: craft, key: voters}}
+            - name: KAFKA_ADVERTISED_LISTENERS
+              value: CONTROLLER://craft-controller-$(INDEX).craft-controller:9093
+            - name: PEERS
+              valueFrom: {configMapKeyRef: {name: craft, key: peers}}
+          ports: [{name: controller, containerPort: 9093}, {name: http, containerPort: 9404}]
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 1Gi
+          # Only a stalled main loop is restarted, not a node that waits for others or loads its logs.
+          startupProbe: {httpGet: {path: /health/live, port: http, scheme: HTTP}, periodSeconds: 5, failureThreshold: 720}
+          livenessProbe: {httpGet: {path: /health/live, port: http, scheme: HTTP}, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /health/ready, port: http, scheme: HTTP}, periodSeconds: 10, timeoutSeconds: 5}
+          # Delays a stop, by a minute at most, while the other nodes cannot do without this one.
+          lifecycle: {preStop: {httpGet: {path: "/health/may-stop?wait=60&outage=accept", port: http, scheme: HTTP}}}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
@@ -105,14 +199,28 @@ metadata: {name: craft-broker}
 spec:
   serviceName: craft-broker
   replicas: 3
-  podManagementPolicy: Parallel # all begin together; an update still takes one after the other
+  podManagementPolicy: Parallel # all start together; an update still restarts one at a time
   minReadySeconds: 10
   selector: {matchLabels: {app: craft-broker}}
   template:
-    metadata: {labels: {app: craft-broker}}
+    metadata:
+      labels: {app: craft-broker}
+      annotations:
+        checksum/settings: 482b226247479e907b827b65a92622dfa3d4379d57a2ce55b6027050f98d9654
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "9404"
+        prometheus.io/scheme: http
     spec:
       terminationGracePeriodSeconds: 180
-      securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -120,41 +228,49 @@ spec:
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector: {matchLabels: {app: craft-broker}}
+      volumes:
+        - {name: config, configMap: {name: craft-broker}}
+        - {name: tmp, emptyDir: {}}
       containers:
         - name: broker
           image: craft:0.3.0
-          args:
-            - craft-broker
-            - --config=/etc/craft/broker.properties
-            - --override=craft.format.cluster.id=$(CLUSTER)
-            - --override=controller.quorum.voters=$(VOTERS)
-            - --override=node.id=$(INDEX)
-            - --override=craft.http.listener=:9404
-            - --override=advertised.listeners=PLAINTEXT://$(POD).craft-broker.$(NAMESPACE).svc:9092
-          env:
-            - name: CLUSTER
-              valueFrom: {configMapKeyRef: {name: craft, key: cluster}}
-            - name: VOTERS
-              valueFrom: {configMapKeyRef: {name: craft, key: voters}}
-            - name: INDEX
-              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
-            - name: POD
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: NAMESPACE
-              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
-          ports: [{name: kafka, containerPort: 9092}, {name: http, containerPort: 9404}]
-          startupProbe: {httpGet: {path: /health/live, port: http}, periodSeconds: 5, failureThreshold: 720}
-          livenessProbe: {httpGet: {path: /health/live, port: http}, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6}
-          # An update and a drained machine wait until the replicas here are in sync.
-          # A load balancer checks /health/serving instead, which stays 200 without a quorum.
-          readinessProbe: {httpGet: {path: /health/ready, port: http}, periodSeconds: 10, timeoutSeconds: 5}
-          # Delays a stop, by a minute at most, while the other nodes cannot do without this one.
-          lifecycle: {preStop: {httpGet: {path: "/health/may-stop?wait=60&outage=accept", port: http}}}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          volumeMounts: [{name: data, mountPath: /var/lib/craft}]
+          volumeMounts:
+            - {name: config, mountPath: /mnt/shared/config}
+            - {name: tmp, mountPath: /tmp}
+            - {name: data, mountPath: /var/lib/craft}
+          args: [bash, /mnt/shared/config/start.sh]
+          env:
+            - name: INDEX
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+            - name: CLUSTER_ID
+              valueFrom: {configMapKeyRef: {name: craft, key: cluster}}
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - {name: KAFKA_NODE_ID, value: $(INDEX)}
+            - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
+              valueFrom: {configMapKeyRef: {name: craft, key: servers}}
+            - name: KAFKA_ADVERTISED_LISTENERS
+              value: PLAINTEXT://craft-broker-$(INDEX).craft-broker.$(NAMESPACE).svc:9092
+            - name: KAFKA_CRAFT_CONSOLE_HOSTS
+              value: craft-broker,craft-broker.$(NAMESPACE),craft-broker.$(NAMESPACE).svc,craft-broker.$(NAMESPACE).svc.cluster.local
+            - {name: CRAFT_BOOTSTRAP_SERVER, value: "craft-broker-$(INDEX).craft-broker.$(NAMESPACE).svc:9092"}
+          ports: [{name: kafka, containerPort: 9092}, {name: http, containerPort: 9404}]
+          resources:
+            limits:
+              memory: 4Gi
+            requests:
+              cpu: "1"
+              memory: 4Gi
+          # Only a stalled main loop is restarted, not a node that waits for others or loads its logs.
+          startupProbe: {httpGet: {path: /health/live, port: http, scheme: HTTP}, periodSeconds: 5, failureThreshold: 720}
+          livenessProbe: {httpGet: {path: /health/live, port: http, scheme: HTTP}, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /health/ready, port: http, scheme: HTTP}, periodSeconds: 10, timeoutSeconds: 5}
+          # Delays a stop, by a minute at most, while the other nodes cannot do without this one.
+          lifecycle: {preStop: {httpGet: {path: "/health/may-stop?wait=60&outage=accept", port: http, scheme: HTTP}}}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

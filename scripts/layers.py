@@ -100,7 +100,7 @@ PUBLIC = {
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
                   "history.h"],
     "lib/daemon": "daemon.h format_state.h front.h isr_log.h jvm_options.h migration.h "
-                  "node_login.h providers.h settings_load.h",
+                  "node_login.h providers.h quorum_report.h settings_load.h",
     "migrate": "migrate.h",
     "migrate/tree": "*",
     "migrate/protocol": "agreement.h member.h",

@@ -82,6 +82,7 @@ STEPS = [
     target("test-systemd", f"root {JAVA}"),
     Step("jepsen-package", ["make", "test-jepsen-package"], needs="root"),
     target("test-image", "root"),
+    target("test-kubernetes", "root micromamba"),
     target("test-debian13", "root"),
     target("test-arm64"),
     target("jepsen-power", "root"),

@@ -35,6 +35,18 @@ static bool is_address(struct slice host)
     return inet_pton(AF_INET, text, &address) == 1;
 }
 
+static bool is_listed(const struct broker *broker, struct slice host)
+{
+    struct arena arena = {0};
+    char **at = settings_list(broker->settings, "craft.console.hosts", &arena);
+    while (*at != NULL && !same_name(host, slice_str(*at))) {
+        at++;
+    }
+    bool is_found = *at != NULL;
+    arena_fini(&arena);
+    return is_found;
+}
+
 static bool is_ours(const struct broker *broker, const char *asked)
 {
     if (asked == NULL) {
@@ -50,7 +62,7 @@ static bool is_ours(const struct broker *broker, const char *asked)
             return true;
         }
     }
-    return false;
+    return is_listed(broker, host);
 }
 
 bool console_admits(void *arg, struct net_http_request *req)
@@ -69,7 +81,7 @@ bool console_admits(void *arg, struct net_http_request *req)
     if (!is_ours(console->broker, net_http_header(req, "Host"))) {
         console_refuse(req, NET_HTTP_FORBIDDEN,
                        "Open the console at this broker's IP address, or at a name in its "
-                       "advertised.listeners.");
+                       "advertised.listeners or craft.console.hosts.");
         return false;
     }
     for (size_t i = 0; i < ARRAY_LEN(headers); i++) {

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "daemon/may_stop.h"
+#include "daemon/quorum_report.h"
 #include "daemon/secure.h"
 #include "metadata/settings/addresses.h"
 #include "net/http/http_status.h"
@@ -62,7 +63,20 @@ static void say_serving(void *arg, struct net_http_request *req)
 static void say_may_stop(void *arg, struct net_http_request *req)
 {
     struct daemon_pages *pages = arg;
-    daemon_may_stop_handle(&pages->may_stop, req);
+    if (pages->options.monitor == NULL) {
+        say_probe(req, "may stop", NULL);
+    } else {
+        daemon_may_stop_handle(&pages->may_stop, req);
+    }
+}
+
+static void say_quorum(void *arg, struct net_http_request *req)
+{
+    const struct daemon_pages *pages = arg;
+    struct buf text = {0};
+    daemon_quorum_report_write(pages->options.node_id, pages->options.node, &text);
+    net_http_reply(req, NET_HTTP_OK, plain, buf_slice(&text));
+    buf_fini(&text);
 }
 
 /* ---- metrics ---- */
@@ -136,7 +150,9 @@ static void say_metrics(void *arg, struct net_http_request *req)
     struct scrape *scrape = MEM_NEW(struct scrape);
     scrape->pages = pages;
     pages->scrapes++;
-    pages->options.gather(pages->options.arg, &scrape->page);
+    if (pages->options.gather != NULL) {
+        pages->options.gather(pages->options.arg, &scrape->page);
+    }
     net_http_reply_from(req, "text/plain; version=0.0.4; charset=utf-8",
                         &(struct net_http_source){pages->options.loop, fill, done, scrape});
 }
@@ -146,7 +162,7 @@ static void say_metrics(void *arg, struct net_http_request *req)
 static const struct net_http_path paths[] = {
     {"/health/live", say_live},       {"/health/ready", say_ready},
     {"/health/serving", say_serving}, {"/health/may-stop", say_may_stop},
-    {"/metrics", say_metrics},
+    {"/metrics", say_metrics},        {DAEMON_QUORUM_REPORT_PATH, say_quorum},
 };
 
 static const char setting[] = "craft.http.listener";

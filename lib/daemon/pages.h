@@ -11,6 +11,7 @@
 struct daemon_pages;
 struct daemon_secure;
 struct health_monitor;
+struct node;
 struct settings;
 
 struct daemon_pages_options {
@@ -18,16 +19,18 @@ struct daemon_pages_options {
     const struct log *log;
     const struct settings *settings;
     struct daemon_secure *secure; /* outlives the pages */
-    /* Everything that the node has to tell. */
+    /* Everything that the node has to tell; NULL: no metrics. */
     void (*gather)(void *arg, struct metrics_page *page);
     void *arg;
     /* The probes of health/probes.h. */
     const char *(*unready)(void *server);
     const char *(*not_serving)(void *server);
     void *server;
-    /* For /health/may-stop. The monitor is freed just before the pages. */
+    /* For /health/may-stop. The monitor is freed just before the pages. NULL: the node has not
+     * started, so nothing depends on it. */
     struct health_monitor *monitor;
     int32_t node_id;
+    const struct node *node;    /* for /health/quorum; NULL: there is no metadata log yet */
     struct net_http_table more; /* what only this kind of node serves; may be empty */
 };
 

@@ -39,6 +39,7 @@ const char *health_controller_not_serving(const struct health_own_controller *co
 
 const char *health_controller_unready(const struct health_own_controller *controller)
 {
-    return controller->has_full_disk ? full_metadata_dir
-                                     : health_controller_not_serving(controller);
+    const char *why =
+        controller->has_full_disk ? full_metadata_dir : health_controller_not_serving(controller);
+    return why == NULL && controller->is_joining ? "it has not joined the voters yet" : why;
 }

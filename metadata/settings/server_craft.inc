@@ -27,6 +27,8 @@
     ACTS("craft.console.changes", BOOLEAN, "false", NULL, READ_ONLY, NULL,
          "The console may create, configure and delete topics, produce records, and reset or "
          "delete groups, within its user's ACLs."),
+    ACTS("craft.console.hosts", LIST, "", NULL, READ_ONLY, NULL,
+         "More host names at which the console may be opened, such as that of a proxy."),
     ACTS("craft.console.schema.registry.ca.file", STRING, NULL, NULL, READ_ONLY, NULL,
          "A PEM file with the CAs of an https:// schema registry. If not set, the system's."),
     ACTS("craft.console.schema.registry.password", PASSWORD, NULL, NULL, READ_ONLY, NULL,

@@ -36,7 +36,13 @@ spec:
     spec:
       terminationGracePeriodSeconds: 180
       enableServiceLinks: false
-      securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -53,6 +59,8 @@ spec:
             - {name: KAFKA_PROCESS_ROLES, value: controller}
             # Keep this after the migration: an empty volume must never become a voter.
             - {name: KAFKA_SKIP_KRAFT_STORAGE_INIT, value: "true"}
+          resources: {requests: {cpu: 250m, memory: 1Gi}}
+          securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           readinessProbe: {httpGet: {path: /health/ready, port: 9404}}
           volumeMounts: [{name: data, mountPath: /var/lib/kafka/data}]
   volumeClaimTemplates:

@@ -22,7 +22,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, os.path.join(ROOT, "jepsen"))
 import isolate  # noqa: E402
 from engine import DEADLINE_S, Container, Image, Service, can_emulate  # noqa: E402
-from files import from_compose, from_manifests  # noqa: E402
+from files import from_compose  # noqa: E402
 from isolate import must  # noqa: E402
 from network import Network  # noqa: E402
 
@@ -139,9 +139,11 @@ def check_kcat(port: int, *options: str) -> None:
     assert must(*kcat, "-G", "group", "-o", "beginning", "-c", "1", "kcat") == "hello\n"
 
 
-# ---- craft's own examples ----
+# ---- craft's own example; chart.py has those for Kubernetes ----
 
-def check_own_example(world: World, services: Iterable[Service]) -> None:
+@case
+def compose(world: World) -> None:
+    services = from_compose(f"{ROOT}/packaging/compose.yml", world.name, "/var/lib/craft")
     with world.running(services) as containers:
         assert len(containers) == 6
         run, server = containers[-1].must, ["-b", f"{containers[-2].service.names[0]}:9092"]
@@ -150,19 +152,14 @@ def check_own_example(world: World, services: Iterable[Service]) -> None:
         run("craft", "produce", "greetings", *server, text="hello\n")
         read = run("craft", "consume", "greetings", "--from-beginning", "--until-end", *server)
         assert read.splitlines()[0] == "hello"
+        first = containers[0]
+        first.stop()
+        shutil.rmtree(f"{first.root}/var/lib/craft/data")
+        first.start()
+        first.wait_for_log(READY)
+        first.wait_until_healthy()
+        run("craft", "quorum", "status", *server)
         run("craft", "ready", "--in-sync", "--timeout", "30", *server)
-
-
-@case
-def compose(world: World) -> None:
-    check_own_example(world, from_compose(f"{ROOT}/packaging/compose.yml", world.name,
-                                          "/var/lib/craft"))
-
-
-@case
-def manifests(world: World) -> None:
-    check_own_example(world, from_manifests(f"{ROOT}/packaging/kubernetes.yml", world.name,
-                                            "/var/lib/craft"))
 
 
 # ---- the shapes of Kafka's examples ----
@@ -453,10 +450,9 @@ def confluents_steps_one_by_one(world: World) -> None:
                          CLUSTER_ID=CLUSTER_ID)
 
 
-def run_cases(archive: str, architecture: str) -> int:
-    world = World(archive, architecture)
+def run_cases(world: World, cases: list[Callable[[World], None]]) -> int:
     failed = False
-    for function in CASES:
+    for function in cases:
         if sys.argv[1:] and not any(word in function.__name__ for word in sys.argv[1:]):
             continue
         world.title, began, word, note = function.__name__, time.monotonic(), "ok", ""
@@ -470,7 +466,7 @@ def run_cases(archive: str, architecture: str) -> int:
     return failed
 
 
-def main() -> None:
+def main(cases: list[Callable[[World], None]]) -> None:
     architecture = must("dpkg", "--print-architecture").strip()
     archives = glob.glob(f"{BUILT}/craft_*_{architecture}.tar")
     tools = [tool for tool in ("podman", "docker-compose", "nft", "kcat") if not shutil.which(tool)]
@@ -479,8 +475,8 @@ def main() -> None:
     if why:
         print(why)
         raise SystemExit(SKIPPED)
-    raise SystemExit(isolate.run(lambda: run_cases(archives[0], architecture)))
+    raise SystemExit(isolate.run(lambda: run_cases(World(archives[0], architecture), cases)))
 
 
 if __name__ == "__main__":
-    main()
+    main(CASES)

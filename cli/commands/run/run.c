@@ -9,6 +9,7 @@
 #include "cli/commands/format/first_users.h"
 #include "cli/commands/run/environment.h"
 #include "cli/commands/run/health.h"
+#include "cli/commands/run/quorum.h"
 #include "cli/commands/run/rolling.h"
 #include "cli/frame/programs.h"
 #include "daemon/daemon.h"
@@ -268,7 +269,7 @@ static void check_health(struct cli *cli, const struct run_plan *plan)
 static void run(struct cli *cli)
 {
     struct run_plan plan;
-    cli_allow_one(cli, (const char *[]){"print", "write", "health", NULL});
+    cli_allow_one(cli, (const char *[]){"print", "write", "health", "peers", NULL});
     daemon_defer_signals();
     make_plan(cli, &plan);
     if (cli_has(cli, "health")) {
@@ -291,12 +292,15 @@ static void run(struct cli *cli)
                    plan.refusal);
         run_refuse(cli);
     }
-    const struct settings *settings = load_settings(cli, &plan);
+    struct settings *settings = load_settings(cli, &plan);
     const char *path = cli_text(cli, "write");
     if (path != NULL) {
         run_environment_write(cli, &plan,
                               open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), path);
         return;
+    }
+    if (cli_has(cli, "peers")) {
+        run_quorum_prepare(cli, &plan, settings);
     }
     if (plan.is_rolling && !run_rolling_is_controller(&plan)) {
         prepare_rolling_broker(cli, &plan, settings);
@@ -310,6 +314,9 @@ static const struct args_option options[] = {
     ARGS_FLAG("print", "only print the settings, without secrets"),
     ARGS_TEXT("write", "FILE", "only write the settings to a file"),
     ARGS_FLAG("health", "only check that the running node serves; exit code 1 if not"),
+    ARGS_TEXT("peers", "URL,…",
+              "the HTTP listeners of all nodes: a controller on an empty\n"
+              "volume joins their quorum, or founds it if all are empty"),
     {0}};
 
 const struct cli_verb cli_run = {

@@ -1,0 +1,17 @@
+{{- if .Values.podMonitor }}
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata: {name: {{ .Release.Name }}}
+spec:
+  selector:
+    matchExpressions: [{key: app, operator: In, values: [{{ .Release.Name }}-controller, {{ .Release.Name }}-broker]}]
+  podMetricsEndpoints:
+    - port: http
+      scheme: {{ include "craft.scheme" . }}
+      relabelings: [{targetLabel: job, replacement: craft}] # as the shipped alerts expect
+      {{- with .Values.tlsSecret }}
+      tlsConfig:
+        ca: {secret: {name: {{ quote . }}, key: ca.crt}}
+        serverName: {{ $.Release.Name }}-broker.{{ $.Release.Namespace }}.svc
+      {{- end }}
+{{- end }}
