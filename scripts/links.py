@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""The pages of the repository name only what is there: files, links, and headings behind a '#'."""
+"""The pages of the repository name only what is there: files, links, and headings behind a '#'.
+Their commands can be pasted: a remark behind one is a comment."""
 import glob
 import os
 import re
@@ -11,6 +12,8 @@ FOLDERS = ("base|broker|cli|controller|daemon|docs|jepsen|lib|metadata|migrate|n
 CODE = re.compile(r"(?m)^ {4}.*$")
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 PATH = re.compile(rf"`((?:{FOLDERS})/[\w./*-]+)`")
+PROGRAMS = "apt|build/|cp |craft|docker|helm|jepsen|kafka-|kubectl|make|scripts/|systemctl|tests/"
+REMARK = re.compile(rf"(?m)^ *((?:{PROGRAMS})[^#\n]*[^#\s])  +[^#\s\\]")
 UNIT = "tests/unit"  # pages name its programs without it
 
 
@@ -41,6 +44,8 @@ def main() -> None:
             if not any(glob.glob(os.path.join(ROOT, folder, path) + ending)
                        for folder in ("", UNIT) for ending in ("", ".c")):
                 report.error(page, f"{path}: no such file")
+        for command in REMARK.findall(text):
+            report.error(page, f"{command}: the remark behind it needs a '#'")
     report.finish(f"{len(pages)} pages")
 
 
