@@ -422,7 +422,8 @@ static void answer(struct fetch *fetch)
     struct wire_fetch_response response;
     wire_init(wire_response(WIRE_API_FETCH), &response);
     response.session_id = fetch->session->id;
-    struct net_file *files = arena_array(&fetch->req->arena, fetch->count, sizeof *files);
+    struct net_file *files =
+        arena_array(&fetch->req->arena, fetch->count * FETCH_PIECE_RANGES_MAX, sizeof *files);
     int file_count = 0;
     fetch_fill_responses(fetch, &response, files, &file_count);
     net_reply_files(fetch->req, &response, files, file_count);

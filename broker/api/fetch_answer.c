@@ -1,35 +1,51 @@
 /* The answer to a Fetch: what each partition gave, where its bytes are, who leads it now. */
-#include "base/mem.h"
 #include "broker/api/fetch_private.h"
 #include "broker/clients/client.h"
 #include "broker/clients/leader_hint.h"
 #include "broker/replica/log/damage.h"
 #include "broker/tiered/read.h"
+#include "store/deferred.h"
 
 enum { FETCH_VERSION_STORAGE_ERROR = 6, FETCH_VERSION_PREFERRED = 11 };
 enum { FETCH_VERSION_LEADER = 12 /* CurrentLeader in errors */, FETCH_VERSION_ENDPOINTS = 16 };
 
 #define ANSWER struct wire_fetch_response_responses_partitions
 
-static void release_read(void *arg)
+static void release_file(void *file)
 {
-    struct store_read *read = arg;
-    store_read_done(read);
-    mem_free(read);
+    store_file_unpin(file);
 }
 
-struct net_file fetch_take_file(struct store_read *piece)
+static void release_block(void *block)
 {
-    struct store_read *read = MEM_NEW(struct store_read);
-    *read = *piece;
+    store_block_unref(block);
+}
+
+int fetch_take_ranges(struct store_read *piece, struct net_file *out)
+{
+    const struct store_memory *memory = store_file_in_memory(piece->file);
+    struct store_deferred end = store_file_deferred(piece->file, piece->position, piece->length);
+    int count = 0;
+    if (end.bytes.len < piece->length) {
+        out[count++] = (struct net_file){
+            .fd = memory == NULL ? store_file_fd(piece->file) : -1,
+            .pos = (int64_t)piece->position,
+            .len = piece->length - end.bytes.len,
+            .release = release_file,
+            .arg = piece->file,
+            .memory = memory == NULL ? NULL : memory->bytes.data + piece->position};
+    } else {
+        store_read_done(piece);
+    }
+    if (end.block != NULL) {
+        out[count++] = (struct net_file){.fd = -1,
+                                         .len = end.bytes.len,
+                                         .release = release_block,
+                                         .arg = end.block,
+                                         .memory = end.bytes.data};
+    }
     *piece = (struct store_read){0};
-    const struct store_memory *memory = store_file_in_memory(read->file);
-    return (struct net_file){.fd = memory == NULL ? store_file_fd(read->file) : -1,
-                             .pos = (int64_t)read->position,
-                             .len = read->length,
-                             .release = release_read,
-                             .arg = read,
-                             .memory = memory == NULL ? NULL : memory->bytes.data + read->position};
+    return count;
 }
 
 bool fetch_has_news(const struct fetch *fetch, const struct fetch_result *result)
@@ -254,7 +270,7 @@ void fetch_fill_responses(struct fetch *fetch, struct wire_fetch_response *respo
         fill_partition(fetch, result, &all[used++], &hinted);
         topic->partitions_count++;
         if (result->read.length > 0) {
-            files[(*file_count)++] = fetch_take_file(&result->read);
+            *file_count += fetch_take_ranges(&result->read, files + *file_count);
             rotate(fetch->session, result->entry);
         }
     }

@@ -68,8 +68,10 @@ void fetch_remote_end(struct fetch *fetch);
 
 /* ---- the response ---- */
 
-/* fetch_answer.c: the piece as a range for net_reply_files(), which unpins it. */
-struct net_file fetch_take_file(struct store_read *piece);
+/* fetch_answer.c: the piece as ranges for net_reply_files(), which releases them: what its file
+ * has, and what is deferred. Returns how many. */
+enum { FETCH_PIECE_RANGES_MAX = 2 };
+int fetch_take_ranges(struct store_read *piece, struct net_file *out);
 
 /* fetch_answer.c: does an answer have to name the partition? */
 bool fetch_has_news(const struct fetch *fetch, const struct fetch_result *result);

@@ -90,7 +90,8 @@ static void respond_to_fetch(struct share_request *request)
                                                  .error_message = text_of(request->why),
                                                  .acquisition_lock_timeout_ms = request->lock_ms};
     FETCHED *partitions = ARENA_ARRAY(arena, request->count, FETCHED);
-    struct net_file *files = ARENA_ARRAY(arena, request->count, struct net_file);
+    struct net_file *files =
+        ARENA_ARRAY(arena, request->count * FETCH_PIECE_RANGES_MAX, struct net_file);
     int file_count = 0;
     response.responses = arena_array(arena, request->count, sizeof *response.responses);
     for (size_t i = 0; i < request->count; i++) {
@@ -103,7 +104,7 @@ static void respond_to_fetch(struct share_request *request)
         fill_fetched(result, &partitions[i]);
         partitions[i].current_leader = leader_of(result, &hinted);
         if (result->piece.length > 0) {
-            files[file_count++] = fetch_take_file(&result->piece);
+            file_count += fetch_take_ranges(&result->piece, files + file_count);
         }
     }
     response.node_endpoints = endpoints_of(request, &hinted, &response.node_endpoints_count);

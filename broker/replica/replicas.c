@@ -19,6 +19,7 @@
 #include "broker/replica/log/compact.h"
 #include "broker/replica/logdir/io.h"
 #include "broker/replica/logdir/synced.h"
+#include "store/deferred.h"
 
 enum {
     REOPEN_MS = 5000,
@@ -600,6 +601,8 @@ void broker_replicas_start(struct broker *broker)
     list_init(&replicas->moves);
     int64_t files_max = min_i64(REPLICAS_OPEN_FILES_MAX, net_spared_descriptors() / 2);
     replicas->files = store_files_new(broker->fs, (uint32_t)files_max);
+    store_files_defer_writes(replicas->files,
+                             (uint32_t)settings_int(broker->given, "craft.journal.defer.bytes"));
     broker_idle_files_start(&replicas->idle_files, broker->loop, replicas->files);
     replicas->aged_flushes = aged_flushes_new(broker);
     list_init(&replicas->jobs);

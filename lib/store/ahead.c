@@ -78,7 +78,7 @@ bool segment_give_up_room(struct store_log *log)
 enum err segment_cut_ahead(struct store_log *log, struct segment *seg)
 {
     bool has_zeroes = seg->file_size > seg->size;
-    if (!has_zeroes && seg->reserved <= seg->size) {
+    if (!has_zeroes && !segment_is_preallocated(seg)) {
         return ERR_NONE;
     }
     TRY(segment_cut(log, seg, seg->size));

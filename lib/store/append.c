@@ -115,7 +115,7 @@ static enum err take_back(struct store_log *log, struct segment *seg, enum err e
         log_warn(log->log, "store", "append failed", "dir=%s segment=%" PRId64 " error=%s",
                  log->dir, seg->base, err_name(e));
     }
-    enum err back = store_fs_truncate(log->fs, store_file_fd(seg->file), seg->size);
+    enum err back = store_file_truncate(seg->file, seg->size);
     seg->file_size = seg->size;
     seg->reserved = 0;
     log_note_shrunk(log);

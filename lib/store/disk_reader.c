@@ -26,6 +26,14 @@ enum err disk_reader_open(struct disk_reader *reader, const struct store_fs *fs,
     return ERR_NONE;
 }
 
+void disk_reader_add_deferred(struct disk_reader *reader, struct store_deferred deferred)
+{
+    if (deferred.block != NULL && reader->size >= deferred.position) {
+        reader->deferred = deferred;
+        reader->size = deferred.position + (uint32_t)deferred.bytes.len;
+    }
+}
+
 void disk_reader_close(struct disk_reader *reader)
 {
     if (reader->fs != NULL) {
@@ -50,6 +58,20 @@ static size_t read_by_block(struct disk_reader *reader, struct store_room into)
     return len;
 }
 
+/* Continues the `got` bytes of the file; returns how many it has added. */
+static size_t copy_deferred(const struct disk_reader *reader, struct store_room into, size_t got)
+{
+    const struct store_deferred *deferred = &reader->deferred;
+    size_t from = reader->window_at + got;
+    size_t end = deferred->position + deferred->bytes.len;
+    if (reader->is_blocked || from < deferred->position || from >= end) {
+        return 0;
+    }
+    size_t len = min_size(into.len - got, end - from);
+    memcpy(into.data + got, deferred->bytes.data + (from - deferred->position), len);
+    return len;
+}
+
 static void fill(struct disk_reader *reader, uint32_t position, uint32_t want)
 {
     reader->window_at = position / DISK_BLOCK * DISK_BLOCK;
@@ -67,6 +89,7 @@ static void fill(struct disk_reader *reader, uint32_t position, uint32_t want)
     if (store_fs_pread(reader->fs, reader->fd, into, reader->window_at, &got) != ERR_NONE) {
         got = read_by_block(reader, into);
     }
+    got += copy_deferred(reader, into, got);
     if (got < len && !reader->is_blocked) {
         reader->size = (uint32_t)min_size(reader->size, reader->window_at + got);
     }

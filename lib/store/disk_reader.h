@@ -4,7 +4,7 @@
 #define STORE_DISK_READER_H
 
 #include "store/batch_header.h"
-#include "store/fs.h"
+#include "store/deferred.h"
 
 enum { DISK_BLOCK = 4096 };
 
@@ -21,12 +21,16 @@ struct disk_reader {
     bool is_blocked;     /* the window ends at an unreadable block */
     uint32_t unreadable; /* such blocks so far */
     uint64_t bytes_read;
+    struct store_deferred deferred; /* borrowed */
 };
 
 /* `size` becomes that of the file if this is shorter. */
 enum err disk_reader_open(struct disk_reader *reader, const struct store_fs *fs, const char *path,
                           uint32_t size) MUST_USE;
 void disk_reader_close(struct disk_reader *reader);
+
+/* After opening: the segment ends with these bytes, unless the file lacks some before them. */
+void disk_reader_add_deferred(struct disk_reader *reader, struct store_deferred deferred);
 
 /* Borrows `want` bytes until the next call; fewer at the end, or before an unreadable block. */
 struct slice disk_reader_view(struct disk_reader *reader, uint32_t position, uint32_t want);

@@ -13,6 +13,7 @@ enum { WATCHES_MAX = 32768 };
 
 struct store_files {
     const struct store_fs *fs;
+    struct tail_pool *tails; /* NULL: no write is deferred */
     int owners;
     pthread_mutex_t lock; /* guards everything below and the fields of all files */
     struct list idle;     /* open, not pinned; least recently used first */
@@ -31,6 +32,7 @@ struct store_file {
     struct list node; /* in `idle` or `kept`, or alone */
     struct store_files *files;
     struct store_memory *memory; /* not NULL: of the other members only `pins` is used */
+    _Atomic(struct tail *) tail; /* set once; it has its own locks */
     const char *const *dir;
     const char *suffix;
     int64_t base;
@@ -65,6 +67,12 @@ struct store_files *store_files_new(const struct store_fs *fs, uint32_t open_max
     return files;
 }
 
+void store_files_defer_writes(struct store_files *files, uint32_t block_bytes)
+{
+    ASSERT(files->tails == NULL);
+    files->tails = block_bytes == 0 ? NULL : tail_pool_new(files->fs, block_bytes);
+}
+
 struct store_files *store_files_share(struct store_files *files)
 {
     files->owners++;
@@ -80,6 +88,7 @@ void store_files_free(struct store_files *files)
     ASSERT(files->open_count == 0);
     pthread_cond_destroy(&files->sync_ended);
     pthread_mutex_destroy(&files->lock);
+    tail_pool_unref(files->tails);
     mem_free(files);
 }
 
@@ -345,6 +354,7 @@ static void finish(struct store_file *file)
     if (fd >= 0) {
         store_fs_close(files->fs, fd);
     }
+    tail_free(file->tail);
     mem_free(file);
 }
 
@@ -393,11 +403,10 @@ void store_file_drop(struct store_file *file)
     pthread_mutex_unlock(&files->lock);
 }
 
-enum err store_file_write(struct store_file *file, struct store_bulk data, uint64_t position)
+/* After a write, since a sync that begins during it may miss a part. */
+static void note_unsynced(struct store_file *file)
 {
     struct store_files *files = file->files;
-    enum err e = store_fs_pwrite_bulk(files->fs, store_file_fd(file), data, position);
-    /* Afterwards, since a sync that begins during the write may miss a part of it. */
     pthread_mutex_lock(&files->lock);
     if (!file->unsynced) {
         file->unsynced = true;
@@ -405,7 +414,54 @@ enum err store_file_write(struct store_file *file, struct store_bulk data, uint6
         files->unsynced_count++;
     }
     pthread_mutex_unlock(&files->lock);
+}
+
+enum err store_file_write(struct store_file *file, struct store_bulk data, uint64_t position)
+{
+    enum err e = tail_write_out(file->tail, store_file_fd(file));
+    if (e == ERR_NONE) {
+        e = store_fs_pwrite_bulk(file->files->fs, store_file_fd(file), data, position);
+    }
+    note_unsynced(file);
     return e;
+}
+
+void store_file_plan_append(struct store_file *file, bool may_defer, uint32_t position,
+                            size_t bytes)
+{
+    may_defer = may_defer && tail_pool_wants(file->files->tails, position, bytes);
+    if (may_defer && file->tail == NULL) {
+        file->tail = tail_new(file->files->tails);
+    }
+    if (file->tail != NULL) {
+        tail_plan(file->tail, may_defer, position, bytes);
+    }
+}
+
+enum err store_file_append(struct store_file *file, struct store_bulk data, uint32_t position)
+{
+    if (!tail_prepare(file->tail, store_file_fd(file))) {
+        return store_file_write(file, data, position);
+    }
+    enum err e = tail_append(file->tail, store_file_fd(file), data.parts, data.count);
+    note_unsynced(file);
+    return e;
+}
+
+enum err store_file_truncate(struct store_file *file, uint32_t size)
+{
+    if (tail_has_space(file->tail)) {
+        enum err e = tail_write_out(file->tail, store_file_fd(file));
+        note_unsynced(file);
+        TRY(e);
+        tail_forget_space(file->tail);
+    }
+    return store_fs_truncate(file->files->fs, store_file_fd(file), size);
+}
+
+const struct tail *store_file_tail(const struct store_file *file)
+{
+    return file->tail;
 }
 
 enum err store_file_pwrite(struct store_file *file, struct slice data, uint64_t position)
@@ -418,6 +474,7 @@ enum err store_file_sync(struct store_file *file)
 {
     struct store_files *files = file->files;
     const struct store_fs *fs = files->fs;
+    TRY(tail_write_out(file->tail, store_file_fd(file)));
     pthread_mutex_lock(&files->lock);
     while (file->syncing) {
         pthread_cond_wait(&files->sync_ended, &files->lock);
@@ -463,7 +520,19 @@ bool store_file_awaits_sync(struct store_file *file)
     return awaits;
 }
 
-enum err store_file_pread(struct store_file *file, struct store_room into, uint64_t position)
+struct store_deferred store_file_deferred(struct store_file *file, uint64_t position, size_t len)
+{
+    return tail_get(file->tail, position, len);
+}
+
+void store_file_set_deferred(struct store_file *file, struct store_deferred deferred)
+{
+    ASSERT(file->tail == NULL);
+    file->tail = deferred.block == NULL ? NULL : tail_of(deferred);
+}
+
+enum err store_file_read(struct store_file *file, struct store_room into, uint64_t position,
+                         bool nowait)
 {
     if (file->memory != NULL) {
         struct slice bytes = file->memory->bytes;
@@ -471,17 +540,26 @@ enum err store_file_pread(struct store_file *file, struct store_room into, uint6
         memcpy(into.data, bytes.data + position, into.len);
         return ERR_NONE;
     }
+    struct store_deferred end = store_file_deferred(file, position, into.len);
+    if (end.block != NULL) {
+        into.len -= end.bytes.len;
+        memcpy(into.data + into.len, end.bytes.data, end.bytes.len);
+        store_block_unref(end.block);
+        if (into.len == 0) {
+            return ERR_NONE;
+        }
+    }
+    if (nowait) {
+        return store_fs_pread_nowait(file->files->fs, store_file_fd(file), into, position);
+    }
     size_t got = 0;
     TRY(store_fs_pread(file->files->fs, store_file_fd(file), into, position, &got));
     return got == into.len ? ERR_NONE : ERR_CORRUPT;
 }
 
-enum err store_file_read(struct store_file *file, struct store_room into, uint64_t position,
-                         bool nowait)
+enum err store_file_pread(struct store_file *file, struct store_room into, uint64_t position)
 {
-    return nowait && file->memory == NULL
-               ? store_fs_pread_nowait(file->files->fs, store_file_fd(file), into, position)
-               : store_file_pread(file, into, position);
+    return store_file_read(file, into, position, false);
 }
 
 const struct store_fs *store_file_fs(const struct store_file *file)

@@ -2,7 +2,7 @@
 #ifndef STORE_FILES_PRIVATE_H
 #define STORE_FILES_PRIVATE_H
 
-#include "store/files.h"
+#include "store/tail.h"
 
 /* Room for "<dir>/<20 digits><suffix>". */
 enum { STORE_PATH_MAX = 4096 };
@@ -32,6 +32,20 @@ enum err store_file_write(struct store_file *file, struct store_bulk data,
                           uint64_t position) MUST_USE;
 enum err store_file_pwrite(struct store_file *file, struct slice data, uint64_t position) MUST_USE;
 enum err store_file_sync(struct store_file *file) MUST_USE;
+
+/* Segments (deferred.h). An append is planned by the owner, and made on any thread. The calls above
+ * and a truncation first write what is deferred. */
+void store_file_plan_append(struct store_file *file, bool may_defer, uint32_t position,
+                            size_t bytes);
+enum err store_file_append(struct store_file *file, struct store_bulk data,
+                           uint32_t position) MUST_USE;
+enum err store_file_truncate(struct store_file *file, uint32_t size) MUST_USE;
+
+/* NULL: it has never deferred. */
+const struct tail *store_file_tail(const struct store_file *file);
+
+/* For a second store_file of the same segment, which is only read. */
+void store_file_set_deferred(struct store_file *file, struct store_deferred deferred);
 
 /* Has it had unsynced writes for so many rounds of store_files_close_idle(), or a failed sync? */
 bool store_file_is_unsynced_for(struct store_file *file, uint32_t rounds);

@@ -14,7 +14,8 @@ int64_t store_log_durable_offset(const struct store_log *log)
 
 bool store_log_flush_due(const struct store_log *log)
 {
-    return log->end - store_log_durable_offset(log) >= log->config.flush_messages;
+    int64_t durable = store_log_durable_offset(log);
+    return log->end - durable >= log->config.flush_messages || durable < log->deferred_end;
 }
 
 bool store_log_is_unsynced_for(const struct store_log *log, uint32_t rounds)

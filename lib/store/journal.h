@@ -1,6 +1,6 @@
 /* The write-ahead journal of a log directory: one sync makes appends to many logs durable.
  *
- * Appends go to their segments as always. Where the owner would flush a log, it stages the log
+ * Appends go to their segments (deferred.h). Where the owner would flush a log, it stages the log
  * instead. A commit copies the new bytes of all staged logs from the page cache into the journal
  * and syncs that file alone. After a crash, replay writes those bytes back into the segments,
  * before any log is opened. docs/developers/storage.md has the format.

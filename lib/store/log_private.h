@@ -136,6 +136,7 @@ struct store_log {
     struct store_position durable; /* by the last flush or commit since the last truncation */
     uint32_t shrinks;              /* truncations, and failed writes that were taken back */
     struct journal_member *member; /* NULL: the journal has no entry of it */
+    int64_t deferred_end;          /* of the last append that was deferred (deferred.h) */
     int64_t promised_end;
     int64_t epochs_from;  /* prefix.h */
     int64_t last_aborted; /* no .txnindex has a later marker */
@@ -172,6 +173,12 @@ struct store_log {
 static inline struct segment *log_active(struct store_log *log)
 {
     return &log->segments[log->segment_count - 1];
+}
+
+/* Then closing it takes a truncation, which also writes what is deferred. */
+static inline bool segment_is_preallocated(const struct segment *seg)
+{
+    return seg->reserved > seg->size || tail_has_space(store_file_tail(seg->file));
 }
 
 /* The offset behind the i-th segment. */

@@ -188,7 +188,7 @@ enum err segment_cut(struct store_log *log, struct segment *seg, uint32_t size)
 {
     TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
     rewrite_limit(seg->rewrite, size);
-    enum err e = store_fs_truncate(log->fs, store_file_fd(seg->file), size);
+    enum err e = store_file_truncate(seg->file, size);
     store_file_unpin(seg->file);
     TRY(e);
     log->size -= seg->size - size;

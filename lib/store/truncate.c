@@ -101,6 +101,7 @@ static void cut_state(struct store_log *log, int64_t end)
     log->flushed_below = 0;
     log->dir_version++;
     log->end = end;
+    log->deferred_end = min_i64(log->deferred_end, end);
     log->start = min_i64(log->start, end);
     log->recovery_point = min_i64(log->recovery_point, log_active(log)->base);
     epochs_cut_end(&log->epochs, end);

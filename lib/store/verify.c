@@ -39,6 +39,7 @@ struct store_verify {
 
     struct index_check indexes;
     bool has_rebuilt_indexes;
+    struct store_deferred deferred;
     struct disk_reader reader;
     uint32_t position;
     int64_t next_offset;
@@ -70,6 +71,7 @@ static struct store_verify *verify_new(const struct store_log *log, const struct
                                .is_as_sealed = seg->size == seg->seal.size && !seg->was_reindexed,
                                .next_offset = seg->base,
                                .epoch = -1};
+    v->deferred = store_file_deferred(seg->file, 0, seg->size);
     index_check_init(&v->indexes, log, seg);
     return v;
 }
@@ -275,6 +277,7 @@ static enum err open_file(struct store_verify *v)
         open_range(v, "the file is missing");
         return ERR_NONE;
     }
+    disk_reader_add_deferred(&v->reader, v->deferred);
     return e == ERR_NONE || e == ERR_BUSY ? e : ERR_IO;
 }
 
@@ -408,6 +411,7 @@ void store_verify_free(struct store_verify *v)
 {
     if (v != NULL) {
         disk_reader_close(&v->reader);
+        store_block_unref(v->deferred.block);
         index_check_fini(&v->indexes);
         mem_free(v->found.damage);
         mem_free(v->dir);

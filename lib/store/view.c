@@ -5,8 +5,9 @@
 #include "store/log_private.h"
 
 struct store_view {
-    struct store_log copy; /* its segments have files only during the run */
-    uint64_t serials[];    /* of the log's own .log files, one for each segment */
+    struct store_log copy;          /* its segments have files only during the run */
+    struct store_deferred deferred; /* of its last segment */
+    uint64_t serials[];             /* of the log's own .log files, one for each segment */
 };
 
 void store_log_nowait_begin(struct store_log *log)
@@ -65,6 +66,8 @@ struct store_view *store_log_view(const struct store_log *log, int64_t offset,
         copy->size += seg->size;
         view->serials[i] = store_file_serial(seg->file);
     }
+    const struct segment *last = &log->segments[first + count - 1];
+    view->deferred = store_file_deferred(last->file, 0, last->size);
     return view;
 }
 
@@ -88,6 +91,7 @@ void store_view_run(struct store_view *view, store_view_fn *read, void *arg)
         seg->offsets.file = store_file_new(copy->files, &copy->dir, seg->base, SEGMENT_INDEX);
         seg->times.file = store_file_new(copy->files, &copy->dir, seg->base, SEGMENT_TIMEINDEX);
     }
+    store_file_set_deferred(log_active(copy)->file, view->deferred);
     read(arg, copy);
     for (uint32_t i = 0; i < copy->segment_count; i++) {
         drop_file(&copy->segments[i].file);
@@ -177,6 +181,7 @@ void store_view_free(struct store_view *view)
     }
     mem_free(view->copy.segments);
     mem_free((char *)(uintptr_t)view->copy.dir);
+    store_block_unref(view->deferred.block);
     mem_free(view);
 }
 

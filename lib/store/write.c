@@ -62,7 +62,7 @@ static void plan_roll(struct store_log *log, struct store_write *write, int64_t 
 {
     struct store_write_extras *extras = write->extras;
     extras->rolls = true;
-    extras->trims = extras->active.reserved > extras->active.size;
+    extras->trims = segment_is_preallocated(&extras->active);
     extras->is_far = base > log->end;
     extras->may_leave_gap = roll_may_leave_gap(log, base);
     extras->base = base;
@@ -109,6 +109,9 @@ enum err store_log_write_begin(struct store_log *log, struct store_write *write)
     if (write->aborted != NULL) {
         plan_aborted(log, write->extras);
     }
+    bool may_defer =
+        log->config.flush_messages == 1 && log->member != NULL && write->aborted == NULL;
+    store_file_plan_append(write->file, may_defer, write->position, in.bytes);
     write->pinned = store_file_pin_to_read(write->file, true) == ERR_NONE;
     log->writing = true;
     return ERR_NONE;
@@ -116,7 +119,8 @@ enum err store_log_write_begin(struct store_log *log, struct store_write *write)
 
 bool store_write_is_plain(const struct store_write *write)
 {
-    return write->pinned && write->extras == NULL && write->reserve.to == 0;
+    return write->pinned && write->extras == NULL && write->reserve.to == 0 &&
+           tail_plan_is_plain(store_file_tail(write->file));
 }
 
 bool store_write_rolls(const struct store_write *write)
@@ -131,8 +135,7 @@ static enum err close_segment(struct store_write_extras *extras)
     struct segment *seg = &extras->active;
     if (extras->trims) {
         TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
-        enum err e =
-            store_fs_truncate(store_file_fs(seg->file), store_file_fd(seg->file), seg->size);
+        enum err e = store_file_truncate(seg->file, seg->size);
         store_file_unpin(seg->file);
         TRY(e);
     }
@@ -168,7 +171,7 @@ static enum err take_back(struct store_write *write)
     const struct store_fs *fs = store_file_fs(write->file);
     struct store_write_extras *extras = write->extras;
     if (extras == NULL || !extras->is_far) {
-        return store_fs_truncate(fs, store_file_fd(write->file), write->position);
+        return store_file_truncate(write->file, write->position);
     }
     char path[STORE_PATH_MAX];
     store_segment_path(path, extras->dir, extras->base, SEGMENT_LOG);
@@ -186,7 +189,7 @@ void store_write_run(struct store_write *write)
     int fd = store_file_fd(write->file);
     struct store_bulk data = {write->parts, write->count, write->disk_reserve};
     reserve_run(&write->reserve, fs, fd);
-    write->result = store_file_write(write->file, data, write->position);
+    write->result = store_file_append(write->file, data, write->position);
     if (write->result == ERR_NONE && write->aborted != NULL) {
         write->result = txn_index_write(&write->extras->txns, write->aborted);
     }
@@ -258,6 +261,9 @@ static void note_batches(struct store_log *log, struct store_write *write)
         seg->written_ms = write->now_ms;
     }
     seg->file_size = (uint32_t)max_size(seg->file_size, seg->size);
+    if (tail_has_deferred(store_file_tail(seg->file))) {
+        log->deferred_end = log->end;
+    }
     if (write->aborted == NULL) {
         return;
     }

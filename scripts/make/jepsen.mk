@@ -30,7 +30,7 @@ POWER_CUTS = jepsen/run --workload append,compact --nemesis power-roll,power --f
     --profile brief --rate 40 --set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500
 jepsen-power: jepsen-ready ## power cuts on ext4 and XFS: of one broker, then of all (needs root; 5 min)
 	@$(POWER_CUTS) $(JEPSEN_POWER)
-	@$(POWER_CUTS) --durable $(JEPSEN_POWER)
+	@$(POWER_CUTS) --durable --set craft.journal.defer.bytes=1024 $(JEPSEN_POWER)
 jepsen-lasting: jepsen-ready ## progress and craft doctor under each lasting fault (needs root; 1 hour)
 	@jepsen/run --profile lasting --rate 40 $(JEPSEN_LASTING)
 .PHONY: jepsen-migrate

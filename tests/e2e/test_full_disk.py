@@ -432,7 +432,8 @@ def failed_writeback(kind: str) -> None:
         subprocess.run(["fstrim", disk.path], check=True)
         segment = disk.path + "/data/synced-0/00000000000000000000.log"
         node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
-                         metadata_log_dir=site.dir + "/metadata")
+                         metadata_log_dir=site.dir + "/metadata",
+                         craft_journal_defer_bytes=0)  # so that `content` has every record
         write_journaled(node, 20)
         content = Path(segment).read_bytes()
         descriptors = Path(f"/proc/{node.pid}/fd")

@@ -327,11 +327,17 @@ void net_reply_files(struct net_request *req, const void *response, const struct
         cannot_encode(req, e);
         return;
     }
-    ASSERT(gaps.count == (size_t)count);
+    int next = 0;
     for (size_t i = 0; i < gaps.count; i++) {
-        ASSERT(gaps.items[i].len == files[i].len);
-        slot->out.files->each[i].at = gaps.items[i].at;
+        size_t len = 0;
+        do {
+            ASSERT(next < count);
+            slot->out.files->each[next].at = gaps.items[i].at;
+            len += files[next++].len;
+        } while (len < gaps.items[i].len);
+        ASSERT(len == gaps.items[i].len);
     }
+    ASSERT(next == count);
     end_response(slot, gaps.bytes);
 }
 

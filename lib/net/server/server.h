@@ -73,8 +73,8 @@ struct net_file {
     const uint8_t *memory; /* not NULL: the `len` bytes themselves, in place of `fd` and `pos` */
 };
 
-/* Like net_reply() for a response with external records fields: one file range for each of them,
- * in encoding order, whose length is the field's. `files` is copied. The bytes are read when the
+/* Like net_reply() for a response with external records fields: one or more ranges for each of
+ * them, in encoding order, that add up to its length. `files` is copied. Bytes are read when the
  * socket takes them; a file that has fewer bytes than promised closes the connection. */
 void net_reply_files(struct net_request *req, const void *response, const struct net_file *files,
                      int count);

@@ -183,5 +183,8 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     if (is_mixed && seed % TIERED_EVERY == TIERED_FIRST) {
         draw_archive(&d);
     }
+    if (chance(&d, 75)) { /* few segments grow large enough for the default */
+        sim_scenario_set(s, "brokers", "craft.journal.defer.bytes=%d", 512 << between(&d, 0, 3));
+    }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

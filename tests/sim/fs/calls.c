@@ -529,6 +529,17 @@ static enum err call_space(void *state, const char *path, struct store_space *ou
     return ERR_NONE;
 }
 
+static enum err call_reserve(void *state, int fd, uint64_t from, uint64_t bytes)
+{
+    SIM_DISK_LOCK(state);
+    struct sim_disk *disk = state;
+    struct sim_inode *file = fd_find(disk->fs, fd)->inode;
+    if (file == NULL || disk->halted) {
+        return sim_disk_error(ERR_IO);
+    }
+    return sim_file_reserve(file, from, from + bytes) ? ERR_NONE : sim_disk_error(ERR_NO_SPACE);
+}
+
 static enum err call_allocate(void *state, int fd, uint64_t from, uint64_t to)
 {
     SIM_DISK_LOCK(state);
@@ -568,6 +579,7 @@ const struct store_fs_ops sim_disk_ops = {
     .sync_dir = call_sync_dir,
     .lock = call_lock,
     .space = call_space,
+    .reserve = call_reserve,
     .allocate = call_allocate,
     .watch = call_watch,
     .watch_check = call_watch_check,

@@ -84,6 +84,9 @@ bool sim_file_has_rot(const struct sim_inode *file, uint64_t offset, size_t len)
 
 /* How many bytes of `data` fit on the disk; fewer than it has when the disk is full. */
 size_t sim_file_write(struct sim_inode *file, uint64_t offset, struct slice data);
+
+/* Takes pages of the disk and leaves the size. A truncation frees them. False: the disk is full. */
+bool sim_file_reserve(struct sim_inode *file, uint64_t from, uint64_t to);
 void sim_file_truncate(struct sim_inode *file, uint64_t size);
 void sim_file_sync(struct sim_inode *file);
 

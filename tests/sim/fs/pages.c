@@ -209,6 +209,29 @@ size_t sim_file_write(struct sim_inode *file, uint64_t offset, struct slice data
     return done;
 }
 
+bool sim_file_reserve(struct sim_inode *file, uint64_t from, uint64_t to)
+{
+    for (uint64_t index = from / SIM_PAGE; index * SIM_PAGE < to; index++) {
+        grow(file, (uint32_t)index + 1);
+        if (file->pages[index].live != NULL) {
+            continue;
+        }
+        if (file->disk->used_pages >= file->disk->pages_max) {
+            return false;
+        }
+        file->pages[index].live = page_new(file->disk);
+    }
+    return true;
+}
+
+static void free_reserved(struct sim_inode *file)
+{
+    for (uint64_t index = (file->size + SIM_PAGE - 1) / SIM_PAGE; index < file->page_count;
+         index++) {
+        live_free(file, &file->pages[index]);
+    }
+}
+
 /* Zeroes behind `size`, in memory. */
 static void cut_pages(struct sim_inode *file, uint64_t size)
 {
@@ -232,6 +255,9 @@ static void cut_pages(struct sim_inode *file, uint64_t size)
 
 void sim_file_truncate(struct sim_inode *file, uint64_t size)
 {
+    if (size <= file->size) {
+        free_reserved(file);
+    }
     if (size < file->size) {
         cut_pages(file, size);
         file->cut = size < file->cut ? size : file->cut;
