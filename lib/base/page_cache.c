@@ -8,7 +8,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-enum { MAPPED_BYTES_MAX = 1 << 20, PAGE_BYTES_MIN = 4096 };
+enum { MAPPED_BYTES_MAX = 1 << 20, PAGE_BYTES_MIN = 4096, SAMPLE_INTERVAL_BYTES = 256 << 10 };
 
 enum residence { RESIDENT, ABSENT, UNKNOWN };
 
@@ -78,15 +78,26 @@ ssize_t page_cache_read(int fd, void *to, size_t len, int64_t pos)
     return -1;
 }
 
+static bool has_absent_page(int fd, int64_t pos, size_t len)
+{
+    for (size_t at = 0; at < len; at += MAPPED_BYTES_MAX) {
+        if (residence_of(fd, pos + (int64_t)at, len - at) == ABSENT) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool page_cache_has(int fd, int64_t pos, size_t len)
 {
     uint8_t byte;
     ssize_t n = read_nowait(fd, &byte, 1, pos);
     if (flag_is_refused(n)) {
-        return residence_of(fd, pos, len) != ABSENT;
+        return !has_absent_page(fd, pos, len);
     }
-    if (n > 0) {
-        n = read_nowait(fd, &byte, 1, pos + (int64_t)len - 1);
+    for (size_t end = 0; n > 0 && end < len;) {
+        end = min_size(end + SAMPLE_INTERVAL_BYTES, len);
+        n = read_nowait(fd, &byte, 1, pos + (int64_t)end - 1);
     }
     return n > 0 || errno != EAGAIN; /* the read itself reports any other error */
 }

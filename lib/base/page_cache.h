@@ -16,7 +16,8 @@
  * Linux 5.9 and 5.10 report uncached data as the end (readv(2), BUGS). */
 ssize_t page_cache_read(int fd, void *to, size_t len, int64_t pos);
 
-/* Can the range, of at least one byte, be read without waiting? May judge by its two ends. */
+/* Can the range, of at least one byte, be read without waiting? May judge by its ends and a byte of
+ * every 256 KiB. */
 bool page_cache_has(int fd, int64_t pos, size_t len);
 
 /* How these functions work on the file system of `fd`, as a phrase for the log. The file's first

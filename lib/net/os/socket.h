@@ -86,7 +86,7 @@ struct os_range {
  * no such bytes. Waits for the disk if they are not in memory, never for the socket. */
 ssize_t os_send_file(int fd, const struct os_range *range);
 
-/* Can the first and the last byte be read without waiting? */
+/* Can it be read without waiting? May judge by samples (base/page_cache.h). */
 bool os_file_is_warm(const struct os_range *range);
 
 /* A hint that the range will be read soon. May wait. */

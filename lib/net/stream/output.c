@@ -26,6 +26,7 @@ void output_queue_init(struct output_queue *queue)
 {
     list_init(&queue->list);
     queue->quantum = SCRATCH_OUT_BYTES;
+    queue->range_bytes = WRITE_RANGE_MIN;
 }
 
 struct output_files *output_files_new(size_t count)
@@ -280,14 +281,26 @@ static bool is_at_range(const struct stream *s, const struct output *out)
            is_large(s, &out->files->each[out->file_next], out->file_sent);
 }
 
-/* Whether the range is in memory is told by its ends: were there a gap between them, the loop would
+/* Long ranges cost less, but what the socket does not take was probed in vain. */
+static void learn_range(struct output_queue *queue, size_t asked, size_t sent)
+{
+    size_t bytes = sent < asked ? sent : max_size(queue->range_bytes, 2 * sent);
+    queue->range_bytes = min_size(max_size(bytes, WRITE_RANGE_MIN), WRITE_TURN_BYTES_MAX);
+}
+
+/* Whether the range is in memory is told by samples: were there a gap between them, the loop would
  * wait for the disk once. */
 static enum output_status write_range(struct stream *s, const struct output *out, size_t *sent)
 {
     struct output_file *file = &out->files->each[out->file_next];
     struct os_range range = {file->file.fd, file->file.pos + (int64_t)out->file_sent,
-                             min_size(file->file.len - out->file_sent, WRITE_RANGE_MAX)};
-    if (!os_file_is_warm(&range) && warm_start(s, file, out->file_sent)) {
+                             min_size(file->file.len - out->file_sent, s->out.range_bytes)};
+    bool is_warm = os_file_is_warm(&range);
+    if (!is_warm && range.len > WRITE_RANGE_MIN) {
+        s->out.range_bytes = WRITE_RANGE_MIN;
+        return OUTPUT_TURN;
+    }
+    if (!is_warm && warm_start(s, file, out->file_sent)) {
         return OUTPUT_COLD;
     }
     ssize_t n = stream_write_file(s, &range);
@@ -295,6 +308,7 @@ static enum output_status write_range(struct stream *s, const struct output *out
         return OUTPUT_CLOSED;
     }
     *sent = (size_t)n;
+    learn_range(&s->out, range.len, *sent);
     return status_after(s, range.len, *sent);
 }
 

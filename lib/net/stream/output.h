@@ -9,9 +9,9 @@ enum {
     WRITE_TURN_BYTES_MAX = 4 << 20, /* of one stream before the others have their turn */
     WRITE_QUANTUM_MIN = 32 << 10,
     WRITE_COPY_MAX = 32 << 10, /* of a file; what is larger is sent from the page cache */
-    /* At once: less than is read ahead of a cold file. 4 MiB would save an eighth of the CPU time,
-     * but a gap in the page cache inside so long a range would stall the loop. */
-    WRITE_RANGE_MAX = 256 << 10
+    /* Of one sendfile(), until the socket has taken more: less than is read ahead of a cold file.
+     */
+    WRITE_RANGE_MIN = 256 << 10
 };
 
 enum output_status {

@@ -114,7 +114,8 @@ struct output {
 
 struct output_queue {
     struct list list;
-    size_t quantum; /* file bytes to read for one write: what the peer lately took at once */
+    size_t quantum;     /* file bytes to read for one write: what the peer lately took at once */
+    size_t range_bytes; /* the most for the next sendfile() */
 };
 
 struct stream {

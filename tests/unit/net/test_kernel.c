@@ -19,7 +19,10 @@ enum file_system {
     FS_XFS_WRITTEN,  /* EAGAIN however often it was read: a writer has the file's lock */
     FS_OVERLAY_COLD, /* no RWF_NOWAIT, and mincore() finds nothing */
     FS_OVERLAY_CACHED,
+    FS_WITH_GAP, /* all is cached but [GAP_FROM, GAP_TO) */
 };
+
+enum { GAP_FROM = 1000000, GAP_TO = GAP_FROM + (256 << 10) };
 
 static struct {
     enum file_system file_system;
@@ -39,6 +42,10 @@ ssize_t preadv2(int fd, const struct iovec *iov, int count, off_t pos, int flags
 {
     if (kernel.file_system == FS_REAL) {
         return syscall(SYS_preadv2, fd, iov, count, pos, 0L, flags);
+    }
+    if (kernel.file_system == FS_WITH_GAP) {
+        errno = EAGAIN;
+        return pos >= GAP_FROM && pos < GAP_TO ? -1 : preadv(fd, iov, count, pos);
     }
     errno = kernel.file_system == FS_XFS_WRITTEN ? EAGAIN : EOPNOTSUPP;
     return kernel.file_system == FS_LINUX_5_10 ? 0 : -1;
@@ -61,7 +68,9 @@ ssize_t pread(int fd, void *to, size_t len, off_t pos)
 
 ssize_t sendfile(int socket_fd, int fd, off_t *pos, size_t len)
 {
-    count_wait();
+    if (kernel.file_system != FS_WITH_GAP || (*pos<GAP_TO && * pos + (off_t)len> GAP_FROM)) {
+        count_wait();
+    }
     errno = kernel.sendfile_error;
     return errno != 0 ? -1 : syscall(SYS_sendfile, socket_fd, fd, pos, len);
 }
@@ -93,6 +102,22 @@ START_TEST(a_loop_never_waits_for_a_file)
     fetch_from(_i, 2, 700000);
     ck_assert_int_eq(kernel.waits_on_loop, 0);
     ck_assert_int_gt(kernel.waits_on_threads, 0);
+}
+END_TEST
+
+START_TEST(a_gap_inside_a_long_range_is_found)
+{
+    struct fix f;
+    fix_init(&f, NULL, NULL);
+    make_files(&f, 2, 3000000);
+    kernel.file_system = FS_WITH_GAP;
+    ck_assert(page_cache_has(f.file_fd, 0, GAP_FROM));
+    ck_assert(!page_cache_has(f.file_fd, 0, FILE_BYTES));
+    int fd = fix_connect(&f);
+    fetch_and_check(&f, fd, 2);
+    ck_assert_int_eq(kernel.waits_on_loop, 0);
+    os_close(fd);
+    fix_fini(&f);
 }
 END_TEST
 
@@ -225,6 +250,7 @@ int main(void)
     TCase *tc = tcase_create("kernel");
     tcase_set_timeout(tc, 60);
     tcase_add_loop_test(tc, a_loop_never_waits_for_a_file, FS_LINUX_5_10, FS_OVERLAY_COLD + 1);
+    tcase_add_test(tc, a_gap_inside_a_long_range_is_found);
     tcase_add_test(tc, cached_files_need_no_thread_without_the_flag);
     tcase_add_test(tc, a_service_of_systemd_is_not_killed_for_asking);
     tcase_add_test(tc, the_method_is_named);
