@@ -16,6 +16,8 @@ enum {
     PAUSE_MAX_MS = 500,
     /* One server that hangs must not use up the time of the others. */
     ATTEMPT_MS = 5000,
+    /* About a second of attempts, in which a user that was just created reaches all servers. */
+    REJECTIONS_MAX = 6,
 };
 
 struct peer {
@@ -24,7 +26,8 @@ struct peer {
     const char *address;
     struct metadata_address given;
     struct net_client *net;
-    char *reason; /* why it could not be reached the last time; NULL: it could */
+    char *reason;   /* why it could not be reached the last time; NULL: it could */
+    int rejections; /* consecutive attempts in which it rejected the credentials */
 };
 
 struct kept {
@@ -309,6 +312,13 @@ static enum err fail(struct client *client, enum err e, const char *fmt, ...)
 
 /* ---- connecting ---- */
 
+/* craft and Apache Kafka begin their message for wrong credentials with these words. */
+static bool is_rejection(const char *failure)
+{
+    static const char prefix[] = "Authentication failed";
+    return strncmp(failure, prefix, sizeof prefix - 1) == 0;
+}
+
 static enum err connect_peer(struct client *client, struct peer *peer, int64_t until_ms)
 {
     net_client_connect(peer->net);
@@ -321,6 +331,7 @@ static enum err connect_peer(struct client *client, struct peer *peer, int64_t u
         if (failure != NULL) {
             mem_free(peer->reason);
             peer->reason = mem_strdup(failure);
+            peer->rejections = is_rejection(failure) ? peer->rejections + 1 : 0;
             return fail(client, ERR_CLOSED, "cannot reach %s: %s", peer->address, failure);
         }
         int64_t left_ms = until_ms - net_now_ms(client->loop);
@@ -332,6 +343,7 @@ static enum err connect_peer(struct client *client, struct peer *peer, int64_t u
     }
     mem_free(peer->reason);
     peer->reason = NULL;
+    peer->rejections = 0;
     return ERR_NONE;
 }
 
@@ -503,9 +515,20 @@ enum err client_call(struct cli *cli, const struct client_call *call, const void
 
 /* ---- trying again ---- */
 
+static bool is_rejected_everywhere(const struct client *client)
+{
+    LIST_EACH(at, &client->servers)
+    {
+        if (LIST_ENTRY(at, struct peer, link)->rejections < REJECTIONS_MAX) {
+            return false;
+        }
+    }
+    return !list_empty(&client->servers);
+}
+
 bool client_retry(struct cli *cli, enum err e)
 {
-    if (err_class(e) != ERR_CLASS_RETRY) {
+    if (err_class(e) != ERR_CLASS_RETRY || is_rejected_everywhere(cli->client)) {
         return false;
     }
     int64_t pause_ms = min_i64(cli->client->pause_ms, client_left_ms(cli));
