@@ -47,7 +47,8 @@ struct broker_lifecycle {
     struct broker_wanted_logs wanted;
     struct buf tails; /* see tails.h */
     struct heartbeat_stats heartbeats;
-    struct net_timer timer; /* the next registration or heartbeat */
+    struct net_timer timer;              /* the next registration or heartbeat */
+    struct net_timer registration_timer; /* runs until the first registration succeeds */
     struct net_timer shutdown_timer;
     net_fn *caught_up;
     void *caught_up_arg;
@@ -112,6 +113,7 @@ static void on_registered(void *arg, enum err e, const void *response, struct ne
     }
     log_info(l->broker->log, "lifecycle", "registered", "broker=%d epoch=%" PRId64, l->broker->id,
              answer->broker_epoch);
+    net_timer_stop(&l->registration_timer);
     l->registered = !l->outdated;
     l->outdated = false;
     l->reached = false;
@@ -119,6 +121,13 @@ static void on_registered(void *arg, enum err e, const void *response, struct ne
     broker_dirs_failures_told(l->broker);
     broker_replicas_set_epoch(l->broker, answer->broker_epoch);
     schedule(l, 0);
+}
+
+static void on_registration_timeout(void *arg)
+{
+    struct broker *broker = arg;
+    broker->failed(broker->failed_arg, "the broker could not register with a controller within "
+                                       "initial.broker.registration.timeout.ms");
 }
 
 static void fill_features(const struct metadata_supported *supported, struct arena *arena,
@@ -184,6 +193,7 @@ static void end_shutdown(struct broker_lifecycle *l)
     l->state = LIFECYCLE_SHUTTING_DOWN;
     l->shutdown_done = NULL;
     net_timer_stop(&l->timer);
+    net_timer_stop(&l->registration_timer);
     net_timer_stop(&l->shutdown_timer);
     if (done != NULL) {
         done(l->shutdown_arg);
@@ -400,6 +410,11 @@ void broker_lifecycle_start(struct broker_lifecycle *l, net_fn *caught_up, void 
     l->caught_up_arg = arg;
     l->state = LIFECYCLE_STARTING;
     net_timer_set(&l->timer, 0);
+    const struct settings *settings = l->broker->settings;
+    if (settings_is_set(settings, "initial.broker.registration.timeout.ms")) {
+        int64_t timeout_ms = settings_int(settings, "initial.broker.registration.timeout.ms");
+        net_timer_set(&l->registration_timer, max_i64(timeout_ms, 0));
+    }
 }
 
 void broker_lifecycle_ready(struct broker_lifecycle *l, net_fn *unfenced, void *arg)
@@ -449,6 +464,7 @@ struct broker_lifecycle *broker_lifecycle_new(struct broker *broker)
     l->fenced = true;
     l->heartbeats.accepted_ms = net_now_ms(broker->loop);
     net_timer_init(&l->timer, broker->loop, next_step, l);
+    net_timer_init(&l->registration_timer, broker->loop, on_registration_timeout, broker);
     net_timer_init(&l->shutdown_timer, broker->loop, on_shutdown_timeout, l);
     return l;
 }
@@ -464,6 +480,7 @@ void broker_lifecycle_free(struct broker_lifecycle *l)
     broker_wanted_logs_fini(&l->wanted);
     buf_fini(&l->tails);
     net_timer_stop(&l->timer);
+    net_timer_stop(&l->registration_timer);
     net_timer_stop(&l->shutdown_timer);
     mem_free(l);
 }

@@ -60,11 +60,13 @@ static bool is_told(const struct describing *d, const struct settings_effective 
     return !d->of_all || link->source == SETTINGS_SOURCE_CLUSTER;
 }
 
-/* As in Kafka, a subscription's default is not listed: no broker setting stands behind it. */
+/* As in Kafka, a null default is not listed, nor a subscription's, which no broker setting backs.
+ */
 static bool is_synonym(const struct describing *d, const struct settings_effective *link)
 {
-    return is_told(d, link) && (d->resource->resource_type != METADATA_CONFIG_CLIENT_METRICS ||
-                                link->source != SETTINGS_SOURCE_DEFAULT);
+    return is_told(d, link) && link->source_text != NULL &&
+           (d->resource->resource_type != METADATA_CONFIG_CLIENT_METRICS ||
+            link->source != SETTINGS_SOURCE_DEFAULT);
 }
 
 static void add_synonyms(const struct describing *d, const struct settings_chain *chain,
@@ -128,49 +130,87 @@ static void add_config(const struct describing *d, const struct setting *row,
     }
 }
 
-/* Stored settings of one listener or config provider have no rows of their own. Tools that describe
- * a broker and then send AlterConfigs delete what they were not shown. `except` has precedence. */
-static void add_prefixed(const struct describing *d, const struct metadata_config_resource *stored,
-                         struct slice except)
+/* ---- settings of one listener or config provider, which have no rows of their own ---- */
+
+/* Where they may be set, in order of precedence. */
+enum { LAYER_BROKER, LAYER_CLUSTER, LAYER_FILE, LAYERS };
+static const enum settings_source layer_sources[LAYERS] = {
+    SETTINGS_SOURCE_BROKER, SETTINGS_SOURCE_CLUSTER, SETTINGS_SOURCE_STATIC};
+
+/* A listener's own values precede those for all listeners. */
+static struct settings_chain prefixed_chain(const struct describing *d,
+                                            const struct settings_lines *layers,
+                                            const struct setting *named,
+                                            struct settings_chain general)
 {
-    for (size_t i = 0; stored != NULL && i < stored->count; i++) {
-        struct slice name = stored->entries[i].name;
-        const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, name);
-        if (row == NULL || slice_eq_str(name, row->name) || !is_wanted(d, name) ||
-            (except.len > 0 && !slice_is_null(metadata_config_get(
-                                   d->view->image, METADATA_CONFIG_BROKER, except, name)))) {
+    struct settings_chain chain = {
+        .links = ARENA_ARRAY(d->arena, LAYERS + general.count, struct settings_effective)};
+    for (size_t i = 0; i < LAYERS; i++) {
+        const char *value = settings_lines_get(&layers[i], named->name);
+        if (value != NULL) {
+            chain.links[chain.count++] =
+                (struct settings_effective){named, value, layer_sources[i], named->name, value};
+        }
+    }
+    for (size_t i = 0; i < general.count; i++) {
+        chain.links[chain.count++] = general.links[i];
+    }
+    return chain;
+}
+
+/* Tools that describe a broker and then send AlterConfigs delete what they were not shown. */
+static void add_prefixed(const struct describing *d, const struct settings_lines *layers,
+                         size_t layer)
+{
+    for (size_t i = 0; i < layers[layer].count; i++) {
+        const char *name = layers[layer].items[i].name;
+        const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, slice_str(name));
+        if (row == NULL || strcmp(name, row->name) == 0 || !is_wanted(d, slice_str(name))) {
             continue;
         }
         struct setting named = *row;
-        named.name = arena_str(d->arena, name);
+        struct settings_chain general = {0};
+        named.name = name;
         if (strcmp(row->name, SETTINGS_PROVIDERS) == 0) {
             named.type = SETTINGS_PASSWORD; /* as in Kafka: a parameter may be a secret */
+        } else {
+            general = settings_chain(d->view, SETTINGS_SERVER, SLICE_NULL, row->name, d->arena);
         }
-        const char *value = arena_str(d->arena, stored->entries[i].value);
-        struct settings_effective link = {
-            .row = &named,
-            .value = value,
-            .source = stored->key.name.len == 0 ? SETTINGS_SOURCE_CLUSTER : SETTINGS_SOURCE_BROKER,
-            .source_name = named.name,
-            .source_text = value};
-        add_config(d, &named, (struct settings_chain){.links = &link, .count = 1});
+        struct settings_chain chain = prefixed_chain(d, layers, &named, general);
+        if (chain.links[0].source == layer_sources[layer]) {
+            add_config(d, &named, chain);
+        }
     }
 }
 
-static const struct metadata_config_resource *stored_for(const struct describing *d,
-                                                         struct slice broker)
+static struct settings_lines stored_lines(const struct describing *d, struct slice broker)
 {
-    return d->scope != SETTINGS_SERVER || d->view->image == NULL
-               ? NULL
-               : metadata_config_resource(d->view->image, METADATA_CONFIG_BROKER, broker);
+    struct settings_lines lines = {.arena = d->arena};
+    const struct metadata_config_resource *stored =
+        d->view->image == NULL
+            ? NULL
+            : metadata_config_resource(d->view->image, METADATA_CONFIG_BROKER, broker);
+    for (size_t i = 0; stored != NULL && i < stored->count; i++) {
+        settings_lines_add(&lines, stored->entries[i].name, stored->entries[i].value);
+    }
+    return lines;
 }
+
+/* ---- resources ---- */
 
 static void add_all(const struct describing *d)
 {
     struct slice name = d->resource->resource_name;
-    const struct metadata_config_resource *own = d->of_all ? NULL : stored_for(d, name);
-    const struct metadata_config_resource *of_all = stored_for(d, slice_str(""));
-    int32_t rows = (int32_t)((own == NULL ? 0 : own->count) + (of_all == NULL ? 0 : of_all->count));
+    struct settings_lines layers[LAYERS] = {0};
+    if (d->scope == SETTINGS_SERVER) {
+        layers[LAYER_CLUSTER] = stored_lines(d, slice_str(""));
+    }
+    if (d->scope == SETTINGS_SERVER && !d->of_all) {
+        layers[LAYER_BROKER] = stored_lines(d, name);
+        layers[LAYER_FILE] = settings_lines_of(d->view->settings, d->arena);
+    }
+    int32_t rows = (int32_t)(layers[LAYER_BROKER].count + layers[LAYER_CLUSTER].count +
+                             layers[LAYER_FILE].count);
     size_t at = 0;
     while (settings_next(d->scope, &at) != NULL) {
         rows++;
@@ -184,8 +224,9 @@ static void add_all(const struct describing *d)
             add_config(d, row, settings_chain(d->view, d->scope, name, row->name, d->arena));
         }
     }
-    add_prefixed(d, own, SLICE_NULL);
-    add_prefixed(d, of_all, name);
+    for (size_t layer = 0; layer < LAYERS; layer++) {
+        add_prefixed(d, layers, layer);
+    }
 }
 
 static enum err refuse(const struct describing *d, enum err e, const char *message)

@@ -3,7 +3,7 @@
 
 #include "metadata/settings/rows.h"
 
-/* The server's settings that bound a group's; `min` may be NULL. */
+/* The server's settings that bound a group's; NULL: there is no such bound. */
 struct bounds {
     const char *name;
     const char *min;
@@ -30,6 +30,7 @@ static const struct bounds all_bounds[] = {
     BOUNDS("streams", "session.timeout.ms"),
     {"streams.num.standby.replicas", NULL, "group.streams.max.standby.replicas"},
     {"streams.num.warmup.replicas", NULL, "group.streams.max.warmup.replicas"},
+    {"streams.task.offset.interval.ms", "group.streams.min.task.offset.interval.ms", NULL},
 };
 
 static const struct bounds *bounds_of(struct slice name)
@@ -51,10 +52,10 @@ static int64_t number_of(struct slice text)
 }
 
 /* Bounds are never dynamic. */
-static int64_t bound(const struct settings *s, const char *name)
+static int64_t bound(const struct settings *s, const char *name, int64_t unbounded)
 {
     if (name == NULL) {
-        return 0;
+        return unbounded;
     }
     return s != NULL ? settings_int(s, name)
                      : number_of(slice_str(
@@ -72,7 +73,8 @@ int64_t settings_group_long(const struct settings_view *view, struct slice group
     if (b == NULL) {
         return value;
     }
-    return max_i64(bound(view->settings, b->min), min_i64(value, bound(view->settings, b->max)));
+    return max_i64(bound(view->settings, b->min, 0),
+                   min_i64(value, bound(view->settings, b->max, INT64_MAX)));
 }
 
 int32_t settings_group_int(const struct settings_view *view, struct slice group, const char *name)
@@ -116,8 +118,8 @@ enum err settings_group_check_bounds(const struct settings *s, struct slice name
     if (b == NULL) {
         return ERR_NONE;
     }
-    bool is_low = number_of(value) < bound(s, b->min);
-    if (!is_low && number_of(value) <= bound(s, b->max)) {
+    bool is_low = number_of(value) < bound(s, b->min, 0);
+    if (!is_low && number_of(value) <= bound(s, b->max, INT64_MAX)) {
         return ERR_NONE;
     }
     buf_printf(message, "%s must be %s than or equal to %s", b->name, is_low ? "greater" : "less",

@@ -42,8 +42,9 @@ const struct setting settings_topic_rows[] = {
     ACTS("max.compaction.lag.ms", LONG, "9223372036854775807", "1..", DYNAMIC,
          "log.cleaner.max.compaction.lag.ms",
          "Maximum time that a record stays uncompacted; segments roll by then."),
-    KNOWN("max.decompressed.message.bytes", INT, "2147483639", "1..2147483639", DYNAMIC,
-          "max.decompressed.message.bytes"),
+    ACTS("max.decompressed.message.bytes", INT, "2147483639", "1..2147483639", DYNAMIC,
+         "max.decompressed.message.bytes",
+         "Largest record that a producer may send in a compressed batch, after decompression."),
     ACTS("max.message.bytes", INT, "1048588", "0..", DYNAMIC, "message.max.bytes",
          "Largest record batch that is accepted."),
     DROPPED("message.downconversion.enable", BOOLEAN, "true", "log.message.downconversion.enable"),
@@ -101,8 +102,9 @@ const struct setting settings_topic_rows[] = {
 const size_t settings_topic_rows_count = ARRAY_LEN(settings_topic_rows);
 
 const struct setting settings_group_rows[] = {
-    KNOWN("consumer.assignment.interval.ms", INT, "1000", "0..", DYNAMIC,
-          "group.consumer.assignment.interval.ms"),
+    ACTS("consumer.assignment.interval.ms", INT, "1000", "0..", DYNAMIC,
+         "group.consumer.assignment.interval.ms",
+         "Least time between two assignments of a group that uses the consumer protocol."),
     KNOWN("consumer.assignor.offload.enable", BOOLEAN, "true", NULL, DYNAMIC,
           "group.consumer.assignor.offload.enable"),
     ACTS("consumer.heartbeat.interval.ms", INT, "5000", "1..", DYNAMIC,

@@ -45,9 +45,6 @@ static const struct settings_unsupported rows[] = {
     {"group.streams.topology.description.plugin.class", NULL,
      NO_JAVA "descriptions of topologies would not be stored"},
     {"log.message.timestamp.difference.max.ms", NULL, NO_TIME_DIFFERENCE},
-    {"max.decompressed.message.bytes", NULL,
-     "larger records would be accepted. Limit the compressed size by message.max.bytes or a "
-     "topic's max.message.bytes"},
     {"message.timestamp.difference.max.ms", NULL, NO_TIME_DIFFERENCE},
     {"principal.builder.class", SECURITY "authenticator.DefaultKafkaPrincipalBuilder",
      NO_JAVA "clients would have other names, which ACLs and quotas would miss. Use "

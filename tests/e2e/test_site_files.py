@@ -23,7 +23,7 @@ SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 SASL_CLIENT = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
 ID = "4L6g3nShT-eMCtK--X86sw"
 USAGE = 2
-TOPIC, BROKER = 2, 4
+TOPIC, BROKER, GROUP = 2, 4, 32
 SET, DELETE = 0, 1
 
 
@@ -158,7 +158,48 @@ def an_operators_file_with_providers() -> None:
         site.run("craft", "topic", "create", "t", *server)
         site.run("kafka-console-producer", "--topic", "t", *server, text="hello\n")
         assert "t" in site.run("kafka-topics", "--list", *server).splitlines()
+        assert create(admin, "small", {"max.decompressed.message.bytes": "100"}) == 0
+        produce = ["kafka-console-producer", "--sync", "--topic", "small", *server]
+        site.run(*produce, text="x" * 200)
+        site.run(*produce, "--compression-codec", "gzip", text="x" * 50)
+        assert "max.decompressed.message.bytes" in site.run(
+            *produce, "--compression-codec", "gzip", text="x" * 200, status=1)
+        site.env["ADMIN_PASSWORD"] = "wrong"
+        assert "Authentication failed" in site.run(
+            "craft", "quorum", "status", "--timeout", "3600", *server, status=1)
     assert "-secret" not in site.node.log()
+
+
+@case
+def a_listeners_settings_are_described_with_their_sources() -> None:
+    general = "max.connections"
+    own = f"listener.name.sasl_plaintext.{general}"
+    site = Site("described", "container", f"{general}=300\n{own}=200\n")
+    site.format()
+    with site.running(), site.admin() as admin:
+        def synonyms(name: str) -> list[tuple[str, str, int]]:
+            [entry] = admin.call("DescribeConfigs", 4, IncludeSynonyms=True, Resources=[
+                {"ResourceType": BROKER, "ResourceName": "1", "ConfigurationKeys": [name]}]
+            )["Results"][0]["Configs"]
+            return [(each["Name"], each["Value"], each["Source"]) for each in entry["Synonyms"]]
+
+        static = [(own, "200", 4), (general, "300", 4), (general, "2147483647", 5)]
+        assert synonyms(own) == static
+        assert synonyms("ssl.keystore.location") == [], "a null default is not listed"
+        assert alter(admin, BROKER, "1", {own: "100"}) == (0, "")
+        wait_for(lambda: synonyms(own) == [(own, "100", 2), *static], 60, "the dynamic value")
+
+
+@case
+def a_broker_exits_if_it_cannot_register_in_time() -> None:
+    site = Site("unregistered", "container", """
+process.roles=broker
+listeners=SASL_PLAINTEXT://127.0.0.1:@CLIENT@
+controller.quorum.voters=2@127.0.0.1:@CONTROLLER@
+initial.broker.registration.timeout.ms=100
+""")
+    site.format()
+    assert "could not register" in refusal(*site.node.usual_command(), statuses=[1], env=site.env)
 
 
 @case
@@ -365,23 +406,23 @@ def a_restriction_is_refused_unless_it_is_named() -> None:
     for name in ("create.topic.policy.class.name", handler, "com.sun.net.ssl.checkRevocation"):
         assert f"{name} is not supported" in said, said
     named = f"create.topic.policy.class.name,{handler},com.sun.net.ssl.checkRevocation"
-    limit = "max.decompressed.message.bytes"
-    limited = {limit: "1000"}
+    limit, assignor = "message.timestamp.difference.max.ms", "streams.assignor.name"
     builder: dict[str, str | None] = {"principal.builder.class": "com.example.Names"}
-    lenient = f"craft.ignored.settings={named},{limit},principal.builder.class"
+    lenient = f"craft.ignored.settings={named},{assignor},principal.builder.class"
     with site.running("--override", lenient), site.admin() as admin:
-        assert create(admin, "old", limited) == create(admin, "older", limited) == 0
-        assert create(admin, "local", {limit: "2147483639"}) == 0
+        for group, value in ("old", "custom"), ("older", "custom"), ("usual", "sticky"):
+            assert alter(admin, GROUP, group, {assignor: value}) == (0, "")
         assert alter(admin, BROKER, "1", builder) == (0, "")
     with site.running("--override", f"craft.ignored.settings={named}"), site.admin() as admin:
-        assert create(admin, "new", limited) == Error.INVALID_CONFIG
-        assert create(admin, "new", {limit: "2147483639"}) == 0
-        code, message = alter(admin, TOPIC, "new", {**limited})
-        assert code == Error.INVALID_CONFIG and "larger records" in message, message
-        assert alter(admin, TOPIC, "old", {"retention.ms": "5000", **limited}) == (0, "")
+        assert create(admin, "new", {limit: "1000"}) == Error.INVALID_CONFIG
+        assert create(admin, "new", {limit: "9223372036854775807"}) == 0
+        code, message = alter(admin, TOPIC, "new", {limit: "1000"})
+        assert code == Error.INVALID_CONFIG and "timestamps" in message, message
+        assert alter(admin, GROUP, "old",
+                     {"streams.num.standby.replicas": "1", assignor: "custom"}) == (0, "")
         assert alter(admin, BROKER, "1", {"log.retention.ms": "5000"}) == (0, "")
         assert "is not supported name=principal.builder.class" in site.node.log()
-        assert site.node.log().count(f"name={limit} topics=2 first=old ") == 1
+        assert site.node.log().count(f"name={assignor} groups=2 first=old ") == 1
         assert alter(admin, BROKER, "1", {"principal.builder.class": None}) == (0, "")
         assert alter(admin, BROKER, "1", builder)[0] == Error.INVALID_CONFIG
 

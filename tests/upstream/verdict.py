@@ -2,7 +2,7 @@
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
-REASONS = ("internals", "plug-in", "wording", "deliberate", "open")
+REASONS = ("internals", "plug-in", "wording", "deliberate")
 SOMETIMES = " (sometimes)"  # after a test in which chance decides whether the difference shows
 
 

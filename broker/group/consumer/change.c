@@ -41,9 +41,15 @@ void consumer_change_remove(struct consumer_change *c, struct consumer_member *m
     consumer_tombstones_member(m, c->append);
     consumer_member_remove(m);
     bump_epoch(c);
-    if (c->cg->roster.members.count == 0) {
+    bool is_empty = c->cg->roster.members.count == 0;
+    if (is_empty) {
         /* Nobody is left to be assigned anything: there is nothing to wait for. */
         c->cg->target_epoch = c->cg->epoch;
+    }
+    /* The next assignment is not delayed. Otherwise the member could join again in its former
+     * epoch, and its late commits would be accepted. */
+    if (is_empty || c->cg->assigned_ms != 0) {
+        c->cg->assigned_ms = 0;
         group_append_record(c->append, consumer_record_target_epoch(c->cg, &c->append->arena));
     }
 }
@@ -62,6 +68,28 @@ static void arm_timers(struct step *s, struct consumer_member *m)
     }
 }
 
+static bool subscribes_to_target(const struct consumer_member *m)
+{
+    struct arena arena = {0};
+    size_t count;
+    const struct group_known_topic *topics = consumer_member_topics(m, &arena, &count);
+    bool subscribes = true;
+    for (size_t i = 0; subscribes && i < m->target.count; i++) {
+        subscribes = group_topics_have(topics, count, m->target.at[i].topic);
+    }
+    arena_fini(&arena);
+    return subscribes;
+}
+
+/* Changes within the interval share one assignment, but no member is left with a topic that it no
+ * longer subscribes to. */
+static bool is_assignment_due(const struct consumer_change *c, const struct consumer_member *m)
+{
+    int64_t interval_ms = group_setting(c->cg->group, "consumer.assignment.interval.ms");
+    return group_assignment_is_due(c->s, c->cg->assigned_ms, interval_ms) ||
+           !subscribes_to_target(m);
+}
+
 void consumer_change_advance(struct consumer_change *c, struct consumer_member *m,
                              const struct group_set *owned, bool bump)
 {
@@ -73,7 +101,7 @@ void consumer_change_advance(struct consumer_change *c, struct consumer_member *
     if (bump) {
         bump_epoch(c);
     }
-    if (cg->epoch > cg->target_epoch) {
+    if (cg->epoch > cg->target_epoch && is_assignment_due(c, m)) {
         consumer_target_update(c);
     }
     if (consumer_reconcile(m, owned)) {

@@ -146,10 +146,17 @@ void consumer_classic_join(struct step *s, const struct group_request *rq, struc
 
 /* ---- SyncGroup and Heartbeat ---- */
 
-/* A newer epoch waits for it, unless it is giving up partitions for the present one. */
-static bool must_rejoin(const struct consumer_member *m)
+/* The epoch that a member would get by joining now. A delayed assignment is no reason to rejoin. */
+static int32_t available_epoch(const struct step *s, const struct consumer_group *cg)
 {
-    return m->group->epoch > m->base.epoch && m->state != CONSUMER_MEMBER_UNREVOKED;
+    int64_t interval_ms = group_setting(cg->group, "consumer.assignment.interval.ms");
+    return group_assignment_is_due(s, cg->assigned_ms, interval_ms) ? cg->epoch : cg->target_epoch;
+}
+
+/* A newer epoch waits for it, unless it is giving up partitions for the present one. */
+static bool must_rejoin(const struct step *s, const struct consumer_member *m)
+{
+    return available_epoch(s, m->group) > m->base.epoch && m->state != CONSUMER_MEMBER_UNREVOKED;
 }
 
 static enum err check_sync(const struct wire_sync_group_request *body,
@@ -174,7 +181,7 @@ void consumer_classic_sync(struct step *s, const struct group_request *rq, struc
     if (error == ERR_NONE) {
         error = check_sync(body, m);
     }
-    if (error == ERR_NONE && must_rejoin(m)) {
+    if (error == ERR_NONE && must_rejoin(s, m)) {
         consumer_member_await(s, m, CONSUMER_AWAIT_JOIN);
         error = ERR_REBALANCE_IN_PROGRESS;
     }
@@ -219,7 +226,7 @@ void consumer_classic_heartbeat(struct step *s, const struct group_request *rq, 
         return;
     }
     consumer_member_touch(s, m);
-    if (m->base.epoch < g->consumer->epoch || m->state == CONSUMER_MEMBER_UNREVOKED ||
+    if (m->base.epoch < available_epoch(s, g->consumer) || m->state == CONSUMER_MEMBER_UNREVOKED ||
         (m->state == CONSUMER_MEMBER_UNRELEASED && can_take_more(m))) {
         consumer_member_await(s, m, CONSUMER_AWAIT_JOIN);
         refuse(s, rq, ERR_REBALANCE_IN_PROGRESS);

@@ -78,6 +78,7 @@ struct consumer_group {
     struct group *group;
     int32_t epoch;
     int32_t target_epoch;
+    int64_t assigned_ms;    /* wall clock of the target; 0: the next one need not wait */
     int64_t metadata_hash;  /* of the topics subscribed to, for the group epoch */
     uint64_t metadata_seen; /* shard->metadata_serial that the hash was compared with */
     struct group_roster roster;

@@ -222,6 +222,16 @@ static const struct consumer_assignor *preferred(const struct consumer_group *cg
     return consumer_assignor_find(consumer_group_assignor(cg));
 }
 
+/* A delayed assignment is computed at a heartbeat, so members return early while one is pending. */
+static int32_t heartbeat_interval_ms(const struct consumer_group *cg)
+{
+    int32_t usual_ms = group_setting(cg->group, "consumer.heartbeat.interval.ms");
+    if (cg->epoch == cg->target_epoch) {
+        return usual_ms;
+    }
+    return (int32_t)min_i64(usual_ms, group_setting(cg->group, "consumer.assignment.interval.ms"));
+}
+
 static void stay(struct consumer_change *c, const struct group_request *rq,
                  struct consumer_member *m, const struct group_set *owned)
 {
@@ -236,7 +246,7 @@ static void stay(struct consumer_change *c, const struct group_request *rq,
     consumer_change_advance(c, m, owned, bump);
     consumer_member_touch(c->s, m);
     struct wire_consumer_group_heartbeat_response *r = new_response(c, m->base.id, m->base.epoch);
-    r->heartbeat_interval_ms = group_setting(c->cg->group, "consumer.heartbeat.interval.ms");
+    r->heartbeat_interval_ms = heartbeat_interval_ms(c->cg);
     if (is_full(body) || !group_set_eq(&before, &m->assigned)) {
         r->assignment = assignment_of(&m->assigned, &c->append->arena);
     }

@@ -85,8 +85,8 @@ struct shard_record consumer_record_member(const struct consumer_member *m, stru
 struct shard_record consumer_record_target_epoch(const struct consumer_group *cg,
                                                  struct arena *arena)
 {
-    struct wire_consumer_group_target_assignment_metadata_value v = {.assignment_epoch =
-                                                                         cg->target_epoch};
+    struct wire_consumer_group_target_assignment_metadata_value v = {
+        .assignment_epoch = cg->target_epoch, .assignment_timestamp = cg->assigned_ms};
     return (struct shard_record){
         group_key(KEY_TARGET_EPOCH, cg->group->id, arena),
         group_records_encode(&wire_msg_consumer_group_target_assignment_metadata_value, VALUE, &v,

@@ -64,6 +64,7 @@ static enum err replay_target_epoch(struct group_replay *r)
     if (slice_is_null(r->value)) {
         if (find(r) != NULL) {
             find(r)->target_epoch = 0;
+            find(r)->assigned_ms = 0;
         }
         return ERR_NONE;
     }
@@ -75,6 +76,7 @@ static enum err replay_target_epoch(struct group_replay *r)
         return ERR_CORRUPT;
     }
     cg->target_epoch = v.assignment_epoch;
+    cg->assigned_ms = v.assignment_timestamp;
     return ERR_NONE;
 }
 

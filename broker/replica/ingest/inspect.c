@@ -19,6 +19,18 @@ enum err broker_unfold(const struct wire_batch *batch, struct buf *plain, const 
     return e == ERR_NONE ? e : ERR_INVALID_RECORD;
 }
 
+/* `plain` holds well-formed records. */
+static int32_t largest_record_bytes(struct slice plain)
+{
+    int32_t largest = 0;
+    for (struct reader r = reader_of(plain); !r.bad && reader_left(&r) > 0;) {
+        int32_t bytes = reader_varint(&r);
+        (void)reader_bytes(&r, (size_t)bytes);
+        largest = bytes > largest ? bytes : largest;
+    }
+    return largest;
+}
+
 void broker_inspect_records(const struct wire_batch *batch, struct batch_facts *out)
 {
     struct buf unfolded = {0};
@@ -32,6 +44,9 @@ void broker_inspect_records(const struct wire_batch *batch, struct batch_facts *
     if (out->form == ERR_NONE && wire_records_scan(batch, plain, &out->scan) != ERR_NONE) {
         out->form = ERR_INVALID_RECORD;
         out->problem = "the batch's records are not well formed";
+    }
+    if (out->form == ERR_NONE && unfolded.len > 0) {
+        out->largest_record_bytes = largest_record_bytes(plain);
     }
     buf_fini(&unfolded);
 }

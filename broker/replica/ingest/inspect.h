@@ -15,9 +15,10 @@ struct batch_facts {
     enum err crc;
     bool is_open; /* the records were, if the CRC is right: */
     enum err form;
-    const char *problem;       /* with an error of `form`: a sentence for the client */
-    struct wire_scan scan;     /* without */
-    struct slice recompressed; /* the same batch in the codec of its topic; empty: not made */
+    const char *problem;          /* with an error of `form`: a sentence for the client */
+    struct wire_scan scan;        /* without */
+    int32_t largest_record_bytes; /* of a compressed batch; without the length prefix */
+    struct slice recompressed;    /* the same batch in the codec of its topic; empty: not made */
 };
 
 /* `records` may be anything. Compressed ones are opened if `opens`. */

@@ -6,6 +6,9 @@
  */
 enum { SENTENCES_MAX = 100 };
 
+/* The default of max.decompressed.message.bytes: the largest array of a JVM. */
+enum { RECORD_BYTES_UNLIMITED = INT32_MAX - 8 };
+
 static enum err fail(struct replica_refusal *why, enum err e, const char *message)
 {
     why->message = message;
@@ -214,6 +217,31 @@ enum err broker_validate_client_batch(const struct replica *r, struct replica_ap
         return wire_batch_parse(records, batch);
     }
     return ERR_NONE;
+}
+
+enum err broker_validate_record_sizes(struct replica_append *append, const struct wire_batch *batch,
+                                      int64_t record_bytes_max)
+{
+    if (record_bytes_max >= RECORD_BYTES_UNLIMITED) {
+        return ERR_NONE;
+    }
+    struct replica_refusal *why = &append->refusal;
+    struct batch_facts facts = append->facts == NULL ? (struct batch_facts){0} : *append->facts;
+    if (!facts.is_open) {
+        broker_inspect_records(batch, &facts);
+    }
+    if (facts.form != ERR_NONE) {
+        return fail(why, facts.form, facts.problem);
+    }
+    if (facts.largest_record_bytes <= record_bytes_max) {
+        return ERR_NONE;
+    }
+    return fail(why, ERR_INVALID_RECORD,
+                arena_printf(why->arena,
+                             "a record of %" PRId32
+                             " bytes exceeds the configured maximum record size of %" PRId64
+                             " (max.decompressed.message.bytes)",
+                             facts.largest_record_bytes, record_bytes_max));
 }
 
 bool broker_needs_recompression(const struct replica *r, const struct wire_batch *batch)

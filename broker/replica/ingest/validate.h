@@ -21,6 +21,11 @@
 enum err broker_validate_client_batch(const struct replica *r, struct replica_append *append,
                                       int64_t now_wall_ms, struct wire_batch *batch) MUST_USE;
 
+/* Applies max.decompressed.message.bytes to each record of a validated, compressed batch, even with
+ * craft.produce.check.compressed=false. Errors: INVALID_RECORD, MESSAGE_TOO_LARGE, as above. */
+enum err broker_validate_record_sizes(struct replica_append *append, const struct wire_batch *batch,
+                                      int64_t record_bytes_max) MUST_USE;
+
 /* Must the batch be written anew because compression.type names another codec? */
 bool broker_needs_recompression(const struct replica *r, const struct wire_batch *batch);
 

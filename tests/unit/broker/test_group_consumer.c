@@ -8,7 +8,7 @@ static const struct fix_topic TWO[] = {{"t", 1, 6}, {"logs-a", 2, 2}, {"logs-b",
 
 static struct fix *start(const struct fix_topic *topics, size_t count)
 {
-    struct fix *f = fix_new();
+    struct fix *f = fix_new_undelayed();
     fix_topics(f, topics, count);
     return f;
 }
@@ -35,6 +35,48 @@ START_TEST(one_member_gets_everything)
     size_t written = f->written_count;
     ck_assert_int_eq(fix_beat(&c), 0);
     ck_assert_msg(f->written_count == written, "a heartbeat that changes nothing writes nothing");
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(joins_within_the_interval_share_an_assignment)
+{
+    struct fix *f = fix_new();
+    fix_topics(f, T6, ARRAY_LEN(T6));
+    struct fix_consumer c[3];
+    consumers(f, c, 3);
+    fix_settle_consumers(c, 3);
+    fix_failover_same(f, T6, ARRAY_LEN(T6));
+    fix_pass(f, 999);
+    fix_settle_consumers(c, 3);
+    ck_assert_str_eq(fix_str(f, fix_describe(f)->group_state), "Assigning");
+    ck_assert_uint_eq(c[0].owned_count, 6);
+    ck_assert_int_eq(c[2].epoch, 2);
+    fix_pass(f, 1);
+    fix_settle_consumers(c, 3);
+    ck_assert_uint_eq(c[2].owned_count, 2);
+    ck_assert_int_eq(c[2].epoch, 4);
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(leaving_and_unsubscribing_do_not_wait_for_the_interval)
+{
+    struct fix *f = fix_new();
+    fix_topics(f, TWO, ARRAY_LEN(TWO));
+    struct fix_consumer c[2];
+    consumers(f, c, 2);
+    fix_settle_consumers(c, 2);
+    int32_t former_epoch = c[0].epoch;
+    ck_assert_int_eq(fix_depart(&c[0], -1), 0);
+    fix_failover_same(f, TWO, ARRAY_LEN(TWO));
+    ck_assert_int_eq(fix_beat(&c[0]), 0);
+    ck_assert_int_gt(c[0].epoch, former_epoch);
+    ck_assert_uint_eq(c[0].owned_count, 3);
+    c[0].topics[0] = "logs-a";
+    c[0].full = true;
+    ck_assert_int_eq(fix_beat(&c[0]), 0);
+    ck_assert_uint_eq(c[0].owned_count, 0);
     fix_free(f);
 }
 END_TEST
@@ -269,7 +311,7 @@ END_TEST
 
 START_TEST(expressions_find_what_the_client_may_know_of)
 {
-    struct fix *f = fix_new();
+    struct fix *f = fix_new_undelayed();
     f->config.guarded = true;
     f->hidden = "logs-b";
     fix_failover(f);
@@ -297,7 +339,7 @@ END_TEST
 /* Every record of the metadata makes an image, twice a second at least: most change no topic. */
 START_TEST(images_are_looked_at_when_topics_changed)
 {
-    struct fix *f = fix_new();
+    struct fix *f = fix_new_undelayed();
     fix_image(f, TWO, ARRAY_LEN(TWO), false); /* the first one counts in any case */
     struct fix_consumer c = {.f = f, .id = "a", .topics = {"t"}, .regex = "logs-.*"};
     ck_assert_int_eq(fix_beat(&c), 0);
@@ -672,5 +714,7 @@ int main(void)
     tcase_add_test(tc, a_lost_batch_waits_for_a_log_that_takes_it);
     tcase_add_test(tc, what_was_lost_is_told_to_nobody);
     tcase_add_test(tc, a_group_is_deleted_when_nobody_is_in_it);
+    tcase_add_test(tc, joins_within_the_interval_share_an_assignment);
+    tcase_add_test(tc, leaving_and_unsubscribing_do_not_wait_for_the_interval);
     return fix_run(tc);
 }

@@ -13,6 +13,19 @@ struct fix_topic {
     int32_t partitions;
 };
 
+/* A coordinator that computes each assignment at once. */
+static inline struct fix *fix_new_undelayed(void)
+{
+    struct fix *f = fix_raw();
+    struct buf why = {0};
+    f->config.settings = f->settings = settings_new();
+    ck_assert_int_eq(
+        settings_set_pair(f->settings, "group.consumer.assignment.interval.ms=0", &why), ERR_NONE);
+    buf_fini(&why);
+    fix_start(f);
+    return f;
+}
+
 /* The shard is given an image of these topics, and of no other. */
 static inline void fix_image(struct fix *f, const struct fix_topic *topics, size_t count,
                              bool topics_changed)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "metadata/settings/settings.h"
 #include "broker/group/group.h"
 #include "tests/unit/broker/test_compacted.h"
 #include "proto/kafka/wire.h"
@@ -28,6 +29,7 @@ struct fix_append {
 
 struct fix {
     struct group_config config;
+    struct settings *settings; /* owned; may be NULL */
     struct group_shard *shard;
     struct group_time now;
     struct group_effects out;
@@ -233,6 +235,7 @@ static inline void fix_free(struct fix *f)
     if (f->shard != NULL) {
         fix_stop(f);
     }
+    settings_free(f->settings);
     arena_fini(&f->arena);
     mem_free(f);
 }

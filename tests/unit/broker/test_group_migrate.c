@@ -17,7 +17,7 @@ struct old {
 
 static struct fix *start(void)
 {
-    struct fix *f = fix_new();
+    struct fix *f = fix_new_undelayed();
     fix_topics(f, T4, 1);
     return f;
 }
@@ -139,6 +139,26 @@ static struct old lone(struct fix *f)
     ck_assert_int_eq(o.owned, 4);
     return o;
 }
+
+START_TEST(a_classic_member_rejoins_only_when_the_assignment_is_due)
+{
+    struct fix *f = fix_new();
+    fix_topics(f, T4, 1);
+    struct fix_consumer c = {.f = f, .id = "c", .topics = {"t"}};
+    struct old o = {.f = f, .id = ""};
+    ck_assert_int_eq(fix_beat(&c), 0);
+    old_join(&o);
+    old_sync(&o, false);
+    ck_assert_int_eq(o.error, 0);
+    struct fix_who who = {.member = o.id, .generation = o.generation};
+    ck_assert_int_eq(fix_heartbeat(f, who), 0);
+    fix_pass(f, 1000);
+    ck_assert_int_eq(fix_heartbeat(f, who), ERR_REBALANCE_IN_PROGRESS);
+    settle(&o, 1, &c, 1);
+    ck_assert_int_eq(o.owned, 2);
+    fix_free(f);
+}
+END_TEST
 
 START_TEST(up_with_the_first_consumer_member)
 {
@@ -409,5 +429,6 @@ int main(void)
     tcase_add_test(tc, groups_without_members_change_at_once);
     tcase_add_test(tc, the_policy_decides);
     tcase_add_test(tc, who_waits_is_sent_to_join_again);
+    tcase_add_test(tc, a_classic_member_rejoins_only_when_the_assignment_is_due);
     return fix_run(tc);
 }

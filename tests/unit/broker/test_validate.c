@@ -626,9 +626,33 @@ START_TEST(a_refused_timestamp_is_named_with_the_range)
 }
 END_TEST
 
-UNIT_MAIN("validate", a_plain_batch_is_taken, no_records_are_refused, damaged_bytes_are_refused,
-          old_formats_are_refused, two_batches_are_one_too_many, size_is_limited,
-          what_only_brokers_write_is_refused, transactions_need_a_producer, counts_must_agree,
+START_TEST(each_decompressed_record_is_limited)
+{
+    enum { RECORD_BYTES = 20 }; /* key, value, and six fields of one byte */
+    for (int i = 2 * WIRE_COMPRESSION_GZIP; i <= 2 * WIRE_COMPRESSION_ZSTD + 1; i++) {
+        struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS,
+                                               .compression = (enum wire_compression)(i / 2)};
+        struct buf bytes = batch_with(options, NOW_MS);
+        struct arena arena = {0};
+        struct batch_facts facts;
+        struct wire_batch batch;
+        struct replica_append append = {.facts = &facts, .refusal.arena = &arena};
+        bool checks_compressed = i % 2 == 0;
+        broker_inspect(buf_slice(&bytes), checks_compressed, &facts);
+        ck_assert_int_eq(wire_batch_parse(buf_slice(&bytes), &batch), ERR_NONE);
+        ck_assert_int_eq(broker_validate_record_sizes(&append, &batch, RECORD_BYTES - 1),
+                         ERR_INVALID_RECORD);
+        ck_assert_int_eq(broker_validate_record_sizes(&append, &batch, RECORD_BYTES), ERR_NONE);
+        arena_fini(&arena);
+        buf_fini(&bytes);
+    }
+}
+END_TEST
+
+UNIT_MAIN("validate", each_decompressed_record_is_limited, a_plain_batch_is_taken,
+          no_records_are_refused, damaged_bytes_are_refused, old_formats_are_refused,
+          two_batches_are_one_too_many, size_is_limited, what_only_brokers_write_is_refused,
+          transactions_need_a_producer, counts_must_agree,
           an_idempotent_batch_needs_epoch_and_sequence, timestamps_have_a_window,
           a_producer_does_not_set_log_append_time, a_compacted_topic_needs_keys,
           another_codec_means_writing_anew,

@@ -99,5 +99,21 @@ START_TEST(the_group_goes_before_the_broker_within_its_bounds)
 }
 END_TEST
 
-UNIT_MAIN("group_settings", values_outside_the_bounds_are_refused,
-          the_group_goes_before_the_broker_within_its_bounds)
+START_TEST(the_task_offset_interval_has_only_a_lower_bound)
+{
+    struct settings *s = settings_new();
+    struct buf why = {0};
+    struct slice name = slice_str("streams.task.offset.interval.ms");
+    ck_assert_int_eq(settings_group_check_bounds(s, name, slice_str("1"), &why), ERR_NONE);
+    ck_assert_int_eq(settings_set_pair(s, "group.streams.min.task.offset.interval.ms=15000", &why),
+                     ERR_NONE);
+    ck_assert_int_eq(settings_group_check_bounds(s, name, slice_str("14999"), &why),
+                     ERR_INVALID_CONFIG);
+    ck_assert_int_eq(settings_group_check_bounds(s, name, slice_str("2147483647"), &why), ERR_NONE);
+    buf_fini(&why);
+    settings_free(s);
+}
+END_TEST
+
+UNIT_MAIN("group_settings", the_task_offset_interval_has_only_a_lower_bound,
+          values_outside_the_bounds_are_refused, the_group_goes_before_the_broker_within_its_bounds)

@@ -10,13 +10,13 @@ static const char *const harmless[] = {
     /* They size threads, queues, buffers and timers of Kafka's implementation. */
     "*.threads", "num.recovery.threads.per.data.dir", "*.purgatory.purge.interval.requests",
     "*.append.linger.ms", "*.load.buffer.size", "*.cached.buffer.max.bytes", "*.quota.window.*",
-    "*.checkpoint.interval.ms", "*assignment.interval.ms", "add.partitions.to.txn.retry.*",
-    "controlled.shutdown.*retr*", "controller.socket.timeout.ms", "queued.max.requests",
-    "replica.socket.*", "socket.connection.setup.*", "early.start.listeners", "*.offload.enable",
+    "*.checkpoint.interval.ms", "add.partitions.to.txn.retry.*", "controlled.shutdown.*retr*",
+    "controller.socket.timeout.ms", "queued.max.requests", "replica.socket.*",
+    "socket.connection.setup.*", "early.start.listeners", "*.offload.enable",
     /* They trade CPU time and disk space; clients see the same records. */
     "compression.*.level", "*.topic.compression.codec", "*preallocate",
-    /* A node that cannot register keeps trying, and is not ready meanwhile. */
-    "initial.broker.registration.timeout.ms", "server.max.startup.time.ms",
+    /* A node that cannot start keeps trying, and is not ready meanwhile. */
+    "server.max.startup.time.ms",
     /* They tune or name the plug-ins of Kafka's tiered storage. */
     "remote.*", "log.remote.*", "*local.retention.*",
     /* They configure a feature whose requests are refused. */
@@ -113,7 +113,8 @@ START_TEST(prefixes_own_classes_and_ignored_names)
     expect(OF_A "=x.Y\n" OF_A "=", NULL);
     expect(OF_A "=org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler ",
            NULL);
-    expect("remote.log.storage.system.enable=False\nmax.decompressed.message.bytes=+2147483639",
+    expect("remote.log.storage.system.enable=False\n"
+           "log.message.timestamp.difference.max.ms=+9223372036854775807",
            NULL);
 }
 END_TEST

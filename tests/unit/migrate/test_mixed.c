@@ -119,7 +119,7 @@ static const struct {
     {"create.topic.policy.class.name", "com.example.Policy", MIGRATE_LOSS},
     {"principal.builder.class", "com.example.Names", MIGRATE_LOSS},
     {"listener.name.a.plain.sasl.server.callback.handler.class", "com.example.Ldap", MIGRATE_LOSS},
-    {"max.decompressed.message.bytes", "1000", MIGRATE_LOSS},
+    {"max.decompressed.message.bytes", "1000", NOTHING},
     {"listeners", "A://host:1,b://host:2", MIGRATE_CHANGE},
     {"listeners", "A://host:1,B://host:2", NOTHING},
     {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer", NOTHING},
