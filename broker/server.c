@@ -194,7 +194,7 @@ static enum err open_pages(struct broker_server *server, struct buf *why)
                                            .server = broker->health,
                                            .monitor = broker_health_monitor(broker->health),
                                            .node_id = broker->id,
-                                           .node = broker->node,
+                                           .node = &broker->node,
                                            .arg = server->metrics,
                                            .more = broker_console_pages(broker->console)};
     return daemon_pages_new(&options, &server->pages, why);

@@ -497,7 +497,7 @@ static enum err make_pages(struct controller_server *s, struct buf *why)
                                            .server = s,
                                            .monitor = s->monitor,
                                            .node_id = s->config.node_id,
-                                           .node = s->node,
+                                           .node = &s->node,
                                            .arg = &s->metrics};
     return daemon_pages_new(&options, &s->pages, why);
 }

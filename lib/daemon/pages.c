@@ -74,7 +74,8 @@ static void say_quorum(void *arg, struct net_http_request *req)
 {
     const struct daemon_pages *pages = arg;
     struct buf text = {0};
-    daemon_quorum_report_write(pages->options.node_id, pages->options.node, &text);
+    const struct node *node = pages->options.node == NULL ? NULL : *pages->options.node;
+    daemon_quorum_report_write(pages->options.node_id, node, &text);
     net_http_reply(req, NET_HTTP_OK, plain, buf_slice(&text));
     buf_fini(&text);
 }

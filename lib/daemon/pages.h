@@ -30,7 +30,7 @@ struct daemon_pages_options {
      * started, so nothing depends on it. */
     struct health_monitor *monitor;
     int32_t node_id;
-    const struct node *node;    /* for /health/quorum; NULL: there is no metadata log yet */
+    struct node *const *node;   /* the server's field, which it may replace; NULL: no log yet */
     struct net_http_table more; /* what only this kind of node serves; may be empty */
 };
 
