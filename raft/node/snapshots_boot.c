@@ -249,7 +249,7 @@ static enum err check_damaged(const struct node *node, const struct node_boot *b
         "%s: the snapshot that ends at offset %" PRId64 " is damaged, and the log ends at "
         "%" PRId64 ". Put a whole copy of the snapshot file in the place of the "
         "one that has " CORRUPT_SUFFIX " behind its name, or remove the directory and let the node "
-                                       "copy everything again under a new directory id",
+        "copy everything again under a new directory id",
         node->log_dir, boot->damaged_end, end);
 }
 
