@@ -2,9 +2,8 @@
 #include "store/disk_reserve.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
-
-#include "store/files_private.h"
 
 enum {
     SHARE = 16, /* the reserve and the margin each take at most this part of a small disk */
@@ -25,14 +24,14 @@ struct reserve {
     uint64_t whole_bytes; /* that it should have */
 };
 
-static void path_of(char path[STORE_PATH_MAX], const char *dir, const char *name)
+static void path_of(char path[PATH_MAX], const char *dir, const char *name)
 {
-    (void)snprintf(path, STORE_PATH_MAX, "%s/%s", dir, name);
+    (void)snprintf(path, PATH_MAX, "%s/%s", dir, name);
 }
 
 static enum err measure(const struct store_fs *fs, const char *dir, struct reserve *out)
 {
-    char path[STORE_PATH_MAX];
+    char path[PATH_MAX];
     struct store_stat file = {0};
     *out = (struct reserve){.dir = dir};
     path_of(path, dir, STORE_DISK_RESERVE_FILE);
@@ -65,7 +64,7 @@ static enum err resize(const struct store_fs *fs, const char *path, uint64_t fro
 
 static enum err resize_reserve(const struct store_fs *fs, const struct reserve *r, uint64_t bytes)
 {
-    char path[STORE_PATH_MAX];
+    char path[PATH_MAX];
     path_of(path, r->dir, STORE_DISK_RESERVE_FILE);
     return resize(fs, path, r->bytes, bytes);
 }
@@ -93,7 +92,7 @@ bool store_disk_reserve_release(const struct store_fs *fs, enum store_reserve_us
 /* Free space does not tell of quotas or of inodes: can a file of that size be made? */
 static enum err probe(const struct store_fs *fs, const char *dir, uint64_t bytes)
 {
-    char path[STORE_PATH_MAX];
+    char path[PATH_MAX];
     if (fs->ops->allocate == NULL) {
         return ERR_NONE;
     }
