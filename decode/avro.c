@@ -87,7 +87,7 @@ static void print_real(double real, bool is_float, FILE *out)
         fputs(isnan(real) ? "\"NaN\"" : real < 0 ? "\"-Infinity\"" : "\"Infinity\"", out);
         return;
     }
-    char text[32];
+    char text[40];
     for (int digits = is_float ? FLT_DIG : DBL_DIG; digits <= DBL_DECIMAL_DIG; digits++) {
         snprintf(text, sizeof text, "%.*g", digits, real);
         if ((is_float ? strtof(text, NULL) : strtod(text, NULL)) == real) {
