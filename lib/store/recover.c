@@ -5,6 +5,7 @@
 
 #include "store/gaps.h"
 #include "store/log_private.h"
+#include "store/meta.h"
 #include "store/salvage.h"
 #include "store/seal.h"
 #include "store/snapshot.h"
@@ -314,6 +315,24 @@ static enum err forget_writeback_errors(struct store_log *log, uint32_t first)
     return e;
 }
 
+/* Before a log's first flush, a failed writeback may have left partition.metadata in a clean page,
+ * which an eviction would lose. This makes it dirty again. That flush reports any failure. */
+static void rewrite_partition_meta(const struct store_log *log)
+{
+    enum { BYTES_MAX = 4096 };
+    char path[STORE_PATH_MAX];
+    struct buf content = {0};
+    int fd;
+    (void)snprintf(path, sizeof path, "%s/" STORE_PARTITION_META_FILE, log->dir);
+    if (store_fs_read_file(log->fs, path, BYTES_MAX, &content) == ERR_NONE &&
+        store_fs_open(log->fs, path, STORE_OPEN_WRITE, &fd) == ERR_NONE) {
+        enum err ignored = store_fs_pwrite(log->fs, fd, buf_slice(&content), 0);
+        (void)ignored;
+        store_fs_close(log->fs, fd);
+    }
+    buf_fini(&content);
+}
+
 enum err log_recover(struct store_log *log, const struct store_log_options *options)
 {
     int64_t recovery_point = log->recovery_point;
@@ -326,6 +345,9 @@ enum err log_recover(struct store_log *log, const struct store_log_options *opti
         first--;
     }
     TRY(forget_writeback_errors(log, first > 0 ? first - 1 : 0));
+    if (recovery_point == 0) {
+        rewrite_partition_meta(log);
+    }
     TRY(index_before(log, first, recovery_point));
     struct epochs known = {0};
     epochs_copy(&known, &log->epochs);
