@@ -66,12 +66,12 @@ def stops(found: Any) -> list[str]:
     return [f"{f['about']}: {f['text']}" for f in found["findings"] if f["severity"] == "stop"]
 
 
-def files(directory: str) -> dict[str, Any]:
+def files(directory: str, suffix: str = "") -> dict[str, Any]:
     """Every file and directory, with its content and the time of its last change of any kind."""
     found: dict[str, Any] = {}
     for parent, _, names in os.walk(directory):
         found[parent] = os.stat(parent).st_ctime_ns
-        for name in names:
+        for name in (name for name in names if name.endswith(suffix)):
             with open(f"{parent}/{name}", "rb") as file:
                 found[file.name] = os.stat(file.name).st_ctime_ns, file.read()
     return found
@@ -228,9 +228,9 @@ def the_scratch_cluster_has_a_network_of_its_own() -> None:
         with open(f"/proc/{controller}/net/dev", encoding="utf-8") as file:
             assert "lo:" in file.read()
         assert os.readlink(f"/proc/{controller}/ns/net") != os.readlink("/proc/self/ns/net")
+        settings = files(stored.scratch, ".properties")  # temporary files come and go
         assert b"secret" not in b"".join(
-            content[1] for path, content in files(stored.scratch).items()
-            if path.endswith(".properties"))
+            content[1] for path, content in settings.items() if path.endswith(".properties"))
         process.terminate()
         process.wait(60)
 
