@@ -22,7 +22,7 @@ from programs import Test
 from upstream.verdict import Expected, Result
 
 NO_TESTS = {"all", "clean", "cluster", "cluster-stop", "deb", "format", "help", "image", "install",
-            "install-jepsen", "docs", "manual", "night", "prometheus", "uninstall"}
+            "install-jepsen", "docs", "manifest", "manual", "night", "prometheus", "uninstall"}
 SHORTCUTS = {"unit", "sim"}  # for a part of test-all, and for the search "clusters"
 
 
