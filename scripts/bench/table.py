@@ -40,7 +40,7 @@ Parts, for --only:
   bucket-slow the requests to read a partition that was copied in small pieces
   grow        a fourth broker gets its share of --grow-gb, with tiers and without; only craft
   xfs         fleet, fleet-sync and tail on new clusters on a loop mount of XFS; needs root
-  soak        --soak-minutes of steady load (soak.py); fails if the end is worse; only craft
+  soak        --soak-minutes of steady load (steady_load.py); fails if the end is worse; only craft
   floor       only if named, and not in the table, as it varies threefold: CPU time of three bare
               appends of a record of fleet
 """
@@ -63,7 +63,7 @@ import fleet
 import fourth_broker
 import measure
 import perf_tools
-import soak
+import steady_load
 import warmup
 import workers
 from bench import Craft
@@ -381,15 +381,15 @@ class Bench:
     def soak(self) -> None:
         Cluster.data = self.options.data
         cluster = Craft(self.options.bin)
-        cluster.settings = soak.SETTINGS
+        cluster.settings = steady_load.SETTINGS
         with self.running([cluster]), self.surviving("soak"):
-            for figures in soak.minutes(cluster, self.options.soak_minutes):
+            for figures in steady_load.minutes(cluster, self.options.soak_minutes):
                 self.record("soak", cluster, figures)
                 self.say("soak " + line_of(figures))
-            first, last = soak.ends(self.results["soak"]["craft"])
+            first, last = steady_load.ends(self.results["soak"]["craft"])
             self.record("soak-first", cluster, first)
             self.record("soak-last", cluster, last)
-            drifted = soak.drifted(first, last)
+            drifted = steady_load.drifted(first, last)
             if drifted:
                 raise RuntimeError("worse at the end than at the start: " + ", ".join(drifted))
 
