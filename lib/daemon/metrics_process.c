@@ -9,7 +9,7 @@
 enum { CPU, MEMORY, FILES, FILES_MAX, STARTED, CLOCK, DISK_READ, DISK_WRITTEN };
 
 static const struct metric metrics[] = {
-    [CPU] = {"process_cpu_seconds_total", METRIC_COUNTER, "Processor time."},
+    [CPU] = {"process_cpu_seconds_total", METRIC_COUNTER, "User and system CPU time."},
     [MEMORY] = {"process_resident_memory_bytes", METRIC_GAUGE, "Memory in use."},
     [FILES] = {"process_open_fds", METRIC_GAUGE, "Descriptors in use: connections and files."},
     [FILES_MAX] = {"process_max_fds", METRIC_GAUGE, "Descriptors that the process may have."},
