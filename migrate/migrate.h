@@ -18,7 +18,7 @@
  * rolling_format.h.
  *
  * tree/, protocol/ and rolling/ are pure. `craft migrate` (cli/commands/migrate/) is what people
- * see of all this, docs/migrate.md the way from beginning to end. */
+ * see of all this, docs/migration/migrate.md the way from beginning to end. */
 #ifndef MIGRATE_MIGRATE_H
 #define MIGRATE_MIGRATE_H
 

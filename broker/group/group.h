@@ -38,7 +38,7 @@
  * committed, by replaying that very record, so memory is what a reload would give. Memberships,
  * generations in progress and session timers are soft state (KIP-62); the group's record is written
  * when the leader's assignment arrives, when a group becomes empty and when a static member is
- * replaced (KIP-345). DESIGN of the states: docs/groups.md. */
+ * replaced (KIP-345). DESIGN of the states: docs/developers/groups.md. */
 #ifndef BROKER_GROUP_GROUP_H
 #define BROKER_GROUP_GROUP_H
 

@@ -1,5 +1,5 @@
 /* Tiered storage on a broker: leaders copy their logs to the object store, and every replica reads
- * from there what it no longer has. docs/tiered-storage-design.md has the protocol.
+ * from there what it no longer has. docs/developers/tiered-storage-design.md has the protocol.
  *
  *   cache.h   manifests, footers and blocks, downloaded once
  *   read.h    reading records that are only in the store

@@ -1,4 +1,4 @@
-/* The active controller's work in the object store. docs/restore.md has the protocol.
+/* The active controller's work in the object store. See docs/operators/restore.md.
  *
  *   backup.c    records the archive, uploads the metadata, and confirms `backup_offset`
  *   delay.c     how far that offset is behind

@@ -73,8 +73,8 @@ struct balance_broker *balance_broker(const struct balance_survey *s, int32_t id
 bool balance_is_lost(const struct balance_survey *s, const struct metadata_partition *p,
                      int32_t id);
 
-/* Are its deletions held (docs/archive.md)? Then any replica may have the last copy of records,
- * which a new one would not get, so only lost replicas move. */
+/* Are its deletions held (docs/operators/archive.md)? Then any replica may have the last copy of
+ * records, which a new one would not get, so only lost replicas move. */
 bool balance_is_held(const struct balance_survey *s, struct uuid topic_id, int32_t index);
 
 /* Can a move to it begin now? */

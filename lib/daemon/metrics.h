@@ -1,6 +1,6 @@
 /* What a node tells Prometheus about itself, whatever it is: its requests, the turns of its loop,
  * its process, its place in the quorum. Each subject has a file of its own with a table of metrics;
- * the names are those by which Apache Kafka's numbers are known (docs/monitoring.md).
+ * the names are those by which Apache Kafka's numbers are known (docs/operators/monitoring.md).
  *
  * Nothing is computed before somebody asks: counters are plain fields of whoever does the work. */
 #ifndef DAEMON_METRICS_H

@@ -14,7 +14,7 @@
  *   offsets.h       a backup of committed offsets
  *
  * Objects never change, and all their bytes are covered by a CRC-32C. Integers are big-endian.
- * docs/tiered-storage-design.md has the protocol. */
+ * docs/developers/tiered-storage-design.md has the protocol. */
 #ifndef REMOTE_REMOTE_H
 #define REMOTE_REMOTE_H
 

@@ -1,4 +1,5 @@
-/* The journal's file: its format (docs/storage.md), its creation and its removal. Any thread. */
+/* The journal's file: its format (docs/developers/storage.md), its creation and its removal. Any
+ * thread. */
 #ifndef STORE_JOURNAL_FILE_H
 #define STORE_JOURNAL_FILE_H
 

@@ -17,7 +17,7 @@
  *   disk_reserve.h  space that is kept for a full disk
  *   dir.h       names of partition directories
  *
- * Formats and what survives what: docs/storage.md. */
+ * Formats and what survives what: docs/developers/storage.md. */
 #ifndef STORE_STORE_H
 #define STORE_STORE_H
 

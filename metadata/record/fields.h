@@ -1,5 +1,5 @@
 /* The fields of each type of record, as tables. Both encodings, the text, and the image's copies
- * and comparisons follow them; docs/architecture.md says how to add a field.
+ * and comparisons follow them; docs/developers/architecture.md says how to add a field.
  *
  * A table describes a `body`: a member of the union in struct metadata_record, or an element of a
  * list. It ends with a field without a name. */

@@ -1,5 +1,5 @@
 /* Streams groups (KIP-1071): the coordinator assigns the tasks of a Kafka Streams application to
- * its threads. Private to broker/group/; the manual is docs/streams.md.
+ * its threads. Private to broker/group/; the manual is docs/users/streams.md.
  *
  * They work like consumer groups, with three epochs: the group's, the target assignment's and each
  * member's. A heartbeat passes through these files:

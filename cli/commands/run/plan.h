@@ -1,8 +1,9 @@
 /* From a container's environment to the settings of its node.
  *
  * The rules are those of the images apache/kafka, confluentinc/cp-kafka and bitnami/kafka;
- * docs/containers.md has them for users. Strongest first: KAFKA_CFG_ variables, KAFKA_ variables, a
- * mounted server.properties, defaults. Pure: files and the host's name come from callbacks. */
+ * docs/operators/containers.md has them for users. Strongest first: KAFKA_CFG_ variables, KAFKA_
+ * variables, a mounted server.properties, defaults. Pure: files and the host's name come from
+ * callbacks. */
 #ifndef CLI_COMMANDS_RUN_PLAN_H
 #define CLI_COMMANDS_RUN_PLAN_H
 

@@ -1,7 +1,7 @@
 /* What each request needs, and what a client is told that may not: the one table of it.
  *
  * Brokers and controllers go by it at their front door (guard.h), and the manual prints it
- * (docs/protocol.md). An API may have several rows: all of them must hold.
+ * (docs/reference/protocol.md). An API may have several rows: all of them must hold.
  *
  * Names of fields are those of the request; of ACL_LEFT_OUT and ACL_OPERATIONS those of the
  * response. */

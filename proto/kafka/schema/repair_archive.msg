@@ -1,5 +1,5 @@
 # craft's own: the active controller verifies or repairs tiered partitions, or releases the
-# archive's hold (docs/archive.md).
+# archive's hold (docs/operators/archive.md).
 api 10020 RepairArchive
 
 request 0 flexible 0+

@@ -1,4 +1,5 @@
-/* The invariants of a simulated cluster. They check docs/guarantees.md, whose labels they cite.
+/* The invariants of a simulated cluster. They check docs/users/guarantees.md, whose labels they
+ * cite.
  *
  * After every event the machine on which it happened is checked. Costly checks wait for the next
  * sweep, ten times a second; all logs are read whole at the end. Names are those of the published
