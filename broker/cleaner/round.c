@@ -124,7 +124,9 @@ static void fail(struct cleaner_round *round, enum err e)
     } else if (e == ERR_NO_SPACE && replica_lacks_space(r)) {
         /* The directory has said so. */
     } else if (e == ERR_NO_SPACE || e == ERR_BUSY) {
-        log_warn(log, "cleaner", "not enough free space to compact",
+        log_warn(log, "cleaner",
+                 e == ERR_BUSY ? "no file descriptors to compact"
+                               : "not enough free space to compact",
                  "partition=%s-%d dir=%s error=%s", r->topic, r->index, r->dir->path, err_name(e));
     } else {
         r->compaction.impossible = true;
