@@ -5,6 +5,7 @@
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/log/aged.h"
 #include "broker/replica/log/damage.h"
+#include "broker/replica/log/deferral.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
@@ -439,6 +440,7 @@ void broker_replicas_apply(struct broker *broker, const struct metadata_image *b
     if (replicas->stopped) {
         return;
     }
+    store_files_suspend_deferral(replicas->files, !broker_may_defer_writes(after));
     if (!replicas->applied) {
         replicas->applied = true;
         replicas_scan(broker, after, open_all);

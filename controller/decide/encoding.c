@@ -1,6 +1,8 @@
 /* Who still needs Apache Kafka's encoding; see encoding.h. */
 #include "controller/decide/encoding.h"
 
+#include "metadata/features/ranges.h"
+
 /* More are counted, not named. */
 enum { NAMED_MAX = 20 };
 
@@ -22,14 +24,14 @@ static void name_registered(const struct decide_input *in, struct names *names)
     struct metadata_iter it = metadata_brokers(in->image);
     const struct metadata_broker *broker;
     while ((broker = metadata_broker_next(&it)) != NULL) {
-        if (!decide_features_contain(broker->features, feature, METADATA_ENCODING_OURS)) {
+        if (!metadata_ranges_contain(broker->features, feature, METADATA_ENCODING_OURS)) {
             name(names, "broker", broker->id);
         }
     }
     it = metadata_controllers(in->image);
     const struct metadata_controller *controller;
     while ((controller = metadata_controller_next(&it)) != NULL) {
-        if (!decide_features_contain(controller->record.features, feature,
+        if (!metadata_ranges_contain(controller->record.features, feature,
                                      METADATA_ENCODING_OURS)) {
             name(names, "controller", controller->record.controller_id);
         }

@@ -3,6 +3,7 @@
 
 #include "controller/decide/elr.h"
 #include "controller/decide/encoding.h"
+#include "metadata/features/ranges.h"
 #include "metadata/way_back.h"
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
@@ -11,25 +12,13 @@ enum { ALL_OR_NONE = 2 };
 /* Far more than there are features; keeps the search for repeated ones short. */
 enum { UPDATES_MAX = 100 };
 
-bool decide_features_contain(struct metadata_feature_ranges ranges, struct slice name,
-                             int16_t level)
-{
-    for (size_t i = 0; i < ranges.count; i++) {
-        if (slice_eq(ranges.items[i].name, name)) {
-            return level == 0 ||
-                   (ranges.items[i].min_version <= level && level <= ranges.items[i].max_version);
-        }
-    }
-    return level == 0;
-}
-
 enum err decide_features_check(const struct decide_input *in, struct metadata_feature_ranges ranges,
                                struct slice *why)
 {
     struct metadata_iter it = metadata_features(in->image);
     const struct metadata_feature *feature;
     while ((feature = metadata_feature_next(&it)) != NULL) {
-        if (!decide_features_contain(ranges, feature->name, feature->level)) {
+        if (!metadata_ranges_contain(ranges, feature->name, feature->level)) {
             *why = decide_text(in->arena,
                                "the node does not support version %d of feature %.*s, which is "
                                "finalized",
@@ -49,7 +38,7 @@ static enum err check_nodes(const struct decide_input *in, struct slice name, in
     while ((broker = metadata_broker_next(&it)) != NULL) {
         bool is_exempt = slice_eq_str(name, METADATA_KRAFT_FEATURE) &&
                          metadata_broker_is_on_zookeeper(in->image, broker->id); /* no observer */
-        if (!is_exempt && !decide_features_contain(broker->features, name, level)) {
+        if (!is_exempt && !metadata_ranges_contain(broker->features, name, level)) {
             *why = decide_text(in->arena, "Broker %d does not support version %d of feature %.*s.",
                                broker->id, level, SLICE_ARG(name));
             return ERR_INVALID_UPDATE_VERSION;
@@ -58,7 +47,7 @@ static enum err check_nodes(const struct decide_input *in, struct slice name, in
     it = metadata_controllers(in->image);
     const struct metadata_controller *controller;
     while ((controller = metadata_controller_next(&it)) != NULL) {
-        if (!decide_features_contain(controller->record.features, name, level)) {
+        if (!metadata_ranges_contain(controller->record.features, name, level)) {
             *why =
                 decide_text(in->arena, "Controller %d does not support version %d of feature %.*s.",
                             controller->record.controller_id, level, SLICE_ARG(name));

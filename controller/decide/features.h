@@ -12,10 +12,6 @@
 enum err MUST_USE decide_features_check(const struct decide_input *in,
                                         struct metadata_feature_ranges ranges, struct slice *why);
 
-/* Is the level within the range of that name? Level 0 is, for who does not know the feature. */
-bool decide_features_contain(struct metadata_feature_ranges ranges, struct slice name,
-                             int16_t level);
-
 /* What the quorum says of itself. */
 struct decide_quorum {
     int16_t kraft_version; /* the level that is its own */

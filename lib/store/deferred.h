@@ -24,6 +24,10 @@ enum { STORE_DEFERRED_BYTES_MAX = 32 << 20 };
 /* Turns it on unless `block_bytes` is 0. Before the first log is opened. */
 void store_files_defer_writes(struct store_files *files, uint32_t block_bytes);
 
+/* While it is suspended, appends are written at once. What a log has deferred before is written
+ * with its next append or sync. On the thread that owns the logs. */
+void store_files_suspend_deferral(struct store_files *files, bool suspended);
+
 /* Bytes that a file may lack; it has all before them. They never change. */
 struct store_deferred {
     struct store_block *block; /* a reference; NULL: there are none */

@@ -14,6 +14,7 @@ enum { WATCHES_MAX = 32768 };
 struct store_files {
     const struct store_fs *fs;
     struct tail_pool *tails; /* NULL: no write is deferred */
+    bool deferral_suspended;
     int owners;
     pthread_mutex_t lock; /* guards everything below and the fields of all files */
     struct list idle;     /* open, not pinned; least recently used first */
@@ -71,6 +72,11 @@ void store_files_defer_writes(struct store_files *files, uint32_t block_bytes)
 {
     ASSERT(files->tails == NULL);
     files->tails = block_bytes == 0 ? NULL : tail_pool_new(files->fs, block_bytes);
+}
+
+void store_files_suspend_deferral(struct store_files *files, bool suspended)
+{
+    files->deferral_suspended = suspended;
 }
 
 struct store_files *store_files_share(struct store_files *files)
@@ -429,7 +435,8 @@ enum err store_file_write(struct store_file *file, struct store_bulk data, uint6
 void store_file_plan_append(struct store_file *file, bool may_defer, uint32_t position,
                             size_t bytes)
 {
-    may_defer = may_defer && tail_pool_wants(file->files->tails, position, bytes);
+    may_defer = may_defer && !file->files->deferral_suspended &&
+                tail_pool_wants(file->files->tails, position, bytes);
     if (may_defer && file->tail == NULL) {
         file->tail = tail_new(file->files->tails);
     }

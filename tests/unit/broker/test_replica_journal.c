@@ -3,6 +3,8 @@
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/journal.h"
 #include "broker/replica/move/move.h"
+#include "metadata/record/format.h"
+#include "metadata/way_back.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
@@ -52,6 +54,7 @@ static void start(int32_t leader, const char *setting)
 {
     fixture_make(&f, leader, setting);
     set("craft.journal.bytes=262144");
+    set("craft.journal.defer.bytes=256");
     f.broker.epoch = -1;
     f.broker.assign = broker_assign_new(&f.broker);
     ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/second"), ERR_NONE);
@@ -211,9 +214,85 @@ START_TEST(a_failed_checkpoint_leaves_a_deleted_log_to_the_next_start)
 }
 END_TEST
 
-UNIT_MAIN("replica_journal", a_directory_without_such_topics_has_no_journal,
-          flush_ms_uses_the_journal, followers_fetch_what_the_leader_is_still_syncing,
-          a_truncation_waits_for_the_checkpoint,
+/* ---- deferred segment writes ---- */
+
+static void apply_record(struct metadata_record record, bool in_kafka_encoding)
+{
+    struct metadata_delta *delta = metadata_delta_begin(f.broker.image);
+    metadata_delta_format(delta, &(struct metadata_format){.is_kafka = in_kafka_encoding});
+    int64_t offset = metadata_image_offset(f.broker.image) + 1;
+    ck_assert_int_eq(metadata_delta_replay(delta, offset, &record), ERR_NONE);
+    apply(metadata_delta_finish(delta));
+}
+
+static void raise_feature(const char *name, bool in_kafka_encoding)
+{
+    apply_record((struct metadata_record){.type = METADATA_RECORD_FEATURE_LEVEL,
+                                          .feature_level = {slice_str(name), 1}},
+                 in_kafka_encoding);
+}
+
+static void register_other(int16_t remote_level_max)
+{
+    struct metadata_feature_range range = {slice_str(METADATA_REMOTE_FEATURE), 0, remote_level_max};
+    struct metadata_record record = {.type = METADATA_RECORD_REGISTER_BROKER};
+    record.register_broker.broker_id = FIXTURE_OTHER;
+    record.register_broker.features = (struct metadata_feature_ranges){&range, 1};
+    apply_record(record, false);
+}
+
+/* Does the segment lack a durable record after any of several blocks' worth of appends? */
+static bool defers(void)
+{
+    bool lacks = false;
+    for (int i = 0; i < 16; i++) {
+        append();
+        fixture_settle(&f);
+        lacks |= size_of("/data" SEGMENT) < store_log_size(f.r->log);
+    }
+    return lacks;
+}
+
+START_TEST(nothing_is_deferred_until_the_migration_is_finalized)
+{
+    start_journaled(FIXTURE_ME);
+    apply_record(metadata_stage_record(METADATA_STAGE_COPIED), false);
+    ck_assert(!defers());
+    apply_record(metadata_stage_record(METADATA_STAGE_FINALIZED), false);
+    ck_assert(defers());
+    stop();
+}
+END_TEST
+
+START_TEST(nothing_is_deferred_while_nodes_of_kafka_can_join)
+{
+    start_journaled(FIXTURE_ME);
+    raise_feature(METADATA_GROUP_FEATURE, true);
+    ck_assert(!defers());
+    raise_feature(METADATA_ENCODING_FEATURE, false);
+    ck_assert(defers());
+    stop();
+}
+END_TEST
+
+START_TEST(nothing_is_deferred_beside_an_older_broker)
+{
+    start_journaled(FIXTURE_ME);
+    raise_feature(METADATA_GROUP_FEATURE, false);
+    ck_assert(defers());
+    register_other(1);
+    ck_assert(!defers());
+    register_other(2);
+    ck_assert(defers());
+    stop();
+}
+END_TEST
+
+UNIT_MAIN("replica_journal", nothing_is_deferred_until_the_migration_is_finalized,
+          nothing_is_deferred_while_nodes_of_kafka_can_join,
+          nothing_is_deferred_beside_an_older_broker,
+          a_directory_without_such_topics_has_no_journal, flush_ms_uses_the_journal,
+          followers_fetch_what_the_leader_is_still_syncing, a_truncation_waits_for_the_checkpoint,
           a_moved_log_is_as_durable_as_the_journal_made_the_old_one,
           a_clean_stop_completes_a_deletion_that_waits, a_failed_commit_takes_the_directory_offline,
           a_failed_checkpoint_leaves_a_deleted_log_to_the_next_start)
