@@ -38,4 +38,9 @@ enum err run_draft_read(struct run_draft *d, const char *path, const char *origi
 
 bool run_draft_exists(const struct run_draft *d, const char *path);
 
+static inline bool begins(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
 #endif

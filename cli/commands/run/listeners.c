@@ -171,6 +171,13 @@ const char **run_listeners_names(const struct run_draft *d)
     return names;
 }
 
+bool run_listeners_is_known(const struct run_draft *d, const char *name)
+{
+    enum metadata_security_protocol protocol;
+    return mapped_protocol(d, name) != NULL || metadata_protocol_parse(name, &protocol) ||
+           run_listeners_is_controller(d, name);
+}
+
 bool run_listeners_is_controller(const struct run_draft *d, const char *name)
 {
     const char *names = run_draft_get(d, "controller.listener.names");

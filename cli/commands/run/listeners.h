@@ -18,6 +18,9 @@ void run_listeners_advertise(struct run_draft *d);
 /* The names of the node's own listeners and of the controllers', NULL at the end. */
 const char **run_listeners_names(const struct run_draft *d);
 
+/* Whether a listener of that name can exist, also on another node with the same protocol map. */
+bool run_listeners_is_known(const struct run_draft *d, const char *name);
+
 bool run_listeners_is_controller(const struct run_draft *d, const char *name);
 
 /* PLAINTEXT if the settings name no valid one; the node reports that. */

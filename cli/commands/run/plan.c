@@ -13,11 +13,6 @@
 #define PREFIX "KAFKA_"
 #define BITNAMI_PREFIX "KAFKA_CFG_"
 
-static bool begins(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static bool ends(const char *text, const char *suffix)
 {
     size_t len = strlen(text);

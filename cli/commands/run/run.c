@@ -286,10 +286,11 @@ static void run(struct cli *cli)
         return;
     }
     if (plan.refusal != NULL) {
-        buf_printf(&cli->why,
-                   "%sThe node could be more open than intended. To start anyway, list what each "
-                   "line begins with in KAFKA_CRAFT_IGNORED_SETTINGS",
-                   plan.refusal);
+        buf_printf(
+            &cli->why,
+            "%sThe node could be more open than intended, or miss its data. To start anyway, "
+            "list what each line begins with in KAFKA_CRAFT_IGNORED_SETTINGS",
+            plan.refusal);
         run_refuse(cli);
     }
     struct settings *settings = load_settings(cli, &plan);

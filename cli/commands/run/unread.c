@@ -7,6 +7,7 @@
 #include "metadata/settings/unsupported.h"
 
 #define LISTENER_PREFIX "listener.name."
+#define DEFAULT_IS_OPEN "has no effect: listeners is not set, and its default is PLAINTEXT"
 
 /* Settings without which a node admits more clients, or lets them do more. */
 static const struct guard {
@@ -84,12 +85,11 @@ static bool restricts(struct run_draft *d, const char *name, const char *value)
     return false;
 }
 
-/* Whether it is a restriction that the plan neither has nor overrides on purpose. */
+/* Whether the plan neither has the value nor overrides it on purpose. */
 static bool is_lost(struct run_draft *d, const char *name, const char *value)
 {
     const char *planned = run_draft_get(d, name);
-    return restricts(d, name, value) && !is_given(d, name) &&
-           (planned == NULL || strcmp(planned, value) != 0);
+    return !is_given(d, name) && (planned == NULL || strcmp(planned, value) != 0);
 }
 
 /* ---- names ---- */
@@ -99,7 +99,7 @@ static bool is_lost(struct run_draft *d, const char *name, const char *value)
 static const char *intended_name(struct run_draft *d, const char *name)
 {
     const char *own = name;
-    if (strncmp(name, LISTENER_PREFIX, strlen(LISTENER_PREFIX)) == 0) {
+    if (begins(name, LISTENER_PREFIX)) {
         const char *dot = strchr(name + strlen(LISTENER_PREFIX), '.');
         own = dot == NULL ? name : dot + 1;
     }
@@ -121,17 +121,53 @@ static bool is_about_security(const char *name)
     return found;
 }
 
+static bool has_open_default(const struct run_draft *d)
+{
+    return !is_given(d, "listeners") && !is_given(d, "advertised.listeners") &&
+           !run_listeners_are_secured(d);
+}
+
 static void check_unknown(struct run_draft *d, const struct settings_line *line, const char *shown)
 {
     bool is_of_bitnami = d->is_bitnami && run_bitnami_has_variable(shown);
     const char *intended = is_of_bitnami ? NULL : intended_name(d, line->name);
-    if (intended != NULL && is_lost(d, intended, line->value)) {
+    if (intended != NULL && restricts(d, intended, line->value) &&
+        is_lost(d, intended, line->value)) {
         refuse(d, shown, arena_printf(d->arena, "is not read, and %s is not set", intended));
-    } else if (!is_given(d, "listeners") && !is_given(d, "advertised.listeners") &&
-               !run_listeners_are_secured(d) && !is_off(line->value) &&
+    } else if (has_open_default(d) && !is_off(line->value) &&
                (is_about_security(line->name) ||
                 (strstr(line->name, "protocol") != NULL && selects_security(d, line->value)))) {
-        refuse(d, shown, "has no effect: listeners is not set, and its default is PLAINTEXT");
+        refuse(d, shown, DEFAULT_IS_OPEN);
+    }
+}
+
+/* A SASL mechanism may follow the listener's name, but not in a setting of TLS. */
+static bool names_a_listener(struct run_draft *d, const char *name, const struct setting *row)
+{
+    const char *from = name + strlen(LISTENER_PREFIX);
+    size_t len =
+        begins(row->name, "ssl.") ? strlen(from) - strlen(row->name) - 1 : strcspn(from, ".");
+    const char *listener = arena_str(d->arena, slice_of(from, len));
+    return strcasecmp(listener, "https") == 0 || run_listeners_is_known(d, listener);
+}
+
+static bool is_for_secured_listener(struct run_draft *d, const char *name, const char *value)
+{
+    const char *http = run_draft_get(d, "craft.http.listener");
+    if (begins(name, "ssl.") && (http == NULL || strcasestr(http, "https://") == NULL)) {
+        return restricts(d, name, value) || (begins(name, "ssl.keystore.") && !is_off(value));
+    }
+    return begins(name, "sasl.") && restricts(d, name, value);
+}
+
+static void check_known(struct run_draft *d, const struct settings_line *line,
+                        const struct setting *row)
+{
+    if (begins(line->name, LISTENER_PREFIX) && restricts(d, line->name, line->value) &&
+        !names_a_listener(d, line->name, row)) {
+        refuse(d, line->name, "names no listener; in a variable, write its underscores twice");
+    } else if (has_open_default(d) && is_for_secured_listener(d, row->name, line->value)) {
+        refuse(d, line->name, DEFAULT_IS_OPEN);
     }
 }
 
@@ -154,15 +190,29 @@ static void check_names(struct run_draft *d)
     /* The conversion of a migration knows older names, and reports the rest. */
     for (size_t i = 0; i < d->plan->settings.count && !d->plan->is_rolling; i++) {
         const struct settings_line *line = &d->plan->settings.items[i];
-        if (settings_find_prefixed(SETTINGS_SERVER, slice_str(line->name)) == NULL) {
+        const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, slice_str(line->name));
+        if (row == NULL) {
             check_unknown(d, line, line->name);
+        } else if (line->origin != NULL && run_draft_get(d, line->name) == line->value) {
+            check_known(d, line, row);
         }
     }
 }
 
 /* ---- files ---- */
 
-/* The image's own examples restrict nothing, and a file of --write agrees with the plan. */
+/* Without these a node would found a cluster of its own, write beside its volume, or listen on
+ * every address. The image's examples in /etc/craft have the last two. */
+static bool places_node(const char *path, const char *name)
+{
+    static const char always[] = "controller.quorum.bootstrap.servers,controller.quorum.voters,"
+                                 "zookeeper.connect,metadata.log.dir,log.dir";
+    return settings_list_has(slice_str(always), name) ||
+           (settings_list_has(slice_str("log.dirs,listeners"), name) &&
+            !begins(path, "/etc/craft/"));
+}
+
+/* A file of --write agrees with the plan. */
 static void check_file(struct run_draft *d, const char *path)
 {
     struct settings_lines lines = {.arena = d->arena};
@@ -174,7 +224,8 @@ static void check_file(struct run_draft *d, const char *path)
     const char *lost = is_readable ? NULL : "settings that cannot be checked";
     for (size_t i = 0; i < lines.count && lost == NULL; i++) {
         const struct settings_line *line = &lines.items[i];
-        if (is_lost(d, line->name, line->value)) {
+        if ((restricts(d, line->name, line->value) || places_node(path, line->name)) &&
+            is_lost(d, line->name, line->value)) {
             lost = line->name;
         }
     }

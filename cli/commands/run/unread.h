@@ -1,8 +1,8 @@
 /* Configuration that craft run finds and does not apply.
  *
  * Most of it is harmless and gets a note. Where the node could be more open than its operator
- * meant, the check adds a line to the plan's refusal, unless craft.ignored.settings has the
- * name of the variable, setting or file. No line shows a value. */
+ * meant, or miss its data or its cluster, the check adds a line to the plan's refusal, unless
+ * craft.ignored.settings has the name of the variable, setting or file. No line shows a value. */
 #ifndef CLI_COMMANDS_RUN_UNREAD_H
 #define CLI_COMMANDS_RUN_UNREAD_H
 

@@ -381,7 +381,7 @@ START_TEST(a_secured_file_at_another_path_stops_the_node)
                    "/docker-entrypoint-initdb.d");
     starts(NONE, LIST(UNREAD, "listeners=SSL://:1"));
     starts(NONE, LIST(IMAGE, "/mnt/shared/config/server.properties", "listeners=SSL://:1"));
-    starts(NONE, LIST(IMAGE, UNREAD,
+    starts(NONE, LIST(IMAGE, "/etc/craft/broker.properties",
                       "listeners=PLAINTEXT://ssl:1\nlistener.security.protocol.map=SSL:SSL"));
 
     struct buf written = {0};
@@ -393,8 +393,42 @@ START_TEST(a_secured_file_at_another_path_stops_the_node)
 }
 END_TEST
 
-UNIT_MAIN("run plan", bitnami_files_are_read_in_both_directories,
-          a_restriction_that_is_not_read_stops_the_node,
+START_TEST(an_unread_file_that_places_the_node_stops_it)
+{
+    does_not_start("A=b", LIST(IMAGE, UNREAD, "log.dirs=/data"), UNREAD);
+    does_not_start("A=b", LIST(IMAGE, UNREAD, "controller.quorum.voters=1@a:1,2@b:1"), UNREAD);
+    does_not_start("A=b", LIST(IMAGE, UNREAD, "listeners=PLAINTEXT://127.0.0.1:1"), UNREAD);
+    starts(LIST("KAFKA_LOG_DIRS=/other"), LIST(IMAGE, UNREAD, "log.dirs=/data"));
+    starts(NONE, LIST(IMAGE, "/etc/craft/broker.properties", "log.dirs=/var/lib/craft/data"));
+}
+END_TEST
+
+START_TEST(a_restriction_that_no_listener_uses_stops_the_node)
+{
+    does_not_start("KAFKA_SSL_CLIENT_AUTH=required", NONE, "ssl.client.auth");
+    does_not_start("KAFKA_SSL_KEYSTORE_LOCATION=/k", NONE, "ssl.keystore.location");
+    does_not_start("KAFKA_SASL_ENABLED_MECHANISMS=PLAIN", NONE, "sasl.enabled.mechanisms");
+    starts(LIST("KAFKA_CRAFT_HTTP_LISTENER=https://:1", "KAFKA_SSL_KEYSTORE_LOCATION=/k",
+                "KAFKA_LISTENER_NAME_HTTPS_SSL_CLIENT_AUTH=required"),
+           NONE);
+
+    const char *const *files =
+        LIST("/mnt/shared/config/server.properties",
+             "listeners=OUT_SSL://:1\nlistener.security.protocol.map=OUT_SSL:SSL,OUT:SASL_SSL");
+    does_not_start("KAFKA_LISTENER_NAME_OUT_SSL_SSL_CLIENT_AUTH=required", files,
+                   "listener.name.out.ssl.ssl.client.auth");
+    does_not_start("KAFKA_LISTENER_NAME_OTU_SSL_CLIENT_AUTH=required", files,
+                   "listener.name.otu.ssl.client.auth");
+    starts(LIST("KAFKA_LISTENER_NAME_OUT__SSL_SSL_CLIENT_AUTH=required",
+                "KAFKA_LISTENER_NAME_OUT_PLAIN_CONNECTIONS_MAX_REAUTH_MS=1000"),
+           files);
+    starts(LIST(TLS, "KAFKA_LISTENER_NAME_SSL_SSL_CLIENT_AUTH=required"), NONE);
+}
+END_TEST
+
+UNIT_MAIN("run plan", an_unread_file_that_places_the_node_stops_it,
+          a_restriction_that_no_listener_uses_stops_the_node,
+          bitnami_files_are_read_in_both_directories, a_restriction_that_is_not_read_stops_the_node,
           a_secured_file_at_another_path_stops_the_node, zookeeper_is_refused_with_what_to_write,
           errors_name_the_variable_and_no_secret, nothing_is_a_single_node,
           a_single_node_keeps_what_is_given,
