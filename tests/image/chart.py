@@ -295,12 +295,15 @@ def client_certificates_and_refused_values(world: World) -> None:
         site.shell("helm install craft packaging/chart", refused="clusterId is required")
         for value, said in (("tlsSecrets=tls", "tlsSecrets"), ("saslSecret=s", "need tlsSecret"),
                             ("external.type=NodePort,external.host=h", "need tlsSecret"),
+                            (r"'settings.log\.dirs=/tmp/logs'", "sets log.dirs itself"),
                             ("settings.num.partitions=2", "escape the dots")):
             site.shell(f"helm install {CHART} --set {value}", refused=said)
         site.shell("kubectl apply --dry-run=server --warnings-as-errors "  # of Pod Security
                    "-f packaging/migrate/controllers.yml")
         assert "kind: PodMonitor" in site.shell(
             f"helm template {CHART} --set podMonitor=true,tlsSecret=tls")
+        assert "super.users=User:node;User:admin;User:ops" in site.shell(
+            rf"helm template {CHART} --set 'tlsSecret=t,saslSecret=s,settings.super\.users=User:ops'")
         folder = site.create_tls_secret()
         site.shell(f"helm install {CHART} --set tlsSecret=tls,controllers.replicas=1")
         site.settle()

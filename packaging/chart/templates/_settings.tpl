@@ -63,10 +63,12 @@ listener.name.https.ssl.client.auth=requested
 {{- end }}
 {{- range list $v.settings .values.settings }}
   {{- range $name, $value := . }}
-    {{- if has $name (list "node.id" "advertised.listeners" "controller.quorum.voters" "controller.quorum.bootstrap.servers" "craft.console.hosts") }}
+    {{- if has $name (list "node.id" "process.roles" "log.dir" "log.dirs" "metadata.log.dir" "listeners" "listener.security.protocol.map" "controller.listener.names" "advertised.listeners" "controller.quorum.voters" "controller.quorum.bootstrap.servers" "craft.console.hosts") }}
       {{- fail (printf "settings: the chart sets %s itself" $name) }}
     {{- else if or (kindIs "map" $value) (kindIs "slice" $value) }}
       {{- fail (printf "settings: %s must be a single value; with --set, escape the dots in its name" $name) }}
+    {{- else if and $v.saslSecret (eq $name "super.users") }}
+      {{- $value = printf "User:node;User:admin;%s" $value }}
     {{- end }}
     {{- /* A large number would otherwise be printed with an exponent. */}}
 {{ $name }}={{ kindIs "string" $value | ternary $value (toJson $value) }}
