@@ -369,7 +369,7 @@ static void on_open(void *arg)
     struct broker *broker = arg;
     log_info(broker->log, "server", "ready", "broker=%d metadata_offset=%" PRId64, broker->id,
              metadata_image_offset(broker->image));
-    wait_for(broker, "the active controller, to count on it");
+    wait_for(broker, "the active controller, to unfence it");
     broker_assign_when_online(broker->assign, on_assigned, broker);
 }
 
@@ -448,7 +448,7 @@ static void on_cluster_id(void *arg, struct slice id)
     struct buf why = {0};
     ASSERT(server->options.own_controller == NULL); /* it does not start without an id */
     broker_dirs_set_cluster_id(broker, id);
-    broker->waits = "the first start after a migration: the broker serves nobody yet";
+    broker->waits = "the first start after a migration: the broker is not serving yet";
     broker_observer_free(server->observer);
     broker->node = NULL;
     broker_publisher_free(broker->publisher);

@@ -116,7 +116,8 @@ static const struct {
     {"authorizer.class.name", STANDARD_AUTHORIZER, MIGRATE_STOP,
      "craft has " STANDARD_AUTHORIZER " alone: the rules must be ACLs of the cluster first"},
     {"remote.log.storage.system.enable", "false", MIGRATE_STOP,
-     "craft has no tiered storage: bring the records back into the log directories first"},
+     "craft cannot read Kafka's remote tier: bring the records back into the log directories "
+     "first"},
 };
 
 /* True: nothing more is to be said. */

@@ -711,7 +711,7 @@ static void end_queues(struct broker *broker)
 void broker_replicas_close(struct broker *broker)
 {
     struct broker_replicas *replicas = broker->replicas;
-    broker->waits = "the broker leaves: it serves nobody, and the controller has let it go";
+    broker->waits = "the broker is shutting down: it is not serving, and the controller has agreed";
     end_queues(broker);
     for (size_t i = 0; i < broker->dirs->count; i++) {
         broker_journal_close(broker->dirs->items[i]);

@@ -15,7 +15,8 @@ void migrate_find_unsupported(struct migrate_findings *findings, struct slice ab
                               const char *name, const char *reason, const char *ignored);
 
 #define MIGRATE_TIERED_REASON \
-    "craft has no tiered storage, so records that are only in remote storage could not be read"
+    "craft's tiered storage has its own format, so records that are only in remote storage could " \
+    "not be read"
 
 /* Tiered topics and brokers. `ignored` as above. */
 void migrate_check_tiers(const struct migrate_tree *tree, const char *ignored,

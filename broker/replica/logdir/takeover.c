@@ -205,7 +205,7 @@ static bool meets_foreign_metadata(const struct broker *broker, const struct met
 enum err broker_dirs_take_over(struct broker *broker, const struct metadata_image *image,
                                struct buf *why)
 {
-    broker->waits = "the first start after a migration: the broker serves nobody yet";
+    broker->waits = "the first start after a migration: the broker is not serving yet";
     struct takeover t = {
         .broker = broker, .image = image, .is_foreign = meets_foreign_metadata(broker, image)};
     bool is_first =

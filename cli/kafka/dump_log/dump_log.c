@@ -69,7 +69,7 @@ static void check(struct cli *cli)
     dump->key_class = read_class(cli, "key-decoder-class");
     dump->value_class = read_class(cli, "value-decoder-class");
     cli_require(cli, !cli_has(cli, "remote-log-metadata-decoder"),
-                "--remote-log-metadata-decoder is not supported: there is no tiered storage");
+                "--remote-log-metadata-decoder is not supported: craft has no such topic");
     cli_require(cli, dump->bytes_max >= 0 && dump->message_bytes_max >= 0,
                 "--max-bytes and --max-message-size cannot be negative");
     for (size_t i = 0; i < ARRAY_LEN(decoders) && dump->decode == NULL; i++) {
