@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The Debian package in an empty Debian: installed, a cluster started by the README's words,
+"""The Debian package in an empty Debian: installed, a cluster started by the tutorial's commands,
 upgraded while it runs, removed and purged. Needs root and Debian's archive.
 
     tests/package.py [PACKAGE]      build/deb/craft_….deb by default (make deb)
@@ -88,8 +88,7 @@ advertised.listeners={protocol}://127.0.0.1:{port}
 controller.quorum.bootstrap.servers=127.0.0.1:{PORT + 1}
 default.replication.factor=1
 min.insync.replicas=1
-offsets.topic.replication.factor=1
-""")
+""" + ("offsets.topic.replication.factor=1\n" if role == "broker" else ""))
 
 
 def begin(debian: Debian) -> None:
@@ -104,12 +103,13 @@ def begin(debian: Debian) -> None:
                   str(START_S))
 
 
-def first_hour() -> list[str]:
-    """The commands of the README for who has the package, without what it says about them."""
-    with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as file:
-        block = re.search(r"\n    apt install (.*?)\n\n", file.read(), re.S)
-    assert block, "the README has no first hour from the package"
-    return [re.split("   +", line.strip())[0] for line in block[0].strip().split("\n")]
+def tutorial(*beginnings: str) -> str:
+    """A script of the tutorial's first command with each beginning, without comments."""
+    with open(os.path.join(ROOT, "docs/users/getting-started.md"), encoding="utf-8") as file:
+        blocks = re.findall(r"^```sh\n(.*?)^```$", file.read(), re.M | re.S)
+    lines = [line.split("  #")[0].strip() for line in "".join(blocks).splitlines()]
+    return "\n".join([next(line for line in lines if line.startswith(beginning))
+                      for beginning in beginnings])
 
 
 class FirstCluster:
@@ -118,12 +118,16 @@ class FirstCluster:
 
     def __init__(self, debian: Debian) -> None:
         self.debian = debian
-        (_install, self.start, *self.use, self.kill, self.end, _purge) = first_hour()
+        self.start = tutorial("craft cluster start")
+        # The second record is the group's lag.
+        self.use = tutorial("craft topic create", "echo hello", "craft consume", "echo hello")
+        self.kill = tutorial("craft cluster kill broker-2")
+        self.end = tutorial("craft cluster stop", "craft cluster wipe")
 
     def run(self, script: str) -> str:
         return run("unshare", "--mount", "chroot", self.debian.path, "sh", "-ec",
-                   "mount -t proc proc /proc\nexport HOME=/root\n" +
-                   script.replace("127.0.0.1:9092", f"127.0.0.1:{FIRST + 1}"))
+                   "mount -t proc proc /proc\nexport HOME=/root\n" + script,
+                   env={"CRAFT_BOOTSTRAP_SERVER": f"127.0.0.1:{FIRST + 1}"})
 
     def __enter__(self) -> "FirstCluster":
         said = self.run(f"{self.start} --port-base {FIRST}")
@@ -226,7 +230,7 @@ def check(debian: Debian, package: str, folder: str) -> None:
     done("installed")
     with FirstCluster(debian) as first:
         done("three controllers and three brokers started")
-        said = first.run("\n".join(first.use))
+        said = first.run(first.use)
         assert "\nhello\n" in said, said
         wait_for(lambda: first.lag("readers") == 1, "the group's lag in the console")
         done("a record was written and read, and the console shows a group's lag")
