@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "broker/link/channel.h"
+#include "broker/link/topic_defaults.h"
 #include "daemon/door.h"
 #include "proto/kafka/wire.h"
 
@@ -70,6 +71,9 @@ static enum err unwrap(const struct wire_envelope_response *envelope, int16_t ap
 static enum err reply(const struct forwarded *f, int16_t version, struct slice body)
 {
     struct net_request *req = f->req;
+    if (req->header.api_key == WIRE_API_CREATE_TOPICS) {
+        broker_topic_defaults_compare(f->forward->broker, req, version, body);
+    }
     if (f->complete == NULL && version == req->header.api_version) {
         daemon_door_reply_raw(f->forward->broker->door, req, body);
         return ERR_NONE;

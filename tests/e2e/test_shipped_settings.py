@@ -43,6 +43,11 @@ def replicas(port: int, topic: str, auto_create: bool) -> list[int]:
     return [len(partition["ReplicaNodes"]) for partition in partitions]
 
 
+def differing_defaults(nodes: Site) -> list[str]:
+    return [line for node in nodes.nodes for line in node.log().splitlines()
+            if "the controller applied another default" in line]
+
+
 def warnings(node: Node) -> list[str]:
     return [line for line in node.log().splitlines() if "has no effect" in line]
 
@@ -55,7 +60,7 @@ def shipped_files_give_three_replicas_and_no_warning() -> None:
                          shipped(files.format("broker")))
             assert replicas(port, "automatic", True) == [3]
             assert replicas(port, "explicit", False) == [3]
-            assert not any(map(warnings, nodes.nodes))
+            assert not any(map(warnings, nodes.nodes)) and not differing_defaults(nodes)
 
 
 @case
@@ -78,6 +83,8 @@ def auto_creation_takes_each_default_from_the_broker_if_it_sets_one() -> None:
         port = start(nodes, controller, shipped("broker-1"))
         assert replicas(port, "automatic", True) == [3, 3]
         assert replicas(port, "explicit", False) == [2, 2]
+        [line] = wait_for(lambda: differing_defaults(nodes), 30, "the warning")
+        assert "setting=default.replication.factor controller=2 broker=3" in line, line
     broker = {**shipped("broker-1"), "num.partitions": "3"}
     del broker["default.replication.factor"]
     with site("partitions") as nodes:
