@@ -4,7 +4,11 @@
  * A job reads the source records if they are copied, builds a batch on a thread, and produces it as
  * any client would. A share partition has one job at a time. Jobs go through the window in rounds,
  * so that a letter that fails does not hold up the others. No record's contents may stop the queue:
- * one that is too large or malformed gets a letter without its key and value. */
+ * one that is too large or malformed gets a letter without its key and value.
+ *
+ * A letter goes, uncompressed, to the partition with its record's number, modulo the topic's count.
+ * A failed write is retried every second. If the topic refuses a letter's timestamp because the
+ * clocks of two brokers differ, letters are written without one. */
 #include "broker/clock.h"
 #include "broker/share/letters.h"
 

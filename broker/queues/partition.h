@@ -6,7 +6,10 @@
  *
  * A session may outlive its member, and state epochs repeat when a group is deleted and created
  * again, so fencing is not enough. It is compared with the stored state when a session begins to
- * use it, before it writes without sessions, and every minute; and dropped if they differ. */
+ * use it, before it writes without sessions, and every minute; and dropped if they differ.
+ *
+ * The acknowledgements of one request for it succeed or fail together. Waiting fetches are served
+ * in their order of arrival. An idle share partition takes 4 KiB of memory. */
 #ifndef BROKER_QUEUES_PARTITION_H
 #define BROKER_QUEUES_PARTITION_H
 

@@ -1,4 +1,5 @@
-/* craft produce: lines, JSON or files become records of a topic. */
+/* craft produce: lines, JSON or files become records of a topic. A batch that is too large is
+ * split. After a stall, --rate catches up by at most 0.1 s. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Programs that people run beside Kafka, on a cluster of ours; docs/users/companions.md has
-their settings.
+the tested versions.
 
     tests/clients/companions.py                    all
     tests/clients/companions.py faust connect      some

@@ -1,4 +1,7 @@
-/* craft format: makes the log directories of a node its own (daemon/format.h). */
+/* craft format: makes the log directories of a node its own (daemon/format.h).
+ *
+ * The cluster id is any text of up to 128 bytes. meta.properties is written last, and a directory
+ * that has a metadata log but no such file is rejected. */
 #include <stdio.h>
 
 #include "cli/commands/format/first_users.h"
