@@ -1,6 +1,11 @@
 /* Checks that this broker's store can be trusted with the only copy of records. It must list the
  * controller's claim of the archive, or the copy would lie where no other node looks for it. And a
- * write, a read and a delete must each have worked. */
+ * write, a read and a delete must each have worked.
+ *
+ * The claim is checked in every task interval, and the probe (ARCHIVE/topics/broker-ID.probe) is
+ * repeated every craft.remote.max.lag.ms. While reads are refused the broker copies nothing, and
+ * keeps its local copies unless the disk is full. A refused delete stops copying only in a cluster
+ * that has no records in the store yet. */
 #include "broker/tiered/private.h"
 #include "objects/objects.h"
 

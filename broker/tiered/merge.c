@@ -2,7 +2,11 @@
  *
  *     choose a run → wait for a turn → download it → merge it on a thread → upload → commit
  *
- * The inputs are read once, so they bypass the cache. Compacted topics are left to compact.c. */
+ * The inputs are read once, so they bypass the cache. Compacted topics are left to compact.c.
+ *
+ * Objects of up to 1 MiB become ones of up to 4 MiB. Retention deletes whole objects, so a merged
+ * one has at most segment.bytes and a tenth of retention.bytes. If retention.ms is limited, it
+ * spans at most a tenth of that, and segment.ms. */
 #include "base/mem.h"
 #include "base/system.h"
 #include "broker/replica/log/log.h"

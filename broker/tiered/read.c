@@ -1,4 +1,6 @@
-/* From an offset to a piece of a cached block, and the read-ahead that follows it. */
+/* From an offset to a piece of a cached block, and the read-ahead that follows it.
+ *
+ * Blocks have 4 MiB, and up to eight are read ahead. An object of up to 1 MiB takes one request. */
 #include "broker/tiered/read.h"
 
 #include "base/mem.h"

@@ -5,7 +5,10 @@
  *     note those that the image does not know → delete those whose note is due
  *
  * The listing comes before the image, so a new topic is never taken for a forgotten one. An object
- * that arrives late makes its prefix appear again, and goes with a later purge. */
+ * that arrives late makes its prefix appear again, and goes with a later purge.
+ *
+ * If the active controller fails just after a restore, the empty archive stays, and can be deleted
+ * by hand. */
 #include "base/grow.h"
 #include "base/map.h"
 #include "base/mem.h"

@@ -1,4 +1,8 @@
-/* From the image and the reports to the planner (planner/plan.h), and from its targets to moves. */
+/* From the image and the reports to the planner (planner/plan.h), and from its targets to moves.
+ *
+ * Partitions with the smallest ISR are repaired first. In repair and relief, a broker that lags or
+ * has just restarted gets replicas only if no other can take them. A fenced broker that sends
+ * heartbeats is not dead. */
 #include "planner/plan.h"
 
 #include <stdlib.h>

@@ -1,4 +1,9 @@
-/* One round: review the running moves, plan, begin the next moves; see balance.h. */
+/* One round: review the running moves, plan, begin the next moves; see balance.h.
+ *
+ * A move is cancelled when its target has been down for an interval, is drained or cordoned, or
+ * reaches the disk limit, and when a repair needs its slot. A new replica that is already in sync
+ * then stays, in place of an old one that is not. The move of a partition without a leader waits,
+ * and does not count towards craft.balancer.max.moves. */
 #include "base/grow.h"
 #include "controller/balance/private.h"
 #include "metadata/moves.h"

@@ -1,4 +1,8 @@
-/* Weighted interval scheduling over segments; see cover.h. */
+/* Weighted interval scheduling over segments; see cover.h.
+ *
+ * The lost manifest of a compacted topic stays unproven if there are rounds of compaction from
+ * before and after it, and no other manifest of its own round is in the store. For more than 256
+ * segments it may be so even then. */
 #include "remote/cover.h"
 
 #include <stdlib.h>

@@ -1,4 +1,7 @@
-/* Drained brokers; see drained.h. */
+/* Drained brokers; see drained.h.
+ *
+ * A broker leaves the list by `drain --undo` or `unregister`, when `rebalance cancel` cancels a
+ * move off it, or when it is empty and `rebalance apply` gives it replicas again. */
 #include "cli/commands/rebalance/drained.h"
 
 #include "cli/client/admin/configs.h"

@@ -1,4 +1,8 @@
-/* kafka-reassign-partitions: how fast replicas may move. */
+/* kafka-reassign-partitions: how fast replicas may move.
+ *
+ * --verify and --cancel clear throttles as Kafka does if a topic lists a partition:broker of the
+ * file that the undo log lacks. A second --verify can do that; a list of "*" alone does not. They
+ * remove the log directory rate of brokers for which the file names a directory. */
 #include <stdio.h>
 
 #include "cli/client/admin/throttle.h"

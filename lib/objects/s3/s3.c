@@ -1,4 +1,8 @@
-/* See s3.h. */
+/* See s3.h.
+ *
+ * Up to 4 large uploads, 16 large downloads and 16 small requests run at a time. Errors that need
+ * an operator are not retried: wrong keys, region or clock, a missing bucket or permission, an
+ * untrusted certificate. */
 #include "objects/s3/s3.h"
 
 #include <inttypes.h>
