@@ -1,4 +1,37 @@
-/* Wiring of a broker. */
+/* Wiring of a broker.
+ *
+ * Its work queues, and the number of their threads:
+ *
+ *   craft-io         num.io.threads per log directory: appends
+ *   craft-journal    1 per log directory: group commit for topics that ask for syncs
+ *   craft-disk       1 per log directory: flushes, checkpoints, renaming deleted partitions; in
+ *                    order
+ *   craft-logs       2 per log directory: opening, truncating and swapping logs; loading
+ *                    coordinators
+ *   craft-lookup     4 per log directory: uncached indexes and batch headers, for clients and
+ *                    dead letters
+ *   craft-locate     4 per log directory: the same for followers and coordinators
+ *   cold-read        4 for the main loop, 4 for all others: uncached records of a fetch response
+ *   craft-cleaner    1 per running compaction; 1 stays: compaction
+ *   craft-scrub      up to 3: verifying and repairing segments
+ *   craft-move       1: copying replicas between directories
+ *   craft-remove     1: the first scan, and removals
+ *   craft-space      1 per directory: free space, the disk reserve
+ *   craft-tiered     2: building, merging and compacting remote segments
+ *   craft-cache      2: checking downloads
+ *   craft-zookeeper  1, in a rolling migration: the session at ZooKeeper
+ *   raft-disk        1: syncs and truncation of the metadata log
+ *   raft-snapshot    1: its snapshots
+ *
+ * Name resolution, authentication and the console have small queues of their own. A thread
+ * starts when it is first needed. If the system refuses a queue's first thread, the caller does
+ * the work and logs an error.
+ *
+ * In builds with CRAFT_VERIFY (build/asan), a sync, a rename over a file or a long read on a
+ * broker's main loop aborts the process (may_wait in lib/store/fs.h). The exceptions name
+ * themselves in broker->waits: the first start after a migration, shutdown, and creating or
+ * reopening the future log of a move. The main loop also renames the segments that retention and
+ * compaction replace, a bounded number at a time. */
 #include "broker/server.h"
 
 #include <stdio.h>

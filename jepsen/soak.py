@@ -6,6 +6,8 @@
 Workload, faults, profile and features of a test follow from its seed. Each test adds a line to
 account.jsonl in --out, and a later call continues with the next seed. Only the results of tests
 that are not valid are kept. Exit status: 1 if a test of this call is INVALID, 2 if none is valid.
+
+Six consecutive seeds, from a multiple of six, have every family of faults.
 """
 import argparse
 import glob

@@ -1,4 +1,39 @@
-"""The verdict of a test: what each check says, and all of them together."""
+"""The verdict of a test: what each check says, and all of them together.
+
+A check is INVALID if:
+
+  kafka, kafka-ww      the history breaks Jepsen's rules; -ww also orders transactions by
+                       their writes
+  retained             an acknowledged or polled record is not in the last reads, or a
+                       consumer skipped it, and neither retention nor compaction may have
+                       removed it; a replica has removed what retention had to keep; a
+                       consumer did not continue at the committed offset
+  refusals             a producer got a fatal error that no fault explains
+  eos                  a record was not copied exactly once
+  queue                the history breaks a guarantee for queues
+  registers            the registers are not linearizable
+  probes, final reads  after recovery a partition, group or transactional id took no write, or
+                       a log could not be read to its end; a fenced producer committed
+  recovery             60 s after the last fault a replica is out of sync, a broker fenced or
+                       a controller missing
+  progress, diagnosis  with --profile lasting: clients stalled, or craft doctor was wrong
+  replicas             a replica is missing, or differs below the high watermark: byte by
+                       byte, or if compacted in what a consumer sees; with tiered, also if a
+                       local record is not the one that was acknowledged or read at its offset
+  damage               a consumer got a batch that fails its CRC, and not from a replica that
+                       rot had damaged (without rot, librdkafka's consumers report it as
+                       no-writer-of-value)
+  bucket               with tiered: 60 s after the last reads a record is not copied, or the
+                       store has an orphan or lacks an object that a manifest lists
+  metadata             two nodes have different metadata at the same offset
+  nodes                a node exited by itself, did not exit with status 0 within 30 s of
+                       SIGTERM, or logged a failed assertion
+  disks                a serving main loop synced a slow disk, or waited for injected disk
+                       delays for 1 s at a time or 5% of the test; a failed sync was retried
+  driver               with secure: a broker allowed what an ACL denies
+
+If a client crashes, records beyond the end of the last reads count as unread, not as lost.
+"""
 import contextlib
 import json
 import math

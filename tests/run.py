@@ -14,6 +14,10 @@ Each has a network of its own, where the machine allows that. A failed test is n
 
 CRAFT_BIN is where end-to-end tests find the programs (build/asan/bin), and CRAFT_VARIANT is
 the build that the unit tests are from (asan).
+
+A test's own network has only a loopback device; a test that downloads clients or has
+CRAFT_BOOTSTRAP gets none of its own. The number of tests at a time follows from CPU affinity,
+cgroup limits and memory, or --cores. Processes that a test leaves behind are ended.
 """
 import argparse
 import json

@@ -1,4 +1,10 @@
-"""The kinds of faults that last, and what is required under each."""
+"""The kinds of faults that last, and what is required under each.
+
+Preferred elections run every 5 s meanwhile. The profile has every kind of `partial`,
+`partition`, `loss`, `delay`, `kill`, `term`, `pause`, `power`, `starve`, `clock`, `disk` and
+`rot`, and the crash loop. Loss and delay hit one node, and a broker's clock is off by 4
+minutes.
+"""
 from dataclasses import dataclass
 from itertools import combinations
 from random import Random

@@ -1,4 +1,15 @@
-"""When which fault comes. Everything follows from one seed, but for who leads then."""
+"""When which fault comes. Everything follows from one seed, but for who leads then.
+
+The values of --profile, besides `lasting` (lasting/kinds.py):
+
+  jepsen         faults of about 15 s. Each family strikes once; then a new mix is drawn every
+                 30 s, and a fifth of them is quiet
+  storm          the same with faults of about 1 s; mixes last 15 s, and every second one is
+                 quiet, so that the clients reconnect
+  brief, single  one family after the other, for 4 s; or for 12 s, each time the cluster is
+                 healthy
+  swizzle        only partition: machines are cut off one by one, and return in another order
+"""
 import json
 import time
 from collections import Counter

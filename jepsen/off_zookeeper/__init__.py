@@ -5,4 +5,12 @@
     step.py           one `craft migrate replace` or `revert`
     faults.py         faults of ZooKeeper, and those that are aimed at a change of the stage
     trial.py          the order of the steps, and the checks between them
+
+ZooKeeper's sessions last 6 s. The commands have --force and run on the broker's machine amid
+the faults; migrate.log has their output.
+
+Apache Kafka 2.1.1 can fail this test by itself: after a NullPointerException in its ZooKeeper
+client a broker never renews its session. So can 2.8.2: if a leader gets a new epoch while its
+AlterIsr request is pending, the late response discards its next proposal, and that ISR stays
+as it is until the next election.
 """

@@ -1,4 +1,12 @@
-/* See front.h. */
+/* See front.h.
+ *
+ * A combined node has two front ends, each with its own pools and limits.
+ *
+ * On a broker, a connection counts as a node's when it fetches as a registered broker on the
+ * inter-broker listener. On a controller, a connection counts as a node's from its first
+ * authorized Raft request, heartbeat or other request that nodes send for themselves. Forwarded
+ * requests count as clients'. While the clients' pool is full, a controller still reads requests
+ * of up to 4 KiB, so that nodes can reconnect. */
 #include "daemon/front.h"
 
 #include "base/mem.h"

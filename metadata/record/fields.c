@@ -1,4 +1,27 @@
-/* The tables; see fields.h. */
+/* The tables; see fields.h.
+ *
+ * To add a field to a record:
+ * 1. Add it to metadata/record/record.h, proto/metadata.proto (by the rules of proto/README.md)
+ *    and proto/kafka/schema/metadata_records.msg, there with a tag from 100 on if Kafka lacks
+ *    it.
+ * 2. Append its row in this file, with the LEVEL that it needs and, in a change, the field that
+ *    it SETS.
+ *
+ * Both encodings, the text, replay and snapshots follow the row. test_fields fails if the row
+ * is missing or the value is lost; test_record_digests may need the type's new read digest.
+ * More code is needed only for:
+ * - configurations, features, quotas and producer ids, whose records the image merges, and the
+ *   text of an endpoint or a feature range;
+ * - a partition's field that is no number, bool, id or list of brokers, or that is common enough
+ *   for the fast decoder, metadata/record/partition.c;
+ * - a new version of Kafka's record: a row in metadata/kafka/encode.c.
+ *
+ * To add a type of record:
+ * 1. Add its type, structure, messages and table to the same four files.
+ * 2. The compiler then names the switches that lack it, among them its level
+ *    (metadata/features/levels.c) and its replay (metadata/image/replay.c).
+ * 3. If the image keeps it, copy it with metadata_body_keep(), and add it to snapshot.c, diff.c
+ *    and the log of test_fields. */
 #include "metadata/record/fields.h"
 
 #include "metadata/features/levels.h"

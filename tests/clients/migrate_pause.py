@@ -9,6 +9,8 @@ producer has acks=1. Each producer writes 100 records a second, to one partition
 The pause lasts from the sending of the first delayed record to the acknowledgement of the last one,
 so it includes the shutdown of Apache Kafka and the clients' own backoff. This fails if it is longer
 than 15 s, if a client reports an error, or if the group does not read each acknowledged record.
+
+On two cores it fails the bound of 15 s, because of Apache Kafka's own shutdown.
 """
 from __future__ import annotations
 

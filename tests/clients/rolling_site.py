@@ -1,4 +1,13 @@
-"""A site (kafka_site.py) that migrates broker by broker, by the lines of its manual."""
+"""A site (kafka_site.py) that migrates broker by broker, by the lines of its manual.
+
+`make e2e-migrate` takes three brokers of Apache Kafka 2.1, 2.8 and 3.9 through a canary,
+back, all, a hand back, all and `finalize`, and counts every record. 2.8 has two log
+directories, a control plane listener, kills and a network cut. 3.9 has SASL, and three
+ZooKeepers with SASL and TLS. Other releases, Kerberos, and TLS between brokers are untried.
+With 2.1 the commands also run in the wrong order, twice, killed, and without the quorum.
+
+A failed, hung or full disk and unusable znodes are tested without a real Kafka controller.
+"""
 from __future__ import annotations
 
 import glob

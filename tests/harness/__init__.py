@@ -9,4 +9,19 @@
     errors.py    the protocol's error codes
     cases.py     running the cases of a file
     base.py      directories and wait_for()
+
+  Node              one process of craft or Apache Kafka. An unexpected exit status fails the
+                    test, and so does a log with a sanitizer report, a failed assertion or a
+                    setting of the other role. Nodes that a case creates are stopped and
+                    checked when it ends. refuses() and exits() expect an error
+  Cluster           the nodes of craft cluster, on free ports; node(name) is one of them, and
+                    add() makes another. broker= and controller= are the settings of a role;
+                    each of overrides= goes to the roles that read it
+  cluster.settle()  returns when every broker that is up and not paused has applied the
+                    quorum's high watermark. new_topic(), start() of all nodes,
+                    wait_until_whole() and changes through cli_lib.at() end with it. Call it
+                    after any other change of metadata. It needs a quorum, and does nothing
+                    with CRAFT_BOOTSTRAP
+  wait_for()        for what the cluster does by itself, such as fencing a broker or deleting
+                    a segment
 """

@@ -1,4 +1,9 @@
-/* jepsen-check kafka: a history of sends and polls, by the rules of Jepsen's Kafka workload. */
+/* jepsen-check kafka: a history of sends and polls, by the rules of Jepsen's Kafka workload.
+ *
+ * It follows Jepsen 0.3.13, whose test cases it passes (`tests/unit/jepsen/check/kafka.edn`). It
+ * differs in three ways. A polled value that nobody sent is an anomaly, not an error of the
+ * checker. An empty poll does not reset a consumer's position. With `--ww-deps`, an allowed
+ * cycle may be named `-process` where Jepsen says `-realtime`. */
 #include "jepsen/check/check.h"
 #include "jepsen/check/kafka/check.h"
 
