@@ -1,4 +1,8 @@
-/* See clock.h. */
+/* See clock.h.
+ *
+ * While the clock is unconfirmed, producers expire and are evicted by the earlier of the two times;
+ * by the broker's own if their last batch may have been compacted away. LogAppendTime, the check of
+ * record timestamps, and the times of commits and of producers' last writes use the later one. */
 #include "broker/clock.h"
 
 #include "base/mem.h"

@@ -3,7 +3,11 @@
  *
  * Majorities of two sets that differ by one voter have a voter in common. That is all the safety
  * there is, so a second change waits for the commit of the first, and a replacement is a removal
- * and an addition. */
+ * and an addition.
+ *
+ * A removed leader keeps leading, without counting itself, until the change commits. A voter
+ * removed by an uncommitted record may still stand for election, because its log may be the only
+ * one that can win (thesis §4.2.2). */
 #include "raft/private.h"
 
 /* Directory ids, too: who is asked to go must not be confused with who took its place. */

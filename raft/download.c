@@ -7,7 +7,10 @@
  *                                               shows that both sides live
  *     SNAPSHOT_CHECKED          install         the log is empty and goes on at the snapshot's end
  *
- * A request that fails is repeated at the same position. */
+ * A request that fails is repeated at the same position.
+ *
+ * After an election or a crash the download starts over, because only the same leader in the same
+ * epoch has the same bytes. */
 #include "raft/private.h"
 
 /* So many times within the fetch timeout a follower that checks a snapshot, or waits for a better

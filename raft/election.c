@@ -1,5 +1,9 @@
 /* Campaigns: pre-votes (KIP-996) to learn whether an election would be won, then the election
- * (Raft thesis §3.4, §9.6). */
+ * (Raft thesis §3.4, §9.6).
+ *
+ * A follower whose reconnection to the leader is refused campaigns within 30 ms. Followers that saw
+ * the same grant the pre-vote. If two start at once, the one with the shorter log or the higher id
+ * backs off. */
 #include "raft/private.h"
 
 int64_t raft_poll_unattached(struct raft *raft)

@@ -1,4 +1,13 @@
-/* Which log is compacted next; see cleaner.h. */
+/* Which log is compacted next; see cleaner.h.
+ *
+ * - A follower compacts only segments wholly below the offset that its leader has compacted to, and
+ *   keeps markers for at least the leader's delete.retention.ms. Leaders of Apache Kafka and of
+ *   releases before 0.3.0 report neither: their followers go by their own settings and confirmed
+ *   clock.
+ * - A replica that moves to another log directory is compacted after the move. If the broker
+ *   restarts before the copy has caught up, the copy starts over.
+ * - A full disk ends a round, which is retried later.
+ * - If broker defaults put min.compaction.lag.ms above max.compaction.lag.ms, the minimum wins. */
 #include "broker/cleaner/cleaner.h"
 
 #include "base/mem.h"

@@ -1,4 +1,11 @@
-/* See recopy.h. */
+/* See recopy.h.
+ *
+ * A new replica is copied from one leader. It starts over if the leader changes before it has
+ * caught up, or if its broker restarts during the reassignment.
+ *
+ * A replica that starts with only a part of what it had (a backup, a power cut, an interrupted
+ * refill) starts over if it would fetch across a gap where its leader may have removed a tombstone
+ * or marker. After a restart a leader assumes that of every gap in its log. */
 #include "broker/fetcher/recopy.h"
 
 #include "broker/replica/log/remote.h"

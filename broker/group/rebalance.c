@@ -1,4 +1,18 @@
-/* The phases of a rebalance: prepare (members join), complete (the leader assigns), stable. */
+/* The phases of a rebalance: prepare (members join), complete (the leader assigns), stable.
+ *
+ * 1. A member joins, leaves, expires or changes its metadata. Pending SyncGroup requests get
+ *    REBALANCE_IN_PROGRESS; other members find out at their next heartbeat.
+ * 2. Joins wait until every member has joined or the longest rebalance timeout expires. Missing
+ *    dynamic members are removed; static members stay until their session expires. An empty group
+ *    first waits group.initial.rebalance.delay.ms, extended while members keep arriving, up to
+ *    their rebalance timeout.
+ * 3. The coordinator bumps the generation, selects a protocol and responds to all joins.
+ * 4. The leader's SyncGroup carries the assignment. When its record commits, all SyncGroup requests
+ *    complete. If the write fails, all members rejoin. A generation has exactly one assignment.
+ * 5. Members that have not sent SyncGroup within another rebalance timeout are removed.
+ *
+ * A member does not expire while it waits for a response, except in its first join, which ends
+ * after five minutes. */
 #include "broker/group/private.h"
 #include "broker/group/records.h"
 

@@ -1,5 +1,7 @@
 /* Tombstones of offsets and groups, and the requests that ask for them: DeleteGroups, OffsetDelete,
- * topics that are gone. */
+ * topics that are gone.
+ *
+ * One append holds at most 1,000 tombstones. */
 #include "broker/group/type.h"
 #include "broker/group/records.h"
 

@@ -1,4 +1,16 @@
-/* Eviction of idle producers; see producer_evict.h. */
+/* Eviction of idle producers; see producer_evict.h.
+ *
+ * The broker also exceeds its limit rather than evict:
+ *
+ * - the last 100 writers of a partition that look idle, for craft.producer.eviction.idle.ms after
+ *   it has loaded the log or caught up, since their timestamps may just be old;
+ * - a producer whose epoch is above 3, since other producers might have to climb past that epoch.
+ *
+ * The bounds are the highest id, epoch and timestamp of the evicted producers' batches, and are
+ * kept until those producers would have expired. The batches in flight behind a refused one are
+ * refused too, and so may be a producer whose id lies between those of two refused ones. Where the
+ * original timestamps are not known, id and epoch alone decide: with LogAppendTime, and once a
+ * producer was evicted whose earlier batches a restart did not read. */
 #include "broker/partition/producer_evict.h"
 
 #include "base/mem.h"

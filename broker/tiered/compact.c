@@ -2,7 +2,18 @@
  * downloads, threads and commits that it needs (remote/compact.h).
  *
  * As many rounds run at a time as log.cleaner.threads says, in the order in which they became due.
- * Each output is a commit of its own, so a new leader continues where the last one stopped. */
+ * Each output is a commit of its own, so a new leader continues where the last one stopped.
+ *
+ * An output replaces whole segments, and takes the epochs and producers of the last one's footer.
+ * Its commit raises the pointer's cleaned offset. No key occurs twice below that, and the next
+ * round starts its key map there. A full key map only ends the round earlier.
+ *
+ * Replicas serve nothing local below the cleaned offset. A follower that is behind it restarts at
+ * the pointer's end, so tombstones and markers need not wait for replicas that are away.
+ *
+ * Before a topic is tiered its replicas compact independently, and one may still have a value whose
+ * tombstone another has removed. So the first commit covers all that is stable, from one replica's
+ * log, and each replica then drops what it had compacted itself. */
 #include "base/mem.h"
 #include "base/system.h"
 #include "broker/replica/log/compact.h"

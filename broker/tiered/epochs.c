@@ -1,4 +1,8 @@
-/* Leader epochs below the local start, which the local log has forgotten. */
+/* Leader epochs below the local start, which the local log has forgotten.
+ *
+ * They come from footers. If the store does not respond within remote.fetch.max.wait.ms,
+ * ListOffsets returns the log start without its epoch, and OffsetForLeaderEpoch a retriable
+ * error. */
 #include "broker/tiered/read.h"
 #include "broker/tiered/search.h"
 #include "broker/tiered/tiered.h"

@@ -6,7 +6,10 @@
  *
  * Objects of up to 1 MiB become ones of up to 4 MiB. Retention deletes whole objects, so a merged
  * one has at most segment.bytes and a tenth of retention.bytes. If retention.ms is limited, it
- * spans at most a tenth of that, and segment.ms. */
+ * spans at most a tenth of that, and segment.ms.
+ *
+ * The new footer has the last input's epochs and producers, and the aborted transactions of all.
+ * One commit replaces the inputs, so an interrupted merge leaves only garbage. */
 #include "base/mem.h"
 #include "base/system.h"
 #include "broker/replica/log/log.h"

@@ -1,6 +1,17 @@
 /* From an offset to a piece of a cached block, and the read-ahead that follows it.
  *
- * Blocks have 4 MiB, and up to eight are read ahead. An object of up to 1 MiB takes one request. */
+ * Blocks have 4 MiB, and up to eight are read ahead. An object of up to 1 MiB takes one request.
+ *
+ * A response normally refers to the block. So that clients that stop reading do not stall others,
+ * all responses together hold at most a quarter of the cache. Beyond that a response gets a copy of
+ * its records, outside the cache. One Fetch or ShareFetch response holds or copies at most an
+ * eighth of the cache's size and one block.
+ *
+ * A read skips what compaction has removed. If nothing is left up to the end of the remote part, it
+ * goes on in the local log; if that has nothing either, one empty batch moves the consumer to the
+ * end. kafka-python 2.0 fails on a response without any record. So Fetch version 4 skips empty
+ * batches, and that last batch has an empty record just below the fetch offset, which clients
+ * drop. */
 #include "broker/tiered/read.h"
 
 #include "base/mem.h"

@@ -1,4 +1,13 @@
-/* A replica's recall, step by step: see recall.h. */
+/* A replica's recall, step by step: see recall.h.
+ *
+ * A segment comes with its indexes, the aborts whose markers it holds, and the producer snapshot of
+ * the footer before. The flush and checkpoint before it keep recovery from scanning a recalled
+ * segment, whose gaps it would take for a loss.
+ *
+ * A follower says for which pointer it has everything (the tagged fields Recalled and
+ * PointerVersion). The leader drops the remote part only on top of the pointer that all replicas
+ * have named. That commit may arrive late, so they keep their copy until the pointer changes; if
+ * tiering is switched on again, the leader commits a new version. */
 #include "broker/tiered/recall.h"
 
 #include "base/mem.h"

@@ -5,7 +5,10 @@
  *     verify → record what is left
  *
  * No segment is replaced while there is damage, so the list of the second verification is still the
- * beginning of the pointer's when it is committed. A broker repairs one partition at a time. */
+ * beginning of the pointer's when it is committed. A broker repairs one partition at a time.
+ *
+ * A range that is given up becomes a segment that has only the abort markers of transactions that
+ * began before it. */
 #include "base/mem.h"
 #include "broker/tiered/build.h"
 #include "objects/objects.h"

@@ -12,7 +12,13 @@
  *
  * A backup that the log has not announced is a stranger's: a clone's, or one of records that the
  * log has lost. What looks like garbage may then be the only copy, so the archive is held. Uploads
- * go on, by which the stranger learns of this cluster too. */
+ * go on, by which the stranger learns of this cluster too.
+ *
+ * Two histories of one cluster share their offsets, so an offset does not tell whose backup is
+ * whose. Each leadership therefore draws a mark, which is in the keys of its backups, and announces
+ * the mark and the backup's number. That number is the metadata offset plus backup_shift. A hold
+ * and its release raise the shift above all backups in the store, so the stranger checks the next
+ * ones, and its own count as older, and expire. */
 #include "base/mem.h"
 #include "controller/archive/private.h"
 #include "controller/decide/archive.h"

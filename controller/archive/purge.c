@@ -8,7 +8,11 @@
  * that arrives late makes its prefix appear again, and goes with a later purge.
  *
  * If the active controller fails just after a restore, the empty archive stays, and can be deleted
- * by hand. */
+ * by hand.
+ *
+ * The grace time begins by the active controller's clock. It ends by the earlier of that clock and
+ * the brokers' median, unless the controller has been active for the whole grace time without a
+ * jump of its clock. */
 #include "base/grow.h"
 #include "base/map.h"
 #include "base/mem.h"

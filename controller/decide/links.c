@@ -1,4 +1,8 @@
-/* See links.h. */
+/* See links.h.
+ *
+ * Of two brokers, each also probes its own address, as the second witness. The periodic preferred
+ * election waits until most brokers have reached the candidate, and three more sessions after a
+ * loss. */
 #include "controller/decide/links.h"
 
 #include <stdlib.h>

@@ -1,4 +1,11 @@
-/* Moving partitions; see reassign.h. */
+/* Moving partitions; see reassign.h.
+ *
+ * - A dead replica that stays in place does not block completion, unless the replication factor is
+ *   being reduced. Then every remaining replica must be in the ISR.
+ * - A live eligible replica is not removed while the ISR is below the minimum.
+ * - Neither a new target nor a cancellation may leave a partition without an in-sync replica,
+ *   unless the topic allows unclean elections, or remove the leader when no remaining replica can
+ *   take over immediately. */
 #include "controller/decide/reassign.h"
 
 #include <stdlib.h>

@@ -1,4 +1,16 @@
-/* Who has the most, and what may be lost; see unclean.h. */
+/* Who has the most, and what may be lost; see unclean.h.
+ *
+ * The former ELR ("formerElr" in `craft metadata show --format json`) has the replicas that lost
+ * their eligibility while nothing could be committed. A log that has diverged from the best of
+ * their logs shows that one to be incomplete by a committed record, or one of the last epoch that
+ * was led. A replica reports its newest 16 epochs, and counts as diverged if they do not reach back
+ * far enough, or if retention has emptied that best log.
+ *
+ * With min.insync.replicas=1 only the last leader is known to have had everything: the controller
+ * fences dead brokers one by one, and cannot know that it committed nothing meanwhile.
+ *
+ * A reassignment does not end the wait of a recovery. No operator is needed if the target of a move
+ * between log directories fails while the broker runs: the log is still in its old directory. */
 #include "controller/decide/unclean.h"
 
 #include "base/mem.h"

@@ -1,4 +1,12 @@
-/* Sessions of brokers; see heartbeats.h. */
+/* Sessions of brokers; see heartbeats.h.
+ *
+ * A new active controller gives each unfenced broker controller.quorum.fetch.timeout.ms plus the
+ * grace period to reconnect, 3 s by default. That grows to a whole session while no broker reaches
+ * the controller, or while another broker reaches the missing one. A controller that was itself
+ * paused restarts all sessions instead of fencing every broker.
+ *
+ * A second process with a broker's id gets DUPLICATE_BROKER_REGISTRATION only while the first one's
+ * heartbeat connection is open. */
 #include "controller/liveness/heartbeats.h"
 
 #include "base/mem.h"

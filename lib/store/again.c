@@ -1,4 +1,8 @@
-/* See again.h. */
+/* See again.h.
+ *
+ * The first flush begins within 30 s; for flush.messages and the metadata log, at the start. Only
+ * then does the recovery point pass these bytes. A bad batch that the flush meets after the start
+ * is a damaged range. */
 #include "store/again.h"
 
 #include <pthread.h>

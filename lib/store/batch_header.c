@@ -1,4 +1,8 @@
-/* Parsing of batch headers of all message formats. */
+/* Parsing of batch headers of all message formats.
+ *
+ * Fetches, followers and moves pass messages of formats 0 and 1 on unchanged; compaction converts
+ * them to batches. They have no leader epoch, so a follower whose log ends with one is truncated to
+ * where the leader's batches with an epoch begin. */
 #include "store/batch_header.h"
 
 #include <zlib.h>

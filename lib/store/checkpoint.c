@@ -1,4 +1,8 @@
-/* Offset checkpoints of a whole log directory: see checkpoint.h. */
+/* Offset checkpoints of a whole log directory: see checkpoint.h.
+ *
+ * The files are replaced atomically, periodically and at a clean stop. Log starts begin with a CRC
+ * of the other lines, as an entry "__craft_crc32c" that Kafka ignores. When a partition leaves a
+ * directory, the files drop it before a log of the same name is created there. */
 #include "store/checkpoint.h"
 
 #include <errno.h>

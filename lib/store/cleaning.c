@@ -1,4 +1,8 @@
-/* A round of compaction: see cleaning.h. What the thread does. */
+/* A round of compaction: see cleaning.h. What the thread does.
+ *
+ * The last five batches of an active idempotent producer stay, empty if necessary, so that a retry
+ * is recognized after a restart. So does the first batch of each leader epoch (61 bytes), so that a
+ * replica that copies the log knows where the epoch began. */
 #include "base/mem.h"
 #include "store/cleaning_private.h"
 #include "store/shortened.h"

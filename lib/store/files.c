@@ -1,4 +1,8 @@
-/* The shared set of open files: pins, and an LRU list of those that are open without one. */
+/* The shared set of open files: pins, and an LRU list of those that are open without one.
+ *
+ * The watch of a closed file with unsynced writes is one mapped page, through which its next sync
+ * gets a writeback error. Beyond 32,768 such files, or without mmap, a file is synced before it is
+ * closed. */
 #include "store/files_private.h"
 
 #include <errno.h>

@@ -1,4 +1,13 @@
-/* The operating system's file system behind store/fs.h. */
+/* The operating system's file system behind store/fs.h.
+ *
+ * A read that must not wait detects uncached data in one of two ways:
+ *
+ * - By RWF_NOWAIT on ext4, btrfs and XFS; also on Linux 5.9 and 5.10, where it can report uncached
+ *   data as the end of the file. The flag starts the read that it refuses, and /proc counts those
+ *   bytes for the loop's thread.
+ * - By mincore on overlayfs, tmpfs and others without that flag, at three more system calls per
+ *   read. If the file system has its own cache, or mincore is filtered, every read needs a
+ *   thread. */
 #include "store/fs.h"
 
 #include <dirent.h>

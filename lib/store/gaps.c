@@ -1,5 +1,11 @@
 /* See gaps.h. The marker and the checkpoints decide for the rolls of this release. The index files
- * are for directories of other programs, and for checkpoints that are stale or lost. */
+ * are for directories of other programs, and for checkpoints that are stale or lost.
+ *
+ * Above the recovery point, a gap is a loss if the segment before it is marked ".unsynced", or if
+ * its seal or indexes name bytes that it lacks. It is compaction below the cleaner's checkpoint, or
+ * if the segment has complete indexes and shows compaction itself. In doubt the log is truncated
+ * there, but the last copy of a compacted topic keeps the gap, with a warning. The metadata log
+ * allows no gap. */
 #include "store/gaps.h"
 
 #include "store/roll_marker.h"

@@ -1,4 +1,8 @@
-/* Commits: staged on the owner's thread, written and synced on any, noted on the owner's. */
+/* Commits: staged on the owner's thread, written and synced on any, noted on the owner's.
+ *
+ * A log is synced by itself when it has more than 256 KiB of new records, and once after it was
+ * opened, rolled, truncated or moved. So large batches are not written twice, and entries refer
+ * only to files whose names are durable. */
 #include <errno.h>
 
 #include "base/crc32c.h"

@@ -3,7 +3,7 @@
  * Appends go to their segments (deferred.h). Where the owner would flush a log, it stages the log
  * instead. A commit copies the new bytes of all staged logs from the page cache into the journal
  * and syncs that file alone. After a crash, replay writes those bytes back into the segments,
- * before any log is opened. docs/developers/storage.md has the format.
+ * before any log is opened. journal_file.h has the format.
  *
  * The file has two halves. Commits fill one while a checkpoint flushes the logs that have entries
  * in the other, which is then retired and reused.

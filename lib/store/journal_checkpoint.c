@@ -1,4 +1,8 @@
-/* Which logs have entries in the journal, and flushing them so that a half can be reused. */
+/* Which logs have entries in the journal, and flushing them so that a half can be reused.
+ *
+ * Truncation, deletion, the end of a move and the compaction of a segment wait for a checkpoint
+ * that retires their entries. A topic that is created again waits for the deletion. Retention does
+ * not wait: replay skips segments below the first one. */
 #include "base/mem.h"
 #include "store/journal_private.h"
 

@@ -1,5 +1,26 @@
-/* The journal's file: its format (docs/developers/storage.md), its creation and its removal. Any
- * thread. */
+/* The journal's file: its format, its creation and its removal. Any thread.
+ *
+ * Integers are big-endian, and checksums are CRC-32C. The file is one header block of 4 KiB and two
+ * halves of equal size. A file of exactly one block is an empty journal. The file is written in
+ * full when it is created, so a commit allocates nothing and its sync writes no file system
+ * metadata. The fields, with their sizes in bytes:
+ *
+ * - Header: "CRAFTJNL" (8), version 2 (4), size of a half (4), random id (16), CRC of these (4).
+ * - Commit: id (16), generation (8), position in the half (4), live length of the previous
+ *   generation (4), length of the entries (4), their CRC (4), CRC of these (4); the entries; zeroes
+ *   up to a multiple of 4 KiB.
+ * - Entry: length of the name (2), name of the partition directory, base offset of the segment (8),
+ *   position in the segment (4), length (4), topic id (16), CRC of the up to 256 bytes before that
+ *   position (4), the bytes.
+ *
+ * Entries of version 1, which release 0.2 wrote, lack the topic id and that CRC; they are replayed
+ * with the other checks. That release refuses version 2.
+ *
+ * Generations count from 1; odd ones use the second half. A commit is written only when the one
+ * before is synced, so the commits of a generation are contiguous from position 0, and a gap before
+ * an intact commit is damage. The newest intact commit defines what is live: its own generation,
+ * and the previous one unless its length is given as 0. That retirement takes effect after two
+ * commits have recorded it, so damage to the last one cannot revive retired entries. */
 #ifndef STORE_JOURNAL_FILE_H
 #define STORE_JOURNAL_FILE_H
 

@@ -1,4 +1,13 @@
-/* meta.properties, .lock, partition.metadata, .kafka_cleanshutdown: see meta.h. */
+/* meta.properties, .lock, partition.metadata, .kafka_cleanshutdown: see meta.h.
+ *
+ * - meta.properties has version 0 (broker.id) or 1 (node.id), cluster.id and directory.id. It is
+ *   replaced atomically, and keeps its version and unknown keys.
+ * - .lock holds the process id, as a hint.
+ * - .kafka_cleanshutdown is {"version":0,"brokerEpoch":N}, or empty. It is written last at a clean
+ *   stop, and removed at the start.
+ * - partition.metadata has "version: 0" and the topic id. It is durable with the first flush, about
+ *   a second after its creation. If it is torn before that, the directory is renamed as stray, and
+ *   the replica is fetched again. */
 #include "store/meta.h"
 
 #include <errno.h>

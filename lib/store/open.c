@@ -1,4 +1,8 @@
-/* Opening and closing a log. */
+/* Opening and closing a log.
+ *
+ * After a clean stop, opening reads only the end of the last index and the batches after it. If one
+ * of those is torn, or a damaged header would give the log a wrong end, the active segment is
+ * checked in full. */
 #include <errno.h>
 #include <stdio.h>
 

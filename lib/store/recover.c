@@ -1,5 +1,13 @@
 /* What opening a log that was not closed cleanly does: every batch from the recovery point's
- * segment on is read and checked; salvage.h decides whether the log ends at a bad one. */
+ * segment on is read and checked; salvage.h decides whether the log ends at a bad one.
+ *
+ * Below the recovery point, data, file names, leader epochs and the indexes of closed segments are
+ * durable in the partition's own files. A flush or a journal checkpoint advances it. A truncation
+ * lowers it, and its checkpoint file is then rewritten before the next append; otherwise recovery
+ * would skip what replaced the truncated records.
+ *
+ * Preallocated space and leader epochs that were reset, as old Kafka releases leave them, are no
+ * damage. */
 #include <stdio.h>
 #include <stdlib.h>
 

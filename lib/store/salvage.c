@@ -1,4 +1,11 @@
-/* See salvage.h. */
+/* See salvage.h.
+ *
+ * Above the recovery point of the last copy, bad bytes are a damaged range if records follow and no
+ * lost write explains them: the segment was closed and synced, or none of their sectors is all
+ * zeroes. Otherwise the log ends there, and the rest is saved.
+ *
+ * Below the recovery point, bad bytes at the very end of the log are truncated, unless this is the
+ * last copy (after a clean stop: the only replica) and the file has its full length. */
 #include "store/salvage.h"
 
 #include <stdio.h>

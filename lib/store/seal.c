@@ -1,4 +1,9 @@
-/* See seal.h. */
+/* See seal.h.
+ *
+ * A seal is written when a closed segment is synced or first seen, and for the active .txnindex at
+ * a clean stop. A log that Kafka or an older release has opened is sealed as it is found: a gap
+ * behind a segment whose indexes match it is taken for compaction, and first segments that are gone
+ * with their indexes for retention. */
 #include "store/seal.h"
 
 #include <stdio.h>

@@ -1,4 +1,8 @@
-/* Producer snapshot files: see snapshot.h. */
+/* Producer snapshot files: see snapshot.h.
+ *
+ * A snapshot is written at a roll and at a clean stop. In a tiered log it has the last five batches
+ * of each producer, and is synced. A damaged one is removed; an older one and the batches after it
+ * are used instead. */
 #include "store/snapshot.h"
 
 #include <stdio.h>

@@ -1,4 +1,8 @@
-/* Partitions: sixteen of a topic packed into one allocation, and reading them. */
+/* Partitions: sixteen of a topic packed into one allocation, and reading them.
+ *
+ * Each takes 20 bytes plus its broker lists. An ISR that equals the replicas is not stored, nor are
+ * unassigned directories. Directory ids have no limit, since there is one per disk; unused ones are
+ * dropped at a restart. */
 #include "metadata/image/private.h"
 
 #include "base/mem.h"

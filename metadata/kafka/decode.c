@@ -1,4 +1,8 @@
-/* A value in Kafka's encoding becomes a record of ours. */
+/* A value in Kafka's encoding becomes a record of ours.
+ *
+ * Replay accepts what Kafka's controllers may write: partitions in any order, an ACL under several
+ * ids, a delegation token removed twice. ZooKeeper migration states have no effect. Unknown topic
+ * settings are kept, described and written to snapshots. Batches that Kafka wrote have no cause. */
 #include "metadata/kafka/private.h"
 
 static enum err refuse(const struct wire_record_type *row, const struct kafka_head *head,

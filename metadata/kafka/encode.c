@@ -1,4 +1,9 @@
-/* A record of ours becomes a value in Kafka's encoding. */
+/* A record of ours becomes a value in Kafka's encoding.
+ *
+ * Record versions follow metadata.version, as in Kafka. What Kafka lacks (the cause of a batch, the
+ * time of a broker's last state change, a partition's former ELR) goes into tagged fields from 100
+ * on, which Kafka skips. The record that raises craft.metadata.encoding is the last in this
+ * encoding. */
 #include "metadata/kafka/private.h"
 #include "metadata/features/levels.h"
 

@@ -1,4 +1,7 @@
-/* A change of the voters from the request to the answer, on the leader. */
+/* A change of the voters from the request to the answer, on the leader.
+ *
+ * Kafka's voters record has no field for a cause, so a NoOp record before it says who requested the
+ * change. `craft log dump` shows it. */
 #include "raft/node/change.h"
 
 #include <stdarg.h>

@@ -1,7 +1,11 @@
 /* What a worker does on the disk, and how the node goes on when it is through. Meanwhile the
  * effects that have to wait for it do; everything else goes on.
  *
- * The log's worker saves, names, cuts and syncs in the order in which it was asked. */
+ * The log's worker saves, names, cuts and syncs in the order in which it was asked.
+ *
+ * An operation that finds no free file descriptor is retried every 100 ms. A follower with a slow
+ * disk does not mistake its own delay for a silent leader. Observers do not sync, because they
+ * acknowledge nothing. */
 #include <stdio.h>
 
 #include "base/mem.h"

@@ -1,4 +1,8 @@
-/* ShareGroupHeartbeat: joining, staying, leaving; and the end of a session. */
+/* ShareGroupHeartbeat: joining, staying, leaving; and the end of a session.
+ *
+ * While a member's assignment is about to change, its responses carry a shorter heartbeat interval,
+ * down to 50 ms. So a new member starts when the state is initialized, not a whole interval later
+ * as with Kafka. */
 #include "broker/group/share/share.h"
 
 #define REQUEST struct wire_share_group_heartbeat_request

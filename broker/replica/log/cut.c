@@ -1,4 +1,8 @@
-/* Cutting logs. */
+/* Cutting logs.
+ *
+ * A follower syncs a truncation before it appends; a full one, or one that a crash interrupted,
+ * only before records of an older epoch. So no power cut brings back records that could mislead an
+ * election (controller/decide/unclean.h). */
 #include "broker/replica/log/cut.h"
 
 #include "base/mem.h"

@@ -1,4 +1,7 @@
-/* Background flushes: begun and ended on the loop, run by the disk queue. */
+/* Background flushes: begun and ended on the loop, run by the disk queue.
+ *
+ * A log that has been unsynced for a minute is synced too, at most five logs a second, so that
+ * failed writeback is noticed early. */
 #include "broker/replica/log/flush.h"
 
 #include "base/mem.h"

@@ -1,4 +1,13 @@
-/* When a log must be rebuilt, and the job that does it: see rebuild.h. */
+/* When a log must be rebuilt, and the job that does it: see rebuild.h.
+ *
+ * The job removes the segments, creates an empty one at the pointer's end, and writes the epochs
+ * and, last, the producer snapshot, with a sync after each step. A leader appends a marker for each
+ * transaction that is open both in the footer and in its log: an abort if the footer lists one,
+ * otherwise a commit. A leader's high watermark starts at the pointer's end at least.
+ *
+ * Logs keep the leader epochs of the remote part, so followers truncate as usual. A leader that
+ * does not know a follower's last epoch cannot tell where that follower diverged, and returns
+ * OFFSET_MOVED_TO_TIERED_STORAGE. */
 #include "broker/replica/log/rebuild.h"
 
 #include "base/mem.h"

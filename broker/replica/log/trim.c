@@ -1,4 +1,14 @@
-/* The start of a log: raising it, and retention; see trim.h. */
+/* The start of a log: raising it, and retention; see trim.h.
+ *
+ * DeleteRecords responds when the leader and all live followers have synced the new log start
+ * (G-DELETE). Consumers may see it earlier, and segments are removed at once, because a full disk
+ * needs their space for the checkpoint. A follower that was away joins the ISR only after it has
+ * synced that start too. While the ISR is below its minimum, the request waits for all replicas,
+ * since one that is away may be eligible to lead.
+ *
+ * A leader without a session with the controller may have been replaced. It applies retention and
+ * compacts only while it has in-sync followers and all of them fetch from it. A partition's only
+ * replica always does. */
 #include "broker/replica/log/trim.h"
 
 #include "broker/clock.h"

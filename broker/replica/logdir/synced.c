@@ -1,4 +1,8 @@
-/* The lists of logs that sync every record; see synced.h. */
+/* The lists of logs that sync every record; see synced.h.
+ *
+ * A log is listed a moment after it is in the ISR and fully synced. An append was evidently never
+ * synced if the file ends inside it, or if the sector of the last intact batch still has zeroes in
+ * its place. Any other bad bytes at the end may be damage, and disqualify the log. */
 #include "broker/replica/logdir/synced.h"
 
 #include "base/crc32c.h"
