@@ -7,31 +7,6 @@
 `make e2e-java-faults` builds what it needs and calls it. Faults come one at a time (--profile
 single), and for a seed they are the same and of the same kind; who leads at that moment is up to
 the cluster. Both have the settings that they come with. Exit status: 77 without Java.
-
-One run beside Apache Kafka 4.4 had 200 operations a second on two busy cores. The table has
-the longest wait for a write to a partition, in seconds: the median over the faults of a
-family, and in brackets the worst.
-
-    fault       craft       Apache Kafka
-    partition   3.9 (12.9)  12.3 (27.9)
-    loss        4.5 (5.4)   15.1 (16.4)
-    delay       1.0 (1.3)   8.3 (40.8)
-    kill        0.9 (16.1)  8.2 (40.7)
-    term        0.8 (1.0)   0.9 (15.3)
-    pause       3.8 (17.4)  0.9 (16.4)
-    restart     0.8 (0.9)   10.9 (12.4)
-    starve      0.3 (0.8)   1.4 (12.8)
-    power       0.2 (7.9)   0.7 (0.8)
-    clock       0.3 (0.9)   0.6 (1.2)
-    disk        0.4 (0.6)   5.2 (9.0)
-    damage      0.2 (0.3)   9.1
-    membership  0.1 (0.6)   1.1 (1.6)
-
-The first acknowledgement came within 5.6 s of the end of a fault from craft, and within 25.5
-s from Apache Kafka. Neither lost or duplicated a record. One Apache Kafka controller never
-recovered: without file descriptors its quorum thread ended while its process ran on. Apache
-Kafka recovers more slowly, so it had 35 faults in that hour and craft 70. Another seed draws
-other kinds, so compare medians.
 """
 import argparse
 import json

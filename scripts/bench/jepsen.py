@@ -3,9 +3,6 @@
 
     make bench-jepsen                    build/bench-jepsen.edn is written once, some 3 GB
     scripts/bench/jepsen.py 1000000      another number of operations
-
-`make bench-jepsen` checks a history of 10,000,000 operations (3.5 GB, 143,000,000 polled
-values) in 51 s, or 60 s with `--ww-deps`, using 2.2 GB of memory.
 """
 import os
 import resource
