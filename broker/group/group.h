@@ -1,6 +1,6 @@
 /* The group coordinator as a pure step machine; one `struct group_shard` for each partition of
  * `__consumer_offsets` that this broker leads. A group has one of several types (type.h):
- * classic, consumer (KIP-848, consumer/) or share (KIP-932, share/).
+ * classic, consumer (KIP-848, consumer/), share (KIP-932, share/) or streams (KIP-1071, streams/).
  *
  * PURE: no clock, no socket, no disk, no global. Events go in, effects come out; the driver obeys
  * the effects. Single-threaded: the driver serialises the calls on one shard.

@@ -3,7 +3,7 @@
  * A delta is a private, changeable copy of an image (made in O(1)); it belongs to one thread. The
  * base is never touched. Replay fails only on a record that contradicts the state (an unknown
  * topic, an epoch that goes back): whoever wrote it had another state, so the log or our code is
- * broken. An active controller and a standby stop on it, a broker keeps its last image and says so.
+ * broken. Every node stops on it.
  */
 #ifndef METADATA_IMAGE_DELTA_H
 #define METADATA_IMAGE_DELTA_H
