@@ -7,6 +7,7 @@
 #include "metadata/settings/unsupported.h"
 
 #define LISTENER_PREFIX "listener.name."
+#define NO_SUCH_LISTENER "names no listener; in a variable, write its underscores twice"
 #define DEFAULT_IS_OPEN "has no effect: listeners is not set, and its default is PLAINTEXT"
 
 /* Settings without which a node admits more clients, or lets them do more. */
@@ -127,6 +128,37 @@ static bool has_open_default(const struct run_draft *d)
            !run_listeners_are_secured(d);
 }
 
+/* `name` has periods where a variable had single underscores. */
+static bool is_misnamed_listener(struct run_draft *d, struct slice name, bool takes_mechanism)
+{
+    char *listener = arena_str(d->arena, name);
+    char *dot = strchr(listener, '.');
+    if (dot != NULL && (!takes_mechanism || strchr(dot + 1, '.') != NULL)) {
+        return true;
+    }
+    listener[strcspn(listener, ".")] = '\0';
+    /* Controllers often share the settings of the brokers' listeners. */
+    const char *roles = run_draft_get(d, "process.roles");
+    bool is_broker = roles == NULL || settings_list_has(slice_str(roles), "broker");
+    return is_broker && strcasecmp(listener, "https") != 0 && !run_listeners_is_known(d, listener);
+}
+
+/* Whether it restricts a listener that does not exist. */
+static bool misses_listener(struct run_draft *d, const struct settings_line *line)
+{
+    if (!begins(line->name, LISTENER_PREFIX)) {
+        return false;
+    }
+    const char *from = line->name + strlen(LISTENER_PREFIX);
+    for (const char *dot = strchr(from, '.'); dot != NULL; dot = strchr(dot + 1, '.')) {
+        if (restricts(d, dot + 1, line->value)) {
+            return is_misnamed_listener(d, slice_of(from, (size_t)(dot - from)),
+                                        !begins(dot + 1, "ssl."));
+        }
+    }
+    return false;
+}
+
 static void check_unknown(struct run_draft *d, const struct settings_line *line, const char *shown)
 {
     bool is_of_bitnami = d->is_bitnami && run_bitnami_has_variable(shown);
@@ -134,21 +166,13 @@ static void check_unknown(struct run_draft *d, const struct settings_line *line,
     if (intended != NULL && restricts(d, intended, line->value) &&
         is_lost(d, intended, line->value)) {
         refuse(d, shown, arena_printf(d->arena, "is not read, and %s is not set", intended));
+    } else if (misses_listener(d, line)) {
+        refuse(d, shown, NO_SUCH_LISTENER);
     } else if (has_open_default(d) && !is_off(line->value) &&
                (is_about_security(line->name) ||
                 (strstr(line->name, "protocol") != NULL && selects_security(d, line->value)))) {
         refuse(d, shown, DEFAULT_IS_OPEN);
     }
-}
-
-/* A SASL mechanism may follow the listener's name, but not in a setting of TLS. */
-static bool names_a_listener(struct run_draft *d, const char *name, const struct setting *row)
-{
-    const char *from = name + strlen(LISTENER_PREFIX);
-    size_t len =
-        begins(row->name, "ssl.") ? strlen(from) - strlen(row->name) - 1 : strcspn(from, ".");
-    const char *listener = arena_str(d->arena, slice_of(from, len));
-    return strcasecmp(listener, "https") == 0 || run_listeners_is_known(d, listener);
 }
 
 static bool is_for_secured_listener(struct run_draft *d, const char *name, const char *value)
@@ -163,9 +187,8 @@ static bool is_for_secured_listener(struct run_draft *d, const char *name, const
 static void check_known(struct run_draft *d, const struct settings_line *line,
                         const struct setting *row)
 {
-    if (begins(line->name, LISTENER_PREFIX) && restricts(d, line->name, line->value) &&
-        !names_a_listener(d, line->name, row)) {
-        refuse(d, line->name, "names no listener; in a variable, write its underscores twice");
+    if (misses_listener(d, line)) {
+        refuse(d, line->name, NO_SUCH_LISTENER);
     } else if (has_open_default(d) && is_for_secured_listener(d, row->name, line->value)) {
         refuse(d, line->name, DEFAULT_IS_OPEN);
     }
@@ -193,7 +216,8 @@ static void check_names(struct run_draft *d)
         const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, slice_str(line->name));
         if (row == NULL) {
             check_unknown(d, line, line->name);
-        } else if (line->origin != NULL && run_draft_get(d, line->name) == line->value) {
+        } else if (line->origin != NULL &&
+                   settings_lines_get(&d->plan->settings, line->name) == line->value) {
             check_known(d, line, row);
         }
     }

@@ -419,6 +419,11 @@ START_TEST(a_restriction_that_no_listener_uses_stops_the_node)
                    "listener.name.out.ssl.ssl.client.auth");
     does_not_start("KAFKA_LISTENER_NAME_OTU_SSL_CLIENT_AUTH=required", files,
                    "listener.name.otu.ssl.client.auth");
+    does_not_start("KAFKA_LISTENER_NAME_OUT_SASL_SSL_SSL_CLIENT_AUTH=required", files,
+                   "KAFKA_LISTENER_NAME_OUT_SASL_SSL_SSL_CLIENT_AUTH");
+    starts(
+        LIST("KAFKA_PROCESS_ROLES=controller", "KAFKA_LISTENER_NAME_IN_SSL_CLIENT_AUTH=required"),
+        files);
     starts(LIST("KAFKA_LISTENER_NAME_OUT__SSL_SSL_CLIENT_AUTH=required",
                 "KAFKA_LISTENER_NAME_OUT_PLAIN_CONNECTIONS_MAX_REAUTH_MS=1000"),
            files);
