@@ -267,6 +267,7 @@ END_TEST
 START_TEST(nothing_is_deferred_while_nodes_of_kafka_can_join)
 {
     start_journaled(FIXTURE_ME);
+    raise_feature(METADATA_VERSION_FEATURE, true); /* its record decides the encoding */
     raise_feature(METADATA_GROUP_FEATURE, true);
     ck_assert(!defers());
     raise_feature(METADATA_ENCODING_FEATURE, false);
