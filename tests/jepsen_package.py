@@ -29,7 +29,9 @@ from lib import CASES, SKIPPED, case, run_case, wait_for
 from network import Network
 
 OUT = os.path.join(ROOT, "build/test/jepsen-package")
-NO_SOURCE = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none "$0" && exec "$@"', ROOT]
+# The test has a /tmp of its own, which lacks the mount point of a tree that is there.
+NO_SOURCE = ["unshare", "--mount", "sh", "-c", 'mount --mkdir -t tmpfs none "$0" && exec "$@"',
+             ROOT]
 NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 QUICK = ["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500"]
 CONTROLLERS = [f"controller-{i}" for i in (1, 2, 3)]
