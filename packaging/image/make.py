@@ -169,6 +169,12 @@ def add_programs(root: Archive, unpacked: str, debian: Debian) -> None:
             root.file(path, read(f"{home}/{path}"))
 
 
+def add_example(root: Archive, path: str, source: str, mode: int = 0o644, owner: int = 0) -> None:
+    """By the second copy `craft run` sees whether settings were put in the place of the first."""
+    root.file(path, read(source), mode, owner)
+    root.file(f"usr/share/craft/originals/{path}", read(source))
+
+
 def add_kafka_paths(root: Archive, unpacked: str) -> None:
     for path in WRITABLE:
         root.folder(path, (USER, 0), 0o775)
@@ -178,7 +184,7 @@ def add_kafka_paths(root: Archive, unpacked: str) -> None:
             root.link(f"usr/bin/{name}", "craft")  # as in Confluent's image
     root.folder("opt/kafka/config", (USER, 0), 0o775)
     for path in sorted(glob.glob(f"{unpacked}/usr/lib/craft/config/*")):
-        root.file(f"opt/kafka/config/{os.path.basename(path)}", read(path), 0o664, USER)
+        add_example(root, f"opt/kafka/config/{os.path.basename(path)}", path, 0o664, USER)
     for path, command in SCRIPTS.items():
         root.file(path, f"#!/bin/bash\n{command}\n".encode(), 0o775, USER)
 
@@ -198,7 +204,7 @@ def layer(unpacked: str, architecture: str) -> bytes:
     root.file("etc/group", f"root:x:0:\ncraft:x:{USER}:\nappuser:x:{USER}:\n".encode())
     root.file("etc/nsswitch.conf", b"hosts: files dns\n")
     for role in "broker", "controller":
-        root.file(f"etc/craft/{role}.properties", read(f"{HERE}/{role}.properties"))
+        add_example(root, f"etc/craft/{role}.properties", f"{HERE}/{role}.properties")
     return root.close()
 
 

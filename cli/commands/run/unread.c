@@ -226,14 +226,29 @@ static void check_names(struct run_draft *d)
 /* ---- files ---- */
 
 /* Without these a node would found a cluster of its own, write beside its volume, or listen on
- * every address. The image's examples in /etc/craft have the last two. */
-static bool places_node(const char *path, const char *name)
+ * every address. */
+static bool places_node(const char *name)
 {
-    static const char always[] = "controller.quorum.bootstrap.servers,controller.quorum.voters,"
-                                 "zookeeper.connect,metadata.log.dir,log.dir";
-    return settings_list_has(slice_str(always), name) ||
-           (settings_list_has(slice_str("log.dirs,listeners"), name) &&
-            !begins(path, "/etc/craft/"));
+    static const char names[] = "controller.quorum.bootstrap.servers,controller.quorum.voters,"
+                                "listeners,log.dir,log.dirs,metadata.log.dir,zookeeper.connect";
+    return settings_list_has(slice_str(names), name);
+}
+
+static bool read_text(struct run_draft *d, const char *path, struct slice *text)
+{
+    struct buf ignored = {0};
+    enum err e = d->container->read(d->container->arg, path, text, &ignored);
+    buf_fini(&ignored);
+    return e == ERR_NONE;
+}
+
+/* The image keeps a copy of each of its example files (packaging/image/make.py). */
+static bool is_unchanged_example(struct run_draft *d, const char *path)
+{
+    struct slice text;
+    struct slice original;
+    return read_text(d, arena_printf(d->arena, "/usr/share/craft/originals%s", path), &original) &&
+           read_text(d, path, &text) && slice_cmp(text, original) == 0;
 }
 
 /* A file of --write agrees with the plan. */
@@ -242,13 +257,13 @@ static void check_file(struct run_draft *d, const char *path)
     struct settings_lines lines = {.arena = d->arena};
     struct slice text;
     struct buf ignored = {0};
-    bool is_readable = d->container->read(d->container->arg, path, &text, &ignored) == ERR_NONE &&
-                       settings_lines_parse(&lines, text, path, &ignored) == ERR_NONE;
+    bool is_readable =
+        read_text(d, path, &text) && settings_lines_parse(&lines, text, path, &ignored) == ERR_NONE;
     buf_fini(&ignored);
     const char *lost = is_readable ? NULL : "settings that cannot be checked";
     for (size_t i = 0; i < lines.count && lost == NULL; i++) {
         const struct settings_line *line = &lines.items[i];
-        if ((restricts(d, line->name, line->value) || places_node(path, line->name)) &&
+        if ((restricts(d, line->name, line->value) || places_node(line->name)) &&
             is_lost(d, line->name, line->value)) {
             lost = line->name;
         }
@@ -276,7 +291,7 @@ static void check_files(struct run_draft *d)
     for (size_t i = 0; i < ARRAY_LEN(dirs); i++) {
         for (size_t k = 0; k < ARRAY_LEN(names); k++) {
             const char *path = arena_printf(d->arena, "%s/%s.properties", dirs[i], names[k]);
-            if (run_draft_exists(d, path)) {
+            if (run_draft_exists(d, path) && !is_unchanged_example(d, path)) {
                 check_file(d, path);
             }
         }

@@ -381,8 +381,9 @@ START_TEST(a_secured_file_at_another_path_stops_the_node)
                    "/docker-entrypoint-initdb.d");
     starts(NONE, LIST(UNREAD, "listeners=SSL://:1"));
     starts(NONE, LIST(IMAGE, "/mnt/shared/config/server.properties", "listeners=SSL://:1"));
-    starts(NONE, LIST(IMAGE, "/etc/craft/broker.properties",
-                      "listeners=PLAINTEXT://ssl:1\nlistener.security.protocol.map=SSL:SSL"));
+    starts(NONE,
+           LIST(IMAGE, UNREAD,
+                "advertised.listeners=PLAINTEXT://ssl:1\nlistener.security.protocol.map=SSL:SSL"));
 
     struct buf written = {0};
     plan(LIST(TLS), NONE);
@@ -399,7 +400,10 @@ START_TEST(an_unread_file_that_places_the_node_stops_it)
     does_not_start("A=b", LIST(IMAGE, UNREAD, "controller.quorum.voters=1@a:1,2@b:1"), UNREAD);
     does_not_start("A=b", LIST(IMAGE, UNREAD, "listeners=PLAINTEXT://127.0.0.1:1"), UNREAD);
     starts(LIST("KAFKA_LOG_DIRS=/other"), LIST(IMAGE, UNREAD, "log.dirs=/data"));
-    starts(NONE, LIST(IMAGE, "/etc/craft/broker.properties", "log.dirs=/var/lib/craft/data"));
+    const char *original = "/usr/share/craft/originals" UNREAD;
+    starts(NONE, LIST(IMAGE, UNREAD, "log.dirs=/example", original, "log.dirs=/example"));
+    does_not_start("A=b", LIST(IMAGE, UNREAD, "log.dirs=/data", original, "log.dirs=/example"),
+                   UNREAD);
 }
 END_TEST
 
