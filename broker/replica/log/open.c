@@ -342,7 +342,7 @@ static struct store_log_options log_options(struct replica *r, const struct brok
                                                  (known == NULL || known->compacted < 0),
                                       .only_replica = p != NULL && metadata_replicas(p).count == 1,
                                       .keeps_start = !r->config.delete,
-                                      .keeps_epochs = replica_is_tiered(r),
+                                      .keeps_epochs = replica_remote_part(r) != NULL,
                                       .now_ms = net_wall_ms(r->broker->loop),
                                       .log = r->broker->log};
 }

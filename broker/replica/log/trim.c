@@ -97,6 +97,10 @@ enum err replica_trim(struct replica *r, int64_t *offset)
 
 enum err replica_follow_start(struct replica *r, int64_t leader_start)
 {
+    /* The leader can no longer tell whether the records below its start had diverged. */
+    if (replica_remote_part(r) != NULL) {
+        store_log_keep_epochs(r->log, leader_start);
+    }
     return raise_start(r, leader_start);
 }
 
@@ -266,8 +270,8 @@ void replica_follow_pointer(struct replica *r)
     if (r->remote == NULL || !replica_is_online(r) || r->broker->replicas->stopped) {
         return;
     }
-    store_log_keep_epochs(r->log,
-                          replica_is_tiered(r) ? r->remote->pointer.start_offset : INT64_MAX);
+    const struct metadata_remote *part = replica_remote_part(r);
+    store_log_keep_epochs(r->log, part != NULL ? part->start_offset : INT64_MAX);
     int64_t offset = lowest_local_offset(r);
     if (offset > replica_local_start(r) && replica_matches_pointer(r)) {
         enum err e = raise_start(r, offset);
