@@ -394,6 +394,10 @@ enum err store_log_find_max_timestamp(struct store_log *log, struct store_batch 
  * left alone, so that the owner may replay what recovery made it forget. */
 enum err store_log_add_aborted(struct store_log *log, const struct store_aborted_txn *txn) MUST_USE;
 
+/* After the owner has read markers again: syncs the entries that it added below the recovery point,
+ * where a later recovery trusts the files. Without such entries it does no I/O. */
+enum err store_log_sync_aborted(struct store_log *log) MUST_USE;
+
 /* Calls `each` for the aborted transactions that overlap [from, to): what a read_committed Fetch of
  * these offsets has to tell. */
 typedef void store_aborted_fn(void *arg, const struct store_aborted_txn *txn);

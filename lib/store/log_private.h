@@ -92,6 +92,7 @@ struct segment {
     bool cut_synced;    /* that zeroes or batches were truncated */
     bool future_logged; /* retention has warned of a timestamp in the future */
     bool txn_index_synced;
+    bool txn_index_rebuilt; /* see store_log_sync_aborted() */
 };
 
 /* The last batches that were appended: who reads at the end of the log, as followers and most

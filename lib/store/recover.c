@@ -267,10 +267,13 @@ static enum err trim_txn_index(struct store_log *log, const struct segment *seg)
 
 static enum err remove_txn_index(struct store_log *log, struct segment *seg)
 {
-    if (seg->txns.file == NULL || (seg != log_active(log) && seg->seal.size > 0)) {
+    bool is_synced = seg != log_active(log) && seg[1].base <= log->recovery_point;
+    /* An open that flushes seals a segment before the owner has rebuilt its entries. */
+    bool is_sealed =
+        seg != log_active(log) && seg->seal.size > 0 && (is_synced || seg->seal.txns.count > 0);
+    if (seg->txns.file == NULL || is_sealed) {
         return ERR_NONE;
     }
-    bool is_synced = seg != log_active(log) && seg[1].base <= log->recovery_point;
     return is_synced || seg->damage_count > 0 ? trim_txn_index(log, seg)
                                               : txn_index_discard(log, seg);
 }

@@ -237,10 +237,33 @@ enum err store_log_add_aborted(struct store_log *log, const struct store_aborted
     enum err e = txn_index_write(x, txn);
     if (e == ERR_NONE) {
         txn_index_note(log, seg, txn);
+        seg->txn_index_rebuilt |= txn->last_offset < log->recovery_point;
     } else if (is_new) {
         txn_index_fini(x);
     }
     return e;
+}
+
+static enum err sync_rebuilt(struct store_log *log, struct segment *seg)
+{
+    TRY(store_file_pin(seg->txns.file, STORE_OPEN_WRITE));
+    enum err e = store_file_sync(seg->txns.file);
+    store_file_unpin(seg->txns.file);
+    return e == ERR_NONE ? store_fs_sync_dir(log->fs, log->dir) : e;
+}
+
+enum err store_log_sync_aborted(struct store_log *log)
+{
+    for (uint32_t i = 0; i < log->segment_count; i++) {
+        struct segment *seg = &log->segments[i];
+        enum err e =
+            seg->txn_index_rebuilt && seg->txns.file != NULL ? sync_rebuilt(log, seg) : ERR_NONE;
+        if (e != ERR_NONE) {
+            return e == ERR_BUSY ? e : log_go_offline(log, "sync aborted transactions", e);
+        }
+        seg->txn_index_rebuilt = false;
+    }
+    return ERR_NONE;
 }
 
 /* The file is cut even if no entry goes: a write that failed may have left bytes behind them. */

@@ -264,7 +264,7 @@ enum err replica_producers_load_from(struct producers *ps, struct store_log *log
     producers_trim(ps, now_ms);
     ps->history_unknown = end > 0 && store_log_size(log) == 0 && snapshot->offset < end;
     ps->unknown_below = snapshot->offset < base ? base : 0;
-    return e;
+    return e == ERR_NONE ? store_log_sync_aborted(log) : e;
 }
 
 enum err replica_producers_load(struct producers *ps, const struct store_fs *fs,

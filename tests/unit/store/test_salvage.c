@@ -509,6 +509,35 @@ START_TEST(a_wrong_txn_index_is_left_to_the_owner_to_rebuild)
 }
 END_TEST
 
+/* After the roll, the segment ends at the recovery point, and no recovery reads its markers. */
+START_TEST(a_rebuilt_txn_index_survives_a_roll_and_a_power_cut)
+{
+    b.options.recovery_point = END;
+    open_log(false);
+    ck_assert_int_eq(aborted_count(0, END), 0);
+    struct store_aborted_txn txn = {7, ACTIVE, ACTIVE + RECORDS, ACTIVE + RECORDS + 1};
+    ck_assert_int_eq(store_log_add_aborted(b.log, &txn), ERR_NONE);
+    ck_assert_int_eq(store_log_sync_aborted(b.log), ERR_NONE);
+    ck_assert_int_eq(store_log_roll(b.log, 1000), ERR_NONE);
+    ck_assert_int_eq(store_fs_sync_dir(b.fs, LOG_BENCH_DIR), ERR_NONE);
+    log_bench_crash(&b, SIM_DISK_NAMES, END);
+    open_log(false);
+    ck_assert_int_eq(aborted_count(0, END), 1);
+}
+END_TEST
+
+START_TEST(a_seal_without_entries_does_not_vouch_for_a_half_rebuilt_txn_index)
+{
+    static const char zeroes[34];
+    ck_assert_int_eq(store_fs_write_file(b.fs, path_of(SPAN, ".txnindex"),
+                                         slice_of(zeroes, sizeof zeroes), true),
+                     ERR_NONE);
+    b.options.recovery_point = SPAN;
+    open_log(false);
+    ck_assert(!store_fs_exists(b.fs, path_of(SPAN, ".txnindex")));
+}
+END_TEST
+
 /* A transaction that was aborted there may have begun in any segment before. */
 START_TEST(a_txn_index_that_is_lost_with_its_segment_fails_the_reads_before_it)
 {
@@ -721,6 +750,8 @@ int main(void)
     tcase_add_loop_test(tc, a_txn_index_is_not_rebuilt_across_a_hole, 0, 2);
     tcase_add_test(tc, a_lost_txn_index_before_a_hole_keeps_the_snapshots_and_is_not_used);
     tcase_add_test(tc, a_truncated_or_deleted_segment_leaves_no_seal);
+    tcase_add_test(tc, a_rebuilt_txn_index_survives_a_roll_and_a_power_cut);
+    tcase_add_test(tc, a_seal_without_entries_does_not_vouch_for_a_half_rebuilt_txn_index);
     tcase_add_loop_test(tc, a_wrong_txn_index_is_left_to_the_owner_to_rebuild, 0, 4);
     tcase_add_loop_test(tc, a_wrong_txn_index_is_found_by_reads_the_cleaner_and_verification, 0, 2);
     tcase_add_loop_test(tc, verification_rebuilds_a_wrong_index_and_no_other, 0, 4);
