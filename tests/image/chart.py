@@ -303,7 +303,8 @@ def client_certificates_and_refused_values(world: World) -> None:
         assert "kind: PodMonitor" in site.shell(
             f"helm template {CHART} --set podMonitor=true,tlsSecret=tls")
         assert "super.users=User:node;User:admin;User:ops" in site.shell(
-            rf"helm template {CHART} --set 'tlsSecret=t,saslSecret=s,settings.super\.users=User:ops'")
+            f"helm template {CHART} --set tlsSecret=t,saslSecret=s "
+            r"--set 'settings.super\.users=User:ops'")
         folder = site.create_tls_secret()
         site.shell(f"helm install {CHART} --set tlsSecret=tls,controllers.replicas=1")
         site.settle()

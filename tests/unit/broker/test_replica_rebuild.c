@@ -287,6 +287,18 @@ START_TEST(a_leader_never_hands_out_offsets_below_an_empty_pointer)
 }
 END_TEST
 
+START_TEST(a_follower_forgets_the_epochs_below_its_leaders_start)
+{
+    start(NULL);
+    replicate_to(4, 1);
+    replicate_to(END, END_EPOCH);
+    tier();
+    ck_assert_int_eq(replica_follow_start(f.r, 6), ERR_NONE);
+    ck_assert_int_eq(store_log_epoch_end(f.r->log, 2).end_offset, 6);
+    stop();
+}
+END_TEST
+
 START_TEST(a_leader_tells_followers_to_rebuild)
 {
     start(NULL);
@@ -295,7 +307,8 @@ START_TEST(a_leader_tells_followers_to_rebuild)
     tier();
     elect(FIXTURE_ME);
     ck_assert(!replica_follower_must_rebuild(f.r, 0, -1));
-    ck_assert_int_eq(replica_follow_start(f.r, 6), ERR_NONE);
+    ck_assert_int_eq(store_log_set_start(f.r->log, 6), ERR_NONE); /* as local retention does */
+    replica_note_local_start(f.r, 6);
     ck_assert(replica_follower_must_rebuild(f.r, 5, END_EPOCH));
     ck_assert(!replica_follower_must_rebuild(f.r, 6, END_EPOCH));
     /* The epochs have outlived the records: it can tell where a follower has diverged. */
@@ -383,6 +396,7 @@ int main(void)
         a_log_of_the_lineage_stays,
         a_log_that_a_later_leader_has_extended_stays,
         a_leader_never_hands_out_offsets_below_an_empty_pointer,
+        a_follower_forgets_the_epochs_below_its_leaders_start,
         a_leader_tells_followers_to_rebuild,
         a_moved_log_keeps_its_starts_epochs_and_producers,
         a_future_log_loses_the_lost_branch_too};
