@@ -72,6 +72,22 @@ static bool all_eligible(const struct decide_input *in, const struct new_isr *is
     return true;
 }
 
+/* The failure of a directory changes no partition whose ISR lacks the replica. So a proposal from
+ * before the failure still has the right partition epoch. All members are registered. */
+static bool adds_offline_replica(const struct decide_input *in, const struct metadata_partition *p,
+                                 struct metadata_ids isr)
+{
+    for (size_t i = 0; i < isr.count; i++) {
+        int32_t id = isr.items[i];
+        if (!metadata_ids_contain(metadata_isr(p), id) &&
+            !metadata_broker_dir_online(metadata_broker(in->image, id),
+                                        metadata_directory_of(in->image, p, id))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err check(const struct decide_input *in, int32_t sender,
                       const struct wire_alter_partition_request_topics_partitions *wanted,
                       const struct metadata_partition *p, const struct new_isr *isr)
@@ -92,7 +108,7 @@ static enum err check(const struct decide_input *in, int32_t sender,
     if (!is_possible(p, isr->ids, wanted->leader_recovery_state)) {
         return ERR_INVALID_REQUEST;
     }
-    if (!all_eligible(in, isr)) {
+    if (!all_eligible(in, isr) || adds_offline_replica(in, p, isr->ids)) {
         return in->api_version >= BY_TOPIC_ID ? ERR_INELIGIBLE_REPLICA
                                               : ERR_OPERATION_NOT_ATTEMPTED;
     }

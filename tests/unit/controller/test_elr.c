@@ -498,6 +498,20 @@ START_TEST(a_last_leader_without_its_disk_does_not_lead)
 }
 END_TEST
 
+START_TEST(a_replica_in_an_offline_directory_does_not_join_the_isr)
+{
+    struct world w;
+    set_up(&w);
+    struct uuid t = world_topic(&w, "t", "2,1,3");
+    ck_assert_int_eq(world_alter_isr(&w, t, 0, "2,3"), 0);
+    settle(&w, t); /* in a directory that broker 1 has not registered */
+    ck_assert_int_eq(world_alter_isr(&w, t, 0, "2,3,1"), ERR_INELIGIBLE_REPLICA);
+    come_back_empty(&w, t);
+    ck_assert_int_eq(world_alter_isr(&w, t, 0, "2,3,1"), 0);
+    world_fini(&w);
+}
+END_TEST
+
 /* ---- moves ---- */
 
 static int move(struct world *w, const char *topic, const char *to)
@@ -714,5 +728,6 @@ UNIT_MAIN("elr", who_has_everything_is_waited_for, with_nobody_eligible_the_last
           a_partition_of_before_survives_a_crash, switching_off, a_partition_without_an_isr_moves,
           who_has_everything_is_not_let_go, a_leader_is_not_given_up_for_a_dead_replica,
           a_last_leader_without_its_disk_does_not_lead,
+          a_replica_in_an_offline_directory_does_not_join_the_isr,
           a_number_that_comes_with_a_broker_leaves_who_is_eligible,
           the_first_broker_says_which_number, who_leads_has_everything)
