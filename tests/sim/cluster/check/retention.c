@@ -168,6 +168,7 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
         sim_tally(checks->world->report, "remote local starts raised", 1);
     }
     if (start > max_i64(p->deleted_to, copied_end(checks, m, p))) {
+        check_note_roles(checks, p); /* news of its election may have come since the last look */
         judge(checks, m, p, view);
         sim_check_may_delete(checks->world, p, start);
     }
