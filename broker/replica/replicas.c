@@ -362,6 +362,9 @@ static void open_all(struct broker *broker, bool again);
 static void reopen(void *arg)
 {
     struct broker *broker = arg;
+    if (broker->replicas->stopped) {
+        return;
+    }
     if (!broker->replicas->scanned) {
         replicas_scan(broker, broker->image, open_all);
         return;
@@ -717,7 +720,6 @@ void broker_replicas_close(struct broker *broker)
         broker_journal_close(broker->dirs->items[i]);
     }
     if (replicas->scanned) {
-        replicas_checkpoints_stop(broker);
         replica_moves_close(broker);
         close_logs(broker);
     }

@@ -69,7 +69,8 @@ struct replica *broker_replicas_next(const struct broker *broker, size_t *at);
 const struct traffic *broker_replicas_traffic(const struct broker *broker);
 const struct histogram *broker_replicas_flushes(const struct broker *broker);
 
-/* Flushes and closes all logs, writes checkpoints and the clean-shutdown markers. */
+/* Flushes and closes all logs, writes checkpoints and the clean-shutdown markers. The loop may
+ * finish its iteration afterwards, and call this again. */
 void broker_replicas_close(struct broker *broker);
 
 /* The first step of freeing a broker: waits for the threads that are writing. Nothing is noted of

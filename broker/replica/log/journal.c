@@ -442,7 +442,7 @@ static void end_store(struct broker_dir *dir)
 void broker_journal_close(struct broker_dir *dir)
 {
     struct broker_journal *journal = dir->journal;
-    if (journal == NULL) {
+    if (journal == NULL || journal->store == NULL) {
         return;
     }
     if (dir->online && store_journal_close(journal->store) != ERR_NONE) {

@@ -542,6 +542,9 @@ static void write_moved(struct broker_dir *dir)
 static void on_timer(void *arg)
 {
     struct broker *broker = arg;
+    if (broker->replicas->stopped) {
+        return;
+    }
     replicas_checkpoints_start(broker);
     for (size_t i = 0; i < broker->dirs->count; i++) {
         write_moved(broker->dirs->items[i]);

@@ -116,6 +116,41 @@ START_TEST(a_broker_that_stops_in_a_cut_writes_nothing_wrong_down)
 }
 END_TEST
 
+/* The loop finishes its iteration after the logs are closed. Loop 0 stops before the scan. */
+START_TEST(a_checkpoint_that_is_due_after_the_close_is_not_written)
+{
+    struct replica_fixture f;
+    fixture_make(&f, FIXTURE_OTHER, NULL);
+    if (_i == 0) {
+        broker_replicas_start(&f.broker);
+    } else {
+        fixture_begin(&f, 0);
+    }
+    broker_replicas_close(&f.broker);
+    sim_disk_set_rule(f.disk, SIM_OP_WRITE, 0, ERR_IO, SIM_FOR_EVER);
+    replicas_checkpoints_rewrite(f.broker.dirs->items[0]);
+    net_loop_step(f.broker.loop, 0);
+    ck_assert_ptr_null(f.broker.dirs->items[0]->checkpoint_job);
+    ck_assert(!sim_disk_struck(f.disk));
+    fixture_stop(&f);
+}
+END_TEST
+
+START_TEST(a_scan_that_is_due_after_the_close_does_not_start)
+{
+    struct replica_fixture f;
+    fixture_make(&f, FIXTURE_OTHER, NULL);
+    broker_replicas_start(&f.broker);
+    broker_replicas_close(&f.broker);
+    net_timer_set(&f.broker.replicas->reopen_timer, 0);
+    net_loop_step(f.broker.loop, 0);
+    net_work_queue_free(f.broker.replicas->queue); /* completes a scan */
+    f.broker.replicas->queue = NULL;
+    ck_assert(!f.broker.replicas->scanned);
+    fixture_stop(&f);
+}
+END_TEST
+
 START_TEST(a_broker_begins_when_there_are_descriptors_to_look_at_its_disk)
 {
     struct replica_fixture f;
@@ -334,6 +369,8 @@ int main(void)
     tcase_add_test(tc, what_the_leader_deleted_is_gone_before_more_counts);
     tcase_add_test(tc, a_follower_of_deleted_records_begins_with_the_leaders_batch);
     tcase_add_test(tc, a_broker_that_stops_in_a_cut_writes_nothing_wrong_down);
+    tcase_add_loop_test(tc, a_checkpoint_that_is_due_after_the_close_is_not_written, 0, 2);
+    tcase_add_test(tc, a_scan_that_is_due_after_the_close_does_not_start);
     tcase_add_test(tc, a_broker_begins_when_there_are_descriptors_to_look_at_its_disk);
     tcase_add_test(tc, a_marker_waits_for_room_to_tell_readers_of_it);
     tcase_add_test(tc, a_follower_takes_no_damaged_batch);

@@ -187,6 +187,18 @@ START_TEST(a_clean_stop_completes_a_deletion_that_waits)
 }
 END_TEST
 
+/* As when a signal arrives in the loop iteration in which the broker gives up. */
+START_TEST(a_second_close_leaves_the_directory_clean)
+{
+    start_journaled(FIXTURE_ME);
+    broker_replicas_close(&f.broker);
+    broker_replicas_close(&f.broker);
+    ck_assert(!exists(JOURNAL));
+    ck_assert(exists("/data/" STORE_CLEAN_FILE));
+    stop();
+}
+END_TEST
+
 START_TEST(a_failed_commit_takes_the_directory_offline)
 {
     start_journaled(FIXTURE_ME);
@@ -296,4 +308,5 @@ UNIT_MAIN("replica_journal", nothing_is_deferred_until_the_migration_is_finalize
           followers_fetch_what_the_leader_is_still_syncing, a_truncation_waits_for_the_checkpoint,
           a_moved_log_is_as_durable_as_the_journal_made_the_old_one,
           a_clean_stop_completes_a_deletion_that_waits, a_failed_commit_takes_the_directory_offline,
+          a_second_close_leaves_the_directory_clean, a_failed_commit_takes_the_directory_offline,
           a_failed_checkpoint_leaves_a_deleted_log_to_the_next_start)
