@@ -77,18 +77,25 @@ CLOSED = -1000  # in place of an error code: the connection was closed
 @dataclass(frozen=True)
 class Difference:
     """One that is right. `where` is a regular expression for the start of str(Call); `errors` has
-    the pairs of Kafka's code and ours, 0 for none."""
+    the pairs of Kafka's code and ours, 0 for none. With `user` it holds for that user alone.
+    `reveals` is what craft may show beyond what Kafka does."""
 
     where: str
     errors: list[tuple[int, int]]
     why: str
+    user: str | None = None
+    reveals: frozenset[str] = frozenset()
 
     def explains(self, call: Call, theirs: Outcome, ours: Outcome) -> bool:
+        if self.user not in (None, call.user):
+            return False
         return re.match(self.where, str(call)) is not None and any(
             (theirs.errors, ours.errors) == ({a} - {0}, {b} - {0}) for a, b in self.errors
-        ) and (ours.revealed <= theirs.revealed or theirs.errors in ({-1}, {CLOSED}))
+        ) and (ours.revealed <= theirs.revealed | self.reveals or theirs.errors in ({-1}, {CLOSED}))
 
 
+A_BROKER = "cluster_action-cluster"
+REPAIR = "a broker repairs a log with a debugger's Fetch, under the ACL that lets it replicate"
 EXPECTED = [
     Difference("Produce v0 ", [(CLOSED, 29), (CLOSED, 43)],
                "Kafka 4 advertises Produce v0 and does not serve it"),
@@ -111,6 +118,15 @@ EXPECTED = [
                "both refuse version 0, which asks for brokers; craft names the cause"),
     Difference("AllocateProducerIds .*at forwarded", [(31, 42), (77, 42)],
                "no broker forwards it, so craft takes it in no Envelope"),
+    Difference(r"Fetch \(as a debugger\) v\d+ at broker$", [(29, 0)], REPAIR, A_BROKER,
+               frozenset(["a record"])),
+    Difference(r"Fetch \(as a debugger\) v\d+ at broker, absent", [(29, 3)], REPAIR, A_BROKER),
+    Difference(r"(Read|Write)ShareGroupState v\d+ at broker, absent", [(42, 3)],
+               "both refuse; craft names the unknown topic, and its leaders then retry or tell the "
+               "consumer so, where INVALID_REQUEST would become UNKNOWN_SERVER_ERROR", A_BROKER),
+    Difference(r"DeleteShareGroupState v\d+ at broker, absent", [(3, 0)],
+               "the deletion of a share group must not fail because a topic is deleted meanwhile",
+               A_BROKER),
 ]
 
 
