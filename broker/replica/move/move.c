@@ -50,6 +50,17 @@ void move_note_log(struct replica_move *move)
     move->view.size = store_log_size(move->log);
 }
 
+void move_renew_checkpoints(struct replica_move *move)
+{
+    move->replica->checkpointed.future_start = (struct checkpointed_start){-1, -1};
+    replicas_checkpoints_rewrite(move->view.to);
+}
+
+static bool has_old_checkpoints(const struct replica *r)
+{
+    return r->checkpointed.future_start.synced < 0;
+}
+
 struct replica_move *move_new(struct replica *r, struct broker_dir *to)
 {
     struct broker *broker = r->broker;
@@ -201,6 +212,9 @@ static enum err follow_log(struct replica_move *move)
         move->view.end_offset < replica_local_start(move->replica) && move->view.size > 0;
     enum err e = ERR_NONE;
     move->aborted_to = min_i64(move->aborted_to, cut_to);
+    if (cut_to < max_i64(move->view.start_offset, move->view.recovery_point)) {
+        move_renew_checkpoints(move);
+    }
     if (lost_start || cut_to < move->view.start_offset) {
         e = begin_anew(move);
     } else if (cut_to < move->view.end_offset) {
@@ -678,7 +692,7 @@ static void step(void *arg)
         return;
     }
     if (move->state == MOVE_COPYING && caught_up) {
-        if (has_old_log(r)) {
+        if (has_old_log(r) || has_old_checkpoints(r)) {
             net_timer_set(&move->timer, MOVE_POLL_MS);
             return;
         }

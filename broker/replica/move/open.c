@@ -286,8 +286,8 @@ static bool may_be_outdated(const struct replica *r, const struct broker_dir *to
 }
 
 /* The log may have been cut while the future one could not be. Then it is copied anew: an epoch
- * that ends elsewhere here and there tells. An empty log may stand for one that is lost: then the
- * copy is all there is, and stays as it is. */
+ * that ends elsewhere here and there tells. So it is if a recall has lowered the log's start. An
+ * empty log may stand for one that is lost: then the copy is all there is, and stays as it is. */
 static enum err settle(struct replica *r, const struct broker_dir *to, struct store_log *future,
                        struct store_error *why)
 {
@@ -296,7 +296,9 @@ static enum err settle(struct replica *r, const struct broker_dir *to, struct st
     struct store_epoch_end own = store_log_epoch_end(r->log, epoch);
     bool same = store_log_size(future) == 0 || (own.epoch == epoch && own.end_offset >= end);
     bool is_intact = store_log_damage(future, 0).count == 0;
-    if (same && is_intact && end <= r->part.log_end_offset && !may_be_outdated(r, to)) {
+    bool is_prefix =
+        store_log_start_offset(future) <= replica_local_start(r) && end <= r->part.log_end_offset;
+    if (same && is_intact && is_prefix && !may_be_outdated(r, to)) {
         return ERR_NONE;
     }
     if (store_log_size(r->log) == 0 && store_log_size(future) > 0) {
@@ -317,6 +319,7 @@ static enum err resume(struct replica *r, struct broker_dir *to, const char *pat
     }
     if (e == ERR_NONE) {
         move_begin(move_new(r, to), log);
+        move_renew_checkpoints(r->move);
     } else {
         log_warn(r->broker->log, "move", "not resumed", "dir=%s error=%s reason=\"%s\"", path,
                  err_name(e), why.text);

@@ -1,134 +1,11 @@
 /* A replica that moves to another log directory while disks are slow or fail, records come, and the
  * metadata are late. */
 #include <pthread.h>
-#include <semaphore.h>
 
-#include "broker/link/assign.h"
 #include "broker/replica/log/cut.h"
-#include "broker/replica/move/private.h"
-#include "store/meta.h"
-#include "tests/lib/txn_batches.h"
-#include "tests/unit/broker/test_replica_fixture.h"
-#include "tests/unit/unit.h"
 #include "broker/replica/log/flush.h"
-
-enum { FIRST, SECOND, THIRD };
-enum { RECORDS = 3, TURNS_MAX = 1000, IDLE_TURNS = 20 };
-
-static struct replica_fixture f;
-
-static struct broker_dir *dir(int i)
-{
-    return f.broker.dirs->items[i];
-}
-
-static bool exists(const char *path)
-{
-    return store_fs_exists(f.broker.fs, path);
-}
-
-static void produce(void)
-{
-    int64_t offset;
-    int32_t sequence = (int32_t)store_log_end_offset(f.r->log);
-    ck_assert_int_eq(fixture_produce(&f, sequence, RECORDS, &offset), ERR_NONE);
-}
-
-/* With three directories. Not registered: nothing is sent to a controller. */
-static void make(const char *setting)
-{
-    fixture_make(&f, FIXTURE_ME, setting);
-    f.broker.epoch = -1;
-    f.broker.assign = broker_assign_new(&f.broker);
-    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/second"), ERR_NONE);
-    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/third"), ERR_NONE);
-    ck_assert_int_eq(store_fs_sync_dir(f.broker.fs, "/"), ERR_NONE);
-    broker_dirs_add(&f.broker, "/second", (struct uuid){8, 8001});
-    broker_dirs_add(&f.broker, "/third", (struct uuid){8, 8002});
-}
-
-/* With records in the first. */
-static void begin(void)
-{
-    fixture_begin(&f, 0);
-    produce();
-    fixture_settle(&f);
-    ck_assert_int_eq(replicas_checkpoints_write(dir(FIRST)), ERR_NONE);
-}
-
-static void start(const char *setting)
-{
-    make(setting);
-    begin();
-}
-
-static void stop(void)
-{
-    broker_assign_free(f.broker.assign);
-    f.broker.assign = NULL;
-    fixture_stop(&f);
-}
-
-/* ---- the test is the controller ---- */
-
-static void metadata_name(struct uuid id)
-{
-    const struct metadata_image *before = f.broker.image;
-    f.broker.image = fixture_image_in(FIXTURE_ME, id);
-    broker_replicas_apply(&f.broker, before, f.broker.image);
-    metadata_image_unref(before);
-}
-
-static void turn(void)
-{
-    net_loop_step(f.broker.loop, 10);
-    metadata_name(replica_move_wanted_dir(f.r));
-}
-
-static void turn_until_in(int to)
-{
-    for (int turns = 0; turns < TURNS_MAX && f.r->move != NULL; turns++) {
-        turn();
-    }
-    ck_assert_str_eq(f.r->dir->path, dir(to)->path);
-}
-
-static bool wants(int i)
-{
-    return uuid_eq(replica_move_wanted_dir(f.r), dir(i)->id);
-}
-
-/* Up to where the controller is to be told. */
-static void copy_to(int to)
-{
-    ck_assert_int_eq(replica_move_to(f.r, dir(to), NULL), ERR_NONE);
-    for (int turns = 0; turns < TURNS_MAX && !wants(to); turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
-    ck_assert(wants(to));
-}
-
-/* ---- a disk that stands still ---- */
-
-struct hold {
-    sem_t reached;
-    sem_t released;
-};
-
-static void stand_still(void *arg)
-{
-    struct hold *hold = arg;
-    sem_post(&hold->reached);
-    sem_wait(&hold->released);
-}
-
-/* Behind what its thread has to do now. */
-static void hold_disk(int i, struct hold *hold)
-{
-    sem_init(&hold->reached, 0, 0);
-    sem_init(&hold->released, 0, 0);
-    net_work_on(dir(i)->queue, stand_still, NULL, hold);
-}
+#include "tests/lib/txn_batches.h"
+#include "tests/unit/broker/test_move_fixture.h"
 
 static struct hold first_disk;
 
@@ -174,32 +51,6 @@ START_TEST(on_to_a_third_directory)
     moves_on_when_it_is_gone(THIRD);
 }
 END_TEST
-
-/* Of the only partition, in a file of checkpoints. */
-struct line {
-    bool is_there;
-    int64_t offset;
-};
-
-static void note_line(void *arg, struct slice topic, int32_t partition, int64_t offset)
-{
-    (void)topic;
-    (void)partition;
-    *(struct line *)arg = (struct line){true, offset};
-}
-
-static struct line line_of(const char *path)
-{
-    struct line line = {0};
-    struct store_error why = {""};
-    ck_assert_int_eq(store_checkpoint_read(f.broker.fs, path, note_line, &line, &why), ERR_NONE);
-    return line;
-}
-
-static void ignore_wait(struct replica_move_wait *wait)
-{
-    (void)wait;
-}
 
 /* A thread rewrites them, and the copy and the response wait for that. */
 START_TEST(the_copy_does_not_inherit_the_checkpoints_of_the_old_log)
@@ -396,135 +247,6 @@ START_TEST(but_not_of_the_only_replica)
     f.r->part.state.replicas_count = 1;
     first_disk_fails();
     ck_assert(!is_to_be_told());
-    stop();
-}
-END_TEST
-
-#define FUTURE "/t-0.0123456789abcdef0123456789abcdef-future"
-
-/* With records, for a broker that has not begun. */
-static void leave_a_copy(const char *future)
-{
-    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, future), ERR_NONE);
-    ck_assert_int_eq(store_partition_meta_write(f.broker.fs, future, fixture_topic, true),
-                     ERR_NONE);
-    struct store_files *files = store_files_new(f.broker.fs, 16);
-    struct store_log_options options = {
-        .files = files, .dir = future, .config = STORE_LOG_CONFIG_DEFAULT};
-    struct store_log *log;
-    struct store_error why = {""};
-    struct buf bytes = {0};
-    struct slice batch = fixture_batch(&bytes, 0, RECORDS);
-    wire_batch_stamp(bytes.data, 0, FIXTURE_EPOCH);
-    ck_assert_int_eq(store_log_open(&options, &log, &why), ERR_NONE);
-    ck_assert_int_eq(store_log_append(log, &batch, 1, 0), ERR_NONE);
-    ck_assert_int_eq(store_log_close(log), ERR_NONE);
-    store_files_free(files);
-    buf_fini(&bytes);
-}
-
-START_TEST(the_copy_becomes_the_log_in_the_only_directory_that_is_left)
-{
-    fixture_make(&f, FIXTURE_ME, NULL);
-    leave_a_copy("/data" FUTURE);
-    fixture_begin(&f, 0);
-    ck_assert_int_eq(store_log_end_offset(f.r->log), RECORDS);
-    stop();
-}
-END_TEST
-
-START_TEST(a_copy_is_not_cut_down_to_a_log_that_was_lost)
-{
-    make(NULL);
-    leave_a_copy("/second" FUTURE);
-    fixture_begin(&f, 0);
-    ck_assert_ptr_null(f.r->move);
-    ck_assert(!exists("/second" FUTURE)); /* set aside */
-    stop();
-}
-END_TEST
-
-/* The second directory failed before its old log was removed, and is back during another move. */
-START_TEST(of_two_logs_that_the_metadata_do_not_name_the_newer_stays)
-{
-    const char *path = "/third/replication-offset-checkpoint";
-    int fd;
-    make(NULL);
-    leave_a_copy("/second/t-0");
-    leave_a_copy("/third/t-0");
-    ck_assert(!store_fs_open(f.broker.fs, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, &fd));
-    ck_assert(!store_fs_pwrite(f.broker.fs, fd, slice_str("0\n1\nt 0 3\n"), 0));
-    store_fs_close(f.broker.fs, fd);
-    fixture_begin(&f, 0);
-    ck_assert_ptr_eq(f.r->dir, dir(THIRD));
-    stop();
-}
-END_TEST
-
-/* Where a move continues whose future log is found at the start. */
-static int64_t resumed_at(bool compact, int assigned)
-{
-    static const char path[] = "/second" FUTURE;
-    start(NULL);
-    metadata_name(dir(assigned)->id);
-    f.r->config.compact = compact;
-    leave_a_copy(path);
-    buf_put(&f.broker.replicas->futures, path, sizeof path);
-    replica_moves_resume(&f.broker, f.broker.image);
-    ck_assert_ptr_nonnull(f.r->future);
-    int64_t end = f.r->future->end_offset;
-    turn_until_in(SECOND);
-    ck_assert_int_eq(store_log_end_offset(f.r->log), RECORDS);
-    ck_assert_uint_gt(store_log_size(f.r->log), 0);
-    stop();
-    return end;
-}
-
-/* While its directory was offline, the log may have lost the tombstones and abort markers of
- * records that the copy has. */
-START_TEST(the_copy_of_a_compacted_log_starts_again)
-{
-    ck_assert_int_eq(resumed_at(false, FIRST), RECORDS);
-    ck_assert_int_eq(resumed_at(true, FIRST), 0);
-    ck_assert_int_eq(resumed_at(true, SECOND), RECORDS);
-}
-END_TEST
-
-/* The broker was killed while it made the directory of the copy. */
-START_TEST(a_copy_without_a_topic_id_is_not_resumed)
-{
-    static const char path[] = "/second" FUTURE;
-    start(NULL);
-    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, path), ERR_NONE);
-    buf_put(&f.broker.replicas->futures, path, sizeof path);
-    replica_moves_resume(&f.broker, f.broker.image);
-    ck_assert_ptr_null(f.r->move);
-    ck_assert(!exists(path)); /* set aside */
-    stop();
-}
-END_TEST
-
-/* The broker is killed before the disk's thread has deleted the copy. */
-START_TEST(a_cancelled_move_is_not_resumed)
-{
-    struct hold second_disk;
-    start(NULL);
-    copy_to(SECOND);
-    char *path = mem_strdup(store_log_dir(f.r->move->log));
-    hold_disk(SECOND, &second_disk);
-    sem_wait(&second_disk.reached);
-    struct replica_move_wait wait = {.done = ignore_wait};
-    ck_assert_int_eq(replica_move_to(f.r, dir(FIRST), &wait), ERR_NONE);
-    ck_assert_int_eq(wait.pending, 1);
-    for (int turns = 0; turns < TURNS_MAX && wait.pending > 0; turns++) {
-        turn();
-    }
-    ck_assert(exists(path));
-    buf_put(&f.broker.replicas->futures, path, strlen(path) + 1);
-    replica_moves_resume(&f.broker, f.broker.image);
-    ck_assert_ptr_null(f.r->move);
-    sem_post(&second_disk.released);
-    mem_free(path);
     stop();
 }
 END_TEST
@@ -779,18 +501,14 @@ START_TEST(a_truncation_under_a_read_does_not_end_the_move)
 }
 END_TEST
 
-UNIT_MAIN("replica_move", a_cancelled_move_is_not_resumed, a_copy_without_a_topic_id_is_not_resumed,
-          back_to_where_it_was, on_to_a_third_directory,
+UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
           the_copy_does_not_inherit_the_checkpoints_of_the_old_log,
           a_move_that_waits_for_the_checkpoints_can_be_cancelled,
           checkpoints_that_are_wanted_while_others_are_written_follow_at_once,
-          of_two_logs_that_the_metadata_do_not_name_the_newer_stays,
           two_directories_do_not_hurry_each_other_on, the_old_log_leaves_a_full_disk,
           a_power_cut_does_not_bring_the_old_log_back,
           the_controller_hears_that_the_log_had_not_left_it, also_when_the_metadata_are_late,
-          but_not_of_the_only_replica, a_copy_is_not_cut_down_to_a_log_that_was_lost,
-          much_that_came_late_is_flushed_by_a_thread, the_copy_of_a_compacted_log_starts_again,
-          the_copy_becomes_the_log_in_the_only_directory_that_is_left,
+          but_not_of_the_only_replica, much_that_came_late_is_flushed_by_a_thread,
           it_does_not_end_by_metadata_that_are_older_than_the_last_word,
           the_checkpoints_of_the_copy_commit_nothing_that_the_log_has_not,
           it_ends_though_each_turn_brings_durable_records,
