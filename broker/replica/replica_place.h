@@ -9,7 +9,7 @@
  * else where an admin wanted it (replica_place_prefer()); else where the fewest logs are. A second
  * copy in another directory is set aside.
  * Errors: KAFKA_STORAGE_ERROR: it may be in a directory that has failed, and must not be begun anew
- * in another one. */
+ * in another one, nor be replaced by an older copy. */
 enum err replica_place(struct replica *r, struct broker_dir **out) MUST_USE;
 
 /* "<topic>-<partition>" in that directory (mem_free()). */

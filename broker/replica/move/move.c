@@ -660,6 +660,16 @@ static void step_of_swap(struct replica_move *move)
     }
 }
 
+static void wait_for_checkpoints(struct replica_move *move)
+{
+    move_end_swap(move);
+    if (daemon_space_state(move->view.to->space).full) {
+        failed(move, ERR_NO_SPACE, false);
+    } else {
+        net_timer_set(&move->timer, MOVE_POLL_MS);
+    }
+}
+
 static void step(void *arg)
 {
     struct replica_move *move = arg;
@@ -674,6 +684,10 @@ static void step(void *arg)
     enum err e = follow_log(move);
     if (e != ERR_NONE) {
         failed(move, e, e == ERR_KAFKA_STORAGE_ERROR); /* of move_first_offset() */
+        return;
+    }
+    if (has_old_checkpoints(r)) {
+        wait_for_checkpoints(move);
         return;
     }
     if (replica_queue_first(r) == &move->swap) {
@@ -692,7 +706,7 @@ static void step(void *arg)
         return;
     }
     if (move->state == MOVE_COPYING && caught_up) {
-        if (has_old_log(r) || has_old_checkpoints(r)) {
+        if (has_old_log(r)) {
             net_timer_set(&move->timer, MOVE_POLL_MS);
             return;
         }

@@ -91,8 +91,8 @@ void move_end_swap(struct replica_move *move);
 /* Notes what the log says about itself. */
 void move_note_log(struct replica_move *move);
 
-/* The checkpoints may have a higher start or recovery point than the future log. It does not take
- * the log's place until they are rewritten. */
+/* The checkpoints may have a higher start or recovery point than the future log. The move pauses
+ * until they are rewritten. */
 void move_renew_checkpoints(struct replica_move *move);
 
 #endif

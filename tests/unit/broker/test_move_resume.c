@@ -39,6 +39,31 @@ START_TEST(of_two_logs_that_the_metadata_do_not_name_the_newer_stays)
 }
 END_TEST
 
+/* The metadata name `assigned`, the log is in the first directory, and the second is offline. */
+static bool only_replica_is_served(int assigned)
+{
+    struct broker *b = &f.broker;
+    make(NULL);
+    leave_a_copy("/data/t-0");
+    dir(SECOND)->online = false;
+    metadata_image_unref(b->image);
+    b->image = fixture_image_of(1, FIXTURE_ME, dir(assigned)->id);
+    fixture_open(&f, 0);
+    bool is_served = replica_is_online(f.r);
+    ck_assert(exists("/data/t-0"));
+    stop();
+    return is_served;
+}
+
+/* The first directory failed before the old log was removed, and the second one later. */
+START_TEST(an_old_log_is_not_served_in_place_of_an_offline_one)
+{
+    ck_assert(!only_replica_is_served(SECOND));
+    ck_assert(only_replica_is_served(FIRST));
+    ck_assert(only_replica_is_served(THIRD));
+}
+END_TEST
+
 /* Where a move continues whose future log is found at the start. */
 static int64_t resumed_at(bool compact, int assigned)
 {
@@ -133,8 +158,8 @@ START_TEST(a_copy_that_starts_later_than_the_log_starts_again)
 }
 END_TEST
 
-/* A restart would apply the old start to the new copy. */
-START_TEST(the_metadata_name_the_copy_only_when_its_old_start_is_forgotten)
+/* A restart would apply the old start and recovery point to the new records. */
+START_TEST(nothing_is_copied_under_the_old_checkpoints)
 {
     struct hold second_disk;
     resume_a_copy_that_starts_later();
@@ -144,16 +169,17 @@ START_TEST(the_metadata_name_the_copy_only_when_its_old_start_is_forgotten)
         turn();
     }
     /* The checkpoint may have been written before the disk stood still. */
-    ck_assert(wants(FIRST) || !line_of(STARTS).is_there);
+    ck_assert((wants(FIRST) && f.r->future->size == 0) || !line_of(STARTS).is_there);
     sem_post(&second_disk.released);
     turn_until_in(SECOND);
     stop();
 }
 END_TEST
 
-UNIT_MAIN("move_resume", the_copy_becomes_the_log_in_the_only_directory_that_is_left,
+UNIT_MAIN("move_resume", an_old_log_is_not_served_in_place_of_an_offline_one,
+          the_copy_becomes_the_log_in_the_only_directory_that_is_left,
           a_copy_is_not_cut_down_to_a_log_that_was_lost,
           of_two_logs_that_the_metadata_do_not_name_the_newer_stays,
           the_copy_of_a_compacted_log_starts_again, a_copy_without_a_topic_id_is_not_resumed,
           a_cancelled_move_is_not_resumed, a_copy_that_starts_later_than_the_log_starts_again,
-          the_metadata_name_the_copy_only_when_its_old_start_is_forgotten)
+          nothing_is_copied_under_the_old_checkpoints)

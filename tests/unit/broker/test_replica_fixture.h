@@ -33,8 +33,8 @@ static void fixture_failed(void *arg, const char *what)
     ck_abort_msg("the broker failed: %s", what);
 }
 
-/* `dir`: where the replica of this broker is said to be. */
-static const struct metadata_image *fixture_image_in(int32_t leader, struct uuid dir)
+/* With one replica or two. `dir`: where the replica of this broker is said to be. */
+static const struct metadata_image *fixture_image_of(size_t count, int32_t leader, struct uuid dir)
 {
     static const int32_t replicas[] = {FIXTURE_ME, FIXTURE_OTHER};
     const struct uuid dirs[] = {dir, {9, 9000}};
@@ -44,16 +44,21 @@ static const struct metadata_image *fixture_image_in(int32_t leader, struct uuid
                                     .topic = {slice_str("t"), fixture_topic}};
     struct metadata_record partition = {.type = METADATA_RECORD_PARTITION,
                                         .partition = {.topic_id = fixture_topic,
-                                                      .replicas = {replicas, 2},
-                                                      .isr = {replicas, 2},
+                                                      .replicas = {replicas, count},
+                                                      .isr = {replicas, count},
                                                       .leader = leader,
                                                       .leader_epoch = FIXTURE_EPOCH,
-                                                      .directories = {dirs, 2}}};
+                                                      .directories = {dirs, count}}};
     ck_assert_int_eq(metadata_delta_replay(delta, 0, &topic), ERR_NONE);
     ck_assert_int_eq(metadata_delta_replay(delta, 1, &partition), ERR_NONE);
     struct metadata_image *image = metadata_delta_finish(delta);
     metadata_image_unref(empty);
     return image;
+}
+
+static const struct metadata_image *fixture_image_in(int32_t leader, struct uuid dir)
+{
+    return fixture_image_of(2, leader, dir);
 }
 
 static const struct metadata_image *fixture_image(int32_t leader)
@@ -101,7 +106,7 @@ static void fixture_make(struct replica_fixture *f, int32_t leader, const char *
 }
 
 /* `lists_busy`: so often there is no descriptor for a look into a directory. */
-static void fixture_begin(struct replica_fixture *f, uint32_t lists_busy)
+static void fixture_open(struct replica_fixture *f, uint32_t lists_busy)
 {
     struct broker *b = &f->broker;
     struct metadata_image *before = metadata_image_new(slice_str("cluster"));
@@ -116,6 +121,11 @@ static void fixture_begin(struct replica_fixture *f, uint32_t lists_busy)
     f->r = broker_replica(b, fixture_topic, 0);
     ck_assert_ptr_nonnull(f->r);
     fixture_settle(f);
+}
+
+static void fixture_begin(struct replica_fixture *f, uint32_t lists_busy)
+{
+    fixture_open(f, lists_busy);
     ck_assert(replica_is_online(f->r));
 }
 
