@@ -69,6 +69,7 @@ struct fetch_partition {
     struct list changed; /* in source->changed; alone: not changed */
     bool in_session;     /* the leader's session names it */
     int64_t sent_offset; /* as the session knows; −1 never sent */
+    int64_t sent_start;
     int32_t sent_epoch;
     uint64_t sent_in; /* the request that named it last, by its number */
     int64_t backoff_ms;

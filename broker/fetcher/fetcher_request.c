@@ -54,6 +54,7 @@ static void fill_position(struct fetch_partition *p,
     out->pointer_version = replica_pointer_version(r);
     out->partition_max_bytes = p->source->limits.partition_bytes_max;
     p->sent_offset = end;
+    p->sent_start = out->log_start_offset;
     p->sent_epoch = r->part.state.leader_epoch;
     p->sent_in = p->source->requests;
     p->in_session = true;

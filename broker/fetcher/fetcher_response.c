@@ -303,8 +303,10 @@ static void apply_partition(struct fetch_source *source, struct uuid topic_id,
     if (!is_current(source, p, request)) {
         return;
     }
-    /* The leader has found a gap (gap.h). By a later request it might count this log again. */
-    if (answer->error_code == ERR_POSITION_OUT_OF_RANGE && request == source->requests) {
+    /* The leader has found a gap (gap.h). By a later request it might count this log again, and a
+     * recall may have closed the gap since. */
+    if (answer->error_code == ERR_POSITION_OUT_OF_RANGE && request == source->requests &&
+        replica_local_start(r) >= p->sent_start) {
         log_warn(r->broker->log, "fetcher", "the log lacks old records that are not in the store",
                  "partition=%s-%d local_start=%" PRId64, r->topic, r->index,
                  replica_local_start(r));

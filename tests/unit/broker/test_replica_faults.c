@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/replica/log/cut.h"
+#include "broker/replica/log/trim.h"
 #include "broker/replica/log/txn.h"
 #include "store/snapshot.h"
 #include "tests/lib/batches.h"
@@ -88,6 +89,27 @@ START_TEST(a_follower_of_deleted_records_begins_with_the_leaders_batch)
     ck_assert_int_eq(f.r->part.log_start_offset, 10);
     ck_assert_int_eq(f.r->part.log_end_offset, 13);
     ck_assert_int_eq(store_log_base_offset(f.r->log), 8);
+    fixture_stop(&f);
+}
+END_TEST
+
+/* In loop 1 a recall closes the gap while the fetch is under way. */
+START_TEST(a_follower_drops_its_log_only_for_a_gap_that_it_still_has)
+{
+    struct replica_fixture f;
+    struct wire_fetch_response_responses_partitions answer;
+    wire_init(&wire_msg_fetch_response_responses_partitions, &answer);
+    answer.error_code = ERR_POSITION_OUT_OF_RANGE;
+    fixture_start(&f, FIXTURE_OTHER, NULL);
+    fixture_replicate(&f, 0, 3, 2);
+    ck_assert_int_eq(f.r->part.log_start_offset, 2);
+    fixture_send_fetch(&f);
+    if (_i == 1) {
+        replica_lower_start(f.r, 0);
+    }
+    fixture_respond(&f, &answer);
+    fixture_settle(&f);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), _i == 1 ? 3 : 0);
     fixture_stop(&f);
 }
 END_TEST
@@ -368,6 +390,7 @@ int main(void)
     tcase_add_test(tc, a_follower_goes_on_when_a_flush_has_to_wait);
     tcase_add_test(tc, what_the_leader_deleted_is_gone_before_more_counts);
     tcase_add_test(tc, a_follower_of_deleted_records_begins_with_the_leaders_batch);
+    tcase_add_loop_test(tc, a_follower_drops_its_log_only_for_a_gap_that_it_still_has, 0, 2);
     tcase_add_test(tc, a_broker_that_stops_in_a_cut_writes_nothing_wrong_down);
     tcase_add_loop_test(tc, a_checkpoint_that_is_due_after_the_close_is_not_written, 0, 2);
     tcase_add_test(tc, a_scan_that_is_due_after_the_close_does_not_start);

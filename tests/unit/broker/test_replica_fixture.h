@@ -178,17 +178,23 @@ static inline enum err fixture_produce(struct replica_fixture *f, int32_t sequen
     return e;
 }
 
-/* As a follower: asks for what comes next, and is answered. The records are not written yet. */
-static inline void fixture_answer_begin(struct replica_fixture *f,
-                                        struct wire_fetch_response_responses_partitions *answer)
+/* As a follower: asks for what comes next. */
+static inline void fixture_send_fetch(struct replica_fixture *f)
 {
     struct fetch_source *source = ((struct fetch_partition *)f->r->fetcher_state)->source;
     struct arena arena = {0};
     struct wire_fetch_request request;
-    struct wire_fetch_response response;
-    struct wire_fetch_response_responses topic;
     fetch_partition_changed(f->r->fetcher_state);
     ck_assert(fetch_request_build(source, &arena, &request));
+    arena_fini(&arena);
+}
+
+static inline void fixture_respond(struct replica_fixture *f,
+                                   struct wire_fetch_response_responses_partitions *answer)
+{
+    struct fetch_source *source = ((struct fetch_partition *)f->r->fetcher_state)->source;
+    struct wire_fetch_response response;
+    struct wire_fetch_response_responses topic;
     wire_init(wire_response(WIRE_API_FETCH), &response);
     wire_init(&wire_msg_fetch_response_responses, &topic);
     topic.topic_id = fixture_topic;
@@ -197,7 +203,14 @@ static inline void fixture_answer_begin(struct replica_fixture *f,
     response.responses = &topic;
     response.responses_count = 1;
     fetch_response_apply(source, &response, source->requests, false);
-    arena_fini(&arena);
+}
+
+/* Asks, and is answered. The records are not written yet. */
+static inline void fixture_answer_begin(struct replica_fixture *f,
+                                        struct wire_fetch_response_responses_partitions *answer)
+{
+    fixture_send_fetch(f);
+    fixture_respond(f, answer);
 }
 
 static inline void fixture_answer(struct replica_fixture *f,
