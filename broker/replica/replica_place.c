@@ -103,15 +103,13 @@ static struct broker_dir *take_preferred(struct replica *r)
     return dir != NULL && dir->online ? dir : NULL;
 }
 
-/* A move may have ended in a directory that is offline now, and left this log behind. Where there
- * are other replicas, the controller takes it for one that has lost records. */
+/* A move may have ended in a directory that is offline now, and left this log behind. */
 static bool may_be_old_log(const struct replica *r)
 {
     struct uuid id = replica_assigned_dir(r);
     const struct broker_dir *assigned = broker_dir_by_id(r->broker, id);
-    const struct metadata_partition *p = replica_in_image(r);
-    return p != NULL && metadata_replicas(p).count == 1 && !is_anywhere(id) &&
-           (assigned == NULL || !assigned->online) && !broker_dirs_are_whole(r->broker);
+    return !is_anywhere(id) && (assigned == NULL || !assigned->online) &&
+           !broker_dirs_are_whole(r->broker);
 }
 
 enum err replica_place(struct replica *r, struct broker_dir **out)

@@ -40,14 +40,14 @@ START_TEST(of_two_logs_that_the_metadata_do_not_name_the_newer_stays)
 END_TEST
 
 /* The metadata name `assigned`, the log is in the first directory, and the second is offline. */
-static bool only_replica_is_served(int assigned)
+static bool log_is_served(int assigned)
 {
     struct broker *b = &f.broker;
     make(NULL);
     leave_a_copy("/data/t-0");
     dir(SECOND)->online = false;
     metadata_image_unref(b->image);
-    b->image = fixture_image_of(1, FIXTURE_ME, dir(assigned)->id);
+    b->image = fixture_image_in(FIXTURE_ME, dir(assigned)->id);
     fixture_open(&f, 0);
     bool is_served = replica_is_online(f.r);
     ck_assert(exists("/data/t-0"));
@@ -58,9 +58,9 @@ static bool only_replica_is_served(int assigned)
 /* The first directory failed before the old log was removed, and the second one later. */
 START_TEST(an_old_log_is_not_served_in_place_of_an_offline_one)
 {
-    ck_assert(!only_replica_is_served(SECOND));
-    ck_assert(only_replica_is_served(FIRST));
-    ck_assert(only_replica_is_served(THIRD));
+    ck_assert(!log_is_served(SECOND));
+    ck_assert(log_is_served(FIRST));
+    ck_assert(log_is_served(THIRD));
 }
 END_TEST
 

@@ -33,8 +33,8 @@ static void fixture_failed(void *arg, const char *what)
     ck_abort_msg("the broker failed: %s", what);
 }
 
-/* With one replica or two. `dir`: where the replica of this broker is said to be. */
-static const struct metadata_image *fixture_image_of(size_t count, int32_t leader, struct uuid dir)
+/* `dir`: where the replica of this broker is said to be. */
+static const struct metadata_image *fixture_image_in(int32_t leader, struct uuid dir)
 {
     static const int32_t replicas[] = {FIXTURE_ME, FIXTURE_OTHER};
     const struct uuid dirs[] = {dir, {9, 9000}};
@@ -44,21 +44,16 @@ static const struct metadata_image *fixture_image_of(size_t count, int32_t leade
                                     .topic = {slice_str("t"), fixture_topic}};
     struct metadata_record partition = {.type = METADATA_RECORD_PARTITION,
                                         .partition = {.topic_id = fixture_topic,
-                                                      .replicas = {replicas, count},
-                                                      .isr = {replicas, count},
+                                                      .replicas = {replicas, 2},
+                                                      .isr = {replicas, 2},
                                                       .leader = leader,
                                                       .leader_epoch = FIXTURE_EPOCH,
-                                                      .directories = {dirs, count}}};
+                                                      .directories = {dirs, 2}}};
     ck_assert_int_eq(metadata_delta_replay(delta, 0, &topic), ERR_NONE);
     ck_assert_int_eq(metadata_delta_replay(delta, 1, &partition), ERR_NONE);
     struct metadata_image *image = metadata_delta_finish(delta);
     metadata_image_unref(empty);
     return image;
-}
-
-static const struct metadata_image *fixture_image_in(int32_t leader, struct uuid dir)
-{
-    return fixture_image_of(2, leader, dir);
 }
 
 static const struct metadata_image *fixture_image(int32_t leader)
