@@ -96,6 +96,11 @@ static const struct report *report_of(const struct decide_input *in, int32_t bro
     return report != NULL && report->broker_epoch == broker->epoch ? report : NULL;
 }
 
+bool decide_links_heard(const struct decide_input *in, int32_t broker_id)
+{
+    return report_of(in, broker_id) != NULL;
+}
+
 enum wire_link_state decide_link(const struct decide_input *in, int32_t from, int32_t to)
 {
     const LINK *link = find_link(report_of(in, from), to);

@@ -66,7 +66,9 @@ static bool hand_over(const struct decide_input *in, int32_t follower, int32_t l
         struct decide_change change = decide_change_begin(it.topic, it.index, p);
         remove_from_isr(in, &change, leader);
         int32_t successor = decide_best_leader(in, &change);
-        bool helps = successor == follower || wire_link_works(decide_link(in, follower, successor));
+        bool helps =
+            successor == follower || (decide_links_heard(in, successor) &&
+                                      wire_link_works(decide_link(in, follower, successor)));
         if (helps && decide_links_rank(in, change.replicas, successor) <
                          decide_links_rank(in, change.replicas, leader)) {
             decide_change_build(in, &change, out);
@@ -165,6 +167,15 @@ static bool serves(const struct decide_input *in, struct metadata_ids heard, int
     return broker != NULL && !broker->fenced && metadata_ids_contain(heard, id);
 }
 
+/* It is not eligible, and cannot fetch from the leader to become so. */
+static bool cannot_lead(const struct decide_input *in, const struct metadata_partition *p,
+                        int32_t id)
+{
+    return !metadata_ids_contain(metadata_isr(p), id) &&
+           !metadata_ids_contain(metadata_elr(p), id) &&
+           wire_link_fails(decide_link(in, id, p->leader));
+}
+
 /* The largest ISR that one of the replicas among `brokers` could lead. */
 static size_t largest_isr(const struct decide_input *in, const struct metadata_partition *p,
                           struct metadata_ids brokers)
@@ -173,8 +184,11 @@ static size_t largest_isr(const struct decide_input *in, const struct metadata_p
     size_t largest = 0;
     for (size_t i = 0; i < replicas.count; i++) {
         int32_t leader = replicas.items[i];
+        if (!serves(in, brokers, leader) || cannot_lead(in, p, leader)) {
+            continue;
+        }
         size_t size = 0;
-        for (size_t k = 0; k < replicas.count && serves(in, brokers, leader); k++) {
+        for (size_t k = 0; k < replicas.count; k++) {
             size += serves(in, brokers, replicas.items[k]) &&
                     !wire_link_fails(decide_link(in, replicas.items[k], leader));
         }

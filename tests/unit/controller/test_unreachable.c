@@ -148,6 +148,18 @@ START_TEST(two_broken_brokers_do_not_make_an_unproven_replica_lead)
 }
 END_TEST
 
+/* It may be cut off from a new controller, and about to be fenced. */
+START_TEST(a_leader_hands_over_only_to_a_broker_that_the_controller_has_heard)
+{
+    set_up(4, "1,2,3", "2");
+    ck_assert_uint_eq(report(4, "s++-") + report(3, "L+-+"), 0);
+    report(2, NULL);
+    ck_assert_uint_eq(report(3, "L+-+"), 1);
+    ck_assert_str_eq(state(), "2/1/1 isr=2,3");
+    tear_down();
+}
+END_TEST
+
 START_TEST(a_failover_skips_an_unreachable_replica)
 {
     set_up(3, "1,2,3", "1");
@@ -242,12 +254,29 @@ START_TEST(the_controller_hands_over_for_most_brokers_or_once_for_needed_ones)
 }
 END_TEST
 
-UNIT_MAIN("unreachable", a_leader_that_two_brokers_cannot_reach_hands_over_until_they_can,
+START_TEST(a_replica_that_cannot_catch_up_is_no_substitute_for_one_that_is_cut_off)
+{
+    static const int32_t ids[] = {1, 2, 3};
+    struct decide_standby standby = {.heard = {ids, 2}, .cut_off = {ids + 2, 1}};
+    set_up(3, "1,2,3", "2");
+    ck_assert_int_eq(world_alter_isr(&world, topic, 0, "1,3"), 0);
+    for (int is_lost = 0; is_lost <= 1; is_lost++) {
+        report(2, is_lost ? "s-+" : "+-+");
+        struct decide_input in = world_input(&world);
+        ck_assert_int_eq(decide_standby_should_lead(&in, &standby), is_lost);
+    }
+    tear_down();
+}
+END_TEST
+
+UNIT_MAIN("unreachable", a_replica_that_cannot_catch_up_is_no_substitute_for_one_that_is_cut_off,
+          a_leader_that_two_brokers_cannot_reach_hands_over_until_they_can,
           one_broken_follower_leaves_the_isr_and_deposes_nobody,
           nothing_changes_if_nobody_reaches_anybody,
           the_second_witness_may_be_an_outsider_or_the_leader,
           a_leader_that_is_alone_in_the_isr_hands_over_only_cleanly,
           two_broken_brokers_do_not_make_an_unproven_replica_lead,
+          a_leader_hands_over_only_to_a_broker_that_the_controller_has_heard,
           a_failover_skips_an_unreachable_replica, the_report_of_a_fenced_broker_does_not_count,
           an_operators_election_waits_for_a_report_on_the_candidate,
           a_broker_is_unreached_until_a_peer_reaches_this_incarnation,
