@@ -318,6 +318,7 @@ static void send_heartbeat(struct broker_lifecycle *l)
     request.current_metadata_offset = broker_replicas_made_offset(broker, broker->metadata_offset);
     request.want_fence = wants_fence(l);
     struct disk_status disk = disk_watchdog_worst(broker);
+    request.disk_stalls = disk.is_stalled;
     if (disk.is_hung) {
         request.fence_reason =
             slice_str(arena_printf(&arena, "its disk hangs: %s for %" PRId64 " s in %s",

@@ -15,6 +15,7 @@ struct report {
     int32_t broker_id;
     int64_t broker_epoch;
     bool is_supported;
+    bool disk_stalls;
     LINK *links; /* by broker id */
     size_t count;
     size_t failing;
@@ -60,6 +61,7 @@ void decide_links_note(struct decide_links *links,
     report->broker_id = request->broker_id;
     report->broker_epoch = request->broker_epoch;
     report->is_supported = request->links_count >= 0;
+    report->disk_stalls = request->disk_stalls;
     report->count = (size_t)max_i64(request->links_count, 0);
     report->links = mem_zalloc(report->count + 1, sizeof(LINK));
     for (size_t i = 0; i < report->count; i++) {
@@ -99,6 +101,12 @@ static const struct report *report_of(const struct decide_input *in, int32_t bro
 bool decide_links_heard(const struct decide_input *in, int32_t broker_id)
 {
     return report_of(in, broker_id) != NULL;
+}
+
+bool decide_links_disk_stalls(const struct decide_input *in, int32_t broker_id)
+{
+    const struct report *report = report_of(in, broker_id);
+    return report != NULL && report->disk_stalls;
 }
 
 enum wire_link_state decide_link(const struct decide_input *in, int32_t from, int32_t to)

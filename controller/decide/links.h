@@ -28,6 +28,9 @@ void decide_links_clear(struct decide_links *links);
 /* Has this controller had a heartbeat of the broker? A new one grants a session to all. */
 bool decide_links_heard(const struct decide_input *in, int32_t broker_id);
 
+/* Did its last heartbeat say so? */
+bool decide_links_disk_stalls(const struct decide_input *in, int32_t broker_id);
+
 enum wire_link_state decide_link(const struct decide_input *in, int32_t from, int32_t to);
 
 /* How many brokers cannot reach `to`. One of only two brokers also reports on its own address. */

@@ -94,7 +94,8 @@ static bool remove_follower(const struct decide_input *in, int32_t follower, int
             continue;
         }
         size_t needed = needed_replicas(in, it.topic, p);
-        if (p->isr_count > needed && (is_leader_reached || needed == 1)) {
+        bool is_last_successor = p->isr_count == 2 && decide_links_disk_stalls(in, leader);
+        if (p->isr_count > needed && !is_last_successor && (is_leader_reached || needed == 1)) {
             struct decide_change change = decide_change_begin(it.topic, it.index, p);
             remove_from_isr(in, &change, follower);
             decide_change_build(in, &change, out);

@@ -7,7 +7,8 @@
  * 2. Otherwise a follower that has lost its leader leaves the ISR, if some broker still reaches the
  *    leader and min.insync.replicas remain. It joins again by fetching. Leaders that make no
  *    reports are left to do that themselves: they would go on waiting for it. If no broker
- *    reaches either of the two, the follower leaves only where the leader alone suffices.
+ *    reaches either of the two, the follower leaves only where the leader alone suffices. The last
+ *    follower stays while the leader's disk stalls.
  * 3. Every election takes a candidate of the best rank, and a preferred election waits
  *    until another broker reaches the candidate (elect.c, leaders.c).
  * 4. The active controller hands over to a standby that brokers reach while they cannot reach it:

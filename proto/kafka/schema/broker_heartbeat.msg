@@ -46,6 +46,8 @@ request 0-2 flexible 0+
         BrokerId int32
         BrokerEpoch int64
         State int8                          # link_state.h
+    # craft's own: a disk operation takes so long that the broker may soon want to be fenced.
+    DiskStalls bool 0+ tag 171 ignorable
     # craft's own: why a broker that has been serving wants to be fenced.
     FenceReason string 0+ tag 170 ignorable
     # craft's own, in the heartbeat after WantedTails: up to where it now copies them.

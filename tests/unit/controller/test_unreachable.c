@@ -7,6 +7,7 @@
 static struct world world;
 static struct decide_links links;
 static struct uuid topic;
+static int32_t stalled_broker;
 
 /* A heartbeat with a letter for each of the brokers 1, 2, …; returns the number of records. */
 static size_t report(int32_t from, const char *states)
@@ -17,6 +18,7 @@ static size_t report(int32_t from, const char *states)
                                                     .broker_epoch =
                                                         metadata_broker(world.image, from)->epoch,
                                                     .links = rows};
+    request.disk_stalls = from == stalled_broker;
     request.links_count = states == NULL ? -1 : (int32_t)strlen(states);
     for (int32_t i = 0; i < request.links_count; i++) {
         rows[i] = (struct wire_broker_heartbeat_request_links){
@@ -95,6 +97,21 @@ START_TEST(one_broken_follower_leaves_the_isr_and_deposes_nobody)
     ck_assert(slice_eq_str(world.decision.reason, "broker 3 cannot reach leader 1"));
     ck_assert_str_eq(state(), "1/0/1 isr=1,2");
     ck_assert_str_eq(world_show(&world, pair, 0), "1/0/0 isr=1,3");
+    tear_down();
+}
+END_TEST
+
+START_TEST(the_last_follower_stays_while_the_disk_of_its_leader_stalls)
+{
+    set_up(3, "1,2", "1");
+    stalled_broker = 1;
+    report(2, "L-+");
+    ck_assert_uint_eq(report(1, "-s+") + report(3, "++-"), 0);
+    ck_assert_uint_eq(report(2, "L-+"), 0);
+    stalled_broker = 0;
+    report(1, "-s+");
+    ck_assert_uint_eq(report(2, "L-+"), 1);
+    ck_assert_str_eq(state(), "1/0/1 isr=1");
     tear_down();
 }
 END_TEST
@@ -272,6 +289,7 @@ END_TEST
 UNIT_MAIN("unreachable", a_replica_that_cannot_catch_up_is_no_substitute_for_one_that_is_cut_off,
           a_leader_that_two_brokers_cannot_reach_hands_over_until_they_can,
           one_broken_follower_leaves_the_isr_and_deposes_nobody,
+          the_last_follower_stays_while_the_disk_of_its_leader_stalls,
           nothing_changes_if_nobody_reaches_anybody,
           the_second_witness_may_be_an_outsider_or_the_leader,
           a_leader_that_is_alone_in_the_isr_hands_over_only_cleanly,
