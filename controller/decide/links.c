@@ -98,15 +98,10 @@ static const struct report *report_of(const struct decide_input *in, int32_t bro
     return report != NULL && report->broker_epoch == broker->epoch ? report : NULL;
 }
 
-bool decide_links_heard(const struct decide_input *in, int32_t broker_id)
-{
-    return report_of(in, broker_id) != NULL;
-}
-
-bool decide_links_disk_stalls(const struct decide_input *in, int32_t broker_id)
+bool decide_links_is_healthy(const struct decide_input *in, int32_t broker_id)
 {
     const struct report *report = report_of(in, broker_id);
-    return report != NULL && report->disk_stalls;
+    return report != NULL && !report->disk_stalls;
 }
 
 enum wire_link_state decide_link(const struct decide_input *in, int32_t from, int32_t to)

@@ -25,11 +25,9 @@ void decide_links_note(struct decide_links *links,
 /* Forgets everything, and frees. */
 void decide_links_clear(struct decide_links *links);
 
-/* Has this controller had a heartbeat of the broker? A new one grants a session to all. */
-bool decide_links_heard(const struct decide_input *in, int32_t broker_id);
-
-/* Did its last heartbeat say so? */
-bool decide_links_disk_stalls(const struct decide_input *in, int32_t broker_id);
+/* Has this controller had a heartbeat of the broker, and does the last one report no stalled disk?
+ * Otherwise it may be about to be fenced. */
+bool decide_links_is_healthy(const struct decide_input *in, int32_t broker_id);
 
 enum wire_link_state decide_link(const struct decide_input *in, int32_t from, int32_t to);
 

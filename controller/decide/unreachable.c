@@ -67,8 +67,8 @@ static bool hand_over(const struct decide_input *in, int32_t follower, int32_t l
         remove_from_isr(in, &change, leader);
         int32_t successor = decide_best_leader(in, &change);
         bool helps =
-            successor == follower || (decide_links_heard(in, successor) &&
-                                      wire_link_works(decide_link(in, follower, successor)));
+            decide_links_is_healthy(in, successor) &&
+            (successor == follower || wire_link_works(decide_link(in, follower, successor)));
         if (helps && decide_links_rank(in, change.replicas, successor) <
                          decide_links_rank(in, change.replicas, leader)) {
             decide_change_build(in, &change, out);
@@ -94,7 +94,7 @@ static bool remove_follower(const struct decide_input *in, int32_t follower, int
             continue;
         }
         size_t needed = needed_replicas(in, it.topic, p);
-        bool is_last_successor = p->isr_count == 2 && decide_links_disk_stalls(in, leader);
+        bool is_last_successor = p->isr_count == 2 && !decide_links_is_healthy(in, leader);
         if (p->isr_count > needed && !is_last_successor && (is_leader_reached || needed == 1)) {
             struct decide_change change = decide_change_begin(it.topic, it.index, p);
             remove_from_isr(in, &change, follower);

@@ -1,9 +1,8 @@
 /* The rules for nodes that run, but that some other nodes cannot reach (G-PROGRESS).
  *
  * 1. A leader hands over if a replica has lost it, two brokers cannot reach it, and that replica
- *    reaches a successor of a better rank (links.h) that may be elected cleanly and that this
- *    controller has heard. One broken follower is only one witness. The rank falls with each
- *    hand-over, so leadership does not flap.
+ *    reaches a healthy successor of a better rank (links.h) that may be elected cleanly. One broken
+ *    follower is only one witness. The rank falls with each hand-over, so leadership does not flap.
  * 2. Otherwise a follower that has lost its leader leaves the ISR, if some broker still reaches the
  *    leader and min.insync.replicas remain. It joins again by fetching. Leaders that make no
  *    reports are left to do that themselves: they would go on waiting for it. If no broker

@@ -21,6 +21,7 @@ struct progress {
     unsigned steps;     /* at the last tick */
     int64_t moved_ms;   /* the tick that saw the last progress */
     int64_t awaited_ms; /* the same, or the last tick at which nobody waited */
+    bool was_awaited;   /* since the last progress */
 };
 
 struct watched_queue {
@@ -149,11 +150,13 @@ static void sample_ops(const struct disk_watchdog *w, struct disk *disk)
         unsigned steps = atomic_load_explicit(&op->steps, memory_order_relaxed);
         if (steps == 0 ? op->queue->has_moved : steps != op->progress.steps) {
             op->queue->has_moved = true;
-            op->progress = (struct progress){steps, w->now_ms, w->now_ms};
+            op->progress = (struct progress){steps, w->now_ms, w->now_ms, false};
         } else if (steps > 0 && w->now_ms - op->progress.moved_ms < op->allowed_ms) {
             op->queue->has_moved = true;
             op->progress.awaited_ms = w->now_ms;
-        } else if (op->type.is_awaited == NULL || !op->type.is_awaited(op->arg)) {
+        } else if (op->type.is_awaited != NULL && op->type.is_awaited(op->arg)) {
+            op->progress.was_awaited = true;
+        } else if (!op->progress.was_awaited) {
             op->progress.awaited_ms = w->now_ms;
         }
         take_if_older(w, &disk->status, &op->progress, op->type.name);
@@ -168,7 +171,7 @@ static void sample_metadata_log(struct disk_watchdog *w, struct disk *disk)
 {
     unsigned steps = 0;
     if (!node_disk_progress(w->broker->node, &steps) || steps != w->metadata.steps) {
-        w->metadata = (struct progress){steps, w->now_ms, w->now_ms};
+        w->metadata = (struct progress){steps, w->now_ms, w->now_ms, false};
     }
     take_if_older(w, &disk->status, &w->metadata, "metadata sync");
 }

@@ -1,8 +1,8 @@
 /* Tells a disk that hangs from one that is slow, for all log directories and the metadata log.
  *
  * An operation makes progress whenever one of its file calls returns or, while it is queued, when
- * one that has a thread of its queue does. Its age is the time for which an acknowledgement has
- * waited for it without progress. So neither a long recovery nor a background flush has an age, but
+ * one that has a thread of its queue does. Its age is the time without progress since an
+ * acknowledgement first waited. So neither a long recovery nor a background flush has an age, but
  * an append to a single file that hangs has one, and so has a flush behind a hung background flush.
  *
  *     the oldest age                      the disk is

@@ -251,6 +251,20 @@ START_TEST(a_sync_hangs)
 }
 END_TEST
 
+/* Otherwise the broker would seem healthy, and join the ISRs of idle partitions. */
+START_TEST(a_sync_still_hangs_when_its_replica_has_left_the_isr)
+{
+    start(FIXTURE_OTHER, SYNCED, false);
+    gate.holds = SIM_OP_SYNC;
+    append();
+    until_held();
+    ck_assert(after_s(SLOW_S).is_stalled);
+    leave_isr();
+    ck_assert(after_s(HUNG_S - SLOW_S).is_hung);
+    release_and_stop();
+}
+END_TEST
+
 START_TEST(the_sync_of_a_directory_hangs)
 {
     start(FIXTURE_ME, SYNCED, false);
@@ -386,6 +400,7 @@ int main(void)
     tcase_add_test(tc, a_large_sync_gets_time_for_its_bytes);
     tcase_add_loop_test(tc, a_sync_hangs, 0, 4);
     tcase_add_test(tc, the_sync_of_a_directory_hangs);
+    tcase_add_test(tc, a_sync_still_hangs_when_its_replica_has_left_the_isr);
     tcase_add_test(tc, a_roll_hangs);
     tcase_add_loop_test(tc, a_truncation_or_what_it_waits_for_hangs, 0, 2);
     tcase_add_loop_test(tc, opening_hangs_only_if_others_could_serve, 1, 3);

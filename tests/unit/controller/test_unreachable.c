@@ -165,11 +165,14 @@ START_TEST(two_broken_brokers_do_not_make_an_unproven_replica_lead)
 }
 END_TEST
 
-/* It may be cut off from a new controller, and about to be fenced. */
-START_TEST(a_leader_hands_over_only_to_a_broker_that_the_controller_has_heard)
+/* One that a new controller has not heard, or whose disk stalls, may be about to be fenced. */
+START_TEST(a_leader_hands_over_only_to_a_broker_that_reports_health)
 {
     set_up(4, "1,2,3", "2");
     ck_assert_uint_eq(report(4, "s++-") + report(3, "L+-+"), 0);
+    stalled_broker = 2;
+    ck_assert_uint_eq(report(2, "L-++") + report(3, "L+-+"), 0);
+    stalled_broker = 0;
     report(2, NULL);
     ck_assert_uint_eq(report(3, "L+-+"), 1);
     ck_assert_str_eq(state(), "2/1/1 isr=2,3");
@@ -294,7 +297,7 @@ UNIT_MAIN("unreachable", a_replica_that_cannot_catch_up_is_no_substitute_for_one
           the_second_witness_may_be_an_outsider_or_the_leader,
           a_leader_that_is_alone_in_the_isr_hands_over_only_cleanly,
           two_broken_brokers_do_not_make_an_unproven_replica_lead,
-          a_leader_hands_over_only_to_a_broker_that_the_controller_has_heard,
+          a_leader_hands_over_only_to_a_broker_that_reports_health,
           a_failover_skips_an_unreachable_replica, the_report_of_a_fenced_broker_does_not_count,
           an_operators_election_waits_for_a_report_on_the_candidate,
           a_broker_is_unreached_until_a_peer_reaches_this_incarnation,
