@@ -11,6 +11,7 @@ void controller_standbys_begin(struct standbys *s)
 {
     s->active_since_ms = net_now_ms(s->heartbeats->loop);
     s->fault_seen_ms = s->active_since_ms;
+    s->chosen = NULL;
 }
 
 static bool is_voter(struct node *node, int32_t id)
@@ -48,6 +49,16 @@ static struct standby *standby_of(struct standbys *s, int32_t id)
     return &s->known[s->count++];
 }
 
+void controller_standbys_on_leader(struct standbys *s, int32_t leader_id)
+{
+    struct standby *winner = s->chosen == NULL ? NULL : standby_of(s, leader_id);
+    if (winner != NULL && !winner->was_tried) {
+        s->chosen->was_tried = false;
+        winner->was_tried = true;
+    }
+    s->chosen = NULL;
+}
+
 static struct decide_standby sort_brokers(const struct standbys *s, const struct decide_input *in,
                                           struct metadata_ids seekers)
 {
@@ -83,6 +94,7 @@ static void check(struct standbys *s, struct node *node, struct standby *standby
                  "standby=%d cut_off=%zu heard=%zu first_broker=%d", standby->id,
                  evidence.cut_off.count, evidence.heard.count, evidence.cut_off.items[0]);
         standby->was_tried = true;
+        s->chosen = standby;
         node_hand_over(node, controller_epoch(s->controller), standby->id);
     }
     arena_fini(&arena);

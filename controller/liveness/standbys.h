@@ -21,6 +21,7 @@ struct standbys {
     /* Private. It outlasts a term, so that two voters do not hand over to each other for ever. */
     struct standby known[NODE_VOTERS_MAX];
     int count;
+    struct standby *chosen; /* by a hand-over whose election is not decided; or NULL */
     int64_t active_since_ms;
     int64_t fault_seen_ms;
     uint64_t incarnations; /* a hash of the voters', at that time: a restart is another fault */
@@ -28,6 +29,10 @@ struct standbys {
 
 /* This controller has become active. */
 void controller_standbys_begin(struct standbys *s);
+
+/* Another voter leads. A hand-over counts as a try of the one that has won, whichever was chosen.
+ */
+void controller_standbys_on_leader(struct standbys *s, int32_t leader_id);
 
 /* A fetch of the metadata log, before the node handles it. */
 void controller_standbys_on_fetch(struct standbys *s, struct node *node,
