@@ -24,9 +24,10 @@ NAME = "alpha"
 
 def names_for_both():
     """Two names of the same length, so that columns are as wide and both can work in one cluster,
-    even one that has seen such names before."""
-    letters = "".join(random.Random(time.time_ns()).choices("abcdefghijklmnopqrstuvwxyz", k=4))
-    return {"kafka": "k" + letters, "craft": "c" + letters}
+    even one that has seen such names before. They have the same String.hashCode(), by which
+    the tools order some lists."""
+    letters = "".join(random.Random(time.time_ns()).choices("abcdefghijklmnopqrstuvwxyz", k=3))
+    return {"kafka": "qa" + letters, "craft": "rB" + letters}
 
 
 SERVER = ["--bootstrap-server", "{B}"]
