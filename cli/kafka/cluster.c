@@ -94,7 +94,8 @@ static void unregister_controller(struct cli *cli)
 
 /* ---- API versions ---- */
 
-/* Kafka lists what a broker might serve as UNSUPPORTED, but not what only controllers serve. */
+/* Kafka lists what a broker might serve as UNSUPPORTED, but not what only controllers serve,
+ * nor the requests that went with ZooKeeper. */
 static bool is_of_brokers(int16_t key)
 {
     static const int16_t of_controllers[] = {WIRE_API_VOTE,
@@ -114,7 +115,7 @@ static bool is_of_brokers(int16_t key)
             return false;
         }
     }
-    return true;
+    return key < WIRE_API_LEADER_AND_ISR || key > WIRE_API_CONTROLLED_SHUTDOWN;
 }
 
 /* NULL: Kafka does not have it. */

@@ -7,7 +7,7 @@ from names.steps import SERVER, Step
 # Kafka lists nodes in the order of a hash table.
 NODES = [(r"(?<=^Cluster ID: ).*", "ID"), (r"^\S+ \(id: \d+ ", "NODE (id: N ")]
 # The versions change with every new API, so only a few rows are stored.
-APIS = r"^\t(?!Heartbeat|DeleteRecords|OffsetDelete)"
+APIS = r"^\t(?!LeaderAndIsr|Heartbeat|DeleteRecords|OffsetDelete)"
 
 
 def cluster(*args: str, **options: Any) -> Step:
