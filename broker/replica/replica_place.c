@@ -103,8 +103,8 @@ static struct broker_dir *take_preferred(struct replica *r)
     return dir != NULL && dir->online ? dir : NULL;
 }
 
-/* A move may have ended in a directory that is offline now, and left this log behind. */
-static bool may_be_old_log(const struct replica *r)
+/* Then a log that is found elsewhere may be the old one of a move. */
+static bool may_be_in_offline_dir(const struct replica *r)
 {
     struct uuid id = replica_assigned_dir(r);
     const struct broker_dir *assigned = broker_dir_by_id(r->broker, id);
@@ -116,19 +116,15 @@ enum err replica_place(struct replica *r, struct broker_dir **out)
 {
     struct broker *broker = r->broker;
     *out = broker->dirs->count == 1 ? broker->dirs->items[0] : find(r);
-    if (*out != NULL && may_be_old_log(r)) {
+    if (may_be_in_offline_dir(r)) {
         return ERR_KAFKA_STORAGE_ERROR;
     }
     if (*out != NULL) {
         return (*out)->online ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
     }
-    struct uuid assigned = replica_assigned_dir(r);
-    *out = broker_dir_by_id(broker, assigned);
+    *out = broker_dir_by_id(broker, replica_assigned_dir(r));
     if (*out != NULL && (*out)->online) {
         return ERR_NONE;
-    }
-    if (!is_anywhere(assigned) && !broker_dirs_are_whole(broker)) {
-        return ERR_KAFKA_STORAGE_ERROR;
     }
     *out = take_preferred(r);
     if (*out == NULL) {

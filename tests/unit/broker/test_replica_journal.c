@@ -308,5 +308,5 @@ UNIT_MAIN("replica_journal", nothing_is_deferred_until_the_migration_is_finalize
           followers_fetch_what_the_leader_is_still_syncing, a_truncation_waits_for_the_checkpoint,
           a_moved_log_is_as_durable_as_the_journal_made_the_old_one,
           a_clean_stop_completes_a_deletion_that_waits, a_failed_commit_takes_the_directory_offline,
-          a_second_close_leaves_the_directory_clean, a_failed_commit_takes_the_directory_offline,
+          a_second_close_leaves_the_directory_clean,
           a_failed_checkpoint_leaves_a_deleted_log_to_the_next_start)
