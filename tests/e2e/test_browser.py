@@ -555,8 +555,8 @@ def users_see_what_acls_allow(_cluster: Cluster) -> None:
 if not is_installed():
     print("no chromium: `scripts/deps.sh browser` installs it")
     sys.exit(SKIPPED)
+require_free_space()  # first: its user namespace could not configure an older network
 enter_own_network()
-require_free_space()
 main(needs_nodes=True, overrides=[LISTENER, "craft.console.changes=true",
                                   *map("=".join, registry.Registry().settings.items()),
                                   "share.coordinator.state.topic.num.partitions=1",
