@@ -22,6 +22,7 @@ public class Hooks {
     public static void main(String[] args) throws Exception {
         replaceServers();
         useReleasedVersions();
+        removeRaces();
         saveTime();
         for (CtClass type : CHANGED) {
             type.writeFile(args[0]);
@@ -60,6 +61,22 @@ public class Hooks {
             IF_CRAFT + "return false;");
     }
 
+    /** The assertions of these tests stay as they are. */
+    private static void removeRaces() throws Exception {
+        // It stops the brokers without waiting for the change that it expects afterwards.
+        edit("kafka.server.DynamicBrokerReconfigurationTest")
+            .getDeclaredMethod("testSocketServerConfigTest").instrument(
+                replacing("incrementalAlterConfigs", "{ $_ = $proceed($$); $_.all().get(); }"));
+        // It takes the lowest producer id for the transaction's, but craft's brokers get their
+        // blocks of ids in any order. This lambda is the sort key.
+        for (var method : edit("kafka.api.PlaintextAdminIntegrationTest").getDeclaredMethods()) {
+            if (method.getName().startsWith("$anonfun$testAbortTransaction$")
+                && method.getReturnType() == CtClass.longType) {
+                method.setBody("return $1.currentTransactionStartOffset().isPresent() ? 0L : 1L;");
+            }
+        }
+    }
+
     private static void saveTime() throws Exception {
         before(KIT + "KafkaClusterTestKit", "close", "adapter.Node.kill(nodes().clusterId());");
         before("org.apache.kafka.test.TestSslUtils", "generateKeyPair",
@@ -68,14 +85,8 @@ public class Hooks {
             + " (brokerSecurityProtocol + controllerSecurityProtocol).contains(\"SSL\");");
         before(KIT + "SslManager", "createSslConfig",
             "if (!adapter.Keys.usesTls) return new java.util.HashMap();");
-        edit("integration.kafka.api.ClientOAuthIntegrationTest").instrument(new ExprEditor() {
-            @Override
-            public void edit(MethodCall call) throws CannotCompileException {
-                if (call.getMethodName().equals("generateKeyPair")) {
-                    call.replace("$_ = adapter.Keys.next();");
-                }
-            }
-        });
+        edit("integration.kafka.api.ClientOAuthIntegrationTest")
+            .instrument(replacing("generateKeyPair", "$_ = adapter.Keys.next();"));
         // The Kerberos server spins on a closed connection, and a consumer while it joins.
         before("org.apache.directory.server.kerberos.protocol.KerberosProtocolHandler",
             "inputClosed", "$1.closeNow();");
@@ -114,6 +125,17 @@ public class Hooks {
                 method.insertBefore(code);
             }
         }
+    }
+
+    private static ExprEditor replacing(String calledMethod, String code) {
+        return new ExprEditor() {
+            @Override
+            public void edit(MethodCall call) throws CannotCompileException {
+                if (call.getMethodName().equals(calledMethod)) {
+                    call.replace(code);
+                }
+            }
+        };
     }
 
     private static CtClass edit(String name) throws Exception {
