@@ -243,6 +243,10 @@ void raft_on_append(struct raft *raft, int32_t epoch, int count);
 void raft_on_fetch_request(struct raft *raft, uint64_t token, const struct raft_request *request);
 void raft_advance_high_watermark(struct raft *raft);
 
+/* What a leader tells replicas: −1 until it has committed in its own epoch. What it learned as a
+ * follower may be less than they know, and Apache Kafka exits when its high watermark goes back. */
+int64_t raft_epoch_high_watermark(const struct raft *raft);
+
 /* Answers the parked fetches that have something to get, or (all) every one. */
 void raft_serve_parked(struct raft *raft, bool all);
 

@@ -82,13 +82,19 @@ void raft_advance_high_watermark(struct raft *raft)
     raft_serve_reads(raft);
 }
 
+int64_t raft_epoch_high_watermark(const struct raft *raft)
+{
+    return raft->high_watermark > raft->lead.epoch_start ? raft->high_watermark : -1;
+}
+
 /* ---- fetches ---- */
 
-static void answer_data(struct raft *raft, uint64_t token, int64_t from, int64_t to)
+static void answer_data(struct raft *raft, uint64_t token, int64_t from, int64_t to,
+                        int64_t high_watermark)
 {
     struct raft_fetch_response *fetch =
         &raft_answer(raft, token, RAFT_RPC_FETCH, ERR_NONE)->u.fetch;
-    fetch->high_watermark = raft->high_watermark;
+    fetch->high_watermark = high_watermark;
     fetch->from = from;
     fetch->to = to;
 }
@@ -100,7 +106,8 @@ static void unpark(struct raft *raft, struct raft_progress *replica)
     replica->parked = false;
     raft->lead.parked--;
     if (raft->role == RAFT_ROLE_LEADER) {
-        answer_data(raft, replica->token, replica->end_offset, raft->log_end);
+        answer_data(raft, replica->token, replica->end_offset, raft->log_end,
+                    raft_epoch_high_watermark(raft));
     } else {
         raft_answer(raft, replica->token, RAFT_RPC_FETCH, ERR_NOT_LEADER_OR_FOLLOWER);
     }
@@ -111,7 +118,7 @@ static void unpark(struct raft *raft, struct raft_progress *replica)
 static bool has_news(const struct raft *raft, int64_t end, int64_t offset,
                      int64_t known_high_watermark)
 {
-    return offset < end || known_high_watermark < raft->high_watermark;
+    return offset < end || known_high_watermark < raft_epoch_high_watermark(raft);
 }
 
 /* A commit waits for the voters, so they get records at once. To an observer a record is of no use
@@ -195,7 +202,7 @@ static bool answer_diverging(struct raft *raft, uint64_t token,
     }
     struct raft_fetch_response *answer =
         &raft_answer(raft, token, RAFT_RPC_FETCH, ERR_NONE)->u.fetch;
-    answer->high_watermark = raft->high_watermark;
+    answer->high_watermark = raft_epoch_high_watermark(raft);
     answer->diverging = true;
     answer->diverging_epoch = position.epoch;
     answer->diverging_end = position.offset;
@@ -237,12 +244,13 @@ void raft_on_fetch_request(struct raft *raft, uint64_t token, const struct raft_
     if (replica == NULL) {
         /* A reader that is no replica gets what is committed, and is not waited with. */
         answer_data(raft, token, fetch->offset,
-                    max_i64(fetch->offset, min_i64(raft->high_watermark, raft->log_end)));
+                    max_i64(fetch->offset, min_i64(raft->high_watermark, raft->log_end)),
+                    raft->high_watermark);
         return;
     }
     if (fetch->wait_ms_max <= 0 ||
         has_news(raft, raft->log_end, fetch->offset, fetch->high_watermark)) {
-        answer_data(raft, token, fetch->offset, raft->log_end);
+        answer_data(raft, token, fetch->offset, raft->log_end, raft_epoch_high_watermark(raft));
         return;
     }
     replica->parked = true;

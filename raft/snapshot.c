@@ -23,7 +23,7 @@ bool raft_answer_offer(struct raft *raft, uint64_t token, const struct raft_fetc
     }
     struct raft_fetch_response *answer =
         &raft_answer(raft, token, RAFT_RPC_FETCH, ERR_NONE)->u.fetch;
-    answer->high_watermark = raft->high_watermark;
+    answer->high_watermark = raft_epoch_high_watermark(raft);
     answer->offers_snapshot = true;
     answer->snapshot = raft->snapshot;
     answer->from = answer->to = fetch->offset;

@@ -109,6 +109,32 @@ START_TEST(test_only_past_the_own_epoch)
 }
 END_TEST
 
+START_TEST(test_inherited_high_watermark_is_not_sent)
+{
+    struct core core;
+    core_init(&core, 3);
+    core_log(&core, 1, (struct raft_epoch_start[]){{4, 0}}, 10);
+    core.boot.hard_state.epoch = 4;
+    core_boot(&core);
+    core_follow(&core, 2, 5);
+    core_respond(&core, 2, core_sent(&core, 2, RAFT_RPC_FETCH)->id, fetch_response(2, 5, 9));
+    core_elect(&core);
+    core_flushed(&core);
+    ck_assert_int_eq(raft_high_watermark(core.raft), 9); /* others may know of 10 */
+    ck_assert_int_eq(core_ask(&core, fetch_request(3, 6, 4, 10))->u.fetch.high_watermark, -1);
+    ck_assert_int_eq(core_ask(&core, fetch_request(3, 6, 4, 12))->u.fetch.high_watermark, -1);
+    /* A backup reads up to the high watermark, and would take −1 for the end. */
+    ck_assert_int_eq(core_ask(&core, fetch_request(-1, 6, 0, 0))->u.fetch.high_watermark, 9);
+    struct raft_request observer = fetch_request(9, 6, 6, 11);
+    observer.u.fetch.high_watermark = 3;
+    ck_assert_ptr_null(core_ask(&core, observer)); /* it would ask again at once */
+    core_ask(&core, fetch_request(3, 6, 6, 11));
+    ck_assert_int_eq(core.update.answer_count, 1);
+    ck_assert_int_eq(core.update.answers[0].response.u.fetch.high_watermark, 11);
+    core_fini(&core);
+}
+END_TEST
+
 START_TEST(test_own_log_counts_when_synced)
 {
     struct core core;
@@ -426,10 +452,11 @@ START_TEST(test_alone_with_a_disk_that_stands_still)
 END_TEST
 
 RUN_SUITE("leader", test_appends_of_another_epoch, test_fetches_that_cannot_be, test_diverging_logs,
-          test_only_past_the_own_epoch, test_own_log_counts_when_synced,
-          test_observers_do_not_count, test_replica_may_go_back, test_parked_fetch_gets_records,
-          test_parked_fetch_hears_of_commits, test_observers_get_what_is_committed,
-          test_parked_fetch_ends, test_reader_sees_what_is_committed, test_heartbeats,
-          test_check_quorum, test_disk_that_stands_still, test_alone_with_a_disk_that_stands_still,
+          test_only_past_the_own_epoch, test_inherited_high_watermark_is_not_sent,
+          test_own_log_counts_when_synced, test_observers_do_not_count, test_replica_may_go_back,
+          test_parked_fetch_gets_records, test_parked_fetch_hears_of_commits,
+          test_observers_get_what_is_committed, test_parked_fetch_ends,
+          test_reader_sees_what_is_committed, test_heartbeats, test_check_quorum,
+          test_disk_that_stands_still, test_alone_with_a_disk_that_stands_still,
           test_resigns_in_favour_of_the_best, test_resigned_never_leads_its_epoch_again,
           test_first_leader_writes_the_voters)
