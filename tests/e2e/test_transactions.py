@@ -140,6 +140,12 @@ def end_transaction(cluster, name, who, commit):
     return answer["ErrorCode"] == 0
 
 
+def state_of(cluster, name):
+    answer = speak(cluster, coordinator_of(cluster, name), "DescribeTransactions", 0,
+                   TransactionalIds=[name])
+    return answer["TransactionStates"][0]["TransactionState"]
+
+
 @case
 def a_producer_may_mix_the_protocols(cluster):
     """It writes as in the second protocol and ends as in the first: its marker has no new epoch."""
@@ -151,17 +157,15 @@ def a_producer_may_mix_the_protocols(cluster):
                                           1 << 16)
         batch.append(0, 1700000000000, None, b"%d" % n, [])
         data = bytes(batch.build())
-
-        def write_one():
-            answer = speak(cluster, cluster.leader_of(topic, 0), "Produce", 12, Acks=-1,
-                           TransactionalId=name, TimeoutMs=20000, TopicData=[
-                               {"Name": topic, "PartitionData": [
-                                   {"Index": 0, "Records": data}]}])
-            code = answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"]
-            assert code in (0, Error.CONCURRENT_TRANSACTIONS), code
-            return code == 0
-        wait_for(write_one, 30, "the end of the transaction before")
+        answer = speak(cluster, cluster.leader_of(topic, 0), "Produce", 12, Acks=-1,
+                       TransactionalId=name, TimeoutMs=20000, TopicData=[
+                           {"Name": topic, "PartitionData": [{"Index": 0, "Records": data}]}])
+        assert answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"] == 0, answer
         wait_for(lambda: end_transaction(cluster, name, who, commit), 30, "the end")
+        # EndTxn is answered before the marker is written. Until then the leader takes a batch of
+        # the same epoch for one of the old transaction, as Kafka does.
+        complete = "CompleteCommit" if commit else "CompleteAbort"
+        wait_for(lambda: state_of(cluster, name) == complete, 30, "the marker")
     wait_for(lambda: read_to_end(cluster, topic) == ["0", "2"], 30, "what was committed")
 
 
