@@ -72,6 +72,7 @@ static inline void fetch_and_check(struct fix *f, int fd, int rounds)
         ck_assert(fix_recv_frame(f, fd, &frame));
         check_fetch(f, &frame, i);
     }
+    FIX_UNTIL(f, f->released >= rounds * f->file_count);
     fix_settle(f);
     ck_assert_int_eq(f->released, rounds * f->file_count);
     buf_fini(&out);

@@ -57,13 +57,18 @@ START_TEST(calls_time_out)
     struct seen slow = {0};
     struct seen other = {0};
     struct net_client *client = new_client(&f, &slow, false);
+    /* The server holds back all answers before the time begins to run. */
+    struct seen held = {0};
+    beat(client, &held, 0);
+    FIX_UNTIL(&f, f.parked_count == 1);
     int64_t start_ms = net_now_ms(f.loop);
-    beat(client, &slow, 40);
+    find(client, &slow, "late", 40);
     find(client, &other, "behind it", 5000);
     FIX_UNTIL(&f, slow.count == 1);
     ck_assert_int_eq(slow.error, ERR_TIMED_OUT);
     ck_assert_int_ge(net_now_ms(f.loop) - start_ms, 40);
     /* The connection is not trusted any more. */
+    ck_assert_int_eq(held.error, ERR_CLOSED);
     ck_assert_int_eq(other.count, 1);
     ck_assert_int_eq(other.error, ERR_CLOSED);
     ck_assert_int_eq(slow.closed, 1);
@@ -351,6 +356,7 @@ START_TEST(responses_can_be_kept)
         FIX_UNTIL(&f, seen[i].count == 1);
     }
     net_client_free(client);
+    FIX_UNTIL(&f, f.released >= 3);
     fix_settle(&f);
     for (int i = 0; i < 3; i++) {
         struct slice records = seen[i].fetch->responses[0].partitions[0].records;

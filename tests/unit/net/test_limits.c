@@ -14,6 +14,7 @@ START_TEST(in_flight_limit_holds_and_lets_go)
         fix_put_heartbeat(&out, i);
     }
     fix_send(&f, fd, buf_slice(&out));
+    FIX_UNTIL(&f, f.handled >= 3);
     fix_settle(&f);
     ck_assert_int_eq(f.handled, 3);
     fix_send(&f, fd, buf_slice(&out)); /* more, while nothing is read */
@@ -173,6 +174,7 @@ START_TEST(idle_connection_closes_busy_one_stays)
     struct buf out = {0};
     fix_put_heartbeat(&out, 1);
     fix_send(&f, busy, buf_slice(&out));
+    FIX_UNTIL(&f, f.parked_count == 1);
     ck_assert(fix_is_closed(&f, idle));
     int64_t end_ms = net_wall_ms(f.loop) + 200;
     while (net_wall_ms(f.loop) < end_ms) {

@@ -2,8 +2,10 @@
  * mechanism. The rules themselves are tested without a server:
  * tests/unit/security/sasl/test_gate.c. */
 #include <arpa/inet.h>
+#include <semaphore.h>
 
 #include "net/client/tokens.h"
+#include "net/loop/loop_struct.h"
 #include "security/sasl/gate.h"
 #include "tests/lib/logins.h"
 #include "tests/unit/net/client_fixture.h"
@@ -170,6 +172,20 @@ static void begin_gssapi(struct fixture *x)
     ck_assert_int_eq(load_u16(x->frame.data + 4), ERR_NONE);
 }
 
+static void wait_for_post(void *semaphore)
+{
+    while (sem_wait(semaphore) != 0) {
+    }
+}
+
+/* No ticket is looked at until `go_on` is posted. */
+static void hold_steps(struct fixture *x, sem_t *go_on)
+{
+    ck_assert_int_eq(sem_init(go_on, 0, 0), 0);
+    x->f.loop->login_queue = net_work_queue_new(x->f.loop, "login", 1);
+    net_work_on(x->f.loop->login_queue, wait_for_post, NULL, go_on);
+}
+
 /* A thread looks at the ticket. */
 START_TEST(steps_that_may_wait_are_answered_or_forgotten)
 {
@@ -182,12 +198,16 @@ START_TEST(steps_that_may_wait_are_answered_or_forgotten)
     end(&x);
 
     begin_gssapi(&x);
+    sem_t go_on;
+    hold_steps(&x, &go_on);
     SEND(&x, TICKET TICKET); /* one at a time */
     ck_assert(fix_is_closed(&x.f, x.fd));
+    sem_post(&go_on);
     os_close(x.fd);
     x.fd = fix_connect(&x.f);
     SEND(&x, SHAKE_GSSAPI TICKET); /* the end of all while it waits */
     end(&x);
+    sem_destroy(&go_on);
 }
 END_TEST
 

@@ -193,7 +193,7 @@ START_TEST(stalled_reader_is_closed)
     struct buf out = {0};
     fix_put_fetch(&out, 1);
     fix_send(&f, fd, buf_slice(&out));
-    FIX_UNTIL(&f, net_server_stats(f.server).closed_stalled == 1);
+    FIX_UNTIL(&f, net_server_stats(f.server).closed_stalled == 1 && f.released > 0);
     ck_assert_int_eq(f.released, 1);
     buf_fini(&out);
     os_close(fd);

@@ -105,10 +105,11 @@ static void on_fetched(void *arg, enum err e, const void *response, struct net_r
     }
 }
 
-/* Far more than buffers of sockets and records hold. */
+/* Far more than buffers of sockets and records hold, and than a frame's buffer begins with
+ * (FRAME_START_BYTES). No more than that: an emulator encrypts only a few megabytes a second. */
 START_TEST(files_are_sent)
 {
-    enum { FILE_BYTES = 5 << 20 };
+    enum { FILE_BYTES = 2 << 20, FETCHES = 2 };
     struct pair p;
     pair_init(&p, MAKE(TLS_SERVER, KEY), MAKE(TLS_CLIENT, TRUST));
     p.f.file_fd = memfd_create("segment", MFD_CLOEXEC);
@@ -126,7 +127,7 @@ START_TEST(files_are_sent)
     }
     struct wire_fetch_request rq;
     wire_init(&wire_msg_fetch_request, &rq);
-    for (int i = 0; i < 4; i++) {
+    for (int i = 0; i < FETCHES; i++) {
         net_call(p.client, &(struct net_call_args){.api = WIRE_API_FETCH,
                                                    .version = 11,
                                                    .request = &rq,
@@ -134,9 +135,9 @@ START_TEST(files_are_sent)
                                                    .done = on_fetched,
                                                    .arg = &p.seen});
     }
-    FIX_UNTIL(&p.f, p.seen.count == 4);
+    FIX_UNTIL(&p.f, p.seen.count == FETCHES);
     ck_assert_int_eq(p.seen.error, ERR_NONE);
-    ck_assert_int_eq(p.f.released, 4 * p.f.file_count);
+    FIX_UNTIL(&p.f, p.f.released == FETCHES * p.f.file_count);
     pair_fini(&p);
     mem_free(bytes);
 }
@@ -293,7 +294,7 @@ START_TEST(half_handshakes_do_not_disturb_others)
         fix_send(&p.f, fds[i], slice_of(hello, (size_t)i % sizeof hello + 1));
     }
     expect_answer(&p);
-    ck_assert_int_eq(net_server_stats(p.f.server).connections, HALF + 1);
+    FIX_UNTIL(&p.f, net_server_stats(p.f.server).connections == HALF + 1);
     for (int i = 0; i < HALF; i++) {
         os_close(fds[i]);
     }
