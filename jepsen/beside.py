@@ -6,7 +6,8 @@
 
 `make e2e-java-faults` builds what it needs and calls it. Faults come one at a time (--profile
 single), and for a seed they are the same and of the same kind; who leads at that moment is up to
-the cluster. Both have the settings that they come with. Exit status: 77 without Java.
+the cluster. Both have the settings that they come with. Exit status: that of the first test of
+craft that is not valid, or 77 without Java.
 """
 import argparse
 import json
@@ -32,6 +33,7 @@ class Results:
 
     outages: list[Outage] = field(default_factory=list)
     verdicts: list[str] = field(default_factory=list)
+    status: int = 0  # of the first that is not valid
 
     def of(self, fault: str) -> list[Outage]:
         return [one for one in self.outages if one.fault == fault]
@@ -44,6 +46,7 @@ def test(driver: str, seed: int, arguments: argparse.Namespace, results: Results
          "--nemesis", arguments.nemesis, "--profile", "single", "--rate", str(arguments.rate),
          "--time-limit", str(arguments.time_limit), "--out", os.path.join(arguments.out, driver)],
         stdout=subprocess.PIPE, text=True)
+    results.status = results.status or run.returncode
     words, _, directory = run.stdout.strip().rpartition("\n")[2].partition(": ")
     bad = re.findall(r"^(?:INVALID|unknown) +.*: .*", run.stdout, re.M)[:-1]
     results.verdicts.append(f"seed {seed}: {'; '.join([words, *bad])[:1000]}")
@@ -113,7 +116,7 @@ def main() -> int:
         took_s = time.monotonic() - pair_began_s
         save(results, arguments.out)
     print(f"\n{report(results)}\n{arguments.out}")
-    return 0
+    return results["craft"].status
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 """A partition test tells its own failures, and faults that are still on, from anomalies."""
 import contextlib
+import importlib
 import io
 import os
 import shutil
@@ -148,6 +149,21 @@ def a_test_that_saw_no_fault_warns() -> None:
         own = Verdict()
         judge.check_faults(own, [], [Fault("kill", "node", {}, 0, 1)] * count)
         assert own.warnings == ([] if count else [NO_FAULT])
+
+
+@case
+def a_comparison_ends_with_the_verdict_on_craft() -> None:
+    beside = importlib.import_module("beside")  # mypy would take the one in tests/clients
+
+    def status_with(**verdicts: int) -> int:
+        def run(command: list[str], **_: object) -> SimpleNamespace:
+            driver = command[2] if command[1] == "--driver" else ""
+            return SimpleNamespace(returncode=verdicts.get(driver, VALID), stdout="")
+        with patch("subprocess.run", run), contextlib.redirect_stdout(io.StringIO()), \
+                patch("sys.argv", ["beside.py", "--minutes", "0", "--out", DIR]):
+            return int(beside.main())
+    assert status_with(kafka=INVALID) == VALID
+    assert (status_with(craft=INVALID), status_with(craft=UNKNOWN)) == (INVALID, UNKNOWN)
 
 
 if __name__ == "__main__":
