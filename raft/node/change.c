@@ -187,7 +187,9 @@ static void on_probed(void *arg, enum err e, const struct node_probe_result *res
     struct node_change_op *op = arg;
     op->probe = NULL;
     if (e != ERR_NONE) {
-        finish(op, e, "%s", result->why);
+        /* A voter of Apache Kafka exits on INVALID_REQUEST, and DNS may only be out of date. */
+        finish(op, op->change.kind == RAFT_CHANGE_UPDATE ? ERR_REQUEST_TIMED_OUT : e, "%s",
+               result->why);
         return;
     }
     if (op->change.kind == RAFT_CHANGE_ADD) {

@@ -224,7 +224,7 @@ static void reported(void *arg, const void *response, enum err e)
     *(enum err *)arg = e;
 }
 
-static enum err report(struct quorum *q, const struct report *what)
+static enum err report(struct quorum *q, const struct report *what, uint16_t port)
 {
     struct arena arena = {0};
     enum err error = ERR_UNKNOWN_SERVER_ERROR;
@@ -238,14 +238,28 @@ static enum err report(struct quorum *q, const struct report *what)
     wire->listeners_count = what->listener != NULL;
     wire->listeners[0].name = slice_str(what->listener == NULL ? "" : what->listener);
     wire->listeners[0].host = slice_str("127.0.0.1");
-    wire->listeners[0].port = 9;
+    wire->listeners[0].port = port;
     wire->kraft_version_feature.min_supported_version = what->min;
     wire->kraft_version_feature.max_supported_version = what->max;
     node_change(leader(q)->node, &(struct node_change_call){WIRE_API_UPDATE_RAFT_VOTER, wire,
                                                             &arena, reported, &error, NULL});
+    UNTIL(q, error != ERR_UNKNOWN_SERVER_ERROR);
     arena_fini(&arena);
     return error;
 }
+
+START_TEST(test_a_voter_with_the_address_of_another_may_try_again)
+{
+    struct quorum q;
+    open_static(&q, 2, 2);
+    must_raise(&q);
+    const struct node_voter *voter = &a_follower(&q)->self;
+    struct report moved = {"quorum-test", 0, voter->id, voter->directory_id, "CONTROLLER", 0, 1};
+    enum err answer = report(&q, &moved, (uint16_t)leader(&q)->self.port);
+    ck_assert_int_eq(answer, ERR_REQUEST_TIMED_OUT);
+    quorum_close(&q);
+}
+END_TEST
 
 START_TEST(test_reports_that_are_refused)
 {
@@ -275,7 +289,7 @@ START_TEST(test_reports_that_are_refused)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct report one = cases[i].report;
         one.id = one.id == 2 ? follower_id : one.id;
-        enum err e = report(&q, &one);
+        enum err e = report(&q, &one, 9);
         ck_assert_msg(e == cases[i].expected, "case %zu: %s", i, err_name(e));
     }
     char said[64];
@@ -283,7 +297,7 @@ START_TEST(test_reports_that_are_refused)
     must_say(&q, said);
     /* Of another disk than the one that fetches. */
     struct report stale = {"quorum-test", 0, follower_id, disk, "CONTROLLER", 0, 1};
-    ck_assert_int_eq(report(&q, &stale), ERR_NONE);
+    ck_assert_int_eq(report(&q, &stale, 9), ERR_NONE);
     must_say(&q, "from the directory that it has reported");
     quorum_close(&q);
 }
@@ -351,6 +365,7 @@ int main(void)
     tcase_add_test(tc, test_each_leader_is_told);
     tcase_add_test(tc, test_the_directory_is_the_newest);
     tcase_add_test(tc, test_only_the_leader_of_the_epoch);
+    tcase_add_test(tc, test_a_voter_with_the_address_of_another_may_try_again);
     tcase_add_test(tc, test_reports_that_are_refused);
     tcase_add_test(tc, test_a_level_of_a_later_release_stops_the_node);
     suite_add_tcase(suite, tc);
