@@ -86,7 +86,7 @@ static enum err check_leader(const struct raft *raft, const char **why)
                "kraft.version to 1 first";
         return ERR_UNSUPPORTED_VERSION;
     }
-    if (raft->high_watermark <= raft->lead.epoch_start) {
+    if (!raft_epoch_is_committed(raft)) {
         *why = "the leader is new and has not committed a record of its epoch yet; try again";
         return ERR_REQUEST_TIMED_OUT;
     }

@@ -243,6 +243,12 @@ void raft_on_append(struct raft *raft, int32_t epoch, int count);
 void raft_on_fetch_request(struct raft *raft, uint64_t token, const struct raft_request *request);
 void raft_advance_high_watermark(struct raft *raft);
 
+/* Whether this leader has committed a record of its own epoch. */
+static inline bool raft_epoch_is_committed(const struct raft *raft)
+{
+    return raft->high_watermark > raft->lead.epoch_start;
+}
+
 /* What a leader tells replicas: −1 until it has committed in its own epoch. What it learned as a
  * follower may be less than they know, and Apache Kafka exits when its high watermark goes back. */
 int64_t raft_epoch_high_watermark(const struct raft *raft);

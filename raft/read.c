@@ -34,7 +34,7 @@ static uint64_t confirmed_number(const struct raft *raft)
 void raft_serve_reads(struct raft *raft)
 {
     struct raft_lead *lead = &raft->lead;
-    if (lead->read_count == 0 || raft->high_watermark <= lead->epoch_start) {
+    if (lead->read_count == 0 || !raft_epoch_is_committed(raft)) {
         return;
     }
     uint64_t confirmed = confirmed_number(raft);

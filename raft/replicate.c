@@ -84,7 +84,7 @@ void raft_advance_high_watermark(struct raft *raft)
 
 int64_t raft_epoch_high_watermark(const struct raft *raft)
 {
-    return raft->high_watermark > raft->lead.epoch_start ? raft->high_watermark : -1;
+    return raft_epoch_is_committed(raft) ? raft->high_watermark : -1;
 }
 
 /* ---- fetches ---- */

@@ -54,7 +54,7 @@ enum err raft_check_upgrade(const struct raft *raft, const struct raft_voter_set
         *why = "the voters are records of the log already";
         return ERR_DUPLICATE_VOTER;
     }
-    if (raft->high_watermark <= raft->lead.epoch_start) {
+    if (!raft_epoch_is_committed(raft)) {
         *why = "the leader is new and has not committed a record of its epoch yet; try again";
         return ERR_REQUEST_TIMED_OUT;
     }
