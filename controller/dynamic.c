@@ -25,13 +25,6 @@ static void put_stored(const struct controller_server *s, struct buf *out)
     }
 }
 
-static bool is_registered(const struct controller_server *s)
-{
-    const struct metadata_controller *self =
-        metadata_controller(controller_committed(s->controller), s->config.node_id);
-    return self != NULL && uuid_eq(self->record.incarnation_id, s->registration.incarnation_id);
-}
-
 /* Until it succeeds the file's settings stay: without controllers nobody could store a correction.
  */
 static void retry_later(struct controller_dynamic *dynamic, struct slice problem)
@@ -72,7 +65,7 @@ static void apply(void *arg)
     } else if (failed) {
         retry_later(dynamic, buf_slice(&why));
     } else {
-        dynamic->has_caught_up = is_registered(s);
+        dynamic->has_caught_up = controller_is_registered(&s->registration);
     }
     buf_fini(&why);
     settings_free(before);
@@ -88,7 +81,7 @@ void controller_dynamic_poke(struct controller_dynamic *dynamic)
         buf_put_slice(&dynamic->stored, buf_slice(&now));
         net_timer_set(&dynamic->apply, 0);
     } else if (!dynamic->has_caught_up && !net_timer_is_set(&dynamic->apply)) {
-        dynamic->has_caught_up = is_registered(dynamic->server);
+        dynamic->has_caught_up = controller_is_registered(&dynamic->server->registration);
     }
     buf_fini(&now);
 }

@@ -5,7 +5,7 @@
 
 enum { RETRY_MS = 500, TIMEOUT_MS = 5000 };
 
-static bool is_registered(const struct registration *r)
+bool controller_is_registered(const struct registration *r)
 {
     const struct metadata_controller *self =
         metadata_controller(controller_committed(r->controller), r->config->node_id);
@@ -51,7 +51,7 @@ static void attempt_done(struct registration *r, enum err e, int16_t code)
         log_debug(r->log, "controller", "registration failed", "error=%s code=%d", err_name(e),
                   code);
     }
-    if (!is_registered(r)) {
+    if (!controller_is_registered(r)) {
         net_timer_set(&r->timer, RETRY_MS);
     }
 }
@@ -82,7 +82,7 @@ void controller_registration_poke(struct registration *r)
     if (r->asking || r->closing) {
         return;
     }
-    if (is_registered(r)) {
+    if (controller_is_registered(r)) {
         net_timer_stop(&r->timer);
         net_client_free(r->client);
         r->client = NULL;
@@ -133,7 +133,7 @@ void controller_registration_leader(struct registration *r, const char *host, ui
 {
     net_client_free(r->client);
     r->client = NULL;
-    if (host != NULL && !is_registered(r)) {
+    if (host != NULL && !controller_is_registered(r)) {
         r->client = net_client_new(r->loop, &(struct net_client_options){.host = host,
                                                                          .port = port,
                                                                          .log = r->log,

@@ -33,6 +33,9 @@ void controller_registration_init(struct registration *r);
  * live until then. */
 void controller_registration_fini(struct registration *r);
 
+/* Whether the committed image has this incarnation, and so all that was committed at its start. */
+bool controller_is_registered(const struct registration *r);
+
 /* The leader is known (NULL: not any more, or it is this node). */
 void controller_registration_leader(struct registration *r, const char *host, uint16_t port);
 

@@ -10,6 +10,7 @@
 #include "controller/server_struct.h"
 #include "raft/node/change.h"
 #include "store/cause.h"
+#include "security/acl/needs.h"
 
 /* ---- the log, as the controller sees it ---- */
 
@@ -354,6 +355,19 @@ static const struct metadata_image *committed_image(void *arg)
     return controller_committed(s->controller);
 }
 
+/* Nodes exit when they are denied, so they are not denied by ACLs that may be incomplete. The ACLs
+ * are complete once this controller is active or has replayed its own registration. */
+static bool may_deny(void *arg, int16_t api)
+{
+    const struct controller_server *s = arg;
+    size_t count;
+    bool nodes_send_it = api == WIRE_API_DESCRIBE_CLUSTER ||
+                         (api != WIRE_API_MIGRATE && acl_needs_of(api, &count)->operation ==
+                                                         METADATA_OPERATION_CLUSTER_ACTION);
+    return !nodes_send_it || controller_is_active(s->controller) ||
+           controller_is_registered(&s->registration);
+}
+
 static enum err make_front(struct controller_server *s, struct buf *why)
 {
     struct net_api apis[WIRE_API_SLOTS];
@@ -362,7 +376,7 @@ static enum err make_front(struct controller_server *s, struct buf *why)
         .loop = s->options.loop,
         .settings = s->options.settings,
         .server = {.log = s->options.log, .apis = apis, .api_count = count, .arg = s},
-        .door = {.on_controller = true, .image = committed_image},
+        .door = {.on_controller = true, .image = committed_image, .may_deny = may_deny},
         .users = image_now};
     TRY(daemon_front_init(&s->front, &options, why));
     return daemon_secure_client(s->front.secure, s->config.listeners[0].name, &s->security, why);

@@ -136,7 +136,11 @@ static bool may_enter(struct daemon_door *door, struct net_request *req)
         net_conn_finish(req->conn);
         return true;
     case ACL_ANSWER:
-        net_reply(req, answer);
+        if (door->may_deny == NULL || door->may_deny(door->arg, asks.api)) {
+            net_reply(req, answer);
+        } else {
+            net_request_close(req);
+        }
         return false;
     case ACL_CLOSE:
         net_request_close(req);
@@ -416,6 +420,7 @@ enum err daemon_door_guard(struct daemon_door *door, const struct settings *sett
     door->guard.denied = daemon_audit_denied;
     door->guard.arg = &door->audit;
     door->image = options->image;
+    door->may_deny = options->may_deny;
     door->arg = options->arg;
     door->audit = (struct daemon_audit){.loop = door->loop, .log = door->log};
     daemon_throttle_init(&door->throttle, door->loop, settings);

@@ -52,6 +52,7 @@ struct daemon_door {
     struct daemon_audit audit;
     struct daemon_throttle throttle;
     const struct metadata_image *(*image)(void *arg); /* the newest that is committed, or NULL */
+    bool (*may_deny)(void *arg, int16_t api);
     void *arg;
 };
 
@@ -60,6 +61,9 @@ struct daemon_door_options {
     bool on_controller;
     bool (*elsewhere)(int16_t api); /* as in struct acl_guard */
     const struct metadata_image *(*image)(void *arg);
+    /* False: a request that is not allowed closes its connection, so the client retries. NULL:
+     * always true. */
+    bool (*may_deny)(void *arg, int16_t api);
     void *arg;
 };
 

@@ -330,4 +330,30 @@ def only_a_node_is_exempt_from_the_request_quota() -> None:
             assert throttled != user.startswith("follower"), (user, api)
 
 
+@case
+def a_controller_without_its_acls_disconnects_nodes_instead_of_denying_them() -> None:
+    requests = [("Fetch", 12), ("FetchSnapshot", 0), ("Vote", 0), ("BrokerHeartbeat", 0),
+                ("DescribeCluster", 1)]
+
+    def outcome(user: str, api: str, version: int) -> str:
+        with Session(node.controller_port, user) as client:
+            try:
+                return "denied" if errors(client.call(api, version)) & DENIALS else "served"
+            except ConnectionError:
+                return "closed"
+
+    def outcomes(user: str) -> set[str]:
+        return {outcome(user, *request) for request in requests}
+    with Guarded("starting", ["broker", "nobody"]) as node:
+        node.allow("broker", ("ALL", "CLUSTER", "kafka-cluster"))
+        assert (outcomes("broker"), outcomes("nobody")) == ({"served"}, {"denied"})
+        node.stop()
+        # Without this voter there is no quorum, so the node cannot know that the ACL is committed.
+        node.settings["controller.quorum.voters"] += f",2@127.0.0.1:{node.http_port}"
+        node.launch()
+        wait_for(lambda: outcomes("admin") == {"served"}, 60, "the controller listens")
+        assert outcomes("broker") == outcomes("nobody") == {"closed"}
+        assert outcome("nobody", "DescribeAcls", 1) == "denied"
+
+
 main(own_clusters=True)
