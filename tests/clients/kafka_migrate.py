@@ -13,12 +13,9 @@ without namespaces, this is skipped.
 """
 from __future__ import annotations
 
-import contextlib
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
-
-from confluent_kafka import KafkaError
 
 from ends import finish
 from four_commands import back, finalize, prepare, rehearse, there
@@ -36,17 +33,6 @@ QUICK = {"group.initial.rebalance.delay.ms": 0, "log.cleaner.backoff.ms": 500,
          "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3}
 
 
-@contextlib.contextmanager
-def cold_start(load: Load) -> Iterator[None]:
-    """A broker of Apache Kafka 2.8 or later serves before it has metadata. It then tries to create
-    the topic that a producer asks for, on no brokers, and librdkafka does not retry that error."""
-    load.writer.refused = 0
-    load.writer.expected = {KafkaError.INVALID_REPLICATION_FACTOR}
-    yield
-    load.writer.expected = set()
-    print(f"    Apache Kafka refused {load.writer.refused} records while it started", flush=True)
-
-
 def there_back_and_for_good(site: Any, first: Callable[[Stages], None] | None = None) -> None:
     """`first` runs after the rehearsal, and must leave the cluster with Apache Kafka."""
     site.start()
@@ -61,11 +47,11 @@ def there_back_and_for_good(site: Any, first: Callable[[Stages], None] | None = 
         prepare(site)
         print(f"    rehearsed. {rehearse(site.machines[0])}", flush=True)
         if first is not None:
-            with cold_start(load):
+            with load.writer.cold_start():
                 first(stages)
         go("to craft", there)
         past.change()
-        with cold_start(load):
+        with load.writer.cold_start():
             go("back to Apache Kafka", back)
         past.write("Apache Kafka again")
         go("to craft again", there)

@@ -10,10 +10,11 @@ one of them, and never anything that is not in the log.
 """
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
-from confluent_kafka import Consumer, KafkaException, Producer
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 
 from lib import Cluster, new_topic, read_all, unique, wait_for
 
@@ -31,8 +32,7 @@ class Writer(threading.Thread):
         self.sent_at: list[float] = []   # by number
         self.acked: list[Any] = []     # (when, partition, offset, number)
         self.failed: list[Any] = []    # (number, error)
-        self.expected: set[int] = set()  # error codes that count as `refused`, not as `failed`
-        self.refused = 0
+        self.refused: dict[int, list[Any]] = {}  # like `failed`, by each error code that is excused
         self.stopping = threading.Event()
         # It gives up only long after the test has: what it was not told stays unknown. One request
         # at a time: librdkafka before 2.3.0 ends with a fatal error ("rewound sequence number",
@@ -59,19 +59,33 @@ class Writer(threading.Thread):
                                   partition=number % self.partitions,
                                   on_delivery=lambda e, m: self.done(e, m, number))
         except KafkaException as error:
-            if error.args[0].code() not in self.expected:
+            if error.args[0].code() not in self.refused:
                 raise
-            self.refused += 1
+            self.done(error.args[0], None, number)
         self.producer.poll(1 / RATE)
         time.sleep(max(0, self.sent_at[-1] + 1 / RATE - time.monotonic()))
 
     def done(self, error: Any, message: Any, number: int) -> None:
-        if error and error.code() in self.expected:
-            self.refused += 1
-        elif error:
-            self.failed.append((number, error))
+        if error:
+            self.refused.get(error.code(), self.failed).append((number, error))
         else:
             self.acked.append((time.monotonic(), message.partition(), message.offset(), number))
+
+    @contextmanager
+    def cold_start(self) -> Iterator[None]:
+        """A broker of Apache Kafka 2.8 or later serves before it has metadata. It then tries to
+        create the topic that a producer asks for, on no brokers. On that error librdkafka fails the
+        queued records and drops the partitions; a record that it was retrying gets _DESTROY."""
+        refused: list[Any] = []
+        dropped: list[Any] = []
+        self.refused = {KafkaError.INVALID_REPLICATION_FACTOR: refused,
+                        KafkaError._DESTROY: dropped}
+        yield
+        self.refused = {}
+        if not refused:
+            self.failed += dropped
+        print(f"    Apache Kafka refused {len(refused)} records while it started, and the client "
+              f"dropped {len(dropped)}", flush=True)
 
 
 class Reader(threading.Thread):

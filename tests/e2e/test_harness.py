@@ -1,12 +1,16 @@
 #!/usr/bin/python3
-"""tests/harness: a node that ends badly fails its test, and settle() waits for a slow broker."""
+"""tests/harness: a node that ends badly fails its test, settle() waits for a slow broker, and a
+load excuses no more than it should."""
 import os
 import subprocess
 import sys
 from pathlib import Path
-from unittest.mock import patch
+from unittest.mock import Mock, patch
+
+from confluent_kafka import KafkaError
 
 from lib import BIN, Cluster, case, fresh_dir, main
+from load import Writer
 from quorum_lib import lonely
 
 from harness import barrier  # isort: skip (lib.py finds it)
@@ -125,6 +129,24 @@ def settle_waits_for_a_broker_that_is_behind() -> None:
     with cluster.connect(cluster.port("broker-2")) as broker:
         cluster.settle()
         assert end <= barrier.applied_end(broker) <= barrier.high_watermark(broker)
+
+
+@case
+def a_cold_start_excuses_dropped_records_only_with_kafkas_refusal() -> None:
+    def failed(during: list[int], afterwards: list[int]) -> list[int]:
+        writer = Writer(Mock(bootstrap="", login={}), "t", 1)
+        with writer.cold_start():
+            for code in during:
+                writer.done(KafkaError(code), None, 0)
+        for code in afterwards:
+            writer.done(KafkaError(code), None, 0)
+        return [error.code() for _, error in writer.failed]
+    refused, dropped = KafkaError.INVALID_REPLICATION_FACTOR, KafkaError._DESTROY
+    other = KafkaError.TOPIC_AUTHORIZATION_FAILED
+    assert failed([dropped, refused, dropped], []) == []
+    assert failed([dropped], []) == [dropped]
+    assert failed([refused, other], []) == [other]
+    assert failed([refused], [dropped, refused]) == [dropped, refused]
 
 
 main(own_clusters=True)
