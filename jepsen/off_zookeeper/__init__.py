@@ -12,5 +12,6 @@ the faults; migrate.log has their output.
 Apache Kafka 2.1.1 can fail this test by itself: after a NullPointerException in its ZooKeeper
 client a broker never renews its session. So can 2.8.2: if a leader gets a new epoch while its
 AlterIsr request is pending, the late response discards its next proposal, and that ISR stays
-as it is until the next election.
+as it is until the next election. Also, if its session expires while it creates a replica
+("makeFollower will be skipping the state change"), that replica is offline until it restarts.
 """
