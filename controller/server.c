@@ -10,7 +10,6 @@
 #include "controller/server_struct.h"
 #include "raft/node/change.h"
 #include "store/cause.h"
-#include "security/acl/needs.h"
 
 /* ---- the log, as the controller sees it ---- */
 
@@ -146,6 +145,7 @@ static void activated(void *arg)
 {
     struct controller_server *s = arg;
     controller_heartbeats_begin(&s->heartbeats, controller_latest(s->controller));
+    s->has_acls = true;
     controller_standbys_begin(&s->standbys);
     controller_periodic_start(&s->periodic);
     controller_periodic_elect(&s->periodic); /* the one before may have been about to */
@@ -175,6 +175,7 @@ static void deactivated(void *arg)
 static void committed(void *arg)
 {
     struct controller_server *s = arg;
+    s->has_acls = s->has_acls || controller_is_registered(&s->registration);
     controller_registration_poke(&s->registration);
     controller_survivors_look(&s->survivors);
     controller_balancer_poke(s->balancer);
@@ -355,17 +356,20 @@ static const struct metadata_image *committed_image(void *arg)
     return controller_committed(s->controller);
 }
 
-/* Nodes exit when they are denied, so they are not denied by ACLs that may be incomplete. The ACLs
- * are complete once this controller is active or has replayed its own registration. */
+/* Clients give up and nodes exit when they are denied, so nobody is denied by ACLs that may be
+ * incomplete. Migrate is: its denial tells the operator why no quorum can form. */
 static bool may_deny(void *arg, int16_t api)
 {
-    const struct controller_server *s = arg;
-    size_t count;
-    bool nodes_send_it = api == WIRE_API_DESCRIBE_CLUSTER ||
-                         (api != WIRE_API_MIGRATE && acl_needs_of(api, &count)->operation ==
-                                                         METADATA_OPERATION_CLUSTER_ACTION);
-    return !nodes_send_it || controller_is_active(s->controller) ||
-           controller_is_registered(&s->registration);
+    struct controller_server *s = arg;
+    if (s->has_acls || api == WIRE_API_MIGRATE) {
+        return true;
+    }
+    if (!s->warned_of_acls) {
+        s->warned_of_acls = true;
+        log_warn(s->options.log, "controller", "closing connections until the ACLs are loaded",
+                 "hint=\"all controllers must be in super.users\"");
+    }
+    return false;
 }
 
 static enum err make_front(struct controller_server *s, struct buf *why)

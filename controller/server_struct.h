@@ -49,6 +49,10 @@ struct controller_server {
     struct balancer *balancer;
     struct controller_rolling *rolling; /* NULL: craft.migration.rolling is not set */
     struct registration registration;
+    /* It has all ACLs that were committed at its start: it has been active, or has replayed its own
+     * registration. Before metadata version 3.7 there are no registrations. */
+    bool has_acls;
+    bool warned_of_acls;
     struct controller_dynamic dynamic;
     struct token_index tokens;
     struct controller_metrics metrics;

@@ -91,7 +91,11 @@ static bool may_enter(struct rpc *inner)
         return true;
     }
     ASSERT(verdict == ACL_ANSWER); /* only a Produce goes without one */
-    controller_rpc_reply(inner, answer);
+    if (inner->server->has_acls) {
+        controller_rpc_reply(inner, answer);
+    } else {
+        controller_rpc_refuse(inner, ERR_NOT_CONTROLLER); /* the broker asks the active one */
+    }
     return false;
 }
 

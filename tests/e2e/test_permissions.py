@@ -331,9 +331,9 @@ def only_a_node_is_exempt_from_the_request_quota() -> None:
 
 
 @case
-def a_controller_without_its_acls_disconnects_nodes_instead_of_denying_them() -> None:
+def a_controller_without_its_acls_denies_nobody() -> None:
     requests = [("Fetch", 12), ("FetchSnapshot", 0), ("Vote", 0), ("BrokerHeartbeat", 0),
-                ("DescribeCluster", 1)]
+                ("DescribeCluster", 1), ("DescribeQuorum", 0), ("AddRaftVoter", 0)]
 
     def outcome(user: str, api: str, version: int) -> str:
         with Session(node.controller_port, user) as client:
@@ -353,7 +353,10 @@ def a_controller_without_its_acls_disconnects_nodes_instead_of_denying_them() ->
         node.launch()
         wait_for(lambda: outcomes("admin") == {"served"}, 60, "the controller listens")
         assert outcomes("broker") == outcomes("nobody") == {"closed"}
-        assert outcome("nobody", "DescribeAcls", 1) == "denied"
+        node.wait_for_line("closing connections until the ACLs are loaded")
+        for api, body in ("DescribeQuorum", {}), ("CreateTopics", {"Topics": [{"Name": "t"}]}):
+            response = node.forwarded("broker").call(api, 2, **body)
+            assert response == {"EnvelopeErrorCode": Error.NOT_CONTROLLER}, response
 
 
 main(own_clusters=True)
