@@ -69,11 +69,16 @@ public class Hooks {
                 replacing("incrementalAlterConfigs", "{ $_ = $proceed($$); $_.all().get(); }"));
         // It takes the lowest producer id for the transaction's, but craft's brokers get their
         // blocks of ids in any order. This lambda is the sort key.
+        boolean found = false;
         for (var method : edit("kafka.api.PlaintextAdminIntegrationTest").getDeclaredMethods()) {
             if (method.getName().startsWith("$anonfun$testAbortTransaction$")
                 && method.getReturnType() == CtClass.longType) {
                 method.setBody("return $1.currentTransactionStartOffset().isPresent() ? 0L : 1L;");
+                found = true;
             }
+        }
+        if (!found) {
+            throw new IllegalStateException("testAbortTransaction has no sort key to replace");
         }
     }
 
