@@ -14,4 +14,6 @@ client a broker never renews its session. So can 2.8.2: if a leader gets a new e
 AlterIsr request is pending, the late response discards its next proposal, and that ISR stays
 as it is until the next election. Also, if its session expires while it creates a replica
 ("makeFollower will be skipping the state change"), that replica is offline until it restarts.
+Before 3.6 a leader appends a delayed write after its transaction's abort marker (KIP-890). That
+transaction hangs, and the final reads stop at it; the batch's leader epoch tells who took it.
 """
