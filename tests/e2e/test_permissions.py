@@ -354,8 +354,8 @@ def a_controller_without_its_acls_denies_nobody() -> None:
         wait_for(lambda: outcomes("admin") == {"served"}, 60, "the controller listens")
         assert outcomes("broker") == outcomes("nobody") == {"closed"}
         node.wait_for_line("closing connections until the ACLs are loaded")
-        for api, body in ("DescribeQuorum", {}), ("CreateTopics", {"Topics": [{"Name": "t"}]}):
-            response = node.forwarded("broker").call(api, 2, **body)
+        for api, topics in ("DescribeQuorum", []), ("CreateTopics", [{"Name": "t"}]):
+            response = node.forwarded("broker").call(api, 2, Topics=topics)
             assert response == {"EnvelopeErrorCode": Error.NOT_CONTROLLER}, response
 
 
