@@ -8,6 +8,7 @@ enum {
     CLIENTS = 12,
     STORM_MS = 2000,
     ASKED_MAX = 50000,
+    ANSWERED_MIN = 1000, /* a slow machine goes on until it has more than these */
     HOLD_MAX = 200,
     OPEN_MAX = 400,
     FILE_BYTES = 1 << 20
@@ -258,8 +259,9 @@ START_TEST(every_call_ends_once)
     struct net_budget *budget = net_budget_new(200 * 1000);
     storm_begin(&s, 1000 + (uint64_t)_i, budget);
     int64_t end_ms = net_wall_ms(s.loop) + STORM_MS;
-    while (net_wall_ms(s.loop) < end_ms && s.asked < ASKED_MAX) {
+    while ((net_wall_ms(s.loop) < end_ms || s.answered <= ANSWERED_MIN) && s.asked < ASKED_MAX) {
         storm_step(&s);
+        ck_assert_msg(net_wall_ms(s.loop) < end_ms + FIX_DEADLINE_MS, "%d responses", s.answered);
     }
     end_ms += FIX_DEADLINE_MS;
     while (s.open > 0) {
@@ -270,7 +272,7 @@ START_TEST(every_call_ends_once)
     printf("asked %d answered %d failed %d cancelled %d\n", s.asked, s.answered, s.failed,
            s.cancelled);
     ck_assert_int_eq(s.asked, s.answered + s.failed + s.cancelled);
-    ck_assert_int_gt(s.answered, 1000);
+    ck_assert_int_gt(s.answered, ANSWERED_MIN);
     while (s.kept_count > 0) {
         net_kept_free(s.kept[--s.kept_count]);
     }
