@@ -558,4 +558,28 @@ def who_creates_too_much_waits_for_what_the_controller_says(cluster):
     quota(cluster, "unset", "client", client, "controller_mutation_rate")
 
 
+# ---- pipelining ----
+@case
+def metadata_behind_a_parked_fetch_is_not_stale(cluster):
+    """Clients without leader epochs take the last Metadata response for the newest. If librdkafka
+    2.0.2 is sent back to a former leader and at once forth again, it stays at the former one."""
+    topic, later = unique("parked"), unique("later")
+    create_topic(cluster, topic, 1)
+    produce(cluster, topic, 1)
+    leader = cluster.leader_of(topic, 0)
+    query = {"Topics": [{"Name": later}], "AllowAutoTopicCreation": False}
+    with connect(cluster, leader) as client, connect(cluster, leader) as other:
+        fetch = client.send("Fetch", 4, ReplicaId=-1, MaxWaitMs=300_000, MinBytes=1, Topics=[
+            {"Topic": topic, "Partitions": [{"FetchOffset": 1, "PartitionMaxBytes": 1000}]}])
+        metadata = client.send("Metadata", 4, **query)
+        client.send("DescribeTopicPartitions", 0, Topics=[{"Name": later}])
+        create_topic(cluster, later, 1)
+        wait_for(lambda: other.call("Metadata", 4, **query)["Topics"][0]["Partitions"], 30,
+                 "the leader knows the new topic")
+        produce(cluster, topic, 1)
+        assert client.answer("Fetch", 4, fetch)["Responses"][0]["Partitions"][0]["Records"]
+        assert client.answer("Metadata", 4, metadata)["Topics"][0]["Partitions"]
+        assert client.answer("DescribeTopicPartitions", 0)["Topics"][0]["Partitions"]
+
+
 main()

@@ -38,6 +38,7 @@ struct slot {
     struct frame_buf *frame;   /* keeps req.frame, unless that is in the arena; socket side */
     struct net_budget *budget; /* of the connection when the request arrived */
     size_t charged;            /* to the budget, for the arena */
+    struct net_timer *turn;    /* not NULL: it waits for the requests before it; main side */
     net_fn *on_close;
     void *on_close_arg;
 };

@@ -71,10 +71,20 @@ static void free_request(struct slot *slot)
     drop_frame(slot);
 }
 
+static void stop_waiting(struct slot *slot)
+{
+    if (slot->turn != NULL) {
+        net_timer_stop(slot->turn);
+        slot->turn = NULL;
+        slot->on_close = NULL;
+    }
+}
+
 static void free_slot(struct slot *slot)
 {
     struct net_conn *conn = slot->req.conn;
     if (slot->state == SLOT_OPEN) {
+        stop_waiting(slot);
         conn->open_slots--;
         free_request(slot);
     } else {
@@ -143,6 +153,12 @@ static void on_completed(void *arg)
     conn_update(conn);
 }
 
+/* NULL: no request is open. */
+static struct slot *oldest_open(const struct net_conn *conn)
+{
+    return list_empty(&conn->open) ? NULL : LIST_ENTRY(conn->open.next, struct slot, open_link);
+}
+
 void slot_complete(struct slot *slot, bool silent)
 {
     struct net_conn *conn = slot->req.conn;
@@ -152,7 +168,12 @@ void slot_complete(struct slot *slot, bool silent)
         struct net_door *door = conn->server->options.door;
         door->leave(door, &slot->req, bytes);
     }
+    stop_waiting(slot);
     list_remove(&slot->open_link);
+    struct slot *next = oldest_open(conn);
+    if (next != NULL && next->turn != NULL && !net_timer_is_set(next->turn)) {
+        net_timer_set(next->turn, 0); /* not from here: the caller may be amid a change */
+    }
     slot->silent = silent;
     conn_maybe_migrate(conn, bytes);
     conn_to_socket(conn, on_completed, slot);
@@ -192,7 +213,7 @@ void slots_call_hooks(struct net_conn *conn)
 void slots_give_up(struct net_conn *conn)
 {
     while (!list_empty(&conn->open)) {
-        slot_complete(LIST_ENTRY(conn->open.next, struct slot, open_link), true);
+        slot_complete(oldest_open(conn), true);
     }
 }
 
@@ -483,14 +504,49 @@ static void note_if_one_way(const struct slot *slot)
     }
 }
 
+static void handle(struct slot *slot)
+{
+    const struct net_server_options *o = &slot->req.server->options;
+    if (o->door == NULL) {
+        slot->api->handle(o->arg, &slot->req);
+        return;
+    }
+    slot->entered = true;
+    o->door->enter(o->door, slot->api, o->arg, &slot->req);
+}
+
+static void on_turn(void *arg)
+{
+    struct slot *slot = arg;
+    struct net_request *req = &slot->req;
+    stop_waiting(slot);
+    if (req->conn->branch->listener->fd < 0) { /* the handlers may be gone */
+        net_request_close(req);
+        return;
+    }
+    /* The wait was the client's doing: it does not count as time in the request queue. */
+    req->since_us = req->since_us == 0 ? 0 : net_now_us(req->loop);
+    handle(slot);
+}
+
+static void drop_waiting(void *arg)
+{
+    slot_complete(arg, true);
+}
+
+static void wait_for_turn(struct slot *slot)
+{
+    slot->turn = arena_alloc(&slot->req.arena, sizeof *slot->turn);
+    net_timer_init(slot->turn, slot->req.loop, on_turn, slot);
+    net_request_on_close(&slot->req, drop_waiting, slot);
+}
+
 /* On the main side. */
 static void take_request(void *arg)
 {
     struct slot *slot = arg;
     struct net_request *req = &slot->req;
     struct net_conn *conn = req->conn;
-    struct net_server *server = conn->server;
-    struct net_door *door = server->options.door;
     loop_saw_time(conn->main_loop, req->since_us); /* no timeout begins before its request */
     conn_register(conn);
     list_add_tail(&conn->open, &slot->open_link);
@@ -527,14 +583,11 @@ static void take_request(void *arg)
     }
     if (way != SASL_WAY_ON) {
         login_take(req, way);
-        return;
+    } else if (slot->api->waits_its_turn && oldest_open(conn) != slot) {
+        wait_for_turn(slot);
+    } else {
+        handle(slot);
     }
-    if (door == NULL) {
-        slot->api->handle(server->options.arg, req);
-        return;
-    }
-    slot->entered = true;
-    door->enter(door, slot->api, server->options.arg, req);
 }
 
 void request_receive(struct net_conn *conn, struct slice frame, struct frame_buf *buf)

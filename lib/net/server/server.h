@@ -108,6 +108,10 @@ struct net_api {
      * at once. NULL: every request has a response. */
     bool (*is_one_way)(int16_t key, const void *body);
     bool amid_one_way; /* is sent between one-way requests: leaves that as it was */
+    /* Is handled only when the earlier requests of its connection have their responses, so that
+     * what it reads does not go stale behind a parked one. Only for quick reads. Later
+     * requests without this flag overtake it. Apache Kafka handles all one at a time. */
+    bool waits_its_turn;
 };
 
 /* The front door of a server: every request passes it between its decoding and its handler, and

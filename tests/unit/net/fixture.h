@@ -180,7 +180,7 @@ static const struct net_api fix_apis[] = {
     {WIRE_API_SASL_AUTHENTICATE, 0, 2, .handle = fix_sasl},
 };
 
-/* `so` and `lo` may be NULL; table, argument and server are filled in. */
+/* `so` and `lo` may be NULL; argument, server and a missing table are filled in. */
 static inline void fix_init(struct fix *f, const struct net_server_options *so,
                             const struct net_listener_options *lo)
 {
@@ -191,8 +191,10 @@ static inline void fix_init(struct fix *f, const struct net_server_options *so,
     f->threads = net_threads_new(NULL, getenv("CRAFT_LOOPS") == NULL ? 0 : 2);
     net_threads_start(f->threads);
     struct net_server_options server = so == NULL ? (struct net_server_options){0} : *so;
-    server.apis = fix_apis;
-    server.api_count = ARRAY_LEN(fix_apis);
+    if (server.apis == NULL) {
+        server.apis = fix_apis;
+        server.api_count = ARRAY_LEN(fix_apis);
+    }
     server.arg = f;
     server.log = &log;
     server.loops = f->threads->loops;

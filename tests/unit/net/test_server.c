@@ -242,6 +242,61 @@ static void count_cancel(void *arg)
     }
 }
 
+/* A connection with requests 0 and 3 parked, and 1 and 2 waiting their turn. */
+static int park_with_waiting(struct fix *f)
+{
+    static const struct net_api apis[] = {
+        {WIRE_API_FIND_COORDINATOR, 0, 3, .handle = fix_find, .waits_its_turn = true},
+        {WIRE_API_HEARTBEAT, 0, 3, .handle = fix_park},
+    };
+    fix_init(f, &(struct net_server_options){.apis = apis, .api_count = ARRAY_LEN(apis)}, NULL);
+    int fd = fix_connect(f);
+    struct buf out = {0};
+    fix_put_heartbeat(&out, 0);
+    fix_put_find(&out, 1, "k");
+    fix_put_find(&out, 2, "k");
+    fix_put_heartbeat(&out, 3);
+    fix_send(f, fd, buf_slice(&out));
+    buf_fini(&out);
+    FIX_UNTIL(f, f->parked_count == 2);
+    ck_assert_int_eq(f->handled, 2);
+    return fd;
+}
+
+START_TEST(a_request_waits_only_for_earlier_ones)
+{
+    struct fix f;
+    int fd = park_with_waiting(&f);
+    net_conn_finish(f.parked[0]->conn); /* they were accepted before */
+    fix_reply_parked(&f, 0);
+    ck_assert_int_eq(f.handled, 2); /* not from inside the reply */
+    for (int32_t id = 0; id < 3; id++) {
+        ck_assert_int_eq(fix_recv_id(&f, fd), id);
+    }
+    fix_reply_parked(&f, 1);
+    ck_assert_int_eq(fix_recv_id(&f, fd), 3);
+    os_close(fd);
+    fix_fini(&f);
+}
+END_TEST
+
+/* Their turn has just come, and the connection is closed (1) or the server freed (0). */
+START_TEST(waiting_requests_end_with_their_connection)
+{
+    struct fix f;
+    int fd = park_with_waiting(&f);
+    fix_reply_parked(&f, 0);
+    if (_i == 1) {
+        net_request_close(f.parked[1]);
+        FIX_UNTIL(&f, net_server_stats(f.server).connections == 0);
+        fix_settle(&f);
+    }
+    fix_fini(&f);
+    ck_assert_int_eq(f.handled, 2);
+    os_close(fd);
+}
+END_TEST
+
 START_TEST(connection_dies_with_parked_requests)
 {
     struct fix f;
@@ -495,6 +550,8 @@ int main(void)
     tcase_add_test(tc, bytes_behind_a_body_are_ignored);
     tcase_add_test(tc, random_bytes_never_break_it);
     tcase_add_test(tc, responses_keep_the_order_of_requests);
+    tcase_add_test(tc, a_request_waits_only_for_earlier_ones);
+    tcase_add_loop_test(tc, waiting_requests_end_with_their_connection, 0, 2);
     tcase_add_test(tc, connection_dies_with_parked_requests);
     tcase_add_test(tc, paused_connection_notices_that_the_peer_is_gone);
     tcase_add_test(tc, what_expects_no_answer_is_read_to_its_end);
