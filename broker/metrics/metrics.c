@@ -15,7 +15,7 @@ struct broker_metrics *broker_metrics_new(struct broker *broker,
     daemon_metrics_init(&m->node, broker->loop);
     m->node.server = broker->front->server;
     m->node.door = broker->door;
-    m->node.node = broker->node;
+    m->node.node = &broker->node;
     m->log_ends = broker_log_ends_new(broker);
     return m;
 }

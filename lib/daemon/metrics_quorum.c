@@ -44,8 +44,8 @@ void daemon_metrics_quorum(struct daemon_metrics *m, struct metrics_page *page)
     struct node_state state;
     struct node_glance glance;
     int64_t now_ms = net_now_ms(m->loop);
-    node_describe(m->node, &state);
-    node_glance(m->node, &glance);
+    node_describe(*m->node, &state);
+    node_glance(*m->node, &glance);
     double rate = metrics_rate(&m->records, now_ms, (double)state.log_end_offset);
     double *row = metrics_row(metrics_sheet(page, metrics, ARRAY_LEN(metrics)));
     row[LEADER] = state.leader_id;
@@ -61,5 +61,5 @@ void daemon_metrics_quorum(struct daemon_metrics *m, struct metrics_page *page)
     struct metrics_sheet *sheet = metrics_sheet(page, states, ARRAY_LEN(states));
     metrics_label(sheet, "current_state", slice_str(state.role));
     metrics_row(sheet)[0] = 1;
-    metrics_histogram(metrics_sheet(page, syncs, ARRAY_LEN(syncs)), node_syncs(m->node));
+    metrics_histogram(metrics_sheet(page, syncs, ARRAY_LEN(syncs)), node_syncs(*m->node));
 }

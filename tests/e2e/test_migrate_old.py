@@ -18,14 +18,15 @@ from confluent_kafka import Consumer, TopicPartition
 from kafka.record import MemoryRecords
 
 from cli_lib import at, craft, json_lines
-from lib import BIN, Cluster, case, main, produce_all, read_all, wait_for
+from lib import BIN, Cluster, case, http_get, main, produce_all, read_all, scrape, wait_for
 from wire import Connection
 from zookeeper import committed, unpack
 
 OLD_TOPICS = ("history", "v0", "v1", "v1-append")
 OVERRIDES = ("log.cleaner.backoff.ms=100", "group.initial.rebalance.delay.ms=0",
              "unclean.leader.election.interval.ms=100", "log.retention.check.interval.ms=100",
-             "log.initial.task.delay.ms=0", "log.retention.ms=-1")
+             "log.initial.task.delay.ms=0", "log.retention.ms=-1",
+             "craft.http.listener=127.0.0.1:0")
 
 
 class Old:
@@ -238,6 +239,14 @@ def the_cluster_id_comes_from_the_controllers() -> None:
     for name in ("broker-1", "broker-1.2", "broker-2", "broker-2.2"):
         assert {f"cluster.id={old.id}", "version=0"} <= set(
             old.text(f"{name}/meta.properties").split()), name
+
+
+@case
+def pages_describe_the_metadata_log_that_was_reopened_with_the_id() -> None:
+    broker = Old("pages").serve().node("broker-1")
+    status, report = http_get(broker, "/health/quorum")
+    assert status == 200 and {"node=1", "leader=3001"} <= set(report.split()), report
+    assert scrape(broker).value("kafka_server_raftmetrics_current_leader") == 3001
 
 
 @case
