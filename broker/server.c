@@ -489,6 +489,7 @@ static void on_cluster_id(void *arg, struct slice id)
     enum err e = broker_observer_new(broker, &server->options, &server->observer, &why);
     broker->waits = NULL;
     if (e == ERR_NONE) {
+        broker_dirs_report_metadata_space(broker);
         join(server);
     } else {
         give_up(broker, &why);

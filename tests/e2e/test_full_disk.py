@@ -315,6 +315,23 @@ def disks_of_metadata_alone() -> None:
 
 
 @case
+def a_broker_that_asks_for_the_cluster_id_reports_its_full_metadata_disk() -> None:
+    with Site("no-id") as site:
+        disk = site.disk("ext4")
+        site.node(1, "controller")
+        dirs = site.dir + "/data", disk.path + "/metadata"
+        broker = site.node(2, "broker", log_dirs=dirs[0], metadata_log_dir=dirs[1])
+        broker.wait_until_ready()
+        broker.stop()
+        for directory in dirs:  # as Apache Kafka 2.1 wrote it
+            Path(directory, "meta.properties").write_text("version=0\nbroker.id=2\n")
+        disk.fill()
+        broker.start()
+        wait_for(lambda: "is full" in broker.health(), PATIENCE_S, "it is up, and says so")
+        wait_for(lambda: broker.full_disks() == ["node 2, metadata log"], PATIENCE_S, "doctor")
+
+
+@case
 def without_a_reserve_a_node_waits_and_names_the_disk() -> None:
     with Site("no-reserve") as site:
         disk = site.disk("ext4")

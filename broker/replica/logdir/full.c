@@ -39,10 +39,14 @@ static void on_dir_changed(void *arg)
     }
 }
 
+void broker_dirs_report_metadata_space(struct broker *broker)
+{
+    node_set_disk_full(broker->node, daemon_space_state(broker->dirs->metadata_space).full);
+}
+
 static void on_metadata_dir_changed(void *arg)
 {
-    struct broker *broker = arg;
-    node_set_disk_full(broker->node, daemon_space_state(broker->dirs->metadata_space).full);
+    broker_dirs_report_metadata_space(arg);
 }
 
 void broker_dirs_watch_space(struct broker *broker)
@@ -60,7 +64,7 @@ void broker_dirs_watch_space(struct broker *broker)
         options.changed = on_metadata_dir_changed;
         options.arg = broker;
         broker->dirs->metadata_space = daemon_space_new(&options);
-        on_metadata_dir_changed(broker);
+        broker_dirs_report_metadata_space(broker);
     }
     if (broker_dirs_any_full(broker)) {
         replicas_retention_hurry(broker);
