@@ -2,6 +2,7 @@
 #include <semaphore.h>
 
 #include "base/crc32c.h"
+#include "tests/lib/blocked_work.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
@@ -87,11 +88,6 @@ START_TEST(a_coordinator_s_batch_fails_with_the_one_that_it_builds_on)
 }
 END_TEST
 
-static void hold(void *released)
-{
-    sem_wait(released);
-}
-
 static void ignore(void *arg)
 {
     (void)arg;
@@ -108,7 +104,7 @@ START_TEST(flush_ms_holds_for_a_record_that_came_during_a_sync)
     ck_assert_int_eq(settings_set_pair(f.settings, "log.flush.interval.ms=1", &why), ERR_NONE);
     fixture_begin(&f, 0);
     net_timer_stop(&f.r->flush.timer); /* the first flush of a new log would take the record */
-    net_work_on(f.r->dir->queue, hold, ignore, &released);
+    net_work_on(f.r->dir->queue, wait_for_post, ignore, &released);
     ck_assert_int_eq(fixture_produce(&f, 0, 3, &offset), ERR_NONE);
     ck_assert_int_eq(fixture_produce(&f, 3, 1, &offset), ERR_NONE);
     sem_post(&released);

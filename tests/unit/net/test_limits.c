@@ -154,8 +154,8 @@ START_TEST(frame_not_finished_in_time_closes)
     int fd = fix_connect(&f);
     struct buf out = {0};
     fix_put_find(&out, 1, "k");
-    fix_send(&f, fd, slice_of(out.data, out.len - 1));
     int64_t start_ms = net_wall_ms(f.loop);
+    fix_send(&f, fd, slice_of(out.data, out.len - 1));
     ck_assert(fix_is_closed(&f, fd));
     ck_assert_int_ge(net_wall_ms(f.loop) - start_ms, 40);
     buf_fini(&out);

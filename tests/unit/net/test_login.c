@@ -7,6 +7,7 @@
 #include "net/client/tokens.h"
 #include "net/loop/loop_struct.h"
 #include "security/sasl/gate.h"
+#include "tests/lib/blocked_work.h"
 #include "tests/lib/logins.h"
 #include "tests/unit/net/client_fixture.h"
 #include "tests/unit/unit.h"
@@ -170,12 +171,6 @@ static void begin_gssapi(struct fixture *x)
     SEND(x, SHAKE_GSSAPI);
     ck_assert(fix_recv_frame(&x->f, x->fd, &x->frame));
     ck_assert_int_eq(load_u16(x->frame.data + 4), ERR_NONE);
-}
-
-static void wait_for_post(void *semaphore)
-{
-    while (sem_wait(semaphore) != 0) {
-    }
 }
 
 /* No ticket is looked at until `go_on` is posted. */

@@ -5,6 +5,7 @@
 #include "net/stream/budget.h"
 #include "net/server/server_struct.h"
 #include "net/stream/warm.h"
+#include "tests/lib/blocked_work.h"
 #include "tests/unit/net/fixture.h"
 
 enum { MANY = 24 };
@@ -41,11 +42,6 @@ static int count_threads(void)
     return count;
 }
 
-static void block(void *semaphore)
-{
-    sem_wait(semaphore);
-}
-
 START_TEST(cold_reads_share_their_threads)
 {
     struct net_threads *threads = net_threads_new(NULL, MANY);
@@ -53,7 +49,7 @@ START_TEST(cold_reads_share_their_threads)
     sem_t disk;
     sem_init(&disk, 0, 0);
     for (int i = 0; i < MANY; i++) {
-        net_work_on(threads->loops[i]->warm_queue, block, NULL, &disk);
+        net_work_on(threads->loops[i]->warm_queue, wait_for_post, NULL, &disk);
     }
     ck_assert_int_eq(count_threads() - before, WARM_THREADS);
     for (int i = 0; i < MANY; i++) {
