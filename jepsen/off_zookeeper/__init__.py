@@ -7,7 +7,8 @@
     trial.py          the order of the steps, and the checks between them
 
 ZooKeeper's sessions last 6 s. The commands have --force and run on the broker's machine amid
-the faults; migrate.log has their output.
+the faults; migrate.log has their output. For an ISR that does not recover, a broker's log has
+what Apache Kafka proposed and what it did with each response (log4j.properties).
 
 Apache Kafka 2.1.1 can fail this test by itself: after a NullPointerException in its ZooKeeper
 client a broker never renews its session. So can 2.8.2: if a leader gets a new epoch while its

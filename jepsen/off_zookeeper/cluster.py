@@ -14,6 +14,7 @@ from network import Network
 ZOOKEEPERS = 3
 ZOOKEEPER_PORT = 2181
 AWAIT_SESSION = os.path.join(os.path.dirname(__file__), "await_session.py")
+LOGGING = Path(__file__).resolve().with_name("log4j.properties").as_uri()
 KRAFT_SETTINGS = ("process.roles", "node.id", "controller.listener.names", "controller.quorum.")
 SETTINGS = {
     # The defaults of Apache Kafka 2.1, which most faults outlast.
@@ -86,7 +87,8 @@ class Cluster(CraftCluster):
     def command(self, node: Node) -> list[str]:
         if self.is_craft(node):
             return super().command(node)
-        java = ["env", f"KAFKA_JVM_PERFORMANCE_OPTS={' '.join(JVM)}", TOOL, "--class"]
+        java = ["env", f"KAFKA_JVM_PERFORMANCE_OPTS={' '.join(JVM)}",
+                f"_JAVA_OPTIONS=-Dlog4j.configuration={LOGGING}", TOOL, "--class"]
         if node.is_zookeeper:
             return [*java, "org.apache.zookeeper.server.quorum.QuorumPeerMain", old_config(node)]
         return [sys.executable, AWAIT_SESSION, self.connect, str(node.id),
