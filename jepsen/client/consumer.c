@@ -2,11 +2,14 @@
 #include "jepsen/client/consumer.h"
 
 #include <inttypes.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <time.h>
 
 #include "base/mem.h"
 #include "jepsen/client/payload.h"
 
-enum { SEEK_TIMEOUT_MS = 5000, BUSY_RATE = 1000 };
+enum { SEEK_TIMEOUT_MS = 5000, DESTROY_TIMEOUT_S = 5, BUSY_RATE = 1000 };
 
 static const struct setting settings[] = {
     {"enable.auto.commit", "false"},
@@ -80,6 +83,27 @@ static void stop(struct consumer *consumer, int key)
     }
 }
 
+static void *destroy(void *rk)
+{
+    rd_kafka_destroy_flags(rk, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+    return NULL;
+}
+
+/* librdkafka 2.0.2 never finishes destroying a client if a broker reported a topic as unknown while
+ * the queue of a stopped partition was not empty: the two refer to each other (its #4187 and
+ * #4724). A broker of Apache Kafka on ZooKeeper reports that for all topics while it starts.
+ * An abandoned client fetches nothing and calls no callback. */
+static void destroy_or_abandon(rd_kafka_t *rk)
+{
+    pthread_t thread;
+    struct timespec deadline = {time(NULL) + DESTROY_TIMEOUT_S, 0};
+    ASSERT(pthread_create(&thread, NULL, destroy, rk) == 0);
+    if (pthread_timedjoin_np(thread, NULL, &deadline) != 0) {
+        fprintf(stderr, "jepsen-client: abandoned a consumer that librdkafka does not destroy\n");
+        pthread_detach(thread);
+    }
+}
+
 void consumer_crash(struct consumer *consumer)
 {
     for (int key = 0; key < KEYS_MAX; key++) {
@@ -92,7 +116,7 @@ void consumer_crash(struct consumer *consumer)
     if (consumer->subscription != SUBSCRIPTION_APPLIED) {
         rd_kafka_unsubscribe(consumer->rk);
     }
-    rd_kafka_destroy_flags(consumer->rk, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+    destroy_or_abandon(consumer->rk);
     mem_free(consumer->parts);
     mem_free(consumer->next);
     mem_free(consumer->records);

@@ -7,7 +7,7 @@
 
 #include "tests/unit/unit.h"
 
-enum { LIST_OFFSETS = 2, REFUSALS = 100, PATIENCE_MS = 20000, RECORDS = 3 };
+enum { LIST_OFFSETS = 2, REFUSALS = 100, PATIENCE_MS = 20000, RECORDS = 3, RTT_MS = 300 };
 
 struct world {
     rd_kafka_t *producer;
@@ -15,6 +15,7 @@ struct world {
     struct options options;
 };
 
+/* A batch for each record: the mock brokers return one batch per fetch. */
 static void set_up(struct world *w)
 {
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
@@ -29,8 +30,8 @@ static void set_up(struct world *w)
             w->producer, RD_KAFKA_V_TOPIC("t0"), RD_KAFKA_V_PARTITION(0),
             RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_VALUE(value, 1), RD_KAFKA_V_END);
         ck_assert_int_eq(err, RD_KAFKA_RESP_ERR_NO_ERROR);
+        ck_assert_int_eq(rd_kafka_flush(w->producer, PATIENCE_MS), RD_KAFKA_RESP_ERR_NO_ERROR);
     }
-    ck_assert_int_eq(rd_kafka_flush(w->producer, PATIENCE_MS), RD_KAFKA_RESP_ERR_NO_ERROR);
 }
 
 /* Where the beginning is need not be asked: an answer that came late would undo a seek. */
@@ -100,5 +101,38 @@ START_TEST(a_member_crashes_with_a_postponed_subscription)
 }
 END_TEST
 
+static void await_error(struct consumer *consumer, rd_kafka_resp_err_t err)
+{
+    for (bool found = false; !found;) {
+        rd_kafka_event_t *event = rd_kafka_queue_poll(consumer->queue, PATIENCE_MS);
+        ck_assert_ptr_nonnull(event);
+        found = rd_kafka_event_error(event) == err;
+        rd_kafka_event_destroy(event);
+    }
+}
+
+/* The second record arrives after the consumer has given up its partition. */
+START_TEST(a_consumer_crashes_after_its_topic_was_reported_unknown)
+{
+    struct world w;
+    struct consumer consumer;
+    set_up(&w);
+    rd_kafka_mock_broker_set_rtt(w.brokers, 1, RTT_MS);
+    w.options.consumer = (struct pairs){{{"topic.metadata.refresh.interval.ms", "1000"}}, 1};
+    consumer_open(&consumer, &w.options, "group", NULL);
+    consumer_assign(&consumer, &(struct start){.key = 0}, 1);
+    ck_assert(consumer_poll(&consumer, PATIENCE_MS, 1));
+    ck_assert_uint_eq(consumer.count, 1);
+    ck_assert(consumer_poll(&consumer, RTT_MS / 3, 1)); /* the next fetch is sent meanwhile */
+    consumer_assign(&consumer, &(struct start){.key = 1}, 1);
+    rd_kafka_mock_topic_set_error(w.brokers, "t0", RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART);
+    await_error(&consumer, RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART);
+    consumer_crash(&consumer);
+    ck_assert_ptr_null(consumer.rk);
+    rd_kafka_destroy(w.producer);
+}
+END_TEST
+
 UNIT_MAIN("consumer", who_reads_all_asks_nobody_where_it_begins,
-          a_member_crashes_with_a_postponed_subscription)
+          a_member_crashes_with_a_postponed_subscription,
+          a_consumer_crashes_after_its_topic_was_reported_unknown)
