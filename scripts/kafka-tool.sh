@@ -157,9 +157,9 @@ run() {
     local options
     read -ra options <<< "${KAFKA_JVM_PERFORMANCE_OPTS:-} ${KAFKA_OPTS:-}"
     exec "$java" -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Djava.awt.headless=true \
-        "${options[@]}" \
         "-Dlog4j.configuration=file:$home/log4j.properties" \
-        "-Dlog4j2.configurationFile=$home/log4j2.properties" -cp "$home/jars/*" "$@"
+        "-Dlog4j2.configurationFile=$home/log4j2.properties" \
+        "${options[@]}" -cp "$home/jars/*" "$@"
 }
 
 case ${1:-} in

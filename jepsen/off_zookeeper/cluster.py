@@ -88,7 +88,7 @@ class Cluster(CraftCluster):
         if self.is_craft(node):
             return super().command(node)
         java = ["env", f"KAFKA_JVM_PERFORMANCE_OPTS={' '.join(JVM)}",
-                f"_JAVA_OPTIONS=-Dlog4j.configuration={LOGGING}", TOOL, "--class"]
+                f"KAFKA_OPTS=-Dlog4j.configuration={LOGGING}", TOOL, "--class"]
         if node.is_zookeeper:
             return [*java, "org.apache.zookeeper.server.quorum.QuorumPeerMain", old_config(node)]
         return [sys.executable, AWAIT_SESSION, self.connect, str(node.id),

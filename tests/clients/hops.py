@@ -53,7 +53,7 @@ class Hopping(OnZooKeeper):
                        "log4j.appender.err.Target=System.err\n"
                        "log4j.appender.err.layout=org.apache.log4j.PatternLayout\n"
                        "log4j.appender.err.layout.ConversionPattern=[%d] %p %m (%c)%n\n")
-        self.environment["_JAVA_OPTIONS"] = f"-Dlog4j.configuration=file:{path}"
+        self.environment["KAFKA_OPTS"] = f"-Dlog4j.configuration=file:{path}"
 
 
 def start_controllers(cluster: Hopping, page: Page) -> None:
