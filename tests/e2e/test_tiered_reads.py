@@ -148,6 +148,15 @@ def a_store_in_trouble_delays_only_what_needs_it(cluster: Cluster) -> None:
         assert member.take()[0][0] == 0
 
 
+def fetch_one_batch(leader: Connection, starts: list[tuple[str, int, int]]) -> list[list[int]]:
+    """The first partition that is cached gets it. A block that was read to its end may not be."""
+    partitions = fetch(leader, starts, MaxBytes=1)
+    offsets = [offsets_in(p) for p in partitions]
+    assert not any(p["ErrorCode"] for p in partitions), partitions
+    assert [one for one in offsets if one] in ([], [[0, 1, 2, 3]]), offsets
+    return offsets
+
+
 @case
 def consumers_read_both_tiers(cluster: Cluster) -> None:
     topic = filled(cluster, "both", 3)
@@ -167,7 +176,8 @@ def consumers_read_both_tiers(cluster: Cluster) -> None:
     starts = [(topic, partition, 0) for partition in range(3)]
     with dial(cluster) as leader:
         wait_for(lambda: all(p["Records"] for p in fetch(leader, starts)), PATIENCE_S, "all three")
-        assert [offsets_in(p) for p in fetch(leader, starts, MaxBytes=1)] == [[0, 1, 2, 3], [], []]
+        wait_for(lambda: fetch_one_batch(leader, starts) == [[0, 1, 2, 3], [], []], PATIENCE_S,
+                 "a batch of the first partition")
         assert sum(len(p["Records"]) for p in fetch(leader, starts, MaxBytes=350000)) <= 350000
         moved, = fetch(leader, starts[:1], ReplicaId=2)
         assert (moved["ErrorCode"],
