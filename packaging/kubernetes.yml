@@ -152,7 +152,7 @@ spec:
         - {name: tmp, emptyDir: {}}
       containers:
         - name: controller
-          image: craft:0.3.0
+          image: craft:0.4.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -233,7 +233,7 @@ spec:
         - {name: tmp, emptyDir: {}}
       containers:
         - name: broker
-          image: craft:0.3.0
+          image: craft:0.4.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
