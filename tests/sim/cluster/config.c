@@ -38,7 +38,8 @@ static struct slice choose(struct prng *prng, const char *values)
 static void tick(void *arg)
 {
     struct sim_worker *w = arg;
-    if (w->client->world->quiet) {
+    const struct sim_world *world = w->client->world;
+    if (world->quiet || sim_now_us(world) / SIM_MS > sim_load_int(w->load, "until", INT64_MAX)) {
         return;
     }
     const char *topic = sim_load_str(w->load, "topic", "");
@@ -57,7 +58,7 @@ static void tick(void *arg)
         &(struct sim_ask){WIRE_API_INCREMENTAL_ALTER_CONFIGS, VERSION, &request, on_altered, w});
 }
 
-static const char *const options[] = {"topic", "name", "values", "every", NULL};
+static const char *const options[] = {"topic", "name", "values", "every", "until", NULL};
 
 const struct sim_load_kind sim_load_config = {
     .name = "config",

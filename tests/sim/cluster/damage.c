@@ -262,7 +262,8 @@ static bool has_waited_for_controller(const struct sim_machine *m, struct slice 
 bool sim_disk_excuses_exit(const struct sim_machine *m, struct slice why)
 {
     if (!m->has_started) { /* X-DAMAGE, X-STARTING */
-        return m->unsound || sim_disk_struck(m->disk) > m->disk_errors_at_start;
+        return m->unsound || (m->altered && !m->emptied && m->tainted) ||
+               sim_disk_struck(m->disk) > m->disk_errors_at_start;
     }
     /* X-DISK-FAILED. If no directory is left, that of the metadata log has failed too. */
     return m->metadata_dir_failed || (m->has_met_damage && may_damage_fail_metadata_dir(m)) ||

@@ -17,4 +17,9 @@ void sim_draw(struct sim_scenario *s, uint64_t seed);
 void sim_draw_single_fault(struct sim_scenario *s, uint64_t seed);
 uint64_t sim_single_fault_count(void);
 
+/* What an operator does to one broker, with an outage of that broker or of all. Consecutive seeds
+ * take all cases in turn, and then again with other timing and settings. */
+void sim_draw_operator_act(struct sim_scenario *s, uint64_t seed);
+uint64_t sim_operator_act_count(void);
+
 #endif

@@ -30,7 +30,8 @@
  *     logdirs  [every=TIMES]               replicas move between the log directories of a broker
  *     admin    prefix=NAME [every=TIMES]       topics come, grow, change their settings and go
  *     config   [topic=NAME] name=SETTING values=A|B|… [every=TIMES]   changes a setting of the
- *              topic, or of the cluster
+ *              topic, or of the cluster. With until=MS it ends at that time
+ *     operator helps a broker that does not start, and a partition whose last leader was emptied
  *     trim     topic=NAME [every=TIMES]    deletes records from the beginning of partitions
  *     clone    a second controller from a copy of the metadata, with the same bucket
  *     lose     topic=NAME [suffix=TEXT] [percent=N] [every=TIMES] [operator=1]   objects vanish
@@ -148,6 +149,7 @@ extern const struct sim_load_kind sim_load_group;
 extern const struct sim_load_kind sim_load_cgroup;
 extern const struct sim_load_kind sim_load_admin;
 extern const struct sim_load_kind sim_load_logdirs;
+extern const struct sim_load_kind sim_load_operator;
 extern const struct sim_load_kind sim_load_queue;
 extern const struct sim_load_kind sim_load_quorum;
 extern const struct sim_load_kind sim_load_reassign;

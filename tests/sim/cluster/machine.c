@@ -198,6 +198,7 @@ static void on_failed(void *arg, const char *what)
         return;
     }
     m->end = SIM_END_FAILED;
+    m->failed_starts += !m->has_started;
     check_reason_to_end(m, slice_str(what));
 }
 
@@ -373,6 +374,7 @@ void sim_machine_start(struct sim_machine *m)
         sim_net_trace(m->world->net, "%s does not start: %.*s", m->name,
                       SLICE_ARG(buf_slice(&why)));
         m->world->refused_starts++;
+        m->failed_starts++;
         if (!lacks_address(m, buf_slice(&why)) && (e != ERR_NO_SPACE || had_reserve)) {
             check_reason_to_end(m, buf_slice(&why));
         }

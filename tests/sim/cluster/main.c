@@ -7,6 +7,7 @@
  *     sim_cluster --seed 17 -v              one seed with its trace; -vv: with all logs
  *     sim_cluster --seed 17 --print-scenario
  *     sim_cluster --single-faults           progress during each lasting fault of one link or node
+ *     sim_cluster --operator-acts           old images, removed files, full disks, skewed clocks
  *     sim_cluster --scenario FILE [-v]
  *     sim_cluster --scenario FILE --seeds 20      with other seeds than its own
  *
@@ -28,22 +29,24 @@ static int usage(const char *program)
     fprintf(stderr,
             "usage: %s [--seed FIRST] [--seeds COUNT | --seconds S] [--jobs N] [--twice] "
             "[--keep-going] [--step N]\n"
-            "       %s [--scenario FILE | --single-faults] [--seed N] [--print-scenario] [-v[v]]\n",
+            "       %s [--scenario FILE | --single-faults | --operator-acts] [--seed N] "
+            "[--print-scenario] [-v[v]]\n",
             program, program);
     return 2;
 }
 
-static const struct option options[] = {{"seed", required_argument, NULL, 's'},
-                                        {"seeds", required_argument, NULL, 'n'},
-                                        {"seconds", required_argument, NULL, 'd'},
-                                        {"step", required_argument, NULL, 'e'},
-                                        {"jobs", required_argument, NULL, 'j'},
-                                        {"scenario", required_argument, NULL, 'f'},
-                                        {"print-scenario", no_argument, NULL, 'p'},
-                                        {"twice", no_argument, NULL, 't'},
-                                        {"keep-going", no_argument, NULL, 'k'},
-                                        {"single-faults", no_argument, NULL, '1'},
-                                        {NULL, 0, NULL, 0}};
+static const struct option options[] = {
+    {"seed", required_argument, NULL, 's'},     {"seeds", required_argument, NULL, 'n'},
+    {"seconds", required_argument, NULL, 'd'},  {"step", required_argument, NULL, 'e'},
+    {"jobs", required_argument, NULL, 'j'},     {"scenario", required_argument, NULL, 'f'},
+    {"print-scenario", no_argument, NULL, 'p'}, {"twice", no_argument, NULL, 't'},
+    {"keep-going", no_argument, NULL, 'k'},     {"single-faults", no_argument, NULL, '1'},
+    {"operator-acts", no_argument, NULL, 'o'},  {NULL, 0, NULL, 0}};
+
+static const struct enumeration single_faults = {" --single-faults", sim_draw_single_fault,
+                                                 sim_single_fault_count};
+static const struct enumeration operator_acts = {" --operator-acts", sim_draw_operator_act,
+                                                 sim_operator_act_count};
 
 static bool read_number(const char *text, uint64_t *out)
 {
@@ -71,7 +74,10 @@ static bool take_option(struct command *c, int option, const char *text)
         c->file = text;
         return true;
     case '1':
-        c->single_faults = true;
+        c->enumeration = &single_faults;
+        return true;
+    case 'o':
+        c->enumeration = &operator_acts;
         return true;
     case 'p':
         c->print = true;
@@ -100,8 +106,8 @@ int main(int argc, char **argv)
             return usage(argv[0]);
         }
     }
-    if (c.single_faults && c.first == 0 && c.count == 0) {
-        c.count = (sim_single_fault_count() + c.step - 1) / c.step;
+    if (c.enumeration != NULL && c.first == 0 && c.count == 0) {
+        c.count = (c.enumeration->count() + c.step - 1) / c.step;
     }
     c.first = c.first == 0 && (c.file == NULL || c.count > 0) ? 1 : c.first;
     if (c.count == 0 && (c.file != NULL || c.print || c.verbose > 0)) {

@@ -54,6 +54,24 @@ static void blackout(struct sim_world *world, const struct sim_order *order)
     sim_check_blackout(world->checks);
 }
 
+static void down(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machines list;
+    const char *how = order->argv[2];
+    sim_word_machines(world, order->argv[1], NULL, &list);
+    for (int i = 0; i < list.count; i++) {
+        struct sim_machine *m = list.at[i];
+        bool power = strcmp(how, "power") == 0;
+        sim_struck(m, power ? "power cut" : how);
+        m->held = true;
+        if (strcmp(how, "stop") == 0) {
+            sim_machine_stop(m);
+        } else {
+            sim_machine_crash(m, power ? SIM_CRASH_POWER : SIM_CRASH_KILL);
+        }
+    }
+}
+
 static void hold(struct sim_world *world, const struct sim_order *order)
 {
     struct sim_machine *m = sim_word_machine(world, order->argv[1]);
@@ -203,6 +221,20 @@ static void load(struct sim_world *world, const struct sim_order *order)
     sim_load_begin(world, order);
 }
 
+static void expect_expired(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machines list;
+    int64_t before_us;
+    if (!sim_parse_time(order->argv[3], &before_us)) {
+        sim_fail(world, "Scenario: that is no time", "%s", order->argv[3]);
+        return;
+    }
+    sim_word_machines(world, order->argv[1], NULL, &list);
+    for (int i = 0; i < list.count; i++) {
+        sim_check_expired(list.at[i], order->argv[2], before_us);
+    }
+}
+
 static void quiet(struct sim_world *world, const struct sim_order *order)
 {
     (void)order;
@@ -254,6 +286,7 @@ static const struct sim_order_kind kinds[] = {
     {"crash", 3, 5, crash},
     {"aim", 5, 7, sim_order_aim},
     {"blackout", 1, 2, blackout},
+    {"down", 3, 3, down},
     {"hold", 2, 2, hold},
     {"start", 2, 2, start},
     {"stop", 2, 2, stop},
@@ -271,6 +304,9 @@ static const struct sim_order_kind kinds[] = {
     {"work", 3, 3, work},
     {"clock", 4, 4, clock_order},
     {"disk", 3, 10, sim_order_disk},
+    {"exhaust", 2, 2, sim_order_exhaust},
+    {"files", 3, 5, sim_order_files},
+    {"expect-expired", 4, 4, expect_expired},
     {"store", 4, 4, sim_order_store},
     {"load", 3, SIM_ARGS_MAX, load},
     {"progress-within", 2, 2, sim_order_progress},

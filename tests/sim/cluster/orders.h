@@ -6,6 +6,7 @@
  *     aim MM STATE KIND FAULT …         a crash or an I/O error in a state of a log: aim.h
  *     blackout [M]                      all brokers lose their power, whatever that costs; M is
  *                                       only killed
+ *     down MM stop|kill|power           ends and holds them, whatever that costs
  *     hold M · start M · stop M         stop leaves in order
  *     pause M · resume M                SIGSTOP
  *     cut MM -> MM · cut MM - MM        nothing arrives; mend … as before
@@ -33,6 +34,16 @@
  *     disk M spoil TEXT                 4 KiB of it cannot be read until they are written
  *     disk M swap                       kills it, and it begins again with a new disk
  *     disk M replace                    takes it down; it comes back with a new disk when it may
+ *     exhaust MM                        the disk is full and its reserve used up; it keeps that
+ *                                       size through crashes and `heal`
+ *     files M save                      takes an image of a broker's log directories. For the
+ *                                       other orders about files it must be down
+ *     files M restore [visible|over]    the image replaces all files, or all but the dot files, or
+ *                                       is copied over them
+ *     files M remove GLOB [SPARED]      patterns of the shell, relative to each log directory
+ *     files M remove-segments oldest|middle|active [seals]     in each partition
+ *     files M format                    the directories are emptied and formatted
+ *     expect-expired MM TOPIC TIME      no closed segment there ends with a record older than TIME
  *     store MM slow TIMES · store MM away 1|0      their requests to the object store
  *     store MM errors PERCENT · store MM garble PERCENT · store MM page KEYS
  *     load CLIENT KIND …                load.h
@@ -89,6 +100,10 @@ void sim_heal_net(struct sim_world *world);
 
 /* orders_disk.c */
 void sim_order_disk(struct sim_world *world, const struct sim_order *order);
+void sim_order_exhaust(struct sim_world *world, const struct sim_order *order);
+
+/* orders_files.c */
+void sim_order_files(struct sim_world *world, const struct sim_order *order);
 
 /* orders_store.c */
 void sim_order_store(struct sim_world *world, const struct sim_order *order);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "tests/sim/cluster/orders.h"
+#include "store/disk_reserve.h"
 #include "store/store.h"
 
 enum { ARG_MACHINE = 1, ARG_WHAT, ARG_VALUE, ARG_ERROR, ARG_AT = ARG_ERROR, ARG_TIMES, ARG_MORE };
@@ -265,5 +266,31 @@ void sim_order_disk(struct sim_world *world, const struct sim_order *order)
         sim_machine_replace(m);
     } else {
         sim_fail(world, "Scenario: no such order to a disk", "%s", what);
+    }
+}
+
+void sim_order_exhaust(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machines list;
+    sim_word_machines(world, order->argv[ARG_MACHINE], NULL, &list);
+    for (int i = 0; i < list.count; i++) {
+        struct sim_machine *m = list.at[i];
+        const struct store_fs *fs = sim_disk_store(m->disk);
+        int fd = -1;
+        sim_disk_observe(m->disk, true);
+        enum err e = store_fs_open(fs, "/data/" STORE_DISK_RESERVE_FILE,
+                                   STORE_OPEN_WRITE | STORE_OPEN_TRUNCATE, &fd);
+        if (e == ERR_NONE) {
+            e = store_fs_sync(fs, fd);
+            store_fs_close(fs, fd);
+        }
+        sim_disk_observe(m->disk, false);
+        if (e != ERR_NONE && e != ERR_NOT_FOUND) {
+            sim_fail(world, "Scenario: the reserve cannot be used up", "%s", m->name);
+        }
+        sim_struck(m, "full disk");
+        m->is_full = true;
+        m->disk_faults++;
+        sim_disk_set_size(m->disk, sim_disk_used(m->disk));
     }
 }

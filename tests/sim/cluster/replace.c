@@ -225,9 +225,18 @@ static struct uuid voter_directory(struct sim_machine *m)
     return UUID_ZERO;
 }
 
-static void renew(struct sim_machine *m)
+static void format(struct sim_machine *m)
 {
     struct buf why = {0};
+    if (sim_machine_format(m, &why) != ERR_NONE) {
+        sim_fail(m->world, "Scenario: a new disk cannot be formatted", "%.*s",
+                 SLICE_ARG(buf_slice(&why)));
+    }
+    buf_fini(&why);
+}
+
+static void renew(struct sim_machine *m)
+{
     sim_struck(m, "new disk");
     m->old_directory = voter_directory(m);
     m->is_full = false;
@@ -241,13 +250,16 @@ static void renew(struct sim_machine *m)
     m->replaced_at_offset = metadata_image_offset(sim_checks_image(m->world->checks));
     m->disk_faults++;
     sim_note_loss(m);
-    enum err e = sim_machine_format(m, &why);
-    if (e != ERR_NONE) {
-        sim_fail(m->world, "Scenario: a new disk cannot be formatted", "%.*s",
-                 SLICE_ARG(buf_slice(&why)));
-    }
+    format(m);
     sim_net_trace(m->world->net, "%s has a new disk", m->name);
-    buf_fini(&why);
+}
+
+void sim_machine_empty(struct sim_machine *m)
+{
+    m->emptied = true;
+    sim_disk_wipe(m->disk);
+    format(m);
+    sim_check_note_altered(m->world->checks, m);
 }
 
 void sim_machine_swap_disk(struct sim_machine *m)

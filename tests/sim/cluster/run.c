@@ -51,7 +51,9 @@ static void tally_all(struct sim_world *world)
 /* Of the machine whose disk it is. */
 static int64_t wall_ms(void *arg)
 {
-    (void)arg;
+    if (sim_host_current() == NULL) { /* an operator, or a check whose read rebuilds an index */
+        return SIM_WALL_MS + sim_now_us(arg) / SIM_MS;
+    }
     return system_wall_ms();
 }
 

@@ -24,6 +24,7 @@ struct sim_client;
 struct sim_checks;
 struct sim_clock_period;
 struct sim_commits;
+struct sim_image;
 struct sim_ledger;
 struct sim_progress;
 
@@ -107,6 +108,12 @@ struct sim_machine {
     uint64_t disk_faults_at_start; /* sim_disk_faults(), when its process started */
     const char **damaged; /* the paths that make it `unsound`, and the logs that they reach */
     int damaged_count;
+
+    /* What an operator has done to a broker's files. */
+    struct sim_image *image; /* NULL: none was saved */
+    bool altered;
+    bool emptied;
+    int failed_starts; /* since the operator last helped */
 
     /* Of its process. */
     bool writeback_failed;  /* which it may learn only at a sync a minute later */
@@ -332,6 +339,9 @@ void sim_machine_swap_disk(struct sim_machine *m);
 
 /* A machine that is down and is needed by nobody starts with a new disk; else with its old one. */
 void sim_machine_join(struct sim_machine *m);
+
+/* Empties and formats the disk of a stopped broker, whatever the others have. */
+void sim_machine_empty(struct sim_machine *m);
 
 /* Takes it down; it comes back with a new disk as soon as it may. */
 void sim_machine_replace(struct sim_machine *m);

@@ -66,6 +66,7 @@ struct sim_disk *sim_disk_new(struct sim_fs *fs, uint64_t seed)
     disk->store = (struct store_fs){.ops = &sim_disk_ops, .state = disk};
     disk->fs = fs;
     disk->pages_max = UINT64_MAX;
+    disk->size_pages = UINT64_MAX;
     prng_init(&disk->prng, seed);
     list_init(&disk->dirty);
     disk->root = sim_inode_new(disk, true);
@@ -145,7 +146,7 @@ void sim_disk_heal(struct sim_disk *disk)
     SIM_DISK_LOCK(disk);
     sim_rules_clear(disk);
     disk->halts = false;
-    disk->pages_max = UINT64_MAX;
+    disk->pages_max = disk->size_pages;
     disk->us_min = 0;
     disk->us_max = 0;
     disk->sync_us = 0;
@@ -155,6 +156,12 @@ void sim_disk_heal(struct sim_disk *disk)
 void sim_disk_set_free(struct sim_disk *disk, uint64_t bytes)
 {
     disk->pages_max = disk->used_pages + bytes / SIM_PAGE;
+}
+
+void sim_disk_set_size(struct sim_disk *disk, uint64_t bytes)
+{
+    disk->size_pages = bytes / SIM_PAGE;
+    disk->pages_max = disk->size_pages;
 }
 
 void sim_disk_set_write_rate(struct sim_disk *disk, int64_t bytes_per_s)

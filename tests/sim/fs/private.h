@@ -40,7 +40,8 @@ struct sim_disk {
     struct sim_inode *root;
     struct list dirty; /* inodes with something to lose */
     uint64_t used_pages;
-    uint64_t pages_max; /* UINT64_MAX: no end */
+    uint64_t pages_max;  /* UINT64_MAX: no end */
+    uint64_t size_pages; /* what healing sets pages_max to */
     uint32_t open_count;
     struct sim_rule rules[SIM_RULES_MAX];
     uint64_t struck;

@@ -188,6 +188,9 @@ void sim_disk_heal(struct sim_disk *disk);
 /* From now on `bytes` more can be written. */
 void sim_disk_set_free(struct sim_disk *disk, uint64_t bytes);
 
+/* Its capacity, which outlasts crashes and healing. */
+void sim_disk_set_size(struct sim_disk *disk, uint64_t bytes);
+
 /* A byte of a file, until the disk changes. */
 struct sim_spot {
     struct sim_inode *file;

@@ -29,6 +29,8 @@
  * of each partition. remains.c (G-RECOVER): LogMatching of compacted logs without one, and
  * CompactionKeeps of those of coordinators.
  *
+ * altered.c (G-DURABLE): PeersKeep, after an operator has changed the files of a broker.
+ *
  * loss.c (G-ISOLATED): MarkersDecide, in a partition that may have lost records.
  *
  * remote.c (G-TIER-DURABLE, G-TIER-FENCE): PointerIsWhole, PointerIsOfTheLeader, MonotonicPointer,
@@ -73,6 +75,13 @@ void sim_check_unsynced_loss(struct sim_checks *checks, const struct sim_machine
 
 /* Brokers have just lost unsynced records, which may bring partitions under X-ALL-LOSSY. */
 void sim_check_blackout(struct sim_checks *checks);
+
+/* An operator has changed the files of a stopped broker. */
+void sim_check_note_altered(struct sim_checks *checks, struct sim_machine *m);
+
+/* ExpiredGoes: no closed segment of the topic in the broker's first log directory ends with a
+ * record that was committed before that time. */
+void sim_check_expired(const struct sim_machine *m, const char *name, int64_t before_us);
 
 /* When the cluster has converged: reads everything. */
 void sim_check_end(struct sim_checks *checks);

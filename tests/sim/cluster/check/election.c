@@ -19,7 +19,8 @@ bool check_is_recovering(const struct check_partition *p, const struct sim_machi
 bool check_is_lossy(const struct check_partition *p, const struct sim_machine *m)
 {
     bool is_synced = p->flushes || p->replicas[m->index].spared_at == m->losses;
-    return check_is_recovering(p, m) && (!is_synced || has_bad_disk(p, m));
+    return p->replicas[m->index].altered ||
+           (check_is_recovering(p, m) && (!is_synced || has_bad_disk(p, m)));
 }
 
 /* Has it every committed record, unless it is lossy? */
@@ -251,8 +252,8 @@ static bool has_diverged(struct log_end end, struct log_end trusted)
 }
 
 /* X-ALL-LOSSY: a replica of the former ELR counts only if it is back for the election. */
-static bool has_whole_holder(const struct sim_checks *checks, const struct check_partition *p,
-                             const struct metadata_partition_diff *d)
+bool check_has_whole_holder(const struct sim_checks *checks, const struct check_partition *p,
+                            const struct metadata_partition_diff *d)
 {
     struct metadata_ids replicas = metadata_replicas(d->before);
     for (size_t i = 0; i < replicas.count; i++) {
@@ -400,7 +401,7 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
         check_eligible(checks, before, d);
     }
     if (unclean) {
-        end_blackout(checks, p, !has_whole_holder(checks, p, d));
+        end_blackout(checks, p, !check_has_whole_holder(checks, p, d));
     } else {
         note_all_lossy(checks, p, d->after);
     }
@@ -447,6 +448,7 @@ void sim_check_unsynced_loss(struct sim_checks *checks, const struct sim_machine
         if (topic != NULL && !replica->is_journaled &&
             sim_is_log_unsynced(m, dir, topic->name, p->index)) {
             replica->lossy_life = m->life;
+            replica->kept_batches = 0;
             if (replica->life != m->life && !p->flushes) { /* recovery is still to come */
                 replica->checked_to = 0;
             }

@@ -78,6 +78,7 @@ static void on_partition(void *arg, const struct metadata_partition_diff *d)
     }
     check_isr_of_fenced(c, d);
     check_partition_commit(c->checks, d);
+    check_altered_election(c->checks, d);
     check_election(c->checks, c->before, d);
     sim_progress_note_partition(c->checks->world, d);
     if (before == NULL) {

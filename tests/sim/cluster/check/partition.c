@@ -65,6 +65,7 @@ static struct reading reading_of(struct sim_checks *checks, struct sim_machine *
                             .partition = p,
                             .replica = &p->replicas[m->index],
                             .is_damaged =
+                                p->replicas[m->index].altered ||
                                 sim_is_log_damaged(m, slice_str(view->topic), view->index)};
 }
 
@@ -198,6 +199,7 @@ void check_partition_event(struct sim_checks *checks, struct sim_machine *m)
             continue;
         }
         check_note_size(p, view.log);
+        check_note_kept(m, p, view.log);
         /* The store's own claim: if it is false, records are missing without an excuse. */
         p->replicas[m->index].is_journaled =
             store_log_is_journaled(view.log) &&
@@ -399,6 +401,7 @@ static void each_replica(struct sim_checks *checks, struct sim_machine *m)
             check_note_log_end(checks->world, p, view.log);
         }
         if (view.log != NULL) {
+            check_note_if_whole(checks, m, p, view.log);
             check_lineage(checks, m, p, &view);
             check_held_copies(checks, m, p, &view);
         }
@@ -514,6 +517,12 @@ const char *sim_check_logs_equal(struct sim_checks *checks)
                broker_server_partition_next(world->machines[i].broker, &at, &view)) {
             const struct check_partition *p =
                 check_partition_find(checks, view.topic_id, view.index);
+            if (p->replicas[i].altered) {
+                snprintf(checks->lack, sizeof checks->lack,
+                         "%s %s-%d is altered and not whole again", world->machines[i].name,
+                         view.topic, view.index);
+                return checks->lack;
+            }
             if (p->standing != CHECK_ABANDONED && !has_converged(checks, p, &view)) {
                 snprintf(checks->lack, sizeof checks->lack,
                          "%s %s-%d: log end %" PRId64 ", high watermark %" PRId64
@@ -558,6 +567,9 @@ void check_partition_end(struct sim_checks *checks)
         struct check_partition *p = checks->partitions[i];
         if (p->standing == CHECK_ABANDONED) {
             continue;
+        }
+        for (int k = 0; p->was_altered && k < checks->world->count; k++) {
+            check_peers_keep(&checks->world->machines[k], p);
         }
         if (p->standing == CHECK_KEPT || !p->compacted) {
             check_whole(checks, p);

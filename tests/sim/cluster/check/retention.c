@@ -1,6 +1,8 @@
 /* Invariants of the log start offset. A leader deletes what clients asked for and what the topic's
  * retention lets go (X-DELETED); a follower only what a leader has deleted; and any replica
  * what a committed pointer covers. */
+#include <stdlib.h>
+
 #include "base/grow.h"
 #include "tests/sim/cluster/check/state.h"
 
@@ -162,6 +164,9 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
                      const struct broker_server_partition *view)
 {
     int64_t start = store_log_start_offset(view->log);
+    if (p->replicas[m->index].altered && view->state->role != PARTITION_ROLE_LEADER) {
+        return; /* X-DAMAGE: it may lack its first segments, but must not lead without them */
+    }
     note_end(&p->log, view->log);
     if (start > p->replicas[m->index].start && start <= check_remote_end(p) &&
         start > p->deleted_to) {
@@ -237,4 +242,31 @@ int64_t sim_check_deleted_us(const struct check_partition *p, int64_t offset)
 int64_t sim_check_deleted_to(const struct check_partition *p)
 {
     return p->deleted_to;
+}
+
+/* Reads names only: a broker with a full disk may not have opened its logs. */
+void sim_check_expired(const struct sim_machine *m, const char *name, int64_t before_us)
+{
+    struct sim_world *world = m->world;
+    const struct metadata_topic *topic =
+        metadata_topic_by_name(world->checks->image, slice_str(name));
+    ASSERT(topic != NULL);
+    for (int32_t index = 0; index < topic->partition_count; index++) {
+        const struct check_partition *p = check_partition_find(world->checks, topic->id, index);
+        const char *dir = arena_printf(&world->arena, "/data/%s-%d", name, index);
+        struct store_names names = sim_list_dir(m, dir);
+        int segments = 0;
+        for (size_t i = 0; i < names.count; i++) {
+            if (!sim_ends_with(names.at[i], ".log") || segments++ == 0) {
+                continue;
+            }
+            int64_t base = strtoll(names.at[i], NULL, 10);
+            const struct check_batch *last = check_log_find(&p->log, base - 1);
+            if (last != NULL && last->seen_us < before_us) {
+                sim_fail(world, "ExpiredGoes: a replica keeps a segment that has expired",
+                         "%s %s below offset %" PRId64, m->name, dir, base);
+            }
+        }
+        store_names_fini(&names);
+    }
 }

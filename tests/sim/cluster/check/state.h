@@ -94,6 +94,8 @@ struct check_replica {
         int64_t start;
     } held;
     int64_t role_until_us[CHECK_ROLES]; /* 0: it never had it; INT64_MAX: it has it now */
+    bool altered;                       /* by an operator, and not whole since */
+    int64_t kept_batches;               /* of the partition's `log`: see altered.c */
     int64_t followed_us;                /* when it was last seen not to lead */
 };
 
@@ -154,6 +156,8 @@ struct check_partition {
     struct check_share_state *share_state; /* of a share coordinator's log */
     struct check_key *keys;                /* of a compacted one without a model */
     int key_count;
+    bool was_altered;    /* one of its replicas */
+    bool waited_in_vain; /* an election since then, for a replica */
     bool is_deleted;
     int64_t deleted_us;      /* its topic */
     int64_t deleted_wall_ms; /* by the controller's clock */
@@ -196,6 +200,22 @@ struct sim_checks {
     int partition_count;
     struct list watched; /* of them, those whose records may go: checked after each event */
 };
+
+/* ---- altered.c ---- */
+
+/* After each event, with each open log. */
+void check_note_kept(const struct sim_machine *m, struct check_partition *p,
+                     const struct store_log *log);
+
+/* In each sweep, with each open log. */
+void check_note_if_whole(const struct sim_checks *checks, const struct sim_machine *m,
+                         struct check_partition *p, const struct store_log *log);
+
+/* Before the other checks of a change of the partition. */
+void check_altered_election(struct sim_checks *checks, const struct metadata_partition_diff *d);
+
+/* At the end, with each machine. */
+void check_peers_keep(struct sim_machine *m, const struct check_partition *p);
 
 /* ---- holds.c ---- */
 
@@ -446,6 +466,10 @@ bool check_is_lossy(const struct check_partition *p, const struct sim_machine *m
 /* In each sweep: is a blackout over, and has a partition that was given up stopped losing records?
  */
 void check_note_recovery(const struct sim_checks *checks, struct check_partition *p);
+
+/* Is a replica live that had every committed record before the change, and is not lossy? */
+bool check_has_whole_holder(const struct sim_checks *checks, const struct check_partition *p,
+                            const struct metadata_partition_diff *d);
 
 /* A partition is new, or has another state than in the image `before`. */
 void check_election(struct sim_checks *checks, const struct metadata_image *before,

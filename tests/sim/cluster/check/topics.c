@@ -90,6 +90,16 @@ static bool rolls_by_time(const struct sim_scenario *s)
     return sim_scenario_number(s, "log.roll.ms", -1) > 0;
 }
 
+static bool alters_files(const struct sim_scenario *s)
+{
+    for (int i = 0; i < s->order_count; i++) {
+        if (strcmp(s->orders[i].argv[0], "files") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The lowest limit in the files of the brokers that have led the partition; −1: none. */
 static int64_t lowest_of_leaders(const struct sim_world *world, const struct check_partition *p,
                                  const char *name)
@@ -148,7 +158,7 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
         list_remove(&p->watched_link);
         if (has_default_limit || p->retention_ms >= 0 || p->retention_bytes >= 0 || p->compacts ||
             p->may_journal || p->share_state != NULL || p->tiering.is_on ||
-            p->pointer.remote.version > 0) {
+            p->pointer.remote.version > 0 || alters_files(world->scenario)) {
             list_add_tail(&checks->watched, &p->watched_link);
         }
     }
@@ -254,7 +264,7 @@ static bool may_lack(const struct sim_checks *checks, const struct check_partiti
 {
     const struct metadata_broker *broker = metadata_broker(checks->image, m->node_id);
     bool registered = broker != NULL && broker->epoch == broker_server_epoch(m->broker);
-    return m->unsound || (check_is_lossy(p, m) && !registered);
+    return m->unsound || p->replicas[m->index].altered || (check_is_lossy(p, m) && !registered);
 }
 
 const struct sim_machine *check_who_lacks(const struct sim_checks *checks,

@@ -4,6 +4,13 @@
 
 #include "tests/sim/cluster/cluster.h"
 
+/* A search whose seeds enumerate cases. */
+struct enumeration {
+    const char *option;
+    void (*draw)(struct sim_scenario *s, uint64_t seed);
+    uint64_t (*count)(void);
+};
+
 struct command {
     const char *program;
     uint64_t first;   /* seed; 0: not given */
@@ -11,8 +18,8 @@ struct command {
     uint64_t step;    /* from one seed to the next */
     uint64_t seconds; /* 0: as long as it takes */
     uint64_t jobs;
-    const char *file;   /* NULL: seeds */
-    bool single_faults; /* seeds are those of sim_draw_single_fault() */
+    const char *file;                      /* NULL: seeds */
+    const struct enumeration *enumeration; /* NULL: seeds are those of sim_draw() */
     bool print;
     bool twice;
     bool keep_going; /* after a seed that fails */

@@ -155,7 +155,7 @@ int command_many(const struct command *c)
         add_report(sum, &shared->workers[i].sum);
     }
     command_report(sum, now_s() - begin_s);
-    bool enough = c->step > 1 || c->single_faults || command_check_floors(sum);
+    bool enough = c->step > 1 || c->enumeration != NULL || command_check_floors(sum);
     free(sum);
     munmap(shared, sizeof *shared);
     return ok && enough ? 0 : 1;

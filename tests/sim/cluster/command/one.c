@@ -38,7 +38,7 @@ enum err command_scenario(const struct command *c, uint64_t seed, struct sim_sce
 {
     struct buf text = {0};
     if (c->file == NULL) {
-        (c->single_faults ? sim_draw_single_fault : sim_draw)(s, seed);
+        (c->enumeration != NULL ? c->enumeration->draw : sim_draw)(s, seed);
         return ERR_NONE;
     }
     sim_scenario_init(s, 1);
@@ -108,6 +108,6 @@ void command_tell_failure(const struct command *c, uint64_t seed,
     printf("seed %" PRIu64 ": at %.6f s: %s\n", seed, (double)report->failed_us / 1e6,
            report->failure);
     printf("replay: %s%s%s%s --seed %" PRIu64 " -v\n", c->program,
-           c->single_faults ? " --single-faults" : "", c->file != NULL ? " --scenario " : "",
-           c->file != NULL ? c->file : "", seed);
+           c->enumeration != NULL ? c->enumeration->option : "",
+           c->file != NULL ? " --scenario " : "", c->file != NULL ? c->file : "", seed);
 }
