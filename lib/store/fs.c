@@ -187,6 +187,11 @@ enum err store_fs_rename_away(const struct store_fs *fs, const char *from, const
     return e;
 }
 
+enum err store_fs_link(const struct store_fs *fs, const char *from, const char *to)
+{
+    return fs->ops->link == NULL ? ERR_UNSUPPORTED : counted(fs->ops->link(fs->state, from, to));
+}
+
 enum err store_fs_unlink(const struct store_fs *fs, const char *path)
 {
     return counted(fs->ops->unlink(fs->state, path));

@@ -77,6 +77,7 @@ struct store_fs_ops {
     enum err (*set_modified)(void *state, int fd, int64_t modified_ms);
     enum err (*stat)(void *state, const char *path, struct store_stat *out);
     enum err (*rename)(void *state, const char *from, const char *to);
+    enum err (*link)(void *state, const char *from, const char *to); /* may be NULL */
     enum err (*unlink)(void *state, const char *path);
     enum err (*mkdir)(void *state, const char *path);
     enum err (*rmdir)(void *state, const char *path);
@@ -190,6 +191,9 @@ enum err store_fs_rename(const struct store_fs *fs, const char *from, const char
 /* The same for who may not wait: nobody has the name `to`, so that no bytes have to go anywhere. */
 enum err store_fs_rename_away(const struct store_fs *fs, const char *from, const char *to) MUST_USE;
 enum err store_fs_unlink(const struct store_fs *fs, const char *path) MUST_USE;
+
+/* Gives a file a second name. ERR_UNSUPPORTED: the file system has no hard links. */
+enum err store_fs_link(const struct store_fs *fs, const char *from, const char *to) MUST_USE;
 
 /* One level; ERR_EXISTS if anything of that name is there. */
 enum err store_fs_mkdir(const struct store_fs *fs, const char *path) MUST_USE;

@@ -263,6 +263,14 @@ static enum err posix_rename(void *state, const char *from, const char *to)
     return of_result(rename(from, to));
 }
 
+static enum err posix_link(void *state, const char *from, const char *to)
+{
+    (void)state;
+    int result = link(from, to);
+    bool is_refused = result != 0 && (errno == EPERM || errno == EOPNOTSUPP || errno == ENOSYS);
+    return is_refused ? ERR_UNSUPPORTED : of_result(result);
+}
+
 static enum err posix_unlink(void *state, const char *path)
 {
     (void)state;
@@ -373,6 +381,7 @@ static const struct store_fs_ops posix_ops = {
     .set_modified = posix_set_modified,
     .stat = posix_stat,
     .rename = posix_rename,
+    .link = posix_link,
     .unlink = posix_unlink,
     .mkdir = posix_mkdir,
     .rmdir = posix_rmdir,

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/aside.h"
 #include "store/gaps.h"
 #include "store/log_private.h"
 #include "store/meta.h"
@@ -27,7 +28,7 @@ static enum err remove_from(struct store_log *log, uint32_t keep, bool saves)
         struct segment *seg = log_active(log);
         int64_t base = seg->base;
         TRY(seal_remove(log, seg));
-        TRY(saves && seg->size > 0 ? salvage_save_segment(log, seg) : ERR_NONE);
+        TRY(saves && seg->size > 0 ? aside_take_segment(log, seg) : ERR_NONE);
         log->size -= seg->size;
         segment_fini(seg);
         log->segment_count--;

@@ -8,9 +8,8 @@
  * last copy (after a clean stop: the only replica) and the file has its full length. */
 #include "store/salvage.h"
 
-#include <stdio.h>
-
 #include "base/mem.h"
+#include "store/aside.h"
 #include "store/gaps.h"
 #include "store/snapshot.h"
 #include "store/txn_index.h"
@@ -128,68 +127,16 @@ enum err salvage_segment(struct store_log *log, const struct store_log_options *
 
 /* ---- what is truncated ---- */
 
-/* An earlier truncation at the same offset keeps its file. */
-static void find_saved_name(const struct store_log *log, int64_t offset, char path[STORE_PATH_MAX])
-{
-    store_segment_path(path, log->dir, offset, SEGMENT_LOG ".truncated");
-    for (unsigned i = 1; store_fs_exists(log->fs, path); i++) {
-        char suffix[32];
-        snprintf(suffix, sizeof suffix, SEGMENT_LOG ".%u.truncated", i);
-        store_segment_path(path, log->dir, offset, suffix);
-    }
-}
-
-static enum err report_saved(const struct store_log *log, const char *path, uint32_t bytes)
-{
-    log_error(log->log, "store", "records of the last copy are saved outside the log",
-              "file=%s bytes=%" PRIu32, path, bytes);
-    return store_fs_sync_dir(log->fs, log->dir);
-}
-
-enum err salvage_save_segment(struct store_log *log, const struct segment *seg)
-{
-    char from[STORE_PATH_MAX];
-    char to[STORE_PATH_MAX];
-    store_segment_path(from, log->dir, seg->base, SEGMENT_LOG);
-    find_saved_name(log, seg->base, to);
-    TRY(store_fs_rename_away(log->fs, from, to));
-    return report_saved(log, to, seg->size);
-}
-
 enum err salvage_save_tail(struct store_log *log, struct segment *seg,
                            const struct segment_scan *scan)
 {
-    char path[STORE_PATH_MAX];
-    int fd = -1;
     uint32_t from = scan->valid_bytes;
     bool only_zeroes = false;
     TRY(segment_ends_in_zeroes(seg, from, &only_zeroes));
     if (only_zeroes || (scan->is_torn && scan->next_offset >= log->recovery_point)) {
         return ERR_NONE;
     }
-    find_saved_name(log, scan->next_offset, path);
-    TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
-    uint8_t *bytes = mem_alloc(CHUNK_BYTES);
-    enum err e = store_fs_open(log->fs, path,
-                               STORE_OPEN_WRITE | STORE_OPEN_CREATE | STORE_OPEN_TRUNCATE, &fd);
-    bool is_open = e == ERR_NONE;
-    for (uint32_t at = from; e == ERR_NONE && at < seg->size; at += CHUNK_BYTES) {
-        struct slice part = slice_of(bytes, min_size(CHUNK_BYTES, seg->size - at));
-        e = store_file_pread(seg->file, store_room(bytes, part.len), at);
-        struct store_bulk data = {&part, 1, STORE_RESERVE_NONE};
-        e = e == ERR_NONE ? store_fs_pwrite_bulk(log->fs, fd, data, at - from) : e;
-    }
-    e = e == ERR_NONE ? store_fs_sync(log->fs, fd) : e;
-    if (is_open) {
-        store_fs_close(log->fs, fd);
-    }
-    mem_free(bytes);
-    store_file_unpin(seg->file);
-    if (e != ERR_NONE) {
-        (void)!store_fs_unlink(log->fs, path);
-        return e;
-    }
-    return report_saved(log, path, seg->size - from);
+    return aside_copy_tail(log, seg, from, scan->next_offset);
 }
 
 /* ---- seals ---- */

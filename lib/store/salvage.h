@@ -26,9 +26,6 @@ enum err salvage_segment(struct store_log *log, const struct store_log_options *
 enum err salvage_save_tail(struct store_log *log, struct segment *seg,
                            const struct segment_scan *scan) MUST_USE;
 
-/* The same for a segment behind that one, whose .log is renamed. */
-enum err salvage_save_segment(struct store_log *log, const struct segment *seg) MUST_USE;
-
 /* Are the segments kept that follow this one, which has lost the offsets from `from` on? */
 enum err salvage_keeps_gap(const struct store_log *log, const struct store_log_options *options,
                            const struct segment *seg, int64_t from, bool *out) MUST_USE;

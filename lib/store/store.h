@@ -8,6 +8,7 @@
  *   cleaning.h  compaction of a log; what is kept of it is decided in store/clean/
  *   damage.h    finding damaged ranges, and serving what lies around them
  *   repair.h    replacing them by the batches of another replica
+ *   aside.h     records that are saved before a truncation
  *   prefix.h    a log whose oldest records are kept elsewhere
  *   ahead.h     room that a log of many syncs writes before it is needed
  *   batch_header.h  what a scan of a log reports

@@ -413,6 +413,27 @@ static enum err call_rename(void *state, const char *from, const char *to)
     return ERR_NONE;
 }
 
+/* Fails like a rename. */
+static enum err call_link(void *state, const char *from, const char *to)
+{
+    SIM_DISK_LOCK(state);
+    struct slice old_name;
+    struct slice new_name;
+    TRY(sim_disk_pass(state, SIM_OP_RENAME, to));
+    struct sim_inode *old_dir = walk(state, from, &old_name);
+    struct sim_inode *new_dir = walk(state, to, &new_name);
+    if (old_dir == NULL || new_dir == NULL) {
+        return no_dir();
+    }
+    struct sim_inode *inode = sim_dir_find(old_dir, old_name);
+    if (inode == NULL || sim_dir_find(new_dir, new_name) != NULL) {
+        return sim_disk_error(inode == NULL ? ERR_NOT_FOUND : ERR_EXISTS);
+    }
+    announce(state, (struct sim_change){.op = SIM_OP_OPEN, .path = to});
+    sim_dir_change(new_dir, SLICE_NULL, new_name, inode);
+    return ERR_NONE;
+}
+
 static enum err remove_inode(struct sim_disk *disk, const char *path, bool is_dir)
 {
     struct slice last;
@@ -572,6 +593,7 @@ const struct store_fs_ops sim_disk_ops = {
     .set_modified = call_set_modified,
     .stat = call_stat,
     .rename = call_rename,
+    .link = call_link,
     .unlink = call_unlink,
     .mkdir = call_mkdir,
     .rmdir = call_rmdir,
