@@ -22,6 +22,7 @@ struct reserve {
     struct store_space space;
     uint64_t bytes;       /* that it has */
     uint64_t whole_bytes; /* that it should have */
+    bool is_sparse;
 };
 
 static void path_of(char path[PATH_MAX], const char *dir, const char *name)
@@ -41,6 +42,7 @@ static enum err measure(const struct store_fs *fs, const char *dir, struct reser
     }
     enum err e = fs->ops->stat(fs->state, path, &file);
     out->bytes = e == ERR_NONE ? file.size : 0;
+    out->is_sparse = file.is_sparse;
     if (fs->ops->allocate != NULL) {
         out->whole_bytes = min_size(fs->reserve_bytes, out->space.total_bytes / SHARE);
     }
@@ -130,6 +132,12 @@ enum err store_disk_check(const struct store_fs *fs, const char *dir,
 {
     struct reserve r;
     TRY(measure(fs, dir, &r));
+    /* A copy may have lost its blocks. Only the first check acts on that, since some file systems
+     * never allocate any. */
+    if (r.is_sparse && state->space.total_bytes == 0) {
+        TRY(resize_reserve(fs, &r, 0));
+        TRY(measure(fs, dir, &r));
+    }
     if (r.bytes > fs->reserve_bytes) { /* the setting was lowered */
         TRY(resize_reserve(fs, &r, fs->reserve_bytes));
         r.bytes = fs->reserve_bytes;

@@ -43,6 +43,7 @@ struct store_stat {
     uint64_t size;
     int64_t modified_ms; /* since 1970 */
     bool is_dir;
+    bool is_sparse; /* it has fewer blocks than its size needs */
 };
 
 struct store_space {

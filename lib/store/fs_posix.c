@@ -254,6 +254,7 @@ static enum err posix_stat(void *state, const char *path, struct store_stat *out
     out->size = (uint64_t)st.st_size;
     out->modified_ms = (int64_t)st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000;
     out->is_dir = S_ISDIR(st.st_mode);
+    out->is_sparse = (uint64_t)st.st_blocks * 512 < out->size;
     return ERR_NONE;
 }
 

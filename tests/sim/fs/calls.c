@@ -370,7 +370,8 @@ static enum err call_stat(void *state, const char *path, struct store_stat *out)
     SIM_DISK_LOCK(state);
     struct sim_inode *inode = NULL;
     TRY(find(state, path, &inode));
-    *out = (struct store_stat){inode->size, inode->modified_ms, inode->is_dir};
+    *out = (struct store_stat){
+        .size = inode->size, .modified_ms = inode->modified_ms, .is_dir = inode->is_dir};
     return ERR_NONE;
 }
 

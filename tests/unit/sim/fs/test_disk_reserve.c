@@ -151,7 +151,36 @@ START_TEST(a_file_system_that_reports_no_size_is_full_only_while_writes_fail)
 }
 END_TEST
 
-UNIT_MAIN("disk_reserve", a_file_system_that_reports_no_size_is_full_only_while_writes_fail,
+static enum err all_sparse(void *fs_state, const char *path, struct store_stat *out)
+{
+    enum err e = sim_disk_store(disk)->ops->stat(fs_state, path, out);
+    out->is_sparse = true;
+    return e;
+}
+
+START_TEST(a_sparse_reserve_gets_its_blocks)
+{
+    start();
+    struct store_fs_ops ops = *fs.ops;
+    ops.stat = all_sparse;
+    fs.ops = &ops;
+    int copy;
+    ck_assert_int_eq(store_fs_open(&fs, "/data/" STORE_DISK_RESERVE_FILE,
+                                   STORE_OPEN_WRITE | STORE_OPEN_CREATE, &copy),
+                     ERR_NONE);
+    ck_assert_int_eq(store_fs_truncate(&fs, copy, RESERVE_BYTES), ERR_NONE);
+    store_fs_close(&fs, copy);
+    ck_assert(!is_full());
+    sim_disk_set_free(disk, 0);
+    ck_assert(is_full());
+    ck_assert_uint_eq(reserve_bytes(), RESERVE_BYTES);
+    ck_assert_int_eq(write_more(STORE_RESERVE_ALL), ERR_NONE);
+    stop();
+}
+END_TEST
+
+UNIT_MAIN("disk_reserve", a_sparse_reserve_gets_its_blocks,
+          a_file_system_that_reports_no_size_is_full_only_while_writes_fail,
           each_write_uses_no_more_than_its_share, a_disk_with_free_space_keeps_its_reserve,
           it_is_full_until_the_reserve_and_the_failed_write_fit,
           a_disk_that_makes_no_files_stays_full_whatever_is_free)
