@@ -1,12 +1,7 @@
-/* See clock.h.
- *
- * While the clock is unconfirmed, producers expire and are evicted by the earlier of the two times;
- * by the broker's own if their last batch may have been compacted away. LogAppendTime, the check of
- * record timestamps, and the times of commits and of producers' last writes use the later one. */
+/* See clock.h. */
 #include "broker/clock.h"
 
 #include "base/mem.h"
-#include "proto/kafka/cluster_time.h"
 
 /* While a cluster starts, it is normal that no other node has reported its time. */
 enum { AWAITED_WARNING_MS = 60 * 1000 };
@@ -15,8 +10,9 @@ enum cluster_time { CLUSTER_TIME_AWAITED, CLUSTER_TIME_KNOWN, CLUSTER_TIME_NOT_O
 
 struct broker_clock {
     enum cluster_time state;
-    int64_t offset_ms;    /* if known: the cluster's time less the monotonic clock */
-    int64_t skew_max_ms;  /* −1: any */
+    struct wire_cluster_time time; /* if known */
+    int64_t received_ms;           /* monotonic: when that arrived */
+    int64_t skew_max_ms;           /* −1: any */
     int64_t confirmed_ms; /* monotonic: the last review that found it confirmed, or the start */
     bool warned;
 };
@@ -55,41 +51,51 @@ static struct clock_reading read_clocks(const struct broker *broker)
     if (clock->state == CLUSTER_TIME_AWAITED) {
         return (struct clock_reading){own_ms, -1};
     }
-    int64_t cluster_ms = net_now_ms(broker->loop) + clock->offset_ms;
+    int64_t cluster_ms = clock->time.median_ms + net_now_ms(broker->loop) - clock->received_ms;
     int64_t skew_ms = max_i64(own_ms - cluster_ms, cluster_ms - own_ms);
     return (struct clock_reading){own_ms, skew_ms <= clock->skew_max_ms ? own_ms : cluster_ms};
 }
 
-int64_t broker_clock_confirmed_ms(const struct broker *broker)
-{
-    struct clock_reading now = read_clocks(broker);
-    return now.own_ms == now.cluster_ms ? now.own_ms : -1;
-}
-
 bool broker_clock_is_confirmed(const struct broker *broker)
 {
-    return broker_clock_confirmed_ms(broker) >= 0;
+    struct clock_reading now = read_clocks(broker);
+    return now.own_ms == now.cluster_ms;
 }
 
-int64_t broker_clock_latest_ms(const struct broker *broker)
+struct broker_time broker_clock_now(const struct broker *broker)
 {
     struct clock_reading now = read_clocks(broker);
-    return max_i64(now.own_ms, now.cluster_ms);
+    if (now.own_ms == now.cluster_ms || now.cluster_ms < 0) {
+        return (struct broker_time){now.cluster_ms, now.own_ms};
+    }
+    const struct wire_cluster_time *others = &broker->clock->time;
+    if (wire_is_time(others->slowest_ms) && wire_is_time(others->fastest_ms)) {
+        int64_t elapsed_ms = now.cluster_ms - others->median_ms;
+        now.own_ms = max_i64(now.own_ms, others->slowest_ms + elapsed_ms);
+        now.own_ms = min_i64(now.own_ms, others->fastest_ms + elapsed_ms);
+    }
+    return (struct broker_time){min_i64(now.own_ms, now.cluster_ms),
+                                max_i64(now.own_ms, now.cluster_ms)};
 }
 
 int64_t broker_clock_earliest_ms(const struct broker *broker)
 {
-    struct clock_reading now = read_clocks(broker);
-    return min_i64(now.own_ms, now.cluster_ms);
+    return broker_clock_now(broker).earliest_ms;
 }
 
-void broker_clock_note(struct broker *broker, int64_t cluster_ms)
+int64_t broker_clock_latest_ms(const struct broker *broker)
+{
+    return broker_clock_now(broker).latest_ms;
+}
+
+void broker_clock_note(struct broker *broker, struct wire_cluster_time time)
 {
     struct broker_clock *clock = broker->clock;
-    if (wire_is_time(cluster_ms)) {
+    if (wire_is_time(time.median_ms)) {
         clock->state = CLUSTER_TIME_KNOWN;
-        clock->offset_ms = cluster_ms - net_now_ms(broker->loop);
-    } else if (cluster_ms == WIRE_TIME_NONE) {
+        clock->time = time;
+        clock->received_ms = net_now_ms(broker->loop);
+    } else if (time.median_ms == WIRE_TIME_NONE) {
         clock->state = CLUSTER_TIME_NOT_OFFERED;
     } else if (clock->state == CLUSTER_TIME_NOT_OFFERED) {
         clock->state = CLUSTER_TIME_AWAITED;
@@ -103,14 +109,14 @@ void broker_clock_review(struct broker *broker)
     struct clock_reading now = read_clocks(broker);
     if (now.own_ms == now.cluster_ms) {
         if (clock->warned) {
-            log_info(broker->log, "clock", "confirmed, deletion by age resumes", "broker=%d",
+            log_info(broker->log, "clock", "confirmed, deletion by age is on time", "broker=%d",
                      broker->id);
         }
         clock->warned = false;
         clock->confirmed_ms = net_now_ms(broker->loop);
     } else if (!clock->warned && clock->state == CLUSTER_TIME_KNOWN) {
         clock->warned = true;
-        log_warn(broker->log, "clock", "far from the other nodes, deletion by age is suspended",
+        log_warn(broker->log, "clock", "far from the other nodes, deletion by age may be late",
                  "ahead_ms=%" PRId64 " craft.log.clock.skew.max.ms=%" PRId64,
                  now.own_ms - now.cluster_ms, clock->skew_max_ms);
     } else if (!clock->warned &&

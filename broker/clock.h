@@ -5,34 +5,37 @@
  * on while the quorum is lost. The wall clock is *confirmed* while it is within
  * craft.log.clock.skew.max.ms of that time, or if the controller has none to offer.
  *
+ * Otherwise the true time is taken to lie between the two. A clock that is behind or ahead of all
+ * others is outvoted, and the nearest of those replaces it, so one wrong clock delays nothing.
+ *
  * A fast clock makes things look old now; a slow one leaves stamps that look old later. So whatever
- * is deleted by age takes both its stamp and its age from here. Main loop only. */
+ * is deleted by age is stamped by the latest time and expires by the earliest. Main loop only. */
 #ifndef BROKER_CLOCK_H
 #define BROKER_CLOCK_H
 
 #include "broker/broker.h"
+#include "proto/kafka/cluster_time.h"
 
 /* Unconfirmed until the first response. */
 struct broker_clock *broker_clock_new(const struct broker *broker);
 void broker_clock_free(struct broker_clock *clock);
 
-/* Takes ClusterTimeMs of a heartbeat response. */
-void broker_clock_note(struct broker *broker, int64_t cluster_ms);
+/* Takes the times of a heartbeat response. */
+void broker_clock_note(struct broker *broker, struct wire_cluster_time time);
 
 /* To be called periodically: reads the setting again, and logs a change of state. */
 void broker_clock_review(struct broker *broker);
 
 bool broker_clock_is_confirmed(const struct broker *broker);
 
-/* The wall clock if it is confirmed; else −1, a time at which nothing has aged. */
-int64_t broker_clock_confirmed_ms(const struct broker *broker);
+/* The bounds of the true time. Both are the wall clock if that is confirmed. */
+struct broker_time {
+    int64_t earliest_ms; /* −1, at which nothing has aged, while the cluster's time is unknown */
+    int64_t latest_ms;
+};
 
-/* For a stamp from which an age is counted: the wall clock if it is confirmed, else the later of it
- * and the cluster's time. */
-int64_t broker_clock_latest_ms(const struct broker *broker);
-
-/* For the expiry of producers, which a new leader cannot put off: the wall clock if it is
- * confirmed, else the earlier of the two; −1 while the cluster's time is unknown. */
+struct broker_time broker_clock_now(const struct broker *broker);
 int64_t broker_clock_earliest_ms(const struct broker *broker);
+int64_t broker_clock_latest_ms(const struct broker *broker);
 
 #endif

@@ -38,8 +38,9 @@ static void on_done(struct share_ask *ask, enum err e, const struct share_state 
     }
     struct shard_host *host = running->host;
     const struct broker *broker = host->hosts->broker;
-    struct group_time now = {net_now_ms(broker->loop), broker_clock_latest_ms(broker),
-                             !broker_clock_is_confirmed(broker)};
+    struct broker_time wall = broker_clock_now(broker);
+    struct group_time now = {net_now_ms(broker->loop), wall.latest_ms,
+                             wall.latest_ms - wall.earliest_ms};
     struct group_effects out = {0};
     group_shard_share_done(host->shard, &running->call, now, &out);
     free_call(running);

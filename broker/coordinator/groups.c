@@ -36,8 +36,9 @@ static struct group_host *group_host_of(struct shard_host *host)
 
 static struct group_time group_now(const struct broker *broker)
 {
-    return (struct group_time){net_now_ms(broker->loop), broker_clock_latest_ms(broker),
-                               !broker_clock_is_confirmed(broker)};
+    struct broker_time wall = broker_clock_now(broker);
+    return (struct group_time){net_now_ms(broker->loop), wall.latest_ms,
+                               wall.latest_ms - wall.earliest_ms};
 }
 
 struct group_shard *broker_groups_shard(const struct broker_groups *groups, struct slice group_id)

@@ -17,8 +17,9 @@ struct txn_host {
 
 static inline struct txn_time txn_now(const struct broker *broker)
 {
-    return (struct txn_time){net_now_ms(broker->loop), broker_clock_latest_ms(broker),
-                             !broker_clock_is_confirmed(broker)};
+    struct broker_time wall = broker_clock_now(broker);
+    return (struct txn_time){net_now_ms(broker->loop), wall.latest_ms,
+                             wall.latest_ms - wall.earliest_ms};
 }
 
 struct txn_markers *txn_markers_new(struct broker *broker);

@@ -26,14 +26,12 @@ static bool can_expire(const struct group *g, int64_t *since_ms)
 
 static bool is_expired(const struct step *s, const struct group_offset *o, int64_t since_ms)
 {
-    if (s->now.wall_unconfirmed) {
-        return false;
-    }
+    int64_t now_ms = s->now.wall_ms - s->now.wall_error_ms;
     if (o->expire_ms >= 0) {
-        return s->now.wall_ms >= o->expire_ms;
+        return now_ms >= o->expire_ms;
     }
     int64_t base_ms = since_ms >= 0 ? since_ms : o->commit_ms;
-    return s->now.wall_ms - base_ms >= s->shard->config.offsets_retention_ms;
+    return now_ms - base_ms >= s->shard->config.offsets_retention_ms;
 }
 
 /* True if no offset is left. */

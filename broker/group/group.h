@@ -69,7 +69,7 @@ struct wire_share_group_describe_response_groups;
 struct group_time {
     int64_t mono_ms;
     int64_t wall_ms;       /* since 1970 */
-    bool wall_unconfirmed; /* it may be far ahead, so nothing expires by it */
+    int64_t wall_error_ms; /* it may be so far ahead, and expiry waits that much longer */
 };
 
 struct group_config {

@@ -258,7 +258,9 @@ static void take_heartbeat(struct broker_lifecycle *l,
     struct broker *broker = l->broker;
     int64_t session_ms = settings_int(broker->settings, "broker.session.timeout.ms");
     broker->session_until_ms = answer->is_fenced ? 0 : net_now_ms(broker->loop) + session_ms;
-    broker_clock_note(broker, answer->cluster_time_ms);
+    broker_clock_note(broker,
+                      (struct wire_cluster_time){answer->cluster_time_ms, answer->slowest_time_ms,
+                                                 answer->fastest_time_ms});
     if (!answer->is_fenced && !l->reached) {
         l->reached = !answer->is_unreached;
         l->unreached_interval_ms = min_i64(l->unreached_interval_ms * 5 / 4, heartbeat_interval(l));

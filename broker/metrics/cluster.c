@@ -10,7 +10,7 @@ static const struct metric brokers[] = {
 
 static const struct metric clock_state[] = {
     {"craft_clock_unconfirmed", METRIC_GAUGE,
-     "1 while the other nodes do not confirm this broker's clock: deletion by age is suspended."},
+     "1 while the other nodes do not confirm this broker's clock: deletion by age may be late."},
 };
 
 static const struct metric info[] = {

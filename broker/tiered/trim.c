@@ -38,7 +38,7 @@ static void expire(struct tiered_leader *leader, int64_t offset)
 static struct remote_retention retention_now(const struct tiered_leader *leader)
 {
     struct replica_limits limits = leader->replica->remote->config.retention;
-    int64_t now_ms = broker_clock_confirmed_ms(leader->tiered->broker);
+    int64_t now_ms = broker_clock_earliest_ms(leader->tiered->broker);
     int64_t bytes = tiered_pointer(leader)->bytes + leader->copy.lag_bytes;
     return (struct remote_retention){
         .expired_before_ms = limits.ms < 0 || now_ms < 0 ? INT64_MIN : now_ms - limits.ms,
@@ -59,7 +59,7 @@ static int64_t start_beyond_remote(struct tiered_leader *leader)
     bool has_expired = replica_remote_part(r) == NULL ||
                        (knows_manifest(leader) &&
                         leader->trim.newest_ms < retention_now(leader).expired_before_ms);
-    int64_t now_ms = broker_clock_confirmed_ms(r->broker);
+    int64_t now_ms = broker_clock_earliest_ms(r->broker);
     struct store_retention retention = {.bytes = limits.bytes,
                                         .ms = has_expired && now_ms >= 0 ? limits.ms : -1,
                                         .now_ms = now_ms,

@@ -144,7 +144,7 @@ void txn_shard_loaded(struct txn_shard *shard, struct txn_time now, struct txn_e
     shard->expiry_due_ms = now.mono_ms + shard->config.expiry_interval_ms;
     size_t at = 0;
     for (struct txn *t; (t = map_next(&shard->txns, &at)) != NULL;) {
-        int64_t age = now.wall_unconfirmed ? 0 : now.wall_ms - t->data.start_ms;
+        int64_t age = now.wall_ms - now.wall_error_ms - t->data.start_ms;
         /* As old as its own clock says, within reason. */
         txn_settle(shard, t, now.mono_ms - min_i64(max_i64(age, 0), t->data.timeout_ms));
         if (txn_is_busy(t)) {

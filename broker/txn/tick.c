@@ -27,8 +27,9 @@ static void abort_timed_out(struct step *s)
 
 static bool is_expired(const struct step *s, const struct txn *t)
 {
-    return !s->now.wall_unconfirmed && !txn_is_busy(t) && t->data.state != TXN_STATE_ONGOING &&
-           t->data.update_ms <= s->now.wall_ms - s->shard->config.expiration_ms;
+    return !txn_is_busy(t) && t->data.state != TXN_STATE_ONGOING &&
+           t->data.update_ms <=
+               s->now.wall_ms - s->now.wall_error_ms - s->shard->config.expiration_ms;
 }
 
 /* True: all ids have been looked at. */

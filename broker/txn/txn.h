@@ -68,7 +68,7 @@ const char *txn_state_name(enum txn_state state);
 struct txn_time {
     int64_t mono_ms;
     int64_t wall_ms;       /* since 1970 */
-    bool wall_unconfirmed; /* it may be far ahead, so nothing expires by it */
+    int64_t wall_error_ms; /* it may be so far ahead, and expiry waits that much longer */
 };
 
 struct txn_config {

@@ -98,9 +98,12 @@ void controller_after_heartbeat(struct rpc *rpc, enum err e)
         return;
     }
     if (wire_is_time(request->time_ms)) {
-        response->cluster_time_ms = controller_clocks_time_for(
+        struct wire_cluster_time time = controller_clocks_time_for(
             &rpc->server->clocks, controller_latest(rpc->server->controller), request->broker_id,
             request->time_ms);
+        response->cluster_time_ms = time.median_ms;
+        response->slowest_time_ms = time.slowest_ms;
+        response->fastest_time_ms = time.fastest_ms;
     }
     if (rpc->op.decision.count > 0) {
         log_info(rpc->server->options.log, "controller", "broker changed state",

@@ -74,9 +74,9 @@ static int64_t median_ms(struct witnesses *w, int64_t own_ms)
     return own_ms <= low_ms + (high_ms - low_ms) / 2 ? low_ms : high_ms;
 }
 
-int64_t controller_clocks_time_for(const struct controller_clocks *clocks,
-                                   const struct metadata_image *image, int32_t node_id,
-                                   int64_t own_ms)
+struct wire_cluster_time controller_clocks_time_for(const struct controller_clocks *clocks,
+                                                    const struct metadata_image *image,
+                                                    int32_t node_id, int64_t own_ms)
 {
     struct witnesses w = {.times_ms =
                               mem_zalloc(metadata_broker_count(image) + 1, sizeof(int64_t))};
@@ -93,14 +93,20 @@ int64_t controller_clocks_time_for(const struct controller_clocks *clocks,
      * that is starting has no earlier time to go by, and gets the best there is. */
     const struct metadata_broker *node = metadata_broker(image, node_id);
     bool is_starting = node != NULL && node->fenced;
-    int64_t time_ms = WIRE_TIME_PENDING;
+    struct wire_cluster_time time = {WIRE_TIME_PENDING, WIRE_TIME_NONE, WIRE_TIME_NONE};
     if (w.count > 0 && (is_starting || !w.lacks_unfenced)) {
-        time_ms = median_ms(&w, own_ms);
+        time.median_ms = median_ms(&w, own_ms);
+        bool has_controller =
+            node_id != clocks->node_id && metadata_broker(image, clocks->node_id) == NULL;
+        if (w.count - has_controller >= 2 && !w.lacks_unfenced) {
+            time.slowest_ms = w.times_ms[0];
+            time.fastest_ms = w.times_ms[w.count - 1];
+        }
     } else if (!w.lacks_unfenced && (w.has_older || !w.lacks_fenced)) {
-        time_ms = WIRE_TIME_NONE;
+        time.median_ms = WIRE_TIME_NONE;
     }
     mem_free(w.times_ms);
-    return time_ms;
+    return time;
 }
 
 int64_t controller_clocks_expiry_now_ms(const struct controller_clocks *clocks,
@@ -110,7 +116,8 @@ int64_t controller_clocks_expiry_now_ms(const struct controller_clocks *clocks,
     if (is_steady(clocks, own_ms) && net_now_ms(clocks->loop) - clocks->steady_since_ms >= age_ms) {
         return own_ms;
     }
-    int64_t cluster_ms = controller_clocks_time_for(clocks, image, clocks->node_id, own_ms);
+    int64_t cluster_ms =
+        controller_clocks_time_for(clocks, image, clocks->node_id, own_ms).median_ms;
     return cluster_ms == WIRE_TIME_NONE ? own_ms : min_i64(own_ms, cluster_ms);
 }
 

@@ -23,11 +23,11 @@ struct controller_clocks {
 /* TimeMs of a registered broker's heartbeat. */
 void controller_clocks_note(struct controller_clocks *clocks, int32_t broker_id, int64_t time_ms);
 
-/* The cluster's time for a node whose own clock shows `own_ms`; or WIRE_TIME_NONE, or
+/* The cluster's time for a node whose own clock shows `own_ms`. The median may be WIRE_TIME_NONE or
  * WIRE_TIME_PENDING. */
-int64_t controller_clocks_time_for(const struct controller_clocks *clocks,
-                                   const struct metadata_image *image, int32_t node_id,
-                                   int64_t own_ms);
+struct wire_cluster_time controller_clocks_time_for(const struct controller_clocks *clocks,
+                                                    const struct metadata_image *image,
+                                                    int32_t node_id, int64_t own_ms);
 
 /* The time by which the controller may delete what is `age_ms` old. That is its own clock if it has
  * been active for so long without a jump: however wrong, it then measures that age correctly. Else

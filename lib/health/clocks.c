@@ -59,13 +59,15 @@ void health_check_clocks(const struct evaluation *e)
         int32_t id = clocks[i].id;
         int64_t skew_ms = clocks[i].ahead_ms - median_ms;
         if (llabs(skew_ms) > SKEW_MAX_MS) {
-            health_warn(health_add(e->report, HEALTH_CLOCK,
-                                   id == HEALTH_NOBODY ? "this machine" : health_node_name(e, id),
-                                   "its clock is %lld s %s %s", llabs(skew_ms) / 1000,
-                                   skew_ms < 0 ? "behind" : "ahead of",
-                                   is_tie ? "this machine's" : "the others"),
-                        is_tie ? HEALTH_NOBODY : id,
-                        "retention and timestamps depend on the clocks: see timedatectl");
+            health_warn(
+                health_add(e->report, HEALTH_CLOCK,
+                           id == HEALTH_NOBODY ? "this machine" : health_node_name(e, id),
+                           "its clock is %lld s %s %s", llabs(skew_ms) / 1000,
+                           skew_ms < 0 ? "behind" : "ahead of",
+                           is_tie ? "this machine's" : "the others"),
+                is_tie ? HEALTH_NOBODY : id,
+                "retention and timestamps depend on the clocks: see timedatectl. Records, "
+                "tombstones, consumer offsets and transactional ids may expire that much later");
             health_name_problem(e->report, "clock");
         }
     }

@@ -82,8 +82,8 @@
     ACTS_INTERNAL("craft.jvm.options", PASSWORD, NULL, NULL, READ_ONLY, NULL,
                   "Set by the node: the JVM options of its environment."),
     ACTS("craft.log.clock.skew.max.ms", LONG, "60000", "-1..", CLUSTER_WIDE, NULL,
-         "A broker whose clock is further than this from those of the other nodes suspends "
-         "deletion by age. -1: it trusts its clock."),
+         "A broker whose clock is further than this from those of the other nodes does not "
+         "rely on it to delete by age. -1: it trusts its clock."),
     ACTS("craft.log.inline.write.bytes", INT, "262144", "0..", READ_ONLY, NULL,
          "When the I/O threads of a log directory are idle, the main loop appends up to this many "
          "bytes itself, which lowers the latency of a quiet broker. 0: it never does."),

@@ -170,7 +170,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has suspended retention by time, as the other nodes do not confirm its clock"
+          summary: "{{ $labels.instance }} may delay retention by time, as the other nodes do not confirm its clock"
           action: "check timedatectl on all nodes before the disks fill up"
       - alert: CraftStoreFailing
         expr: max by (target) (craft_health_finding{problem="store_failing"}) > 0

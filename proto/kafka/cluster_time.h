@@ -9,6 +9,15 @@ enum {
     WIRE_TIME_PENDING = -2 /* other nodes have yet to report theirs */
 };
 
+/* What the other nodes' clocks show. */
+struct wire_cluster_time {
+    int64_t median_ms;
+    /* Both are WIRE_TIME_NONE unless two brokers are among those nodes. A controller does not
+     * count, since it may share a host, and so a clock, with a broker. */
+    int64_t slowest_ms;
+    int64_t fastest_ms;
+};
+
 /* The upper bound keeps sums and differences from overflowing. */
 static inline bool wire_is_time(int64_t ms)
 {

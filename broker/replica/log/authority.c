@@ -1,20 +1,23 @@
 /* See authority.h. */
 #include "broker/replica/log/authority.h"
 
-/* A successor would be one of them. This keeps retention going while the quorum is lost. */
-static bool has_isr_fetched_since(const struct partition *part, int64_t since_ms)
+/* A successor would be an in-sync follower, or without one any other replica. This keeps retention
+ * going while the quorum is lost. */
+static bool have_successors_fetched_since(struct replica *r, int64_t since_ms)
 {
+    const struct partition *part = &r->part;
+    replica_state_changed(r); /* updates last_fetch_ms of idle followers */
     for (int i = 0; i < part->remotes_count; i++) {
         const struct partition_remote *follower = &part->remotes[i];
-        if (partition_in_isr(part, follower->id) &&
+        if ((part->state.isr_count == 1 || partition_in_isr(part, follower->id)) &&
             (follower->log_end_offset < 0 || follower->last_fetch_ms < since_ms)) {
             return false;
         }
     }
-    return part->state.isr_count > 1;
+    return true;
 }
 
-bool replica_has_authority(const struct replica *r)
+bool replica_has_authority(struct replica *r)
 {
     const struct broker *broker = r->broker;
     if (r->part.known && r->part.state.replicas_count == 1) {
@@ -25,8 +28,8 @@ bool replica_has_authority(const struct replica *r)
     }
     int64_t now_ms = net_now_ms(broker->loop);
     return now_ms < broker->session_until_ms ||
-           has_isr_fetched_since(
-               &r->part, now_ms - settings_int(broker->settings, "broker.session.timeout.ms"));
+           have_successors_fetched_since(
+               r, now_ms - settings_int(broker->settings, "broker.session.timeout.ms"));
 }
 
 bool replica_may_have_successor(struct replica *r)

@@ -10,8 +10,9 @@
 #include "broker/replica/replica.h"
 
 /* True for a partition's only replica, and for a leader with recent evidence that it still leads: a
- * session with the controller, or else fetches of all its in-sync followers. */
-bool replica_has_authority(const struct replica *r);
+ * session with the controller, or else fetches of all its in-sync followers; if it has none, of all
+ * its followers. */
+bool replica_has_authority(struct replica *r);
 
 /* Could a client of this leader have been at a successor already? A session does not exclude that:
  * a deposed controller may have renewed it, or the active one before the metadata with the

@@ -43,7 +43,7 @@ bool replica_may_compact(const struct replica *r)
 
 /* How far this replica may go. Under a leader that does not report, a follower has to go by its own
  * settings, or its log would grow without limit. */
-static struct replica_leader_compaction allowance(const struct replica *r)
+static struct replica_leader_compaction allowance(struct replica *r)
 {
     const struct replica_leader_compaction *told = &r->compaction.leader;
     bool is_current =
@@ -61,7 +61,7 @@ struct clean_wishes replica_compact_wishes(struct replica *r)
     return (struct clean_wishes){
         .cleaned_to = r->compaction.done_to,
         .last_stable_offset = min_i64(replica_last_stable_offset(r), allowance(r).done_to),
-        .now_ms = broker_clock_confirmed_ms(r->broker),
+        .now_ms = broker_clock_earliest_ms(r->broker),
         .min_lag_ms = replica_log_setting(r, "min.compaction.lag.ms"),
         .max_lag_ms = replica_log_setting(r, "max.compaction.lag.ms"),
         .min_ratio =
@@ -117,11 +117,15 @@ void replica_compact_options(struct replica *r, struct store_clean_options *opti
     options->buffer_bytes = (uint32_t)max_i64(buffer_bytes, BUFFER_BYTES_MIN);
     system_random(options->secret, sizeof options->secret);
     options->high_watermark = r->part.high_watermark;
-    options->now_ms = broker_clock_confirmed_ms(r->broker);
+    struct broker_time now = broker_clock_now(r->broker);
+    options->now_ms = now.earliest_ms;
     struct replica_leader_compaction allowed = allowance(r);
     options->held = (struct clean_held){.any = true, .from = allowed.tombstones_from};
     options->delete_retention_ms =
         max_i64(replica_log_setting(r, "delete.retention.ms"), allowed.delete_retention_ms);
+    /* A delete horizon is a stamp, so it counts from the latest time. */
+    options->delete_retention_ms += min_i64(now.latest_ms - now.earliest_ms,
+                                            INT64_MAX - max_i64(options->delete_retention_ms, 0));
     options->take_producers = active_producers(&r->producers, &options->producers_count);
     options->evicted =
         (struct clean_evicted){r->producers.evicted.id_end,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/prng.h"
+#include "broker/clock.h"
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
@@ -21,7 +22,10 @@ void replica_log_drop_stale_producers(struct replica *r)
 {
     if (r->producers.compacted_below > 0) {
         int64_t expiration_ms = settings_int(r->broker->settings, "producer.id.expiration.ms");
-        producers_expire_compacted(&r->producers, net_wall_ms(r->broker->loop) - expiration_ms);
+        struct broker_time now = broker_clock_now(r->broker);
+        int64_t now_ms =
+            max_i64(now.earliest_ms, min_i64(net_wall_ms(r->broker->loop), now.latest_ms));
+        producers_expire_compacted(&r->producers, now_ms - expiration_ms);
     }
 }
 

@@ -7,8 +7,7 @@
  * since one that is away may be eligible to lead.
  *
  * A leader without a session with the controller may have been replaced. It applies retention and
- * compacts only while it has in-sync followers and all of them fetch from it. A partition's only
- * replica always does. */
+ * compacts only while those that could succeed it fetch from it (authority.h). */
 #include "broker/replica/log/trim.h"
 
 #include "broker/clock.h"
@@ -179,7 +178,7 @@ static struct store_retention local_retention(const struct replica *r)
         .ignores_future = true};
 }
 
-static struct store_retention retention_of(const struct replica *r)
+static struct store_retention retention_of(struct replica *r)
 {
     if (replica_is_tiered(r)) {
         return local_retention(r);
@@ -199,7 +198,7 @@ static enum err remove_expired(struct replica *r)
     bool roll_due = false;
     struct store_retention retention = retention_of(r);
     retention.roll_due = &roll_due;
-    retention.now_ms = broker_clock_confirmed_ms(r->broker);
+    retention.now_ms = broker_clock_earliest_ms(r->broker);
     retention.ms = retention.now_ms < 0 ? -1 : retention.ms;
     uint32_t removed = 0;
     store_log_nowait_begin(r->log);

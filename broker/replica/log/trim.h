@@ -33,9 +33,8 @@ bool replica_may_lower_start(const struct replica *r);
 void replica_lower_start(struct replica *r, int64_t offset);
 
 /* Removes segments below the log start. The replica that decides (authority.h) also removes those
- * beyond the topic's retention, if cleanup.policy has "delete"; by age only while the clock is
- * confirmed. One call removes a bounded number and waits for no disk; the rest follows by itself.
- */
+ * beyond the topic's retention, if cleanup.policy has "delete". One call removes a bounded number
+ * and waits for no disk; the rest follows by itself. */
 void replica_retain(struct replica *r);
 
 /* Checks all replicas log.initial.task.delay.ms after the start, and then

@@ -71,6 +71,9 @@ response 0-2 flexible 0+
     WantsUsage bool 0+ tag 101 ignorable
     # craft's own: the median of the other nodes' wall clocks (cluster_time.h).
     ClusterTimeMs int64 0+ tag 130 default -1 ignorable
+    # The slowest and the fastest of those clocks, if they are enough to outvote the broker's.
+    SlowestTimeMs int64 0+ tag 340 default -1 ignorable
+    FastestTimeMs int64 0+ tag 341 default -1 ignorable
     # craft's own: no other broker has reported that it reaches this one.
     IsUnreached bool 0+ tag 140 ignorable
     # craft's own: tiered partitions that it leads, and is to copy at once because they will be deleted.

@@ -128,6 +128,11 @@ static int64_t ahead_us(const struct sim_world *world, uint32_t clocks)
     return us;
 }
 
+static int64_t skew_max_ms(const struct sim_world *world)
+{
+    return sim_scenario_number(world->scenario, "craft.log.clock.skew.max.ms", DEFAULT_SKEW_MAX_MS);
+}
+
 /* Within a period all clocks go forward steadily, so the extremes are at its ends. */
 struct sim_readings sim_readings_in(const struct sim_world *world, struct sim_interval in)
 {
@@ -144,6 +149,9 @@ struct sim_readings sim_readings_in(const struct sim_world *world, struct sim_in
             x.age_max += fastest_us(period, in.readers, to_us - from_us);
             sample(&x, &in, period, to_us);
         }
+    }
+    if (skew_max_ms(world) >= 0 && x.stamp_min - in.from_us > skew_max_ms(world) * SIM_MS) {
+        x.stamp_min = in.from_us; /* a fast clock may be outvoted */
     }
     return (struct sim_readings){.earliest_ms = SIM_WALL_MS + x.stamp_min / SIM_MS - 1,
                                  .latest_ms = SIM_WALL_MS + x.reading_max / SIM_MS + 1,
@@ -178,8 +186,7 @@ int64_t sim_confirmable_ms(const struct sim_world *world)
         second_us = max_i64(second_us, min_i64(first_us, us));
         first_us = max_i64(first_us, us);
     }
-    int64_t skew_ms =
-        sim_scenario_number(world->scenario, "craft.log.clock.skew.max.ms", DEFAULT_SKEW_MAX_MS);
+    int64_t skew_ms = skew_max_ms(world);
     if (second_us < 0 || skew_ms < 0) {
         return INT64_MAX;
     }
@@ -187,4 +194,14 @@ int64_t sim_confirmable_ms(const struct sim_world *world)
     int64_t now_us = sim_now_us(world) + ahead_us(world, nodes);
     int64_t drift_us = now_us * sim_drift_ppm(world, nodes) / MILLION;
     return SIM_WALL_MS + (now_us + drift_us + second_us) / SIM_MS + 1 + skew_ms;
+}
+
+int64_t sim_deletion_time_ms(const struct sim_world *world, int64_t own_ms)
+{
+    int64_t limit_ms = sim_confirmable_ms(world);
+    if (limit_ms == INT64_MAX) {
+        return own_ms;
+    }
+    int64_t others_ms = limit_ms - skew_max_ms(world);
+    return own_ms < others_ms - skew_max_ms(world) ? others_ms : min_i64(own_ms, limit_ms);
 }

@@ -271,6 +271,9 @@ struct sim_readings sim_readings_since(const struct sim_world *world, uint32_t c
  * been ahead, it is the true time and craft.log.clock.skew.max.ms. */
 int64_t sim_confirmable_ms(const struct sim_world *world);
 
+/* The same for a broker whose clock shows `own_ms`: no later than that, unless it is outvoted. */
+int64_t sim_deletion_time_ms(const struct sim_world *world, int64_t own_ms);
+
 /* ---- what a bad disk excuses: damage.c ---- */
 
 /* A broker may have lost records: its replicas are lossy. */

@@ -276,14 +276,13 @@ START_TEST(simple_offsets_expire_by_their_commit)
 }
 END_TEST
 
-START_TEST(no_offset_expires_by_an_unconfirmed_clock)
+START_TEST(an_offset_expires_later_by_the_error_of_the_clock)
 {
     struct fix *f = fix_new();
     fix_commit(f, (struct fix_commit){.who = SIMPLE, .offset = 1});
-    f->now.wall_unconfirmed = true;
+    f->now.wall_error_ms = INT64_C(3) * DAY_MS / 2;
     fix_pass(f, 8 * DAY_MS);
     ck_assert_int_eq(fix_fetch(f, "g", "t", 0, false), 1);
-    f->now.wall_unconfirmed = false;
     fix_pass(f, DAY_MS);
     ck_assert_int_eq(fix_fetch(f, "g", "t", 0, false), -1);
     fix_free(f);
@@ -488,7 +487,7 @@ int main(void)
     tcase_add_test(tc, topic_ids_come_back);
     tcase_add_test(tc, simple_offsets_expire_by_their_commit);
     tcase_add_test(tc, explicit_retention_counts);
-    tcase_add_test(tc, no_offset_expires_by_an_unconfirmed_clock);
+    tcase_add_test(tc, an_offset_expires_later_by_the_error_of_the_clock);
     tcase_add_test(tc, longest_retention_is_for_ever);
     tcase_add_test(tc, offsets_of_members_stay);
     tcase_add_test(tc, undecided_commit_keeps_the_offset);

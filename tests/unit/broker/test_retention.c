@@ -101,10 +101,10 @@ START_TEST(retention_by_time_waits_until_the_controller_offers_a_time_or_none)
     follow(&f, NULL);
     take_over(&f);
     f.broker.clock = broker_clock_new(&f.broker);
-    broker_clock_note(&f.broker, WIRE_TIME_PENDING);
+    broker_clock_note(&f.broker, (struct wire_cluster_time){.median_ms = WIRE_TIME_PENDING});
     replica_retain(f.r);
     assert_start(&f, 0);
-    broker_clock_note(&f.broker, WIRE_TIME_NONE);
+    broker_clock_note(&f.broker, (struct wire_cluster_time){.median_ms = WIRE_TIME_NONE});
     replica_retain(f.r);
     wait_for_writes(f.r);
     assert_start(&f, SEGMENTS * RECORDS);

@@ -555,15 +555,14 @@ START_TEST(the_age_of_a_transaction_outlives_its_coordinator)
 END_TEST
 
 /* KAFKA-13099: however many, no batch is too large. */
-START_TEST(no_id_expires_by_an_unconfirmed_clock)
+START_TEST(an_id_expires_later_by_the_error_of_the_clock)
 {
     enum { DAY_MS = 24 * 3600 * 1000 };
     struct txf *f = txf_new(2);
     txf_init_new(f);
-    f->now.wall_unconfirmed = true;
+    f->now.wall_error_ms = INT64_C(3) * DAY_MS / 2;
     txf_pass(f, INT64_C(8) * DAY_MS);
     ck_assert_uint_eq(txn_shard_count(f->shard), 1);
-    f->now.wall_unconfirmed = false;
     txf_pass(f, DAY_MS);
     ck_assert_uint_eq(txn_shard_count(f->shard), 0);
     txf_free(f);
@@ -648,7 +647,7 @@ int main(void)
     tcase_add_test(tc, a_step_of_the_clock_changes_nothing);
     tcase_add_test(tc, the_age_of_a_transaction_outlives_its_coordinator);
     tcase_add_test(tc, ids_without_use_are_forgotten);
-    tcase_add_test(tc, no_id_expires_by_an_unconfirmed_clock);
+    tcase_add_test(tc, an_id_expires_later_by_the_error_of_the_clock);
     tcase_add_test(tc, an_id_whose_tombstone_failed_lives_on);
     return txf_run(tc);
 }

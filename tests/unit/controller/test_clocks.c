@@ -60,7 +60,8 @@ START_TEST(a_node_gets_the_median_of_the_others)
             }
         }
         int64_t offered_ms =
-            controller_clocks_time_for(&clocks, image, 1, now_ms + (int64_t)hours[0] * HOUR_MS);
+            controller_clocks_time_for(&clocks, image, 1, now_ms + (int64_t)hours[0] * HOUR_MS)
+                .median_ms;
         int64_t earliest_ms = controller_clocks_expiry_now_ms(&clocks, image, HOUR_MS);
         ck_assert_msg(in_hours(offered_ms, now_ms) == cases[c].for_broker_1, "case %zu", c);
         ck_assert_msg(in_hours(earliest_ms, now_ms) == cases[c].earliest, "case %zu", c);

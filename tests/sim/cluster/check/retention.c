@@ -54,7 +54,7 @@ static bool has_aged(const struct sim_world *world, const struct check_partition
                p->retention_ms;
     }
     int64_t latest_ms = sim_readings_since(world, clocks, b->seen_us).latest_ms;
-    return min_i64(latest_ms, sim_confirmable_ms(world)) - b->max_timestamp > p->retention_ms;
+    return sim_deletion_time_ms(world, latest_ms) - b->max_timestamp > p->retention_ms;
 }
 
 static bool is_too_old(struct sim_machine *m, const struct check_partition *p, int64_t start,
@@ -69,7 +69,7 @@ static bool is_too_old(struct sim_machine *m, const struct check_partition *p, i
         return has_aged(m->world, p, newest, sim_clock_of(m));
     }
     int64_t now_ms = net_wall_ms(m->loop) + (sim_host_ahead_us(m->host) + 999) / 1000;
-    return min_i64(now_ms, sim_confirmable_ms(m->world)) - newest->max_timestamp > p->retention_ms;
+    return sim_deletion_time_ms(m->world, now_ms) - newest->max_timestamp > p->retention_ms;
 }
 
 /* A new process may have lost the end of the log: then the size counts that the log had, less what

@@ -164,15 +164,59 @@ START_TEST(one_fast_clock_deletes_no_record_and_no_producer)
 }
 END_TEST
 
-START_TEST(a_wrong_clock_elsewhere_does_not_hold_up_retention)
+static const struct {
+    int node;
+    int days;
+} wrong_clocks[] = {{CONTROLLER, -30}, {FOLLOWER, -30}, {LEADER, -3650}, {LEADER, 3650}};
+
+START_TEST(one_wrong_clock_does_not_delay_retention)
 {
     prepare();
     set(LEADER, "log.retention.ms=20000");
     start();
-    jump_days(_i == 0 ? CONTROLLER : FOLLOWER, -30);
+    jump_days(wrong_clocks[_i].node, wrong_clocks[_i].days);
     produce_one_key();
+    assert_all_have(RECORDS);
     pass_seconds(21);
     assert_all_have(0);
+    house_fini(&house);
+}
+END_TEST
+
+/* The leader and one follower are 90 s behind the two other nodes. */
+static void set_two_clocks_back(void)
+{
+    sim_host_jump_wall(house.nodes[LEADER].host, -90000);
+    sim_host_jump_wall(house.nodes[FOLLOWER].host, -90000);
+    pass_seconds(5);
+}
+
+START_TEST(a_slow_clock_that_is_not_outvoted_delays_retention_by_its_skew)
+{
+    prepare();
+    set(LEADER, "log.retention.ms=20000");
+    start();
+    set_two_clocks_back();
+    produce_one_key();
+    pass_seconds(90);
+    assert_all_have(RECORDS);
+    pass_seconds(21);
+    assert_all_have(0);
+    house_fini(&house);
+}
+END_TEST
+
+START_TEST(the_clock_of_one_host_outvotes_no_broker)
+{
+    prepare();
+    start();
+    produce_one_key();
+    jump_days(CONTROLLER, 8);
+    jump_days(FOLLOWER, 8);
+    pass_seconds(10);
+    house_node_crash(&house.nodes[OTHER_FOLLOWER], SIM_CRASH_KILL);
+    pass_seconds(20);
+    ck_assert_int_eq(store_log_start_offset(replica_on(LEADER).log), 0);
     house_fini(&house);
 }
 END_TEST
@@ -196,14 +240,13 @@ END_TEST
 START_TEST(without_a_quorum_the_clock_is_checked_and_retention_goes_on)
 {
     prepare();
-    set_all("log.retention.ms=5000");
+    set_all("log.retention.ms=30000");
     start();
     house_node_crash(&house.nodes[CONTROLLER], SIM_CRASH_KILL);
     jump_days(LEADER, 8);
     produce_one_key();
     assert_all_have(RECORDS);
-    jump_days(LEADER, -8);
-    pass_seconds(5);
+    pass_seconds(30);
     assert_all_have(0);
     house_fini(&house);
 }
@@ -265,7 +308,7 @@ END_TEST
 
 /* ---- compaction: the active segment and the newest record before it stay ---- */
 
-START_TEST(the_compaction_lag_is_that_of_the_leader_and_by_a_confirmed_clock)
+START_TEST(the_compaction_lag_is_that_of_the_leader_and_by_the_earliest_time)
 {
     prepare();
     set_all("log.cleanup.policy=compact");
@@ -274,7 +317,6 @@ START_TEST(the_compaction_lag_is_that_of_the_leader_and_by_a_confirmed_clock)
     jump_days(LEADER, 8);
     produce_one_key();
     assert_all_have(RECORDS);
-    jump_days(LEADER, -8);
     pass_seconds(32);
     assert_all_have(2);
     house_fini(&house);
@@ -311,20 +353,46 @@ START_TEST(a_tombstone_gets_the_time_that_the_leader_gives_it)
 }
 END_TEST
 
+START_TEST(a_tombstone_expires_under_a_lasting_skew)
+{
+    prepare();
+    set_all("log.cleanup.policy=compact");
+    set_all("log.cleaner.delete.retention.ms=30000");
+    start();
+    if (_i == 0) {
+        jump_days(LEADER, 3650);
+    } else {
+        set_two_clocks_back();
+    }
+    produce("first", SLICE_NULL);
+    produce_one_key();
+    pass_seconds(_i == 0 ? 0 : 90);
+    produce_one_key();
+    assert_all_have(3);
+    pass_seconds(30);
+    produce_one_key();
+    assert_all_have(2);
+    house_fini(&house);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("deletion");
     tcase_set_timeout(tc, 60);
     tcase_add_loop_test(tc, one_fast_clock_deletes_no_record_and_no_producer, CONTROLLER,
                         OTHER_FOLLOWER);
-    tcase_add_loop_test(tc, a_wrong_clock_elsewhere_does_not_hold_up_retention, 0, 2);
+    tcase_add_loop_test(tc, one_wrong_clock_does_not_delay_retention, 0, ARRAY_LEN(wrong_clocks));
+    tcase_add_test(tc, a_slow_clock_that_is_not_outvoted_delays_retention_by_its_skew);
+    tcase_add_test(tc, the_clock_of_one_host_outvotes_no_broker);
+    tcase_add_loop_test(tc, a_tombstone_expires_under_a_lasting_skew, 0, 2);
     tcase_add_test(tc, a_controller_on_the_same_host_does_not_confirm_the_clock);
     tcase_add_test(tc, without_a_quorum_the_clock_is_checked_and_retention_goes_on);
     tcase_add_test(tc, retention_by_size_needs_no_clock);
     tcase_add_test(tc, the_check_can_be_switched_off);
     tcase_add_test(tc, what_a_slow_clock_has_stamped_is_not_old_when_it_is_corrected);
     tcase_add_loop_test(tc, the_settings_of_a_follower_delete_nothing, 0, ARRAY_LEN(stricter));
-    tcase_add_test(tc, the_compaction_lag_is_that_of_the_leader_and_by_a_confirmed_clock);
+    tcase_add_test(tc, the_compaction_lag_is_that_of_the_leader_and_by_the_earliest_time);
     tcase_add_loop_test(tc, a_tombstone_gets_the_time_that_the_leader_gives_it, 0,
                         ARRAY_LEN(jumps));
     return unit_run(suite_create("deletion"), tc);
