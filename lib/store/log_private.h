@@ -138,9 +138,8 @@ struct store_log {
     uint32_t shrinks;              /* truncations, and failed writes that were taken back */
     struct journal_member *member; /* NULL: the journal has no entry of it */
     int64_t deferred_end;          /* of the last append that was deferred (deferred.h) */
-    int64_t promised_end;
-    int64_t epochs_from;  /* prefix.h */
-    int64_t last_aborted; /* no .txnindex has a later marker */
+    int64_t epochs_from;           /* prefix.h */
+    int64_t last_aborted;          /* no .txnindex has a later marker */
     bool empties_in_order;
     uint64_t size;
     uint64_t generation;  /* of truncations */

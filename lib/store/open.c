@@ -42,7 +42,6 @@ static struct store_log *new_log(const struct store_log_options *options)
     log->config = options->config;
     log->gapless = options->gapless;
     log->contiguous = options->contiguous;
-    log->promised_end = options->promised_end;
     log->empties_in_order = options->empties_in_order;
     log->epochs_from = options->keeps_epochs ? 0 : INT64_MAX;
     log->recovery.cut_offset = -1;
@@ -162,7 +161,7 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
         int64_t first_ms;
         (void)!segment_first_timestamp(log, log_active(log), &first_ms);
     }
-    if (e == ERR_CORRUPT && log->recovery.reason != NULL && log->end < log->promised_end) {
+    if (e == ERR_CORRUPT && log->recovery.reason != NULL && log->end < options->promised_end) {
         return store_fail(why, e,
                           "%s cannot be read from offset %" PRId64 " on: %s. Nothing was cut",
                           log->dir, log->end, log->recovery.reason);

@@ -1,5 +1,5 @@
 /* What opening a log that was not closed cleanly does: every batch from the recovery point's
- * segment on is read and checked; salvage.h decides whether the log ends at a bad one.
+ * segment on is read and checked; recovery_table.h decides what becomes of a bad one.
  *
  * Below the recovery point, data, file names, leader epochs and the indexes of closed segments are
  * durable in the partition's own files. A flush or a journal checkpoint advances it. A truncation
@@ -12,13 +12,38 @@
 #include <stdlib.h>
 
 #include "store/aside.h"
-#include "store/gaps.h"
+#include "store/evidence.h"
 #include "store/log_private.h"
 #include "store/meta.h"
 #include "store/salvage.h"
 #include "store/seal.h"
 #include "store/snapshot.h"
 #include "store/txn_index.h"
+
+/* What lies between the last good batch and the next segment. */
+static struct store_damage rest_of(const struct recovery_site *site)
+{
+    const struct segment_scan *scan = &site->scan;
+    return (struct store_damage){scan->next_offset, scan->limit, scan->valid_bytes, site->seg->size,
+                                 scan->reason};
+}
+
+static enum err choose_action(const struct recovery_site *site, enum recovery_finding finding,
+                              struct store_damage range, enum recovery_action *out)
+{
+    struct recovery_evidence evidence = {0};
+    const struct recovery_case *c;
+    enum recovery_fact needed;
+    while ((c = recovery_case(finding, &evidence, &needed)) == NULL) {
+        bool holds = false;
+        TRY(evidence_examine(site, &range, needed, &holds));
+        evidence.of[needed] = holds ? TRUTH_YES : TRUTH_NO;
+    }
+    log_debug(site->log->log, "store", "recovery case", "dir=%s offset=%" PRId64 " case=\"%s\"",
+              site->log->dir, range.from, c->name);
+    *out = c->action;
+    return ERR_NONE;
+}
 
 /* Removes the segments behind the first `keep`, the last one first, so that a crash in between
  * leaves no hole. */
@@ -58,28 +83,29 @@ static enum err cut_ahead(struct store_log *log, struct segment *seg, uint32_t s
     return segment_cut_ahead(log, seg);
 }
 
-/* Bytes that cannot be read prove nothing. */
-static bool was_never_synced(struct segment *seg, const struct segment_scan *scan)
+static enum err end_log(struct recovery_site *site)
 {
-    bool found = false;
-    return (segment_ends_unfinished(seg, scan, &found) == ERR_NONE && found) ||
-           (segment_ends_unwritten(seg, scan->valid_bytes, &found) == ERR_NONE && found);
-}
-
-static enum err cut(struct store_log *log, uint32_t i, const struct segment_scan *scan, bool saves)
-{
-    for (uint32_t k = i + 1; k < log->segment_count; k++) {
-        log->recovery.bytes_cut += log->segments[k].size;
-    }
-    if (log->recovery.bytes_cut == 0 && log->segments[i].seal.size == 0) {
-        log->recovery.was_unfinished = was_never_synced(&log->segments[i], scan);
-    }
-    TRY(saves ? salvage_save_tail(log, &log->segments[i], scan) : ERR_NONE);
-    TRY(seal_remove_durably(log, &log->segments[i]));
-    TRY(remove_from(log, i + 1, saves));
-    struct segment *seg = &log->segments[i];
-    log->recovery.cut_offset = scan->next_offset;
+    struct store_log *log = site->log;
+    struct segment *seg = site->seg;
+    const struct segment_scan *scan = &site->scan;
+    enum recovery_action action;
+    TRY(choose_action(site, FINDING_END, rest_of(site), &action));
     log->recovery.reason = scan->reason;
+    if (action == RECOVERY_REFUSE) {
+        return ERR_CORRUPT;
+    }
+    for (const struct segment *later = seg + 1; later <= log_active(log); later++) {
+        log->recovery.bytes_cut += later->size;
+    }
+    if (log->recovery.bytes_cut == 0 && seg->seal.size == 0) {
+        log->recovery.was_unfinished = evidence_is_unfinished(site);
+    }
+    if (action == RECOVERY_SAVE) {
+        TRY(aside_copy_tail(log, seg, scan->valid_bytes, scan->next_offset));
+    }
+    TRY(seal_remove_durably(log, seg));
+    TRY(remove_from(log, (uint32_t)(seg - log->segments) + 1, action != RECOVERY_TRUNCATE));
+    log->recovery.cut_offset = scan->next_offset;
     TRY(cut_file(log, seg, scan->valid_bytes));
     TRY(store_fs_sync_dir(log->fs, log->dir));
     log_warn(log->log, "store", "log truncated in recovery",
@@ -90,7 +116,7 @@ static enum err cut(struct store_log *log, uint32_t i, const struct segment_scan
     return ERR_NONE;
 }
 
-/* The files of an empty segment keep their common time, which is evidence for gaps.c. */
+/* The files of an empty segment keep their common time, which is evidence of compaction. */
 static enum err finish_closed(struct store_log *log, struct segment *seg)
 {
     TRY(segment_finish(seg));
@@ -104,39 +130,63 @@ static enum err finish_closed(struct store_log *log, struct segment *seg)
     return ERR_NONE;
 }
 
-/* Sets scan->reason if the log must end at a gap behind the closed segment. */
-static enum err check_gap(struct store_log *log, const struct store_log_options *options,
-                          struct segment *seg, struct segment_scan *scan)
+/* Sets the scan's reason if the log must end at a gap behind the closed segment. */
+static enum err check_gap(struct recovery_site *site)
 {
-    static const char reason[] = "offsets are missing behind the segment";
-    enum gap_cause cause;
-    bool keeps = false;
-    TRY(gap_find_cause(log, options, seg, scan, &cause));
-    TRY(salvage_keeps_gap(log, options, seg, scan->next_offset, &keeps));
-    if (cause == GAP_UNKNOWN && options->last_copy) {
-        log_warn(log->log, "store", "a gap in the last copy is taken for compaction",
-                 "dir=%s from=%" PRId64 " to=%" PRId64, log->dir, scan->next_offset, scan->limit);
-    } else if (cause == GAP_LOSS && keeps) {
-        segment_add_damage(seg, (struct store_damage){scan->next_offset, scan->limit, seg->size,
-                                                      seg->size, reason});
-    } else if (cause != GAP_EXPLAINED) {
-        scan->reason = reason;
+    struct store_damage gap = rest_of(site);
+    enum recovery_action action;
+    gap.reason = "offsets are missing behind the segment";
+    site->scan.is_torn = true;
+    TRY(choose_action(site, FINDING_GAP, gap, &action));
+    if (action == RECOVERY_LOSS) {
+        TRY(choose_action(site, FINDING_LOSS, gap, &action));
+    }
+    if (action == RECOVERY_WARN) {
+        log_warn(site->log->log, "store", "a gap in the last copy is taken for compaction",
+                 "dir=%s from=%" PRId64 " to=%" PRId64, site->log->dir, gap.from, gap.to);
+    } else if (action == RECOVERY_DAMAGED) {
+        segment_add_damage(site->seg, gap);
+    } else if (action == RECOVERY_END) {
+        site->scan.reason = gap.reason;
+    }
+    return ERR_NONE;
+}
+
+/* Records the damaged ranges to keep. `*tail` is the first that is not kept, if there is one. */
+static enum err find_damage(struct recovery_site *site, struct store_damage *tail)
+{
+    struct segment *seg = site->seg;
+    TRY(segment_find_damage(site->log, seg, site->scan.limit));
+    for (uint32_t i = 0; i < seg->damage_count; i++) {
+        struct store_damage *range = &seg->damage[i];
+        enum recovery_action action;
+        TRY(choose_action(site, FINDING_LOSS, *range, &action));
+        if (action == RECOVERY_DAMAGED_END) {
+            range->to = min_i64(range->to, site->options->recovery_point);
+        } else if (action == RECOVERY_END) {
+            *tail = *range;
+            seg->damage_count = i;
+        }
     }
     return ERR_NONE;
 }
 
 /* Scans again from the state `in`, around the damage that is kept and up to the first that is not.
  */
-static enum err scan_damaged(struct store_log *log, const struct store_log_options *options,
-                             struct segment *seg, struct segment_scan in, struct segment_scan *scan)
+static enum err scan_damaged(struct recovery_site *site, struct segment_scan in)
 {
-    struct store_damage tail;
-    bool is_synced = false;
+    struct store_log *log = site->log;
+    struct segment *seg = site->seg;
+    struct segment_scan *scan = &site->scan;
+    struct store_damage tail = {0};
+    bool keeps_all = false;
     uint32_t size = seg->size;
-    TRY(salvage_keeps_gap(log, options, seg, scan->limit, &is_synced));
-    TRY(salvage_segment(log, options, seg, scan, &tail));
+    if (site->options->last_copy && scan->limit >= log->recovery_point) {
+        TRY(evidence_examine(site, &tail, FACT_FLUSHED, &keeps_all));
+    }
+    TRY(find_damage(site, &tail));
     bool is_torn = scan->is_torn && tail.position == scan->valid_bytes && tail.end_position == size;
-    in.verified_to = is_synced ? scan->limit : log->recovery_point;
+    in.verified_to = keeps_all ? scan->limit : log->recovery_point;
     *scan = in;
     epochs_cut_end(&log->epochs, seg->base);
     seg->size = tail.reason == NULL ? size : tail.position;
@@ -147,33 +197,29 @@ static enum err scan_damaged(struct store_log *log, const struct store_log_optio
     return e;
 }
 
-static enum err scan_segment(struct store_log *log, const struct store_log_options *options,
-                             struct segment *seg, struct segment_scan *scan)
+static enum err scan_segment(struct recovery_site *site)
 {
+    struct store_log *log = site->log;
+    struct segment_scan *scan = &site->scan;
     struct segment_scan in = *scan;
-    bool only_zeroes = false;
-    enum err e = segment_scan(log, seg, true, scan);
-    bool is_synced = scan->next_offset < log->recovery_point;
-    if (log->contiguous || (e == ERR_NONE ? scan->reason == NULL : e != ERR_IO)) {
+    enum recovery_action action;
+    enum err e = segment_scan(log, site->seg, true, scan);
+    site->is_unreadable = e == ERR_IO;
+    if (e == ERR_NONE ? scan->reason == NULL : !site->is_unreadable) {
         return e;
     }
-    if (e == ERR_NONE && scan->is_too_far && seg == log_active(log)) {
+    if (e == ERR_NONE && scan->is_too_far && !log->contiguous && site->seg == log_active(log)) {
         TRY(log_split_active(log));
     }
-    if (e == ERR_NONE && !is_synced) {
-        TRY(segment_ends_in_zeroes(seg, scan->valid_bytes, &only_zeroes));
-    }
-    if (only_zeroes && scan->next_offset == scan->limit) { /* preallocated; nothing is missing */
+    TRY(choose_action(site, FINDING_BAD_BATCH, rest_of(site), &action));
+    if (action == RECOVERY_TRIM) {
         scan->reason = NULL;
-        return cut_file(log, seg, scan->valid_bytes);
+        return cut_file(log, site->seg, scan->valid_bytes);
     }
-    /* A wrong base offset or epoch shows only in the batch after it. */
-    bool may_keep = seg->base < log->recovery_point || options->last_copy;
-    if (!may_keep || (only_zeroes && seg == log_active(log)) ||
-        (scan->is_torn && !is_synced && !options->last_copy)) {
+    if (action == RECOVERY_END) {
         return e;
     }
-    TRY(scan_damaged(log, options, seg, in, scan));
+    TRY(scan_damaged(site, in));
     return scan->reason == NULL ? ERR_NONE : e; /* nothing is truncated for an I/O error */
 }
 
@@ -197,36 +243,30 @@ static void count_damaged_end(struct store_log *log, struct segment *seg, struct
     scan->next_offset = end;
 }
 
-/* Reads the i-th segment whole; `*stop` when the log was cut there. `*seen` goes from one to the
- * next. */
-static enum err recover_segment(struct store_log *log, const struct store_log_options *options,
-                                uint32_t i, struct segment_scan *seen, bool *stop)
+/* Reads the segment whole. If the log ends there, it is the active one afterwards. */
+static enum err recover_segment(struct recovery_site *site)
 {
-    bool is_last = i + 1 == log->segment_count;
-    struct segment_scan scan = *seen;
-    scan.limit = is_last ? INT64_MAX : log->segments[i + 1].base;
-    TRY(scan_segment(log, options, &log->segments[i], &scan));
-    count_damaged_end(log, &log->segments[i], &scan);
-    *seen = scan;
+    struct store_log *log = site->log;
+    struct segment *seg = site->seg;
+    struct segment_scan *scan = &site->scan;
+    bool is_last = seg == log_active(log);
+    scan->limit = is_last ? INT64_MAX : seg[1].base;
+    TRY(scan_segment(site));
+    count_damaged_end(log, seg, scan);
     log->recovery.segments_scanned++;
     log->recovery.indexes_rebuilt++;
-    log->end = scan.next_offset;
-    if (scan.ahead) {
-        TRY(cut_ahead(log, &log->segments[i], scan.valid_bytes));
+    log->end = scan->next_offset;
+    if (scan->ahead) {
+        TRY(cut_ahead(log, seg, scan->valid_bytes));
     }
-    log->gapless = log->gapless && !scan.is_sparse;
-    if (scan.reason == NULL && !is_last && scan.next_offset < scan.limit) {
-        TRY(check_gap(log, options, &log->segments[i], &scan));
+    log->gapless = log->gapless && !scan->is_sparse;
+    if (scan->reason == NULL && !is_last && scan->next_offset < scan->limit) {
+        TRY(check_gap(site));
     }
-    *stop = scan.reason != NULL;
-    if (*stop && scan.next_offset < log->promised_end) {
-        log->recovery.reason = scan.reason;
-        return ERR_CORRUPT;
+    if (scan->reason != NULL) {
+        return end_log(site);
     }
-    if (*stop) {
-        TRY(cut(log, i, &scan, options->last_copy || options->clean));
-    }
-    return i + 1 < log->segment_count ? finish_closed(log, &log->segments[i]) : ERR_NONE;
+    return is_last ? ERR_NONE : finish_closed(log, seg);
 }
 
 struct kept_txns {
@@ -247,9 +287,6 @@ static void keep_txn(void *arg, const struct store_aborted_txn *txn)
     txn_index_put(&kept->summary, txn, &kept->bytes);
 }
 
-/* Markers in a damaged range cannot be read again, and without them a committed transaction would
- * be taken for a part of the next aborted one. So the entries stay, as those of a synced segment.
- */
 static enum err trim_txn_index(struct store_log *log, const struct segment *seg)
 {
     char path[STORE_PATH_MAX];
@@ -266,27 +303,29 @@ static enum err trim_txn_index(struct store_log *log, const struct segment *seg)
     return e;
 }
 
-static enum err remove_txn_index(struct store_log *log, struct segment *seg)
+static enum err recover_txn_index(const struct recovery_site *site)
 {
-    bool is_synced = seg != log_active(log) && seg[1].base <= log->recovery_point;
-    /* An open that flushes seals a segment before the owner has rebuilt its entries. */
-    bool is_sealed =
-        seg != log_active(log) && seg->seal.size > 0 && (is_synced || seg->seal.txns.count > 0);
-    if (seg->txns.file == NULL || is_sealed) {
-        return ERR_NONE;
+    enum recovery_action action = RECOVERY_KEEP;
+    if (site->seg->txns.file != NULL) {
+        TRY(choose_action(site, FINDING_TXN_INDEX, rest_of(site), &action));
     }
-    return is_synced || seg->damage_count > 0 ? trim_txn_index(log, seg)
-                                              : txn_index_discard(log, seg);
+    if (action == RECOVERY_TRIM) {
+        return trim_txn_index(site->log, site->seg);
+    }
+    return action == RECOVERY_REBUILD ? txn_index_discard(site->log, site->seg) : ERR_NONE;
 }
 
 static enum err recover_from(struct store_log *log, const struct store_log_options *options,
                              uint32_t first, const struct epochs *known)
 {
-    struct segment_scan seen = {.epoch = -1, .seen_end = log->segments[first].base, .known = known};
-    bool stop = false;
-    for (uint32_t i = first; i < log->segment_count && !stop; i++) {
-        TRY(recover_segment(log, options, i, &seen, &stop));
-        TRY(remove_txn_index(log, &log->segments[i]));
+    struct recovery_site site = {
+        .log = log,
+        .options = options,
+        .scan = {.epoch = -1, .seen_end = log->segments[first].base, .known = known}};
+    for (uint32_t i = first; i < log->segment_count; i++) {
+        site.seg = &log->segments[i];
+        TRY(recover_segment(&site));
+        TRY(recover_txn_index(&site));
     }
     return ERR_NONE;
 }
