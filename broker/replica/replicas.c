@@ -583,7 +583,7 @@ static void start_dir(struct broker_dir *dir)
     dir_io_start(dir);
     enum err e = replicas_checkpoints_read(dir);
     if (e == ERR_NONE) {
-        e = store_clean_mark_take(broker->fs, dir->path, &dir->clean, &dir->previous_epoch);
+        e = replicas_clean_mark_take(dir);
     }
     if (e != ERR_NONE) {
         broker_dir_fail(dir, err_text(e));

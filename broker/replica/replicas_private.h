@@ -116,6 +116,9 @@ void replicas_checkpoints_start(struct broker *broker);
 void replicas_checkpoints_stop(struct broker *broker);
 enum err replicas_checkpoints_write(struct broker_dir *dir) MUST_USE;
 
+/* After replicas_checkpoints_read(): sets `clean` and `previous_epoch`, and removes the mark. */
+enum err replicas_clean_mark_take(struct broker_dir *dir) MUST_USE;
+
 /* A log of that name has left the directory. The files are written without it in the background. */
 void replicas_checkpoint_gone(struct broker_dir *dir, const char *name);
 

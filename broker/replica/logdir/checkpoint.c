@@ -93,6 +93,31 @@ enum err replicas_checkpoints_read(struct broker_dir *dir)
     return ERR_NONE;
 }
 
+static bool has_file(const struct broker_dir *dir, enum column column)
+{
+    struct store_stat st;
+    char *path = path_of(dir, column);
+    enum err e = store_fs_stat(dir->broker->fs, path, &st);
+    mem_free(path);
+    return e == ERR_NONE && st.size > 0;
+}
+
+/* Only the checkpoints show which logs the mark stands for. Whatever puts an epoch into the mark,
+ * Apache Kafka too, has written these two before, even without a log. The logs that are left were
+ * still closed, so bad bytes in them remain damage and are not truncated as torn writes. */
+enum err replicas_clean_mark_take(struct broker_dir *dir)
+{
+    TRY(store_clean_mark_take(dir->broker->fs, dir->path, &dir->clean, &dir->previous_epoch));
+    if (dir->previous_epoch >= 0 &&
+        (dir->checkpoint_lost || !has_file(dir, RECOVERY_POINT) || !has_file(dir, LOG_START))) {
+        log_warn(dir->broker->log, "replicas",
+                 "checkpoint is missing or damaged: the last stop counts as unclean", "dir=%s",
+                 dir->path);
+        dir->previous_epoch = -1;
+    }
+    return ERR_NONE;
+}
+
 struct replicas_checkpoint *replicas_checkpoint_find(const struct broker_dir *dir, const char *name)
 {
     return map_get(&dir->checkpoints, slice_str(name));

@@ -264,6 +264,40 @@ START_TEST(a_broker_that_is_stopped_while_it_starts_was_closed_cleanly)
 }
 END_TEST
 
+static const struct {
+    const char *file;
+    const char *content; /* NULL: it is removed */
+    bool is_clean;
+} changed_checkpoints[] = {
+    {STORE_RECOVERY_POINT_FILE, NULL, false},
+    {STORE_RECOVERY_POINT_FILE, "", false},
+    {STORE_RECOVERY_POINT_FILE, "0\n1\n", false},
+    {STORE_LOG_START_FILE, NULL, false},
+    {STORE_HIGH_WATERMARK_FILE, "?", false},
+    /* As Apache Kafka leaves a directory without logs. */
+    {STORE_RECOVERY_POINT_FILE, "0\n0\n", true},
+    {STORE_HIGH_WATERMARK_FILE, "", true},
+    {STORE_CLEANER_FILE, NULL, true},
+};
+
+START_TEST(a_clean_mark_counts_only_with_its_checkpoints)
+{
+    const struct store_fs *fs = store_fs_posix();
+    const char *content = changed_checkpoints[_i].content;
+    char path[128];
+    struct fixture f;
+    set_up(&f);
+    start(&f);
+    stop(&f, true);
+    snprintf(path, sizeof path, "%s/%s", f.dir, changed_checkpoints[_i].file);
+    ck_assert_int_eq(content == NULL ? store_fs_unlink(fs, path)
+                                     : store_fs_write_file(fs, path, slice_str(content), false),
+                     ERR_NONE);
+    ck_assert_int_eq(stop_early(&f, -1), changed_checkpoints[_i].is_clean ? 5 : -1);
+    tear_down(&f);
+}
+END_TEST
+
 START_TEST(retries_are_known_after_a_clean_restart)
 {
     retries_are_known_after(true);
@@ -616,6 +650,8 @@ int main(void)
     tcase_set_timeout(tc, 60);
     tcase_add_test(tc, retries_are_known_after_a_clean_restart);
     tcase_add_test(tc, a_broker_that_is_stopped_while_it_starts_was_closed_cleanly);
+    tcase_add_loop_test(tc, a_clean_mark_counts_only_with_its_checkpoints, 0,
+                        ARRAY_LEN(changed_checkpoints));
     tcase_add_test(tc, a_log_opens_although_its_producers_lie_behind_damage);
     tcase_add_test(tc, who_wrote_is_written_down_where_somebody_did);
     tcase_add_test(tc, retries_are_known_after_a_crash);
