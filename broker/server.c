@@ -638,6 +638,7 @@ static struct broker_server_partition view_of(struct replica *r)
                                             .index = r->index,
                                             .state = &r->part,
                                             .producers = &r->producers,
+                                            .is_holding = r->conflict != NULL,
                                             .log = replica_is_online(r) ? r->log : NULL};
 }
 

@@ -84,6 +84,7 @@ struct broker_server_partition {
     const struct partition *state;     /* broker/partition/partition.h */
     const struct producers *producers; /* broker/partition/producer.h */
     struct store_log *log;             /* NULL: offline */
+    bool is_holding;                   /* broker/replica/log/conflict.h */
 };
 
 /* One after the other; start with *at = 0, false ends. */

@@ -78,6 +78,7 @@ PUBLIC = {
     "decode": ["decode.h"],
     "proto": "*",
     "proto/kafka": ["wire.h", "batch.h", "legacy.h", "compress.h", "field.h", "messages.h",
+                    "elect_leaders.h",
                     "mirror.h", "tags.h", "aborted.h", "fetched.h", "list_offsets.h", "one_way.h",
                     "repair_archive.h",
                     "cluster_time.h", "link_state.h", "refusal.h", "shard_append.h",

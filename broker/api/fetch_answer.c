@@ -195,6 +195,10 @@ static void fill_partition(const struct fetch *fetch, struct fetch_result *resul
         out->diverging_epoch.epoch = result->diverging_end.epoch;
         out->diverging_epoch.end_offset = result->diverging_end.end_offset;
     }
+    if (result->diverging && fetch_is_follower(fetch)) {
+        out->diverging_epoch.elected_end_offset = part->epoch_start_offset;
+        out->diverging_epoch.log_end_offset = part->log_end_offset;
+    }
     if (result->read.length > 0) {
         struct traffic_counts *counts = &result->replica->traffic->counts;
         *(fetch_is_follower(fetch) ? &counts->replicated_out : &counts->bytes_out) +=

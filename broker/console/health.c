@@ -69,6 +69,8 @@ restrict_stats(const struct viewer *viewer, const struct wire_describe_broker_st
     struct wire_describe_broker_stats_response *stats = arena_alloc(arena, sizeof *stats);
     *stats = *all;
     stats->damage_count = all->damage_count > 0 && sees_topic(viewer, all->damage->topic) ? 1 : 0;
+    stats->conflicts_count =
+        all->conflicts_count > 0 && sees_topic(viewer, all->conflicts->topic) ? 1 : 0;
     stats->queues = arena_array(arena, (size_t)all->queues_count + 1, sizeof *stats->queues);
     stats->queues_count = 0;
     for (int32_t i = 0; i < all->queues_count; i++) {

@@ -12,6 +12,7 @@
 #include "broker/metrics/metrics.h"
 #include "broker/queues/queues.h"
 #include "broker/repair/repair.h"
+#include "broker/replica/log/conflict.h"
 #include "broker/replica/replicas.h"
 #include "broker/tiered/stats.h"
 #include "metadata/record/quote.h"
@@ -215,6 +216,7 @@ static void respond_with_stats(void *arg, struct net_request *req)
     fill_tiers(broker, &response);
     broker_health_describe(broker->health, req, &response);
     broker_repairs_describe(broker, &req->arena, &response);
+    broker_conflicts_describe(broker, &req->arena, &response);
     fill_queues(broker->queues, &req->arena, &response);
     const struct wire_describe_broker_stats_request *request = req->body;
     if (broker->console != NULL) {

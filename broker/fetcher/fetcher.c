@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "broker/fetcher/fetcher_private.h"
+#include "broker/replica/log/conflict.h"
 #include "broker/replica/replicas.h"
 #include "metadata/moves.h"
 #include "raft/node/node.h"
@@ -450,6 +451,7 @@ void broker_fetcher_remove(struct replica *r)
         return;
     }
     ASSERT(p->answer == NULL);
+    replica_end_conflict(r);
     fetch_partition_leave(p);
     net_timer_stop(&p->backoff_timer);
     list_remove(&p->node);

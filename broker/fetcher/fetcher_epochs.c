@@ -3,7 +3,7 @@
  * KIP-279), and then fetches by name. */
 #include "base/mem.h"
 #include "broker/fetcher/fetcher_private.h"
-#include "broker/replica/log/cut.h"
+#include "broker/replica/log/conflict.h"
 #include "broker/replica/log/remote.h"
 
 enum { VERSION = 2 /* with the current leader epoch */, TIMEOUT_MS = 30000 };
@@ -66,8 +66,11 @@ static void apply_answer(const struct check *c, struct uuid topic_id, const ANSW
         fetch_truncation(r, answer->end_offset < 0 ? -1 : answer->leader_epoch, answer->end_offset);
     bool truncates = cut.offset < r->part.log_end_offset;
     p->is_checked = !truncates || !cut.again;
-    if (!truncates || !replica_cut(r, cut.offset)) {
+    if (!truncates) {
         c->checked(p, false);
+    } else if (!replica_diverge(r, cut.offset,
+                                &(struct replica_leader_log){answer->end_offset, -1, -1, -1})) {
+        p->is_checked = false;
     }
 }
 

@@ -5,6 +5,7 @@
  * everything and begin at its start. */
 #include "base/mem.h"
 #include "broker/fetcher/fetcher_private.h"
+#include "broker/replica/log/conflict.h"
 #include "broker/replica/log/cut.h"
 #include "proto/kafka/list_offsets.h"
 #include "proto/kafka/wire.h"
@@ -31,13 +32,15 @@ static struct fetch_partition *partition_of(const struct range_call *call)
     return same ? p : NULL;
 }
 
-/* ERR_NONE: it is halted, and goes on when the log is as it should be. */
+/* ERR_NONE: it is halted until the log is as it should be, or it holds. */
 static enum err use_range(struct fetch_partition *p, int64_t start, int64_t end)
 {
     struct replica *r = p->replica;
     if (r->part.log_end_offset > end) {
-        bool takes_a_while = replica_cut(r, end);
-        ASSERT(takes_a_while);
+        if (!replica_diverge(r, end, &(struct replica_leader_log){end, -1, -1, -1})) {
+            p->resolving = false;
+            fetch_partition_back_off(p);
+        }
         return ERR_NONE;
     }
     if (r->part.log_end_offset < start) {

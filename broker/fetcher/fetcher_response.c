@@ -1,6 +1,7 @@
 /* A leader's answer: append what came, cut where the logs diverge, note who must be asked later. */
 #include "broker/fetcher/fetcher_private.h"
 #include "broker/fetcher/recopy.h"
+#include "broker/replica/log/conflict.h"
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/rebuild.h"
@@ -160,8 +161,14 @@ static void cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITION *
     struct replica *r = p->replica;
     struct partition_truncation cut =
         fetch_truncation(r, answer->diverging_epoch.epoch, answer->diverging_epoch.end_offset);
-    if (!replica_cut(r, cut.offset)) {
+    struct replica_leader_log leader = {.epoch_end = answer->diverging_epoch.end_offset,
+                                        .high_watermark = answer->high_watermark,
+                                        .elected_end = answer->diverging_epoch.elected_end_offset,
+                                        .end = answer->diverging_epoch.log_end_offset};
+    if (cut.offset >= r->part.log_end_offset) {
         fetch_partition_changed(p);
+    } else if (!replica_diverge(r, cut.offset, &leader)) {
+        fetch_partition_back_off(p);
     }
 }
 
@@ -198,6 +205,7 @@ static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer
     struct replica *r = p->replica;
     if (e == ERR_NONE) {
         p->backoff_ms = 0;
+        replica_end_conflict(r);
         fetch_partition_count_throttled(p, (int64_t)answer->records.len);
         return;
     }
@@ -315,7 +323,6 @@ static void apply_partition(struct fetch_source *source, struct uuid topic_id,
         take_error(p, (enum err)answer->error_code);
     } else if (answer->diverging_epoch.end_offset >= 0) {
         cut_divergence(p, answer);
-        conclude(p, answer, ERR_NONE);
     } else if (fetch_must_copy_again(r, answer)) {
         copy_again(p, answer);
     } else {

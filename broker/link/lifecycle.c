@@ -8,6 +8,7 @@
 #include "broker/link/replica_logs.h"
 #include "broker/link/tails.h"
 #include "broker/link/usage.h"
+#include "broker/replica/log/conflict.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replicas.h"
@@ -261,6 +262,7 @@ static void take_heartbeat(struct broker_lifecycle *l,
     broker_clock_note(broker,
                       (struct wire_cluster_time){answer->cluster_time_ms, answer->slowest_time_ms,
                                                  answer->fastest_time_ms});
+    broker_conflicts_note_controller(broker, answer->resolves_conflicts);
     if (!answer->is_fenced && !l->reached) {
         l->reached = !answer->is_unreached;
         l->unreached_interval_ms = min_i64(l->unreached_interval_ms * 5 / 4, heartbeat_interval(l));
@@ -343,6 +345,7 @@ static void send_heartbeat(struct broker_lifecycle *l)
     }
     broker_reachability_report(broker, &arena, &request);
     broker_damaged_logs_report(broker, &arena, &request);
+    broker_conflicts_report(broker, &arena, &request);
     broker_wanted_logs_tell(&l->wanted, broker, &arena, &request);
     request.tails = (void *)l->tails.data;
     request.tails_count = (int32_t)(l->tails.len / sizeof *request.tails);

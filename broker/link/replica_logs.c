@@ -6,6 +6,7 @@
 #include "broker/replica/log/damage.h"
 #include "broker/replica/replica.h"
 #include "broker/replica/replica_place.h"
+#include "broker/replica/replicas.h"
 #include "broker/replica/logdir/synced.h"
 #include "proto/kafka/wire.h"
 
@@ -85,6 +86,7 @@ void broker_wanted_logs_tell(struct broker_wanted_logs *wanted, struct broker *b
         wire_new_array(&wire_msg_broker_heartbeat_request_replica_logs, arena, wanted->count);
     request->replica_logs_count = 0;
     request->has_intact_logs = broker_may_have_intact_logs(broker);
+    request->has_unconfirmed_logs = broker_has_unconfirmed_logs(broker);
     for (int32_t i = 0; i < wanted->count; i++) {
         const struct replica *r = find(broker, &wanted->items[i]);
         if (r == NULL) {
@@ -100,6 +102,7 @@ void broker_wanted_logs_tell(struct broker_wanted_logs *wanted, struct broker *b
         log->log_end_offset = has_log ? r->part.log_end_offset : -1;
         log->high_watermark = has_log ? r->part.high_watermark : -1;
         log->intact = replica_is_intact(r);
+        log->unconfirmed = r->unconfirmed;
         if (has_log) {
             tell_epochs(r->log, arena, log);
         }

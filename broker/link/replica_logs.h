@@ -1,4 +1,4 @@
-/* Tells the controller how far logs go of partitions that nobody leads, for an unclean election.
+/* Tells the controller how far logs go of partitions that nobody leads, for their elections.
  *
  * It asks in its answer to a heartbeat; the next heartbeat, at once, tells. What cannot be told yet
  * (this broker has not read that nobody leads, the log is being opened) is left out: the controller

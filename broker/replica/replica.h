@@ -18,6 +18,7 @@
  *   log/rebuild.h    making the local log agree with that part
  *   log/gap.h        followers that lack records which that part lacks too
  *   log/cut.h        truncating a log that has diverged from its leader's
+ *   log/conflict.h   whether it may be truncated
  *   log/compact.h    what compaction needs of it
  *   log/log.h        its settings
  *   ingest/          checking and recompressing a client's batch, mostly on network threads
@@ -74,6 +75,7 @@ struct replica_leader_compaction {
 
 struct broker_dir;
 struct replica_claim;
+struct replica_conflict;
 struct replica_damage;
 struct replica_flush;
 struct replica_job;
@@ -107,6 +109,7 @@ struct replica {
     struct replica_move *move;              /* on its way to another directory, or NULL */
     const struct replica_move_view *future; /* the log that grows there, or NULL */
     bool never_opened;                      /* there was no log yet */
+    bool unconfirmed;                       /* not in sync since the broker started */
     bool no_room;                  /* for want of space or descriptors: to be tried again */
     bool preloading;               /* replica_preload() is under way */
     struct replica_damage *damage; /* of log/damage.h, or NULL */
@@ -125,6 +128,7 @@ struct replica {
     int32_t copied_from; /* the leader that a new log is copied from, or REPLICA_COPY_… */
     void *fetcher_state; /* the fetcher's own, NULL: not being fetched */
     int64_t leader_hw;   /* of the leader's last response; its records may not count yet */
+    struct replica_conflict *conflict; /* of log/conflict.h, or NULL */
 
     /* Of log/flush.c and log/journal.c. */
     struct {

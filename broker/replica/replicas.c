@@ -47,16 +47,6 @@ int64_t broker_replicas_previous_epoch(const struct broker *broker)
     return epoch;
 }
 
-void broker_replicas_set_epoch(struct broker *broker, int64_t epoch)
-{
-    broker->epoch = epoch;
-    size_t at = 0;
-    for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
-         r = broker_replicas_next(broker, &at)) {
-        r->part.local_broker_epoch = epoch;
-    }
-}
-
 /* ---- coming and going ---- */
 
 static void maybe_all_open(struct broker *broker);
@@ -101,6 +91,7 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
     r->checkpointed.compacted = -1;
     r->rebuild.markers_epoch = -1;
     replica_follow_remote(r);
+    replica_set_unconfirmed(r, !broker->replicas->scanned);
     if (broker->replicas->scanned) {
         replica_open(r);
     }
@@ -153,6 +144,7 @@ static void free_replica(struct replica *r)
     }
     traffic_leave(&r->broker->replicas->traffic, r->traffic);
     producers_fini(&r->producers);
+    replica_set_unconfirmed(r, false);
     replica_damage_free(r);
     mem_free(r->remote);
     mem_free(r->topic);
@@ -247,6 +239,9 @@ static void became_follower(struct replica *r)
 /* Where the metadata say that the replica is may be news, too. */
 static void after_change(struct replica *r)
 {
+    if (r->part.state.leader != PARTITION_NO_LEADER && partition_in_isr(&r->part, r->broker->id)) {
+        replica_set_unconfirmed(r, false);
+    }
     replica_synced_changed(r);
     replica_tell(r, BROKER_NEWS_PLACE);
     replica_move_changed(r);
@@ -615,6 +610,7 @@ void broker_replicas_start(struct broker *broker)
     list_init(&replicas->jobs_left);
     list_init(&replicas->claims);
     list_init(&replicas->damaged);
+    list_init(&replicas->conflicts);
     list_init(&replicas->checkpoint_waits);
     list_init(&replicas->making);
     replicas->queue = net_work_queue_new(broker->loop, "craft-remove", 1);

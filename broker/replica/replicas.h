@@ -83,4 +83,8 @@ void broker_replicas_free(struct broker *broker);
 /* How many producers the replicas know, and how many they may. */
 const struct producer_limit *broker_replicas_producer_limit(const struct broker *broker);
 
+/* Has some replica not been in sync since the broker started? Its files may have been changed while
+ * the broker was down, so the controller compares it with its peers before it elects it. */
+bool broker_has_unconfirmed_logs(const struct broker *broker);
+
 #endif

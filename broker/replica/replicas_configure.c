@@ -1,4 +1,4 @@
-/* Hands changed settings and remote pointers to the replicas that they concern; see replicas.h. */
+/* Hands changed settings, remote pointers and the broker epoch to the replicas; see replicas.h. */
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/replicas.h"
@@ -59,4 +59,14 @@ void broker_replicas_follow_pointer(struct broker *broker, struct uuid topic_id,
 void broker_replicas_go_on(struct broker *broker, struct slice topic)
 {
     each_of(broker, topic, go_on);
+}
+
+void broker_replicas_set_epoch(struct broker *broker, int64_t epoch)
+{
+    broker->epoch = epoch;
+    size_t at = 0;
+    for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
+         r = broker_replicas_next(broker, &at)) {
+        r->part.local_broker_epoch = epoch;
+    }
 }

@@ -75,7 +75,10 @@ struct broker_replicas {
     struct list jobs_waiting;    /* for another log of the same name to go */
     struct list jobs_left;       /* without a replica */
     struct list damaged;         /* struct replica_damage */
-    struct list claims;          /* struct replica_claim */
+    struct list conflicts;       /* struct replica_conflict */
+    bool must_follow;            /* see log/conflict.h */
+    int unconfirmed_count;
+    struct list claims; /* struct replica_claim */
     struct net_timer checkpoint_timer;
     struct list checkpoint_waits; /* struct replicas_checkpoint_wait */
     struct net_timer expiry_timer;
@@ -176,5 +179,8 @@ enum err replicas_set_aside(struct broker *broker, const char *path) MUST_USE;
 
 /* replicas_expiry.c: starts `expiry_timer`. */
 void replicas_expiry_start(struct broker *broker);
+
+/* For broker_has_unconfirmed_logs(). */
+void replica_set_unconfirmed(struct replica *r, bool unconfirmed);
 
 #endif

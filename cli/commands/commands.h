@@ -16,7 +16,7 @@
     X(rebalance_plan) X(rebalance_apply) X(rebalance_cancel) X(rebalance_status) X(restore) \
     X(archive_status) X(archive_verify) X(archive_repair) X(archive_release) \
     X(topic_create) X(topic_list) X(topic_describe) X(topic_alter) X(topic_configs) \
-    X(topic_delete) X(partition_elect) X(partition_reassign_plan) \
+    X(topic_delete) X(partition_elect) X(partition_recover) X(partition_reassign_plan) \
     X(partition_reassign_apply) X(partition_reassign_status) X(partition_reassign_cancel) \
     X(records_delete) X(acl_add) X(acl_remove) X(acl_list) X(acl_check) \
     X(quota_set) X(quota_unset) X(quota_list) \

@@ -10,6 +10,7 @@
 struct election {
     int32_t leader;
     bool unclean;
+    bool unconfirmed; /* clean, but a replica that was not compared may have more */
     struct decide_unclean_candidates among; /* of an unclean election; none alive: it is not held */
     const struct decide_unclean_log *log;   /* the leader's, of such an election; NULL: not known */
 };
@@ -202,8 +203,8 @@ static bool may_come_back(const struct decide_input *in, const struct decide_cha
            metadata_broker_dir_online(broker, directory_of(in, change, broker_id));
 }
 
-static struct decide_unclean_candidates candidates_of(const struct decide_input *in,
-                                                      const struct decide_change *change)
+static struct decide_unclean_candidates
+candidates_of(const struct decide_input *in, const struct decide_change *change, bool with_fenced)
 {
     int32_t *alive = ARENA_ARRAY(in->arena, change->replicas.count, int32_t);
     int32_t *fenced = ARENA_ARRAY(in->arena, change->replicas.count, int32_t);
@@ -216,7 +217,7 @@ static struct decide_unclean_candidates candidates_of(const struct decide_input 
         int32_t id = change->replicas.items[i];
         if (is_acceptable(in, change, id)) {
             alive[found.alive.count++] = id;
-        } else if (found.recovery && may_come_back(in, change, id)) {
+        } else if (with_fenced && may_come_back(in, change, id)) {
             fenced[found.fenced.count++] = id;
         }
     }
@@ -233,7 +234,9 @@ static struct election elect_unclean(const struct decide_input *in, const struct
     if (change->election != DECIDE_ELECT_UNCLEAN && last == METADATA_NO_LEADER) {
         return none;
     }
-    struct election found = {.unclean = true, .among = candidates_of(in, change)};
+    struct election found = {
+        .unclean = true,
+        .among = candidates_of(in, change, change->election != DECIDE_ELECT_UNCLEAN)};
     if (found.among.alive.count == 0) {
         return none;
     }
@@ -265,7 +268,7 @@ static struct election elect_survivor(const struct decide_input *in, const struc
         return elect_unclean(in, t);
     }
     struct decide_unclean_wanted partition = as_reported(change);
-    struct decide_unclean_candidates among = {.alive = candidates_of(in, change).alive,
+    struct decide_unclean_candidates among = {.alive = candidates_of(in, change, false).alive,
                                               .former_elr = t->former_elr};
     bool waits;
     int32_t intact = decide_unclean_find_intact(in, &partition, &among, &waits);
@@ -298,7 +301,7 @@ static int32_t old_leader(const struct decide_input *in, const struct decide_cha
                                                                               : id;
 }
 
-static struct election elect(const struct decide_input *in, const struct target *t)
+static struct election find_leader(const struct decide_input *in, const struct target *t)
 {
     const struct decide_change *change = &t->change;
     struct metadata_ids replicas = change->replicas;
@@ -322,6 +325,60 @@ static struct election elect(const struct decide_input *in, const struct target 
     }
     return awaits_first_start(in, change) ? (struct election){.leader = METADATA_NO_LEADER}
                                           : elect_survivor(in, t);
+}
+
+/* Is there no leader that has seen this replica in sync a moment ago, and are there peers to ask?
+ * The first election after a copy from ZooKeeper has a wait of its own. */
+static bool needs_comparison(const struct decide_input *in, const struct decide_change *change,
+                             const struct election *found)
+{
+    return in->unclean != NULL && found->leader != METADATA_NO_LEADER && !found->unclean &&
+           (change->isr.count == 0 || change->partition->leader == METADATA_NO_LEADER) &&
+           change->replicas.count > 1 &&
+           !metadata_replica_is_migrating(in->image, change->partition, found->leader);
+}
+
+static struct election compare_logs(const struct decide_input *in, const struct target *t,
+                                    int32_t candidate)
+{
+    const struct decide_change *change = &t->change;
+    struct metadata_partition_record state = metadata_partition_unpack(change->partition);
+    struct decide_unclean_wanted partition = as_reported(change);
+    struct decide_unclean_candidates among = candidates_of(in, change, true);
+    among.eligible = change->isr.count > 0 ? change->isr : t->elr;
+    among.former_elr = t->former_elr;
+    among.last_leader = METADATA_NO_LEADER;
+    among.given_up_epoch = state.loss > METADATA_LOSS_POSSIBLE ? state.loss_epoch : -1;
+    bool is_confirmed;
+    int32_t leader = decide_unclean_confirm(in, &partition, &among, candidate, &is_confirmed);
+    if (leader != METADATA_NO_LEADER) {
+        return (struct election){.leader = leader, .unconfirmed = !is_confirmed};
+    }
+    /* This starts the wait, which also covers live replicas that are still recovering their logs.
+     */
+    among.fenced = among.alive;
+    return (struct election){.leader = METADATA_NO_LEADER, .among = among};
+}
+
+static bool is_designated(const struct decide_input *in, const struct decide_change *change)
+{
+    return (change->election == DECIDE_ELECT_TAKEOVER ||
+            change->election == DECIDE_ELECT_DESIGNATED) &&
+           metadata_ids_contain(change->replicas, change->designated) &&
+           is_acceptable(in, change, change->designated);
+}
+
+static struct election elect(const struct decide_input *in, const struct target *t)
+{
+    const struct decide_change *change = &t->change;
+    if (is_designated(in, change)) {
+        return (struct election){.leader = change->designated,
+                                 .unclean = change->election == DECIDE_ELECT_DESIGNATED &&
+                                            !metadata_ids_contain(change->isr, change->designated),
+                                 .unconfirmed = true};
+    }
+    struct election found = find_leader(in, t);
+    return needs_comparison(in, change, &found) ? compare_logs(in, t, found.leader) : found;
 }
 
 /* What must be in sync before the removed replicas can go (KIP-455): whoever takes their places. A
@@ -405,6 +462,28 @@ static void apply_election(const struct decide_input *in, struct target *t,
         change->recovery = METADATA_RECOVERING;
         t->elr = (struct metadata_ids){NULL, 0};
     }
+}
+
+/* Followers learn from this whether they may give up records that the new leader lacks. */
+static void write_loss(const struct decide_input *in, const struct target *t,
+                       struct metadata_partition_change *record)
+{
+    const struct decide_change *change = &t->change;
+    const struct election *winner = &t->winner;
+    if (winner->leader == METADATA_NO_LEADER || change->replicas.count == 1 ||
+        !(winner->unclean || winner->unconfirmed)) {
+        return;
+    }
+    if (change->election == DECIDE_ELECT_DESIGNATED) {
+        record->loss = METADATA_LOSS_ACCEPTED;
+    } else if (change->election == DECIDE_ELECT_UNCLEAN ||
+               decide_unclean_enabled(in, change->topic->name)) {
+        record->loss = winner->unclean ? METADATA_LOSS_UNCLEAN : METADATA_LOSS_ACCEPTED;
+    } else {
+        record->loss = METADATA_LOSS_POSSIBLE;
+    }
+    record->leader = winner->leader;
+    record->loss_epoch = change->partition->leader_epoch + 1;
 }
 
 /* The leader is named again where its epoch must grow although it stays. */
@@ -586,6 +665,7 @@ const struct metadata_partition_change *decide_change_build(const struct decide_
     ASSERT(target->replicas.count > 0);
     prepare_election(in, &t);
     apply_election(in, &t, &record);
+    write_loss(in, &t, &record);
     bump_leader_epoch(in, target, &record);
     write_isr(&t, &record);
     write_last_known(in, &t, &record);
@@ -627,121 +707,4 @@ struct decide_state decide_state_after(const struct metadata_partition *partitio
         state.isr = record->isr;
     }
     return state;
-}
-
-/* The settings of the last topic: partitions of one topic come together. */
-struct topic_memo {
-    const struct metadata_topic *topic;
-    enum decide_election election;
-    int32_t min_isr;
-};
-
-/* The change that changes nothing, by the settings of its topic. */
-static struct decide_change begin_by_topic(const struct decide_input *in, struct topic_memo *memo,
-                                           const struct metadata_partition_iter *at,
-                                           const struct metadata_partition *p)
-{
-    if (memo->topic != at->topic) {
-        struct slice name = at->topic->name;
-        memo->topic = at->topic;
-        memo->election =
-            decide_unclean_enabled(in, name) ? DECIDE_ELECT_UNCLEAN : DECIDE_ELECT_ONLINE;
-        memo->min_isr = decide_elr_enabled(in->image) ? decide_min_isr(in, name) : 0;
-    }
-    struct decide_change change = decide_change_begin(at->topic, at->index, p);
-    change.election = memo->election;
-    change.by_setting = true;
-    change.min_isr = memo->min_isr;
-    return change;
-}
-
-static bool replica_in_dirs(const struct decide_input *in, const struct metadata_partition *p,
-                            int32_t broker_id, const struct metadata_dirs *dirs)
-{
-    struct metadata_ids replicas = metadata_replicas(p);
-    for (size_t i = 0; i < replicas.count; i++) {
-        if (replicas.items[i] != broker_id) {
-            continue;
-        }
-        struct uuid dir = metadata_directory(in->image, p, i);
-        for (size_t d = 0; d < dirs->count; d++) {
-            if (uuid_eq(dir, dirs->items[d])) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-void decide_remove_from_isrs(const struct decide_input *in, const struct decide_leaver *leaver,
-                             struct decision *out)
-{
-    struct topic_memo memo = {0};
-    int32_t id = leaver->broker_id;
-    struct metadata_ids gone = {&id, 1};
-    struct metadata_partition_iter it = metadata_partition_set(in->image, METADATA_SET_BROKER(id));
-    const struct metadata_partition *p;
-    while ((p = metadata_partition_set_next(&it)) != NULL) {
-        bool counts = metadata_ids_contain(metadata_isr(p), id) ||
-                      (leaver->lost && metadata_ids_contain(metadata_elr(p), id));
-        if (!counts || (leaver->dirs != NULL && !replica_in_dirs(in, p, id, leaver->dirs))) {
-            continue;
-        }
-        struct decide_change change = begin_by_topic(in, &memo, &it, p);
-        change.isr = decide_ids_without(in->arena, change.isr, gone);
-        change.leaving = id;
-        change.lost = leaver->lost ? id : -1;
-        decide_change_build(in, &change, out);
-    }
-}
-
-void decide_hand_over_full(const struct decide_input *in, int32_t broker_id, struct decision *out)
-{
-    struct topic_memo memo = {0};
-    struct metadata_partition_iter it =
-        metadata_partition_set(in->image, METADATA_SET_BROKER(broker_id));
-    const struct metadata_partition *p;
-    while ((p = metadata_partition_set_next(&it)) != NULL) {
-        if (p->leader != broker_id || p->isr_count < 2) {
-            continue;
-        }
-        bool is_damaged = decide_is_damaged(in, broker_id, it.topic->id, it.index);
-        if (!is_damaged &&
-            !decide_is_full(in, broker_id, metadata_directory_of(in->image, p, broker_id))) {
-            continue;
-        }
-        struct decide_change change = begin_by_topic(in, &memo, &it, p);
-        change.election = DECIDE_ELECT_WITH_SPACE;
-        if (decide_change_build(in, &change, out) != NULL) {
-            out->reason = slice_str(is_damaged ? "a log of the broker is damaged"
-                                               : "a disk of the broker is full");
-        }
-    }
-}
-
-void decide_elect_leaderless(const struct decide_input *in, int32_t joining, size_t max,
-                             struct decision *out)
-{
-    struct topic_memo memo = {0};
-    size_t end = out->count + max;
-    struct metadata_partition_iter it = metadata_partition_set(in->image, METADATA_SET_NO_LEADER);
-    const struct metadata_partition *p;
-    while (out->count < end && (p = metadata_partition_set_next(&it)) != NULL) {
-        struct decide_change change = begin_by_topic(in, &memo, &it, p);
-        change.joining = joining;
-        decide_change_build(in, &change, out);
-    }
-}
-
-void decide_skip_old_leaders(const struct decide_input *in, struct decision *out)
-{
-    struct topic_memo memo = {0};
-    struct metadata_partition_iter it = metadata_partition_set(in->image, METADATA_SET_NO_LEADER);
-    for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
-        if (metadata_leader_before_copy(in->image, p) != METADATA_NO_LEADER) {
-            struct decide_change change = begin_by_topic(in, &memo, &it, p);
-            change.skips_old_leader = true;
-            decide_change_build(in, &change, out);
-        }
-    }
 }

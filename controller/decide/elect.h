@@ -15,6 +15,8 @@
  * then alone in the ISR. So is an intact replica of the former ELR. With nobody eligible left, the
  * longest log leads once the last known leader is there (a recovery, unclean.h), which counts as
  * unclean;
+ * - a replica that would lead without an ISR is first compared with its peers if its broker has
+ *   restarted (unclean.h). An election that may cost records says so in its record (metadata_loss);
  * - without the feature an ISR never becomes empty: its last members stay in it, without a leader
  * if need be;
  * - an unclean leader is alone in the ISR and RECOVERING until it reports otherwise. Until the live
@@ -29,6 +31,8 @@ enum decide_election {
     DECIDE_ELECT_PREFERRED,  /* the first replica if it is valid, else as ONLINE */
     DECIDE_ELECT_WITH_SPACE, /* as ONLINE, but a leader whose disk is full gives way: full.h */
     DECIDE_ELECT_UNCLEAN,    /* as ONLINE, and at last the live replica with the most: unclean.h */
+    DECIDE_ELECT_TAKEOVER,   /* `designated`, which has all that the leader has committed */
+    DECIDE_ELECT_DESIGNATED, /* `designated`, whatever it lacks; it may be the leader */
 };
 
 /* What is wanted. Arrays are borrowed until the record is written. */
@@ -38,11 +42,12 @@ struct decide_change {
     const struct metadata_partition *partition; /* as it is */
     enum decide_election election;
     bool by_setting; /* an unclean election is allowed by a setting, not asked for by an operator */
-    int32_t leaving; /* must not lead whatever its registration says; -1: none */
-    int32_t joining; /* may lead although it is still registered as fenced; -1: none */
-    int32_t lost;    /* its log cannot be relied on any more; -1: none */
-    int32_t min_isr; /* of the topic, where it is known already; else 0 */
-    int32_t settled; /* its replica is in the directory `settled_in` from now on; -1: none */
+    int32_t designated; /* for those two elections; one that cannot lead changes nothing */
+    int32_t leaving;    /* must not lead whatever its registration says; -1: none */
+    int32_t joining;    /* may lead although it is still registered as fenced; -1: none */
+    int32_t lost;       /* its log cannot be relied on any more; -1: none */
+    int32_t min_isr;    /* of the topic, where it is known already; else 0 */
+    int32_t settled;    /* its replica is in the directory `settled_in` from now on; -1: none */
     struct uuid settled_in;
     bool moved; /* the settled replica has the log that it had before */
     struct metadata_ids isr;

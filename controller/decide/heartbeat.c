@@ -2,6 +2,7 @@
 #include "controller/decide/brokers.h"
 #include "controller/decide/elect.h"
 #include "controller/decide/isr.h"
+#include "controller/decide/leaders.h"
 #include "controller/decide/unreachable.h"
 #include "metadata/way_back.h"
 
@@ -250,6 +251,10 @@ void decide_heartbeat(const struct decide_input *in,
     if (*next == DECIDE_BROKER_UNFENCED && out->count == 0) {
         decide_lost_leaders(in, broker->id, out);
     }
+    if (*next == DECIDE_BROKER_UNFENCED && out->count == 0) {
+        decide_takeovers(in, request, out);
+    }
+    response->resolves_conflicts = true;
     note_cordoned(in, broker, request, out);
     response->is_unreached = !decide_links_confirm(in, broker->id, false);
     respond(broker, request, *next, response);

@@ -4,8 +4,7 @@
 #include "controller/decide/elect.h"
 #include "controller/decide/links.h"
 #include "controller/decide/unclean.h"
-
-enum { TYPE_PREFERRED = 0, TYPE_UNCLEAN = 1 };
+#include "proto/kafka/elect_leaders.h"
 
 void decide_balance_leaders(const struct decide_input *in, struct decision *out)
 {
@@ -24,6 +23,38 @@ void decide_balance_leaders(const struct decide_input *in, struct decision *out)
 void decide_elect_unled(const struct decide_input *in, struct decision *out)
 {
     decide_elect_leaderless(in, -1, DECIDE_ELECTIONS_MAX, out);
+}
+
+/* False: that replica cannot lead, and nothing was added. */
+static bool elect_replica(const struct decide_input *in, struct decide_change *change,
+                          enum decide_election election, int32_t id, struct decision *out)
+{
+    size_t before = out->count;
+    change->election = election;
+    change->designated = id;
+    const struct metadata_partition_change *record = decide_change_build(in, change, out);
+    if (record == NULL || record->leader != id) {
+        decision_cut(out, before);
+    }
+    return out->count > before;
+}
+
+void decide_takeovers(const struct decide_input *in,
+                      const struct wire_broker_heartbeat_request *request, struct decision *out)
+{
+    for (int32_t i = 0; i < request->takeovers_count && out->count < DECIDE_RECORDS_MAX; i++) {
+        const struct wire_broker_heartbeat_request_takeovers *wanted = &request->takeovers[i];
+        const struct metadata_topic *topic = metadata_topic_by_id(in->image, wanted->topic_id);
+        const struct metadata_partition *p =
+            topic == NULL ? NULL : metadata_partition(topic, wanted->partition_index);
+        if (p == NULL || p->partition_epoch != wanted->partition_epoch) {
+            continue;
+        }
+        struct decide_change change = decide_change_begin(topic, wanted->partition_index, p);
+        if (elect_replica(in, &change, DECIDE_ELECT_TAKEOVER, request->broker_id, out)) {
+            out->reason = slice_str("the broker has records that the leader lacks");
+        }
+    }
 }
 
 /* ---- ElectLeaders ---- */
@@ -66,7 +97,30 @@ static enum err elect_unclean(const struct decide_input *in, struct decide_chang
     return ERR_NONE;
 }
 
-static enum err elect_one(const struct decide_input *in, int8_t type,
+static enum err elect_designated(const struct decide_input *in, struct decide_change *change,
+                                 const struct wire_elect_leaders_request_topic_partitions *wanted,
+                                 struct decision *out)
+{
+    const struct metadata_partition *p = change->partition;
+    if (p->leader == METADATA_NO_LEADER || p->leader_epoch != wanted->leader_epoch) {
+        return ERR_FENCED_LEADER_EPOCH;
+    }
+    if (!elect_replica(in, change, DECIDE_ELECT_DESIGNATED, wanted->designated_leader, out)) {
+        return ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
+    }
+    out->reason = slice_str("an operator has chosen between diverged logs");
+    return ERR_NONE;
+}
+
+/* The results of one topic while they are collected. */
+struct results {
+    int8_t type;
+    struct wire_elect_leaders_response_replica_election_results *topic;
+    /* NULL: nobody named the partitions, so those that need nothing are not told. */
+    const struct wire_elect_leaders_request_topic_partitions *wanted;
+};
+
+static enum err elect_one(const struct decide_input *in, const struct results *r,
                           const struct metadata_topic *topic, int32_t index, struct decision *out)
 {
     const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, index);
@@ -74,16 +128,13 @@ static enum err elect_one(const struct decide_input *in, int8_t type,
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
     struct decide_change change = decide_change_begin(topic, index, p);
-    return type == TYPE_PREFERRED ? elect_preferred(in, &change, out)
-                                  : elect_unclean(in, &change, out);
+    if (r->type == WIRE_ELECTION_DESIGNATED) {
+        return r->wanted == NULL ? ERR_INVALID_REQUEST
+                                 : elect_designated(in, &change, r->wanted, out);
+    }
+    return r->type == WIRE_ELECTION_PREFERRED ? elect_preferred(in, &change, out)
+                                              : elect_unclean(in, &change, out);
 }
-
-/* The results of one topic while they are collected. */
-struct results {
-    int8_t type;
-    struct wire_elect_leaders_response_replica_election_results *topic;
-    bool all; /* nobody named the partitions, so those that need nothing are not told */
-};
 
 /* A leader that was elected all the same may have cost records: Kafka's tools do not show the text
  * of a success, ours do. */
@@ -100,8 +151,8 @@ static void elect_into(struct results *r, const struct decide_input *in,
                        const struct metadata_topic *topic, int32_t index, struct decision *out)
 {
     size_t losses = out->losses_count;
-    enum err e = elect_one(in, r->type, topic, index, out);
-    if (r->all && e == ERR_ELECTION_NOT_NEEDED) {
+    enum err e = elect_one(in, r, topic, index, out);
+    if (r->wanted == NULL && e == ERR_ELECTION_NOT_NEEDED) {
         return;
     }
     r->topic->partition_result[r->topic->partition_result_count++] =
@@ -123,7 +174,7 @@ static void elect_all(const struct decide_input *in, int8_t type,
     while ((topic = metadata_topic_next(&it)) != NULL) {
         struct results r = {
             type, &response->replica_election_results[response->replica_election_results_count],
-            true};
+            NULL};
         *r.topic = (struct wire_elect_leaders_response_replica_election_results){
             .topic = topic->name,
             .partition_result = ARENA_ARRAY(
@@ -149,7 +200,7 @@ static void elect_named(const struct decide_input *in,
         const struct wire_elect_leaders_request_topic_partitions *wanted =
             &request->topic_partitions[t];
         const struct metadata_topic *topic = metadata_topic_by_name(in->image, wanted->topic);
-        struct results r = {request->election_type, &response->replica_election_results[t], false};
+        struct results r = {request->election_type, &response->replica_election_results[t], wanted};
         r.topic->topic = wanted->topic;
         r.topic->partition_result = ARENA_ARRAY(
             in->arena, (size_t)max_i64(wanted->partitions_count, 0),
@@ -167,7 +218,9 @@ void decide_elect_leaders(const struct decide_input *in,
     struct wire_elect_leaders_response *response =
         ARENA_NEW(in->arena, struct wire_elect_leaders_response);
     out->response = response;
-    if (request->election_type != TYPE_PREFERRED && request->election_type != TYPE_UNCLEAN) {
+    if (request->election_type != WIRE_ELECTION_PREFERRED &&
+        request->election_type != WIRE_ELECTION_UNCLEAN &&
+        request->election_type != WIRE_ELECTION_DESIGNATED) {
         response->error_code = err_wire(ERR_INVALID_REQUEST);
         return;
     }

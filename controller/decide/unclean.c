@@ -47,6 +47,7 @@ struct heard {
     int64_t epoch;
     bool answers;
     bool offers_intact;
+    bool has_unconfirmed;
 };
 
 /* ---- what is known ---- */
@@ -162,6 +163,12 @@ bool decide_unclean_offers_intact(struct decide_unclean *u, int32_t broker_id, b
     bool is_news = offers && !heard->offers_intact;
     heard->offers_intact = offers;
     return is_news;
+}
+
+void decide_unclean_has_unconfirmed(struct decide_unclean *u, int32_t broker_id, bool has)
+{
+    struct heard *heard = map_get(&u->brokers, MAP_KEY(broker_id));
+    heard->has_unconfirmed = has;
 }
 
 bool decide_unclean_told(struct decide_unclean *u, const struct decide_unclean_wanted *wanted,
@@ -344,6 +351,12 @@ static int64_t least_end(const struct decide_input *in,
     return end;
 }
 
+static bool once_had_all(const struct decide_unclean_candidates *among, int32_t id)
+{
+    return id == among->last_leader || metadata_ids_contain(among->former_elr, id) ||
+           metadata_ids_contain(among->eligible, id);
+}
+
 /* The best log of the replicas that once had all committed records. NULL: none has answered. */
 static const struct decide_unclean_log *trusted_log(const struct decide_input *in,
                                                     const struct decide_unclean_wanted *partition,
@@ -354,8 +367,7 @@ static const struct decide_unclean_log *trusted_log(const struct decide_input *i
     for (size_t i = 0; i < among->alive.count; i++) {
         int32_t id = among->alive.items[i];
         const struct decide_unclean_log *log = answer_of(in, partition, id);
-        bool had_all = id == among->last_leader || metadata_ids_contain(among->former_elr, id);
-        if (had_all && log != NULL && log->end_offset >= least &&
+        if (once_had_all(among, id) && log != NULL && log->end_offset >= least &&
             (best == NULL || has_more(log, best))) {
             best = log;
         }
@@ -442,6 +454,117 @@ int32_t decide_unclean_find_intact(const struct decide_input *in,
     *waits = is_pending && (is_found || is_offered);
     return is_found && !is_pending ? best.leader : METADATA_NO_LEADER;
 }
+
+/* ---- the first election of a replica after its broker has started ---- */
+
+/* A broker that this controller has not heard yet may have. */
+static bool may_be_unconfirmed(const struct decide_input *in, int32_t id)
+{
+    const struct heard *heard = map_get(&in->unclean->brokers, MAP_KEY(id));
+    return heard == NULL || heard->epoch != metadata_broker(in->image, id)->epoch ||
+           heard->has_unconfirmed;
+}
+
+struct tally {
+    size_t reported_complete; /* "complete": by once_had_all() */
+    size_t missing_complete;
+    size_t missing;
+    bool is_awaited;   /* a missing report, by a wait that has not ended */
+    int64_t committed; /* the highest high watermark */
+};
+
+/* NULL also for records that an accepted loss has given up. */
+static const struct decide_unclean_log *valid_log(const struct decide_input *in,
+                                                  const struct decide_unclean_wanted *partition,
+                                                  const struct decide_unclean_candidates *among,
+                                                  int32_t id)
+{
+    const struct decide_unclean_log *log = answer_of(in, partition, id);
+    return log != NULL && (once_had_all(among, id) || log->last_epoch >= among->given_up_epoch)
+               ? log
+               : NULL;
+}
+
+static struct tally count_reports(const struct decide_input *in,
+                                  const struct decide_unclean_wanted *partition,
+                                  const struct decide_unclean_candidates *among)
+{
+    struct tally t = {.missing = among->fenced.count};
+    bool waits = among->recovery && waits_for_fenced(in->unclean, partition);
+    for (size_t i = 0; i < among->fenced.count; i++) {
+        t.missing_complete += once_had_all(among, among->fenced.items[i]);
+        t.is_awaited |= waits;
+    }
+    for (size_t i = 0; i < among->alive.count; i++) {
+        int32_t id = among->alive.items[i];
+        struct decide_unclean_wanted wanted = of_replica(in, partition, id);
+        const struct asked *asked = find_asked(in->unclean, &wanted);
+        if (asked != NULL && asked->answered) {
+            t.reported_complete += once_had_all(among, id);
+            if (valid_log(in, partition, among, id) != NULL) {
+                t.committed = max_i64(t.committed, asked->log.high_watermark);
+            }
+        } else {
+            bool answers = may_answer(in->unclean, id, wanted.broker_epoch);
+            t.missing++;
+            t.missing_complete += answers && once_had_all(among, id);
+            t.is_awaited |= answers && (waits || asked == NULL || asked->due_ms != 0);
+        }
+    }
+    return t;
+}
+
+/* has_more(), but a log that retention has emptied is compared by its end alone. */
+static bool is_ahead(const struct decide_unclean_log *a, const struct decide_unclean_log *b)
+{
+    return a->last_epoch >= 0 && b->last_epoch >= 0 ? has_more(a, b)
+                                                    : a->end_offset > b->end_offset;
+}
+
+/* A tie goes to the candidate, and then to a replica that once had all. */
+static int32_t best_beside(const struct decide_input *in,
+                           const struct decide_unclean_wanted *partition,
+                           const struct decide_unclean_candidates *among, int32_t candidate)
+{
+    struct decide_unclean_choice best = {candidate, answer_of(in, partition, candidate)};
+    int64_t least = least_end(in, partition, among->alive);
+    const struct decide_unclean_log *trusted = trusted_log(in, partition, among, least);
+    for (size_t i = 0; i < among->alive.count; i++) {
+        int32_t id = among->alive.items[i];
+        const struct decide_unclean_log *log = valid_log(in, partition, among, id);
+        if (log == NULL || is_superseded(log, trusted, partition->leader_epoch - 1)) {
+            continue;
+        }
+        if (is_ahead(log, best.log) &&
+            (trusted == NULL || once_had_all(among, id) || is_ahead(log, trusted))) {
+            best = (struct decide_unclean_choice){id, log};
+        }
+    }
+    return best.leader;
+}
+
+int32_t decide_unclean_confirm(const struct decide_input *in,
+                               const struct decide_unclean_wanted *partition,
+                               const struct decide_unclean_candidates *among, int32_t candidate,
+                               bool *is_confirmed)
+{
+    const struct decide_unclean_log *own = answer_of(in, partition, candidate);
+    *is_confirmed = own != NULL ? !own->unconfirmed : !may_be_unconfirmed(in, candidate);
+    if (*is_confirmed) {
+        return candidate;
+    }
+    struct tally t = count_reports(in, partition, among);
+    *is_confirmed = own != NULL && (t.missing == 0 || t.reported_complete >= 2);
+    if (!*is_confirmed) {
+        bool is_refuted = own != NULL && own->end_offset < t.committed;
+        if (t.is_awaited || (among->recovery && is_refuted && t.missing_complete > 0)) {
+            return METADATA_NO_LEADER;
+        }
+    }
+    return own == NULL ? candidate : best_beside(in, partition, among, candidate);
+}
+
+/* ---- effects ---- */
 
 static void add_wanted(const struct decide_unclean_wanted *wanted, struct decision *out)
 {

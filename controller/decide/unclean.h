@@ -1,4 +1,4 @@
-/* Unclean elections: who among the survivors has the most, and what may be lost.
+/* Elections that compare logs: who among the survivors has the most, and what may be lost.
  *
  * Nobody who has all that was acknowledged is alive, and the topic allows others to lead
  * (unclean.leader.election.enable), or an operator does (ElectLeaders). Any live replica would do;
@@ -40,8 +40,11 @@
  *   be checking a large log, and a fenced one for `fenced_wait_ms`, as its machine may be starting.
  *   An operator's ElectLeaders ends the wait. A last leader that does not know the question leads
  *   at once, as it does in Apache Kafka: no other log can be compared with its own.
- * - Before any of this, a replica of the former ELR that reports its log as intact is elected
- *   cleanly. Only live replicas are waited for, since a high watermark of theirs could refute it.
+ * - Before any of this, a replica of the former ELR that reports its log as intact may be elected
+ *   cleanly, unless the high watermark of a live replica refutes that.
+ * - No disk vouches for itself. A replica that could be elected cleanly, but has not been in sync
+ *   since its broker started, may be an old image or lack files. The logs are compared before it
+ *   leads: see decide_unclean_confirm().
  * - What may be lost (struct decide_unclean_loss) is told from where on it may be: behind the end
  * of the winner's log if that has records of the last epoch that was led, as it is a part of its
  *   leader's log then. Else later leaders may have written other records in place of its last
@@ -75,6 +78,7 @@ struct decide_unclean_log {
     } epochs[DECIDE_UNCLEAN_EPOCHS_MAX]; /* its newest, the oldest first */
     int epoch_count;                     /* older releases report none */
     bool intact;                         /* it has lost nothing since it was last in the ISR */
+    bool unconfirmed;                    /* it has not been in sync since its broker started */
 };
 
 /* Records that an unclean election may have cost. */
@@ -110,6 +114,9 @@ void decide_unclean_heard(struct decide_unclean *u, int32_t broker_id, int64_t b
 /* After decide_unclean_heard(): may that broker report intact logs? True: this is news. */
 bool decide_unclean_offers_intact(struct decide_unclean *u, int32_t broker_id, bool offers);
 
+/* Likewise: may it report unconfirmed ones? */
+void decide_unclean_has_unconfirmed(struct decide_unclean *u, int32_t broker_id, bool has);
+
 /* True: it was an answer that is missing. */
 bool decide_unclean_told(struct decide_unclean *u, const struct decide_unclean_wanted *wanted,
                          const struct decide_unclean_log *log);
@@ -139,6 +146,8 @@ struct decide_unclean_candidates {
     struct metadata_ids alive;  /* the replicas that could lead, in their order */
     struct metadata_ids fenced; /* in a recovery: those that could once they are unfenced */
     struct metadata_ids former_elr;
+    struct metadata_ids eligible; /* only for decide_unclean_confirm(), as is the next */
+    int32_t given_up_epoch;       /* what others have of older leader epochs was given up */
     int32_t last_leader; /* METADATA_NO_LEADER: not known, or not alive; a recovery has one */
     bool recovery;
 };
@@ -153,6 +162,19 @@ struct decide_unclean_choice decide_unclean_choose(const struct decide_input *in
 int32_t decide_unclean_find_intact(const struct decide_input *in,
                                    const struct decide_unclean_wanted *partition,
                                    const struct decide_unclean_candidates *among, bool *waits);
+
+/* Who leads in place of `candidate`, which is eligible or intact, in a partition without an ISR.
+ *
+ * An unconfirmed candidate waits until all replicas have reported, or it and a second one that once
+ * had every committed record; at most for `fenced_wait_ms`. Then a log that has more than its own
+ * wins by the rules above, which is as clean as electing the candidate. If the candidate is shown
+ * to lack committed records, a replica that had them is waited for, as an eligible one always is.
+ *
+ * METADATA_NO_LEADER: not yet. `*is_confirmed` false: the wait has ended without those reports. */
+int32_t decide_unclean_confirm(const struct decide_input *in,
+                               const struct decide_unclean_wanted *partition,
+                               const struct decide_unclean_candidates *among, int32_t candidate,
+                               bool *is_confirmed);
 
 /* Adds questions for all candidates that may answer, as an effect of the decision. */
 void decide_unclean_ask(const struct decide_input *in,

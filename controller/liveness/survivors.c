@@ -107,7 +107,8 @@ log_of(const struct wire_broker_heartbeat_request_replica_logs *told)
     struct decide_unclean_log log = {.last_epoch = told->last_epoch,
                                      .end_offset = told->log_end_offset,
                                      .high_watermark = told->high_watermark,
-                                     .intact = told->intact};
+                                     .intact = told->intact,
+                                     .unconfirmed = told->unconfirmed};
     int32_t first = (int32_t)max_i64(told->epochs_count - DECIDE_UNCLEAN_EPOCHS_MAX, 0);
     for (int32_t i = first; i < told->epochs_count; i++, log.epoch_count++) {
         log.epochs[log.epoch_count].epoch = told->epochs[i].epoch;
@@ -122,6 +123,7 @@ void controller_survivors_hear(struct survivors *s,
     bool some = false;
     decide_unclean_heard(&s->unclean, request->broker_id, request->broker_epoch,
                          request->replica_logs_count >= 0);
+    decide_unclean_has_unconfirmed(&s->unclean, request->broker_id, request->has_unconfirmed_logs);
     if (decide_unclean_offers_intact(&s->unclean, request->broker_id, request->has_intact_logs)) {
         look_soon(s);
     }

@@ -10,8 +10,36 @@ const char *health_hidden_partitions(const struct health_facts *facts)
                : NULL;
 }
 
+static void check_conflicts(const struct evaluation *e, const struct health_broker *broker)
+{
+    const struct wire_describe_broker_stats_response *stats = broker->stats;
+    if (stats == NULL || stats->conflict_count == 0) {
+        return;
+    }
+    const struct wire_log_conflict *first = stats->conflicts;
+    const char *example =
+        stats->conflicts_count <= 0
+            ? ""
+            : arena_printf(e->arena,
+                           "; broker %" PRId32 " leads %.*s-%" PRId32 " without offsets %" PRId64
+                           " to %" PRId64,
+                           first->leader, SLICE_ARG(first->topic), first->partition,
+                           first->first_offset, first->end_offset - 1);
+    health_fail(health_add(e->report, HEALTH_PARTITIONS, health_node_name(e, broker->id),
+                           "replicas that keep committed records which their leaders lack: %" PRId32
+                           "%s",
+                           stats->conflict_count, example),
+                HEALTH_NOBODY,
+                "to restore them, and set aside what those leaders have written since, run: craft "
+                "partition recover --all");
+    health_name_problem(e->report, "leader_lacks_records");
+}
+
 void health_check_partitions(const struct evaluation *e)
 {
+    for (size_t i = 0; i < e->facts->broker_count; i++) {
+        check_conflicts(e, &e->facts->brokers[i]);
+    }
     if (e->facts->source == NULL) {
         health_fail(
             health_add(e->report, HEALTH_PARTITIONS, "all topics", "no broker has described them"),

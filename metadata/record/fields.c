@@ -158,6 +158,8 @@ static const struct metadata_field partition[] = {
     {"lastKnownElr", BOTH(partition, last_known_elr), PROTO(13), RARE, LEVEL(4_0_IV1)},
     /* The tail begins here. */
     {"formerElr", BOTH(partition, former_elr), PROTO(14), UNLESS(0), LEVEL(4_0_IV1)},
+    {"loss", BOTH(partition, loss), PROTO(15), UNLESS(0)},
+    {"lossEpoch", BOTH(partition, loss_epoch), PROTO(16), UNLESS(0)},
     {0}};
 
 const struct metadata_field *const metadata_partition_tail = &partition[13];
@@ -187,6 +189,9 @@ static const struct metadata_field partition_change[] = {
      SETS(partition.former_elr), LEVEL(4_0_IV1)},
     {"directories", BOTH(partition_change, directories), PROTO(9),
      IF(partition_change.has_directories), LEVEL(3_7_IV2)},
+    {"loss", BOTH(partition_change, loss), PROTO(13), UNLESS(0), SETS(partition.loss)},
+    {"lossEpoch", BOTH(partition_change, loss_epoch), PROTO(14), UNLESS(0),
+     SETS(partition.loss_epoch)},
     {0}};
 
 static const struct metadata_field remove_topic[] = {

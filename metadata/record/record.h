@@ -75,6 +75,15 @@ enum metadata_recovery {
     METADATA_RECOVERING = 1, /* elected unclean and has not yet reported that it recovered */
 };
 
+/* What the last election that may have cost a partition committed records says of that loss.
+ * Followers need it before they truncate (broker/replica/log/conflict.h). */
+enum metadata_loss {
+    METADATA_LOSS_NONE = 0,
+    METADATA_LOSS_POSSIBLE = 1, /* no peer has confirmed the leader's log; nobody accepts a loss */
+    METADATA_LOSS_ACCEPTED = 2, /* the leader's log stands, and what it lacks is to be set aside */
+    METADATA_LOSS_UNCLEAN = 3,  /* the topic or an operator has allowed an unclean election */
+};
+
 /* ConfigResource types. METADATA_CONFIG_BROKER with an empty name is the cluster-wide default. */
 enum metadata_config_type {
     METADATA_CONFIG_TOPIC = 2,
@@ -200,6 +209,8 @@ struct metadata_partition_record {
     struct metadata_ids elr;          /* eligible leader replicas */
     struct metadata_ids last_known_elr;
     struct metadata_ids former_elr; /* see metadata_former_elr() */
+    int8_t loss;                    /* enum metadata_loss */
+    int32_t loss_epoch;             /* the leader epoch that began with that election */
 };
 
 /* Begin with METADATA_PARTITION_CHANGE(topic id, partition), which changes nothing. Each change
@@ -226,6 +237,8 @@ struct metadata_partition_change {
     struct metadata_ids last_known_elr;
     /* Every change replaces it, so that of a controller which does not know the list empties it. */
     struct metadata_ids former_elr;
+    int8_t loss; /* both 0: unchanged */
+    int32_t loss_epoch;
 };
 
 #define METADATA_PARTITION_CHANGE(topic, partition) \

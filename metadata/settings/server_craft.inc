@@ -185,5 +185,5 @@
     ACTS("craft.throttle.undo", LIST, "", NULL, CLUSTER_WIDE, NULL,
          "Set by craft's commands: the throttles of their reassignments, and the values before."),
     ACTS("craft.unclean.recovery.wait.ms", INT, "30000", "0..", READ_ONLY, NULL,
-         "When every eligible replica of a partition has crashed, the controller waits this long "
-         "for replicas that are still down before it elects the longest log."),
+         "After all replicas of a partition have stopped, the controller waits this long "
+         "for those that are still down before it elects the longest log."),

@@ -33,7 +33,8 @@ def unclean(cluster: Cluster) -> set[str]:
 
 @case
 def the_last_leader_is_not_needed() -> None:
-    cluster = Cluster("absent", controllers=1, brokers=2)
+    cluster = Cluster("absent", controllers=1, brokers=2,
+                      controller=["craft.unclean.recovery.wait.ms=1000"])
     cluster.start()
     create_topic(cluster, "durable", 1, 2, flush_messages=1, min_insync_replicas=2)
     produce_all(cluster, "durable", RECORDS)

@@ -11,16 +11,22 @@
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/remote.h"
+#include "store/aside.h"
 
 enum { RETRY_MS = 500 /* without a descriptor left */ };
+
+/* Each attempt to set records aside may fill the disk for a moment. */
+enum { NO_SPACE_RETRY_MS = 10000 };
 
 struct cut {
     struct replica_job job;
     struct net_timer retry;
     int64_t offset;
-    bool anew;  /* everything goes, the log begins at the offset */
-    bool syncs; /* and that is made durable */
-    bool read;  /* what is known of producers is not whole: the log has to say it */
+    bool anew;       /* everything goes, the log begins at the offset */
+    bool syncs;      /* and that is made durable */
+    bool read;       /* what is known of producers is not whole: the log has to say it */
+    bool sets_aside; /* that is still to be done */
+    bool is_loss;
 };
 
 static enum err load_producers(struct replica_job *job)
@@ -37,6 +43,10 @@ static enum err load_producers(struct replica_job *job)
 static enum err cut_log(struct cut *cut)
 {
     struct replica_job *job = &cut->job;
+    if (cut->sets_aside) {
+        TRY(store_log_set_aside(job->log, cut->offset, cut->is_loss));
+        cut->sets_aside = false;
+    }
     if (cut->anew) {
         producers_clear(&job->producers);
         job->producers.history_unknown = cut->offset > 0;
@@ -68,8 +78,16 @@ static void retry(void *arg)
 static bool has_succeeded(struct replica_job *job)
 {
     struct replica *r = job->replica;
+    struct cut *cut = container_of(job, struct cut, job);
     if (job->result == ERR_BUSY) {
-        net_timer_set(&container_of(job, struct cut, job)->retry, RETRY_MS);
+        net_timer_set(&cut->retry, RETRY_MS);
+        return false;
+    }
+    if (job->result == ERR_NO_SPACE && cut->sets_aside) {
+        log_warn(r->broker->log, "replica", "no space to set records aside",
+                 "partition=%s-%d hint=\"free as much as one of its segments\"", r->topic,
+                 r->index);
+        net_timer_set(&cut->retry, NO_SPACE_RETRY_MS);
         return false;
     }
     if (job->result != ERR_NONE) {
@@ -131,6 +149,16 @@ bool replica_cut(struct replica *r, int64_t offset)
     }
     start(r, offset, false);
     return true;
+}
+
+void replica_cut_aside(struct replica *r, int64_t offset, bool is_loss)
+{
+    struct cut *cut = MEM_NEW(struct cut);
+    *cut = (struct cut){.job = {.work = work, .done = done, .free = cut_free},
+                        .offset = offset,
+                        .sets_aside = true,
+                        .is_loss = is_loss};
+    submit(r, cut);
 }
 
 static void sync_work(struct replica_job *job)

@@ -10,6 +10,9 @@
  * same offset. */
 bool replica_cut(struct replica *r, int64_t offset);
 
+/* The same below the log's end, once the records are saved (store/aside.h). */
+void replica_cut_aside(struct replica *r, int64_t offset, bool is_loss);
+
 /* Before a follower appends a batch of that leader epoch. A power cut may undo a full truncation,
  * or one that the last process did not finish. Elections trust the newer epoch, which is harmless
  * unless truncated records were replaced by ones of an older epoch. Only then does this sync the

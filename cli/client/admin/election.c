@@ -1,28 +1,16 @@
 /* ElectLeaders; see election.h. */
 #include "cli/client/admin/election.h"
 
-enum { ELECT_VERSION = 2, TYPE_PREFERRED = 0, TYPE_UNCLEAN = 1 };
+#include "proto/kafka/elect_leaders.h"
 
-struct parts election_hold(struct cli *cli, const struct parts *wanted, bool is_unclean)
+enum { ELECT_VERSION = 2 };
+
+struct parts election_send(struct cli *cli, struct wire_elect_leaders_request *request)
 {
-    struct wire_elect_leaders_request request;
-    wire_init(&wire_msg_elect_leaders_request, &request);
-    request.election_type = is_unclean ? TYPE_UNCLEAN : TYPE_PREFERRED;
     client_restart_clock(cli);
-    request.timeout_ms = (int32_t)client_left_ms(cli);
-    request.topic_partitions_count = -1; /* all */
-    if (wanted != NULL) {
-        request.topic_partitions_count = wanted->count;
-        request.topic_partitions = wire_new_array(&wire_msg_elect_leaders_request_topic_partitions,
-                                                  &cli->arena, wanted->count);
-        for (int32_t i = 0; i < wanted->count; i++) {
-            request.topic_partitions[i].topic = wanted->items[i].topic;
-            request.topic_partitions[i].partitions = &wanted->items[i].partition;
-            request.topic_partitions[i].partitions_count = 1;
-        }
-    }
+    request->timeout_ms = (int32_t)client_left_ms(cli);
     const struct wire_elect_leaders_response *response =
-        ask_cluster(cli, NULL, CLIENT_CALL(ASK_ACTIVE, ELECT_LEADERS, ELECT_VERSION, &request));
+        ask_cluster(cli, NULL, CLIENT_CALL(ASK_ACTIVE, ELECT_LEADERS, ELECT_VERSION, request));
     struct parts found = {0};
     for (int32_t i = 0; i < response->replica_election_results_count; i++) {
         const struct wire_elect_leaders_response_replica_election_results *topic =
@@ -35,4 +23,23 @@ struct parts election_hold(struct cli *cli, const struct parts *wanted, bool is_
         }
     }
     return found;
+}
+
+struct parts election_hold(struct cli *cli, const struct parts *wanted, bool is_unclean)
+{
+    struct wire_elect_leaders_request request;
+    wire_init(&wire_msg_elect_leaders_request, &request);
+    request.election_type = is_unclean ? WIRE_ELECTION_UNCLEAN : WIRE_ELECTION_PREFERRED;
+    request.topic_partitions_count = -1; /* all */
+    if (wanted != NULL) {
+        request.topic_partitions_count = wanted->count;
+        request.topic_partitions = wire_new_array(&wire_msg_elect_leaders_request_topic_partitions,
+                                                  &cli->arena, wanted->count);
+        for (int32_t i = 0; i < wanted->count; i++) {
+            request.topic_partitions[i].topic = wanted->items[i].topic;
+            request.topic_partitions[i].partitions = &wanted->items[i].partition;
+            request.topic_partitions[i].partitions_count = 1;
+        }
+    }
+    return election_send(cli, &request);
 }

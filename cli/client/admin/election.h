@@ -10,4 +10,7 @@
  * The command ends if the cluster refuses. */
 struct parts election_hold(struct cli *cli, const struct parts *wanted, bool is_unclean);
 
+/* The same for any request, whose timeout it sets. */
+struct parts election_send(struct cli *cli, struct wire_elect_leaders_request *request);
+
 #endif

@@ -21,8 +21,17 @@ request 0-2 flexible 0+
             Epoch int32
             StartOffset int64
         Intact bool 0+ tag 1 ignorable      # it has lost nothing since it was last in the ISR
+        Unconfirmed bool 0+ tag 2 ignorable # it has not been in sync since the broker started
     # craft's own: it may report some of them as Intact.
     HasIntactLogs bool 0+ tag 104 ignorable
+    # craft's own: likewise as Unconfirmed.
+    HasUnconfirmedLogs bool 0+ tag 300 ignorable
+    # craft's own: followers that ask to lead, because they have all that their leader has
+    # committed, and more. It holds for one partition epoch, in which the ISR can commit nothing.
+    Takeovers []struct 0+ tag 301 ignorable
+        TopicId uuid
+        PartitionIndex int32
+        PartitionEpoch int32
     # craft's own: log directories that take no records for lack of space.
     FullLogDirs []uuid 0+ tag 101 ignorable
     # craft's own, in the heartbeat after WantsUsage: the online log directories, and the local
@@ -67,6 +76,8 @@ response 0-2 flexible 0+
         TopicId uuid
         PartitionIndex int32
         LeaderEpoch int32
+    # craft's own: the controller records losses, and serves Takeovers and designated elections.
+    ResolvesConflicts bool 0+ tag 300 ignorable
     # craft's own: the balancer asks for Disks and LogSizes.
     WantsUsage bool 0+ tag 101 ignorable
     # craft's own: the median of the other nodes' wall clocks (cluster_time.h).

@@ -50,6 +50,17 @@ response 0 flexible 0+
         EndOffset int64
         Reason string
         Repaired bool
+    # Followers that keep records which their leader lacks.
+    ConflictCount int32 tag 300
+    Conflicts []struct tag 301 as LogConflict
+        Topic string
+        Partition int32
+        Leader int32
+        LeaderEpoch int32
+        LeaderHighWatermark int64
+        FirstOffset int64                               # of those records
+        EndOffset int64
+        LastEpoch int32
     # Evidence for lib/health/health.h.
     NodeId int32 default -1 tag 150                     # -1: a release without these fields
     MetadataOffset int64 default -1 tag 151

@@ -61,6 +61,9 @@ response 0-18 flexible 12+
             DivergingEpoch struct 12+ tag 0
                 Epoch int32 default -1
                 EndOffset int64 default -1
+                # craft's own: where the leader's log ended when it was elected, and ends now.
+                ElectedEndOffset int64 12+ tag 300 default -1 ignorable
+                LogEndOffset int64 12+ tag 301 default -1 ignorable
             CurrentLeader struct 12+ tag 1
                 LeaderId int32 default -1
                 LeaderEpoch int32 default -1

@@ -47,6 +47,8 @@ message PartitionRecord 0-2 flexible 0+ type 3
     EligibleLeaderReplicas []int32 2+ nullable tag 1 default null
     LastKnownElr []int32 2+ nullable tag 2 default null
     FormerElr []int32 2+ nullable tag 100 default null
+    Loss int8 0+ tag 101
+    LossEpoch int32 0+ tag 102
 
 message ConfigRecord 0 flexible 0+ type 4
     ResourceType int8
@@ -67,6 +69,8 @@ message PartitionChangeRecord 0-2 flexible 0+ type 5
     EligibleLeaderReplicas []int32 2+ nullable tag 6 default null
     LastKnownElr []int32 2+ nullable tag 7 default null
     FormerElr []int32 2+ nullable tag 100 default null
+    Loss int8 0+ tag 101
+    LossEpoch int32 0+ tag 102
 
 message FenceBrokerRecord 0 flexible 0+ type 7
     Id int32

@@ -168,6 +168,7 @@ void sim_converge(struct sim_world *world)
     static const char *const phases[] = {[SIM_PHASE_RECOVER] = "after all faults ended",
                                          [SIM_PHASE_WRITE] = "writing everywhere",
                                          [SIM_PHASE_READ] = "reading everything back"};
+    sim_loads_recover_given_up(world);
     const char *what = lacks(world);
     if (what == NULL) {
         next_phase(world);

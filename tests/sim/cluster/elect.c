@@ -65,8 +65,8 @@ static void on_ordered(void *arg, enum err e, const void *response, struct net_r
         rest(x);
         return;
     }
-    struct wire_elect_leaders_request_topic_partitions topic = {slice_str(x->topic), &x->partition,
-                                                                1};
+    struct wire_elect_leaders_request_topic_partitions topic = {
+        .topic = slice_str(x->topic), .partitions = &x->partition, .partitions_count = 1};
     struct wire_elect_leaders_request request;
     wire_init(&wire_msg_elect_leaders_request, &request);
     request.election_type = PREFERRED;

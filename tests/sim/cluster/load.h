@@ -46,6 +46,8 @@
  *     elect    topic=NAME [partition=N] [broker=ID] [every=TIMES] [times=N] [by=ID]
  *              makes a replica the leader that nobody has to miss, again and again or N times;
  *              broker ID is asked, not any
+ *     recover  [restore=1]   craft partition recover for each replica that holds records: with
+ *              --accept-loss in partitions that are given up, or (restore) without it in all
  *     feature  name=NAME level=N [every=TIMES]   raises the level of a feature, once
  *     retire   broker=NAME [away=TIMES]    its replicas move away, it is unregistered, and a new
  *              one with its id joins
@@ -113,6 +115,10 @@ void sim_loads_write_everywhere(struct sim_world *world);
 /* A new reader for each topic. */
 void sim_loads_read_back(struct sim_world *world);
 
+/* X-OPERATOR: adds the load `recover` once it is needed in a partition that is given up. In any
+ * other partition a replica that goes on holding records fails the run. */
+void sim_loads_recover_given_up(struct sim_world *world);
+
 /* ---- load.c ---- */
 
 /* Takes it, with its kind, machine and words; a client that runs begins at once. */
@@ -153,6 +159,7 @@ extern const struct sim_load_kind sim_load_operator;
 extern const struct sim_load_kind sim_load_queue;
 extern const struct sim_load_kind sim_load_quorum;
 extern const struct sim_load_kind sim_load_reassign;
+extern const struct sim_load_kind sim_load_recover;
 extern const struct sim_load_kind sim_load_restore;
 extern const struct sim_load_kind sim_load_retire;
 extern const struct sim_load_kind sim_load_tier;
@@ -165,6 +172,10 @@ struct share_key;
 struct share_range;
 void sim_queue_acquired(void *machine, const struct share_key *key,
                         const struct share_range *range);
+
+/* Of the replicas that hold records which their leader lacks, the one with the highest end. */
+bool sim_find_holder(struct sim_world *world, bool of_given_up,
+                     struct broker_server_partition *out);
 
 /* A move of one partition; `count` −1 calls one off. */
 struct sim_reassignment {

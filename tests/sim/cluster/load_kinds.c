@@ -8,7 +8,7 @@ static const struct sim_load_kind *const kinds[] = {
     &sim_load_quorum, &sim_load_reassign, &sim_load_retire,  &sim_load_trim,     &sim_load_cgroup,
     &sim_load_elect,  &sim_load_txn,      &sim_load_feature, &sim_load_logdirs,  &sim_load_acks1,
     &sim_load_queue,  &sim_load_tier,     &sim_load_audit,   &sim_load_config,   &sim_load_probe,
-    &sim_load_clone,  &sim_load_lose,     &sim_load_restore, &sim_load_operator,
+    &sim_load_clone,  &sim_load_lose,     &sim_load_restore, &sim_load_operator, &sim_load_recover,
 };
 
 /* Words of an order `load CLIENT KIND KEY=VALUE…`. */
@@ -94,4 +94,21 @@ void sim_loads_write_everywhere(struct sim_world *world)
 void sim_loads_read_back(struct sim_world *world)
 {
     add_for_each_topic(world, &sim_load_consume);
+}
+
+void sim_loads_recover_given_up(struct sim_world *world)
+{
+    LIST_EACH(at, &world->loads)
+    {
+        if (LIST_ENTRY(at, struct sim_load, link)->kind == &sim_load_recover) {
+            return;
+        }
+    }
+    struct broker_server_partition holder;
+    if (sim_find_holder(world, true, &holder)) {
+        struct sim_load *load = MEM_NEW(struct sim_load);
+        *load = (struct sim_load){.kind = &sim_load_recover,
+                                  .machine = sim_machine_find(world, "client-1")};
+        sim_load_add(world, load);
+    }
 }

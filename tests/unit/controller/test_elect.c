@@ -137,7 +137,8 @@ END_TEST
 
 static int16_t elect(struct world *w, int8_t type, const char *name, int32_t index)
 {
-    struct wire_elect_leaders_request_topic_partitions topic = {slice_str(name), &index, 1};
+    struct wire_elect_leaders_request_topic_partitions topic = {
+        .topic = slice_str(name), .partitions = &index, .partitions_count = 1};
     struct wire_elect_leaders_request request = {
         .election_type = type, .topic_partitions = &topic, .topic_partitions_count = 1};
     struct decision *out = world_begin(w);

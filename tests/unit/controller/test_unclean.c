@@ -2,44 +2,7 @@
 #include "controller/decide/unclean.h"
 #include "controller/decide/leaders.h"
 #include "controller/decide/reassign.h"
-#include "tests/unit/controller/world.h"
-
-enum { WAIT_MS = 9000, FENCED_WAIT_MS = 30000 };
-
-struct asking {
-    struct world w;
-    struct decide_unclean unclean;
-    int64_t now_ms;
-    struct uuid t; /* 1,2,3, unclean */
-};
-
-/* The questions of the last decision are asked. */
-static size_t ask(struct asking *a)
-{
-    for (size_t i = 0; i < a->w.decision.wanted_count; i++) {
-        decide_unclean_want(&a->unclean, &a->w.decision.wanted[i], a->now_ms);
-    }
-    return a->w.decision.wanted_count;
-}
-
-static void heard(struct asking *a, int32_t id, bool answers)
-{
-    decide_unclean_heard(&a->unclean, id, metadata_broker(a->w.image, id)->epoch, answers);
-}
-
-static void set_up_with(struct asking *a, bool elr)
-{
-    *a = (struct asking){
-        .unclean.wait_ms = WAIT_MS, .unclean.fenced_wait_ms = FENCED_WAIT_MS, .now_ms = 1000};
-    world_init_with(&a->w, 1, elr);
-    a->w.unclean = &a->unclean;
-    for (int32_t id = 1; id <= 3; id++) {
-        world_broker(&a->w, id, NULL);
-        heard(a, id, true);
-    }
-    a->t = world_topic(&a->w, "t", "1,2,3");
-    world_config(&a->w, "t", "unclean.leader.election.enable", "true");
-}
+#include "tests/unit/controller/asking.h"
 
 /* 1 is alone in the ISR and dies; 2 and 3 live. */
 static void lose_leader(struct asking *a)
@@ -49,37 +12,11 @@ static void lose_leader(struct asking *a)
     world_fence(&a->w, 1);
 }
 
-static void tear_down(struct asking *a)
-{
-    decide_unclean_clear(&a->unclean);
-    world_fini(&a->w);
-}
-
-static bool told_by(struct asking *a, int32_t id, int64_t broker_epoch,
-                    struct decide_unclean_log log)
-{
-    const struct metadata_partition *p = partition_of(a->w.image, a->t, 0);
-    return decide_unclean_told(
-        &a->unclean,
-        &(struct decide_unclean_wanted){a->t, 0, p->leader_epoch, id, broker_epoch, false}, &log);
-}
-
 static bool told(struct asking *a, int32_t id, int32_t last_epoch, int64_t end, int64_t hw)
 {
     return told_by(a, id, metadata_broker(a->w.image, id)->epoch,
                    (struct decide_unclean_log){
                        .last_epoch = last_epoch, .end_offset = end, .high_watermark = hw});
-}
-
-/* Looks at partitions without a leader again. */
-static const char *elect_again(struct asking *a)
-{
-    struct decision *out = world_begin(&a->w);
-    struct decide_input in = world_input(&a->w);
-    decide_elect_unled(&in, out);
-    world_apply(&a->w);
-    ask(a);
-    return world_show(&a->w, a->t, 0);
 }
 
 static void lost(const struct asking *a, const char *text)
@@ -315,20 +252,6 @@ START_TEST(each_broker_is_asked_for_what_it_has_not_told)
 }
 END_TEST
 
-static const struct wire_elect_leaders_response *elect_by_hand(struct asking *a)
-{
-    int32_t index = 0;
-    struct wire_elect_leaders_request_topic_partitions topic = {slice_str("t"), &index, 1};
-    struct wire_elect_leaders_request request = {
-        .election_type = 1, .topic_partitions = &topic, .topic_partitions_count = 1};
-    struct decision *out = world_begin(&a->w);
-    struct decide_input in = world_input(&a->w);
-    decide_elect_leaders(&in, &request, out);
-    world_apply(&a->w);
-    ask(a);
-    return out->response;
-}
-
 START_TEST(an_operator_is_answered_when_the_replicas_have_been_asked)
 {
     struct asking a;
@@ -401,12 +324,6 @@ static void restart_crashed(struct asking *a, int32_t id)
     ask(a);
 }
 
-static void unfence(struct asking *a, int32_t id)
-{
-    world_beat(&a->w, id, (struct beat){0});
-    ask(a);
-}
-
 /* All brokers have lost their power; 3 led last, and is back. */
 static void cut_power(struct asking *a)
 {
@@ -417,12 +334,6 @@ static void cut_power(struct asking *a)
     }
     restart_crashed(a, 3);
     unfence(a, 3);
-}
-
-static int32_t leader_now(struct asking *a)
-{
-    elect_again(a);
-    return partition_of(a->w.image, a->t, 0)->leader;
 }
 
 START_TEST(after_a_power_cut_the_longest_log_leads)
@@ -453,16 +364,16 @@ START_TEST(a_log_that_has_diverged_from_the_last_leaders_does_not_win)
         struct decide_unclean_log of_2;
         int32_t leader;
     } cases[] = {
-        {{1, 98, 90, {{0, 0}, {1, 96}}, 2, false}, 3},
-        {{1, 200, 90, {{0, 0}, {1, 99}}, 2, false}, 3},
-        {{1, 200, 90, {{0, 0}, {1, 100}}, 2, false}, 2}, /* it contains the leader's */
-        {{1, 98, 96, {{0, 0}, {1, 96}}, 2, false}, 3},
-        {{1, 98, 97, {{0, 0}, {1, 96}}, 2, false}, 2}, /* a record of epoch 1 is committed */
-        {{2, 98, 90, {{0, 0}, {2, 96}}, 2, false}, 2}, /* broker 3 has lost what it wrote */
-        {{1, 200, 90, {{1, 150}}, 1, false}, 3},       /* its epochs do not reach back so far */
-        {{1, 200, 150, {{1, 150}}, 1, false}, 2},
-        {{1, 98, 90, {{0, 0}}, 0, false}, 3}, /* an older release reports no epochs */
-        {{1, 200, 90, {{0, 0}}, 0, false}, 2},
+        {{1, 98, 90, {{0, 0}, {1, 96}}, 2, false, false}, 3},
+        {{1, 200, 90, {{0, 0}, {1, 99}}, 2, false, false}, 3},
+        {{1, 200, 90, {{0, 0}, {1, 100}}, 2, false, false}, 2}, /* it contains the leader's */
+        {{1, 98, 96, {{0, 0}, {1, 96}}, 2, false, false}, 3},
+        {{1, 98, 97, {{0, 0}, {1, 96}}, 2, false, false}, 2}, /* a record of epoch 1 is committed */
+        {{2, 98, 90, {{0, 0}, {2, 96}}, 2, false, false}, 2}, /* broker 3 has lost what it wrote */
+        {{1, 200, 90, {{1, 150}}, 1, false, false}, 3}, /* its epochs do not reach back so far */
+        {{1, 200, 150, {{1, 150}}, 1, false, false}, 2},
+        {{1, 98, 90, {{0, 0}}, 0, false, false}, 3}, /* an older release reports no epochs */
+        {{1, 200, 90, {{0, 0}}, 0, false, false}, 2},
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct asking a;
@@ -490,7 +401,7 @@ START_TEST(a_deposed_leaders_log_does_not_beat_an_emptied_one)
             unfence(&a, id);
         }
         ck_assert(told_by(&a, 1, metadata_broker(a.w.image, 1)->epoch,
-                          (struct decide_unclean_log){0, 200, hw, {{0, 0}}, 1, false}));
+                          (struct decide_unclean_log){0, 200, hw, {{0, 0}}, 1, false, false}));
         ck_assert(told(&a, 2, 1, 95, 90));
         ck_assert(told(&a, 3, -1, 100, 100));
         ck_assert_int_eq(leader_now(&a), hw < 100 ? 3 : 1);

@@ -29,7 +29,7 @@
  * of each partition. remains.c (G-RECOVER): LogMatching of compacted logs without one, and
  * CompactionKeeps of those of coordinators.
  *
- * altered.c (G-DURABLE): PeersKeep, after an operator has changed the files of a broker.
+ * altered.c (G-DURABLE, G-KEPT): PeersKeep, after an operator has changed the files of a broker.
  *
  * loss.c (G-ISOLATED): MarkersDecide, in a partition that may have lost records.
  *

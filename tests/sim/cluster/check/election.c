@@ -214,11 +214,20 @@ static bool returns_whole(const struct sim_checks *checks, const struct check_pa
            !(has_lost && has_elr(checks));
 }
 
+/* A follower has taken over from a leader that lacks records, or an operator has chosen a log. */
+static bool resolves_conflict(const struct metadata_partition_diff *d)
+{
+    struct metadata_partition_record after = metadata_partition_unpack(d->after);
+    return d->before->leader >= 0 && after.loss_epoch == d->before->leader_epoch + 1 &&
+           after.loss != METADATA_LOSS_UNCLEAN && d->before->isr_count > 0;
+}
+
 static bool is_unclean(const struct sim_checks *checks, const struct check_partition *p,
                        const struct metadata_partition_diff *d)
 {
     return d->after->leader >= 0 && d->after->recovering &&
-           d->after->leader_epoch > d->before->leader_epoch && !returns_whole(checks, p, d);
+           d->after->leader_epoch > d->before->leader_epoch && !returns_whole(checks, p, d) &&
+           !resolves_conflict(d);
 }
 
 /* G-LONGEST: the best log of the last leader and the former ELR. False: none of them is live. */
@@ -325,6 +334,17 @@ static void check_waited(struct sim_checks *checks, const struct check_partition
     }
 }
 
+/* G-ELECTION: has the new leader won a comparison with a replica that had every committed record?
+ */
+static bool has_more_than_a_holder(const struct sim_checks *checks,
+                                   const struct metadata_partition_diff *d)
+{
+    struct log_end leader;
+    struct log_end trusted;
+    return find_end(checks, d->after->leader, d, &leader) && find_trusted(checks, d, 0, &trusted) &&
+           (leader.epoch > trusted.epoch || leader.offset > trusted.offset);
+}
+
 /* G-ELECTION: a replica that is elected as intact has every committed record, even if all others
  * are lossy. */
 static void check_intact(struct sim_checks *checks, const struct check_partition *p,
@@ -336,7 +356,8 @@ static void check_intact(struct sim_checks *checks, const struct check_partition
     bool is_known = !p->may_have_lost && p->standing != CHECK_ABANDONED &&
                     !sim_machine_of_node(checks->world, id)->unsound &&
                     find_end(checks, id, d, &end);
-    if (!is_holder(d->before, id) || (is_known && end.offset < p->log.end)) {
+    if (!(is_holder(d->before, id) || has_more_than_a_holder(checks, d)) ||
+        (is_known && end.offset < p->log.end)) {
         sim_fail(checks->world,
                  "IntactHasAll: a cleanly elected replica may lack committed records",
                  "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);

@@ -1,0 +1,95 @@
+"""One broker comes back from an old disk image after a crash of all, and no record is destroyed."""
+import shutil
+from pathlib import Path
+
+from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
+
+OLD, NEWER, SINCE = [b"old"] * 10, [b"newer"] * 90, [b"since"] * 5
+
+
+def produce(cluster: Cluster, topic: str, values: list[bytes]) -> None:
+    produce_all(cluster, topic, [{"value": value} for value in values])
+
+
+def read(cluster: Cluster, topic: str) -> list[bytes]:
+    return [message.value() for message in read_all(cluster, topic)[0]]
+
+
+def set_aside(cluster: Cluster, node: str, topic: str) -> bytes:
+    files = Path(cluster.dir, node, f"{topic}-0").glob("*.truncated")
+    return b"".join(file.read_bytes() for file in files)
+
+
+def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int]) -> Cluster:
+    """Broker 3 led last, and is back alone with an image that has only the OLD records."""
+    cluster = Cluster(name, controllers=1, controller=[f"craft.unclean.recovery.wait.ms={wait_ms}"],
+                      broker=["replica.high.watermark.checkpoint.interval.ms=100",
+                              "craft.journal.bytes=4194304"])
+    cluster.start()
+    disk, image = Path(cluster.dir, "broker-3"), Path(cluster.dir, "image")
+    for topic, count in min_isr.items():
+        create_topic(cluster, topic, flush_messages=1, min_insync_replicas=count)
+        produce(cluster, topic, OLD)
+    wait_for((disk / ".synced-logs").exists, 30, "the disk to vouch for its logs")
+    cluster.pause("broker-3")
+    shutil.copytree(disk, image)
+    cluster.resume("broker-3")
+    for topic in min_isr:
+        produce(cluster, topic, NEWER)
+    for broker in 1, 2, 3:
+        checkpoint = Path(cluster.dir, f"broker-{broker}", "replication-offset-checkpoint")
+        wait_for(lambda: checkpoint.read_text().count(" 0 100\n") == len(min_isr), 30,
+                 "the high watermarks")
+        cluster.kill(f"broker-{broker}")
+        wait_for(lambda: broker not in cluster.unfenced(), 30, "the broker to be fenced")
+    shutil.rmtree(disk)
+    image.rename(disk)
+    cluster.start("broker-3")
+    wait_for(lambda: 3 in cluster.unfenced(), 30, "broker 3 to be unfenced")
+    return cluster
+
+
+@case
+def the_election_compares_the_logs_of_those_that_return_in_time() -> None:
+    cluster = crash_and_restore("in-time", 300_000, {"one": 1, "two": 2})
+    cluster.start()
+    cluster.wait_until_whole()
+    assert read(cluster, "one") == read(cluster, "two") == OLD + NEWER
+
+
+@case
+def late_replicas_take_over_or_hold_until_an_operator_chooses() -> None:
+    topics = {"unwritable": 2, "restored": 1, "given-up": 1}
+    cluster = crash_and_restore("late", 0, topics)
+    wait_for(lambda: all(cluster.leader_of(topic, 0) == "broker-3" for topic in topics), 30,
+             "broker 3 to lead")
+    produce(cluster, "restored", SINCE)
+    produce(cluster, "given-up", SINCE)
+    cluster.start()
+    where = "--bootstrap-server", cluster.bootstrap
+
+    def recover(*words: str) -> list[tuple[object, ...]]:
+        return [(row["topic"], row["offset"], row["held"], row["written_since"], row["status"])
+                for row in cluster.craft_json("partition", "recover", *words, *where)]
+
+    wait_for(lambda: len(cluster.metadata("unwritable").partitions[0].isrs) == 3, 30, "a takeover")
+    assert read(cluster, "unwritable") == OLD + NEWER
+    held = [(topic, 10, 90, 5, "held") for topic in ("given-up", "restored")]
+    wait_for(lambda: recover("--all", "--dry-run") == held, 30, "the followers to hold")
+    status, out, _ = cluster.craft("doctor", *where, timeout=60)
+    assert status == 1 and "craft partition recover --all" in out, out
+
+    assert recover("given-up:0", "--accept-loss") == [("given-up", 10, 90, 5, "given up")]
+    wait_for(lambda: recover("--all", "--dry-run") == held[1:], 30, "the holders to follow")
+    assert recover("--all") == [("restored", 10, 90, 5, "restored")]
+    cluster.wait_until_whole()
+    assert read(cluster, "restored") == OLD + NEWER
+    assert set_aside(cluster, "broker-3", "restored").count(b"since") == len(SINCE)
+    assert read(cluster, "given-up") == OLD + SINCE
+    for node in "broker-1", "broker-2":
+        assert set_aside(cluster, node, "given-up").count(b"newer") == len(NEWER)
+    status, out, _ = cluster.craft("doctor", *where, timeout=60)
+    assert status == 0, out
+
+
+main(own_clusters=True)

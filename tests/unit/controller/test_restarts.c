@@ -1,0 +1,215 @@
+/* Elections where a broker may have come back with an old or incomplete log. */
+#include "proto/kafka/elect_leaders.h"
+#include "tests/unit/controller/asking.h"
+
+/* ---- the first election of a replica after its broker has started ---- */
+
+/* All have stopped, 3 last. With eligible leader replicas 2 and 3 are eligible. */
+static void stop_all(struct asking *a, bool elr)
+{
+    set_up_with(a, elr);
+    world_config(&a->w, "t", "unclean.leader.election.enable", "false");
+    world_config(&a->w, "t", "min.insync.replicas", "2");
+    for (int32_t id = 1; id <= 3; id++) {
+        world_fence(&a->w, id);
+        decide_unclean_has_unconfirmed(&a->unclean, id, true);
+    }
+}
+
+static void report(struct asking *a, int32_t id, int64_t end, int64_t hw)
+{
+    (void)told_by(a, id, metadata_broker(a->w.image, id)->epoch,
+                  (struct decide_unclean_log){.last_epoch = end > 0 ? 0 : -1,
+                                              .end_offset = end,
+                                              .high_watermark = hw,
+                                              .unconfirmed = true});
+}
+
+static enum metadata_loss loss_of(const struct asking *a)
+{
+    struct metadata_partition_record p =
+        metadata_partition_unpack(partition_of(a->w.image, a->t, 0));
+    ck_assert_int_eq(p.loss_epoch, p.loss == METADATA_LOSS_NONE ? 0 : p.leader_epoch);
+    return (enum metadata_loss)p.loss;
+}
+
+static void start_in_order(const char *order, bool elr, int32_t short_one, int64_t short_end)
+{
+    struct asking a;
+    stop_all(&a, elr);
+    for (size_t started = 1; started <= 3; started++) {
+        unfence(&a, order[started - 1] - '0');
+        for (size_t i = 0; i < started; i++) {
+            int32_t id = order[i] - '0';
+            report(&a, id, id == short_one ? short_end : 1000, 0);
+            elect_again(&a);
+        }
+    }
+    int32_t leader = leader_now(&a);
+    ck_assert_msg(leader != METADATA_NO_LEADER && leader != short_one, "order %s: %d leads", order,
+                  leader);
+    ck_assert_int_eq(loss_of(&a), METADATA_LOSS_NONE);
+    ck_assert(!partition_of(a.w.image, a.t, 0)->recovering);
+    tear_down(&a);
+}
+
+START_TEST(after_a_stop_of_all_a_short_log_leads_in_no_start_order)
+{
+    static const char *const orders[] = {"123", "132", "213", "231", "312", "321"};
+    for (size_t i = 0; i < ARRAY_LEN(orders); i++) {
+        for (int32_t short_one = 1; short_one <= 3; short_one++) {
+            for (int64_t end = 0; end <= 100; end += 100) {
+                start_in_order(orders[i], true, short_one, end);
+                start_in_order(orders[i], false, short_one, end);
+            }
+        }
+    }
+}
+END_TEST
+
+START_TEST(two_eligible_replicas_do_not_wait_for_the_third)
+{
+    struct asking a;
+    stop_all(&a, true);
+    for (int32_t id = 2; id <= 3; id++) {
+        ck_assert_int_eq(leader_now(&a), METADATA_NO_LEADER);
+        unfence(&a, id);
+        report(&a, id, 100, 100);
+    }
+    ck_assert_int_eq(leader_now(&a), 2);
+    ck_assert_int_eq(loss_of(&a), METADATA_LOSS_NONE);
+    tear_down(&a);
+}
+END_TEST
+
+/* Broker 2 is down, or live and still recovering its log. */
+START_TEST(a_lone_replica_leads_after_the_wait_and_a_loss_is_possible)
+{
+    for (int is_live = 0; is_live <= 1; is_live++) {
+        struct asking a;
+        stop_all(&a, true);
+        unfence(&a, 3);
+        report(&a, 3, 100, 100);
+        if (is_live) {
+            unfence(&a, 1);
+            unfence(&a, 2);
+        }
+        decide_unclean_expire(&a.unclean, a.now_ms + FENCED_WAIT_MS - 1);
+        ck_assert_int_eq(leader_now(&a), METADATA_NO_LEADER);
+        ck_assert(decide_unclean_expire(&a.unclean, a.now_ms + FENCED_WAIT_MS));
+        ck_assert_int_ne(leader_now(&a), METADATA_NO_LEADER);
+        ck_assert_int_eq(loss_of(&a), METADATA_LOSS_POSSIBLE);
+        tear_down(&a);
+    }
+}
+END_TEST
+
+START_TEST(a_replica_that_was_only_fenced_leads_at_once)
+{
+    struct asking a;
+    stop_all(&a, true);
+    decide_unclean_has_unconfirmed(&a.unclean, 3, false);
+    unfence(&a, 3);
+    ck_assert_int_eq(partition_of(a.w.image, a.t, 0)->leader, 3);
+    ck_assert_int_eq(loss_of(&a), METADATA_LOSS_NONE);
+    tear_down(&a);
+}
+END_TEST
+
+START_TEST(a_refuted_replica_waits_for_the_other_eligible_one_or_an_operator)
+{
+    struct asking a;
+    stop_all(&a, true);
+    unfence(&a, 3);
+    unfence(&a, 1);
+    report(&a, 3, 100, 100);
+    report(&a, 1, 500, 500);
+    decide_unclean_expire(&a.unclean, a.now_ms + FENCED_WAIT_MS);
+    ck_assert_int_eq(leader_now(&a), METADATA_NO_LEADER);
+    ck_assert_ptr_nonnull(elect_by_hand(&a));
+    ck_assert_int_eq(partition_of(a.w.image, a.t, 0)->leader, 1);
+    ck_assert_int_eq(loss_of(&a), METADATA_LOSS_ACCEPTED);
+    tear_down(&a);
+}
+END_TEST
+
+/* ---- followers that have records which their leader lacks ---- */
+
+/* 1 leads alone, 2 is live, 3 is fenced. */
+static void lead_alone(struct asking *a)
+{
+    set_up_with(a, true);
+    world_config(&a->w, "t", "unclean.leader.election.enable", "false");
+    ck_assert_int_eq(world_alter_isr(&a->w, a->t, 0, "1"), 0);
+    world_fence(&a->w, 3);
+    world_broker(&a->w, 4, NULL);
+}
+
+START_TEST(a_takeover_needs_a_live_replica_and_the_present_partition_epoch)
+{
+    static const struct {
+        int32_t broker;
+        int32_t partition_epoch;
+        int32_t leader;
+    } cases[] = {{2, 0, 1}, {3, 1, 1}, {4, 1, 1}, {2, 1, 2}};
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct asking a;
+        lead_alone(&a);
+        struct wire_broker_heartbeat_request_takeovers wanted = {a.t, 0, cases[i].partition_epoch};
+        struct wire_broker_heartbeat_request request = {
+            .broker_id = cases[i].broker, .takeovers = &wanted, .takeovers_count = 1};
+        struct decision *out = world_begin(&a.w);
+        struct decide_input in = world_input(&a.w);
+        decide_takeovers(&in, &request, out);
+        world_apply(&a.w);
+        ck_assert_int_eq(partition_of(a.w.image, a.t, 0)->leader, cases[i].leader);
+        ck_assert_int_eq(loss_of(&a),
+                         cases[i].leader == 1 ? METADATA_LOSS_NONE : METADATA_LOSS_POSSIBLE);
+        tear_down(&a);
+    }
+}
+END_TEST
+
+START_TEST(an_operator_designates_a_live_replica_in_the_present_leader_epoch)
+{
+    static const struct {
+        int32_t broker;
+        int32_t leader_epoch;
+        enum err error;
+        const char *state;
+    } cases[] = {{2, 1, ERR_FENCED_LEADER_EPOCH, "1/0/1 isr=1"},
+                 {3, 0, ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE, "1/0/1 isr=1"},
+                 {4, 0, ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE, "1/0/1 isr=1"},
+                 {1, 0, ERR_NONE, "1/1/2 isr=1"},
+                 {2, 0, ERR_NONE, "2/1/2 isr=2 recovering"}};
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct asking a;
+        lead_alone(&a);
+        int32_t index = 0;
+        struct wire_elect_leaders_request_topic_partitions topic = {
+            slice_str("t"), &index, 1, cases[i].broker, cases[i].leader_epoch};
+        struct wire_elect_leaders_request request = {.election_type = WIRE_ELECTION_DESIGNATED,
+                                                     .topic_partitions = &topic,
+                                                     .topic_partitions_count = 1};
+        struct decision *out = world_begin(&a.w);
+        struct decide_input in = world_input(&a.w);
+        decide_elect_leaders(&in, &request, out);
+        world_apply(&a.w);
+        const struct wire_elect_leaders_response *response = out->response;
+        ck_assert_int_eq(response->replica_election_results[0].partition_result[0].error_code,
+                         cases[i].error);
+        ck_assert_str_eq(world_show(&a.w, a.t, 0), cases[i].state);
+        ck_assert_int_eq(loss_of(&a),
+                         cases[i].error == ERR_NONE ? METADATA_LOSS_ACCEPTED : METADATA_LOSS_NONE);
+        tear_down(&a);
+    }
+}
+END_TEST
+
+UNIT_MAIN("restarts", after_a_stop_of_all_a_short_log_leads_in_no_start_order,
+          two_eligible_replicas_do_not_wait_for_the_third,
+          a_lone_replica_leads_after_the_wait_and_a_loss_is_possible,
+          a_replica_that_was_only_fenced_leads_at_once,
+          a_refuted_replica_waits_for_the_other_eligible_one_or_an_operator,
+          a_takeover_needs_a_live_replica_and_the_present_partition_epoch,
+          an_operator_designates_a_live_replica_in_the_present_leader_epoch)
