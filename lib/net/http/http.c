@@ -12,6 +12,7 @@
 #include "security/tls/tls.h"
 
 enum { HTTP_BACKLOG = 16, HTTP_TIMEOUT_S = 30, HTTP_NOT_FOUND = 404, HTTP_BAD_METHOD = 405 };
+enum { WARNING_INTERVAL_MS = 60000 };
 
 struct net_http {
     struct net_loop *loop;
@@ -19,6 +20,7 @@ struct net_http {
     struct os_http *server;
     int fd;
     int port;
+    int64_t next_warning_ms;
 };
 
 /* An answer in pieces. */
@@ -38,6 +40,17 @@ static bool has_room(void *arg)
 {
     const struct net_http *http = arg;
     return has_free_descriptor(http->fd);
+}
+
+static void dropped(void *arg, const char *peer, const char *reason)
+{
+    struct net_http *http = arg;
+    loop_entered(http->loop);
+    if (net_now_ms(http->loop) >= http->next_warning_ms) {
+        http->next_warning_ms = net_now_ms(http->loop) + WARNING_INTERVAL_MS;
+        log_warn(http->options.log, "http", "connection closed", "peer=%s reason=\"%s\"", peer,
+                 reason);
+    }
 }
 
 /* libevent reads as much as OpenSSL says that it has, so it must not have more; and it may move
@@ -117,6 +130,7 @@ enum err net_http_listen(struct net_loop *loop, const struct net_http_options *o
                                                          .has_room = has_room,
                                                          .session = new_session,
                                                          .handle = handle,
+                                                         .dropped = dropped,
                                                          .arg = http});
     if (http->server == NULL) {
         os_close(fd);

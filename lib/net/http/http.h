@@ -16,7 +16,8 @@
 struct net_http;
 struct net_http_request;
 
-/* Handlers answer at once or later, exactly once. */
+/* Handlers answer at once or later, exactly once. One that answers later must limit the requests
+ * that it keeps. */
 struct net_http_path {
     const char *path; /* "/metrics": as a whole */
     void (*handle)(void *arg, struct net_http_request *req);

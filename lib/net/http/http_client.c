@@ -13,21 +13,42 @@
 #include "security/tls/tls.h"
 
 enum {
-    NAP_MS = 100,       /* where OpenSSL cannot wait for a socket */
-    REDIRECTS_MAX = 50, /* as in OSSL_HTTP_get() */
-    SAME_DEADLINE = -1, /* a request's timeout: that of its connection */
+    NAP_MS = 100,                 /* where OpenSSL cannot wait for a socket */
+    REDIRECTS_MAX = 50,           /* as in OSSL_HTTP_get() */
+    SAME_DEADLINE = -1,           /* a request's timeout: that of its connection */
+    OVERHEAD_BYTES_MAX = 1 << 20, /* of a response: its head, and TLS */
 };
 
 struct http_target {
     struct tls *tls; /* NULL: without TLS */
     const char *host;
+    size_t bytes_max; /* from the socket */
 };
 
-/* OpenSSL's callback: puts TLS on the connection. */
+/* OpenSSL 3.0 reads header lines, whatever the timeout, for as long as a server keeps up. */
+static long limit_reads(BIO *bio, int operation, const char *data, size_t len, int argi, long argl,
+                        int result, size_t *processed)
+{
+    (void)data, (void)len, (void)argi, (void)argl, (void)processed;
+    const struct http_target *target = (void *)BIO_get_callback_arg(bio);
+    if ((operation == BIO_CB_READ || operation == BIO_CB_GETS) &&
+        BIO_number_read(bio) > target->bytes_max) {
+        BIO_clear_retry_flags(bio);
+        ERR_raise(ERR_LIB_HTTP, HTTP_R_MAX_RESP_LEN_EXCEEDED);
+        return -1;
+    }
+    return result;
+}
+
+/* OpenSSL's callback: puts the limit and TLS on the connection. */
 static BIO *http_secure(BIO *bio, void *arg, int connecting, int detail)
 {
     (void)detail;
     const struct http_target *target = arg;
+    if (connecting) {
+        BIO_set_callback_arg(bio, arg);
+        BIO_set_callback_ex(bio, limit_reads);
+    }
     /* OpenSSL "disconnects" before the body is read: TLS stays on, and is freed with the answer. */
     if (target->tls == NULL || !connecting) {
         return bio;
@@ -59,7 +80,7 @@ static bool http_read(BIO *from, size_t length, const struct net_url *limits, st
         if (n > 0) {
             buf_put(out, part, (size_t)n);
         } else if (!BIO_should_retry(from)) {
-            return true;
+            return ERR_GET_REASON(ERR_peek_error()) != HTTP_R_MAX_RESP_LEN_EXCEEDED;
         } else if (BIO_wait(from, end, NAP_MS) <= 0) {
             return false;
         }
@@ -170,7 +191,8 @@ static enum err transfer(struct transfer t, struct buf *out, struct buf *redirec
         describe_failure(why, t.from.url);
         return ERR_IO;
     }
-    struct http_target target = {.host = t.host};
+    struct http_target target = {.host = t.host,
+                                 .bytes_max = t.from.bytes_max + OVERHEAD_BYTES_MAX};
     enum err e = t.tls ? http_tls_new(t.from.tls, &target.tls, why) : ERR_NONE;
     if (e == ERR_NONE) {
         BIO *body = exchange(&t, &target);

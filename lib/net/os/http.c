@@ -14,6 +14,7 @@
 #pragma pop_macro("LIST_ENTRY")
 
 #include "base/mem.h"
+#include "net/os/http_conns.h"
 
 enum {
     HEAD_BYTES_MAX = 16 << 10, /* of a request; browsers send cookies of others on this host */
@@ -25,6 +26,7 @@ struct os_http {
     struct os_http_options options;
     struct evhttp *server;
     struct evconnlistener *listener;
+    struct http_conns *conns;
     struct event retry;
 };
 
@@ -40,20 +42,23 @@ static struct evhttp_request *request_of(const struct os_http_request *req)
 
 /* ---- connections ---- */
 
-/* For each connection, before it is used. NULL: the server makes its own buffers. */
+/* For each connection, before it is used. */
 static struct bufferevent *on_accepted(struct event_base *base, void *arg)
 {
     struct os_http *http = arg;
-    if (!http->options.has_room(http->options.arg)) {
-        struct timeval delay = {.tv_usec = RETRY_MS * 1000};
+    struct ssl_st *session = http->options.session(http->options.arg);
+    struct bufferevent *buffers =
+        session == NULL ? bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE)
+                        : bufferevent_openssl_socket_new(
+                              base, -1, session, BUFFEREVENT_SSL_ACCEPTING, BEV_OPT_CLOSE_ON_FREE);
+    ASSERT(buffers != NULL);
+    bool has_room = http->options.has_room(http->options.arg);
+    if (!http_conns_add(http->conns, buffers) || !has_room) {
+        struct timeval delay = {.tv_usec = has_room ? 0 : RETRY_MS * 1000};
         evconnlistener_disable(http->listener);
         event_add(&http->retry, &delay);
     }
-    struct ssl_st *session = http->options.session(http->options.arg);
-    return session == NULL
-               ? NULL
-               : bufferevent_openssl_socket_new(base, -1, session, BUFFEREVENT_SSL_ACCEPTING,
-                                                BEV_OPT_CLOSE_ON_FREE);
+    return buffers;
 }
 
 static void on_retry(evutil_socket_t fd, short what, void *arg)
@@ -67,7 +72,9 @@ static void on_retry(evutil_socket_t fd, short what, void *arg)
 static void on_request(struct evhttp_request *req, void *arg)
 {
     const struct os_http *http = arg;
-    http->options.handle(http->options.arg, (struct os_http_request *)req);
+    if (http_conns_admit(http->conns, req)) {
+        http->options.handle(http->options.arg, (struct os_http_request *)req);
+    }
 }
 
 struct os_http *os_http_new(const struct os_http_options *options)
@@ -75,6 +82,7 @@ struct os_http *os_http_new(const struct os_http_options *options)
     struct event_base *base = os_poll_base(options->poll);
     struct os_http *http = MEM_NEW(struct os_http);
     http->options = *options;
+    http->conns = http_conns_new(&http->options);
     http->server = evhttp_new(base);
     http->listener = evconnlistener_new(base, NULL, NULL, LEV_OPT_CLOSE_ON_FREE, 0, options->fd);
     ASSERT(http->server != NULL);
@@ -95,6 +103,7 @@ void os_http_free(struct os_http *http)
     if (http != NULL) {
         event_del(&http->retry);
         evhttp_free(http->server);
+        http_conns_free(http->conns);
         mem_free(http);
     }
 }
@@ -173,7 +182,9 @@ void os_http_reply(struct os_http_request *req, int status, const void *body, si
     } else {
         evbuffer_add(bytes, body, len);
     }
+    struct http_conn *conn = http_conn_of(request_of(req));
     evhttp_send_reply(request_of(req), status, NULL, bytes);
+    http_conn_wrote(conn);
     evbuffer_free(bytes);
 }
 
@@ -187,9 +198,8 @@ static void on_taken(struct evhttp_connection *conn, void *arg)
 }
 
 /* A request that has lost its connection is ours to free; else that goes with it. */
-static void on_closed(struct evhttp_connection *conn, void *arg)
+static void on_closed(void *arg)
 {
-    (void)conn;
     struct os_http_stream *stream = arg;
     if (evhttp_request_get_connection(stream->req) == NULL) {
         evhttp_request_free(stream->req);
@@ -201,15 +211,17 @@ static void on_closed(struct evhttp_connection *conn, void *arg)
 bool os_http_begin(struct os_http_request *req, const struct os_http_pieces *pieces)
 {
     struct evhttp_request *request = request_of(req);
+    struct http_conn *conn = http_conn_of(request);
     evhttp_send_reply_start(request, HTTP_OK, NULL);
     if (wants_head(req)) {
         evhttp_send_reply_end(request);
+        http_conn_wrote(conn);
         return false;
     }
     struct os_http_stream *stream = MEM_NEW(struct os_http_stream);
     stream->req = request;
     stream->pieces = *pieces;
-    evhttp_connection_set_closecb(evhttp_request_get_connection(request), on_closed, stream);
+    http_conn_on_close(conn, on_closed, stream);
     pieces->next(pieces->arg, stream);
     return true;
 }
@@ -220,12 +232,15 @@ void os_http_piece(struct os_http_stream *stream, const void *bytes, size_t len)
     struct evbuffer *piece = evbuffer_new();
     evbuffer_add(piece, bytes, len);
     evhttp_send_reply_chunk_with_cb(stream->req, piece, on_taken, stream);
+    http_conn_wrote(http_conn_of(stream->req));
     evbuffer_free(piece);
 }
 
 void os_http_end(struct os_http_stream *stream)
 {
-    evhttp_connection_set_closecb(evhttp_request_get_connection(stream->req), NULL, NULL);
+    struct http_conn *conn = http_conn_of(stream->req);
+    http_conn_on_close(conn, NULL, NULL);
     evhttp_send_reply_end(stream->req);
+    http_conn_wrote(conn);
     mem_free(stream);
 }

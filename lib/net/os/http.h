@@ -20,6 +20,8 @@ struct os_http_options {
     struct ssl_st *(*session)(void *arg);
     /* GET, HEAD or POST of anything: answers now or later, once. */
     void (*handle)(void *arg, struct os_http_request *req);
+    /* A connection is being closed because of a limit (http_conns.h). */
+    void (*dropped)(void *arg, const char *peer, const char *reason);
     void *arg;
 };
 

@@ -1,7 +1,9 @@
 /* Pages of HTTP: the table of paths, answers in pieces, peers that go or do not read, TLS. */
 #include <openssl/ssl.h>
+#include <pthread.h>
 #include <sys/socket.h>
 
+#include "net/http/http_client.h"
 #include "net/http/http_request.h"
 #include "tests/unit/net/fixture.h"
 #include "tests/unit/net/tls_fixture.h"
@@ -388,7 +390,242 @@ START_TEST(the_same_pages_by_tls)
 }
 END_TEST
 
+/* ---- limits ---- */
+
+enum { FLOOD_BYTES = 12 << 20, LARGE_BYTES = 24 << 20 }; /* more than the kernel buffers */
+
+#define HELLO "GET /hello HTTP/1.1\r\n\r\n"
+#define CHUNKED "POST /echo HTTP/1.1\r\nTransfer-Encoding: chunked\r\n"
+
+/* NUL-terminated. */
+static struct buf repeated(const char *first, const char *text, size_t count, const char *last)
+{
+    struct buf all = {0};
+    buf_put_str(&all, first);
+    for (size_t i = 0; i < count; i++) {
+        buf_put_str(&all, text);
+    }
+    buf_put(&all, last, strlen(last) + 1);
+    return all;
+}
+
+enum flood_end { FLOOD_TAKEN, FLOOD_BLOCKED, FLOOD_CLOSED };
+
+static enum flood_end flood(struct site *site, int fd, struct slice bytes)
+{
+    for (int idle = 0; bytes.len > 0; idle++) {
+        ssize_t n = os_send(fd, &(struct iovec){(void *)bytes.data, bytes.len}, 1, false);
+        if (n > 0) {
+            bytes = slice_of(bytes.data + n, bytes.len - (size_t)n);
+            idle = 0;
+        } else if (errno != EAGAIN) {
+            return FLOOD_CLOSED;
+        } else if (idle == 400) {
+            return FLOOD_BLOCKED;
+        }
+        net_loop_step(site->f.loop, 1);
+    }
+    return FLOOD_TAKEN;
+}
+
+static void expect_flood(const char *first, const char *text, enum flood_end end)
+{
+    struct buf bytes = repeated(first, text, FLOOD_BYTES / strlen(text), "");
+    struct tls *tls = MAKE(TLS_SERVER, KEY);
+    for (int encrypted = 0; encrypted < 2; encrypted++) {
+        struct site site;
+        struct secured c;
+        struct slice sent = buf_slice(&bytes);
+        set_up_with(&site, encrypted ? tls : NULL);
+        secured_init(&c, &site, NULL);
+        if (encrypted) {
+            while (SSL_do_handshake(c.session) != 1) {
+                ck_assert(secured_step(&c, &site));
+            }
+            SSL_write(c.session, bytes.data, (int)bytes.len);
+            sent.len = (size_t)BIO_get_mem_data(c.out, &sent.data);
+        }
+        ck_assert_msg(flood(&site, c.fd, sent) == end, "%s%s, TLS: %d", first, text, encrypted);
+        secured_fini(&c);
+        tear_down(&site);
+    }
+    tls_free(tls);
+    buf_fini(&bytes);
+}
+
+START_TEST(a_client_that_does_not_read_is_not_read)
+{
+    expect_flood("", HELLO, FLOOD_BLOCKED);
+    expect_flood("", "HEAD /much HTTP/1.1\r\n\r\n", FLOOD_BLOCKED);
+    expect_flood("GET /much HTTP/1.1\r\n\r\n", HELLO, FLOOD_BLOCKED);
+    expect_flood("GET /late HTTP/1.1\r\n\r\n", HELLO, FLOOD_BLOCKED);
+}
+END_TEST
+
+START_TEST(an_endless_request_closes_its_connection)
+{
+    expect_flood(CHUNKED "\r\n", "\r\n\r\n\r\n\r\n", FLOOD_CLOSED);
+    expect_flood(CHUNKED "\r\n", "0000000000000000", FLOOD_CLOSED);
+    expect_flood(CHUNKED "\r\n0\r\n", "Trailer: value\r\n", FLOOD_CLOSED);
+}
+END_TEST
+
+START_TEST(short_header_lines_count_by_their_memory)
+{
+    struct site site;
+    set_up(&site);
+    struct buf request = repeated("GET /hello HTTP/1.1\r\n", "a:\n", 4000, CLOSE);
+    int fd = ask(&site, (const char *)request.data);
+    ck_assert(fix_is_closed(&site.f, fd));
+    os_close(fd);
+    buf_fini(&request);
+    tear_down(&site);
+}
+END_TEST
+
+START_TEST(a_pipeline_beyond_the_input_limit_is_served)
+{
+    enum { REQUESTS = 12000 };
+    struct site site;
+    set_up(&site);
+    struct buf requests = repeated("", HELLO, REQUESTS - 1, "GET /hello HTTP/1.1\r\n" CLOSE);
+    struct buf responses = answer_to(&site, (const char *)requests.data);
+    int count = 0;
+    for (size_t i = 0; i + 5 < responses.len; i++) {
+        count += memcmp(responses.data + i, "hello", 5) == 0;
+    }
+    ck_assert_int_eq(count, REQUESTS);
+    buf_fini(&requests);
+    buf_fini(&responses);
+    tear_down(&site);
+}
+END_TEST
+
+START_TEST(the_largest_body_is_served_in_small_chunks)
+{
+    struct site site;
+    set_up(&site);
+    struct buf chunk = repeated("80\r\n", "x", 128, "\r\n");
+    struct buf request = repeated(CHUNKED "Expect: 100-continue\r\n" CLOSE,
+                                  (const char *)chunk.data, 512, "0\r\n\r\n");
+    expect(&site, (const char *)request.data, "HTTP/1.1 ", "xxx");
+    buf_fini(&chunk);
+    buf_fini(&request);
+    tear_down(&site);
+}
+END_TEST
+
+START_TEST(new_connections_replace_the_least_active_ones)
+{
+    struct site site;
+    int idle[256];
+    set_up(&site);
+    int handled = ask(&site, "GET /late HTTP/1.1\r\n" CLOSE);
+    int stalled = ask(&site, "GET /much HTTP/1.1\r\n" CLOSE);
+    FIX_UNTIL(&site.f, site.waits != NULL && site.made > 0);
+    for (int made = 0; site.made > made;) {
+        made = site.made;
+        fix_settle(&site.f);
+    }
+    for (int round = 0; round < 2; round++) {
+        for (size_t i = 0; i < ARRAY_LEN(idle); i++) {
+            int fd = ask(&site, "GET /hel");
+            net_loop_step(site.f.loop, 0);
+            if (round > 0) {
+                ck_assert(fix_is_closed(&site.f, idle[i]));
+                os_close(idle[i]);
+            }
+            idle[i] = fd;
+        }
+    }
+    ck_assert_int_eq(site.done, 1);
+    expect(&site, "GET /hello HTTP/1.1\r\n" CLOSE, "HTTP/1.1 200 ", "hello");
+    net_http_reply(site.waits, 200, "text/plain", slice_str("late"));
+    ck_assert(!fix_is_closed(&site.f, handled));
+    tear_down(&site);
+    for (size_t i = 0; i < ARRAY_LEN(idle); i++) {
+        os_close(idle[i]);
+    }
+    os_close(handled);
+    os_close(stalled);
+}
+END_TEST
+
+START_TEST(the_oldest_unread_response_is_dropped)
+{
+    struct site site;
+    int fds[4];
+    void *body = mem_zalloc(LARGE_BYTES, 1);
+    set_up(&site);
+    for (size_t i = 0; i < ARRAY_LEN(fds); i++) {
+        fds[i] = ask(&site, "GET /late HTTP/1.1\r\n" CLOSE);
+        FIX_UNTIL(&site.f, site.waits != NULL);
+        net_http_reply(site.waits, 200, "text/plain", slice_of(body, LARGE_BYTES));
+        site.waits = NULL;
+    }
+    ck_assert(!fix_recv(&site.f, fds[0], body, LARGE_BYTES));
+    ck_assert(fix_recv(&site.f, fds[1], body, LARGE_BYTES));
+    tear_down(&site);
+    for (size_t i = 0; i < ARRAY_LEN(fds); i++) {
+        os_close(fds[i]);
+    }
+    mem_free(body);
+}
+END_TEST
+
+struct download {
+    char url[64];
+    struct buf body;
+    struct buf why;
+    enum err error;
+    atomic_bool done;
+};
+
+static void *download(void *arg)
+{
+    struct download *d = arg;
+    struct net_url from = {.url = d->url, .bytes_max = 1000, .timeout_s = 20};
+    d->error = net_http_get(&from, &d->body, &d->why);
+    d->done = true;
+    return NULL;
+}
+
+static enum err download_with(int headers, size_t body_bytes)
+{
+    struct site site;
+    struct download d = {0};
+    struct buf value = repeated("", "x", 2000, "");
+    pthread_t thread;
+    set_up(&site);
+    snprintf(d.url, sizeof d.url, "http://127.0.0.1:%d/late", net_http_port(site.http));
+    ck_assert_int_eq(pthread_create(&thread, NULL, download, &d), 0);
+    FIX_UNTIL(&site.f, site.waits != NULL);
+    for (int i = 0; i < headers; i++) {
+        net_http_add_header(site.waits, "X", (const char *)value.data);
+    }
+    net_http_reply(site.waits, 200, "text/plain", slice_of(value.data, body_bytes));
+    FIX_UNTIL(&site.f, d.done);
+    pthread_join(thread, NULL);
+    tear_down(&site);
+    buf_fini(&value);
+    buf_fini(&d.body);
+    buf_fini(&d.why);
+    return d.error;
+}
+
+START_TEST(the_client_limits_the_head_and_the_body)
+{
+    ck_assert_int_eq(download_with(600, 1), ERR_IO);
+    ck_assert_int_eq(download_with(0, 1001), ERR_IO);
+    ck_assert_int_eq(download_with(10, 1000), ERR_NONE);
+}
+END_TEST
+
 UNIT_MAIN("http", who_does_not_wait_for_a_late_answer_is_forgotten, pages_by_their_paths,
           parameters_and_a_body_are_read, what_is_no_request_is_refused,
           a_long_answer_comes_in_pieces, who_does_not_read_holds_few_pieces,
-          the_server_ends_in_the_middle, the_same_pages_by_tls)
+          the_server_ends_in_the_middle, the_same_pages_by_tls,
+          a_client_that_does_not_read_is_not_read, an_endless_request_closes_its_connection,
+          short_header_lines_count_by_their_memory, a_pipeline_beyond_the_input_limit_is_served,
+          the_largest_body_is_served_in_small_chunks, new_connections_replace_the_least_active_ones,
+          the_oldest_unread_response_is_dropped, the_client_limits_the_head_and_the_body)
