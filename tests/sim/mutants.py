@@ -18,6 +18,8 @@ seeds; then drawn seeds from 1 on. A bug is found if either fails. A patch that 
 or a bug that is not found, is a failure, and so is a run that is out of time. Of the bugs of the
 pure cores, which their own simulators must find, it only tells whether a whole cluster shows them.
 
+A line `Search: --operator-acts` runs that search before the scenarios, and in place of drawn seeds.
+
 Without a bug the same seeds and scenarios must pass; that is tried first.
 """
 import argparse
@@ -103,21 +105,23 @@ def simulate(command, *arguments):
     return min(seeds), failure_of(run.stdout + run.stderr)
 
 
-def hunt(command, seeds, scenarios):
+def hunt(command, seeds, scenarios, searches):
     """(how it was found, what was told); None: all seeds ran, and it was not. What is out of time
     does not keep the next scenario from finding it; if none does, OutOfTime is raised."""
     late = []
-    for scenario in [*scenarios, None]:
-        which = ["--seeds", str(seeds)] if scenario is None else [
-            "--scenario", os.path.relpath(scenario, ROOT), "--seeds", str(SCENARIO_SEEDS)]
+    runs = [(f"{search}, ", search.split()) for search in searches]
+    runs += [(f"scenario {os.path.basename(scenario).removesuffix('.txt')}, ",
+              ["--scenario", os.path.relpath(scenario, ROOT), "--seeds", str(SCENARIO_SEEDS)])
+             for scenario in scenarios]
+    runs += [("", ["--seeds", str(seeds)])] if seeds > 0 else []
+    for name, which in runs:
         try:
             found = simulate(command, *which)
         except OutOfTime as problem:
             late.append(str(problem))
             continue
         if found is not None:
-            name = "" if scenario is None else os.path.basename(scenario).removesuffix(".txt")
-            return f"scenario {name}, {count(found[0])}" if name else count(found[0]), found[1]
+            return name + count(found[0]), found[1]
     if late:
         raise OutOfTime("; ".join(late))
     return None
@@ -140,6 +144,11 @@ def scenarios_of(patch):
     return [os.path.join(ROOT, "tests/sim/scenarios", name + ".txt") for name in names]
 
 
+def searches_of(patch: str) -> list[str]:
+    with open(patch) as f:
+        return re.findall(r"^Search: (.+)", f.read(), re.M)
+
+
 def sentence_of(patch):
     with open(patch) as f:
         return f.readline().strip()
@@ -159,9 +168,10 @@ def attempt(builder, patch, seeds, jobs, scenarios):
         print(f"FAIL {name}: does not compile: {problem.stderr.strip()[-300:]}", flush=True)
         return None
     start = time.monotonic()
-    missed = f"not found in {seeds} seeds"
+    searches = searches_of(patch)
+    missed = "not found by its search" if searches else f"not found in {seeds} seeds"
     try:
-        found = hunt([program, "--jobs", jobs], seeds, scenarios)
+        found = hunt([program, "--jobs", jobs], 0 if searches else seeds, scenarios, searches)
     except OutOfTime as problem:
         found, missed = None, f"not known whether it is found, {problem}"
     took = time.monotonic() - start
@@ -219,7 +229,8 @@ def main():
         os.makedirs(baseline, exist_ok=True)
         scenarios = sorted({s for patch in patches for s in stored[patch]})
         try:
-            found = hunt([builder.build(baseline, []), "--jobs", args.jobs], args.seeds, scenarios)
+            found = hunt([builder.build(baseline, []), "--jobs", args.jobs], args.seeds, scenarios,
+                         sorted({s for patch in patches for s in searches_of(patch)}))
         except OutOfTime as problem:
             sys.exit(f"FAIL without a bug: {problem}")
         if found is not None:
