@@ -437,6 +437,9 @@ static enum err find_end(struct store_log *log, int64_t expected)
         log->end = batch.last_offset + 1;
         last = batch;
     }
+    if (last.size > 0 && last.leader_epoch > store_log_latest_epoch(log)) {
+        log->epochs.count = 0; /* their file is older than the log, so they are rebuilt */
+    }
     /* If offsets and records differ in number, the batch is compacted or its header damaged. */
     bool is_dense = last.last_offset - last.base_offset + 1 == last.record_count;
     if (e == ERR_NONE && last.size > 0 && !is_dense) {
