@@ -270,8 +270,10 @@ static void exchange_segments(struct store_cleaning *c, struct store_log *log, u
     for (uint32_t i = 0; i < c->outputs_count; i++) {
         struct segment made = new_segment(log, &c->outputs[i]); /* may move the array */
         log->segments[first + i] = made;
-        seal_update(log, &log->segments[first + i]);
         clean_output_fini(&c->outputs[i]);
+    }
+    for (uint32_t i = 0; i < c->outputs_count; i++) {
+        seal_update(log, &log->segments[first + i]);
     }
     c->outputs_count = 0;
 }

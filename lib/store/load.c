@@ -165,6 +165,26 @@ static enum err discard_leftovers(struct store_log *log, struct found_list *list
     return ERR_NONE;
 }
 
+/* A size without an end shows that release 0.3.0 has opened the log. It has left the other seals in
+ * place, whatever it did to their segments. */
+static enum err discard_outdated_seals(struct store_log *log, struct found_list *list)
+{
+    bool was_downgraded = false;
+    size_t kept = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        was_downgraded |= list->at[i].seal.size > 0 && list->at[i].seal.end == 0;
+    }
+    for (size_t i = 0; i < list->count; i++) {
+        if (was_downgraded && list->at[i].seal.end > 0) {
+            TRY(discard(log, &list->at[i]));
+        } else {
+            list->at[kept++] = list->at[i];
+        }
+    }
+    list->count = kept;
+    return ERR_NONE;
+}
+
 /* Where the batches of a .log or .log.swap end. */
 static enum err batches_end(struct store_log *log, const struct found *f, int64_t *end)
 {
@@ -371,11 +391,38 @@ static enum err note_missing(struct store_log *log, int64_t base)
     return e == ERR_CORRUPT ? ERR_NONE : e;
 }
 
+/* What the seals say of the last segment that was pushed. */
+struct chain {
+    const struct found *segment;
+    int64_t end;       /* by a seal that has its size; 0: there is none */
+    int64_t sealed_to; /* the highest end of all seals so far */
+};
+
+/* Sets `missing` if the segment ends before `next`. One that lies in a sealed range, but fits no
+ * seal, was copied in from another time or replica: it vouches only for its batches. */
+static enum err check_chain(struct store_log *log, const struct chain *chain, int64_t next,
+                            int64_t *missing)
+{
+    const struct segment *seg = log_active(log);
+    int64_t end = chain->end;
+    if (end == 0 && seg->base < chain->sealed_to && seg->size >= seg->seal.size) {
+        TRY(batches_end(log, chain->segment, &end));
+    }
+    if (end > 0 && end < next) {
+        *missing = end;
+    }
+    return ERR_NONE;
+}
+
 /* Segments in order; index files that have no .log go. A missing index is found by segment_load().
  */
-static enum err push_segments(struct store_log *log, struct found_list *list)
+static enum err push_segments(struct store_log *log, const struct store_log_options *options,
+                              struct found_list *list)
 {
     int64_t missing = -1;
+    struct chain chain = {0};
+    /* An only replica has no source for a segment that was removed with its seal. */
+    bool checks_chain = log->has_witness && !options->only_replica;
     for (size_t i = 0; i < list->count; i++) {
         struct found *f = &list->at[i];
         bool has_log = log->segment_count > 0 && log_active(log)->base == f->base;
@@ -383,10 +430,18 @@ static enum err push_segments(struct store_log *log, struct found_list *list)
             continue;
         }
         if (f->kind == KIND_LOG) {
+            if (checks_chain && chain.segment != NULL && f->base > options->log_start_offset) {
+                TRY(check_chain(log, &chain, f->base, &missing));
+            }
+            chain = (struct chain){.segment = f, .sealed_to = chain.sealed_to};
             TRY(push_segment(log, f->base));
             TRY(note_missing(log, missing));
             missing = -1;
         } else if (f->kind == KIND_SEAL) {
+            if (has_log && f->seal.size == log_active(log)->size) {
+                chain.end = max_i64(chain.end, f->seal.end);
+            }
+            chain.sealed_to = max_i64(chain.sealed_to, f->seal.end);
             TRY(has_log ? take_seal(log, list, i) : discard(log, f));
         } else if (!has_log) {
             missing = missing < 0 && lacks_log(list, i) ? f->base : missing;
@@ -412,6 +467,9 @@ enum err log_load_files(struct store_log *log, const struct store_log_options *o
         e = discard_leftovers(log, &list);
     }
     if (e == ERR_NONE) {
+        e = discard_outdated_seals(log, &list);
+    }
+    if (e == ERR_NONE) {
         e = finish_swaps(log, &list);
     }
     log->has_witness = list.has_witness;
@@ -420,7 +478,7 @@ enum err log_load_files(struct store_log *log, const struct store_log_options *o
     }
     if (e == ERR_NONE && list.count > 0) {
         qsort(list.at, list.count, sizeof *list.at, compare);
-        e = push_segments(log, &list);
+        e = push_segments(log, options, &list);
     }
     mem_free(list.at);
     return e;

@@ -60,6 +60,7 @@ enum { SECTOR_BYTES = 512, UNCHECKED_BYTES = 11 };
 struct seal {
     uint32_t size;
     struct txn_sum txns;
+    int64_t end; /* the base of the next segment; 0: not known */
     bool exists; /* as a file */
 };
 

@@ -11,7 +11,16 @@
 
 #define NAME_FORMAT "sealed-%" PRId64 "-%" PRIu32 "-%" PRIu32 "-%08" PRIx32
 
-enum { NAME_BYTES = 64 };
+enum { NAME_BYTES = 96 };
+
+static void format_name(char out[NAME_BYTES], int64_t base, const struct seal *seal)
+{
+    int len =
+        snprintf(out, NAME_BYTES, NAME_FORMAT, base, seal->size, seal->txns.count, seal->txns.crc);
+    if (seal->end > 0) {
+        snprintf(out + len, (size_t)(NAME_BYTES - len), "-%" PRId64, seal->end);
+    }
+}
 
 /* The number behind the next dash, or 0. */
 static int64_t next_field(const char **rest, int radix)
@@ -30,15 +39,16 @@ bool seal_parse(const char *name, int64_t *base, struct seal *out)
     out->size = (uint32_t)next_field(&rest, 10);
     out->txns.count = (uint32_t)next_field(&rest, 10);
     out->txns.crc = (uint32_t)next_field(&rest, 16);
-    snprintf(canonical, sizeof canonical, NAME_FORMAT, *base, out->size, out->txns.count,
-             out->txns.crc);
+    out->end = next_field(&rest, 10);
+    format_name(canonical, *base, out);
     return *base >= 0 && strcmp(name, canonical) == 0;
 }
 
 void seal_path(char out[STORE_PATH_MAX], const char *dir, int64_t base, const struct seal *seal)
 {
-    snprintf(out, STORE_PATH_MAX, "%s/" NAME_FORMAT, dir, base, seal->size, seal->txns.count,
-             seal->txns.crc);
+    char name[NAME_BYTES];
+    format_name(name, base, seal);
+    snprintf(out, STORE_PATH_MAX, "%s/%s", dir, name);
 }
 
 static enum err write_seal(struct store_log *log, struct segment *seg, struct seal seal)
@@ -53,6 +63,7 @@ static enum err write_seal(struct store_log *log, struct segment *seg, struct se
         TRY(store_fs_create(log->fs, path));
         log->has_witness = true;
     }
+    seal.end = seal.size > 0 ? seg[1].base : 0;
     seal_path(old, log->dir, seg->base, &seg->seal);
     seal_path(path, log->dir, seg->base, &seal);
     if (!seg->seal.exists) {

@@ -1,9 +1,11 @@
 /* A seal records what a segment had when it was synced, so that a start can tell a missing or
  * shortened file from compaction, and a lost .txnindex from a segment without aborted transactions.
  *
- * It is an empty file, "sealed-<base>-<bytes>-<aborted transactions>-<their CRC>". So a start reads
- * nothing but the directory, and a seal changes in order with the names of its segment. Both
- * numbers are lower bounds. A seal is removed before its segment is truncated, replaced or deleted.
+ * It is an empty file, "sealed-<base>-<bytes>-<aborted transactions>-<their CRC>-<end>". So a start
+ * reads nothing but the directory, and a seal changes in order with the names of its segment. Bytes
+ * and transactions are lower bounds. The end is the base of the next segment, whose loss therefore
+ * shows even if its own seal is gone too. Release 0.3.0 writes no end, and ignores seals with one.
+ * A seal is removed before its segment is truncated, replaced or deleted.
  * One that cannot be written only leaves the segment without this evidence until the next start.
  *
  * Apache Kafka and older releases ignore seals, and may compact or delete their segments. But they

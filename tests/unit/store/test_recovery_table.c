@@ -161,7 +161,8 @@ static void write_log(int given)
     }
     ck_assert(store_log_add_aborted(b.log, &(struct store_aborted_txn){7, 0, 1, 2}) == ERR_NONE);
     struct seal seal = {.size = b.log->segments->size,
-                        .txns = txn_index_sum(&b.log->segments->txns)};
+                        .txns = txn_index_sum(&b.log->segments->txns),
+                        .end = b.log->segments[1].base};
     log_bench_close(&b);
     seal_path(path, LOG_BENCH_DIR, 0, &seal);
     ck_assert_int_eq(store_fs_unlink(b.fs, path), ERR_NONE);

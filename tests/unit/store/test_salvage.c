@@ -434,7 +434,8 @@ END_TEST
 
 static const char *seal_of(int64_t base, size_t size)
 {
-    seal_path(path, LOG_BENCH_DIR, base, &(struct seal){.size = (uint32_t)size});
+    seal_path(path, LOG_BENCH_DIR, base,
+              &(struct seal){.size = (uint32_t)size, .end = base + SPAN});
     return path;
 }
 
@@ -458,7 +459,8 @@ START_TEST(none_of_several_seals_gives_the_size)
 {
     keep_batches(SPAN, 2);
     for (int i = 1; i < _i; i++) {
-        ck_assert_int_eq(store_fs_create(b.fs, seal_of(SPAN, BIG + (size_t)i)), ERR_NONE);
+        ck_assert_int_eq(store_fs_create(b.fs, seal_of(SPAN, 2 * batch_bytes * (size_t)i)),
+                         ERR_NONE);
     }
     open_log(true);
     ck_assert_uint_eq(store_log_damage(b.log, 0).count, 0);
