@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "controller/batches.h"
 #include "controller/decide/begin.h"
+#include "controller/decide/producer_ids.h"
 #include "daemon/batch.h"
 #include "metadata/kafka/kafka.h"
 #include "metadata/image/load.h"
@@ -25,6 +26,7 @@ struct controller {
     struct deferred deferred;
     int32_t epoch;
     uint64_t append_count;
+    int64_t producer_id_min;
     bool failed;                /* a batch could not be replayed: none after it is */
     struct metadata_load *load; /* the state that is being loaded; NULL: none, or the bootstrap's */
     /* Records of the bootstrap snapshot, for an empty log. */
@@ -346,6 +348,7 @@ void controller_submit(struct controller *c, struct controller_op *op)
         .full = c->options.full,
         .links = c->options.links,
         .next_offset = c->options.raft.end_offset(c->options.raft.arg),
+        .producer_id_min = c->producer_id_min,
         .node_id = c->options.node_id,
         .api_version = op->api_version,
     };
@@ -572,6 +575,17 @@ static void check_bootstrap_levels(struct controller *c)
     arena_fini(&arena);
 }
 
+/* A new cluster begins with producer id 0, as in Apache Kafka. */
+static int64_t first_producer_id(const struct controller *c)
+{
+    if (!has_level(metadata_image_stable(c->committed))) {
+        return 0;
+    }
+    struct prng prng;
+    prng_init(&prng, c->options.seed ^ ((uint64_t)c->epoch << 32));
+    return decide_skip_producer_ids(metadata_next_producer_id(c->committed), &prng);
+}
+
 void controller_on_claim(struct controller *c, int32_t epoch, int64_t next_offset)
 {
     ASSERT(!controller_is_active(c));
@@ -587,6 +601,7 @@ void controller_on_claim(struct controller *c, int32_t epoch, int64_t next_offse
     c->latest = metadata_image_ref(c->committed);
     c->begins_as_kafka = c->begins_as_kafka || c->options.raft.has_kafka_voter(c->options.raft.arg);
     c->append_count = 0;
+    c->producer_id_min = first_producer_id(c);
     log_info(c->options.log, "controller", "active", "epoch=%d offset=%" PRId64, epoch,
              next_offset);
     struct takeover *takeover = MEM_NEW(struct takeover);

@@ -29,6 +29,7 @@ struct decide_input {
     const struct decide_full *full;       /* what brokers say of their disks; NULL: nothing */
     const struct decide_links *links;     /* which brokers reach which; NULL: not known */
     int64_t next_offset;                  /* where the decision's first record will be written */
+    int64_t producer_id_min;              /* of this leadership; see producer_ids.h */
     int32_t node_id;
     int16_t api_version; /* of the request, where the answer depends on it */
 };

@@ -6,6 +6,7 @@
 #include "controller/decide/drained.h"
 #include "controller/decide/names.h"
 #include "controller/decide/placement.h"
+#include "controller/decide/producer_ids.h"
 #include "controller/decide/restore_retention.h"
 #include "metadata/image/snapshot.h"
 #include "metadata/settings/rows.h"
@@ -14,9 +15,6 @@ enum { COVERAGE_NONE, COVERAGE_ALL, COVERAGE_STOPPED };
 
 /* The log takes 64 MiB between two syncs, and a transaction is appended at once. */
 enum { TRANSACTION_BYTES_MAX = 56 << 20, RECORD_OVERHEAD_BYTES = 12 };
-
-/* Far more than the old cluster can have given out since its backup. */
-static const int64_t PRODUCER_ID_JUMP = INT64_C(1) << 32;
 
 struct restore {
     const struct decide_input *in;
@@ -555,14 +553,14 @@ static enum err add_cluster(struct restore *r, const struct decide_backup *backu
     }
     decision_add(r->out, METADATA_RECORD_ARCHIVE)->archive =
         (struct metadata_archive){r->request->archive_id, backup->generation, .backup_offset = -1};
-    decision_add(r->out, METADATA_RECORD_PRODUCER_IDS)->producer_ids =
-        (struct metadata_producer_ids){-1, -1,
-                                       metadata_next_producer_id(r->from) + PRODUCER_ID_JUMP};
     struct metadata_iter it = metadata_topics(r->from);
     for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
         struct old_topic old = old_topic_of(r->from, topic);
         TRY(add_topic(r, &old));
     }
+    int64_t next_id = decide_skip_producer_ids(metadata_next_producer_id(r->from), r->in->prng);
+    decision_add(r->out, METADATA_RECORD_PRODUCER_IDS)->producer_ids =
+        (struct metadata_producer_ids){-1, -1, next_id};
     add_unchanged(r);
     describe_backup(r, backup);
     pin_retention(r);

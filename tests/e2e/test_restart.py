@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The whole cluster goes down, cleanly and not, and comes back with everything it had promised."""
 import glob
+import subprocess
 
 from confluent_kafka import Consumer
 from confluent_kafka.admin import ConfigResource
@@ -9,6 +10,7 @@ from batches import batch
 from lib import (Cluster, admin, case, committed_offsets, create_topic, main, new_topic,
                  produce_all, read_all, unique, wait_for)
 from load import Load
+from released.contents import SEQUENCED, new_producer_id, produce_sequence
 from wire import Connection, request
 
 COUNT = 2000
@@ -140,6 +142,28 @@ def a_damaged_header_fails_a_fetch_and_is_logged_once(_: Cluster) -> None:
     wait_for(lambda: "log is damaged" in cluster.log_text("broker-1"), 30, "the verification")
     cluster.stop()
     assert cluster.log_text("broker-1").count(f"log is damaged partition={topic}-0 offset=") == 1
+
+
+@case
+def producers_that_outlive_a_restore_of_all_disks_share_no_id(_: Cluster) -> None:
+    """The backup is from before the first producer id, and is restored twice."""
+    cluster = Cluster("restored", controllers=1, brokers=1)
+    cluster.start()
+    create_topic(cluster, SEQUENCED, 1, 1, message_timestamp_after_max_ms=2**63 - 1)
+    cluster.stop()
+    backup = subprocess.check_output(["tar", "-cS", *cluster.nodes], cwd=cluster.dir)
+    cluster.start()
+    producers = [new_producer_id(cluster)]
+    for _restore in range(2):
+        cluster.kill()
+        for node in cluster.nodes:
+            cluster.node(node).wipe()
+        subprocess.run(["tar", "-x"], input=backup, cwd=cluster.dir, check=True)
+        cluster.start()
+        producers.append(new_producer_id(cluster))
+    cluster.wait_until_whole()
+    responses = [produce_sequence(cluster, producer, 0, 1) for producer in producers]
+    assert responses == [(0, 0), (0, 1), (0, 2)], (producers, responses)
 
 
 main(needs_nodes=True)

@@ -320,6 +320,20 @@ START_TEST(producer_ids_come_in_blocks)
 }
 END_TEST
 
+START_TEST(skipped_producer_ids_are_never_used_up)
+{
+    struct prng prng;
+    prng_init(&prng, 1);
+    int64_t next_id = 0;
+    for (int leaderships = 0; leaderships < 1000000; leaderships++) {
+        next_id = decide_skip_producer_ids(next_id, &prng);
+    }
+    ck_assert(next_id > 0 && next_id < INT64_MAX / 10);
+    ck_assert_int_gt(decide_skip_producer_ids(next_id, &prng), next_id + INT32_MAX);
+    ck_assert_int_eq(decide_skip_producer_ids(INT64_MAX, &prng), INT64_MAX);
+}
+END_TEST
+
 /* ---- controllers and features ---- */
 
 START_TEST(a_controller_registers_once_per_incarnation)
@@ -388,4 +402,5 @@ UNIT_MAIN("brokers", refuses_registrations, a_broker_begins_fenced_with_its_offs
           a_fenced_or_idle_broker_goes_down_at_once,
           controlled_shutdown_hands_over_and_waits_for_the_others,
           a_failed_directory_takes_its_replicas_out, unregistration, producer_ids_come_in_blocks,
-          a_controller_registers_once_per_incarnation, a_controller_that_is_gone_is_unregistered)
+          skipped_producer_ids_are_never_used_up, a_controller_registers_once_per_incarnation,
+          a_controller_that_is_gone_is_unregistered)

@@ -188,6 +188,23 @@ START_TEST(a_cluster_comes_back_on_other_brokers)
 }
 END_TEST
 
+START_TEST(two_restores_of_a_backup_issue_different_producer_ids)
+{
+    struct world old;
+    int64_t next_ids[2];
+    init(&old, OLD_ARCHIVE, 1, 1);
+    for (size_t i = 0; i < ARRAY_LEN(next_ids); i++) {
+        struct world w;
+        init(&w, (struct uuid){2, 2000 + i}, 7, 1);
+        ck_assert_int_eq(restore(&w, &old, false)->error_code, 0);
+        next_ids[i] = metadata_next_producer_id(w.image);
+        world_fini(&w);
+    }
+    ck_assert_int_ne(next_ids[0], next_ids[1]);
+    world_fini(&old);
+}
+END_TEST
+
 static void set_default(struct world *w, const char *broker, const char *name, const char *value)
 {
     apply(w, (struct metadata_record){METADATA_RECORD_CONFIG,
@@ -452,6 +469,7 @@ START_TEST(a_report_from_before_tiering_or_an_election_does_not_count)
 END_TEST
 
 UNIT_MAIN("restore", a_cluster_that_was_used_is_refused, a_cluster_comes_back_on_other_brokers,
+          two_restores_of_a_backup_issue_different_producer_ids,
           topics_get_the_retention_that_was_in_effect_or_else_none,
           an_unknown_policy_becomes_delete_only_without_limits,
           a_backup_of_a_held_archive_has_to_be_named,
