@@ -89,6 +89,12 @@ static void list_backups(struct cli *cli, struct uuid id)
                                                   {"TOPICS", "topics", TABLE_NUMBER},
                                                   {"WRITTEN", "backupTime", TABLE_TEXT},
                                                   {"RECORDS UP TO", "recordsUpTo", TABLE_TEXT}};
+    if (cli->args.word_count == 0) {
+        id = describe_backups(cli, UUID_ZERO)->archive_id;
+        if (uuid_is_zero(id)) {
+            cli_fail(cli, "this cluster has no archive");
+        }
+    }
     const struct wire_describe_archives_response *response = describe_backups(cli, id);
     if (response->backups_count == 0) {
         cli_fail(cli, "the store has no backup of an archive with this id");
@@ -231,9 +237,17 @@ static void explain_topic(struct cli *cli, const struct wire_restore_archive_res
 {
     struct table table;
     for (int32_t i = 0; i < plan->topics_count; i++) {
-        printf("Topic %.*s (id %s), deleted %s, with %d settings.\n\n",
-               SLICE_ARG(plan->topics[i].name), uuid_text(plan->topics[i].topic_id).text,
-               date_of(cli, plan->topics[i].deleted_at_ms), plan->settings);
+        const struct wire_restore_archive_response_topics *topic = &plan->topics[i];
+        if (plan->backup.len > 0) {
+            printf("New topic %.*s, from the backup of %s, with %d settings.\n"
+                   "The active controller first copies %" PRId64 " bytes within the store.\n\n",
+                   SLICE_ARG(topic->name), date_of(cli, plan->backup_time_ms), plan->settings,
+                   topic->bytes);
+        } else {
+            printf("Topic %.*s (id %s), deleted %s, with %d settings.\n\n", SLICE_ARG(topic->name),
+                   uuid_text(topic->topic_id).text, date_of(cli, topic->deleted_at_ms),
+                   plan->settings);
+        }
     }
     fill_partitions(&table, plan);
     print_table(cli, &table);
@@ -316,11 +330,36 @@ static void confirm(struct cli *cli)
     }
 }
 
+/* A controller of 0.3.0 ignores --backup beside --topic, and would restore a deleted topic. */
+static const struct wire_restore_archive_response *
+validate(struct cli *cli, struct wire_restore_archive_request request)
+{
+    request.validate_only = true;
+    const struct wire_restore_archive_response *plan =
+        call(cli, WIRE_API_RESTORE_ARCHIVE, &request);
+    if (cli_has(cli, "topic") && request.backup.len > 0 && plan->backup.len == 0) {
+        cli_fail(cli, "--topic with --backup needs controllers of 0.4.0 or later");
+    }
+    return plan;
+}
+
+static void restore_for_programs(struct cli *cli,
+                                 const struct wire_restore_archive_request *request)
+{
+    bool restores = !cli_has(cli, "dry-run");
+    if (restores && cli_has(cli, "topic") && cli_has(cli, "backup")) {
+        validate(cli, *request);
+    }
+    const struct wire_restore_archive_response *plan =
+        restores ? call(cli, WIRE_API_RESTORE_ARCHIVE, request) : validate(cli, *request);
+    print_for_programs(cli, plan, restores);
+    print_warnings(cli, plan);
+}
+
 static void restore_for_people(struct cli *cli, struct wire_restore_archive_request *request)
 {
     bool is_topic = cli_has(cli, "topic");
-    request->validate_only = true;
-    const struct wire_restore_archive_response *plan = call(cli, WIRE_API_RESTORE_ARCHIVE, request);
+    const struct wire_restore_archive_response *plan = validate(cli, *request);
     if (plan->already_restored) {
         puts("This cluster has restored that archive already.");
         return;
@@ -333,7 +372,6 @@ static void restore_for_people(struct cli *cli, struct wire_restore_archive_requ
     }
     int32_t warnings = plan->warnings_count;
     confirm(cli);
-    request->validate_only = false;
     plan = call(cli, WIRE_API_RESTORE_ARCHIVE, request);
     puts("Restored.");
     if (!is_topic && !plan->already_restored) {
@@ -361,11 +399,7 @@ static void run(struct cli *cli)
     } else if (cli->format == TABLE_FOR_PEOPLE) {
         restore_for_people(cli, request);
     } else {
-        request->validate_only = cli_has(cli, "dry-run");
-        const struct wire_restore_archive_response *plan =
-            call(cli, WIRE_API_RESTORE_ARCHIVE, request);
-        print_for_programs(cli, plan, !request->validate_only);
-        print_warnings(cli, plan);
+        restore_for_programs(cli, request);
     }
 }
 
@@ -384,16 +418,15 @@ static void read_options(struct cli *cli)
     bool is_decided =
         cli_has(cli, "yes") || cli_has(cli, "dry-run") || cli_has(cli, "list-backups");
     cli_allow_one(cli, (const char *const[]){"yes", "dry-run", "list-backups", NULL});
-    cli_require(cli,
-                has_archive || !(cli_has(cli, "list-backups") || cli_has(cli, "backup") ||
-                                 cli_has(cli, "newest-offsets")),
-                "--list-backups, --backup and --newest-offsets need ARCHIVE");
+    cli_require(cli, has_archive || !cli_has(cli, "newest-offsets"),
+                "--newest-offsets needs ARCHIVE");
     cli_require(cli, cli_has(cli, "topic") || !cli_has(cli, "as"), "--as needs --topic");
     cli_require(cli, !has_archive || !cli_has(cli, "topic"),
                 "--topic restores from this cluster's own archive, and takes no ARCHIVE");
-    if (!has_archive && !cli_has(cli, "topic")) {
+    if (!has_archive && !cli_has(cli, "topic") && !cli_has(cli, "list-backups")) {
         cli_require(cli,
-                    !is_decided && !cli_has(cli, "accept-loss") && !cli_has(cli, "keep-records"),
+                    !is_decided && !cli_has(cli, "backup") && !cli_has(cli, "accept-loss") &&
+                        !cli_has(cli, "keep-records"),
                     "ARCHIVE or --topic is missing");
         return;
     }
@@ -415,8 +448,8 @@ static void read_options(struct cli *cli)
 
 static const struct args_option options[] = {
     ARGS_TEXT("topic", "NAME", "restore this deleted topic; its id if several had the name"),
-    ARGS_TEXT("as", "NAME", "give the deleted topic this name"),
-    ARGS_FLAG("list-backups", "list the backups of ARCHIVE, newest first"),
+    ARGS_TEXT("as", "NAME", "give the restored topic this name"),
+    ARGS_FLAG("list-backups", "list the backups of ARCHIVE or of this cluster, newest first"),
     ARGS_TEXT("backup", "NAME", "restore this backup instead of the newest"),
     ARGS_FLAG("accept-loss", "give up the records that the store lacks"),
     ARGS_FLAG("keep-records", "set retention.ms and retention.bytes of tiered topics to -1"),
@@ -433,10 +466,12 @@ const struct cli_verb cli_restore = {
     .more = "Without arguments, lists the archives in the cluster's object store. With ARCHIVE, "
             "shows what\n"
             "would be restored into this new, empty cluster and up to when, and asks before it "
-            "does so.",
+            "does so. --topic with --backup copies a tiered topic, as that backup has it, to a new "
+            "one.",
     .examples = "craft restore {B}\n"
                 "craft restore 3Vx2nVDmRbq1o0qNWkSWcQ --dry-run {B}\n"
-                "craft restore --topic clicks --as clicks-old {B}",
+                "craft restore --topic clicks --as clicks-old {B}\n"
+                "craft restore --list-backups {B}",
     .options = options,
     .check = read_options,
     .ask = run,

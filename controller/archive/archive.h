@@ -6,8 +6,8 @@
  *   progress.c  up to when the brokers have copied their records
  *   purge.c     deletes the objects of topics that are gone
  *   catalog.c   lists the archives of the store
- *   restore.c   reads a backup and claims its archive; partitions.c verifies its objects, and
- *               groups.c prepares the groups' offsets
+ *   restore.c   reads a backup and claims its archive; partitions.c verifies its objects,
+ *               copier.c copies those of one topic, and groups.c prepares the groups' offsets
  *   prune.c     deletes the backups of offsets that no restore can use
  *   tails.c     has the last records of a topic copied before it is deleted
  *   task.c      the asynchronous steps that all of these are chains of
@@ -91,8 +91,8 @@ void controller_archive_list(struct controller_archive *a, struct controller_arc
 
 /* Reads and verifies the backup or the deleted topic. Unless the request only validates, and if the
  * decision would accept it, it then claims the next generation (not for a topic), reads and
- * verifies again, and writes repaired manifests and the groups' offsets. `done` must submit the
- * decision before it returns. On success the caller owns `*out`.
+ * verifies again, and writes manifests, and the groups' offsets or a topic's copy. `done` must
+ * submit the decision before it returns. On success the caller owns `*out`.
  *
  * That can take longer than a client waits. So the same request takes over from an earlier one,
  * which ends with ERR_BUSY. */

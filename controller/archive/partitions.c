@@ -27,9 +27,9 @@ static void add_loss(const struct archive_verifier *v, int64_t from, int64_t to)
         v->topic, remote_verify_report(v->verify)->partition.index, from, to};
 }
 
-static void add_repair(struct archive_partitions *p, const struct remote_report *report)
+static struct metadata_remote_pointer add_manifest(struct archive_partitions *p,
+                                                   const struct remote_report *report)
 {
-    struct decide_findings *found = &p->backup->found;
     struct arena *arena = &p->task->arena;
     /* No earlier than the writer of any listed object, and earlier than the restored leaders. */
     struct metadata_object_id writer = {p->backup->generation,
@@ -40,9 +40,26 @@ static void add_repair(struct archive_partitions *p, const struct remote_report 
         p->uploads[p->upload_count++] = rewrite.uploads[i];
     }
     rewrite.pointer.version++;
+    return (struct metadata_remote_pointer){report->partition.topic_id, report->partition.index,
+                                            rewrite.pointer};
+}
+
+static void add_repair(struct archive_partitions *p, const struct remote_report *report)
+{
+    struct decide_findings *found = &p->backup->found;
     found->repaired = GROW(&found->arena, found->repaired, found->repaired_count);
-    found->repaired[found->repaired_count++] = (struct metadata_remote_pointer){
-        report->partition.topic_id, report->partition.index, rewrite.pointer};
+    found->repaired[found->repaired_count++] = add_manifest(p, report);
+}
+
+static void add_copy(struct archive_partitions *p, const struct remote_report *report)
+{
+    struct decide_findings *found = &p->backup->found;
+    struct remote_report copy = *report;
+    copy.partition.topic_id = p->backup->copy_id;
+    copy.pointer.repairs = 0;
+    found->copied = GROW(&found->arena, found->copied, found->copied_count);
+    found->copied[found->copied_count++] = add_manifest(p, &copy);
+    archive_copier_add(&p->copier, report, &p->task->arena);
 }
 
 static void take_report(struct archive_verifier *v, const struct remote_report *report)
@@ -55,7 +72,9 @@ static void take_report(struct archive_verifier *v, const struct remote_report *
         p->backup->found.unproven_count++;
         add_loss(v, report->damage.from, report->damage.to);
     }
-    if (metadata_is_damaged(report->damage)) {
+    if (!uuid_is_zero(p->backup->copy_id)) {
+        add_copy(p, report);
+    } else if (metadata_is_damaged(report->damage)) {
         add_repair(p, report);
     }
     if (report->count > 0 && decide_has_transactions(p->backup->image)) {
@@ -87,12 +106,14 @@ static void on_verified(void *arg, enum err e, const char *why)
 static struct slice name_of(const struct archive_partitions *p, struct uuid id)
 {
     struct decide_backup *backup = p->backup;
-    if (uuid_eq(id, backup->topic_id)) {
-        return p->new_name.len > 0 ? arena_dup(&backup->found.arena, p->new_name)
-                                   : metadata_deleted_topic(backup->image, id)->record.name;
-    }
     const struct metadata_topic *topic = metadata_topic_by_id(backup->image, id);
-    return topic != NULL && uuid_is_zero(backup->topic_id) ? topic->name : SLICE_NULL;
+    if (!uuid_eq(id, backup->topic_id)) {
+        return topic != NULL && uuid_is_zero(backup->topic_id) ? topic->name : SLICE_NULL;
+    }
+    if (p->new_name.len > 0) {
+        return arena_dup(&backup->found.arena, p->new_name);
+    }
+    return topic != NULL ? topic->name : metadata_deleted_topic(backup->image, id)->record.name;
 }
 
 static void maybe_start(struct archive_partitions *p, struct archive_verifier *v)
@@ -135,6 +156,7 @@ void archive_partitions_verify(struct archive_partitions *p)
 
 void archive_partitions_fini(struct archive_partitions *p)
 {
+    archive_copier_fini(&p->copier);
     for (size_t i = 0; i < ARRAY_LEN(p->verifiers); i++) {
         remote_verify_free(p->verifiers[i].verify);
     }

@@ -3,7 +3,7 @@
 #ifndef CONTROLLER_ARCHIVE_PARTITIONS_H
 #define CONTROLLER_ARCHIVE_PARTITIONS_H
 
-#include "controller/archive/task.h"
+#include "controller/archive/copier.h"
 #include "controller/decide/restore.h"
 #include "remote/upkeep/rewrite.h"
 
@@ -12,12 +12,13 @@ enum { ARCHIVE_VERIFIERS = 16 }; /* as many small requests as a store runs at a 
 struct archive_partitions {
     struct archive_task *task;
     struct decide_backup *backup; /* gets `found` */
-    struct slice new_name;        /* of a deleted topic; empty: it keeps its name */
+    struct slice new_name;        /* of a single topic; empty: it keeps its name */
     struct prng *prng;
     int64_t whole_before_ms; /* as in remote/doubt.h */
     archive_step *done;
 
-    /* The objects of the repaired pointers, in the task's arena. */
+    /* The objects of the new pointers, in the task's arena. */
+    struct archive_copier copier;
     struct remote_upload *uploads;
     size_t upload_count;
 

@@ -72,6 +72,9 @@ void archive_back_up(struct controller_archive *a, archive_ended *ended);
 /* catalog.c: what an operator calls a backup. */
 struct slice archive_backup_name(const struct remote_archive_object *backup, struct arena *arena);
 
+/* restore.c: is a restore copying objects for a new topic with this id? */
+bool archive_is_copying_to(struct controller_archive *a, struct uuid topic_id);
+
 /* prune.c; after a confirmed backup. */
 void archive_maybe_prune(struct controller_archive *a);
 

@@ -186,7 +186,7 @@ static void on_notes_listed(struct archive_task *task)
     for (size_t i = 0; i < p->topic_count; i++) {
         struct uuid id = p->topics[i];
         if (metadata_topic_by_id(image, id) == NULL && metadata_deleted_topic(image, id) == NULL &&
-            map_get(&seen, MAP_KEY(id)) == NULL) {
+            !archive_is_copying_to(p->owner, id) && map_get(&seen, MAP_KEY(id)) == NULL) {
             p->topics[gone.count] = id;
             map_put(&seen, MAP_KEY(p->topics[gone.count]), p);
             gone.items[gone.count++] = id.lo;

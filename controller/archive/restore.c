@@ -9,7 +9,9 @@
  * and so deletes nothing that this one refers to. A restore that is interrupted leaves its claim,
  * and the next one claims the generation after it.
  *
- * A deleted topic is only verified and repaired. */
+ * A deleted topic is only verified and repaired. A topic of a backup is verified and then copied to
+ * a new topic id, since the original may still use some of its objects and deletes the others. The
+ * purge deletes a copy that is interrupted. */
 #include "base/mem.h"
 #include "controller/archive/archive.h"
 #include "controller/archive/groups.h"
@@ -52,6 +54,11 @@ static void list_backups(struct archive_task *task);
 static bool is_of_topic(const struct restore *r)
 {
     return !slice_is_null(r->request->topic);
+}
+
+static bool is_copy(const struct restore *r)
+{
+    return is_of_topic(r) && r->request->backup.len > 0;
 }
 
 /* ---- writing ---- */
@@ -100,6 +107,16 @@ static void write_objects(struct archive_task *task)
         r->groups.until_ms = r->request->newest_offsets ? INT64_MAX : r->backup.copied_up_to_ms;
         restore_groups(task);
     }
+}
+
+static void copy_segments(struct archive_task *task)
+{
+    struct restore *r = restore_of(task);
+    log_info(r->owner->log, "archive", "copying a topic of a backup",
+             "topic=%.*s backup=%.*s id=%s bytes=%" PRId64, SLICE_ARG(r->request->topic),
+             SLICE_ARG(r->request->backup), uuid_text(r->backup.copy_id).text,
+             r->verdict->topics[0].bytes);
+    archive_copier_run(&r->partitions.copier, task, r->backup.copy_id, write_objects);
 }
 
 /* ---- claiming ---- */
@@ -158,7 +175,7 @@ static void on_checked(struct archive_task *task)
     }
     if (r->has_claimed || is_of_topic(r)) {
         log_findings(r);
-        write_objects(task);
+        (is_copy(r) ? copy_segments : write_objects)(task);
         return;
     }
     r->has_claimed = true;
@@ -215,7 +232,9 @@ static void on_backup_probed(struct archive_task *task)
 static void on_verified(struct archive_task *task)
 {
     struct restore *r = restore_of(task);
-    if (is_of_topic(r) || (!r->has_claimed && r->backup.found.repaired_count == 0)) {
+    bool may_have_expired =
+        is_of_topic(r) ? is_copy(r) : r->has_claimed || r->backup.found.repaired_count > 0;
+    if (!may_have_expired) {
         use_findings(task);
     } else {
         archive_get(task, remote_archive_key(&r->candidates.items[r->at]), 1, on_backup_probed);
@@ -273,6 +292,22 @@ static void verify_topic(struct restore *r)
 
 /* ---- reading ---- */
 
+/* False: the task has failed. */
+static bool choose_topic(struct restore *r)
+{
+    struct archive_task *task = &r->groups.task;
+    struct slice why;
+    const struct metadata_topic *topic =
+        decide_find_tiered(r->backup.image, r->request->topic, &task->arena, &why);
+    if (topic == NULL) {
+        archive_task_fail(task, ERR_INVALID_REQUEST, arena_str(&task->arena, why));
+        return false;
+    }
+    r->backup.topic_id = topic->id;
+    r->backup.copy_id = uuid_random();
+    return true;
+}
+
 static void use_backup(struct archive_task *task)
 {
     struct restore *r = restore_of(task);
@@ -287,6 +322,9 @@ static void use_backup(struct archive_task *task)
     backup->has_earlier_generation = r->candidates.items[r->candidates.count - 1].generation <
                                      r->candidates.items[r->at].generation;
     backup->encrypted = r->header.encrypted;
+    if (is_copy(r) && !choose_topic(r)) {
+        return;
+    }
     verify(r);
     backup->found.name = archive_backup_name(&r->candidates.items[r->at], &backup->found.arena);
 }
@@ -378,8 +416,8 @@ static void list_backups(struct archive_task *task)
         archive_task_fail(task, ERR_BUSY, "The backups change too fast to be read.");
         return;
     }
-    archive_list(task, remote_archive_prefix(r->request->archive_id, REMOTE_BACKUP), false,
-                 on_backups_listed);
+    struct uuid archive = is_copy(r) ? r->owner->id : r->request->archive_id;
+    archive_list(task, remote_archive_prefix(archive, REMOTE_BACKUP), false, on_backups_listed);
 }
 
 /* ---- life ---- */
@@ -401,7 +439,7 @@ static void begin(struct archive_task *task)
     }
     if (!a->active) {
         archive_task_fail(task, ERR_NOT_CONTROLLER, err_text(ERR_NOT_CONTROLLER));
-    } else if (is_of_topic(r)) {
+    } else if (is_of_topic(r) && !is_copy(r)) {
         verify_topic(r);
     } else if (metadata_archive(a->progress.image) == NULL) {
         archive_task_fail(task, a->problem == NULL ? ERR_BUSY : ERR_INVALID_REQUEST,
@@ -431,6 +469,17 @@ static void on_ended(struct archive_task *task, enum err e, const char *why)
     metadata_image_unref(r->image);
     mem_free(r);
     call.done(call.arg, e, arena_dup(call.arena, slice_str(why)));
+}
+
+bool archive_is_copying_to(struct controller_archive *a, struct uuid topic_id)
+{
+    LIST_EACH(node, &a->restores)
+    {
+        if (uuid_eq(LIST_ENTRY(node, struct restore, node)->backup.copy_id, topic_id)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool is_same(const struct wire_restore_archive_request *a,

@@ -46,6 +46,16 @@ struct old_topic {
     bool copy_stopped;
 };
 
+static bool is_copy(const struct restore *r)
+{
+    return !uuid_is_zero(r->backup->copy_id);
+}
+
+static struct uuid new_id_of(const struct restore *r, const struct old_topic *topic)
+{
+    return is_copy(r) ? r->backup->copy_id : topic->id;
+}
+
 static void describe_topic(struct restore *r, const struct old_topic *topic, int32_t factor)
 {
     struct arena *arena = r->in->arena;
@@ -54,7 +64,7 @@ static void describe_topic(struct restore *r, const struct old_topic *topic, int
     struct wire_restore_archive_response_topics *told = &response->topics[response->topics_count++];
     *told = (struct wire_restore_archive_response_topics){
         .name = topic->name,
-        .topic_id = topic->id,
+        .topic_id = new_id_of(r, topic),
         .replication_factor = (int16_t)factor,
         .deleted_at_ms = topic->deleted_ms,
         .partitions = ARENA_ARRAY(arena, (size_t)topic->partition_count,
@@ -94,9 +104,10 @@ static enum err add_topic(struct restore *r, const struct old_topic *topic)
         return ERR_INVALID_REQUEST;
     }
     decision_add(r->out, METADATA_RECORD_TOPIC)->topic =
-        (struct metadata_topic_record){topic->name, topic->id};
+        (struct metadata_topic_record){topic->name, new_id_of(r, topic)};
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        struct decide_new_partition wanted = {topic->id, i, decide_place(&placer, r->in->arena)};
+        struct decide_new_partition wanted = {new_id_of(r, topic), i,
+                                              decide_place(&placer, r->in->arena)};
         TRY(decide_add_partition(r->in, &wanted, r->out, &r->why));
         struct metadata_partition_record *added = &r->out->records[r->out->count - 1].partition;
         added->leader_epoch = topic->leader_epoch + METADATA_RESTORE_EPOCH_JUMP;
@@ -141,7 +152,7 @@ static bool names_brokers(struct slice name)
            slice_eq_str(name, "follower.replication.throttled.replicas");
 }
 
-/* ---- what both kinds of restore share ---- */
+/* ---- what all kinds of restore share ---- */
 
 void decide_backup_fini(struct decide_backup *backup)
 {
@@ -358,7 +369,8 @@ static int32_t *counter_of(struct restore *r, const struct metadata_record *reco
 static void pin_deleted_retention(struct restore *r, struct metadata_deleted_topic_record *topic)
 {
     struct arena *arena = r->in->arena;
-    struct decide_retention pinned = decide_restored_retention(r->from, topic->topic_id, arena);
+    struct decide_retention pinned =
+        decide_restored_retention(r->from, topic->topic_id, true, arena);
     size_t count = topic->settings.count;
     struct slice *texts = ARENA_ARRAY(arena, count + METADATA_RETENTION_SETTINGS, struct slice);
     for (size_t i = 0; i < count; i++) {
@@ -438,15 +450,20 @@ static void describe_offsets(struct restore *r, const struct decide_backup *back
     }
 }
 
+static void name_backup(struct restore *r, const struct decide_backup *backup)
+{
+    r->response->cluster_id = metadata_image_cluster_id(backup->image);
+    r->response->backup_time_ms = backup->time_ms;
+    r->response->copied_up_to_ms = backup->copied_up_to_ms;
+    r->response->backup = backup->found.name;
+}
+
 static void describe_backup(struct restore *r, const struct decide_backup *backup)
 {
     struct arena *arena = r->in->arena;
     const char *authorizer = settings_str(r->in->settings, "authorizer.class.name");
     const char *passphrase = settings_str(r->in->settings, "craft.remote.backup.passphrase");
-    r->response->cluster_id = metadata_image_cluster_id(backup->image);
-    r->response->backup_time_ms = backup->time_ms;
-    r->response->copied_up_to_ms = backup->copied_up_to_ms;
-    r->response->backup = backup->found.name;
+    name_backup(r, backup);
     if (backup->skipped == 1) {
         warn(r, slice_str("The newest backup is damaged. This is the one before it."));
     } else if (backup->skipped > 1) {
@@ -506,8 +523,9 @@ static void pin_retention(struct restore *r)
         if (topic->coverage == COVERAGE_NONE) {
             continue;
         }
+        struct uuid old_id = is_copy(r) ? r->backup->topic_id : topic->topic_id;
         struct decide_retention pinned =
-            decide_restored_retention(r->from, topic->topic_id, r->in->arena);
+            decide_restored_retention(r->from, old_id, !is_copy(r), r->in->arena);
         for (int32_t k = 0; k < pinned.count; k++) {
             add_setting(r, topic->name, pinned.settings[k]);
         }
@@ -607,7 +625,7 @@ static enum err check_new_name(struct restore *r, struct slice name)
         r->why = slice_str("That is the name of an internal topic.");
         return ERR_INVALID_REQUEST;
     }
-    if (!metadata_has_holds(r->from)) {
+    if (!is_copy(r) && !metadata_has_holds(r->from)) {
         r->why = slice_str("Another name needs " METADATA_REMOTE_FEATURE
                            " 2; see craft feature upgrade.");
         return ERR_INVALID_REQUEST;
@@ -617,8 +635,8 @@ static enum err check_new_name(struct restore *r, struct slice name)
 
 static enum err check_name(struct restore *r, struct slice name)
 {
-    const struct metadata_topic *other = metadata_topic_by_name(r->from, name);
-    other = other != NULL ? other : decide_name_collision(r->from, name);
+    const struct metadata_topic *other = metadata_topic_by_name(r->in->image, name);
+    other = other != NULL ? other : decide_name_collision(r->in->image, name);
     if (other != NULL) {
         r->why = decide_text(r->in->arena,
                              "The name is taken by topic %.*s. Choose another one with --as.",
@@ -628,13 +646,29 @@ static enum err check_name(struct restore *r, struct slice name)
     return ERR_NONE;
 }
 
-static enum err add_deleted(struct restore *r, struct slice wanted)
+static enum err check_owner(struct restore *r)
 {
-    const struct metadata_archive *archive = metadata_archive(r->from);
-    if (archive != NULL && archive->superseded) {
+    const struct metadata_archive *archive = metadata_archive(r->in->image);
+    if (archive != NULL &&
+        (archive->superseded || archive->generation < metadata_archive(r->from)->generation)) {
         r->why = slice_str("A restored cluster has taken this cluster's archive over.");
         return ERR_INVALID_REQUEST;
     }
+    return ERR_NONE;
+}
+
+static void add_old_setting(struct restore *r, struct slice topic,
+                            struct metadata_config_entry setting)
+{
+    if (!names_brokers(setting.name)) {
+        add_setting(r, topic, setting);
+        r->response->settings++;
+    }
+}
+
+static enum err add_deleted(struct restore *r, struct slice wanted)
+{
+    TRY(check_owner(r));
     const struct metadata_deleted_topic *deleted =
         decide_find_deleted(r->from, wanted, r->in->arena, &r->why);
     if (deleted == NULL) {
@@ -662,13 +696,71 @@ static enum err add_deleted(struct restore *r, struct slice wanted)
     }
     TRY(add_topic(r, &old));
     for (size_t i = 0; i < was->settings.count; i++) {
-        struct metadata_config_entry setting = metadata_deleted_setting(deleted, i);
-        if (!names_brokers(setting.name)) {
-            add_setting(r, name, setting);
-            r->response->settings++;
-        }
+        add_old_setting(r, name, metadata_deleted_setting(deleted, i));
     }
     maybe_keep_records(r, name);
+    return add_findings(r);
+}
+
+/* ---- one topic of a backup ---- */
+
+const struct metadata_topic *decide_find_tiered(const struct metadata_image *image,
+                                                struct slice wanted, struct arena *arena,
+                                                struct slice *why)
+{
+    struct uuid id;
+    const struct metadata_topic *topic = metadata_topic_by_name(image, wanted);
+    if (topic == NULL && uuid_parse(wanted, &id)) {
+        topic = metadata_topic_by_id(image, id);
+    }
+    for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
+        if (metadata_remote(image, topic->id, i) != NULL) {
+            return topic;
+        }
+    }
+    *why = decide_text(arena, "That backup has no %s %.*s.",
+                       topic == NULL ? "topic" : "tiered records of", SLICE_ARG(wanted));
+    return NULL;
+}
+
+/* A partition without records keeps its offsets too. */
+static void add_copied_pointers(struct restore *r, const struct metadata_topic *topic)
+{
+    const struct decide_findings *found = &r->backup->found;
+    for (int32_t i = 0; i < found->copied_count; i++) {
+        decision_add(r->out, METADATA_RECORD_REMOTE_POINTER)->remote_pointer = found->copied[i];
+    }
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const struct metadata_remote *old = metadata_remote(r->from, topic->id, i);
+        if (old != NULL && !metadata_remote_has_records(old)) {
+            struct metadata_remote empty = {.version = 1,
+                                            .start_offset = old->start_offset,
+                                            .end_offset = old->end_offset,
+                                            .end_epoch = old->end_epoch,
+                                            .cleaned_offset = -1};
+            decision_add(r->out, METADATA_RECORD_REMOTE_POINTER)->remote_pointer =
+                (struct metadata_remote_pointer){r->backup->copy_id, i, empty};
+        }
+    }
+}
+
+static enum err add_copy(struct restore *r)
+{
+    const struct metadata_topic *topic = metadata_topic_by_id(r->from, r->backup->topic_id);
+    const struct metadata_config_resource *config =
+        metadata_config_resource(r->from, METADATA_CONFIG_TOPIC, topic->name);
+    struct old_topic old = old_topic_of(r->from, topic);
+    old.name = r->request->new_name.len > 0 ? r->request->new_name : topic->name;
+    TRY(check_owner(r));
+    TRY(check_new_name(r, old.name));
+    TRY(check_name(r, old.name));
+    TRY(add_topic(r, &old));
+    add_copied_pointers(r, topic);
+    for (size_t i = 0; config != NULL && i < config->count; i++) {
+        add_old_setting(r, old.name, config->entries[i]);
+    }
+    name_backup(r, r->backup);
+    pin_retention(r);
     return add_findings(r);
 }
 
@@ -682,7 +774,8 @@ void decide_restore(const struct decide_input *in,
     struct restore r = {.in = in,
                         .request = request,
                         .backup = backup,
-                        .from = is_of_topic ? in->image : backup->image,
+                        .from = is_of_topic && uuid_is_zero(backup->copy_id) ? in->image
+                                                                             : backup->image,
                         .out = out,
                         .response = wire_new(&wire_msg_restore_archive_response, in->arena)};
     out->response = r.response;
@@ -692,5 +785,9 @@ void decide_restore(const struct decide_input *in,
     }
     decision_add(out, METADATA_RECORD_BEGIN_TRANSACTION)->begin_transaction.name =
         slice_str("Restore");
-    finish(&r, is_of_topic ? add_deleted(&r, request->topic) : add_cluster(&r, backup));
+    if (is_of_topic) {
+        finish(&r, is_copy(&r) ? add_copy(&r) : add_deleted(&r, request->topic));
+    } else {
+        finish(&r, add_cluster(&r, backup));
+    }
 }

@@ -1,8 +1,9 @@
-/* RestoreArchive: a new cluster takes over the metadata of a backup, or a deleted topic comes back.
- * Either is one metadata transaction, so brokers and clients see all of it or nothing.
+/* RestoreArchive: a new cluster takes over the metadata of a backup, a deleted topic comes back, or
+ * a topic of a backup is copied. Each is one metadata transaction, so brokers and clients see all
+ * of it or nothing.
  *
- * Topics keep their ids, and so their objects. Their replicas are placed anew, begin empty, and
- * restart their logs at the pointers' ends. */
+ * Topics other than a copy keep their ids, and so their objects. Replicas are placed anew, begin
+ * empty, and restart their logs at the pointers' ends. */
 #ifndef CONTROLLER_DECIDE_RESTORE_H
 #define CONTROLLER_DECIDE_RESTORE_H
 
@@ -21,13 +22,16 @@ struct decide_findings {
     int32_t transaction_count;
     struct metadata_remote_pointer *repaired; /* in place of the image's */
     int32_t repaired_count;
+    struct metadata_remote_pointer *copied; /* of a copy's partitions that have records */
+    int32_t copied_count;
 };
 
 /* A backup that was read from the store; for a deleted topic, the cluster's own image. */
 struct decide_backup {
     int32_t generation; /* that this cluster has claimed, or would */
     const struct metadata_image *image;
-    struct uuid topic_id; /* of that deleted topic, or zero */
+    struct uuid topic_id; /* of the one topic that is restored, or zero */
+    struct uuid copy_id;  /* the id of its copy, if it is of a backup; or zero */
     int64_t time_ms;
     int64_t age_ms;
     int64_t copied_up_to_ms;
@@ -55,6 +59,11 @@ bool decide_has_transactions(const struct metadata_image *image);
 const struct metadata_deleted_topic *decide_find_deleted(const struct metadata_image *image,
                                                          struct slice wanted, struct arena *arena,
                                                          struct slice *why);
+
+/* The same for a topic of a backup that is not deleted, and has pointers. */
+const struct metadata_topic *decide_find_tiered(const struct metadata_image *image,
+                                                struct slice wanted, struct arena *arena,
+                                                struct slice *why);
 
 /* Has the cluster adopted this archive already? */
 bool decide_is_restored(const struct metadata_image *image, struct uuid archive_id);

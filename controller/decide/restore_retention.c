@@ -7,6 +7,7 @@ struct subject {
     const struct metadata_image *from;
     const struct metadata_topic *topic; /* one of these two */
     const struct metadata_deleted_topic *deleted;
+    bool has_defaults;
     struct arena *arena;
 };
 
@@ -86,7 +87,7 @@ static struct slice safe_value(const struct subject *s, enum metadata_retention 
     return which <= METADATA_RETENTION_BYTES ? slice_str("-1") : SLICE_NULL;
 }
 
-/* Returns the value that will be in effect. The cluster's dynamic defaults are restored anyway. */
+/* Returns the value that will be in effect. */
 static struct slice resolve(const struct subject *s, enum metadata_retention which,
                             struct decide_retention *out)
 {
@@ -97,7 +98,7 @@ static struct slice resolve(const struct subject *s, enum metadata_retention whi
         return value;
     }
     value = metadata_config_get(s->from, METADATA_CONFIG_BROKER, slice_str(""), of_broker);
-    bool is_inherited = !slice_is_null(value);
+    bool is_inherited = s->has_defaults && !slice_is_null(value);
     if (!(s->topic != NULL ? leaders_agree : all_brokers_agree)(s, of_broker, &value)) {
         value = safe_value(s, which);
         out->is_unknown = true;
@@ -110,10 +111,11 @@ static struct slice resolve(const struct subject *s, enum metadata_retention whi
 }
 
 struct decide_retention decide_restored_retention(const struct metadata_image *from,
-                                                  struct uuid topic_id, struct arena *arena)
+                                                  struct uuid topic_id, bool has_defaults,
+                                                  struct arena *arena)
 {
     struct subject s = {from, metadata_topic_by_id(from, topic_id),
-                        metadata_deleted_topic(from, topic_id), arena};
+                        metadata_deleted_topic(from, topic_id), has_defaults, arena};
     struct decide_retention out = {.retention_ms = -1};
     struct slice policy = resolve(&s, METADATA_CLEANUP_POLICY, &out);
     bool is_guessed = out.is_unknown;

@@ -14,8 +14,10 @@ struct decide_retention {
     int64_t retention_ms; /* that will be in effect; −1: none */
 };
 
-/* For a topic of the backup `from`, which may be a deleted one. */
+/* For a topic of the backup `from`, which may be a deleted one. `has_defaults`: the backup's
+ * dynamic defaults are restored too, so the topic may inherit them. */
 struct decide_retention decide_restored_retention(const struct metadata_image *from,
-                                                  struct uuid topic_id, struct arena *arena);
+                                                  struct uuid topic_id, bool has_defaults,
+                                                  struct arena *arena);
 
 #endif

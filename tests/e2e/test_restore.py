@@ -8,6 +8,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import datetime
 from pathlib import Path
@@ -517,6 +518,64 @@ def a_guarded_cluster_comes_back_from_an_encrypted_backup() -> None:
 
 
 # ---- one topic ----
+
+@case
+def a_wrong_retention_is_undone_from_an_earlier_backup() -> None:
+    s3 = MockS3()
+    with nodes("undo", s3.settings(), [1, 2], craft_remote_delete_delay_ms="3600000",
+               craft_remote_timeout_ms="60000") as cluster, ThreadPoolExecutor() as pool:
+        archive_of(cluster)
+        at(cluster, "config", "set", "defaults", "log.retention.ms=3600000")
+        topic = tiers.new_topic(cluster, "orders", 3, 2, max_message_bytes=54321)
+        old_id = topic_id(cluster, topic)
+        create_topic(cluster, "plain", 1, 1)
+        produce_all(cluster, topic, ({"value": "0", "partition": p} for p in range(3)))
+        wait_for_backup(cluster)
+        at(cluster, "records", "delete", f"{topic}:2", "--before-offset", "1")
+        fill(cluster, topic, range(1, 20))
+        wait_for_backup(cluster)
+        backup = json_at(cluster, "restore", "--list-backups")[0]["backup"]
+        at(cluster, "config", "set", "defaults", "log.retention.ms=1")
+        wait_for(lambda: tiers.offset(cluster, topic, 0, "earliest") == 20, 60, "all expire")
+
+        def segments(partition: int) -> list[str]:
+            return [key for key in list(s3.objects)
+                    if f"{old_id}/{partition}/" in key and key.endswith(".segment")]
+        for key in segments(1):
+            del s3.objects[key]
+        for source, of, name, why in ((topic, "none", "a", "no such backup"),
+                                      ("none", backup, "a", "no topic none"),
+                                      ("plain", backup, "a", "no tiered records"),
+                                      (topic, backup, topic, "name is taken"),
+                                      (topic, backup, OFFSETS, "internal topic"),
+                                      (old_id, backup, "a", "a-1 from offset 0 to 1")):
+            assert why in at(cluster, "restore", "--topic", source, "--backup", of, "--as", name,
+                             "--yes", status=FAILED)[1]
+        words = "--topic", topic, "--backup", backup, "--as", "before", "--accept-loss"
+        assert "New topic before" in at(cluster, "restore", *words, "--dry-run")[0]
+
+        # One download is garbled, and purges run while no topic has the copied segments.
+        def purges() -> int:
+            return str(s3.requests).count("garbage%2Ftopics")
+        s3.inject("wrong bytes", "GET", segments(0)[0])
+        s3.inject("stall", "PUT", ".manifest", times=None)
+        restoring = pool.submit(restore, cluster, *words)
+        cluster.servers[0].wait_for_line("copying a topic")
+        first = purges()
+        wait_for(lambda: purges() > first + 2, 60, "a whole purge")
+        s3.heal()
+        assert restoring.result()["backup"] == backup
+        assert "garbage/topics" not in str(list(s3.objects))
+
+        for key in segments(0):
+            del s3.objects[key]
+        fill(cluster, "before", range(20, 25))
+        tiers.wait_until_tiered(cluster, "before", 0, 25)
+        assert values(cluster, "before") == list(range(25))
+        assert [tiers.offset(cluster, "before", p, "latest") for p in (1, 2)] == [1, 1]
+        assert "54321" in at(cluster, "topic", "configs", "before")[0]
+        at(cluster, "archive", "verify", "before", "--read")
+
 
 @case
 def a_deleted_topic_comes_back_within_its_grace_time() -> None:

@@ -17,7 +17,7 @@ struct remote_rewrite {
 };
 
 /* Lost ranges are given up: each becomes a segment with at most abort markers. The new objects
- * have the generation and the leader epoch of `writer`. The report has damage. */
+ * have the generation and the leader epoch of `writer`. The report has damage or records. */
 struct remote_rewrite remote_rewrite(const struct remote_report *report,
                                      struct metadata_object_id writer, struct prng *prng,
                                      struct arena *arena);

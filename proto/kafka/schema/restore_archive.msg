@@ -1,15 +1,17 @@
 # Ours, not Kafka's: a new cluster adopts an archive of the object store, or a cluster brings back one
-# deleted topic of its own archive. Times are milliseconds since 1970; -1: none.
+# topic of its own archive: a deleted one or, with Backup, a copy of one in that backup. Release
+# 27660609 ignores a Backup beside Topic, and its response then names none.
+# Times are milliseconds since 1970; -1: none.
 api 10006 RestoreArchive
 
 request 0 flexible 0+
     ArchiveId uuid
-    Topic string nullable default null       # in place of ArchiveId: a deleted topic's name or id
+    Topic string nullable default null       # in place of ArchiveId: a topic's name or id
     ValidateOnly bool                        # only tell what would come back
     TimeoutMs int32                          # how long the response waits for the new leaders
     # Release aac41f76 ignores these; Backups of DescribeArchives tells whether a controller knows them.
     Backup string 0+ tag 210 ignorable       # a name from that list; empty: the newest
-    NewName string 0+ tag 211 ignorable      # of the deleted topic; empty: the one that it had
+    NewName string 0+ tag 211 ignorable      # of the topic; empty: the one that it had
     AcceptLoss bool 0+ tag 212 ignorable     # restore although some records cannot be read
     NewestOffsets bool 0+ tag 213 ignorable  # also those that groups committed after CopiedUpToMs
     KeepRecords bool 0+ tag 214 ignorable    # tiered topics get no limit of age or size
