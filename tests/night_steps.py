@@ -68,6 +68,9 @@ STEPS = [
     Step("jepsen-matrix", ["tests/night_jepsen.py", "SEED"], 1),
     Step("java-jepsen", ["tests/night_jepsen.py", "SEED", "--java"], 1, needs=f"root {JAVA}"),
 
+    Step("older-releases", ["sh", "-c", "tests/e2e/released/builds.py && tests/run.py "
+                            "e2e/test_released_nodes e2e/test_journal e2e/test_migrate_checks"],
+         env={"CRAFT_ALL_RELEASES": "1"}),
     target("test-races"),
     target("test-prometheus"),
     target("test-browser"),

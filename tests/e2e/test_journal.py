@@ -11,9 +11,10 @@ from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
 
-from lib import (BIN, Cluster, Skip, admin, case, committed_offsets, create_topic, main,
+from lib import (BIN, Cluster, admin, case, committed_offsets, create_topic, main,
                  produce_all, read_all, refusal, wait_for)
 from released.builds import bin_of
+from released.cases import case_with
 from txn import producer_of, read_to_end, write
 
 BLOCK = 4096
@@ -175,17 +176,14 @@ def damage_takes_the_directory_offline(cluster: Cluster) -> None:
     assert cluster.craft_json("log", "replay", "--skip-damage", path)[0]["journal"] == "damaged"
 
 
-@case
-def older_releases_refuse_a_directory_with_a_journal(cluster: Cluster) -> None:
-    programs = bin_of("cf807b4")
-    if not os.path.isdir(programs):
-        raise Skip("tests/e2e/released/builds.py has not built cf807b4")
+@case_with("cf807b4")
+def older_releases_refuse_a_directory_with_a_journal(cluster: Cluster, commit: str) -> None:
     journaled_topic(cluster, "downgraded")
     cluster.kill("broker-1")
     with open(log_dir(cluster, "broker-1") + ".properties") as ours, \
             open(cluster.dir + "/old.properties", "w") as old:
         old.writelines(line for line in ours if not line.startswith("craft."))
-    log = refusal(programs + "/craft-broker", "--config", old.name)
+    log = refusal(bin_of(commit) + "/craft-broker", "--config", old.name)
     assert "run craft log replay" in log, log
 
 

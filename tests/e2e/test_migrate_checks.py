@@ -12,10 +12,11 @@ import signal
 import threading
 
 from cli_lib import FAILED, USAGE, craft
-from lib import BIN, DIR, Error, Skip, case, end_nodes, enter_own_network, main, wait_for
+from lib import BIN, DIR, Error, case, end_nodes, enter_own_network, main, wait_for
 from machines import Machines
 from migration import AUTHORIZER
 from released.builds import bin_of
+from released.cases import case_with
 from wire import Connection
 from zookeeper import ZooKeeper, read_all
 
@@ -284,22 +285,16 @@ def a_broker_with_new_disks_goes_back() -> None:
         site.assert_kafka()
 
 
-def last_release() -> str:
-    if not os.path.isdir(bin_of("aac41f76")):
-        raise Skip("tests/e2e/released/builds.py has not built aac41f76")
-    return bin_of("aac41f76")
-
-
-@case
-def a_cutover_of_the_last_release_is_finalized_after_an_upgrade() -> None:
-    old = last_release()
+@case_with("aac41f76", "27660609")
+def a_cutover_of_an_older_release_is_finalized_after_an_upgrade(commit: str) -> None:
+    old = bin_of(commit)
     with Machines(server(), 28) as site:
         site.bin = old
         site.prepare()
         site.everywhere("run")
         before = read_all(site.address(1), [("payments", 0)], "read_uncommitted")
         end_nodes(site.nodes.values())
-        # That release also gave controllers the brokers' settings, which now draws a warning.
+        # aac41f76 also gave controllers the brokers' settings, which now draws a warning.
         site.shell(1, "sed -i '/^log[.][^d]/d' new/controller-3001.properties").end()
         site.bin, units, site.nodes = BIN, list(site.nodes), {}
         for unit in units:
@@ -312,10 +307,10 @@ def a_cutover_of_the_last_release_is_finalized_after_an_upgrade() -> None:
         assert read_all(site.address(1), [("payments", 0)], "read_uncommitted") == before
 
 
-@case
-def a_migration_of_the_last_release_goes_on() -> None:
+@case_with("aac41f76")
+def a_migration_of_an_older_release_goes_on(commit: str) -> None:
     """Its controller and brokers keep running, and one machine keeps its command."""
-    old = last_release()
+    old = bin_of(commit)
     with Machines(server(), 8) as site:
         site.compares_meta = False  # its rollback leaves directory.id
         site.bin = old

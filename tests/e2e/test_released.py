@@ -126,5 +126,25 @@ def a_cluster_of_aac41f76_that_was_killed_with_journals_and_a_bucket() -> None:
     assert tiers.offset(cluster, "tiered", 0, "earliest-local") == 10
 
 
+@case
+def a_cluster_of_27660609_that_was_killed_during_a_move_between_log_directories() -> None:
+    cluster = opened("27660609", "killed")
+    assert all("journal: replayed" in cluster.log_text(node) for node in cluster.brokers)
+    assert tiers.offset(cluster, "tiered", 0, "earliest-local") == 10
+
+    def is_future() -> dict[str, bool]:
+        return {path: log["IsFutureKey"]
+                for path, logs in contents.copies_of_trimmed(cluster).items() for log in logs}
+    [target] = [path for path, future in is_future().items() if future]
+    before = contents.read_whole(cluster, "trimmed", 1)
+    contents.craft(cluster, "config", "unset", "broker", "1", contents.MOVE_RATE)
+    wait_for(lambda: is_future() == {target: False}, 60, "the move ends")
+    cluster.wait_until_whole()
+    for node in cluster.brokers[1:]:
+        cluster.stop(node)
+    cluster.settle()
+    compare(contents.read_whole(cluster, "trimmed", 1), before)
+
+
 enter_own_network()
 main(own_clusters=True)

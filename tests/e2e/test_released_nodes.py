@@ -4,10 +4,11 @@ import os
 from functools import partial
 from typing import Any
 
-from lib import BIN, Cluster, Skip, case, enter_own_network, main, wait_for
+from lib import BIN, Cluster, enter_own_network, main, wait_for
 from load import Load
 from released import contents, expected
-from released.builds import bin_of
+from released.builds import TESTED, bin_of
+from released.cases import case_with
 from released.clusters import NEW_GROUPS, compare, stored
 
 
@@ -18,14 +19,9 @@ def features_wait_for_old_nodes(cluster: Cluster) -> None:
         assert status == 1 and "does not support" in err, err
 
 
-def programs_of(commit: str) -> str:
-    if not os.path.isdir(bin_of(commit)):
-        raise Skip(f"tests/e2e/released/builds.py has not built {commit}")
-    return bin_of(commit)
-
-
+@case_with(*TESTED)
 def upgrade_node_by_node_and_back(commit: str) -> None:
-    old = programs_of(commit)
+    old = bin_of(commit)
     cluster = stored(commit, "clean")
     programs = cluster.options.index("--bin") + 1
 
@@ -51,19 +47,9 @@ def upgrade_node_by_node_and_back(commit: str) -> None:
     compare({what: found.get(what) for what in wanted}, wanted)
 
 
-@case
-def cf807b4_is_upgraded_node_by_node_and_back() -> None:
-    upgrade_node_by_node_and_back("cf807b4")
-
-
-@case
-def aac41f76_is_upgraded_node_by_node_and_back() -> None:
-    upgrade_node_by_node_and_back("aac41f76")
-
-
-@case
-def the_balancer_waits_for_old_brokers_and_old_controllers_follow_its_log() -> None:
-    old = programs_of("cf807b4")
+@case_with("cf807b4")
+def the_balancer_waits_for_old_brokers_and_old_controllers_follow_its_log(commit: str) -> None:
+    old = bin_of(commit)
     cluster = Cluster("balancer", brokers=2, overrides=["broker.heartbeat.interval.ms=100"])
     programs = cluster.options.index("--bin") + 1
 

@@ -7,6 +7,7 @@
     COMMIT-bucket.*     the same for the object store of a cluster with tiered topics (bucket.py)
     make.py             makes the files anew with the programs of a commit
     builds.py           builds those
+    cases.py            test cases that run them
 
 Voters are stored with their addresses, so a stored cluster has to run on the ports that it was made
 with: PORT_BASE, in a network that the test has for itself.

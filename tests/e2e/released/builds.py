@@ -12,7 +12,9 @@ import subprocess
 import sys
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), os.pardir, os.pardir, os.pardir))
-RELEASES = ("72b5ae2", "cf807b4", "aac41f76")
+RELEASES = ("72b5ae2", "cf807b4", "aac41f76", "27660609")
+# Those whose programs the tests run. `make night` sets the variable.
+TESTED = RELEASES[1:] if os.environ.get("CRAFT_ALL_RELEASES") else RELEASES[-1:]
 
 
 def bin_of(commit: str, optimized: bool = False) -> str:
@@ -41,6 +43,6 @@ def build(commit: str, optimized: bool = False) -> bool:
 
 
 if __name__ == "__main__":
-    for wanted in sys.argv[1:] or RELEASES[1:]:
+    for wanted in sys.argv[1:] or TESTED:
         if not build(wanted):
             print(f"{wanted} is not in the history here: the tests of upgrades from it are skipped")

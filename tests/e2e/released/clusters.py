@@ -24,10 +24,11 @@ def compare(found: dict[str, Any], wanted: dict[str, Any]) -> None:
 
 
 def stored(commit: str, name: str) -> Cluster:
-    cluster = Cluster(f"{commit}-{name}", overrides=contents.settings(commit), port_base=PORT_BASE)
+    cluster = Cluster(f"{commit}-{name}", overrides=contents.settings(commit), port_base=PORT_BASE,
+                      log_dirs=contents.log_dirs(commit))
     unpack(commit, name, cluster.dir)
     for journal in glob.glob(f"{cluster.dir}/*/.journal"):
         # As after a power cut: only the journal has the last batch.
-        segment = f"{os.path.dirname(journal)}/{contents.JOURNALED}-0/{0:020}.log"
-        os.truncate(segment, os.path.getsize(segment) - 50)
+        for segment in glob.glob(f"{os.path.dirname(journal)}/{contents.JOURNALED}-0/*.log"):
+            os.truncate(segment, max(os.path.getsize(segment) - 50, 0))
     return cluster

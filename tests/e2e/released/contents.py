@@ -5,9 +5,11 @@ kinds of timestamps, a log that begins late, several segments, a compacted topic
 idempotent producer whose state is known, groups of both protocols, settings of topics, brokers and
 clients. fill_later() adds what the first release did not have: transactions, users, ACLs, quotas,
 and a topic setting that only later releases refuse. From aac41f76 on there are records that only
-the bucket has, and a journal.
+the bucket has, and a journal. From 27660609 on there are a log that retention has trimmed, and a
+throttled move between log directories.
 fill_more() adds to it what is to survive a kill. observe() is the same before and after.
 """
+import glob
 import hashlib
 import struct
 import subprocess
@@ -22,6 +24,7 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 import tiers
 from lib import BIN, Cluster, create_topic, produce_all, wait_for
+from released.builds import RELEASES
 from txn import producer_of, read_to_end, write
 from wire import Connection
 
@@ -39,13 +42,22 @@ KEEPS_ALL = ("log.retention.ms=-1", "offsets.retention.minutes=2147483647",
              "producer.id.expiration.ms=2147483647", "log.cleaner.enable=false")
 TRANSACTIONAL = "transactional"
 JOURNALED = "journaled"
+MOVE_RATE = "replica.alter.log.dirs.io.max.bytes.per.second"
 AUTHORIZER = ("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
               "super.users=User:ANONYMOUS", "transaction.state.log.num.partitions=2")
 
 
+def is_since(commit: str, first: str) -> bool:
+    return RELEASES.index(commit) >= RELEASES.index(first)
+
+
+def log_dirs(commit: str) -> int:
+    return 2 if is_since(commit, "27660609") else 1
+
+
 def settings(commit: str) -> tuple[str, ...]:
     """Of the nodes of a cluster that this release stored."""
-    if commit == "aac41f76":
+    if is_since(commit, "aac41f76"):
         return (*KEEPS_ALL, *AUTHORIZER, "craft.journal.bytes=1048576", *tiers.SHORT_INTERVALS)
     return KEEPS_ALL if commit == "72b5ae2" else KEEPS_ALL + AUTHORIZER
 
@@ -177,10 +189,41 @@ def fill(cluster: Cluster, commit: str) -> None:
         craft(cluster, "config", "set", *words)
     if commit != "72b5ae2":
         fill_later(cluster)
-    if commit == "aac41f76":
+    if is_since(commit, "aac41f76"):
         create_topic(cluster, JOURNALED, 1, flush_messages=1)
         craft(cluster, "config", "set", "topic", "tiered", "local.retention.ms=1")
         tiers.wait_until_local_start(cluster, "tiered", 0, 10)
+    if is_since(commit, "27660609"):
+        fill_expired(cluster)
+        begin_move(cluster)
+
+
+def fill_expired(cluster: Cluster) -> None:
+    create_topic(cluster, "expired", 1, segment_ms=1000, retention_ms=3600000)
+    produce_all(cluster, "expired", records(0, 50, 1))
+    produce_all(cluster, "expired", [{"value": b"recent"}] * 10)
+    wait_for(lambda: not glob.glob(f"{cluster.dir}/*/expired-0/{0:020}.log"), 60, "retention")
+    craft(cluster, "config", "set", "topic", "expired", "retention.ms=-1")
+
+
+def copies_of_trimmed(cluster: Cluster) -> dict[str, list[Any]]:
+    """For each log directory of broker 1."""
+    with connect(cluster, "broker-1") as connection:
+        response = connection.call("DescribeLogDirs", 4,
+                                   Topics=[{"Topic": "trimmed", "Partitions": [0]}])
+    return {result["LogDir"]: [p for topic in result["Topics"] for p in topic["Partitions"]]
+            for result in response["Results"]}
+
+
+def begin_move(cluster: Cluster) -> None:
+    craft(cluster, "config", "set", "broker", "1", f"{MOVE_RATE}=1")
+    cluster.settle()
+    [target] = [path for path, logs in copies_of_trimmed(cluster).items() if not logs]
+    with connect(cluster, "broker-1") as connection:
+        connection.call("AlterReplicaLogDirs", 2, Dirs=[
+            {"Path": target, "Topics": [{"Name": "trimmed", "Partitions": [0]}]}])
+    wait_for(lambda: any(log["IsFutureKey"] and log["PartitionSize"] > 0
+                         for log in copies_of_trimmed(cluster)[target]), 60, "a part is copied")
 
 
 def fill_later(cluster: Cluster) -> None:

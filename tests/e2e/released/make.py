@@ -83,8 +83,8 @@ def main() -> None:
         make_bucket(commit)
         return
     cluster = Cluster("cluster", overrides=[*contents.settings(commit), *OVERRIDES],
-                      port_base=PORT_BASE)
-    if commit == "aac41f76":
+                      port_base=PORT_BASE, log_dirs=contents.log_dirs(commit))
+    if contents.is_since(commit, "aac41f76"):
         cluster.options.append("--tiered")
     cluster.start()
     contents.fill(cluster, commit)
