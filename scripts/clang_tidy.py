@@ -4,8 +4,9 @@
     scripts/clang_tidy.py            all of them
     scripts/clang_tidy.py FILE...    only these, unless they are exempt
 
-A file is skipped if it has passed with the same release, checks and preprocessed text, in another
-clone too: that is noted in ~/.cache/craft-clang-tidy.
+A file is skipped if it has passed with the same release, checks, text and preprocessed text, in
+another clone too: that is noted in ~/.cache/craft-clang-tidy. The comments and line numbers of the
+headers that it includes do not count.
 """
 import concurrent.futures
 import hashlib
@@ -35,11 +36,17 @@ def exempt_files() -> set[str]:
     return files
 
 
+def fingerprint(path: str, flags: list[str]) -> str:
+    """A digest of all that decides the findings in this file."""
+    command = ["clang", "-E", "-P", "-Wno-builtin-macro-redefined", "-D__LINE__=0", *flags, path]
+    expanded = subprocess.run(command, cwd=ROOT, capture_output=True).stdout
+    texts = (read(".clang-tidy") or "") + (read(path) or "")
+    return hashlib.sha256(texts.encode() + b" ".join(expanded.split())).hexdigest()
+
+
 def findings(path: str, flags: list[str]) -> str:
     """What clang-tidy reports in this file; empty if nothing. Headers are checked on their own."""
-    text = subprocess.run(["clang", "-E", "-C", *flags, path], cwd=ROOT, capture_output=True).stdout
-    stamp = os.path.join(PASSED,
-                         hashlib.sha256((read(".clang-tidy") or "").encode() + text).hexdigest())
+    stamp = os.path.join(PASSED, fingerprint(path, flags))
     if os.path.exists(stamp):
         return ""
     run = subprocess.run(["clang-tidy", "--quiet", "--line-filter", json.dumps([{"name": path}]),

@@ -39,8 +39,10 @@ static inline bool slice_is_null(struct slice s)
 /* Same bytes; null equals only null. */
 static inline bool slice_eq(struct slice a, struct slice b)
 {
-    return a.len == b.len && (a.data == NULL) == (b.data == NULL) &&
-           (a.len == 0 || memcmp(a.data, b.data, a.len) == 0);
+    if (a.data == NULL || b.data == NULL) {
+        return a.data == b.data && a.len == b.len;
+    }
+    return a.len == b.len && (a.len == 0 || memcmp(a.data, b.data, a.len) == 0);
 }
 
 static inline bool slice_eq_str(struct slice a, const char *text)
