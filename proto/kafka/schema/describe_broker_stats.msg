@@ -73,3 +73,11 @@ response 0 flexible 0+
         RoundTripMs int32                               # -1: no response
         FollowerLagMs int64                             # its worst, in the ISRs of partitions led here
     CertificateExpiryMs int64 default -1 tag 156        # -1: none in use expires soon
+    # Requests that were refused for their version: the most recent clients, newest first.
+    RefusedClients []struct tag 311 as RefusedClient
+        ClientId string
+        Host string
+        ApiKey int16
+        ApiVersion int16
+        Count int64
+        AgeMs int64                                     # of the last one
