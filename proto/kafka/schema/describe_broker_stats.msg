@@ -4,6 +4,7 @@ api 10003 DescribeBrokerStats
 request 0 flexible 0+
     IncludeSamples bool
     Probe bool tag 150                       # fill Links, which takes up to 2 s
+    ListSetAside bool tag 320                # scan the disks, and put all files into SetAside
 
 response 0 flexible 0+
     ErrorCode int16
@@ -61,6 +62,17 @@ response 0 flexible 0+
         FirstOffset int64                               # of those records
         EndOffset int64
         LastEpoch int32
+    # Files that the broker keeps until an operator deletes them (proto/kafka/set_aside.h).
+    SetAsideTotals []struct tag 320 as SetAsideTotal    # one for each kind; none: an older release
+        Kind int8
+        Count int32
+        Bytes int64
+    SetAside []struct tag 321 as SetAsideFile           # the largest of each kind, or all
+        Topic string
+        Partition int32
+        Kind int8
+        Path string
+        Bytes int64
     # Evidence for lib/health/health.h.
     NodeId int32 default -1 tag 150                     # -1: a release without these fields
     MetadataOffset int64 default -1 tag 151
@@ -72,7 +84,9 @@ response 0 flexible 0+
         IsController bool
         RoundTripMs int32                               # -1: no response
         FollowerLagMs int64                             # its worst, in the ISRs of partitions led here
+        Authorizer int8 tag 0                           # of that node; as below
     CertificateExpiryMs int64 default -1 tag 156        # -1: none in use expires soon
+    Authorizer int8 tag 157                             # 1: it has one; -1: none; 0: not known
     # Requests that were refused for their version: the most recent clients, newest first.
     RefusedClients []struct tag 311 as RefusedClient
         ClientId string
