@@ -32,6 +32,8 @@ response 0-2 flexible 0+
                 LastCaughtUpTimestamp int64 1+ default -1 ignorable
             # craft's own: members whose metadata log is on a full disk.
             FullDisks []int32 0+ tag 100 ignorable
+            # craft's own: members whose copy of the metadata log is damaged.
+            DamagedLogs []int32 0+ tag 134 ignorable
     Nodes []struct 2+
         NodeId int32
         Listeners []struct

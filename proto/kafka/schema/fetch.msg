@@ -32,6 +32,8 @@ request 0-18 flexible 12+
             PointerVersion int64 12+ tag 102 ignorable
             # craft's own: by how many offsets a crash would lower LogStartOffset.
             UnsyncedStart int64 12+ tag 110 ignorable
+            # craft's own: this node's copy of the metadata log is damaged.
+            LogDamaged bool 12+ tag 134 ignorable
     ForgottenTopicsData []struct 7+
         Topic string 7-12 ignorable
         TopicId uuid 13+ ignorable
@@ -84,6 +86,9 @@ response 0-18 flexible 12+
             DeleteRetentionMs int64 12+ tag 132 ignorable
             # craft's own, for followers of a compacted log: the leader knows of damage in its copy.
             IsDamaged bool 12+ tag 133 ignorable
+            # craft's own, for repairs, also with an error: the replica has no intact record from
+            # the fetch offset up to this one.
+            IntactFrom int64 12+ tag 134 default -1 ignorable
     NodeEndpoints []struct 16+ tag 0
         NodeId int32
         Host string
