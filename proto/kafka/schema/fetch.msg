@@ -89,6 +89,9 @@ response 0-18 flexible 12+
             # craft's own, for repairs, also with an error: the replica has no intact record from
             # the fetch offset up to this one.
             IntactFrom int64 12+ tag 134 default -1 ignorable
+            # craft's own, for followers, also with OFFSET_OUT_OF_RANGE: the leader lacks so many
+            # offsets from LogStartOffset on, although they are not known to be deleted.
+            MissingStart int64 12+ tag 302 ignorable
     NodeEndpoints []struct 16+ tag 0
         NodeId int32
         Host string
