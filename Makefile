@@ -18,8 +18,8 @@ cluster: ## start three controllers and three brokers (scripts/cluster.sh)
 cluster-stop: ## stop them; the data stays in build/cluster
 	@scripts/cluster.sh stop
 
-FIRST_TARGETS := all cluster cluster-stop test test-all check jepsen sim bench install clean
-TARGET_HELP = grep -hE '^[a-z0-9-]+:.*\#\#' Makefile $(MAKE_FILES) | sed -E 's/:.*\#\# /\t/' | expand -t 20
+FIRST_TARGETS := all cluster cluster-stop test test-all check-changed check jepsen sim bench install clean
+TARGET_HELP = grep -hE '^[a-z0-9_.-]+:.*\#\#' Makefile $(MAKE_FILES) | sed -E 's/:.*\#\# /\t/' | expand -t 23
 help: ## this list
 	@for target in $(FIRST_TARGETS); do $(TARGET_HELP) | grep "^$$target "; done
 	@printf '\nOther targets:\n'

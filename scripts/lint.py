@@ -1,9 +1,13 @@
 #!/usr/bin/python3
 """Reads the Python, shell and JavaScript of the repository: flake8, shellcheck, eslint, and mypy,
 to which every function must tell its types. UNTYPED are the old files that do not yet: take out
-what you type."""
+what you type.
+
+    scripts/lint.py [FILE...]    all files, or only these
+"""
 import os
 import subprocess
+import sys
 from itertools import groupby
 
 from tree import ROOT, tracked
@@ -60,16 +64,21 @@ def passes(command: list[str]) -> bool:
                           env={**os.environ, "MYPYPATH": ":".join(PATHS)}).returncode == 0
 
 
+def chosen(paths: list[str]) -> list[str]:
+    return [path for path in paths if len(sys.argv) == 1 or path in sys.argv[1:]]
+
+
 def main() -> None:
-    python = tracked(".py")
+    python = chosen(tracked(".py"))
     typed = [path for path in python if path not in UNTYPED]
-    javascript = tracked(".js", ".mjs", ".cjs")
-    linted = [path for path in javascript if path not in UNLINTED]
-    gone = sorted(set(UNTYPED + UNLINTED) - set(python + javascript))
+    linted = [path for path in chosen(tracked(".js", ".mjs", ".cjs")) if path not in UNLINTED]
+    shell = chosen([*tracked(".sh"), ".ci/run", "jepsen/run"])
+    gone = sorted(set(UNTYPED + UNLINTED) - set(tracked()))
     if gone:
         print(f"scripts/lint.py: take out of its lists what is not there: {' '.join(gone)}")
-    good = [not gone, passes([*FLAKE8, *python]), not linted or passes([*ESLINT, *linted]),
-            passes(["shellcheck", "--severity=warning", *tracked(".sh"), ".ci/run", "jepsen/run"])]
+    good = [not gone, not python or passes([*FLAKE8, *python]),
+            not linted or passes([*ESLINT, *linted]),
+            not shell or passes(["shellcheck", "--severity=warning", *shell])]
     # A folder at a time: programs of two folders may have the same name.
     for _, paths in groupby(typed, lambda path: os.path.dirname(path)):
         good.append(passes([*MYPY, *paths]))

@@ -1,10 +1,14 @@
 #!/usr/bin/python3
-"""The rules of docs/developers/style.md that a machine can check, file by file."""
+"""The rules of docs/developers/style.md that a machine can check, file by file.
+
+    scripts/tidy.py [FILE...]    all files, or only these
+"""
 import concurrent.futures
 import os
 import re
 import shlex
 import subprocess
+import sys
 
 from layers import header_path
 from tree import ROOT, Report, code_only, make_values, read, tracked
@@ -199,15 +203,17 @@ def main():
     texts = {path: read(path) for path in tracked(*TEXT) + [".ci/run"]
              if os.path.isfile(os.path.join(ROOT, path))}
     texts = {path: text for path, text in texts.items() if text is not None}
-    for path, text in texts.items():
-        check_text(report, path, text)
+    chosen = [path for path in sys.argv[1:] or texts if path in texts]
+    for path in chosen:
+        check_text(report, path, texts[path])
     code = {path: text for path, text in texts.items() if path.endswith((".c", ".h"))}
-    for path, text in code.items():
-        check_c(report, path, text)
+    for path in chosen:
+        if path in code:
+            check_c(report, path, code[path])
     make = make_values("CC", "ALL_CFLAGS", "SOURCES")
     check_dead(report, code, make)
-    check_headers(report, lonely_headers(code), make)
-    report.finish(f"{len(texts)} files")
+    check_headers(report, [path for path in lonely_headers(code) if path in chosen], make)
+    report.finish(f"{len(chosen)} files")
 
 
 if __name__ == "__main__":

@@ -20,6 +20,14 @@ check: ## static checks: style, layers, linters, two compilers
 	@$(MAKE) --no-print-directory V=clang WERROR=-Werror objects
 	@echo "check: ok"
 
+check-changed: ## the quick static checks, on the files that differ from main (or BASE=commit)
+	@scripts/deps.sh check
+	@$(MAKE) --no-print-directory gen
+	+@$(PYTHON) scripts/check_changed.py $(BASE)
+
+compile_commands.json: $(GEN) FORCE ## the compilation database, for clangd and editors
+	@$(PYTHON) scripts/compile_commands.py $(V) > $@
+
 format: ## format every C file
 	@scripts/format.sh
 
@@ -43,9 +51,10 @@ gen: $(GEN)
 # What `all` and `test-programs` compile, and no programs of it: for a compiler that only reads.
 PROGRAM_SOURCES := controller/main.c broker/main.c cli/main.c cli/dev/main.c \
                    jepsen/client/main.c jepsen/check/main.c $(filter %.c,$(DECODER_SOURCES))
-objects: $(foreach f,$(FOLDERS),$(OBJS_$(f))) \
-         $(patsubst %.c,$(O)/obj/%.o,$(PROGRAM_SOURCES) $(TESTLIB_SOURCES) $(UNIT_SOURCES) \
-                                     $(ON_SIM_SOURCES) $(ON_LOOPS_SOURCES) $(SIM_SOURCES) $(E2E_SOURCES))
+OBJECTS := $(foreach f,$(FOLDERS),$(OBJS_$(f))) \
+           $(patsubst %.c,$(O)/obj/%.o,$(PROGRAM_SOURCES) $(TESTLIB_SOURCES) $(UNIT_SOURCES) \
+                                       $(ON_SIM_SOURCES) $(ON_LOOPS_SOURCES) $(SIM_SOURCES) $(E2E_SOURCES))
+objects: $(OBJECTS)
 	@:
 
-.PHONY: check format docs show gen objects
+.PHONY: check check-changed format docs show gen objects

@@ -23,7 +23,8 @@ from upstream.verdict import Expected, Result
 
 NO_TESTS = {"all", "clean", "cluster", "cluster-stop", "deb", "format", "help", "image", "install",
             "install-jepsen", "docs", "manifest", "manual", "night", "prometheus", "uninstall"}
-SHORTCUTS = {"unit", "sim"}  # for a part of test-all, and for the search "clusters"
+# For a part of test-all, for the search "clusters", and for a part of check.
+SHORTCUTS = {"unit", "sim", "check-changed"}
 
 
 def scratch() -> Path:
