@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The Debian 12 packages that craft needs, and their installation.
+# The packages that craft needs, by their names in Debian 12, and their installation.
 #
 #   scripts/deps.sh build    what `make` needs
 #   scripts/deps.sh unit     what test programs are linked with, build included
@@ -14,16 +14,18 @@
 #   scripts/deps.sh systemd  what `make test-systemd` needs beside the package
 #   scripts/deps.sh roots    what scripts/root.sh needs
 #   scripts/deps.sh --list sysroot|server|debian13    print what scripts/root.sh puts into a root
+#   scripts/deps.sh --missing PACKAGE...              print those that are missing; install nothing
 #
-# Silent when nothing is missing. Otherwise: as root it says what is missing and installs it, as
-# anybody else it prints the line to run and exits 1. Nothing but these packages is touched.
+# Silent when nothing is missing. On Debian, root installs what dpkg does not list, and nothing
+# else. Otherwise those packages are probed for (scripts/packages.txt), with CPPFLAGS and LDFLAGS.
+# If one is not found, it prints the commands for apt and dnf, and exits 1.
 set -euo pipefail
 
 # The programs: compilers, the generators of metadata records and messages, the libraries.
 libraries=(libc6-dev libprotobuf-c-dev libevent-dev libjansson-dev libpcre2-dev libssl-dev
            libkrb5-dev zlib1g-dev liblz4-dev libzstd-dev libisal-dev libsnappy-dev libxxhash-dev
            libcurl4-openssl-dev libexpat1-dev libavro-dev libprotobuf-dev libprotoc-dev)
-build=(gcc g++ binutils python3 protobuf-c-compiler "${libraries[@]}")
+build=(gcc g++ binutils diffutils findutils python3 protobuf-c-compiler "${libraries[@]}")
 unit=(check libsubunit-dev librdkafka-dev)
 # The clients of end-to-end tests, the codecs of kafka-python, and ZooKeeper.
 clients=(kcat python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard
@@ -32,8 +34,8 @@ clients=(kcat python3-confluent-kafka python3-kafka python3-lz4 python3-snappy p
 # Release cf807b4, which `make night` builds, links ZooKeeper's C client.
 test=("${unit[@]}" "${clients[@]}" libzookeeper-mt-dev clang libclang-rt-14-dev patch mold krb5-kdc
       krb5-admin-server krb5-user libsasl2-modules-gssapi-mit e2fsprogs xfsprogs mount curl)
-# The second compiler, the formatter, the linters. Tests are compiled, too: check.
-check=(git ccache clang clang-format clang-tidy check libsubunit-dev mold flake8 mypy shellcheck
+# The second compiler, the formatter, the linters. Tests are compiled, too.
+check=("${unit[@]}" git patch ccache clang clang-format clang-tidy mold flake8 mypy shellcheck
        eslint)
 # The clients of partition tests; their network and disks, which only root can make.
 jepsen=(librdkafka-dev)
@@ -55,12 +57,89 @@ debian13=("${build[@]}" make ccache mold check libsubunit-dev librdkafka-dev kca
 # A machine before craft is installed.
 server=(systemd-sysv dbus openssh-server)
 
-die() {
-    echo "deps.sh: $*" >&2
-    exit 1
+declare -A dnf_name probes
+while read -r name dnf rest; do
+    [[ -z $name || $name == \#* ]] || dnf_name[$name]=$dnf probes[$name]=$rest
+done < "$(dirname "$0")/packages.txt"
+
+has() {
+    command -v "$1" > /dev/null
+}
+
+# Prints the packages that dpkg does not list as installed; without dpkg, all of them.
+unlisted() {
+    local known package
+    known=$(dpkg-query -W -f '${Package} ${db:Status-Status}\n' "$@" 2> /dev/null |
+        sed -n 's/ installed$//p' || true)
+    for package in "$@"; do
+        [[ $'\n'$known$'\n' == *$'\n'$package$'\n'* ]] || echo "$package"
+        known+=$'\n'$package # named once, even if two lists have it
+    done
+}
+
+links() {
+    local output status=0
+    output=$(mktemp) || return
+    gcc ${CFLAGS:-} ${LDFLAGS:-} -shared "$1" -o "$output" || status=1
+    rm -f "$output"
+    return $status
+}
+
+probe() {
+    case $1 in
+    *.h) printf '#if !__has_include(<%s>)\n#error\n#endif\n' "$1" |
+        gcc ${CPPFLAGS:-} ${CFLAGS:-} -E -x c - ;;
+    -l*) links "$1" ;;
+    python:*) /usr/bin/python3 -c "import ${1#python:}" ;;
+    /*) [ -e "$1" ] ;;
+    *) has "$1" ;;
+    esac &> /dev/null
+}
+
+# Prints the packages that fail a probe, or have none.
+not_found() {
+    local package what
+    for package in "$@"; do
+        [ -n "${probes[$package]:-}" ] || echo "$package"
+        for what in ${probes[$package]:-}; do
+            probe "$what" || { echo "$package" && break; }
+        done
+    done
+}
+
+install_packages() {
+    echo "deps.sh: installing $*"
+    export DEBIAN_FRONTEND=noninteractive DEBCONF_NOWARNINGS=yes
+    local get=(apt-get install -y --no-install-recommends "$@" -qq)
+    compgen -G '/var/lib/apt/lists/*_Packages*' > /dev/null || apt-get update -qq || return
+    # Old lists name packages that the mirror no longer has: get new ones and try once more.
+    "${get[@]}" > /dev/null || { apt-get update -qq && "${get[@]}" > /dev/null; }
+}
+
+report() {
+    local package for_dnf=() others=()
+    for package in "$@"; do
+        if [ "${dnf_name[$package]:--}" = - ]; then
+            others+=("$package${probes[$package]:+ (${probes[$package]})}")
+        elif [[ " ${for_dnf[*]} " != *" ${dnf_name[$package]} "* ]]; then
+            for_dnf+=("${dnf_name[$package]}")
+        fi
+    done
+    echo "deps.sh: packages are missing. On Debian or Ubuntu, run as root:"
+    echo "    apt-get install -y --no-install-recommends $*"
+    if [ ${#for_dnf[@]} -gt 0 ]; then
+        echo "On Fedora, or on RHEL with EPEL and CRB:"
+        echo "    dnf install -y ${for_dnf[*]}"
+    fi
+    [ ${#others[@]} -eq 0 ] || echo "No dnf package is known for: ${others[*]}"
 }
 
 case $* in
+"--missing "*)
+    mapfile -t missing < <(unlisted "${@:2}")
+    not_found "${missing[@]}"
+    exit
+    ;;
 "--list sysroot") echo "${sysroot[*]}" && exit ;;
 "--list server") echo "${server[*]}" && exit ;;
 "--list debian13") echo "${debian13[*]}" && exit ;;
@@ -70,13 +149,15 @@ arm64) wanted=("${build[@]}" "${arm64[@]}") ;;
 build) wanted=("${build[@]}") ;;
 unit) wanted=("${build[@]}" "${unit[@]}") ;;
 quick)
+    [ ! -e /usr/bin/python3 ] || /usr/bin/python3 -c 'import sys
+sys.version_info >= (3, 10) or sys.exit("deps.sh: the tests need /usr/bin/python3 3.10 or later")'
     "$0" quick-all && exit
     "$0" unit
     echo "deps.sh: continuing without them; the tests that need them are skipped" && exit
     ;;
 quick-all)
     wanted=("${build[@]}" "${unit[@]}" "${clients[@]}" "${jepsen[@]}" ccache mold)
-    command -v java > /dev/null || wanted+=(default-jre-headless)
+    has java || wanted+=(default-jre-headless)
     ;;
 test) wanted=("${build[@]}" "${test[@]}") ;;
 check) wanted=("${build[@]}" "${check[@]}") ;;
@@ -85,36 +166,18 @@ browser) wanted=("${browser[@]}") ;;
 package) wanted=("${build[@]}" "${package[@]}") ;;
 image) wanted=("${build[@]}" "${package[@]}" "${image[@]}") ;;
 *)
-    sed -n '2,19s/^# \{0,1\}//p' "$0" >&2
+    sed -n '2,/^set /s/^# \{0,1\}//p' "$0" >&2
     exit 2
     ;;
 esac
-command -v dpkg-query > /dev/null ||
-    die "this is not Debian; install what these Debian 12 packages hold: ${wanted[*]}"
 
-installed=$(dpkg-query -W -f '${Package} ${db:Status-Status}\n' "${wanted[@]}" 2> /dev/null |
-    sed -n 's/ installed$//p' || true)
-missing=()
-for package in "${wanted[@]}"; do
-    [[ $'\n'$installed$'\n' == *$'\n'$package$'\n'* ]] || missing+=("$package")
-done
-[ ${#missing[@]} -eq 0 ] && exit 0
-
-line="apt-get install -y --no-install-recommends ${missing[*]}"
-if [ "$(id -u)" -ne 0 ]; then
-    echo "deps.sh: packages are missing. Run as root:" >&2
-    echo "    $line" >&2
-    exit 1
+mapfile -t missing < <(unlisted "${wanted[@]}")
+[ ${#missing[@]} -gt 0 ] || exit 0
+if [ "$(id -u)" -eq 0 ] && has dpkg-query && has apt-get; then
+    install_packages "${missing[@]}" && exit
+    echo "deps.sh: apt-get failed" >&2
 fi
-
-echo "deps.sh: installing ${missing[*]}"
-export DEBIAN_FRONTEND=noninteractive DEBCONF_NOWARNINGS=yes
-lists() {
-    compgen -G '/var/lib/apt/lists/*_Packages*' > /dev/null
-}
-update() {
-    apt-get update -qq || die "apt-get update failed"
-}
-lists || update
-# Old lists name packages that the mirror no longer has: get new ones and try once more.
-$line -qq > /dev/null || { update && $line -qq > /dev/null; } || die "failed: $line"
+mapfile -t missing < <(not_found "${missing[@]}")
+[ ${#missing[@]} -gt 0 ] || exit 0
+report "${missing[@]}" >&2
+exit 1

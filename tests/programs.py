@@ -151,14 +151,15 @@ def all_tests() -> list[Test]:
 
 
 def quick_e2e_tests() -> Iterator[Test]:
-    states = subprocess.check_output(
-        ["dpkg-query", "-W", "-f", "${Package} ${db:Status-Status}\n"], text=True).splitlines()
+    wanted = " ".join([E2E_PACKAGES, *(packages for _, packages in QUICK_E2E.values())]).split()
+    missing = subprocess.check_output([f"{ROOT}/scripts/deps.sh", "--missing", *wanted],
+                                      text=True).split()
     tests = {test.name: test for test in e2e_tests()}
     for name, (cases, packages) in QUICK_E2E.items():
         test = tests["e2e/" + name]
         yield replace(test, command=test.command + cases.split(),
                       missing=[package for package in f"{E2E_PACKAGES} {packages}".split()
-                               if package + " installed" not in states])
+                               if package in missing])
 
 
 def quick_tests() -> list[Test]:

@@ -1,7 +1,7 @@
 # Objects, generated sources and the programs that users run.
 
 # ---- objects ----
-build/.deps-%: scripts/deps.sh
+build/.deps-%: scripts/deps.sh scripts/packages.txt
 	@mkdir -p build; scripts/deps.sh $* && touch $@
 # Other flags, other objects and programs.
 $(O)/flags: FORCE
