@@ -1,9 +1,17 @@
 # Static checks, and what their scripts ask of make.
 
-# Every file is read by both compilers; nothing that they compile is run.
+# Each part is a stage of .ci/run.
 check: ## static checks: style, layers, linters, two compilers
+	@$(MAKE) --no-print-directory check-style
+	@$(MAKE) --no-print-directory check-compilers
+	@$(MAKE) --no-print-directory check-clang-tidy
+	@echo "check: ok"
+
+check-ready:
 	@scripts/deps.sh check
 	@$(MAKE) --no-print-directory gen
+
+check-style: check-ready ## of check: formatting, layers, links, and the linters of scripts
 	@scripts/format.sh --check
 	@$(PYTHON) scripts/tidy.py
 	@$(PYTHON) scripts/layers.py
@@ -11,18 +19,20 @@ check: ## static checks: style, layers, linters, two compilers
 	@$(PYTHON) scripts/setting_roles.py
 	@$(PYTHON) scripts/links.py
 	@$(PYTHON) scripts/lint.py
-	@$(PYTHON) scripts/clang_tidy.py
+
+# Every file is read by both compilers; no test is run.
+check-compilers: check-ready ## of check: gcc and clang with -Werror, symbols, generated pages
 	@$(MAKE) --no-print-directory V=opt WERROR=-Werror all test-programs
 	@$(PYTHON) scripts/references.py build/opt/bin --check
 	@$(PYTHON) scripts/purity.py
 	@$(PYTHON) scripts/hardening.py
 	@$(PYTHON) scripts/circles.py
 	@$(MAKE) --no-print-directory V=clang WERROR=-Werror objects
-	@echo "check: ok"
 
-check-changed: ## the quick static checks, on the files that differ from main (or BASE=commit)
-	@scripts/deps.sh check
-	@$(MAKE) --no-print-directory gen
+check-clang-tidy: check-ready ## of check: clang-tidy
+	@$(PYTHON) scripts/clang_tidy.py
+
+check-changed: check-ready ## the quick static checks, on the files that differ from main (or BASE=commit)
 	+@$(PYTHON) scripts/check_changed.py $(BASE)
 
 compile_commands.json: $(GEN) FORCE ## the compilation database, for clangd and editors
@@ -57,4 +67,5 @@ OBJECTS := $(foreach f,$(FOLDERS),$(OBJS_$(f))) \
 objects: $(OBJECTS)
 	@:
 
-.PHONY: check check-changed format docs show gen objects
+.PHONY: check check-ready check-style check-compilers check-clang-tidy check-changed
+.PHONY: format docs show gen objects

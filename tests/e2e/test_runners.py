@@ -23,8 +23,8 @@ from upstream.verdict import Expected, Result
 
 NO_TESTS = {"all", "clean", "cluster", "cluster-stop", "deb", "format", "help", "image", "install",
             "install-jepsen", "docs", "manifest", "manual", "night", "prometheus", "uninstall"}
-# For a part of test-all, for the search "clusters", and for a part of check.
-SHORTCUTS = {"unit", "sim", "check-changed"}
+# For a part of test-all, for the search "clusters", and for the stages of static checks.
+SHORTCUTS = {"unit", "sim", "check", "check-changed"}
 
 
 def scratch() -> Path:
@@ -128,7 +128,7 @@ def every_test_target_runs_in_ci_or_at_night() -> None:
     listed = subprocess.check_output(["make", "-s", "help"], cwd=ROOT, text=True,
                                      env={"PATH": os.environ["PATH"]})
     targets = set(re.findall(r"^([a-z0-9-]+) ", listed, re.M))
-    in_ci = set(re.findall(r"^make (\S+)", Path(ROOT, ".ci/run").read_text(), re.M))
+    in_ci = set(re.findall(r'^ +\S+="make ([a-z-]+)', Path(ROOT, ".ci/run").read_text(), re.M))
     at_night = {step.command[1] for step in STEPS if step.command[0] == "make"}
     parts = {part for step in STEPS for part in step.parts.split()} & targets
     assert not (odd := targets ^ (in_ci | at_night | parts | NO_TESTS | SHORTCUTS)), odd

@@ -1,0 +1,58 @@
+# The stages of .ci/run as parallel jobs.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  stage:
+    name: ${{ matrix.stage }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [style, test, compilers, clang-tidy, jepsen, test-all]
+    container:
+      image: debian:12
+      # Tests create network namespaces and mount small disks. An init process reaps their orphans.
+      options: --privileged --init
+    env:
+      XDG_CACHE_HOME: /var/cache/craft
+      CCACHE_DIR: /var/cache/craft/ccache
+      CCACHE_MAXSIZE: 1G
+    steps:
+      - name: Install git and make
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the tests of upgrades build the last release
+          persist-credentials: false
+      - name: Restore the caches of the compiler and of clang-tidy
+        uses: actions/cache@v4
+        with:
+          path: /var/cache/craft
+          key: ${{ matrix.stage }}/${{ github.sha }}
+          restore-keys: ${{ matrix.stage }}/
+      - name: Install ccache, the clients and Java
+        run: scripts/deps.sh quick
+      - name: Run the stage
+        run: |
+          git config --global --add safe.directory "$PWD"
+          .ci/run ${{ matrix.stage }}
+      - name: Keep the output of the tests
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.stage }}
+          path: build/test/**/output.log
+          if-no-files-found: ignore

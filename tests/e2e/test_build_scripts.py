@@ -1,0 +1,211 @@
+"""scripts/deps.sh, .ci/run, `make check-changed` and compile_commands.json. The package managers,
+and the make that CI calls, are fakes: nothing is installed or built."""
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from lib import DIR, ROOT, Skip, case, main
+
+DEPS = f"{ROOT}/scripts/deps.sh"
+CI = f"{ROOT}/.ci/run"
+STAGES = {"style": "check-style", "test": "test WERROR=-Werror", "compilers": "check-compilers",
+          "clang-tidy": "check-clang-tidy", "jepsen": "jepsen-smoke", "test-all": "test-all"}
+ALL_BUT_KCAT_AND_LZ4 = """shift 3
+for p; do case $p in kcat | liblz4-dev) ;; *) echo "$p installed" ;; esac; done"""
+
+
+class Machine:
+    """A PATH of this machine's programs, without its package managers and those in `lacks`."""
+
+    def __init__(self, *lacks: str, uid: int = 1000) -> None:
+        self.dir = Path(tempfile.mkdtemp(dir=DIR))
+        self.env = {"PATH": str(self.dir), "HOME": str(self.dir)}
+        for name in """bash sh env dirname sed mktemp rm gcc g++ as ld ar nm cmp find xargs protoc-c
+                       kcat openssl git""".split():
+            if name not in lacks and (path := shutil.which(name)):
+                (self.dir / name).symlink_to(path)
+        self.fake("id", f"echo {uid}", logged=False)
+
+    def fake(self, name: str, script: str = "", logged: bool = True) -> None:
+        path = self.dir / name
+        assert not path.is_symlink(), "this would overwrite the real program"
+        log = f'echo "{name} $*" >> {self.dir}/calls' if logged else ""
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(f"#!/bin/sh\n{log}\n{script}\n")
+        path.chmod(0o755)
+
+    def run(self, *command: str, status: int = 0, **env: str) -> str:
+        (self.dir / "calls").write_text("")
+        run = subprocess.run(command, env={**self.env, **env}, cwd=self.dir, text=True, timeout=120,
+                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        assert run.returncode == status, (command, run.returncode, run.stdout)
+        return run.stdout
+
+    def calls(self) -> list[str]:
+        return (self.dir / "calls").read_text().splitlines()
+
+
+def make(*arguments: str) -> str:
+    return subprocess.check_output(["make", "-s", *arguments], cwd=ROOT, text=True,
+                                   env={"PATH": os.environ["PATH"]})
+
+
+@case
+def without_dpkg_the_probes_find_what_is_there() -> None:
+    assert Machine(uid=0).run(DEPS, "unit") == ""
+
+
+@case
+def missing_packages_are_named_for_apt_and_dnf() -> None:
+    machine = Machine("g++", "protoc-c", uid=0)
+    machine.fake("apt-get")
+    output = machine.run(DEPS, "build", status=1)
+    assert "apt-get install -y --no-install-recommends g++ protobuf-c-compiler\n" in output, output
+    assert "dnf install -y gcc-c++ protobuf-c-compiler\n" in output, output
+    assert not machine.calls()
+
+
+@case
+def every_package_of_make_and_make_test_has_a_probe() -> None:
+    table = Path(ROOT, "scripts/packages.txt").read_text()
+    probed = set(re.findall(r"^(\w\S*) +\S+ +\S", table, re.M))
+    for group in "quick-all", "check":
+        machine = Machine("gcc", uid=0)
+        machine.fake("dpkg-query", 'shift 3; echo "$@" > calls', logged=False)
+        output = machine.run(DEPS, group, status=1)
+        assert set(machine.calls()[0].split()) <= probed, machine.calls()
+        assert "No dnf package is known for: libavro-dev (avro.h -lavro)" in output, output
+        assert output.count("protobuf-devel") == output.count("librdkafka-devel") == 1, output
+
+
+@case
+def headers_libraries_and_modules_are_probed() -> None:
+    machine = Machine("kcat")
+    wanted = [DEPS, "--missing", "libxxhash-dev", "libsubunit-dev", "python3-yaml"]
+    assert machine.run(*wanted) == ""
+    assert machine.run(*wanted, "kcat", "no-probe") == "kcat\nno-probe\n"
+    assert machine.run(*wanted, CPPFLAGS="-nostdinc") == "libxxhash-dev\n"
+    (machine.dir / "xxhash.h").touch()
+    assert machine.run(*wanted, CPPFLAGS="-nostdinc -I.") == ""
+    (machine.dir / "libsubunit.so").write_text("not a library")
+    assert machine.run(*wanted, LDFLAGS="-L.") == "libsubunit-dev\n"
+    (machine.dir / "yaml.py").write_text("raise ImportError")
+    assert machine.run(*wanted, PYTHONPATH=".") == "python3-yaml\n"
+
+
+@case
+def make_test_skips_only_what_needs_a_missing_client() -> None:
+    machine = Machine("kcat")
+    output = machine.run(DEPS, "quick")
+    assert " kcat " in output and "continuing without them" in output, output
+    script = "import programs; print(*(t.name for t in programs.quick_e2e_tests() if t.missing))"
+    assert machine.run(sys.executable, "-c", script, PYTHONPATH=f"{ROOT}/tests").split() == \
+        ["e2e/test_kcat", "e2e/test_security"]
+    assert "continuing" not in Machine("protoc-c").run(DEPS, "quick", status=1)
+
+
+@case
+def on_debian_only_root_installs() -> None:
+    install = "apt-get install -y --no-install-recommends liblz4-dev kcat"
+    for uid, apt_status, status in (0, 0, 0), (0, 100, 1), (1000, 0, 1):
+        machine = Machine("kcat", uid=uid)
+        machine.fake("dpkg-query", ALL_BUT_KCAT_AND_LZ4, logged=False)
+        machine.fake("apt-get", f'[ "$1" = update ] || exit {apt_status}')
+        assert machine.run(DEPS, "browser") == "" and not machine.calls()
+        output = machine.run(DEPS, "quick-all", status=status)
+        assert (install + " -qq" in machine.calls()) == (uid == 0), machine.calls()
+        # The probes find lz4, although dpkg does not list it.
+        assert ("--no-install-recommends kcat\n" in output) == (status == 1), output
+
+
+@case
+def ci_runs_all_stages_or_the_named_ones() -> None:
+    machine = Machine()
+    machine.fake("make")
+    output = machine.run(CI)
+    assert machine.calls() == ["make " + target for target in STAGES.values()], machine.calls()
+    assert re.findall(r"^ci: (\S+) +\d+ s  ok$", output, re.M) == [*STAGES, *STAGES], output
+    for stage, target in STAGES.items():
+        machine.run(CI, stage)
+        assert machine.calls() == ["make " + target]
+    for wrong in "styl", "", "*":
+        assert " ".join(STAGES) in machine.run(CI, "style", wrong, status=2)
+        assert not machine.calls()
+
+
+@case
+def ci_stops_at_the_first_failure() -> None:
+    machine = Machine()
+    for count, (stage, target) in enumerate(STAGES.items(), 1):
+        machine.fake("make", f'[ "$*" != "{target}" ] || exit 3')
+        assert re.search(rf"ci: {stage} +\d+ s  FAILED\n\Z", machine.run(CI, status=3))
+        assert len(machine.calls()) == count
+
+
+@case
+def ci_has_every_part_of_check_and_the_workflow_every_stage() -> None:
+    parts = re.findall(r"^--no-print-directory (.*)", make("check", "MAKE=echo"), re.M)
+    assert parts == [target for target in STAGES.values() if target.startswith("check")], parts
+    assert f"stage: [{', '.join(STAGES)}]" in Path(ROOT, ".github/workflows/ci.yml").read_text()
+
+
+@case
+def check_changed_takes_committed_edited_and_new_files() -> None:
+    if not shutil.which("git"):
+        raise Skip("it needs git")
+    machine = Machine()
+    machine.fake("make", "echo OBJECTS=build/opt/obj/edited.o build/opt/obj/same.o")
+    machine.fake("clang-format", 'exit "${FORMAT_STATUS:-0}"')
+    clone = machine.dir / "clone"
+    for name in ("scripts/tidy scripts/lint scripts/clang_tidy scripts/layers scripts/links "
+                 "scripts/setting_roles tests/sim/mutants").split():
+        (clone / name).parent.mkdir(parents=True, exist_ok=True)
+        (clone / f"{name}.py").write_text("import sys; print(*sys.argv)")
+    for name in "check_changed.py", "tree.py":
+        shutil.copy(f"{ROOT}/scripts/{name}", clone / "scripts")
+    (clone / ".gitignore").write_text("__pycache__\nignored.c\n")
+
+    def git(line: str) -> str:
+        return machine.run("git", "-C", "clone", "-c", "user.name=a", "-c", "user.email=a@b",
+                           *line.split())
+
+    def edit(*names: str) -> None:
+        for name in names:
+            with open(clone / name, "a", encoding="utf-8") as file:
+                file.write(name)
+
+    edit("same.c", "edited.h", "removed.c")
+    for line in "init -b main", "add .", "commit -m first", "switch -c topic", "rm removed.c":
+        git(line)
+    edit("committed.py")
+    git("add .")
+    git("commit -m second")
+    edit("edited.h", "new.c", "ignored.c")
+    before = git("status --short")
+    check = str(clone / "scripts/check_changed.py")
+    output = machine.run(check)
+    assert "scripts/lint.py committed.py edited.h new.c\n" in output, output
+    assert "scripts/clang_tidy.py edited.h new.c\n" in output, output
+    assert "make -s -k V=opt WERROR=-Werror build/opt/obj/edited.o" in machine.calls()
+    assert git("status --short") == before
+    output = machine.run(check, "HEAD", status=1, FORMAT_STATUS="1")
+    assert "scripts/tidy.py edited.h new.c\n" in output and "failed: clang-format" in output, output
+    assert "no common commit with mian" in machine.run(check, "mian", status=1)
+
+
+@case
+def the_compilation_database_compiles() -> None:
+    entries = {entry["file"]: entry for entry in json.loads(
+        subprocess.check_output([f"{ROOT}/scripts/compile_commands.py", "opt"]))}
+    assert {str(path.relative_to(ROOT)) for path in Path(ROOT, "decode").glob("*.c*")} < {*entries}
+    for path in "broker/main.c", "tests/unit/base/test_uuid.c":
+        subprocess.run([*entries[path]["arguments"], "-fsyntax-only", "-Werror"],
+                       cwd=entries[path]["directory"], check=True)
+
+
+main(own_clusters=True)
