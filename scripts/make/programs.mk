@@ -3,6 +3,8 @@
 # ---- objects ----
 build/.deps-%: scripts/deps.sh scripts/packages.txt
 	@mkdir -p build; scripts/deps.sh $* && touch $@
+# Unless a rule names this file, make prefers the rule for objects that does not need it.
+build/.deps-unit:
 # Other flags, other objects and programs.
 $(O)/flags: FORCE
 	@$(call write_if_changed,$(CC) $(ALL_CFLAGS) $(filter-out $(WERROR),$(WARN)))

@@ -110,6 +110,16 @@ def make_test_skips_only_what_needs_a_missing_client() -> None:
 
 
 @case
+def a_single_test_program_asks_for_its_packages() -> None:
+    clone = Path(tempfile.mkdtemp(dir=DIR))
+    for name in set(os.listdir(ROOT)) - {"build", ".git"}:
+        (clone / name).symlink_to(Path(ROOT, name))
+    commands = make("-n", "-C", str(clone), "build/opt/obj/tests/unit/base/test_uuid.o")
+    assert "scripts/deps.sh unit" in commands, commands
+    shutil.rmtree(clone)
+
+
+@case
 def on_debian_only_root_installs() -> None:
     install = "apt-get install -y --no-install-recommends liblz4-dev kcat"
     for uid, apt_status, status in (0, 0, 0), (0, 100, 1), (1000, 0, 1):
