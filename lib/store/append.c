@@ -228,6 +228,8 @@ enum err append_admit(const struct store_log *log, const struct slice *parts, si
     if (log->offline) {
         return ERR_IO;
     }
+    /* A power cut could bring back old batches that recovery cannot tell from the new ones. */
+    ASSERT(!log->truncation_unsynced);
     for (size_t i = 0; i < count; i++) {
         TRY(look_at(parts[i], &expected, in));
     }
@@ -254,6 +256,7 @@ enum err store_log_append(struct store_log *log, const struct slice *parts, size
     }
     if (e != ERR_NONE && !log->offline && log->end > before) {
         enum err back = store_log_truncate_to(log, before);
+        back = back == ERR_NONE ? store_log_sync_truncation(log) : back;
         e = back == ERR_NONE ? e : log_go_offline(log, "take back a failed append", back);
     }
     return e;

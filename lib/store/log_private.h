@@ -154,6 +154,7 @@ struct store_log {
     bool writing;   /* between store_log_write_begin() and its end */
     bool offline;
     bool cutting; /* a truncation has begun and lacked a descriptor: to be asked for again */
+    bool truncation_unsynced; /* a partial one: no append may follow */
     bool gapless;
     bool contiguous;
     bool has_witness;     /* seal.h */

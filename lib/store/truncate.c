@@ -118,6 +118,7 @@ static enum err drop_snapshots(struct store_log *log)
 static enum err truncate_inside(struct store_log *log, int64_t offset)
 {
     uint32_t i = log_segment_floor(log, offset);
+    log->truncation_unsynced = true;
     log_recent_clear(log);
     TRY(drop_newest(log, i + 1));
     TRY(seal_remove_durably(log, &log->segments[i]));
@@ -159,7 +160,10 @@ static enum err sync_end(struct store_log *log)
     TRY(store_file_pin(file, STORE_OPEN_WRITE));
     enum err e = store_file_sync(file);
     store_file_unpin(file);
-    return e == ERR_NONE ? store_fs_sync_dir(log->fs, log->dir) : e;
+    TRY(e);
+    TRY(store_fs_sync_dir(log->fs, log->dir));
+    log->truncation_unsynced = false;
+    return ERR_NONE;
 }
 
 enum err store_log_sync_truncation(struct store_log *log)
@@ -191,6 +195,7 @@ static enum err begin_anew(struct store_log *log, int64_t offset)
     }
     cut_state(log, offset);
     log->start = offset;
+    log->truncation_unsynced = false;
     epochs_cut_end(&log->epochs, 0);
     return store_snapshot_remove(log->fs, log->dir, 0, INT64_MAX);
 }

@@ -183,6 +183,7 @@ static void op_truncation(struct part *p, uint32_t size)
     ASSERT(!producers_cut(&p->producers, end_of(p)));
     load(p);
     growth_end();
+    ASSERT(store_log_sync_truncation(p->log) == ERR_NONE);
 }
 
 static void op_compaction(struct part *p, uint32_t size)

@@ -145,6 +145,7 @@ START_TEST(a_truncation_takes_the_room_along)
     open_with_room(&b, 1);
     fill(&b, 10);
     ck_assert_int_eq(store_log_truncate_to(b.log, 12), ERR_NONE);
+    ck_assert_int_eq(store_log_sync_truncation(b.log), ERR_NONE);
     ck_assert_uint_eq(file_size(&b, 0), store_log_size(b.log));
     fill(&b, 1);
     ck_assert_uint_gt(file_size(&b, 0), store_log_size(b.log));

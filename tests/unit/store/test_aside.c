@@ -81,6 +81,7 @@ START_TEST(saved_batches_survive_the_truncation_and_a_power_cut)
     sim_disk_heal(b.disk);
     ck_assert_int_eq(store_log_end_offset(b.log), END);
     ck_assert_int_eq(store_log_truncate_to(b.log, from), ERR_NONE);
+    ck_assert_int_eq(store_log_sync_truncation(b.log), ERR_NONE);
     ck_assert_int_eq(log_bench_append(&b, RECORDS, 2, 2000), ERR_NONE);
     assert_saved(LOG_BENCH_DIR, ".log.lost.truncated");
     log_bench_crash(&b, SIM_DISK_LOSE, 0);

@@ -139,6 +139,7 @@ START_TEST(a_truncation_keeps_what_is_below_it)
     OK(write_sized(w->at, VALUE_BYTES));
     OK(write_sized(w->at, VALUE_BYTES));
     OK(store_log_truncate_to(w->at->log, w->at->acked + 1));
+    OK(store_log_sync_truncation(w->at->log));
     ck_assert_uint_eq(deferred_bytes(w), 0);
     w->at->epoch++;
     OK(write_sized(w->at, BLOCK / 8));

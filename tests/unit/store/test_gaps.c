@@ -87,6 +87,7 @@ START_TEST(a_gap_that_the_roll_left_survives_a_kill)
     open_filled(&b, _i & 1 ? 1 : 5);
     if (last < FAR_OFFSET) {
         ck_assert_int_eq(store_log_truncate_to(b.log, 8), ERR_NONE);
+        ck_assert_int_eq(store_log_sync_truncation(b.log), ERR_NONE);
         roll(&b);
     }
     append_at(&b, last);

@@ -49,6 +49,7 @@ START_TEST(a_log_needs_a_flush_after_open_roll_and_truncation)
     OK(flush(w, p));
     ck_assert(store_journal_accepts(w->journal, p->log));
     OK(store_log_truncate_to(p->log, 1));
+    OK(store_log_sync_truncation(p->log));
     OK(flush(w, p)); /* has no records to sync */
     ck_assert(!store_journal_accepts(w->journal, p->log));
     OK(append(p));
@@ -413,6 +414,7 @@ static enum err truncate_log(struct world *w, struct partition *p, int64_t offse
     p->recovery_point = 0;
     p->epoch++;
     TRY(store_log_truncate_to(p->log, offset));
+    TRY(store_log_sync_truncation(p->log));
     return store_log_flush(p->log); /* which does not sync a segment that is empty now */
 }
 

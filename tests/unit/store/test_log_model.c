@@ -69,6 +69,7 @@ static void do_truncate(struct model *m)
 {
     int64_t to = prng_range(&m->p, max_i64(m->start, m->end - 60), m->end + 2);
     ck_assert_int_eq(store_log_truncate_to(m->b.log, to), ERR_NONE);
+    ck_assert_int_eq(store_log_sync_truncation(m->b.log), ERR_NONE);
     if (to >= m->end) {
         return;
     }

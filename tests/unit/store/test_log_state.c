@@ -2,6 +2,7 @@
 #include "store/log.h"
 
 #include <check.h>
+#include <signal.h>
 #include <stdlib.h>
 
 #include "tests/lib/log_bench.h"
@@ -154,6 +155,7 @@ START_TEST(a_cut_without_descriptors_is_made_later)
                                    : store_log_truncate_to(b.log, 70),
                              ERR_NONE);
             ck_assert_int_eq(store_log_end_offset(b.log), whole ? 70 : 69);
+            ck_assert_int_eq(store_log_sync_truncation(b.log), ERR_NONE);
             ck_assert_int_eq(log_bench_append(&b, 3, 2, 2000), ERR_NONE);
             int64_t end = store_log_end_offset(b.log);
             log_bench_close(&b);
@@ -312,6 +314,9 @@ START_TEST(only_a_flush_waits_for_the_disk)
     ck_assert_int_eq(log_bench_append(&b, 5, 2, 1), ERR_NONE);
     ck_assert_int_eq(log_bench_append(&b, 5, 4, 1), ERR_NONE);
     ck_assert_int_eq(store_log_truncate_to(b.log, 5), ERR_NONE);
+    ck_assert_uint_eq(waits(&b), before);
+    ck_assert_int_eq(store_log_sync_truncation(b.log), ERR_NONE);
+    before = waits(&b);
     ck_assert_int_eq(log_bench_append(&b, 5, 5, 1), ERR_NONE);
     ck_assert_int_eq(store_log_truncate_fully(b.log, 100), ERR_NONE);
     ck_assert_int_eq(log_bench_append(&b, 5, 6, 1), ERR_NONE);
@@ -416,6 +421,17 @@ START_TEST(an_aborted_transaction_is_noted_without_a_free_descriptor)
 }
 END_TEST
 
+START_TEST(an_append_after_an_unsynced_truncation_is_a_bug)
+{
+    struct log_bench b;
+    open_new(&b);
+    ck_assert_int_eq(log_bench_append(&b, 5, 1, 1), ERR_NONE);
+    ck_assert_int_eq(log_bench_append(&b, 5, 1, 1), ERR_NONE);
+    ck_assert_int_eq(store_log_truncate_to(b.log, 5), ERR_NONE);
+    ck_assert_int_eq(log_bench_append(&b, 5, 1, 1), ERR_NONE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("log state");
@@ -436,6 +452,7 @@ int main(void)
     tcase_add_test(tc, an_epoch_that_is_led_again_begins_where_it_began);
     tcase_add_test(tc, aborted_transactions_are_found_and_truncated);
     tcase_add_test(tc, an_aborted_transaction_is_noted_without_a_free_descriptor);
+    tcase_add_test_raise_signal(tc, an_append_after_an_unsynced_truncation_is_a_bug, SIGABRT);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);

@@ -322,6 +322,7 @@ START_TEST(a_snapshot_of_what_was_cut_does_not_come_back)
     ck_assert_int_eq(store_fs_sync_dir(b.fs, LOG_BENCH_DIR), ERR_NONE);
     ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
     ck_assert_int_eq(store_log_truncate_to(b.log, 27), ERR_NONE);
+    ck_assert_int_eq(store_log_sync_truncation(b.log), ERR_NONE);
     fill(&b, 10);
     if (_i == 1) {
         ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
@@ -426,6 +427,7 @@ START_TEST(a_truncation_during_a_flush_holds_the_recovery_point)
     fill(&b, 10);
     ck_assert_int_eq(store_log_flush_begin(b.log, &flush), ERR_NONE);
     ck_assert_int_eq(store_log_truncate_to(b.log, 6), ERR_NONE);
+    ck_assert_int_eq(store_log_sync_truncation(b.log), ERR_NONE);
     fill(&b, 10);
     store_flush_run(&flush);
     ck_assert_int_eq(store_log_flush_done(b.log, &flush), ERR_NONE);
@@ -466,6 +468,7 @@ static void truncate_random(struct world *w)
     int64_t end = store_log_end_offset(w->b.log);
     int64_t to = prng_range(&w->p, max_i64(0, end - 60), end);
     ck_assert_int_eq(store_log_truncate_to(w->b.log, to), ERR_NONE);
+    ck_assert_int_eq(store_log_sync_truncation(w->b.log), ERR_NONE);
     w->epoch++;
     w->live.len = store_log_size(w->b.log);
     w->bytes = min_size(w->bytes, w->live.len);

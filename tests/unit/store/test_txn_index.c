@@ -185,6 +185,7 @@ static void truncate_end(struct model *m)
     int64_t offset = max_i64(0, store_log_end_offset(m->bench.log) - draw(m, 700));
     const struct store_aborted_txn *txns = (const void *)m->txns.data;
     ck_assert_int_eq(store_log_truncate_to(m->bench.log, offset), ERR_NONE);
+    ck_assert_int_eq(store_log_sync_truncation(m->bench.log), ERR_NONE);
     while (m->txns.len > 0 && txns[m->txns.len / sizeof *txns - 1].last_offset >= offset) {
         m->txns.len -= sizeof *txns;
     }

@@ -123,6 +123,7 @@ START_TEST(a_truncation_ends_a_rewrite_that_is_under_way)
     restart_after_failed_sync(paths[0], 1);
     ck_assert_int_eq(store_log_flush_begin(b.log, &flush), ERR_NONE);
     ck_assert_int_eq(store_log_truncate_to(b.log, END / 2), ERR_NONE);
+    ck_assert_int_eq(store_log_sync_truncation(b.log), ERR_NONE);
     ck_assert_int_eq(log_bench_append(&b, 1, 2, 3000), ERR_NONE);
     store_flush_run(&flush);
     ck_assert_int_eq(store_log_flush_done(b.log, &flush), ERR_NONE);
