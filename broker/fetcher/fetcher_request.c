@@ -48,7 +48,7 @@ static void fill_position(struct fetch_partition *p,
     out->fetch_offset = end;
     out->last_fetched_epoch = p->source->by_name ? -1 : fetch_last_epoch(r);
     out->log_start_offset = replica_local_start(r);
-    out->unsynced_start = replica_local_start(r) - r->checkpointed.start.synced;
+    out->unsynced_start = replica_local_start(r) - r->hosted.start.synced;
     out->disk_full = replica_lacks_space(r);
     out->recalled = replica_keeps_recalled(r);
     out->pointer_version = replica_pointer_version(r);

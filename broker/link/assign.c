@@ -61,7 +61,7 @@ void broker_assign_hold(struct broker_assign *assign, bool held)
 
 /* Also of a replica on a failed disk: the controller counts on it as long as it believes it to be
  * on another, as near the end of a move. But of an only replica that copy is all that is left, and
- * at the next start it becomes the log if the metadata name it (replica_moves_find()). */
+ * at the next start it becomes the log if the metadata name it (broker/replica/copies.h). */
 static bool is_to_be_told(const struct replica *r)
 {
     bool has_failed = r->dir != NULL && !r->dir->online && r->part.state.replicas_count > 1;

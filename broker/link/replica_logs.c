@@ -15,7 +15,7 @@ enum { EPOCHS_MAX = 16 };
 /* It could not be created for lack of space, which may last. */
 static bool has_no_log(const struct replica *r)
 {
-    if (!r->failing.open || !r->never_opened || !r->dir->online) {
+    if (!r->failing.open || r->hosted.state != HOSTED_UNOPENED || !r->dir->online) {
         return false;
     }
     char *path = replica_path_in(r, r->dir);

@@ -208,7 +208,7 @@ static void fail_acks(struct list *acks, enum err e)
 int64_t replica_promise_low_watermark(struct replica *r)
 {
     struct partition_eligibility alive = replica_eligibility(r);
-    int64_t low = min_i64(partition_low_watermark(&r->part, &alive), r->checkpointed.start.synced);
+    int64_t low = min_i64(partition_low_watermark(&r->part, &alive), r->hosted.start.synced);
     r->part.promised_start = max_i64(r->part.promised_start, low);
     return low;
 }

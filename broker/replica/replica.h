@@ -3,6 +3,7 @@
  *
  *   replicas.h       all replicas, opened and changed as the metadata say
  *   replica_place.h  in which directory a replica is, and should be
+ *   copies.h         which of several directories of a partition is the log
  *   traffic.h        its counters
  *   log/queue.h      the operations that change its log, one at a time
  *   log/append.h     appends, markers and rolls
@@ -23,6 +24,7 @@
  *   log/log.h        its settings
  *   ingest/          checking and recompressing a client's batch, mostly on network threads
  *   logdir/dirs.h    the log directories, each of which may fail alone
+ *   logdir/hosted.h  a log in one of them, and its checkpoints
  *   logdir/io.h      their I/O threads
  *   move/move.h      moving a replica to another directory
  *
@@ -41,7 +43,7 @@
 #include "broker/partition/producer.h"
 #include "broker/replica/traffic.h"
 #include "broker/replica/log/queue.h"
-#include "broker/replica/logdir/checkpoint.h"
+#include "broker/replica/logdir/hosted.h"
 
 enum { REPLICA_KEY_LEN = 20 };
 
@@ -74,6 +76,7 @@ struct replica_leader_compaction {
 };
 
 struct broker_dir;
+struct log_copies;
 struct replica_claim;
 struct replica_conflict;
 struct replica_damage;
@@ -97,10 +100,12 @@ struct replica {
     struct topic_traffic *traffic; /* its topic's: counts are added there */
 
     /* The log, and the operations on it. */
-    struct broker_dir *dir;  /* NULL: nowhere, its directory is offline */
-    struct store_log *log;   /* NULL while there is none that works: ERR_KAFKA_STORAGE_ERROR */
-    struct list queue;       /* struct replica_op; the first is running */
-    struct replica_job *job; /* the one that opens or truncates the log, or NULL */
+    struct broker_dir *dir;    /* NULL: nowhere, its directory is offline */
+    struct store_log *log;     /* NULL while there is none that works: ERR_KAFKA_STORAGE_ERROR */
+    struct hosted_log hosted;  /* its place in that directory's checkpoints */
+    struct log_copies *copies; /* found at the start and not dealt with yet, or NULL */
+    struct list queue;         /* struct replica_op; the first is running */
+    struct replica_job *job;   /* the one that opens or truncates the log, or NULL */
     struct {
         struct replica_op op;        /* applies what the metadata say by its turn */
         struct replica_claim *claim; /* of its name while a deletion waits, or NULL */
@@ -108,7 +113,6 @@ struct replica {
     } change;
     struct replica_move *move;              /* on its way to another directory, or NULL */
     const struct replica_move_view *future; /* the log that grows there, or NULL */
-    bool never_opened;                      /* there was no log yet */
     bool unconfirmed;                       /* not in sync since the broker started */
     bool no_room;                  /* for want of space or descriptors: to be tried again */
     bool preloading;               /* replica_preload() is under way */
@@ -176,16 +180,6 @@ struct replica {
     } assign;
 
     int32_t truncated_epoch; /* no record that a power cut may bring back has a newer one */
-
-    /* As last written to the directory's checkpoint files, or read from them. */
-    struct {
-        int64_t recovery_point;
-        int64_t log_start;
-        int64_t hw;
-        int64_t compacted;
-        struct checkpointed_start start;
-        struct checkpointed_start future_start; /* in the directory that it moves to */
-    } checkpointed;
 
     /* The last attempt has failed, which is logged once. */
     struct {

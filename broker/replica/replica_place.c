@@ -2,14 +2,8 @@
 #include "broker/replica/replica_place.h"
 
 #include "base/mem.h"
-#include "broker/replica/logdir/watchdog.h"
+#include "broker/replica/copies.h"
 #include "broker/replica/replicas_private.h"
-
-/* A directory that is to be set aside by a thread. */
-struct aside {
-    struct broker *broker;
-    char *path;
-};
 
 char *replica_path_in(const struct replica *r, const struct broker_dir *dir)
 {
@@ -31,60 +25,29 @@ bool replica_is_assigned_to(const struct replica *r, struct uuid dir)
     return is_last && uuid_eq(replica_assigned_dir(r), dir);
 }
 
-/* Was the log of the partition found there when the broker started? (Others of its name had been
- * set aside by then.) A future log is none, whatever the metadata say: it may lack records. */
-static bool holds(const struct replica *r, const struct broker_dir *dir)
+bool replica_may_be_assigned_to(const struct replica *r, struct uuid dir)
+{
+    bool was_sent = !uuid_eq(r->assign.sent, UUID_ZERO);
+    return uuid_eq(replica_assigned_dir(r), dir) ||
+           (was_sent && (!r->assign.answered || uuid_eq(r->assign.sent, dir)));
+}
+
+/* What the scan has found, as far as its directories are still online. NULL: nothing. */
+static struct log_copies *take_copies(const struct replica *r)
 {
     struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
-    const struct replicas_checkpoint *c = replicas_checkpoint_find(dir, name.text);
-    return c != NULL && c->is_log && !c->used;
-}
-
-static void set_aside(void *arg)
-{
-    struct aside *aside = arg;
-    enum err ignored = replicas_set_aside(aside->broker, aside->path); /* logged there */
-    (void)ignored;
-    mem_free(aside->path);
-    mem_free(aside);
-}
-
-static int64_t checkpointed_hw(const struct replica *r, const struct broker_dir *dir)
-{
-    struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
-    return replicas_checkpoint_find(dir, name.text)->high_watermark;
-}
-
-/* A crash between the two renames that end a move leaves both. The metadata know of the new one
- * since before. During a later move they name neither, and the old one has committed less. */
-static struct broker_dir *choose(struct replica *r, struct broker_dir *a, struct broker_dir *b)
-{
-    struct uuid assigned = replica_assigned_dir(r);
-    bool second = uuid_eq(b->id, assigned) ||
-                  (!uuid_eq(a->id, assigned) && checkpointed_hw(r, b) > checkpointed_hw(r, a));
-    struct broker_dir *loser = second ? a : b;
-    struct aside *aside = MEM_NEW(struct aside);
-    aside->broker = r->broker;
-    aside->path = replica_path_in(r, loser);
-    log_warn(r->broker->log, "replicas", "partition is in two directories",
-             "partition=%s-%d kept=%s other=%s", r->topic, r->index, (second ? b : a)->path,
-             loser->path);
-    struct disk_op_type type = {"rename", set_aside, NULL, NULL};
-    disk_watchdog_run(loser, loser->queue, type, aside);
-    return second ? b : a;
-}
-
-static struct broker_dir *find(struct replica *r)
-{
-    const struct broker_dirs *dirs = r->broker->dirs;
-    struct broker_dir *found = NULL;
-    for (size_t i = 0; i < dirs->count; i++) {
-        struct broker_dir *dir = dirs->items[i];
-        if (dir->online && holds(r, dir)) {
-            found = found == NULL ? dir : choose(r, found, dir);
+    struct log_copies *copies = map_remove(&r->broker->replicas->found, slice_str(name.text));
+    for (int i = copies == NULL ? 0 : copies->count; i-- > 0;) {
+        struct log_copy *copy = &copies->items[i];
+        const struct replicas_checkpoint *known = replicas_checkpoint_find(copy->dir, name.text);
+        if (copy->dir->online && known != NULL) {
+            copy->is_assigned = uuid_eq(copy->dir->id, replica_assigned_dir(r));
+            copy->checkpoint = known->entry;
+        } else {
+            mem_free(log_copies_take(copies, i).path);
         }
     }
-    return found;
+    return copies;
 }
 
 /* Metadata's words for "anywhere" (KIP-858). */
@@ -103,7 +66,6 @@ static struct broker_dir *take_preferred(struct replica *r)
     return dir != NULL && dir->online ? dir : NULL;
 }
 
-/* Then a log that is found elsewhere may be the old one of a move. */
 static bool may_be_in_offline_dir(const struct replica *r)
 {
     struct uuid id = replica_assigned_dir(r);
@@ -115,12 +77,17 @@ static bool may_be_in_offline_dir(const struct replica *r)
 enum err replica_place(struct replica *r, struct broker_dir **out)
 {
     struct broker *broker = r->broker;
-    *out = broker->dirs->count == 1 ? broker->dirs->items[0] : find(r);
-    if (may_be_in_offline_dir(r)) {
+    ASSERT(r->copies == NULL);
+    r->copies = take_copies(r);
+    struct log_copies none = {0};
+    struct log_copies *copies = r->copies == NULL ? &none : r->copies;
+    copies->chosen = log_copies_choose(copies->items, copies->count, may_be_in_offline_dir(r));
+    if (copies->chosen == COPY_OFFLINE) {
         return ERR_KAFKA_STORAGE_ERROR;
     }
-    if (*out != NULL) {
-        return (*out)->online ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
+    if (copies->chosen != COPY_NONE) {
+        *out = copies->items[copies->chosen].dir;
+        return ERR_NONE;
     }
     *out = broker_dir_by_id(broker, replica_assigned_dir(r));
     if (*out != NULL && (*out)->online) {

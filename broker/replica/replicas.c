@@ -85,10 +85,9 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
     struct partition_config config = {.min_insync_replicas = 1, .replica_lag_time_max_ms = 0};
     partition_init(&r->part, broker->id, &config);
     replica_log_configure(r);
-    r->never_opened = true;
+    replica_log_init(r);
     r->compaction.done_to = -1;
     r->copied_from = REPLICA_COPY_UNKNOWN;
-    r->checkpointed.compacted = -1;
     r->rebuild.markers_epoch = -1;
     replica_follow_remote(r);
     replica_set_unconfirmed(r, !broker->replicas->scanned);
@@ -135,9 +134,8 @@ static void free_replica(struct replica *r)
 {
     ASSERT(replica_queue_first(r) == NULL);
     replica_tell(r, BROKER_NEWS_GOES);
-    if (r->dir != NULL) {
-        r->dir->logs--;
-    }
+    hosted_log_leave(&r->hosted);
+    log_copies_free(r->copies);
     map_remove(&r->broker->replicas->by_key, slice_of(r->key, sizeof r->key));
     if (r->traffic->replicas == 1) {
         broker_codecs_set(r->broker->codecs, r->topic_id, r->topic, BROKER_CODEC_NOT_NAMED);
@@ -342,6 +340,7 @@ static void log_ready(struct replica *r)
 {
     const struct metadata_partition *p = newest_state(r);
     if (p != NULL) {
+        replica_move_restart(r);
         replica_follow_pointer(r);
         if (!must_wait(r, p)) {
             apply_state(r, p);
@@ -395,9 +394,6 @@ static void maybe_all_open(struct broker *broker)
         return;
     }
     replicas->all_open = true;
-    broker->waits = REPLICA_MOVE_WAITS;
-    replica_moves_resume(broker, broker->image);
-    broker->waits = NULL;
     tell_open(replicas);
 }
 
@@ -629,19 +625,14 @@ void broker_replicas_start(struct broker *broker)
     replicas_retention_start(broker);
 }
 
-/* A log that was never opened is as clean as the last process left it. */
-static bool is_untouched(const struct replica *r)
-{
-    return r->dir == NULL || (r->never_opened && !r->no_room && r->dir->clean);
-}
-
 static void close_logs(struct broker *broker)
 {
     size_t at = 0;
     for (struct replica *r = broker_replicas_next(broker, &at); r != NULL;
          r = broker_replicas_next(broker, &at)) {
         stop_serving(r, ERR_NOT_LEADER_OR_FOLLOWER);
-        if (!is_untouched(r) && replica_log_close(r) != ERR_NONE) {
+        /* An opening that lacked space may have stopped anywhere. */
+        if (r->no_room || (r->log != NULL && replica_log_close(r) != ERR_NONE)) {
             r->dir->left_dirty = true;
         }
     }
@@ -654,8 +645,8 @@ static void close_dir(struct broker_dir *dir)
 {
     const struct broker *broker = dir->broker;
     bool opened = broker->replicas->scanned;
-    bool clean =
-        opened ? !dir->left_dirty && replicas_checkpoints_write(dir) == ERR_NONE : dir->clean;
+    bool clean = opened ? hosted_logs_are_clean(dir) && replicas_checkpoints_write(dir) == ERR_NONE
+                        : dir->clean;
     if (clean) {
         int64_t epoch = broker->epoch >= 0 ? broker->epoch : dir->previous_epoch;
         clean = store_clean_mark_put(broker->fs, dir->path, epoch) == ERR_NONE;
@@ -782,6 +773,7 @@ void broker_replicas_free(struct broker *broker)
     map_fini(&replicas->by_key);
     traffic_fini(&replicas->traffic);
     free_preferences(&replicas->preferred);
+    replicas_found_free(&replicas->found);
     for (size_t i = 0; i < broker->dirs->count; i++) {
         replicas_checkpoints_fini(broker->dirs->items[i]);
     }

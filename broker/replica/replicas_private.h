@@ -30,12 +30,8 @@ enum { REPLICA_REMOVALS_MAX = 64 };
 struct replicas_checkpoint {
     char *name;   /* "<topic>-<partition>" */
     bool used;    /* its log was opened, or is gone: not to be believed, nor written again */
-    bool is_log;  /* a directory of that very name was found, not only a future one */
     int64_t gone; /* number of its going, of broker_dir.checkpoints_gone; 0: it is there */
-    int64_t high_watermark;
-    int64_t recovery_point;
-    int64_t log_start;
-    int64_t compacted; /* −1: it is in none of them */
+    struct checkpoint_entry entry;
 };
 
 /* A thread has files of a log directory by their names. */
@@ -92,7 +88,7 @@ struct broker_replicas {
     struct list moves;             /* struct replica_move */
     struct broker_throttle move_throttle;
     struct net_work_queue *move_queue; /* copies, apart from flushes; NULL before the first */
-    struct buf futures;                /* paths found at the start, each with its NUL */
+    struct map found;                  /* struct log_copies by name, until a replica takes them */
     struct map preferred;              /* struct replica_preference */
     struct synced_logs *synced_logs;   /* logdir/synced.h; may be NULL */
     struct map listed_as_synced;       /* its logs, by their replicas' keys */
@@ -130,9 +126,9 @@ void replicas_checkpoint_gone(struct broker_dir *dir, const char *name);
  * (replicas_checkpoint_find()), that is noted here, and the next writing awaited. */
 void replicas_checkpoint_note_gone(struct broker_dir *dir, const char *name);
 
-/* Before any log is opened: the names of partitions, each with its NUL, that have a log here, and
- * of those that have a future one. The others are forgotten. */
-void replicas_checkpoints_prune(struct broker_dir *dir, struct slice logs, struct slice futures);
+/* Before any log is opened: the names of partitions, each with its NUL, that have a log here or a
+ * future one. The others are forgotten. */
+void replicas_checkpoints_prune(struct broker_dir *dir, struct slice names);
 
 /* Writes what has moved now rather than at the next turn of the timer, in the background. */
 void replicas_checkpoints_hurry(struct broker *broker);
@@ -152,6 +148,9 @@ void replicas_checkpoints_rewrite(struct broker_dir *dir);
 void replicas_scan(struct broker *broker, const struct metadata_image *image,
                    void (*next)(struct broker *broker, bool again));
 
+/* Frees what no replica has taken of `found`. */
+void replicas_found_free(struct map *found);
+
 /* ---- directories of partitions: broker/replica/logdir/strays.c ---- */
 
 /* Renames every partition directory that `image` does not place on this broker, future ones too.
@@ -162,8 +161,8 @@ enum err replicas_set_strays_aside(struct broker_dir *dir,
 /* Removes what an earlier process had renamed for deletion. */
 void replicas_remove_deleted(struct broker_dir *dir);
 
-/* Removes a directory that was renamed, after log.segment.delete.delay.ms. */
-void replicas_remove_later(struct broker_dir *dir, char *take_path);
+/* Removes a directory that was renamed. */
+void replicas_remove_later(struct broker_dir *dir, char *take_path, int64_t delay_ms);
 
 /* Unlinks files later; NULL is allowed. */
 void replicas_empty_later(struct broker *broker, struct store_trash *take_trash, int64_t delay_ms);

@@ -20,9 +20,9 @@ static void verify_offsets(const struct replica *r)
      * appends nothing more, and writes them when it closes its logs. Offsets below the checkpointed
      * log start are deleted: a log ends there while it awaits the batch that holds its start. */
     if (!r->broker->replicas->stopped) {
-        int64_t limit = max_i64(end, r->checkpointed.log_start);
-        ASSERT(r->checkpointed.recovery_point <= limit);
-        ASSERT(r->checkpointed.hw <= limit);
+        int64_t limit = max_i64(end, r->hosted.written.log_start);
+        ASSERT(r->hosted.written.recovery_point <= limit);
+        ASSERT(r->hosted.written.high_watermark <= limit);
     }
 }
 
@@ -61,10 +61,11 @@ void replica_verify(const struct replica *r)
     ASSERT(r->job == NULL || !list_empty(&r->queue));
     ASSERT(r->change.claim == NULL || replica_op_is_queued(&r->change.op));
     ASSERT((r->move == NULL) == (r->future == NULL));
+    ASSERT(r->dir == r->hosted.dir);
     ASSERT(r->log == NULL || r->dir != NULL);
     ASSERT(r->log == NULL || !r->no_room);
     if (r->log != NULL && r->dir->online && !store_log_is_offline(r->log)) {
-        ASSERT(!r->never_opened);
+        ASSERT(r->hosted.state != HOSTED_UNOPENED);
         verify_offsets(r);
     }
 }

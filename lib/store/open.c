@@ -14,6 +14,7 @@
 #include "store/salvage.h"
 #include "store/seal.h"
 #include "store/txn_index.h"
+#include "store/unopened.h"
 
 static void free_log(struct store_log *log)
 {
@@ -317,19 +318,7 @@ enum err store_log_delete(struct store_log *log, struct uuid unique, char **path
 {
     ASSERT(!log->writing);
     ASSERT(log->member == NULL);
-    const char *slash = strrchr(log->dir, '/');
-    size_t root = slash == NULL ? 0 : (size_t)(slash - log->dir) + 1;
-    struct store_dir_name name;
-    store_dir_parse(log->dir + root, &name);
-    struct store_dir_text text = store_dir_format_as(&name, STORE_DIR_DELETE, unique);
-    struct buf to = {0};
-    buf_put(&to, log->dir, root);
-    buf_put(&to, text.text, strlen(text.text) + 1);
-    enum err e = store_fs_rename(log->fs, log->dir, (const char *)to.data);
-    *path = e == ERR_NONE ? (char *)to.data : NULL;
-    if (e != ERR_NONE) {
-        buf_fini(&to);
-    }
+    enum err e = store_dir_delete(log->fs, log->dir, unique, path);
     free_log(log);
     return e;
 }

@@ -378,6 +378,8 @@ def a_broker_may_end_at_any_step_of_a_move(cluster: Cluster) -> None:
     cluster.wait_until_whole()
     for p, (step, (other, named)) in enumerate(moves):
         moved(cluster, "broker-1", other if step is just_begun else named, topic, p)
+    assert not [name for path in (first, second) for name in os.listdir(path)
+                if name.startswith(topic) and name.endswith("-stray")]
     has_its_records(cluster, topic)
 
 
@@ -390,14 +392,16 @@ def the_beginning_of_a_copy_does_not_stand_in_for_a_failed_disk(cluster: Cluster
     break_dir(named)
     try:
         cluster.start("broker-1")
-        wait_for(lambda: not os.path.exists(future_of(f"{other}/{topic}-0")), 30,
-                 "all logs are open, and the copy is set aside")
+        wait_for(lambda: f"is offline partition={topic}-0" in cluster.log_text("broker-1"), 30,
+                 "the broker has found no log")
+        assert os.path.exists(future_of(f"{other}/{topic}-0")), "the copy is left alone"
         assert not os.path.exists(f"{other}/{topic}-0"), "an empty log has taken its place"
     finally:
         cluster.stop("broker-1")
         mend_dir(named)
     cluster.start("broker-1")
     cluster.wait_until_whole()
+    moved(cluster, "broker-1", other, topic)
     has_its_records(cluster, topic)
 
 

@@ -50,13 +50,10 @@ static enum err cut_log(struct cut *cut)
     if (cut->anew) {
         producers_clear(&job->producers);
         job->producers.history_unknown = cut->offset > 0;
-        TRY(store_log_truncate_fully(job->log, cut->offset));
         /* The follower reports its new end without an append whose flush would make it durable. */
-        return cut->syncs ? store_fs_sync_dir(job->broker->fs, store_log_dir(job->log)) : ERR_NONE;
+        return hosted_log_truncate_fully(job->broker->fs, job->log, cut->offset, cut->syncs);
     }
-    TRY(store_log_truncate_to(job->log, cut->offset));
-    TRY(store_log_sync_truncation(job->log));
-    TRY(store_log_prepare_writes(job->log));
+    TRY(hosted_log_truncate(job->log, cut->offset));
     if (!cut->read && producers_cut(&job->producers, store_log_end_offset(job->log))) {
         return ERR_NONE;
     }
@@ -231,7 +228,7 @@ enum err replica_begin_at(struct replica *r, int64_t offset)
         return ERR_NOT_LEADER_OR_FOLLOWER;
     }
     log_restart(r, offset);
-    TRY(store_log_truncate_fully(r->log, offset));
+    TRY(hosted_log_truncate_fully(r->broker->fs, r->log, offset, false));
     producers_clear(&r->producers);
     partition_truncated(&r->part, store_log_start_offset(r->log), store_log_end_offset(r->log));
     replica_note_local_start(r, store_log_start_offset(r->log));

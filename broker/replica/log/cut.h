@@ -5,9 +5,7 @@
 #include "broker/replica/replica.h"
 
 /* Cuts the log at `offset`, or only takes note when it ends there. True: that takes a while; the
- * replica is busy and out of its fetcher until it is done. The truncation is synced: a lost write
- * would bring back old batches, which recovery cannot tell from the new ones if they end at the
- * same offset. */
+ * replica is busy and out of its fetcher until it is done. The truncation is synced. */
 bool replica_cut(struct replica *r, int64_t offset);
 
 /* The same below the log's end, once the records are saved (store/aside.h). */

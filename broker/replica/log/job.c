@@ -205,7 +205,7 @@ static void ready(struct replica_job *job)
     if (r->broker->replicas->stopped) {
         return;
     }
-    if (r->checkpointed.start.synced < replica_local_start(r)) {
+    if (r->hosted.start.synced < replica_local_start(r)) {
         replicas_checkpoints_hurry(r->broker); /* its leader may wait for that */
     }
     r->broker->replicas->log_ready(r);
@@ -216,19 +216,12 @@ static void checkpoints_written(struct replicas_checkpoint_wait *wait)
     ready(container_of(wait, struct replica_job, written));
 }
 
-/* The files may name at most what there is. */
-static bool is_promised_too_much(const struct replica *r, const struct replica_job *job)
-{
-    return r->checkpointed.recovery_point > job->recovery_point ||
-           r->checkpointed.hw > r->part.log_end_offset ||
-           r->checkpointed.log_start > replica_local_start(r) ||
-           r->checkpointed.compacted > r->compaction.done_to;
-}
-
 void replica_job_finish(struct replica_job *job)
 {
+    const struct replica *r = job->replica;
     job->recovery_point = store_log_recovery_point(job->log);
-    if (!job->broker->replicas->stopped && is_promised_too_much(job->replica, job)) {
+    if (!r->broker->replicas->stopped &&
+        hosted_log_is_overstated(&r->hosted, r->part.log_end_offset)) {
         job->written.written = checkpoints_written;
         replicas_checkpoint_wait(job->dir, &job->written);
     } else {
@@ -241,20 +234,23 @@ void replica_job_finish(struct replica_job *job)
 struct deletion {
     struct replica_job job;
     const struct broker_dir *successor; /* NULL: the log has none */
+    char *from;                         /* its directory */
     char *path;                         /* of what is left to remove; NULL: nothing */
+    int64_t delay_ms;                   /* until that is removed */
 };
 
 static void delete_work(struct replica_job *job)
 {
     struct deletion *deletion = container_of(job, struct deletion, job);
-    char *path = mem_strdup(store_log_dir(job->log));
-    job->result = store_log_delete(job->log, uuid_random(), &deletion->path);
+    const struct store_fs *fs = job->broker->fs;
+    job->result = job->log != NULL
+                      ? store_log_delete(job->log, uuid_random(), &deletion->path)
+                      : store_dir_delete(fs, deletion->from, uuid_random(), &deletion->path);
     job->log = NULL;
     /* A new name needs space. A log that has a successor must go, whatever the reason. */
     if (job->result == ERR_NO_SPACE || (job->result != ERR_NONE && deletion->successor != NULL)) {
-        job->result = store_fs_remove_tree(job->broker->fs, path);
+        job->result = store_fs_remove_tree(fs, deletion->from);
     }
-    mem_free(path);
 }
 
 static void retire_work(struct replica_job *job)
@@ -271,14 +267,16 @@ static void retire_work(struct replica_job *job)
 
 static void set_aside_work(struct replica_job *job)
 {
-    job->result = replicas_set_aside(job->broker, store_log_dir(job->log));
+    job->result = replicas_set_aside(job->broker, container_of(job, struct deletion, job)->from);
     store_log_abandon(job->log);
     job->log = NULL;
 }
 
 static void deletion_free(struct replica_job *job)
 {
-    mem_free(container_of(job, struct deletion, job));
+    struct deletion *deletion = container_of(job, struct deletion, job);
+    mem_free(deletion->from);
+    mem_free(deletion);
 }
 
 static void deleted(struct replica_job *job)
@@ -294,21 +292,22 @@ static void deleted(struct replica_job *job)
                   err_name(job->result));
     }
     if (deletion->path != NULL) {
-        replicas_remove_later(job->dir, deletion->path);
+        replicas_remove_later(job->dir, deletion->path, deletion->delay_ms);
     }
     if (deletion->path != NULL || job->result == ERR_NONE) {
         replicas_checkpoint_gone(job->dir, job->name.text);
     }
 }
 
-static void start_deletion(struct broker_dir *dir, struct store_log *take_log,
+/* `take_log` is the log in `from`, or NULL if that is not open. */
+static void start_deletion(struct broker_dir *dir, const char *from, struct store_log *take_log,
                            void (*work)(struct replica_job *job),
                            const struct broker_dir *successor)
 {
     struct deletion *deletion = MEM_NEW(struct deletion);
     struct replica_job *job = &deletion->job;
     struct store_dir_name name;
-    store_dir_parse(strrchr(store_log_dir(take_log), '/') + 1, &name);
+    store_dir_parse(strrchr(from, '/') + 1, &name);
     *job = (struct replica_job){.broker = dir->broker,
                                 .dir = dir,
                                 .name = store_dir_format(slice_str(name.topic), name.partition),
@@ -317,6 +316,10 @@ static void start_deletion(struct broker_dir *dir, struct store_log *take_log,
                                 .done = deleted,
                                 .free = deletion_free};
     deletion->successor = successor;
+    deletion->from = mem_strdup(from);
+    if (take_log != NULL) { /* a reader may still have its files */
+        deletion->delay_ms = settings_long(dir->broker->settings, "log.segment.delete.delay.ms");
+    }
     list_init(&job->written.node);
     list_init(&job->journal_wait.node);
     list_add_tail(&dir->broker->replicas->jobs_left, &job->node);
@@ -325,18 +328,24 @@ static void start_deletion(struct broker_dir *dir, struct store_log *take_log,
 
 void replica_job_delete(struct broker_dir *dir, struct store_log *take_log)
 {
-    start_deletion(dir, take_log, delete_work, NULL);
+    start_deletion(dir, store_log_dir(take_log), take_log, delete_work, NULL);
 }
 
 void replica_job_set_aside(struct broker_dir *dir, struct store_log *take_log)
 {
-    start_deletion(dir, take_log, set_aside_work, NULL);
+    start_deletion(dir, store_log_dir(take_log), take_log, set_aside_work, NULL);
 }
 
 void replica_job_retire(struct broker_dir *dir, struct store_log *take_log,
                         const struct broker_dir *successor)
 {
-    start_deletion(dir, take_log, retire_work, successor);
+    start_deletion(dir, store_log_dir(take_log), take_log, retire_work, successor);
+}
+
+void replica_job_discard(const struct log_copy *copy, const struct broker_dir *successor)
+{
+    start_deletion(copy->dir, copy->path, NULL, copy->is_redundant ? retire_work : set_aside_work,
+                   successor);
 }
 
 /* Nobody waits for it any more. */

@@ -22,6 +22,7 @@
 #ifndef BROKER_REPLICA_LOG_JOB_H
 #define BROKER_REPLICA_LOG_JOB_H
 
+#include "broker/replica/copies.h"
 #include "broker/replica/log/journal.h"
 #include "broker/replica/replicas_private.h"
 
@@ -88,6 +89,10 @@ void replica_job_retire(struct broker_dir *dir, struct store_log *take_log,
 
 /* Like replica_job_delete(), but the directory is renamed as stray and is never removed. */
 void replica_job_set_aside(struct broker_dir *dir, struct store_log *take_log);
+
+/* For a copy that was never opened: it is retired and removed at once if it is redundant, and
+ * otherwise renamed as stray. */
+void replica_job_discard(const struct log_copy *copy, const struct broker_dir *successor);
 
 /* Is a log that no replica has any more still in the directory under that name? */
 bool replica_job_is_left(const struct broker_dir *dir, const char *name);

@@ -14,6 +14,39 @@
 #include "proto/kafka/compress.h"
 #include "store/prefix.h"
 
+/* ---- checkpoints ---- */
+
+/* A log that was just closed has everything flushed. */
+static int64_t recovery_point_of(const struct replica *r)
+{
+    if (r->job != NULL) {
+        return r->job->recovery_point;
+    }
+    return r->log == NULL ? r->part.log_end_offset : store_log_recovery_point(r->log);
+}
+
+static struct checkpoint_entry entry_of(const struct hosted_log *h)
+{
+    const struct replica *r = container_of(h, struct replica, hosted);
+    return (struct checkpoint_entry){.high_watermark = r->part.high_watermark,
+                                     .recovery_point = recovery_point_of(r),
+                                     .log_start = replica_local_start(r),
+                                     .compacted = r->compaction.done_to};
+}
+
+static void start_synced(struct hosted_log *h)
+{
+    struct replica *r = container_of(h, struct replica, hosted);
+    replica_check_low(r);
+    replica_tell(r, BROKER_NEWS_START);
+}
+
+void replica_log_init(struct replica *r)
+{
+    static const struct hosted_owner owner = {entry_of, start_synced};
+    hosted_log_init(&r->hosted, &owner, r->topic, r->index);
+}
+
 /* ---- producer state ---- */
 
 /* Also by an unconfirmed clock, as just after a start: a producer that stays known by an old batch
@@ -154,7 +187,7 @@ enum err replica_log_close(struct replica *r)
                          : ERR_IO;
     /* The checkpoint of the recovery point is written after this: everything is flushed then. */
     r->part.log_end_offset = store_log_end_offset(r->log);
-    enum err closed = store_log_close(r->log);
+    enum err closed = hosted_log_close(&r->hosted, r->log);
     r->log = NULL;
     return closed != ERR_NONE ? closed : saved;
 }
@@ -181,7 +214,7 @@ void replica_log_give_up(struct replica *r)
 
 /* ---- into another directory ---- */
 
-void replica_log_replace(struct replica *r, struct store_log *log, struct broker_dir *to)
+void replica_log_replace(struct replica *r, struct store_log *log, struct hosted_log *future)
 {
     ASSERT(store_log_end_offset(log) == store_log_end_offset(r->log));
     replica_flush_detach(r);
@@ -191,11 +224,10 @@ void replica_log_replace(struct replica *r, struct store_log *log, struct broker
     if (r->remote != NULL) {
         store_log_inherit_epochs(log, r->log);
     }
-    replica_job_retire(r->dir, r->log, to);
+    replica_job_retire(r->dir, r->log, future->dir);
+    hosted_log_replace(&r->hosted, future);
     r->log = log;
-    r->dir->logs--;
-    to->logs++;
-    r->dir = to;
+    r->dir = future->dir;
     store_log_set_owner(log, replica_log_rolled, r);
     replica_log_configure(r);
     replica_flush_soon(r, 0); /* its name is new, and records may wait to count */

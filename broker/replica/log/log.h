@@ -5,6 +5,9 @@
 
 #include "broker/replica/log/setting.h"
 
+/* Sets up r->hosted. */
+void replica_log_init(struct replica *r);
+
 /* Resolves the settings that are used often again. */
 void replica_log_configure(struct replica *r);
 
@@ -32,8 +35,8 @@ void replica_log_delete(struct replica *r);
 /* The directory has failed: frees the log as it is; r->log is NULL afterwards. */
 void replica_log_give_up(struct replica *r);
 
-/* `log`, which has everything that r->log has and the partition's name in `to`, takes its place;
- * the old directory is removed. */
-void replica_log_replace(struct replica *r, struct store_log *log, struct broker_dir *to);
+/* `log`, which has everything that r->log has and the partition's name in the directory of
+ * `future`, takes its place; the old directory is removed. */
+void replica_log_replace(struct replica *r, struct store_log *log, struct hosted_log *future);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "broker/replica/copies.h"
 #include "broker/replica/log/compact.h"
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
@@ -29,6 +30,7 @@ struct opening {
     struct replica_job job;
     struct replicas_making making;
     char *path;
+    char *future; /* the future log that is to get that name, or NULL */
     struct uuid topic_id;
     struct store_log_options options;
     bool may_make;    /* the checkpoints speak of no log of that name */
@@ -142,16 +144,16 @@ static enum err check_topic_id(struct opening *o)
     return explain(o, replicas_set_aside(broker, o->path), "rename the directory as stray");
 }
 
-/* Before there is a log in the directory it says whose it is, so that no crash leaves records of
- * nobody knows which topic. */
-static enum err make_dir(const struct store_fs *fs, const char *path, struct uuid topic_id,
-                         struct store_error *why)
+/* The move was almost over, and the old log is gone. An earlier attempt may have renamed it. */
+static enum err promote_future(struct opening *o)
 {
-    enum err e = store_fs_mkdir(fs, path);
-    if (e == ERR_NONE || e == ERR_EXISTS) {
-        e = store_partition_meta_write(fs, path, topic_id, false);
+    struct broker *broker = o->job.broker;
+    if (o->future == NULL || !store_fs_exists(broker->fs, o->future)) {
+        return ERR_NONE;
     }
-    return e == ERR_NONE ? e : store_fail_errno(why, e, "make the partition directory", path);
+    log_warn(broker->log, "move", "future log replaces a missing log", "dir=%s as=%s", o->future,
+             o->path);
+    return explain(o, store_fs_rename(broker->fs, o->future, o->path), "rename the future log");
 }
 
 /* The broker has registered as stopped cleanly, with every record (KIP-966). If that is untrue, its
@@ -188,6 +190,7 @@ static enum err open_log(struct opening *o)
     if (o->awaits_replay) {
         return store_fail(&o->why, ERR_KAFKA_STORAGE_ERROR, "the journal is not replayed yet");
     }
+    TRY(promote_future(o));
     TRY(check_topic_id(o));
     if (o->is_new) {
         TRY(check_clean_end(o, 0));
@@ -205,10 +208,8 @@ static enum err open_log(struct opening *o)
         o->options.cleaned_to = 0;
         o->options.clean = o->options.clean && !o->mended;
     }
-    if (o->is_new) {
-        TRY(make_dir(fs, o->path, o->topic_id, &o->why));
-    }
-    TRY(store_log_open(&o->options, &o->job.log, &o->why));
+    TRY(hosted_log_open(fs, &o->options, o->is_new ? o->topic_id : UUID_ZERO, &o->job.log,
+                        &o->why));
     TRY(check_clean_end(o, store_log_end_offset(o->job.log)));
     enum err e;
     do {
@@ -292,19 +293,16 @@ static void done(struct replica_job *job)
     r->compaction.gaps_unsafe_below = store_log_end_offset(job->log);
     store_log_set_owner(job->log, replica_log_rolled, r);
     partition_set_log(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log),
-                      known == NULL ? 0 : known->high_watermark);
+                      known == NULL ? 0 : known->entry.high_watermark);
     replica_note_local_start(r, store_log_start_offset(job->log));
     if (known != NULL) {
-        r->checkpointed.recovery_point = known->recovery_point;
-        r->checkpointed.log_start = known->log_start;
-        r->checkpointed.start.synced = min_i64(known->log_start, replica_local_start(r));
-        r->checkpointed.hw = known->high_watermark;
-        r->checkpointed.compacted = known->compacted;
-        r->compaction.done_to = known->compacted;
+        r->hosted.written = known->entry;
+        r->hosted.start.synced = min_i64(known->entry.log_start, replica_local_start(r));
+        r->compaction.done_to = known->entry.compacted;
         replica_compact_cut(r, job->log); /* recovery may have cut it */
         known->used = true;
     }
-    r->never_opened = false;
+    r->hosted.state = HOSTED_OPEN;
     if (o->is_new) {
         replica_flush_names_soon(r);
     } else if (!o->options.clean) {
@@ -322,6 +320,7 @@ static void opening_free(struct replica_job *job)
     struct opening *o = container_of(job, struct opening, job);
     replicas_made(job->broker, &o->making);
     mem_free(o->path);
+    mem_free(o->future);
     mem_free(o);
 }
 
@@ -334,12 +333,12 @@ static struct store_log_options log_options(struct replica *r, const struct brok
     return (struct store_log_options){.files = r->broker->replicas->files,
                                       .dir = path,
                                       .config = replica_log_config(r),
-                                      .recovery_point = known ? known->recovery_point : 0,
-                                      .log_start_offset = known ? known->log_start : 0,
-                                      .cleaned_to = known ? known->compacted : 0,
+                                      .recovery_point = known ? known->entry.recovery_point : 0,
+                                      .log_start_offset = known ? known->entry.log_start : 0,
+                                      .cleaned_to = known ? known->entry.compacted : 0,
                                       .clean = dir->clean,
                                       .gapless = !r->config.compact && r->compaction.done_to < 0 &&
-                                                 (known == NULL || known->compacted < 0),
+                                                 (known == NULL || known->entry.compacted < 0),
                                       .only_replica = p != NULL && metadata_replicas(p).count == 1,
                                       .keeps_start = !r->config.delete,
                                       .keeps_epochs = replica_remote_part(r) != NULL,
@@ -376,7 +375,7 @@ static int64_t clean_end(const struct replica *r, const struct broker_dir *dir)
         return 0;
     }
     const struct replicas_checkpoint *c = checkpoint_named(r, dir);
-    return c == NULL ? 0 : c->recovery_point;
+    return c == NULL ? 0 : c->entry.recovery_point;
 }
 
 static bool is_migrating(const struct replica *r)
@@ -407,6 +406,15 @@ static void begin(struct replica_job *job)
     o->may_make = replicas_checkpoint_find(job->dir, job->name.text) == NULL;
 }
 
+static char *chosen_future(const struct replica *r)
+{
+    const struct log_copies *copies = r->copies;
+    if (copies == NULL || copies->chosen < 0 || !copies->items[copies->chosen].is_future) {
+        return NULL;
+    }
+    return mem_strdup(copies->items[copies->chosen].path);
+}
+
 void replica_open(struct replica *r)
 {
     struct broker_dir *dir = r->dir;
@@ -417,11 +425,12 @@ void replica_open(struct replica *r)
     }
     if (r->dir == NULL) {
         r->dir = dir;
-        dir->logs++;
+        hosted_log_enter(&r->hosted, dir);
     }
     struct opening *o = MEM_NEW(struct opening);
     o->job = (struct replica_job){.begin = begin, .work = work, .done = done, .free = opening_free};
     o->path = replica_path_in(r, dir);
+    o->future = chosen_future(r);
     o->topic_id = r->topic_id;
     o->is_ours = is_ours(r, dir);
     o->migrating = is_migrating(r);
@@ -439,20 +448,11 @@ enum err replica_open_future(struct replica *r, const char *path, int64_t base,
                              struct store_log **out, struct store_error *why)
 {
     struct slice root = slice_of(path, (size_t)(strrchr(path, '/') - path));
-    struct broker_dir *dir = broker_dir_by_path(r->broker, root);
-    struct replicas_checkpoint *known = base < 0 ? checkpoint_in(r, dir) : NULL;
-    struct store_log_options options = log_options(r, dir, path, known);
-    options.last_copy = base < 0 && store_log_size(r->log) == 0;
-    if (base >= 0 && broker_journal_awaits_replay(dir)) {
+    const struct broker_dir *dir = broker_dir_by_path(r->broker, root);
+    if (broker_journal_awaits_replay(dir)) {
         return store_fail(why, ERR_NO_SPACE, "the journal is not replayed yet");
     }
-    if (base >= 0) {
-        options.log_start_offset = base;
-        TRY(make_dir(r->broker->fs, path, r->topic_id, why));
-    }
-    TRY(store_log_open(&options, out, why));
-    if (known != NULL) {
-        known->used = true;
-    }
-    return ERR_NONE;
+    struct store_log_options options = log_options(r, dir, path, NULL);
+    options.log_start_offset = base;
+    return hosted_log_open(r->broker->fs, &options, r->topic_id, out, why);
 }

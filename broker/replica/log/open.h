@@ -9,8 +9,8 @@
  * replica is busy until that is done or has failed, or until it goes. */
 void replica_open(struct replica *r);
 
-/* Opens the future log of a move; it is the caller's. `base` ≥ 0: a new one that begins there;
- * the directory's checkpoints must not describe an earlier log of the partition. */
+/* Creates the future log of a move, which begins at `base` and is the caller's. The
+ * directory's checkpoints must not describe an earlier log of the partition. */
 enum err replica_open_future(struct replica *r, const char *path, int64_t base,
                              struct store_log **out, struct store_error *why) MUST_USE;
 

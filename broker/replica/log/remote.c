@@ -47,7 +47,7 @@ void replica_note_local_start(struct replica *r, int64_t local_start)
     if (r->remote != NULL) {
         r->remote->local_start = local_start;
     }
-    checkpointed_start_limit(&r->checkpointed.start, local_start);
+    checkpointed_start_limit(&r->hosted.start, local_start);
     /* A local log that begins below the pointer has not been checked against it yet. */
     r->part.log_start_offset =
         remote == NULL ? local_start : min_i64(remote->start_offset, local_start);

@@ -106,7 +106,6 @@ enum err replica_follow_start(struct replica *r, int64_t leader_start)
 bool replica_may_lower_start(const struct replica *r)
 {
     const struct broker_replicas *replicas = r->broker->replicas;
-    /* Moves from before a restart are known again when all logs are open. */
     return replica_is_online(r) && r->job == NULL && !r->part.suspended && r->move == NULL &&
            !r->compaction.running && replicas->all_open && !replicas->stopped;
 }

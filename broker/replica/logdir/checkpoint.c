@@ -1,23 +1,29 @@
 /* High watermarks, recovery points, log starts and how far logs were compacted, of all partitions,
  * in Kafka's checkpoint files.
  *
- * Each log directory has its own, for the logs in it and those that are being moved there. Written
+ * Each log directory has its own, for the logs that it hosts (hosted.h). Written
  * every replica.high.watermark.checkpoint.interval.ms if something moved, in one go for all
  * partitions of a directory; an idle broker writes nothing. */
 #include <pthread.h>
 
 #include "base/mem.h"
-#include "broker/replica/log/flush.h"
-#include "broker/replica/log/job.h"
-#include "broker/replica/log/remote.h"
+#include "broker/replica/logdir/hosted.h"
 #include "broker/replica/logdir/watchdog.h"
-#include "broker/replica/move/move.h"
 #include "broker/replica/replicas_private.h"
 
 /* ---- reading ---- */
 
 enum column { HIGH_WATERMARK, RECOVERY_POINT, LOG_START, COMPACTED };
 enum { COLUMNS = COMPACTED + 1 };
+
+static int64_t *value_in(struct checkpoint_entry *entry, enum column column)
+{
+    int64_t *values[] = {[HIGH_WATERMARK] = &entry->high_watermark,
+                         [RECOVERY_POINT] = &entry->recovery_point,
+                         [LOG_START] = &entry->log_start,
+                         [COMPACTED] = &entry->compacted};
+    return values[column];
+}
 
 struct reading {
     struct broker_dir *dir;
@@ -30,7 +36,7 @@ static struct replicas_checkpoint *find_or_add(struct broker_dir *dir, const cha
     if (c == NULL) {
         c = MEM_NEW(struct replicas_checkpoint);
         c->name = mem_strdup(name);
-        c->compacted = -1;
+        c->entry.compacted = -1;
         map_put(&dir->checkpoints, slice_str(c->name), c);
     }
     return c;
@@ -40,21 +46,7 @@ static void read_line(void *arg, struct slice topic, int32_t partition, int64_t 
 {
     struct reading *reading = arg;
     struct store_dir_text name = store_dir_format(topic, partition);
-    struct replicas_checkpoint *c = find_or_add(reading->dir, name.text);
-    switch (reading->column) {
-    case HIGH_WATERMARK:
-        c->high_watermark = offset;
-        break;
-    case RECOVERY_POINT:
-        c->recovery_point = offset;
-        break;
-    case LOG_START:
-        c->log_start = offset;
-        break;
-    case COMPACTED:
-        c->compacted = offset;
-        break;
-    }
+    *value_in(&find_or_add(reading->dir, name.text)->entry, reading->column) = offset;
 }
 
 static const char *const file_names[] = {[HIGH_WATERMARK] = STORE_HIGH_WATERMARK_FILE,
@@ -123,6 +115,17 @@ struct replicas_checkpoint *replicas_checkpoint_find(const struct broker_dir *di
     return map_get(&dir->checkpoints, slice_str(name));
 }
 
+bool replicas_checkpoints_have_unopened(const struct broker_dir *dir)
+{
+    size_t at = 0;
+    for (const struct replicas_checkpoint *c; (c = map_next(&dir->checkpoints, &at)) != NULL;) {
+        if (!c->used) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- what is gone ---- */
 
 static void note_gone(struct broker_dir *dir, struct replicas_checkpoint *c)
@@ -168,26 +171,18 @@ void replicas_checkpoint_note_gone(struct broker_dir *dir, const char *name)
     }
 }
 
-static void note_found(struct broker_dir *dir, struct slice names, bool are_logs)
-{
-    for (size_t i = 0; i < names.len;) {
-        const char *name = (const char *)names.data + i;
-        struct replicas_checkpoint *c = find_or_add(dir, name);
-        c->used = false;
-        c->is_log |= are_logs;
-        i += strlen(name) + 1;
-    }
-}
-
-void replicas_checkpoints_prune(struct broker_dir *dir, struct slice logs, struct slice futures)
+void replicas_checkpoints_prune(struct broker_dir *dir, struct slice names)
 {
     size_t at = 0;
     for (struct replicas_checkpoint *c = map_next(&dir->checkpoints, &at); c != NULL;
          c = map_next(&dir->checkpoints, &at)) {
         c->used = true;
     }
-    note_found(dir, logs, true);
-    note_found(dir, futures, false);
+    for (size_t i = 0; i < names.len;) {
+        const char *name = (const char *)names.data + i;
+        find_or_add(dir, name)->used = false;
+        i += strlen(name) + 1;
+    }
     at = 0;
     for (struct replicas_checkpoint *c = map_next(&dir->checkpoints, &at); c != NULL;
          c = map_next(&dir->checkpoints, &at)) {
@@ -200,57 +195,10 @@ void replicas_checkpoints_prune(struct broker_dir *dir, struct slice logs, struc
 
 /* ---- writing ---- */
 
-/* A log that was just closed has everything flushed. */
-static int64_t recovery_point_of(const struct replica *r)
-{
-    if (r->job != NULL) {
-        return r->job->recovery_point;
-    }
-    return r->log == NULL ? r->part.log_end_offset : store_log_recovery_point(r->log);
-}
-
-static int64_t value_read(const struct replicas_checkpoint *c, enum column column)
-{
-    switch (column) {
-    case HIGH_WATERMARK:
-        return c->high_watermark;
-    case RECOVERY_POINT:
-        return c->recovery_point;
-    case LOG_START:
-        return c->log_start;
-    case COMPACTED:
-        return c->compacted;
-    }
-    UNREACHABLE();
-}
-
-static int64_t value_of(const struct replica *r, enum column column)
-{
-    switch (column) {
-    case HIGH_WATERMARK:
-        return r->part.high_watermark;
-    case RECOVERY_POINT:
-        return recovery_point_of(r);
-    case LOG_START:
-        return replica_local_start(r);
-    case COMPACTED:
-        return r->compaction.done_to;
-    }
-    UNREACHABLE();
-}
-
 /* Is it in the file? What is not there is 0, or was never compacted. */
 static bool is_written(enum column column, int64_t value)
 {
     return value > 0 || (value == 0 && column == COMPACTED) || column == HIGH_WATERMARK;
-}
-
-static void add_value(const struct replica *r, enum column column, int64_t value,
-                      struct store_checkpoint *out)
-{
-    if (is_written(column, value)) {
-        store_checkpoint_add(out, slice_str(r->topic), r->index, value);
-    }
 }
 
 /* What is known of partitions whose logs are not opened yet, or could not be, stays as it was. */
@@ -258,9 +206,8 @@ static void add_unopened(const struct broker_dir *dir, enum column column,
                          struct store_checkpoint *out)
 {
     size_t at = 0;
-    for (const struct replicas_checkpoint *c = map_next(&dir->checkpoints, &at); c != NULL;
-         c = map_next(&dir->checkpoints, &at)) {
-        int64_t value = value_read(c, column);
+    for (struct replicas_checkpoint *c; (c = map_next(&dir->checkpoints, &at)) != NULL;) {
+        int64_t value = *value_in(&c->entry, column);
         if (!c->used && is_written(column, value)) {
             struct store_dir_name name;
             store_dir_parse(c->name, &name);
@@ -269,36 +216,20 @@ static void add_unopened(const struct broker_dir *dir, enum column column,
     }
 }
 
-static int64_t future_value_of(const struct replica *r, const struct replica_move_view *future,
-                               enum column column)
-{
-    switch (column) {
-    case HIGH_WATERMARK:
-        return min_i64(future->end_offset, r->part.high_watermark);
-    case RECOVERY_POINT:
-        return future->recovery_point;
-    case LOG_START:
-        return future->start_offset;
-    case COMPACTED:
-        return -1; /* its entry comes with the log itself */
-    }
-    UNREACHABLE();
-}
-
 static void fill_column(const struct broker_dir *dir, enum column column,
                         struct store_checkpoint *out)
 {
-    size_t at = 0;
     out->has_crc = column == LOG_START; /* a wrong digit would delete records */
     add_unopened(dir, column, out);
-    for (struct replica *r = broker_replicas_next(dir->broker, &at); r != NULL;
-         r = broker_replicas_next(dir->broker, &at)) {
-        struct replica_move_view future;
-        if (r->dir == dir && !r->never_opened) {
-            add_value(r, column, value_of(r, column), out);
+    LIST_EACH(node, &dir->hosted)
+    {
+        const struct hosted_log *h = LIST_ENTRY(node, struct hosted_log, node);
+        if (h->state == HOSTED_UNOPENED) {
+            continue;
         }
-        if (replica_move_view(r, &future) && future.to == dir) {
-            add_value(r, column, future_value_of(r, &future, column), out);
+        struct checkpoint_entry now = h->owner->entry(h);
+        if (is_written(column, *value_in(&now, column))) {
+            store_checkpoint_add(out, slice_str(h->topic), h->index, *value_in(&now, column));
         }
     }
 }
@@ -401,19 +332,12 @@ static bool has_waits(const struct broker_dir *dir)
 
 static void note_starts_synced(const struct broker_dir *dir)
 {
-    size_t at = 0;
-    for (struct replica *r = broker_replicas_next(dir->broker, &at); r != NULL;
-         r = broker_replicas_next(dir->broker, &at)) {
-        struct checkpointed_start *start = &r->checkpointed.start;
-        if (r->future != NULL && r->future->to == dir) {
-            r->checkpointed.future_start.synced = r->checkpointed.future_start.writing;
-        }
-        /* After that rename a restart reads the checkpoint of the other directory. */
-        bool is_leaving = r->future != NULL && r->future->is_renaming;
-        if (r->dir == dir && !is_leaving && start->writing > start->synced) {
-            start->synced = start->writing;
-            replica_check_low(r);
-            replica_tell(r, BROKER_NEWS_START);
+    LIST_EACH(node, &dir->hosted)
+    {
+        struct hosted_log *h = LIST_ENTRY(node, struct hosted_log, node);
+        if (h->state == HOSTED_OPEN && h->start.writing > h->start.synced) {
+            h->start.synced = h->start.writing;
+            h->owner->start_synced(h);
         }
     }
 }
@@ -519,43 +443,30 @@ enum err replicas_checkpoints_write(struct broker_dir *dir)
     return e;
 }
 
-/* Returns whether the file has to be written for it. */
-static bool note_start(struct checkpointed_start *start, int64_t offset)
-{
-    start->writing = offset;
-    return start->synced != offset;
-}
-
 /* Notes in `moved` which columns differ from what was written last, and takes them as written. */
-static void note_moved(struct replica *r, bool moved[COLUMNS])
+static void note_moved(struct hosted_log *h, bool moved[COLUMNS])
 {
-    int64_t recovery_point = recovery_point_of(r);
-    moved[HIGH_WATERMARK] |= r->part.high_watermark != r->checkpointed.hw;
-    moved[RECOVERY_POINT] |= recovery_point != r->checkpointed.recovery_point;
-    moved[LOG_START] |= replica_local_start(r) != r->checkpointed.log_start;
-    moved[LOG_START] |= note_start(&r->checkpointed.start, replica_local_start(r));
-    moved[COMPACTED] |= r->compaction.done_to != r->checkpointed.compacted;
-    r->checkpointed.hw = r->part.high_watermark;
-    r->checkpointed.compacted = r->compaction.done_to;
-    r->checkpointed.recovery_point = recovery_point;
-    r->checkpointed.log_start = replica_local_start(r);
+    struct checkpoint_entry now = h->owner->entry(h);
+    for (enum column column = HIGH_WATERMARK; column <= COMPACTED; column++) {
+        moved[column] |= *value_in(&now, column) != *value_in(&h->written, column);
+    }
+    moved[LOG_START] |= h->start.synced != now.log_start;
+    h->start.writing = now.log_start;
+    h->written = now;
 }
 
 static void write_moved(struct broker_dir *dir)
 {
     bool all = are_stale(dir) || dir->checkpoint_lost;
     bool moved[COLUMNS] = {all, all, all, all};
-    size_t at = 0;
     if (!dir->online || dir->checkpoint_job != NULL) {
         return; /* the disk is slow: next time */
     }
-    for (struct replica *r = broker_replicas_next(dir->broker, &at); r != NULL;
-         r = broker_replicas_next(dir->broker, &at)) {
-        if (r->dir == dir && !r->never_opened) {
-            note_moved(r, moved);
-        }
-        if (r->future != NULL && r->future->to == dir) {
-            moved[LOG_START] |= note_start(&r->checkpointed.future_start, r->future->start_offset);
+    LIST_EACH(node, &dir->hosted)
+    {
+        struct hosted_log *h = LIST_ENTRY(node, struct hosted_log, node);
+        if (h->state != HOSTED_UNOPENED) {
+            note_moved(h, moved);
         }
     }
     if (moved[HIGH_WATERMARK] || moved[RECOVERY_POINT] || moved[LOG_START] || moved[COMPACTED] ||

@@ -1,10 +1,18 @@
-/* Waiting for the checkpoint files of a log directory. */
+/* The checkpoint files of a log directory: their entries, and waiting for them. */
 #ifndef BROKER_REPLICA_LOGDIR_CHECKPOINT_H
 #define BROKER_REPLICA_LOGDIR_CHECKPOINT_H
 
 #include "base/list.h"
 
 struct broker_dir;
+
+/* What the files say of one log. */
+struct checkpoint_entry {
+    int64_t high_watermark;
+    int64_t recovery_point;
+    int64_t log_start;
+    int64_t compacted; /* −1: never */
+};
 
 /* A log start on its way into the checkpoint file. Neither offset is above the log's own. */
 struct checkpointed_start {
@@ -30,5 +38,8 @@ struct replicas_checkpoint_wait {
 /* Has them written soon, in the background, once for all who wait. On a full disk that takes until
  * there is room. */
 void replicas_checkpoint_wait(struct broker_dir *dir, struct replicas_checkpoint_wait *wait);
+
+/* Was a log found in the directory at the start that has been neither opened nor removed? */
+bool replicas_checkpoints_have_unopened(const struct broker_dir *dir);
 
 #endif

@@ -11,6 +11,7 @@
 #ifndef BROKER_REPLICA_LOGDIR_DIRS_H
 #define BROKER_REPLICA_LOGDIR_DIRS_H
 
+#include "base/list.h"
 #include "base/map.h"
 #include "broker/broker.h"
 #include "daemon/space.h"
@@ -40,7 +41,8 @@ struct broker_dir {
     struct dir_io *io;                /* appends: io.h */
     struct broker_journal *journal;   /* log/journal.h; NULL: none was needed */
     bool journal_is_stopped;
-    size_t logs; /* that are in it, those that are being moved here too */
+    struct list hosted; /* struct hosted_log: those that are being moved here too */
+    size_t logs;        /* how many */
     /* Of broker/replica/logdir/checkpoint.c: what the files said at the start (struct
      * replicas_checkpoint, by name), how many logs have gone since, how many of those the files do
      * not speak of any more, and the writing under way. */

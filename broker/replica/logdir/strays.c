@@ -167,11 +167,9 @@ void replicas_empty_later(struct broker *broker, struct store_trash *take_trash,
     }
 }
 
-void replicas_remove_later(struct broker_dir *dir, char *take_path)
+void replicas_remove_later(struct broker_dir *dir, char *take_path, int64_t delay_ms)
 {
-    struct broker *broker = dir->broker;
-    int64_t delay_ms = settings_long(broker->settings, "log.segment.delete.delay.ms");
-    remove_after(broker, delay_ms)->path = take_path;
+    remove_after(dir->broker, delay_ms)->path = take_path;
 }
 
 static void look_for_deleted(void *arg, const char *path, const struct store_dir_name *name)

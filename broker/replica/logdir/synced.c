@@ -136,8 +136,8 @@ void replica_synced_opened(const struct replica *r, const struct store_log *log)
     const struct store_recovery *recovery = store_log_recovery(log);
     found->verified = found->dir == r->dir && uuid_eq(replica_assigned_dir(r), r->dir->id) &&
                       (recovery->cut_offset < 0 || recovery->was_unfinished) &&
-                      end >= found->least_end && end >= r->checkpointed.hw &&
-                      end >= r->checkpointed.recovery_point;
+                      end >= found->least_end && end >= r->hosted.written.high_watermark &&
+                      end >= r->hosted.written.recovery_point;
     found->least_end = max_i64(found->least_end, end);
 }
 

@@ -50,19 +50,30 @@ void move_note_log(struct replica_move *move)
     move->view.size = store_log_size(move->log);
 }
 
-void move_renew_checkpoints(struct replica_move *move)
+/* Its entry for compaction comes with the log itself. */
+static struct checkpoint_entry entry_of(const struct hosted_log *h)
 {
-    move->replica->checkpointed.future_start = (struct checkpointed_start){-1, -1};
-    replicas_checkpoints_rewrite(move->view.to);
+    const struct replica_move *move = container_of(h, struct replica_move, hosted);
+    return (struct checkpoint_entry){
+        .high_watermark = min_i64(move->view.end_offset, move->replica->part.high_watermark),
+        .recovery_point = move->view.recovery_point,
+        .log_start = move->view.start_offset,
+        .compacted = -1};
 }
 
-static bool has_old_checkpoints(const struct replica *r)
+static void start_synced(struct hosted_log *h)
 {
-    return r->checkpointed.future_start.synced < 0;
+    replica_move_changed(container_of(h, struct replica_move, hosted)->replica);
+}
+
+static void checkpoints_lowered(struct replicas_checkpoint_wait *wait)
+{
+    move_step_soon(container_of(wait, struct replica_move, lowered));
 }
 
 struct replica_move *move_new(struct replica *r, struct broker_dir *to)
 {
+    static const struct hosted_owner owner = {entry_of, start_synced};
     struct broker *broker = r->broker;
     struct replica_move *move = MEM_NEW(struct replica_move);
     move->broker = broker;
@@ -71,10 +82,12 @@ struct replica_move *move_new(struct replica *r, struct broker_dir *to)
     replica_op_init(&move->swap, &swap_type);
     net_timer_init(&move->timer, broker->loop, step, move);
     list_add_tail(&broker->replicas->moves, &move->node);
-    to->logs++;
+    hosted_log_init(&move->hosted, &owner, r->topic, r->index);
+    hosted_log_enter(&move->hosted, to);
+    list_init(&move->lowered.node);
+    move->lowered.written = checkpoints_lowered;
     r->move = move;
     r->future = &move->view;
-    r->checkpointed.future_start = (struct checkpointed_start){0};
     struct uuid assigned = replica_assigned_dir(r);
     r->assign.moved |= uuid_eq(assigned, r->dir->id) || uuid_eq(assigned, to->id);
     return move;
@@ -86,9 +99,9 @@ void move_begin(struct replica_move *move, struct store_log *take_log)
     const struct replica *r = move->replica;
     move->state = MOVE_WAITING;
     move->log = take_log;
+    move->hosted.state = HOSTED_OPEN;
     move->cut_to = INT64_MAX;
     move->end_seen = INT64_MAX;
-    /* A future log that was found at the start may lack any of them: recovery removes indexes. */
     move->aborted_to = store_log_base_offset(take_log);
     if (broker->replicas->move_queue == NULL) {
         broker->replicas->move_queue = net_work_queue_new(broker->loop, "craft-move", 1);
@@ -106,14 +119,12 @@ static void move_free(struct replica_move *move)
     struct broker *broker = move->broker;
     ASSERT(!move->busy);
     move_end_wait(move);
-    if (move->log != NULL && !move->keep) {
-        replica_job_delete(move->view.to, move->log);
+    if (move->log != NULL && move->hosted.state == HOSTED_OPEN) {
+        /* Durably, or a restart could not tell it from the next copy in that directory. */
+        replica_job_retire(move->view.to, move->log, move->view.to);
     } else {
-        /* After a clean stop its records would count as synced. */
-        move->view.to->left_dirty |= move->log != NULL;
         store_log_abandon(move->log);
     }
-    move->view.to->logs--;
     net_timer_stop(&move->timer);
     list_remove(&move->node);
     replica_lookup_free(move->lookup);
@@ -124,7 +135,6 @@ static void move_free(struct replica_move *move)
 void move_end_swap(struct replica_move *move)
 {
     struct replica_claim *claim = move->renaming;
-    move->view.is_renaming = false;
     move->renaming = NULL;
     mem_free(move->path);
     move->path = NULL;
@@ -136,7 +146,20 @@ void move_end_swap(struct replica_move *move)
         replica_queue_remove(move->replica, &move->swap);
     }
     if (claim != NULL) {
+        move->replica->hosted.state = HOSTED_OPEN;
         replica_claim_end(move->broker, claim);
+    }
+}
+
+void move_detach(struct replica_move *move)
+{
+    move_end_swap(move);
+    hosted_log_leave(&move->hosted);
+    list_remove(&move->lowered.node);
+    if (move->replica != NULL) {
+        move->replica->move = NULL;
+        move->replica->future = NULL;
+        move->replica = NULL;
     }
 }
 
@@ -148,14 +171,14 @@ void replica_move_give_up(struct replica *r, bool keep)
     }
     log_info(r->broker->log, "move", "given up", "partition=%s-%d to=%s", r->topic, r->index,
              move->view.to->path);
-    move_end_swap(move);
-    r->move = NULL;
-    r->future = NULL;
-    move->replica = NULL;
-    move->keep = keep;
+    move_detach(move);
+    if (keep) {
+        hosted_log_abandon(&move->hosted);
+    }
     if (!move->busy) {
         move_free(move);
     }
+    move_discard_copies(r);
 }
 
 struct uuid replica_move_wanted_dir(const struct replica *r)
@@ -168,6 +191,9 @@ struct uuid replica_move_wanted_dir(const struct replica *r)
 
 void replica_move_changed(struct replica *r)
 {
+    if (r->copies != NULL) {
+        move_discard_copies(r);
+    }
     if (r->move != NULL && r->move->state != MOVE_WAITING && !r->move->busy) {
         move_step_soon(r->move);
     }
@@ -183,16 +209,6 @@ void replica_move_cut(struct replica *r)
     }
 }
 
-/* The future log ends where the log is about to be read: at or below its log start offset, as that
- * may lie inside of a batch. */
-static enum err begin_anew(struct replica_move *move)
-{
-    int64_t base;
-    TRY(move_first_offset(move->replica, &base));
-    move->aborted_to = base;
-    return store_log_truncate_fully(move->log, base);
-}
-
 static enum err follow_start(struct replica_move *move)
 {
     int64_t start = replica_local_start(move->replica);
@@ -201,33 +217,6 @@ static enum err follow_start(struct replica_move *move)
     }
     enum err e = store_log_set_start(move->log, start);
     replicas_empty_later(move->broker, store_log_take_trash(move->log), 0);
-    return e;
-}
-
-/* Does to the future log what was done to the log. */
-static enum err follow_log(struct replica_move *move)
-{
-    int64_t cut_to = move->cut_to;
-    bool lost_start =
-        move->view.end_offset < replica_local_start(move->replica) && move->view.size > 0;
-    enum err e = ERR_NONE;
-    move->aborted_to = min_i64(move->aborted_to, cut_to);
-    if (cut_to < max_i64(move->view.start_offset, move->view.recovery_point)) {
-        move_renew_checkpoints(move);
-    }
-    if (lost_start || cut_to < move->view.start_offset) {
-        e = begin_anew(move);
-    } else if (cut_to < move->view.end_offset) {
-        e = store_log_truncate_to(move->log, cut_to);
-        move->truncated = true;
-        move->aborted_to = min_i64(move->aborted_to, store_log_end_offset(move->log));
-    }
-    move->cut_to = INT64_MAX;
-    if (e == ERR_NONE) {
-        e = follow_start(move);
-    }
-    move_note_log(move);
-    checkpointed_start_limit(&move->replica->checkpointed.future_start, move->view.start_offset);
     return e;
 }
 
@@ -272,7 +261,7 @@ static enum err copy_aborted(struct replica_move *move)
     move->read_failed = e != ERR_NONE;
     const struct store_aborted_txn *txns = (const void *)list.data;
     for (size_t i = 0; e == ERR_NONE && i < list.len / sizeof *txns; i++) {
-        move->backfilled |= txns[i].last_offset < store_log_recovery_point(move->log);
+        VERIFY(txns[i].last_offset >= store_log_recovery_point(move->log));
         e = store_log_add_aborted(move->log, &txns[i]);
     }
     buf_fini(&list);
@@ -282,23 +271,11 @@ static enum err copy_aborted(struct replica_move *move)
     return e;
 }
 
-/* Before anything is appended; log/cut.h says why. */
-static enum err sync_truncation(struct replica_move *move)
-{
-    move->read_failed = false;
-    TRY(move->truncated ? store_log_sync_truncation(move->log) : ERR_NONE);
-    move->truncated = false;
-    return ERR_NONE;
-}
-
 /* On a thread. */
 static void copy_piece(void *arg)
 {
     struct replica_move *move = arg;
-    move->result = sync_truncation(move);
-    if (move->result == ERR_NONE && move->read.length > 0) {
-        move->result = copy_records(move);
-    }
+    move->result = move->read.length > 0 ? copy_records(move) : ERR_NONE;
     if (move->result == ERR_NONE) {
         move->result = copy_aborted(move);
     }
@@ -309,7 +286,7 @@ static void copy_piece(void *arg)
 static void lookup_done(void *arg)
 {
     struct replica_move *move = arg;
-    if (!move->closed && move->replica != NULL) {
+    if (move->replica != NULL) {
         move_step_soon(move);
     }
 }
@@ -385,28 +362,40 @@ static void failed(struct replica_move *move, enum err e, bool reading)
     }
 }
 
+/* False: the move is over, or the broker is. */
+static bool take_log_back(struct replica_move *move)
+{
+    move->busy = false;
+    if (move->broker->replicas->ending) {
+        return false;
+    }
+    if (move->replica == NULL) {
+        move_free(move);
+        return false;
+    }
+    move_note_log(move);
+    bool stopped = move->broker->replicas->stopped;
+    if (stopped && move->result != ERR_NONE) {
+        hosted_log_abandon(&move->hosted);
+    }
+    return !stopped;
+}
+
 static void work_done(void *arg)
 {
     struct replica_move *move = arg;
-    if (move->closed || move->broker->replicas->ending) {
+    if (!take_log_back(move)) {
         return;
     }
-    move->busy = false;
-    if (move->replica == NULL) {
-        move_free(move);
-        return;
-    }
-    move_note_log(move);
     /* If the log was cut while it was read, what was read is nothing, and is cut in the next step.
      * The truncation may still be running on its thread. */
     bool was_cut = move->cut_to != INT64_MAX || replica_is_busy(move->replica);
     bool of_disk = move->result == ERR_IO && !move->read_failed;
     if (move->result != ERR_NONE && (!was_cut || of_disk)) {
         failed(move, move->result, move->read_failed);
-        return;
+    } else {
+        move_step_soon(move);
     }
-    move->fresh = true;
-    move_step_soon(move);
 }
 
 static bool is_swap_awaited(const void *arg)
@@ -420,6 +409,7 @@ static bool is_swap_awaited(const void *arg)
 static void work(struct replica_move *move, net_fn *run, net_fn *done)
 {
     move->busy = true;
+    move->read_failed = false;
     if (replica_op_is_queued(&move->swap)) {
         struct disk_op_type type = {"swap", run, done, is_swap_awaited};
         disk_watchdog_run(move->view.to, move->view.to->log_queue, type, move);
@@ -436,12 +426,75 @@ static void flush_piece(void *arg)
 static void flush_done(void *arg)
 {
     struct replica_move *move = arg;
-    if (!move->closed) {
-        move->flushing = false;
-        move->read_failed = false;
-        move->result = store_log_flush_done(move->log, &move->flush);
-    }
+    move->result = store_log_flush_done(move->log, &move->flush);
     work_done(move);
+}
+
+/* ---- truncating ---- */
+
+static void truncate_log(void *arg)
+{
+    struct replica_move *move = arg;
+    move->result = hosted_log_truncate(move->log, move->truncate_to);
+}
+
+static void truncate_log_fully(void *arg)
+{
+    struct replica_move *move = arg;
+    move->result = hosted_log_truncate_fully(move->broker->fs, move->log, move->truncate_to, true);
+}
+
+static void truncated(void *arg)
+{
+    struct replica_move *move = arg;
+    if (!take_log_back(move)) {
+        return;
+    }
+    if (move->result != ERR_NONE) {
+        failed(move, move->result, false);
+        return;
+    }
+    move->aborted_to = min_i64(move->aborted_to, move->view.end_offset);
+    checkpointed_start_limit(&move->hosted.start, move->view.start_offset);
+    if (hosted_log_is_overstated(&move->hosted, move->view.end_offset)) {
+        list_remove(&move->lowered.node);
+        replicas_checkpoint_wait(move->view.to, &move->lowered);
+    }
+    move_step_soon(move);
+}
+
+/* Does to the future log what was done to the log. False: that has begun on a thread, or failed. */
+static bool follow_log(struct replica_move *move)
+{
+    int64_t cut_to = move->cut_to;
+    bool lost_start =
+        move->view.end_offset < replica_local_start(move->replica) && move->view.size > 0;
+    enum err e = ERR_NONE;
+    move->cut_to = INT64_MAX;
+    move->aborted_to = min_i64(move->aborted_to, cut_to);
+    if (cut_to != INT64_MAX || lost_start) {
+        move->end_seen = INT64_MAX;
+    }
+    if (lost_start || cut_to < move->view.start_offset) {
+        /* It will end where the log is about to be read: at or below its log start offset, as that
+         * may lie inside of a batch. */
+        e = move_first_offset(move->replica, &move->truncate_to);
+        if (e == ERR_NONE) {
+            move->aborted_to = move->truncate_to;
+            work(move, truncate_log_fully, truncated);
+        }
+    } else if (cut_to < move->view.end_offset) {
+        move->truncate_to = cut_to;
+        work(move, truncate_log, truncated);
+    } else {
+        e = follow_start(move);
+        move_note_log(move);
+    }
+    if (e != ERR_NONE) {
+        failed(move, e, e == ERR_KAFKA_STORAGE_ERROR); /* of move_first_offset() */
+        return false;
+    }
+    return !move->busy;
 }
 
 /* ---- the swap ---- */
@@ -464,16 +517,13 @@ static bool is_durable(const struct replica_move *move)
     const struct replica *r = move->replica;
     bool syncs = replica_has_flush_messages(r);
     int64_t needed = syncs ? store_log_end_offset(r->log) : store_log_durable_offset(r->log);
-    return move->view.recovery_point >= needed && !move->backfilled;
+    return move->view.recovery_point >= needed;
 }
 
 static void rename_log(void *arg)
 {
     struct replica_move *move = arg;
-    move->result = sync_truncation(move);
-    if (move->result == ERR_NONE) {
-        move->result = store_log_prepare_writes(move->log);
-    }
+    move->result = store_log_prepare_writes(move->log);
     if (move->result == ERR_NONE && move->snapshots_dir != NULL) {
         move->result = store_snapshots_copy(move->broker->fs, move->snapshots_dir,
                                             store_log_base_offset(move->log),
@@ -499,15 +549,11 @@ static void swap_logs(struct replica_move *move)
     log_info(log, "move", "done", "partition=%s-%d from=%s to=%s", r->topic, r->index, r->dir->path,
              move->view.to->path);
     enum err e = follow_start(move); /* it may have moved during the rename */
-    replica_log_replace(r, move->log, move->view.to);
-    r->checkpointed.start.writing = r->checkpointed.start.synced; /* that was the old directory */
+    replica_log_replace(r, move->log, &move->hosted);
     if (e != ERR_NONE) {
         replica_offline(r, err_text(e));
     }
-    move_end_swap(move);
-    r->move = NULL;
-    r->future = NULL;
-    move->replica = NULL;
+    move_detach(move);
     move->log = NULL;
     move_free(move);
     replicas_checkpoints_rewrite(r->dir);
@@ -543,7 +589,7 @@ static void rename_on(struct replica_move *move)
 {
     struct replica *r = move->replica;
     move->renaming = replica_claim(r, move->view.to);
-    move->view.is_renaming = true;
+    r->hosted.state = HOSTED_RETIRING;
     move->path = replica_path_in(r, move->view.to);
     /* The local part of a tiered log does not have all that recovery must know of producers. */
     move->snapshots_dir = r->remote == NULL ? NULL : mem_strdup(store_log_dir(r->log));
@@ -618,9 +664,7 @@ static void flush_on(struct replica_move *move)
 {
     enum err e = store_log_flush_begin(move->log, &move->flush);
     if (e == ERR_NONE) {
-        move->flushing = true;
         move->unflushed_bytes = 0;
-        move->backfilled = false;
         move->end_seen = INT64_MAX;
         work(move, flush_piece, flush_done);
     } else {
@@ -636,9 +680,9 @@ static bool is_name_taken(const struct replica_move *move)
 }
 
 /* Deleted records must stay deleted if the broker restarts with the future log. */
-static bool is_start_synced(const struct replica *r)
+static bool is_start_synced(const struct replica_move *move)
 {
-    return r->checkpointed.future_start.synced >= r->checkpointed.start.synced;
+    return move->hosted.start.synced >= move->replica->hosted.start.synced;
 }
 
 /* Nothing is appended meanwhile. */
@@ -651,7 +695,7 @@ static void step_of_swap(struct replica_move *move)
         copy_on(move);
     } else if (!is_durable(move)) {
         flush_on(move);
-    } else if (!is_start_synced(move->replica)) {
+    } else if (!is_start_synced(move)) {
         replicas_checkpoints_hurry(move->broker);
         move_end_swap(move);
         net_timer_set(&move->timer, MOVE_POLL_MS);
@@ -674,19 +718,19 @@ static void step(void *arg)
 {
     struct replica_move *move = arg;
     struct replica *r = move->replica;
-    if (r == NULL || move->busy || !replica_is_online(r) || !move->view.to->online) {
+    if (r == NULL || move->busy || !replica_is_online(r) || !move->view.to->online ||
+        move->broker->replicas->stopped) {
         return; /* who took it offline ends the move, too */
     }
     if (move->state == MOVE_CREATING) {
-        move_create_log(move);
+        enum err logged = move_create_log(move);
+        (void)logged;
         return;
     }
-    enum err e = follow_log(move);
-    if (e != ERR_NONE) {
-        failed(move, e, e == ERR_KAFKA_STORAGE_ERROR); /* of move_first_offset() */
+    if (!follow_log(move)) {
         return;
     }
-    if (has_old_checkpoints(r)) {
+    if (!list_empty(&move->lowered.node)) {
         wait_for_checkpoints(move);
         return;
     }
@@ -695,12 +739,10 @@ static void step(void *arg)
         return;
     }
     bool all = has_all(move);
-    bool fresh = move->fresh;
-    move->fresh = false;
     /* Under a steady load it is always a little behind, in what it has and in what is durable. */
-    bool caught_up = all || (fresh && copied_to(move) >= move->end_seen);
-    bool must_flush = move->backfilled ||
-                      (!is_durable(move) && move->unflushed_bytes > MOVE_REST_UNFLUSHED_BYTES);
+    bool caught_up = all || copied_to(move) >= move->end_seen;
+    bool must_flush = !is_durable(move) && move->unflushed_bytes > MOVE_REST_UNFLUSHED_BYTES;
+    move->end_seen = INT64_MAX;
     if (caught_up && must_flush) {
         flush_on(move);
         return;

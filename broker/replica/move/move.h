@@ -4,8 +4,8 @@
  * copying the log piece by piece on a thread of its own. When it has caught up and
  * little is left to flush, the controller is told of the new directory; when the metadata say so,
  * too, the future log takes the place of the old one, whose directory is removed. That swap is an
- * operation in the replica's queue: appends wait for it, reads go on all the while. A move survives
- * a restart and is given up when the other directory fails.
+ * operation in the replica's queue: appends wait for it, reads go on all the while. After a restart
+ * the copying begins again from nothing. A move is given up when the other directory fails.
  *
  *     CREATING → WAITING → COPYING → (told to the controller) → TELLING → (in the metadata) → over
  *
@@ -17,7 +17,7 @@
 #include "broker/replica/replica.h"
 
 /* The exception to the rule that nothing on the main loop waits for a disk: a future log is created
- * there, or opened again after a restart. Only an administrator causes that, and rarely. */
+ * there. Only an administrator causes that, and rarely. */
 #define REPLICA_MOVE_WAITS "a replica is moved to another log directory"
 
 /* Copied side by side; others wait their turn. */
@@ -55,8 +55,7 @@ struct replica_move_view {
     int64_t start_offset;
     int64_t end_offset;
     int64_t recovery_point;
-    uint64_t size;    /* bytes */
-    bool is_renaming; /* it is being given the partition's name */
+    uint64_t size; /* bytes */
 };
 static inline bool replica_move_view(const struct replica *r, struct replica_move_view *out)
 {
@@ -68,13 +67,13 @@ static inline bool replica_move_view(const struct replica *r, struct replica_mov
 
 /* ---- start and end of the broker ---- */
 
-/* Any thread. Finds future logs in a directory. One whose partition is nowhere else, in the
- * directory that the metadata name, becomes the log: the move was almost over, and the old disk is
- * gone. */
-enum err replica_moves_find(struct broker_dir *dir, const struct metadata_image *image) MUST_USE;
+/* Any thread. Was the move that made this future log cancelled? */
+bool replica_move_is_cancelled(const struct store_fs *fs, const char *future);
 
-/* Goes on with those whose partition has been opened; the others are set aside. */
-void replica_moves_resume(struct broker *broker, const struct metadata_image *image);
+/* When the log has been opened: discards the other copies that were found at the start
+ * (broker/replica/copies.h), and begins again a move that one of them shows. Later calls do
+ * nothing. */
+void replica_move_restart(struct replica *r);
 
 /* Waits for work under way, flushes and closes the future logs; notes in their directories if one
  * could not be closed cleanly. What is known of them stays for the checkpoints. */

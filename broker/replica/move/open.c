@@ -1,4 +1,4 @@
-/* Future logs: made, found again after a restart, closed. */
+/* Future logs: made, discarded after a restart, closed. */
 #include "base/mem.h"
 #include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/move/private.h"
@@ -108,20 +108,33 @@ static void mark_written(void *arg)
 }
 
 /* The copy is deleted some time after the response. A broker that is killed before that must not
- * resume it. The mark is not synced: at worst a power cut lets the move complete. */
-static void mark_cancelled(const struct replica_move *move, struct replica_move_wait *wait)
+ * begin the move again. The mark is not synced: at worst a power cut lets the move complete. */
+static void mark_cancelled(struct broker_dir *dir, const char *future,
+                           struct replica_move_wait *wait)
 {
     struct cancellation *c = MEM_NEW(struct cancellation);
-    *c = (struct cancellation){move->broker->fs, cancel_mark_of(store_log_dir(move->log)), wait};
+    *c = (struct cancellation){dir->broker->fs, cancel_mark_of(future), wait};
     wait_hold(wait);
     struct disk_op_type type = {"move", write_mark, mark_written, NULL};
-    disk_watchdog_run(move->view.to, move->view.to->log_queue, type, c);
+    disk_watchdog_run(dir, dir->log_queue, type, c);
 }
 
-static bool is_cancelled(const struct broker *broker, const char *future)
+/* Until the move has a future log, one from before the restart may stand for it. */
+static void cancel(const struct replica_move *move, struct replica_move_wait *wait)
+{
+    const struct log_copies *copies = move->replica->copies;
+    if (move->log != NULL) {
+        mark_cancelled(move->view.to, store_log_dir(move->log), wait);
+    }
+    for (int i = 0; copies != NULL && i < copies->count; i++) {
+        mark_cancelled(copies->items[i].dir, copies->items[i].path, wait);
+    }
+}
+
+bool replica_move_is_cancelled(const struct store_fs *fs, const char *future)
 {
     char *path = cancel_mark_of(future);
-    bool exists = store_fs_exists(broker->fs, path);
+    bool exists = store_fs_exists(fs, path);
     mem_free(path);
     return exists;
 }
@@ -139,6 +152,7 @@ static enum err create_log(struct replica_move *move)
     mem_free(path);
     if (e == ERR_NONE) {
         move_begin(move, log);
+        move_discard_copies(r);
         return ERR_NONE;
     }
     store_log_abandon(log);
@@ -149,21 +163,28 @@ static enum err create_log(struct replica_move *move)
     return ERR_KAFKA_STORAGE_ERROR;
 }
 
-void move_create_log(struct replica_move *move)
+/* A restart takes a future log in the directory that the metadata name for one that has caught up.
+ * And checkpoints do not say which log they mean. So both must forget an earlier one first. */
+enum err move_create_log(struct replica_move *move)
 {
     struct replica *r = move->replica;
-    const struct broker_dir *to = move->view.to;
+    struct broker_dir *to = move->view.to;
     struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
-    if (replicas_checkpoint_find(to, name.text) == NULL) {
-        enum err logged = create_log(move);
-        (void)logged;
+    const struct replicas_checkpoint *old = replicas_checkpoint_find(to, name.text);
+    if (replica_may_be_assigned_to(r, to->id)) {
+        /* The controller is being told the directory of the log. */
+    } else if (old == NULL) {
+        return create_log(move);
+    } else if (old->gone == 0) {
+        replicas_checkpoint_gone(to, name.text);
     } else if (to->checkpoint_lost && daemon_space_state(to->space).full) {
         log_error(r->broker->log, "move", "failed: the disk is full", "partition=%s-%d to=%s",
                   r->topic, r->index, to->path);
         replica_move_give_up(r, false);
-    } else {
-        net_timer_set(&move->timer, MOVE_POLL_MS);
+        return ERR_KAFKA_STORAGE_ERROR;
     }
+    net_timer_set(&move->timer, MOVE_POLL_MS);
+    return ERR_NONE;
 }
 
 enum err replica_move_to(struct replica *r, struct broker_dir *to, struct replica_move_wait *wait)
@@ -174,8 +195,8 @@ enum err replica_move_to(struct replica *r, struct broker_dir *to, struct replic
     if (r->move != NULL && r->move->renaming != NULL) {
         return ERR_REPLICA_NOT_AVAILABLE;
     }
-    if (r->move != NULL && r->move->log != NULL) {
-        mark_cancelled(r->move, wait);
+    if (r->move != NULL) {
+        cancel(r->move, wait);
     }
     replica_move_give_up(r, false);
     replica_tell(r, BROKER_NEWS_PLACE);
@@ -184,244 +205,109 @@ enum err replica_move_to(struct replica *r, struct broker_dir *to, struct replic
     }
     struct replica_move *move = move_new(r, to);
     struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
-    if (replicas_checkpoint_find(to, name.text) == NULL && !replica_job_is_left(to, name.text)) {
-        return create_log(move);
+    if (replica_job_is_left(to, name.text)) {
+        replicas_checkpoint_gone(to, name.text);
     }
-    /* Checkpoints do not say which log they mean, so they must forget the old one first. */
-    replicas_checkpoint_gone(to, name.text);
-    wait_hold(wait);
-    move->wait = wait;
-    move_step_soon(move);
+    TRY(move_create_log(move));
+    if (move->state == MOVE_CREATING) {
+        wait_hold(wait);
+        move->wait = wait;
+    }
     return ERR_NONE;
 }
 
-/* ---- finding ---- */
+/* ---- after a restart ---- */
 
-struct finding {
-    struct broker_dir *dir;
-    const struct metadata_image *image;
-    struct buf paths; /* each with its NUL */
-};
-
-static void note_future(void *arg, const char *path, const struct store_dir_name *name)
+/* A future log stays while a restart could choose it, and until a new one shows that the move is
+ * still wanted. */
+static bool is_needed(const struct replica *r, const struct log_copy *copy)
 {
-    struct finding *f = arg;
-    if (name->kind == STORE_DIR_FUTURE) {
-        buf_put(&f->paths, path, strlen(path) + 1);
-    }
+    const struct replica_move *move = r->move;
+    return copy->is_future && copy->dir != r->dir &&
+           (replica_may_be_assigned_to(r, copy->dir->id) ||
+            (move != NULL && move->state == MOVE_CREATING && move->view.to == copy->dir));
 }
 
-/* The directory that the metadata name for this broker's replica. */
-static struct uuid assigned_dir(const struct finding *f, const struct store_dir_name *name)
+void move_discard_copies(struct replica *r)
 {
-    const struct metadata_topic *topic = metadata_topic_by_name(f->image, slice_str(name->topic));
-    ASSERT(topic != NULL); /* strays were set aside before */
-    const struct metadata_partition *p = metadata_partition(topic, name->partition);
-    return metadata_directory_of(f->image, p, f->dir->broker->id);
-}
-
-static char *plain_path(const struct broker_dir *dir, const struct store_dir_name *name)
-{
-    struct buf path = {0};
-    struct store_dir_text text = store_dir_format(slice_str(name->topic), name->partition);
-    buf_printf(&path, "%s/%s%c", dir->path, text.text, '\0');
-    return (char *)path.data;
-}
-
-static bool is_anywhere(const struct broker *broker, const struct store_dir_name *name)
-{
-    bool found = false;
-    for (size_t i = 0; i < broker->dirs->count; i++) {
-        const struct broker_dir *dir = broker->dirs->items[i];
-        char *path = plain_path(dir, name);
-        found = found || (dir->online && store_fs_exists(broker->fs, path));
-        mem_free(path);
-    }
-    return found;
-}
-
-static void look_at_future(struct finding *f, const char *path)
-{
-    struct broker *broker = f->dir->broker;
-    struct store_dir_name name;
-    store_dir_parse(strrchr(path, '/') + 1, &name);
-    if (is_anywhere(broker, &name) || !uuid_eq(assigned_dir(f, &name), f->dir->id)) {
-        buf_put(&broker->replicas->futures, path, strlen(path) + 1);
+    struct log_copies *copies = r->copies;
+    if (copies == NULL || !copies->is_judged || !replica_is_online(r)) {
         return;
     }
-    char *plain = plain_path(f->dir, &name);
-    enum err e = store_fs_rename(broker->fs, path, plain);
-    log_warn(broker->log, "move", "future log replaces a missing log", "dir=%s as=%s error=%s",
-             path, plain, err_name(e));
-    mem_free(plain);
-}
-
-enum err replica_moves_find(struct broker_dir *dir, const struct metadata_image *image)
-{
-    struct finding f = {.dir = dir, .image = image};
-    enum err e = store_dir_scan(dir->broker->fs, dir->path, note_future, &f);
-    for (size_t at = 0; at < f.paths.len;) {
-        const char *path = (const char *)f.paths.data + at;
-        look_at_future(&f, path);
-        at += strlen(path) + 1;
-    }
-    buf_fini(&f.paths);
-    return e;
-}
-
-/* ---- going on ---- */
-
-static struct broker_dir *dir_of(const struct broker *broker, const char *path)
-{
-    return broker_dir_by_path(broker, slice_of(path, (size_t)(strrchr(path, '/') - path)));
-}
-
-/* The log may have been compacted while the future one was offline: the copy would keep records
- * whose tombstones and abort markers are gone. If the metadata name its directory, the move ran
- * until the broker ended, and the copy takes the place of the log should that be lost. */
-static bool may_be_outdated(const struct replica *r, const struct broker_dir *to)
-{
-    return (r->config.compact || r->compaction.done_to >= 0) && store_log_size(r->log) > 0 &&
-           !uuid_eq(replica_assigned_dir(r), to->id);
-}
-
-/* The log may have been cut while the future one could not be. Then it is copied anew: an epoch
- * that ends elsewhere here and there tells. So it is if a recall has lowered the log's start. An
- * empty log may stand for one that is lost: then the copy is all there is, and stays as it is. */
-static enum err settle(struct replica *r, const struct broker_dir *to, struct store_log *future,
-                       struct store_error *why)
-{
-    int32_t epoch = store_log_latest_epoch(future);
-    int64_t end = store_log_end_offset(future);
-    struct store_epoch_end own = store_log_epoch_end(r->log, epoch);
-    bool same = store_log_size(future) == 0 || (own.epoch == epoch && own.end_offset >= end);
-    bool is_intact = store_log_damage(future, 0).count == 0;
-    bool is_prefix =
-        store_log_start_offset(future) <= replica_local_start(r) && end <= r->part.log_end_offset;
-    if (same && is_intact && is_prefix && !may_be_outdated(r, to)) {
-        return ERR_NONE;
-    }
-    if (store_log_size(r->log) == 0 && store_log_size(future) > 0) {
-        return store_fail(why, ERR_EXISTS, "the copy has records, and the log has none");
-    }
-    int64_t base;
-    TRY(move_first_offset(r, &base));
-    return store_log_truncate_fully(future, base);
-}
-
-static enum err resume(struct replica *r, struct broker_dir *to, const char *path)
-{
-    struct store_log *log = NULL;
-    struct store_error why = {""};
-    enum err e = replica_open_future(r, path, -1, &log, &why);
-    if (e == ERR_NONE) {
-        e = settle(r, to, log, &why);
-    }
-    if (e == ERR_NONE) {
-        move_begin(move_new(r, to), log);
-        move_renew_checkpoints(r->move);
-    } else {
-        log_warn(r->broker->log, "move", "not resumed", "dir=%s error=%s reason=\"%s\"", path,
-                 err_name(e), why.text);
-        store_log_abandon(log);
-    }
-    return e;
-}
-
-/* A crash while the copy was made may have left it without its topic id. Then it could be of an
- * older topic of that name, and would become a log that does not say whose it is. */
-static bool is_copy_of(const struct replica *r, const char *future)
-{
-    struct uuid id;
-    return store_partition_meta_read(r->broker->fs, future, &id, NULL) == ERR_NONE &&
-           uuid_eq(id, r->topic_id);
-}
-
-static struct replica *replica_of(struct broker *broker, const struct metadata_image *image,
-                                  const char *path)
-{
-    struct store_dir_name name;
-    store_dir_parse(strrchr(path, '/') + 1, &name);
-    const struct metadata_topic *topic = metadata_topic_by_name(image, slice_str(name.topic));
-    return topic == NULL ? NULL : broker_replica(broker, topic->id, name.partition);
-}
-
-void replica_moves_resume(struct broker *broker, const struct metadata_image *image)
-{
-    struct buf *futures = &broker->replicas->futures;
-    for (size_t at = 0; at < futures->len;) {
-        const char *path = (const char *)futures->data + at;
-        struct replica *r = replica_of(broker, image, path);
-        struct broker_dir *to = dir_of(broker, path);
-        bool wanted = r != NULL && replica_is_online(r) && r->move == NULL && r->dir != to;
-        if (!wanted || !is_copy_of(r, path) || is_cancelled(broker, path) ||
-            resume(r, to, path) != ERR_NONE) {
-            enum err ignored = replicas_set_aside(broker, path); /* logged there */
-            (void)ignored;
+    for (int i = copies->count; i-- > 0;) {
+        if (copies->items[i].dir->online && is_needed(r, &copies->items[i])) {
+            continue;
         }
-        at += strlen(path) + 1;
+        struct log_copy copy = log_copies_take(copies, i);
+        if (copy.dir->online) {
+            log_info(r->broker->log, "replicas", "partition is in two directories",
+                     "partition=%s-%d kept=%s other=%s redundant=%d", r->topic, r->index,
+                     r->dir->path, copy.path, copy.is_redundant);
+            replica_job_discard(&copy, r->dir);
+        }
+        mem_free(copy.path);
     }
-    buf_fini(futures);
+    if (copies->count == 0) {
+        log_copies_free(copies);
+        r->copies = NULL;
+    }
+}
+
+static bool is_redundant(const struct replica *r, const struct log_copy *copy)
+{
+    struct store_epoch_end own = store_log_epoch_end(r->log, copy->extent.epoch);
+    bool has_epoch = copy->extent.epoch >= 0 && own.epoch == copy->extent.epoch;
+    struct opened_log log = {.has_records = store_log_size(r->log) > 0,
+                             .is_damaged = store_log_damage(r->log, 0).count > 0,
+                             .start_offset = store_log_start_offset(r->log),
+                             .checkpointed_start = r->hosted.start.synced,
+                             .end_offset = store_log_end_offset(r->log),
+                             .epoch_end = has_epoch ? own.end_offset : -1};
+    return log_copy_is_redundant(copy, &log);
+}
+
+void replica_move_restart(struct replica *r)
+{
+    struct log_copies *copies = r->copies;
+    if (copies == NULL || copies->is_judged || !replica_is_online(r)) {
+        return;
+    }
+    if (copies->chosen >= 0) {
+        mem_free(log_copies_take(copies, copies->chosen).path);
+    }
+    struct broker_dir *to = NULL;
+    for (int i = 0; i < copies->count; i++) {
+        struct log_copy *copy = &copies->items[i];
+        copy->is_redundant = is_redundant(r, copy);
+        bool is_target =
+            copy->is_future && !copy->is_cancelled && copy->dir != r->dir && copy->dir->online;
+        to = is_target && (to == NULL || copy->is_assigned) ? copy->dir : to;
+    }
+    copies->is_judged = true;
+    if (to != NULL) {
+        move_step_soon(move_new(r, to));
+    }
+    move_discard_copies(r);
 }
 
 /* ---- the end ---- */
 
-/* The work is done, its completion will not be heard. */
-static bool close_log(struct replica_move *move)
-{
-    enum err e = move->busy ? move->result : ERR_NONE;
-    if (move->busy && move->flushing) {
-        e = store_log_flush_done(move->log, &move->flush);
-    }
-    enum err closed = store_log_close(move->log);
-    move->log = NULL;
-    move->busy = false;
-    move->closed = true;
-    return e == ERR_NONE && closed == ERR_NONE;
-}
-
-/* What is under way comes to its end, and nothing follows from it. */
 static void end_queue(struct broker_replicas *replicas)
 {
-    LIST_EACH(node, &replicas->moves)
-    {
-        LIST_ENTRY(node, struct replica_move, node)->closed = true;
-    }
     net_work_queue_free(replicas->move_queue);
     replicas->move_queue = NULL;
 }
 
-/* A copy that was never resumed is as clean as the last process left it. */
-static void close_unopened(const struct broker *broker)
-{
-    const struct buf *futures = &broker->replicas->futures;
-    for (size_t at = 0; at < futures->len;) {
-        const char *path = (const char *)futures->data + at;
-        struct broker_dir *dir = dir_of(broker, path);
-        dir->left_dirty |= !dir->clean;
-        at += strlen(path) + 1;
-    }
-}
-
 void replica_moves_close(struct broker *broker)
 {
-    struct broker_replicas *replicas = broker->replicas;
-    close_unopened(broker);
-    end_queue(replicas);
-    LIST_EACH(node, &replicas->moves)
+    end_queue(broker->replicas);
+    LIST_EACH(node, &broker->replicas->moves)
     {
         struct replica_move *move = LIST_ENTRY(node, struct replica_move, node);
-        struct broker_dir *to = move->view.to;
-        net_timer_stop(&move->timer);
-        if (move->state == MOVE_CREATING) {
-            continue;
-        }
-        move_note_log(move);
-        if (close_log(move)) {
+        if (move->log != NULL && hosted_log_close(&move->hosted, move->log) == ERR_NONE) {
             move->view.recovery_point = move->view.end_offset;
-        } else {
-            to->left_dirty = true;
         }
+        move->log = NULL;
     }
 }
 
@@ -431,18 +317,12 @@ void replica_moves_free(struct broker *broker)
     end_queue(replicas);
     while (!list_empty(&replicas->moves)) {
         struct replica_move *move = LIST_ENTRY(replicas->moves.next, struct replica_move, node);
-        move_end_swap(move);
+        move_detach(move);
         move_end_wait(move);
-        if (move->replica != NULL) {
-            move->replica->move = NULL;
-            move->replica->future = NULL;
-        }
         net_timer_stop(&move->timer);
-        store_flush_drop(&move->flush);
         store_log_abandon(move->log);
         list_remove(&move->node);
         replica_lookup_free(move->lookup);
         mem_free(move);
     }
-    buf_fini(&replicas->futures);
 }

@@ -15,7 +15,7 @@ enum {
 };
 
 enum move_state {
-    MOVE_CREATING, /* no future log yet: the directory's checkpoints must forget an earlier log */
+    MOVE_CREATING, /* no future log yet: checkpoints and metadata must forget an earlier one */
     MOVE_WAITING,  /* for one of REPLICA_MOVES_MAX places */
     MOVE_COPYING,
     MOVE_TELLING /* it has caught up once; the metadata do not name the new directory yet */
@@ -29,16 +29,14 @@ struct replica_move {
     struct replica_move_view view; /* of the log, as of the last time it was ours */
     struct store_log *log;         /* the thread's while `busy` */
     bool busy;
-    bool flushing;            /* and that is what it does */
-    bool closed;              /* the broker stops; what is still under way is not heard any more */
-    bool keep;                /* given up, and the files are left alone */
-    uint64_t unflushed_bytes; /* copied since the last flush began */
-    int64_t end_seen; /* of the log when the last piece was read; INT64_MAX: a flush came since */
+    struct hosted_log hosted;
+    struct replicas_checkpoint_wait lowered; /* after a truncation */
+    uint64_t unflushed_bytes;                /* copied since the last flush began */
+    int64_t end_seen; /* of the log when the piece before this step was read; INT64_MAX: none was */
     int64_t cut_to;   /* the log was cut there meanwhile; INT64_MAX: it was not */
-    /* Like `log`, these belong to the thread while `busy`. */
-    bool truncated;     /* and that is not synced */
-    int64_t aborted_to; /* aborted transactions with a marker below it are in the future log */
-    bool backfilled;    /* some were added below its recovery point, so it needs another flush */
+    /* Aborted transactions with a marker below it are in the future log. The thread's while `busy`.
+     */
+    int64_t aborted_to;
     struct net_timer timer;
     struct replica_move_wait *wait; /* for the future log to be created, or NULL */
     /* The work under way. */
@@ -47,10 +45,10 @@ struct replica_move {
     struct store_read read;
     struct store_aborted_piece aborted;
     struct store_flush flush;
+    int64_t truncate_to;
     int64_t now_ms;
     enum err result;
     bool read_failed; /* and not the writing */
-    bool fresh;       /* the last step ended a moment ago */
     /* The swap: it keeps appends out while the rest is copied and flushed. */
     struct replica_op swap;
     /* Set while a thread gives the future log the partition's name. That cannot be cancelled. */
@@ -79,8 +77,11 @@ struct replica_move *move_new(struct replica *r, struct broker_dir *to);
 /* Begins it with a future log that is open. */
 void move_begin(struct replica_move *move, struct store_log *take_log);
 
-/* The step of MOVE_CREATING. */
-void move_create_log(struct replica_move *move);
+/* The step of MOVE_CREATING. A failure ends the move. */
+enum err move_create_log(struct replica_move *move) MUST_USE;
+
+/* Discards those of r->copies that are no longer needed. */
+void move_discard_copies(struct replica *r);
 
 /* Releases the caller that waits for the future log, if there is one. */
 void move_end_wait(struct replica_move *move);
@@ -88,11 +89,10 @@ void move_end_wait(struct replica_move *move);
 /* Takes the swap out of the replica's queue, and releases what the rename needed. */
 void move_end_swap(struct replica_move *move);
 
+/* The replica and the directory know nothing of the move afterwards. Again is harmless. */
+void move_detach(struct replica_move *move);
+
 /* Notes what the log says about itself. */
 void move_note_log(struct replica_move *move);
-
-/* The checkpoints may have a higher start or recovery point than the future log. The move pauses
- * until they are rewritten. */
-void move_renew_checkpoints(struct replica_move *move);
 
 #endif

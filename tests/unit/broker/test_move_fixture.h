@@ -3,6 +3,7 @@
 #define TESTS_UNIT_BROKER_TEST_MOVE_FIXTURE_H
 
 #include <semaphore.h>
+#include <stdio.h>
 
 #include "broker/link/assign.h"
 #include "broker/replica/move/private.h"
@@ -32,17 +33,23 @@ static inline void produce(void)
     ck_assert_int_eq(fixture_produce(&f, sequence, RECORDS, &offset), ERR_NONE);
 }
 
-/* With three directories. Not registered: nothing is sent to a controller. */
+/* Not registered: nothing is sent to a controller. */
+static inline void add_dirs(void)
+{
+    f.broker.epoch = -1;
+    f.broker.assign = broker_assign_new(&f.broker);
+    broker_dirs_add(&f.broker, "/second", (struct uuid){8, 8001});
+    broker_dirs_add(&f.broker, "/third", (struct uuid){8, 8002});
+}
+
+/* With three directories. */
 static inline void make(const char *setting)
 {
     fixture_make(&f, FIXTURE_ME, setting);
-    f.broker.epoch = -1;
-    f.broker.assign = broker_assign_new(&f.broker);
     ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/second"), ERR_NONE);
     ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/third"), ERR_NONE);
     ck_assert_int_eq(store_fs_sync_dir(f.broker.fs, "/"), ERR_NONE);
-    broker_dirs_add(&f.broker, "/second", (struct uuid){8, 8001});
-    broker_dirs_add(&f.broker, "/third", (struct uuid){8, 8002});
+    add_dirs();
 }
 
 /* With records in the first. */
@@ -60,11 +67,26 @@ static inline void start(const char *setting)
     begin();
 }
 
-static inline void stop(void)
+/* The disk stays. */
+static inline void kill_broker(void)
 {
     broker_assign_free(f.broker.assign);
     f.broker.assign = NULL;
-    fixture_stop(&f);
+    fixture_kill(&f);
+}
+
+static inline void stop(void)
+{
+    kill_broker();
+    sim_disk_free(f.disk);
+}
+
+/* With metadata that name that directory. */
+static inline void open_assigned_to(int i, int32_t leader)
+{
+    metadata_image_unref(f.broker.image);
+    f.broker.image = fixture_image_in(leader, dir(i)->id);
+    fixture_open(&f, 0);
 }
 
 /* ---- the test is the controller ---- */
@@ -156,10 +178,45 @@ static inline struct line line_of(const char *path)
     return line;
 }
 
+struct found_dirs {
+    enum store_dir_kind kind;
+    int count;
+    char path[256]; /* of the last */
+};
+
+static inline void note_dir(void *arg, const char *path, const struct store_dir_name *name)
+{
+    struct found_dirs *found = arg;
+    if (name->kind == found->kind) {
+        found->count++;
+        snprintf(found->path, sizeof found->path, "%s", path);
+    }
+}
+
+/* In all three log directories. */
+static inline struct found_dirs find_dirs(enum store_dir_kind kind)
+{
+    struct found_dirs found = {.kind = kind};
+    for (int i = FIRST; i <= THIRD; i++) {
+        ck_assert_int_eq(store_dir_scan(f.broker.fs, dir(i)->path, note_dir, &found), ERR_NONE);
+    }
+    return found;
+}
+
+/* Until no log waits to be renamed. */
+static inline void turn_until_discarded(void)
+{
+    for (int turns = 0; f.r->copies != NULL || !list_empty(&f.broker.replicas->jobs_left);
+         turns++) {
+        ck_assert_int_lt(turns, TURNS_MAX);
+        turn();
+    }
+}
+
 #define FUTURE "/t-0.0123456789abcdef0123456789abcdef-future"
 
-/* With records, for a broker that has not begun. */
-static inline void leave_a_copy(const char *future)
+/* For a broker that has not begun. */
+static inline void leave_records(const char *future, int records, int32_t epoch)
 {
     ck_assert_int_eq(store_fs_mkdir(f.broker.fs, future), ERR_NONE);
     ck_assert_int_eq(store_partition_meta_write(f.broker.fs, future, fixture_topic, true),
@@ -170,13 +227,18 @@ static inline void leave_a_copy(const char *future)
     struct store_log *log;
     struct store_error why = {""};
     struct buf bytes = {0};
-    struct slice batch = fixture_batch(&bytes, 0, RECORDS);
-    wire_batch_stamp(bytes.data, 0, FIXTURE_EPOCH);
+    struct slice batch = fixture_batch(&bytes, 0, records);
+    wire_batch_stamp(bytes.data, 0, epoch);
     ck_assert_int_eq(store_log_open(&options, &log, &why), ERR_NONE);
     ck_assert_int_eq(store_log_append(log, &batch, 1, 0), ERR_NONE);
     ck_assert_int_eq(store_log_close(log), ERR_NONE);
     store_files_free(files);
     buf_fini(&bytes);
+}
+
+static inline void leave_a_copy(const char *future)
+{
+    leave_records(future, RECORDS, FIXTURE_EPOCH);
 }
 
 #endif

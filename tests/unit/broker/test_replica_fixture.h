@@ -74,11 +74,12 @@ static void fixture_settle(struct replica_fixture *f)
     ck_abort_msg("the log is busy for ever");
 }
 
-/* A broker that has not begun. `setting`: NAME=VALUE, or NULL. */
-static void fixture_make(struct replica_fixture *f, int32_t leader, const char *setting)
+/* On a disk that has /data. */
+static void fixture_make_on(struct replica_fixture *f, struct sim_disk *disk, int32_t leader,
+                            const char *setting)
 {
     struct buf message = {0};
-    *f = (struct replica_fixture){.disk = sim_disk_new_standalone(1), .settings = settings_new()};
+    *f = (struct replica_fixture){.disk = disk, .settings = settings_new()};
     ck_assert_int_eq(setting == NULL ? ERR_NONE : settings_set_pair(f->settings, setting, &message),
                      ERR_NONE);
     /* Tests hold up or fail single flushes; test_replica_journal.c turns the journal on. */
@@ -96,8 +97,14 @@ static void fixture_make(struct replica_fixture *f, int32_t leader, const char *
                          .tell = broker_news,
                          .inter_broker_listener = "PLAINTEXT",
                          .image = fixture_image(leader)};
-    ck_assert_int_eq(store_fs_mkdir(b->fs, "/data"), ERR_NONE);
     broker_dirs_add(b, "/data", fixture_dir);
+}
+
+/* A broker that has not begun. `setting`: NAME=VALUE, or NULL. */
+static inline void fixture_make(struct replica_fixture *f, int32_t leader, const char *setting)
+{
+    fixture_make_on(f, sim_disk_new_standalone(1), leader, setting);
+    ck_assert_int_eq(store_fs_mkdir(f->broker.fs, "/data"), ERR_NONE);
 }
 
 /* `lists_busy`: so often there is no descriptor for a look into a directory. */
@@ -130,7 +137,8 @@ static inline void fixture_start(struct replica_fixture *f, int32_t leader, cons
     fixture_begin(f, 0);
 }
 
-static void fixture_stop(struct replica_fixture *f)
+/* The disk stays. */
+static void fixture_kill(struct replica_fixture *f)
 {
     struct broker *b = &f->broker;
     broker_fetchers_free(b);
@@ -140,6 +148,11 @@ static void fixture_stop(struct replica_fixture *f)
     metadata_image_unref(b->image);
     net_loop_free(b->loop);
     settings_free(f->settings);
+}
+
+static inline void fixture_stop(struct replica_fixture *f)
+{
+    fixture_kill(f);
     sim_disk_free(f->disk);
 }
 

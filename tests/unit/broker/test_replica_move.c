@@ -149,7 +149,7 @@ START_TEST(two_directories_do_not_hurry_each_other_on)
     f.r->part.high_watermark = RECORDS;
     sem_post(&second_disk.released);
     turn_until_written(SECOND);
-    ck_assert_int_eq(f.r->checkpointed.hw, 0);
+    ck_assert_int_eq(f.r->hosted.written.high_watermark, 0);
     stop();
 }
 END_TEST
@@ -253,15 +253,14 @@ END_TEST
 
 /* ---- the metadata are late ---- */
 
-/* As after a restart near the end of a move: the first directory was sent, and they still name the
- * second. */
+/* The first directory was sent, and the metadata name the second by an earlier request. */
 START_TEST(it_does_not_end_by_metadata_that_are_older_than_the_last_word)
 {
     start(NULL);
     f.r->assign.sent = dir(FIRST)->id;
     f.r->assign.answered = true;
-    metadata_name(dir(SECOND)->id);
     copy_to(SECOND);
+    metadata_name(dir(SECOND)->id);
     for (int turns = 0; turns < IDLE_TURNS; turns++) {
         turn();
     }
@@ -434,31 +433,6 @@ START_TEST(they_are_durable_before_the_old_log_goes)
 }
 END_TEST
 
-/* As after a restart: all records are there and durable, the index is not. */
-START_TEST(a_resumed_move_copies_those_that_are_missing)
-{
-    struct hold second_disk;
-    struct store_log *future;
-    struct buf bytes = {0};
-    make(NULL);
-    fixture_begin(&f, 0);
-    abort_many();
-    struct store_files *files = store_files_new(f.broker.fs, 16);
-    struct store_log_options options = {
-        .files = files, .dir = "/second" FUTURE, .config = STORE_LOG_CONFIG_DEFAULT};
-    put_aborted(&bytes, 0);
-    struct slice batches = buf_slice(&bytes);
-    ck_assert_int_eq(store_log_open(&options, &future, NULL), ERR_NONE);
-    ck_assert_int_eq(store_log_append(future, &batches, 1, 0), ERR_NONE);
-    ck_assert_int_eq(store_log_flush(future), ERR_NONE);
-    hold_disk(SECOND, &second_disk);
-    move_begin(move_new(f.r, dir(SECOND)), future);
-    moves_durably(&second_disk);
-    store_files_free(files);
-    buf_fini(&bytes);
-}
-END_TEST
-
 /* ---- a truncation ---- */
 
 /* The thread of the move reads after the file was cut, and the main loop hears of that first. */
@@ -514,5 +488,4 @@ UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
           it_ends_though_each_turn_brings_durable_records,
           records_that_wait_for_the_old_disk_count_on_the_new_one,
           aborted_transactions_are_copied_with_their_records,
-          they_are_durable_before_the_old_log_goes, a_resumed_move_copies_those_that_are_missing,
-          a_truncation_under_a_read_does_not_end_the_move)
+          they_are_durable_before_the_old_log_goes, a_truncation_under_a_read_does_not_end_the_move)

@@ -419,6 +419,7 @@ START_TEST(a_cut_after_a_clean_restart_opens_what_had_ended)
     stop(&f, true);
     r = start(&f);
     ck_assert_int_eq(store_log_truncate_to(r->log, 1), ERR_NONE);
+    ck_assert_int_eq(store_log_sync_truncation(r->log), ERR_NONE);
     if (!producers_cut(&r->producers, 1)) {
         ck_assert_int_eq(replica_producers_load(&r->producers, f.broker.fs, r->log, 1000),
                          ERR_NONE);
@@ -474,8 +475,8 @@ START_TEST(the_high_watermark_is_checkpointed)
     r = start(&f);
     const struct replicas_checkpoint *c = replicas_checkpoint_find(f.broker.dirs->items[0], "t-0");
     ck_assert_ptr_nonnull(c);
-    ck_assert_int_eq(c->high_watermark, records_of(0));
-    ck_assert_int_eq(c->recovery_point, records_of(0));
+    ck_assert_int_eq(c->entry.high_watermark, records_of(0));
+    ck_assert_int_eq(c->entry.recovery_point, records_of(0));
     ck_assert_int_eq(r->part.high_watermark, records_of(0));
     stop(&f, true);
     tear_down(&f);
@@ -498,7 +499,8 @@ static void leave_checkpoints(struct fixture *f)
 static void nothing_is_checkpointed(const struct fixture *f)
 {
     const struct replicas_checkpoint *c = replicas_checkpoint_find(f->broker.dirs->items[0], "t-0");
-    ck_assert(c == NULL || (c->high_watermark == 0 && c->recovery_point == 0 && c->log_start == 0));
+    ck_assert(c == NULL || (c->entry.high_watermark == 0 && c->entry.recovery_point == 0 &&
+                            c->entry.log_start == 0));
 }
 
 static void path_in(const struct fixture *f, const char *name, char path[96])
@@ -567,7 +569,7 @@ START_TEST(checkpoints_of_an_unopened_partition_stay)
                          .tell = broker_news};
     struct broker_dir *dir = broker_dirs_add(b, f.dir, dir_id);
     broker_replicas_start(b);
-    replicas_checkpoints_prune(dir, slice_of("t-0", sizeof "t-0"), SLICE_NULL);
+    replicas_checkpoints_prune(dir, slice_of("t-0", sizeof "t-0"));
     ck_assert_int_eq(replicas_checkpoints_write(dir), ERR_NONE);
     broker_replicas_free(b);
     broker_dirs_free(b);

@@ -143,7 +143,7 @@ START_TEST(a_stop_that_skips_the_retry_of_a_truncation_is_not_clean)
     atomic_store(&f.broker.replicas->stopped, true);
     replica_job_again(f.r->job);
     broker_replicas_close(&f.broker);
-    ck_assert(f.r->dir->left_dirty);
+    ck_assert(!hosted_logs_are_clean(f.r->dir));
     end();
 }
 END_TEST
