@@ -85,7 +85,7 @@ PUBLIC = {
                     "share_state.h", "versions.h"],
     "raft": "raft.h",
     "metadata": "*",
-    "lib/store": "store.h aside.h cause.h deferred.h journal_reader.h progress.h unopened.h",
+    "lib/store": "store.h aside.h cause.h deferred.h journal_reader.h progress.h served.h unopened.h",
     "lib/store/clean": "*",
     "lib/security": "*",
     "lib/security/security": "*",

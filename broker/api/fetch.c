@@ -7,12 +7,12 @@
  * A position that cannot be found without a disk is looked up by a thread
  * (broker/replica/log/read.h). The request waits for all its lookups, beyond max.wait if need be,
  * and then makes the pass again. It does not wait so for the object store (fetch_remote.c). */
-#include "base/crc32c.h"
 #include "base/mem.h"
 #include "broker/api/api.h"
 #include "broker/api/fetch_private.h"
 #include "broker/clients/client.h"
 #include "broker/permit.h"
+#include "broker/repair/served.h"
 #include "broker/replica/log/authority.h"
 #include "broker/replica/log/damage.h"
 #include "broker/replica/log/read.h"
@@ -405,12 +405,17 @@ static void count_throttled(struct fetch *fetch)
 
 static void note_served(const struct fetch *fetch)
 {
+    struct served_connection *connection = NULL;
     for (size_t i = 0; i < fetch->count; i++) {
         const struct fetch_result *result = &fetch->results[i];
-        if (result->read.length > 0 && !result->remote) {
-            replica_note_served(result->replica, fetch->session->replica_id, fetch->client_hash,
-                                result->entry->fetch_offset);
+        if (result->read.length == 0 || result->remote) {
+            continue;
         }
+        if (connection == NULL) {
+            connection = served_connection_of(fetch->broker, fetch->req->conn);
+        }
+        served_note(connection, result->replica, result->entry->fetch_offset, &result->read,
+                    fetch_is_follower(fetch));
     }
 }
 
@@ -614,7 +619,6 @@ static struct fetch *fetch_new(struct broker *broker, struct net_request *req,
     fetch->broker_epoch = has_state ? request->replica_state.replica_epoch : -1;
     fetch->committed = !fetch_is_follower(fetch) && request->isolation_level == READ_COMMITTED;
     fetch->reader = who_reads(req);
-    fetch->client_hash = crc32c(0, req->header.client_id.data, req->header.client_id.len);
     fetch->min_bytes = request->min_bytes;
     int32_t limit =
         fetch_is_follower(fetch) ? INT32_MAX : settings_int(broker->settings, "fetch.max.bytes");

@@ -24,7 +24,6 @@ struct fetch {
     struct broker *broker;
     struct net_request *req;
     struct fetch_session *session;
-    uint32_t client_hash; /* of its client id */
     int64_t broker_epoch;
     struct broker_reader reader; /* of a consumer that takes a preferred read replica */
     bool committed; /* read_committed: nothing of transactions that are open or were aborted */

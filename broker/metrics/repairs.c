@@ -2,7 +2,7 @@
 #include "broker/metrics/private.h"
 #include "broker/repair/repair.h"
 
-enum { DAMAGED, UNREPAIRABLE, FOUND, REPAIRED, SCRUBBED_BYTES, SCRUB_COMPLETED };
+enum { DAMAGED, UNREPAIRABLE, FOUND, REPAIRED, SCRUBBED_BYTES, RECHECKED_BYTES, SCRUB_COMPLETED };
 
 static const struct metric metrics[] = {
     [DAMAGED] = {"craft_log_damaged_replicas", METRIC_GAUGE,
@@ -13,7 +13,10 @@ static const struct metric metrics[] = {
                "Segments in which new damage was found."},
     [REPAIRED] = {"craft_log_repairs_total", METRIC_COUNTER, "Repairs that have succeeded."},
     [SCRUBBED_BYTES] = {"craft_log_scrub_bytes_total", METRIC_COUNTER,
-                        "Bytes that scrubs have read."},
+                        "Bytes read to verify segments, by scrubs and after failed reads."},
+    [RECHECKED_BYTES] =
+        {"craft_log_rechecked_bytes_total", METRIC_COUNTER,
+         "Bytes of fetch responses that were checked because a reader repeated its fetch."},
     [SCRUB_COMPLETED] = {"craft_log_scrub_completed_timestamp_seconds", METRIC_GAUGE,
                          "When the last background scrub ended; 0: never."},
 };
@@ -27,5 +30,6 @@ void broker_metrics_repairs(struct broker_metrics *m, struct metrics_page *page)
     row[FOUND] = (double)stats.found_segments;
     row[REPAIRED] = (double)stats.repaired_segments;
     row[SCRUBBED_BYTES] = (double)stats.scrubbed_bytes;
+    row[RECHECKED_BYTES] = (double)stats.rechecked_bytes;
     row[SCRUB_COMPLETED] = (double)stats.scrub_completed_ms / 1000;
 }

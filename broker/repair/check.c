@@ -96,8 +96,8 @@ static void slice_read(void *arg)
         return;
     }
     check->bytes += check->slice;
+    check->repairs->stats.scrubbed_bytes += check->slice;
     if (check->throttle != NULL) {
-        check->repairs->stats.scrubbed_bytes += check->slice;
         broker_throttle_take(check->throttle, (int64_t)max_size(check->slice, SLICE_BYTES_MIN),
                              net_now_ms(broker->loop));
     }

@@ -9,7 +9,10 @@ struct broker_repairs {
     struct broker *broker;
     struct net_work_queue *threads; /* NULL before the first work */
     struct broker_peers *peers;
-    struct broker_throttle throttle; /* of all scrubs together */
+    struct broker_throttle throttle;        /* of all scrubs together */
+    struct broker_throttle served_throttle; /* of served.c, which a scrub must not starve */
+    struct map connections;                 /* its struct served_connection */
+    bool checks_served;
     struct broker_repair_stats stats;
     struct net_timer timer; /* set only while a replica is suspected or damaged */
     bool damage_changed;    /* since the scrub's file was written */
@@ -20,8 +23,8 @@ struct broker_repairs {
     struct list requests; /* of scrub_request.c */
 };
 
-/* One each for a suspicion, a repair and the scrub. */
-enum { REPAIR_THREADS = 3 };
+/* One each for a response, a suspicion, a repair and the scrub. */
+enum { REPAIR_THREADS = 4 };
 
 static inline void repair_work(struct broker_repairs *repairs, net_fn *work, net_fn *done,
                                void *arg)

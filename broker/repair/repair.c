@@ -4,6 +4,7 @@
 #include "broker/repair/attempt.h"
 #include "broker/repair/check.h"
 #include "broker/repair/scrub.h"
+#include "broker/repair/served.h"
 #include "broker/replica/log/cut.h"
 #include "proto/kafka/wire.h"
 
@@ -235,9 +236,9 @@ void broker_repairs_configure(struct broker *broker)
 {
     struct broker_repairs *repairs = broker->repairs;
     if (repairs != NULL) {
-        broker_throttle_set_rate(
-            &repairs->throttle,
-            settings_long(broker->settings, "craft.log.scrub.bytes.per.second"));
+        int64_t rate = settings_long(broker->settings, "craft.log.scrub.bytes.per.second");
+        broker_throttle_set_rate(&repairs->throttle, rate);
+        broker_throttle_set_rate(&repairs->served_throttle, rate);
         scrub_schedule_configure(repairs->schedule);
     }
 }
@@ -257,6 +258,7 @@ void broker_repairs_stop(struct broker *broker)
     scrub_schedule_stop(repairs->schedule);
     net_work_queue_free(repairs->threads);
     scrub_schedule_free(repairs->schedule);
+    served_connections_free(repairs);
     repair_attempt_free(repairs);
     broker_peers_free(repairs->peers);
     mem_free(repairs);

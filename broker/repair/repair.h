@@ -1,6 +1,7 @@
 /* Finds damage in the logs of a broker, and repairs it from other replicas.
  *
  *     a failed read (replica/log/damage.h) ─┐
+ *     a stuck reader (served.h) ────────────┤
  *     the scrub (scrub.h) ──────────────────┼─▶ verification (check.h) ─▶ repair (attempt.h)
  *     opening a log ────────────────────────┘
  *
@@ -30,6 +31,7 @@ struct broker_repair_stats {
     uint64_t found_segments;
     uint64_t repaired_segments;
     uint64_t scrubbed_bytes;
+    uint64_t rechecked_bytes; /* of responses that were repeated */
     int64_t scrub_completed_ms; /* wall clock; 0: never */
 };
 struct broker_repair_stats broker_repair_stats(const struct broker *broker);

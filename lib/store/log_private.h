@@ -78,6 +78,7 @@ struct segment {
     struct seal seal;
     struct store_damage *damage; /* in order; no two touch */
     uint32_t damage_count;
+    int64_t verified_to;     /* its end, if a verification found it closed and intact; else 0 */
     int64_t first_timestamp; /* what segment.ms counts from; −1: none */
     int64_t created_ms;
     int64_t written_ms; /* of the last append; the file's modification time after a start */

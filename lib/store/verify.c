@@ -377,6 +377,7 @@ enum err store_log_verified(struct store_log *log, struct store_verify *v)
     }
     TRY(v->error);
     adopt_findings(seg, v);
+    seg->verified_to = v->is_closed && seg->damage_count == 0 ? v->limit : 0;
     if (seg->damage_count > 0) {
         log->index_rebuilds++; /* views that do not know the ranges are void */
     }

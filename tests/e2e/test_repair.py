@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 """Damaged segments: found by readers and by the scrub, repaired from other replicas, or kept."""
+import contextlib
 import json
 import os
 import pathlib
 import struct
 
-from lib import Cluster, Error, case, main, new_topic, produce_all, read_all, wait_for
+from lib import Cluster, Error, case, main, metric, new_topic, produce_all, read_all, wait_for
 from wire import Connection
 
 RECORDS = 40
@@ -38,12 +39,16 @@ def scrub(cluster: Cluster, topic: str) -> tuple[int, list[tuple[int, int, str]]
                           for row in json.loads(out))
 
 
-def fetch(cluster: Cluster, node: str, topic: str, offset: int) -> tuple[int, bytes]:
-    with Connection("127.0.0.1", cluster.port(node)) as connection:
-        response = connection.call("Fetch", 11, Topics=[{"Topic": topic, "Partitions": [
-            {"Partition": 0, "FetchOffset": offset, "PartitionMaxBytes": 1 << 20}]}])
+def fetch_on(connection: Connection, topic: str, offset: int, **fields: int) -> tuple[int, bytes]:
+    response = connection.call("Fetch", 11, **fields, Topics=[{"Topic": topic, "Partitions": [
+        {"Partition": 0, "FetchOffset": offset, "PartitionMaxBytes": 1 << 20}]}])
     partition = response["Responses"][0]["Partitions"][0]
     return partition["ErrorCode"], partition["Records"] or b""
+
+
+def fetch(cluster: Cluster, node: str, topic: str, offset: int) -> tuple[int, bytes]:
+    with Connection("127.0.0.1", cluster.port(node)) as connection:
+        return fetch_on(connection, topic, offset)
 
 
 def configure(cluster: Cluster, **settings: int) -> None:
@@ -73,6 +78,31 @@ def the_background_scrub_is_throttled_and_continues_after_a_restart(cluster: Clu
     configure(cluster, bytes_per_second=1 << 30, interval_ms=1 << 40)
     wait_for(lambda: times()[1], 30, "the end of the pass")
     assert times()[0] == began
+
+
+@case
+def only_a_stuck_connection_has_its_response_checked_and_only_damage_its_segment(
+        cluster: Cluster) -> None:
+    def counts() -> list[float]:
+        return [metric(cluster.node(leader), f"craft_log_{name}_bytes_total")
+                for name in ("rechecked", "scrub")]
+
+    topic, leader, good = filled_topic(cluster, 1)
+    size, (checked, verified) = len(good) // RECORDS, counts()
+    with contextlib.ExitStack() as stack:
+        consumers = [stack.enter_context(Connection("127.0.0.1", cluster.port(leader)))
+                     for _ in range(4)]
+        for i, consumer in enumerate(consumers):
+            fetch_on(consumer, topic, i)
+        for consumer in consumers:
+            assert fetch_on(consumer, topic, 38, MinBytes=65536, MaxWaitMs=200)[0] == 0
+        assert counts() == [checked, verified]
+        wait_for(lambda: fetch_on(consumers[0], topic, 38) and counts()[0] > checked, 30, "a check")
+        assert counts() == [checked + 2 * size, verified]
+        damage(segment(cluster, leader, topic), 21)
+        wait_for(lambda: len(fetch_on(consumers[0], topic, 20)[1]) == size, 30, "the damage")
+        assert counts()[1] >= verified + len(good)
+    assert cluster.craft("topic", "delete", topic, "--bootstrap-server", cluster.bootstrap)[0] == 0
 
 
 @case
@@ -166,4 +196,5 @@ def an_eligible_replica_replaces_a_leader_whose_uncommitted_end_is_damaged(
 
 
 if __name__ == "__main__":
-    main(needs_nodes=True, controllers=1, brokers=2)
+    main(needs_nodes=True, controllers=1, brokers=2,
+         broker=["craft.http.listener=127.0.0.1:0"])

@@ -3,11 +3,9 @@
 
 #include "base/mem.h"
 #include "broker/replica/replicas_private.h"
+#include "store/served.h"
 
-/* Several readers of one slot get the same records within moments; a stuck one goes on. */
-enum { STUCK_REPEATS = 2, STUCK_MS = 500, STUCK_AGAIN_MS = 600000 };
-
-static struct replica_damage *damage_of(struct replica *r)
+struct replica_damage *replica_damage_of(struct replica *r)
 {
     if (r->damage == NULL) {
         r->damage = MEM_NEW(struct replica_damage);
@@ -24,7 +22,7 @@ struct list *broker_damage_list(const struct broker *broker)
 
 struct replica_damage *replica_damage_enlist(struct replica *r)
 {
-    struct replica_damage *d = damage_of(r);
+    struct replica_damage *d = replica_damage_of(r);
     if (list_empty(&d->node)) {
         list_add_tail(broker_damage_list(r->broker), &d->node);
     }
@@ -63,7 +61,7 @@ bool replica_suspect_damage(struct replica *r, int64_t from, int64_t to, enum er
     if (!of_disk && e != ERR_CORRUPT && e != ERR_CORRUPT_MESSAGE) {
         return false;
     }
-    struct replica_damage *d = damage_of(r);
+    struct replica_damage *d = replica_damage_of(r);
     if (d->suspicion.pending || (d->damaged && is_known(r, from, to))) {
         return true; /* a reader that is still stuck afterwards reports it again */
     }
@@ -94,24 +92,7 @@ bool replica_suspect_gap(struct replica *r, int64_t offset, int64_t found)
 {
     return found > offset && replica_is_gapless(r) &&
            store_log_segments_behind(r->log, offset) != store_log_segments_behind(r->log, found) &&
+           !store_log_is_verified(r->log, offset) &&
            replica_suspect_damage(r, offset, offset + 1, ERR_CORRUPT) &&
            r->damage->suspicion.pending;
-}
-
-void replica_note_served(struct replica *r, int32_t replica_id, uint32_t client_hash,
-                         int64_t offset)
-{
-    struct replica_damage *d = damage_of(r);
-    const struct partition_remote *follower = partition_follower(&r->part, replica_id);
-    struct replica_reader *reader =
-        follower != NULL ? &d->followers[(follower - r->part.remotes) % REPLICA_READER_SLOTS]
-                         : &d->consumers[client_hash % REPLICA_READER_SLOTS];
-    int64_t now_ms = net_now_ms(r->broker->loop);
-    if (reader->offset != offset || reader->since_ms == 0) {
-        *reader = (struct replica_reader){.offset = offset, .since_ms = now_ms};
-    } else if (++reader->repeats >= STUCK_REPEATS && now_ms - reader->since_ms >= STUCK_MS &&
-               !d->suspicion.pending) {
-        reader->since_ms = now_ms + STUCK_AGAIN_MS;
-        (void)replica_suspect_damage(r, offset, offset + 1, ERR_CORRUPT);
-    }
 }

@@ -25,31 +25,25 @@ static inline bool replica_is_gapless(const struct replica *r)
     return !r->config.compact && r->compaction.done_to < 0;
 }
 
-/* Records from `offset` on were sent to a follower, or (`replica_id` < 0) to a consumer. They are
- * sent unchecked, and no protocol reports a corrupt batch; but its reader fetches it again and
- * again, which is a suspicion. */
-void replica_note_served(struct replica *r, int32_t replica_id, uint32_t client_hash,
-                         int64_t offset);
-
 /* The replica id of a fetch that any replica serves, as in Apache Kafka. Repairs use it. */
 enum { REPLICA_ID_DEBUGGING = -2 };
 
 /* ---- for broker/repair ---- */
 
-enum { REPLICA_READER_SLOTS = 4 };
-
+/* Responses in a row for one offset (broker/repair/served.h). */
 struct replica_reader {
     int64_t offset;
-    int64_t since_ms;
-    int64_t repeats;
+    int64_t count;
+    int64_t check_ms; /* not before this is one of them checked */
 };
 
 /* Created when it is first needed. */
 struct replica_damage {
     struct replica *replica;
     struct list node; /* in broker_damage_list() while it is suspected or damaged */
-    struct replica_reader followers[REPLICA_READER_SLOTS];
-    struct replica_reader consumers[REPLICA_READER_SLOTS];
+    /* A stuck reader may reconnect each time, so the first responses of connections count as one.
+     */
+    struct replica_reader newcomers;
     struct {
         bool pending;
         bool of_disk; /* an I/O error was reported */
@@ -79,6 +73,8 @@ static inline bool replica_is_damaged(const struct replica *r)
 }
 
 struct list *broker_damage_list(const struct broker *broker);
+
+struct replica_damage *replica_damage_of(struct replica *r);
 
 /* Puts the replica on that list. */
 struct replica_damage *replica_damage_enlist(struct replica *r);

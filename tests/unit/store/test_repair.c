@@ -1,6 +1,7 @@
 /* Verifying a segment, reading around its damage, and repairing it from another log. */
 #include <check.h>
 
+#include "store/served.h"
 #include "tests/lib/log_bench.h"
 #include "tests/unit/unit.h"
 
@@ -163,6 +164,35 @@ START_TEST(any_flipped_bit_of_a_header_costs_one_batch_until_the_repair)
 }
 END_TEST
 
+START_TEST(a_served_piece_fails_its_check_for_what_its_reader_would_reject)
+{
+    /* In a header: the lowest bits of base offset, length and leader epoch, the magic, the CRC. */
+    static const size_t bytes[] = {7, 11, 15, 16, 20, WIRE_BATCH_HEADER};
+    struct fixture f;
+    struct store_read read;
+    set_up(&f);
+    struct store_read_query query = {RECORDS, END, (uint32_t)(7 * f.size / 2), true};
+    ck_assert_int_eq(store_log_read(f.b.log, &query, &read), ERR_NONE);
+    struct store_served served = store_log_served(f.b.log, &read, RECORDS);
+    ck_assert_int_eq(store_served_check(&served), ERR_NONE);
+    for (size_t batch = 0; batch <= 2; batch++) {
+        for (size_t i = 0; i < ARRAY_LEN(bytes); i++) {
+            size_t at = batch * f.size + bytes[i];
+            bool is_served = batch > 0;
+            flip(&f, at * 8);
+            enum err e = store_served_check(&served);
+            ck_assert_msg((e != ERR_NONE) == is_served, "batch %zu, byte %zu", batch, bytes[i]);
+            f.good.data[at] ^= 1;
+            flip(&f, at * 8);
+            f.good.data[at] ^= 1;
+        }
+    }
+    store_read_done(&served.read);
+    store_read_done(&read);
+    tear_down(&f);
+}
+END_TEST
+
 START_TEST(a_shortened_or_missing_file_is_repaired)
 {
     struct fixture f;
@@ -200,5 +230,6 @@ END_TEST
 UNIT_MAIN("repair", a_peer_without_the_range_changes_nothing,
           a_log_that_is_compacted_differently_is_replaced_by_one_stable_copy,
           any_flipped_bit_of_a_header_costs_one_batch_until_the_repair,
+          a_served_piece_fails_its_check_for_what_its_reader_would_reject,
           a_shortened_or_missing_file_is_repaired,
           a_truncation_into_damage_keeps_what_is_below_it_known)
