@@ -31,14 +31,6 @@ static struct catalog *catalog_of(struct archive_task *task)
 
 /* ---- the backups of one archive ---- */
 
-struct slice archive_backup_name(const struct remote_archive_object *backup, struct arena *arena)
-{
-    struct remote_key key = remote_archive_key(backup);
-    const char *name =
-        key.text + strlen(remote_archive_prefix(backup->archive, REMOTE_BACKUP).text);
-    return arena_dup(arena, slice_of(name, strcspn(name, ".")));
-}
-
 static void read_headers(struct catalog *c);
 
 static void on_row_read(void *arg, struct objects_result *result)

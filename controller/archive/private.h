@@ -69,9 +69,6 @@ typedef void archive_ended(struct controller_archive *a, enum err e, const char 
 /* backup.c */
 void archive_back_up(struct controller_archive *a, archive_ended *ended);
 
-/* catalog.c: what an operator calls a backup. */
-struct slice archive_backup_name(const struct remote_archive_object *backup, struct arena *arena);
-
 /* restore.c: is a restore copying objects for a new topic with this id? */
 bool archive_is_copying_to(struct controller_archive *a, struct uuid topic_id);
 

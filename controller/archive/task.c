@@ -247,3 +247,11 @@ struct archive_objects archive_listed(struct archive_task *task, enum remote_arc
     qsort(found.items, found.count, sizeof *found.items, newest_first);
     return found;
 }
+
+struct slice archive_backup_name(const struct remote_archive_object *backup, struct arena *arena)
+{
+    struct remote_key key = remote_archive_key(backup);
+    const char *name =
+        key.text + strlen(remote_archive_prefix(backup->archive, REMOTE_BACKUP).text);
+    return arena_dup(arena, slice_of(name, strcspn(name, ".")));
+}

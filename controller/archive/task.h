@@ -104,4 +104,7 @@ struct archive_objects {
 };
 struct archive_objects archive_listed(struct archive_task *task, enum remote_archive_kind kind);
 
+/* What an operator calls a backup. */
+struct slice archive_backup_name(const struct remote_archive_object *backup, struct arena *arena);
+
 #endif
