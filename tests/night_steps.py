@@ -60,6 +60,8 @@ STEPS = [
     Step("clusters-asan", [ASAN + "sim/sim_cluster", *SEEDS, *JOBS], 200),
     Step("single-faults", ["build/opt/tests/sim/sim_cluster", "--single-faults", *SEEDS, *JOBS],
          1000),
+    Step("operator-acts", ["build/opt/tests/sim/sim_cluster", "--operator-acts", *SEEDS, *JOBS],
+         1000),
     Step("partitions", [ASAN + "unit/broker/test_partition_sim", "--seeds", "COUNT", "SEED"],
          20000),
     Step("groups", [ASAN + "unit/broker/test_group_random"], 100, RANDOM),

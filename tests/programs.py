@@ -169,5 +169,8 @@ def quick_tests() -> list[Test]:
         jepsen.command.append("--proxy")
     progress = Test("sim/single-faults", ["build/opt/tests/sim/sim_cluster", "--single-faults"],
                     SIM_TIMEOUT_S)
-    return [jepsen, *quick_e2e_tests(), progress, *sim_tests("opt", QUICK_SEEDS, QUICK_SCENARIOS),
+    acts = Test("sim/operator-acts", [progress.command[0], "--operator-acts", "--step", "61"],
+                SIM_TIMEOUT_S)
+    return [jepsen, *quick_e2e_tests(), progress, acts,
+            *sim_tests("opt", QUICK_SEEDS, QUICK_SCENARIOS),
             *(test for test in unit_tests("opt") if test.name not in SLOW_UNITS)]

@@ -19,6 +19,7 @@
 #include "broker/replica/log/gap.h"
 #include "broker/replica/log/rebuild.h"
 #include "broker/replica/log/remote.h"
+#include "broker/replica/log/start.h"
 #include "broker/replica/log/txn.h"
 #include "daemon/door.h"
 #include "metadata/moves.h"
@@ -177,7 +178,7 @@ static bool is_urgent_news(const struct fetch *fetch, const struct fetch_result 
         return false;
     }
     const struct partition *part = &result->replica->part;
-    return entry->answered_log_start != part->log_start_offset ||
+    return entry->answered_log_start != fetch_log_start(fetch, part) ||
            (fetch->broker->consumers_at_followers && entry->answered_hw != part->high_watermark);
 }
 
@@ -273,6 +274,23 @@ static enum err check_place(const struct fetch *fetch, struct fetch_result *resu
     return ERR_NONE;
 }
 
+/* A follower's range may decide on an unconfirmed log start, for which consumers wait. */
+static enum err check_unconfirmed_start(const struct fetch *fetch,
+                                        const struct fetch_result *result)
+{
+    const struct fetch_entry *entry = result->entry;
+    struct replica *r = result->replica;
+    if (fetch_is_follower(fetch)) {
+        replica_note_peer_range(
+            r, (struct replica_peer_range){fetch->session->replica_id,
+                                           entry->log_start_offset - entry->unsynced_start,
+                                           entry->log_start_offset, entry->fetch_offset});
+        return ERR_NONE;
+    }
+    bool is_below = entry->fetch_offset < r->part.log_start_offset;
+    return is_below && replica_start_is_awaited(r) ? ERR_KAFKA_STORAGE_ERROR : ERR_NONE;
+}
+
 static enum err read_partition(struct fetch *fetch, struct fetch_result *result, int64_t room,
                                bool first_pass)
 {
@@ -281,6 +299,9 @@ static enum err read_partition(struct fetch *fetch, struct fetch_result *result,
     struct replica *r = result->replica;
     r->traffic->counts.fetches += first_pass;
     TRY(check_place(fetch, result));
+    if (r->doubt != NULL) {
+        TRY(check_unconfirmed_start(fetch, result));
+    }
     result->stable_offset = replica_last_stable_offset(r);
     if (r->config.compression == WIRE_COMPRESSION_ZSTD &&
         fetch->req->header.api_version < FETCH_VERSION_ZSTD) {

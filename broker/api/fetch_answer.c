@@ -57,7 +57,7 @@ bool fetch_has_news(const struct fetch *fetch, const struct fetch_result *result
     }
     const struct partition *part = &result->replica->part;
     return entry->answered_hw != part->high_watermark ||
-           entry->answered_log_start != part->log_start_offset ||
+           entry->answered_log_start != fetch_log_start(fetch, part) ||
            (fetch_is_follower(fetch) &&
             entry->answered_compacted_to != result->replica->compaction.done_to);
 }
@@ -155,6 +155,12 @@ static void fill_compaction(const struct replica *r, ANSWER *out)
     }
 }
 
+static void fill_log_start(const struct fetch *fetch, const struct partition *part, ANSWER *out)
+{
+    out->log_start_offset = fetch_log_start(fetch, part);
+    out->missing_start = part->log_start_offset - out->log_start_offset;
+}
+
 static void fill_partition(const struct fetch *fetch, struct fetch_result *result, ANSWER *out,
                            struct broker_hinted *hinted)
 {
@@ -174,6 +180,10 @@ static void fill_partition(const struct fetch *fetch, struct fetch_result *resul
         out->high_watermark = result->replica->part.high_watermark;
         out->log_start_offset = result->replica->part.log_start_offset;
     }
+    if (result->error == ERR_OFFSET_OUT_OF_RANGE && fetch_is_follower(fetch) &&
+        result->replica->doubt != NULL) {
+        fill_log_start(fetch, &result->replica->part, out);
+    }
     if (result->error != ERR_NONE) {
         out->preferred_read_replica =
             way == FETCH_WAY_PREFERRED ? new_leader(fetch, result).leader_id : -1;
@@ -184,9 +194,9 @@ static void fill_partition(const struct fetch *fetch, struct fetch_result *resul
     out->preferred_read_replica = result->read_at;
     out->high_watermark = part->high_watermark;
     out->last_stable_offset = result->stable_offset;
-    out->log_start_offset = part->log_start_offset;
+    fill_log_start(fetch, part, out);
     entry->answered_hw = part->high_watermark;
-    entry->answered_log_start = part->log_start_offset;
+    entry->answered_log_start = out->log_start_offset;
     if (fetch_is_follower(fetch)) {
         fill_compaction(result->replica, out);
         entry->answered_compacted_to = result->replica->compaction.done_to;

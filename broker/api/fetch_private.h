@@ -49,6 +49,12 @@ static inline bool fetch_is_follower(const struct fetch *fetch)
     return fetch_session_is_follower(fetch->session);
 }
 
+/* Followers delete what lies below it, so they get only a confirmed start (replica/log/start.h). */
+static inline int64_t fetch_log_start(const struct fetch *fetch, const struct partition *part)
+{
+    return fetch_is_follower(fetch) ? partition_confirmed_start(part) : part->log_start_offset;
+}
+
 /* ---- fetch_remote.c ---- */
 
 /* Fills the result with what the cache has; the session's `woken` is called when it may have more.

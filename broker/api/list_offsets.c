@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "broker/api/api.h"
 #include "broker/api/record_times.h"
+#include "broker/replica/log/start.h"
 #include "broker/replica/log/txn.h"
 #include "broker/tiered/read.h"
 #include "broker/tiered/search.h"
@@ -122,6 +123,10 @@ static enum err find_offset(struct lookup *lookup, struct replica *r, bool consu
     ANSWER *out = lookup->answer;
     enum err hidden =
         consumer && !partition_offsets_known(&r->part) ? ERR_OFFSET_NOT_AVAILABLE : ERR_NONE;
+    if (consumer && lookup->question->timestamp != WIRE_OFFSETS_LATEST &&
+        replica_start_is_awaited(r)) {
+        return ERR_OFFSET_NOT_AVAILABLE;
+    }
     switch (lookup->question->timestamp) {
     case WIRE_OFFSETS_LATEST:
         out->offset = hidden == ERR_NONE ? limit : -1;

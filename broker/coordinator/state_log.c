@@ -7,6 +7,7 @@
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/log/append.h"
+#include "broker/replica/log/start.h"
 #include "broker/replica/logdir/watchdog.h"
 
 /* The larger a piece, the more of its records are replaced by others. */
@@ -193,6 +194,13 @@ static void load_some(void *arg)
         replay_some(log);
         return;
     }
+    if (log->load_at < 0 && replica_start_is_awaited(r)) {
+        next_step(log, LOAD_RETRY_MS);
+        return;
+    }
+    if (log->load_at < 0) {
+        log->load_at = r->part.log_start_offset;
+    }
     if (log->load_at >= log->load_end) {
         log_debug(log->broker->log, "coordinator", "loaded",
                   "partition=%s-%d records_to=%" PRId64 " ms=%" PRId64, r->topic, log->partition,
@@ -228,7 +236,7 @@ void state_log_open(struct state_log *log, struct replica *r, const struct state
                               .owner = *owner,
                               .topic_id = r->topic_id,
                               .partition = r->index,
-                              .load_at = r->part.log_start_offset,
+                              .load_at = -1,
                               .load_end = store_log_end_offset(r->log), /* all of it */
                               .load_began_ms = net_now_ms(r->broker->loop)};
     log->epoch_ack.done = on_epoch_committed;

@@ -29,7 +29,7 @@ struct state_log {
     struct state_log_owner owner;
     struct uuid topic_id;
     int32_t partition;
-    int64_t load_at; /* next offset to replay */
+    int64_t load_at; /* next offset to replay; -1: the log start, once that is known */
     int64_t load_end;
     int64_t load_began_ms;
     struct net_timer load_timer;   /* set while loading: the next step */

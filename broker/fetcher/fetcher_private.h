@@ -70,6 +70,7 @@ struct fetch_partition {
     bool in_session;     /* the leader's session names it */
     int64_t sent_offset; /* as the session knows; −1 never sent */
     int64_t sent_start;
+    int64_t leader_lacks_from; /* while resolving: its unconfirmed start (log/start.h); INT64_MAX */
     int32_t sent_epoch;
     uint64_t sent_in; /* the request that named it last, by its number */
     int64_t backoff_ms;
@@ -142,7 +143,7 @@ void fetch_response_apply(struct fetch_source *source, const struct wire_fetch_r
 net_call_check fetch_response_has_good_crcs;
 
 /* fetcher_range.c: our offset is not in the leader's log: ask for its range and cut or restart. */
-void fetch_partition_resolve(struct fetch_partition *p);
+void fetch_partition_resolve(struct fetch_partition *p, int64_t leader_lacks_from);
 
 /* Where the follower truncates if that epoch ends there in the leader's log. */
 struct partition_truncation fetch_truncation(const struct replica *r, int32_t epoch,

@@ -7,6 +7,7 @@
 #include "broker/fetcher/fetcher_private.h"
 #include "broker/replica/log/conflict.h"
 #include "broker/replica/log/cut.h"
+#include "broker/replica/log/start.h"
 #include "proto/kafka/list_offsets.h"
 #include "proto/kafka/wire.h"
 
@@ -32,6 +33,23 @@ static struct fetch_partition *partition_of(const struct range_call *call)
     return same ? p : NULL;
 }
 
+/* What the leader lacks without having deleted it is set aside, and stays unconfirmed here too. */
+static void restart_at(struct fetch_partition *p, int64_t start)
+{
+    struct replica *r = p->replica;
+    int64_t from = max_i64(p->leader_lacks_from, replica_confirmed_start(r));
+    if (from < start) {
+        replica_doubt_start(r, from);
+    } else {
+        replica_confirm_start(r, start);
+    }
+    if (max_i64(from, replica_local_start(r)) < r->part.log_end_offset) {
+        replica_begin_anew_aside(r, start);
+    } else {
+        replica_begin_anew(r, start);
+    }
+}
+
 /* ERR_NONE: it is halted until the log is as it should be, or it holds. */
 static enum err use_range(struct fetch_partition *p, int64_t start, int64_t end)
 {
@@ -44,7 +62,7 @@ static enum err use_range(struct fetch_partition *p, int64_t start, int64_t end)
         return ERR_NONE;
     }
     if (r->part.log_end_offset < start) {
-        replica_begin_anew(r, start);
+        restart_at(p, start);
         return ERR_NONE;
     }
     return ERR_OFFSET_OUT_OF_RANGE; /* inside the range, and yet refused: ask again later */
@@ -117,9 +135,10 @@ static void ask(struct range_call *call, struct fetch_partition *p, int64_t time
     net_call(p->source->client, &args);
 }
 
-void fetch_partition_resolve(struct fetch_partition *p)
+void fetch_partition_resolve(struct fetch_partition *p, int64_t leader_lacks_from)
 {
     struct replica *r = p->replica;
+    p->leader_lacks_from = leader_lacks_from;
     log_info(r->broker->log, "fetcher", "offset not in the leader's log",
              "partition=%s-%d leader=%d offset=%" PRId64, r->topic, r->index,
              p->source->lane.leader_id, r->part.log_end_offset);

@@ -5,7 +5,7 @@
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/rebuild.h"
-#include "broker/replica/log/remote.h"
+#include "broker/replica/log/start.h"
 #include "broker/replica/log/trim.h"
 #include "proto/kafka/legacy.h"
 
@@ -141,6 +141,9 @@ static enum err note_records(struct fetch_partition *p, const RESPONSE_PARTITION
      * leader had there, and must not come to stand below the high watermark. Epochs do not tell
      * when our log ended where the leader's begins. */
     TRY(follow_log_start(p, answer->log_start_offset));
+    replica_note_peer_range(r, (struct replica_peer_range){
+                                   p->source->lane.leader_id, answer->log_start_offset,
+                                   answer->log_start_offset + answer->missing_start, INT64_MAX});
     r->leader_hw = answer->high_watermark;
     fetch_note_copied(r, answer);
     r->compaction.leader =
@@ -175,10 +178,6 @@ static void cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITION *
 static void take_error(struct fetch_partition *p, enum err error)
 {
     struct replica *r = p->replica;
-    if (error == ERR_OFFSET_OUT_OF_RANGE) {
-        fetch_partition_resolve(p);
-        return;
-    }
     log_debug(r->broker->log, "fetcher", "partition refused",
               "partition=%s-%d leader=%d epoch=%d error=%s", r->topic, r->index,
               p->source->lane.leader_id, p->sent_epoch, err_name(error));
@@ -319,6 +318,9 @@ static void apply_partition(struct fetch_source *source, struct uuid topic_id,
                  "partition=%s-%d local_start=%" PRId64, r->topic, r->index,
                  replica_local_start(r));
         replica_begin_anew(r, 0);
+    } else if (answer->error_code == ERR_OFFSET_OUT_OF_RANGE) {
+        fetch_partition_resolve(p,
+                                answer->missing_start > 0 ? answer->log_start_offset : INT64_MAX);
     } else if (answer->error_code != ERR_NONE) {
         take_error(p, (enum err)answer->error_code);
     } else if (answer->diverging_epoch.end_offset >= 0) {

@@ -4,6 +4,7 @@
 #include "base/grow.h"
 #include "base/mem.h"
 #include "broker/replica/log/damage.h"
+#include "broker/replica/log/start.h"
 #include "broker/replica/replica.h"
 #include "broker/replica/replica_place.h"
 #include "broker/replica/replicas.h"
@@ -123,4 +124,5 @@ void broker_damaged_logs_report(const struct broker *broker, struct arena *arena
                 (struct wire_broker_heartbeat_request_damaged_replicas){r->topic_id, r->index};
         }
     }
+    broker_unconfirmed_starts_report(broker, arena, request);
 }

@@ -10,6 +10,7 @@ void partition_init(struct partition *p, int32_t local_id, const struct partitio
         .local_id = local_id,
         .local_broker_epoch = -1,
         .deposed_epoch = -1,
+        .unconfirmed_from = INT64_MAX,
         .role = PARTITION_ROLE_OFFLINE,
         .state = {.leader = PARTITION_NO_LEADER, .leader_epoch = -1, .partition_epoch = -1}};
 }
@@ -91,7 +92,7 @@ static enum partition_change become_leader(struct partition *p, bool new_epoch, 
     rebuild_remotes(p, new_epoch, now_ms);
     if (new_epoch) {
         p->epoch_start_offset = p->log_end_offset;
-        p->promised_start = p->log_start_offset;
+        p->promised_start = partition_confirmed_start(p);
     }
     partition_maybe_advance(p, now_ms, NULL, effects);
     return new_epoch ? PARTITION_CHANGE_NEW_LEADER : PARTITION_CHANGE_SAME_EPOCH;

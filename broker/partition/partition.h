@@ -108,6 +108,7 @@ struct partition {
     int32_t deposed_epoch;        /* see partition_depose(); −1: none */
 
     int64_t log_start_offset;
+    int64_t unconfirmed_from; /* offsets from here to the log start may not be deleted; INT64_MAX */
     int64_t log_end_offset;
     int64_t written_end_offset; /* leader: see partition_written() */
     int64_t high_watermark;     /* log_start_offset ≤ it ≤ log_end_offset */
@@ -282,6 +283,12 @@ struct partition_truncation partition_diverged(const struct partition *p, int32_
 /* ---- shared ---- */
 
 bool partition_in_isr(const struct partition *p, int32_t id);
+
+/* The log start that followers may adopt. */
+static inline int64_t partition_confirmed_start(const struct partition *p)
+{
+    return min_i64(p->log_start_offset, p->unconfirmed_from);
+}
 
 /* Asserts every invariant of the head of this file; O(replicas). */
 void partition_verify(const struct partition *p);

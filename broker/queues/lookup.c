@@ -1,5 +1,6 @@
 /* What a share partition takes from the metadata: its leader and its group's settings. */
 #include "broker/queues/private.h"
+#include "broker/replica/log/start.h"
 #include "broker/replica/log/txn.h"
 #include "metadata/features/supported.h"
 #include "metadata/settings/group.h"
@@ -27,8 +28,9 @@ enum err queue_leader(struct broker *broker, const struct share_key *key, struct
 enum err queue_partition_leader(const struct queue_partition *p, struct replica **out)
 {
     TRY(queue_leader(p->queues->broker, &p->key, out));
-    return (*out)->part.state.leader_epoch == p->leader_epoch ? ERR_NONE
-                                                              : ERR_NOT_LEADER_OR_FOLLOWER;
+    bool serves =
+        (*out)->part.state.leader_epoch == p->leader_epoch && !replica_start_is_awaited(*out);
+    return serves ? ERR_NONE : ERR_NOT_LEADER_OR_FOLLOWER;
 }
 
 const char *queue_letter_topic(const struct queue_partition *p, struct arena *arena)

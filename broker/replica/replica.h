@@ -14,6 +14,7 @@
  *   log/time_search.h  finding a record by its time
  *   log/txn.h        transactions in the log
  *   log/trim.h       the start of the log: retention and DeleteRecords
+ *   log/start.h      whether the records below that start were deleted or are missing
  *   log/authority.h  which replica decides on deletions and on fatal errors for producers
  *   log/remote.h     the part of the log that is in the object store
  *   log/rebuild.h    making the local log agree with that part
@@ -80,6 +81,7 @@ struct log_copies;
 struct replica_claim;
 struct replica_conflict;
 struct replica_damage;
+struct replica_doubt;
 struct replica_flush;
 struct replica_job;
 struct replica_move;
@@ -117,6 +119,7 @@ struct replica {
     bool no_room;                  /* for want of space or descriptors: to be tried again */
     bool preloading;               /* replica_preload() is under way */
     struct replica_damage *damage; /* of log/damage.h, or NULL */
+    struct replica_doubt *doubt;   /* of log/start.h, or NULL */
 
     /* As a leader. */
     struct {

@@ -6,6 +6,7 @@
 #include "broker/replica/log/aged.h"
 #include "broker/replica/log/damage.h"
 #include "broker/replica/log/deferral.h"
+#include "broker/replica/log/conflict.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
@@ -14,6 +15,7 @@
 #include "broker/replica/log/open.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/log/rebuild.h"
+#include "broker/replica/log/start.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/verify.h"
@@ -144,6 +146,7 @@ static void free_replica(struct replica *r)
     producers_fini(&r->producers);
     replica_set_unconfirmed(r, false);
     replica_damage_free(r);
+    replica_start_free(r);
     mem_free(r->remote);
     mem_free(r->topic);
     mem_free(r);
@@ -152,6 +155,7 @@ static void free_replica(struct replica *r)
 static void delete_replica(struct replica *r, bool topic_deleted)
 {
     enum err e = topic_deleted ? ERR_UNKNOWN_TOPIC_OR_PARTITION : ERR_NOT_LEADER_OR_FOLLOWER;
+    r->change.becomes_stray |= !topic_deleted && replica_is_holding(r);
     if (queue_end_of_role(r, e)) {
         if (r->change.claim == NULL) {
             r->change.claim = replica_claim(r, r->dir);
@@ -159,9 +163,8 @@ static void delete_replica(struct replica *r, bool topic_deleted)
         return;
     }
     if (r->change.becomes_stray) {
-        log_warn(r->broker->log, "replicas", "partition is missing from a snapshot: kept as stray",
-                 "partition=%s-%d hint=\"remove its directory if it was deleted or reassigned\"",
-                 r->topic, r->index);
+        log_warn(r->broker->log, "replicas", "log may be the last copy of records: kept as stray",
+                 "partition=%s-%d", r->topic, r->index);
     } else {
         log_info(r->broker->log, "replicas", "partition deleted",
                  "partition=%s-%d topic_deleted=%d", r->topic, r->index, topic_deleted);
@@ -607,6 +610,7 @@ void broker_replicas_start(struct broker *broker)
     list_init(&replicas->claims);
     list_init(&replicas->damaged);
     list_init(&replicas->conflicts);
+    list_init(&replicas->unconfirmed_starts);
     list_init(&replicas->checkpoint_waits);
     list_init(&replicas->making);
     replicas->queue = net_work_queue_new(broker->loop, "craft-remove", 1);

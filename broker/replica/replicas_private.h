@@ -64,15 +64,16 @@ struct broker_replicas {
      * counts; or it could not be opened. */
     void (*log_ready)(struct replica *r);
     void (*log_refused)(struct replica *r, enum err e);
-    struct net_timer open_timer; /* … or now, as this takes too long */
-    struct list making;          /* struct replicas_making */
-    int64_t before_offset;       /* of the image before the newest */
-    struct list jobs;            /* struct replica_job that threads have, or checkpoints */
-    struct list jobs_waiting;    /* for another log of the same name to go */
-    struct list jobs_left;       /* without a replica */
-    struct list damaged;         /* struct replica_damage */
-    struct list conflicts;       /* struct replica_conflict */
-    bool must_follow;            /* see log/conflict.h */
+    struct net_timer open_timer;    /* … or now, as this takes too long */
+    struct list making;             /* struct replicas_making */
+    int64_t before_offset;          /* of the image before the newest */
+    struct list jobs;               /* struct replica_job that threads have, or checkpoints */
+    struct list jobs_waiting;       /* for another log of the same name to go */
+    struct list jobs_left;          /* without a replica */
+    struct list damaged;            /* struct replica_damage */
+    struct list conflicts;          /* struct replica_conflict */
+    struct list unconfirmed_starts; /* struct replica_doubt */
+    bool must_follow;               /* see log/conflict.h */
     int unconfirmed_count;
     struct list claims; /* struct replica_claim */
     struct net_timer checkpoint_timer;

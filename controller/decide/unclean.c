@@ -14,6 +14,7 @@
 #include "controller/decide/unclean.h"
 
 #include "base/mem.h"
+#include "controller/decide/full.h"
 
 struct key {
     struct uuid topic_id;
@@ -521,7 +522,18 @@ static bool is_ahead(const struct decide_unclean_log *a, const struct decide_unc
                                                     : a->end_offset > b->end_offset;
 }
 
-/* A tie goes to the candidate, and then to a replica that once had all. */
+/* Does that replica take the place of the best one so far? An equal log does if it is undamaged. */
+static bool is_better(const struct decide_input *in, const struct decide_unclean_wanted *partition,
+                      struct decide_unclean_choice other, struct decide_unclean_choice best)
+{
+    if (has_more(other.log, best.log) || has_more(best.log, other.log)) {
+        return is_ahead(other.log, best.log);
+    }
+    return decide_is_damaged(in, best.leader, partition->topic_id, partition->index) &&
+           !decide_is_damaged(in, other.leader, partition->topic_id, partition->index);
+}
+
+/* A tie goes to a log without damage, then to the candidate, then to one that once had all. */
 static int32_t best_beside(const struct decide_input *in,
                            const struct decide_unclean_wanted *partition,
                            const struct decide_unclean_candidates *among, int32_t candidate)
@@ -535,9 +547,11 @@ static int32_t best_beside(const struct decide_input *in,
         if (log == NULL || is_superseded(log, trusted, partition->leader_epoch - 1)) {
             continue;
         }
-        if (is_ahead(log, best.log) &&
-            (trusted == NULL || once_had_all(among, id) || is_ahead(log, trusted))) {
-            best = (struct decide_unclean_choice){id, log};
+        struct decide_unclean_choice other = {id, log};
+        bool is_tie = !is_ahead(log, best.log);
+        if (is_better(in, partition, other, best) &&
+            (is_tie || trusted == NULL || once_had_all(among, id) || is_ahead(log, trusted))) {
+            best = other;
         }
     }
     return best.leader;

@@ -378,7 +378,6 @@ static enum err note_missing(struct store_log *log, int64_t base)
 {
     struct place place;
     bool merged = false;
-    log->lacks_first_log |= base >= 0 && log->segment_count == 1;
     if (base < 0 || log->segment_count < 2 || log->contiguous) {
         return ERR_NONE;
     }
@@ -473,6 +472,7 @@ enum err log_load_files(struct store_log *log, const struct store_log_options *o
         e = finish_swaps(log, &list);
     }
     log->has_witness = list.has_witness;
+    log->recovery.was_foreign = !list.has_witness;
     if (e == ERR_NONE && list.has_witness) {
         e = fill_holes(log, options, &list);
     }

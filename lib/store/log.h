@@ -67,7 +67,6 @@ struct store_log_options {
      * truncates the log, and they are fetched again. */
     bool last_copy;
     bool only_replica; /* no other exists to supply lost first segments */
-    bool keeps_start;  /* neither retention nor DeleteRecords applies to it */
     /* After an unclean stop the first flush rewrites what lies above the recovery point (again.h);
      * with flush_messages, opening does. At most so many bytes at the log's end; 0: all. */
     uint64_t unsynced_bytes_max;
@@ -96,6 +95,7 @@ struct store_recovery {
     int64_t cut_offset;  /* the log ends here since, −1: nothing was cut */
     const char *reason;  /* why it was cut; a constant text, NULL */
     bool was_unfinished; /* only an append was cut that evidently was never synced */
+    bool was_foreign;    /* Apache Kafka or a release before 0.3.0 has opened it last */
 };
 
 /* Opens or creates. `why` says what is wrong and how to mend it. */

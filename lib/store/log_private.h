@@ -158,11 +158,10 @@ struct store_log {
     bool truncation_unsynced; /* a partial one: no append may follow */
     bool gapless;
     bool contiguous;
-    bool has_witness;     /* seal.h */
-    bool lacks_first_log; /* it was opened with indexes below its first segment */
-    bool no_ahead;        /* writing ahead has failed */
-    bool no_reserve;      /* so has setting room aside, or it does not help */
-    bool parent_synced;   /* the directory's own name is durable */
+    bool has_witness;   /* seal.h */
+    bool no_ahead;      /* writing ahead has failed */
+    bool no_reserve;    /* so has setting room aside, or it does not help */
+    bool parent_synced; /* the directory's own name is durable */
     uint8_t recent_count;
     uint8_t recent_next;
     struct recent_batch recent[RECENT_MAX]; /* a ring, all in the active segment */

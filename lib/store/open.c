@@ -73,8 +73,7 @@ static enum err check_segments(struct store_log *log, const struct store_log_opt
                   options->recovery_point);
     }
     TRY(salvage_txn_indexes(log));
-    TRY(seal_reopen_active(log));
-    return salvage_start(log, options);
+    return seal_reopen_active(log);
 }
 
 static bool note_epoch(void *arg, const struct store_batch *batch)

@@ -1,5 +1,5 @@
-/* A log whose oldest records are kept elsewhere (tiered storage): it remembers their leader epochs,
- * can restart behind them, and can get them back segment by segment. */
+/* A log whose oldest records are kept elsewhere, in tiered storage or by other replicas: it
+ * remembers their leader epochs, can restart behind them, and can get them back. */
 #ifndef STORE_PREFIX_H
 #define STORE_PREFIX_H
 
@@ -45,6 +45,10 @@ bool store_log_is_synced(const struct store_log *log, int64_t offset);
 void store_log_lower_start(struct store_log *log, int64_t offset);
 
 /* ---- a segment in front of the first ---- */
+
+/* The log starts at `from` again, with a damaged range (damage.h) up to its present first segment.
+ * Creates two empty files and syncs nothing. ERR_BUSY: not now. Other errors are the disk's. */
+enum err store_log_prepend_missing(struct store_log *log, int64_t from) MUST_USE;
 
 struct store_prepend;
 

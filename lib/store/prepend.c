@@ -153,24 +153,30 @@ enum err store_prepend_write(struct store_prepend *prepend,
     return store_fs_sync_dir(fs, p->dir);
 }
 
-static void push_front(struct store_log *log, struct clean_output *out)
+static struct segment *insert_first(struct store_log *log, int64_t base)
 {
-    struct segment seg = *segment_push(log, out->seg.base);
-    seg.size = out->seg.size;
-    seg.file_size = seg.size;
-    seg.created_ms = out->modified_ms;
-    seg.written_ms = out->modified_ms;
-    if (out->aborted.len > 0) {
-        seg.txns = out->seg.txns;
-        out->seg.txns = (struct txn_index){0};
-        txn_index_attach(&seg.txns, log, seg.base);
-        log->last_aborted = max_i64(log->last_aborted, log->segments[0].base - 1);
-    }
+    struct segment seg = *segment_push(log, base);
     memmove(log->segments + 1, log->segments, (log->segment_count - 1) * sizeof seg);
     log->segments[0] = seg;
-    seal_update(log, &log->segments[0]);
-    log->size += seg.size;
     log->dir_version++;
+    return log->segments;
+}
+
+static void push_front(struct store_log *log, struct clean_output *out)
+{
+    struct segment *seg = insert_first(log, out->seg.base);
+    seg->size = out->seg.size;
+    seg->file_size = seg->size;
+    seg->created_ms = out->modified_ms;
+    seg->written_ms = out->modified_ms;
+    if (out->aborted.len > 0) {
+        seg->txns = out->seg.txns;
+        out->seg.txns = (struct txn_index){0};
+        txn_index_attach(&seg->txns, log, seg->base);
+        log->last_aborted = max_i64(log->last_aborted, seg[1].base - 1);
+    }
+    seal_update(log, seg);
+    log->size += seg->size;
 }
 
 enum err store_prepend_commit(struct store_prepend *prepend, struct store_log *log)
@@ -210,4 +216,33 @@ void store_prepend_discard(struct store_prepend *prepend)
         remove_file(prepend, indexes[i], SUFFIX_SWAP);
     }
     remove_file(prepend, SEGMENT_LOG, SUFFIX_CLEANED);
+}
+
+/* The seal comes first: it makes the empty segment a damaged range at every later start too. */
+enum err store_log_prepend_missing(struct store_log *log, int64_t from)
+{
+    char path[STORE_PATH_MAX];
+    int64_t base = log->segments[0].base;
+    if (log->offline || store_log_has_journaled_prefix(log)) {
+        return log->offline ? ERR_IO : ERR_BUSY;
+    }
+    if (from < base) {
+        struct segment *seg = insert_first(log, from);
+        segment_add_damage(seg, (struct store_damage){from, base, 0, 0, "the file is missing"});
+        seal_update(log, seg);
+        store_segment_path(path, log->dir, from, SEGMENT_LOG);
+        enum err e = seg->seal.exists ? store_fs_create(log->fs, path) : ERR_BUSY;
+        if (e != ERR_NONE) {
+            (void)!seal_remove(log, seg);
+            segment_fini(seg);
+            memmove(seg, seg + 1, --log->segment_count * sizeof *seg);
+            return e;
+        }
+        seg->created_ms = seg[1].created_ms;
+        seg->written_ms = seg[1].written_ms;
+        log->skipped_from = from;
+        log->has_skipped = true;
+    }
+    store_log_lower_start(log, from);
+    return ERR_NONE;
 }

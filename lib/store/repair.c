@@ -39,6 +39,7 @@ struct store_repair {
 
     int64_t next_offset; /* behind the last batch that was written */
     uint64_t bytes;
+    struct epochs epochs; /* of the batches that were written */
 };
 
 int64_t store_log_base_from(const struct store_log *log, int64_t offset)
@@ -157,6 +158,9 @@ static enum err write_batch(struct store_repair *repair, const struct store_batc
         TRY(add_output(repair, batch->base_offset));
     }
     repair->next_offset = batch->last_offset + 1;
+    if (batch->leader_epoch >= 0) {
+        epochs_assign(&repair->epochs, batch->leader_epoch, batch->base_offset);
+    }
     TRY(clean_output_add(output_of(c), bytes, BUFFER_BYTES, c->config.index_interval_bytes));
     bool is_marker =
         batch->magic == WIRE_BATCH_MAGIC && (batch->attributes & WIRE_BATCH_CONTROL) != 0;
@@ -367,6 +371,11 @@ void store_repair_swap(struct store_repair *repair, struct store_log *log)
 {
     store_cleaning_swap(repair->swap, log);
     log->last_aborted = max_i64(log->last_aborted, repair->next_offset - 1);
+    /* A log that lacked its first segments has forgotten their epochs. */
+    for (uint32_t i = repair->epochs.count; i-- > 0;) {
+        epochs_prepend(&log->epochs, repair->epochs.at[i].epoch, repair->epochs.at[i].start);
+    }
+    log_cut_epochs(log);
 }
 
 enum err store_repair_discard(struct store_repair *repair)
@@ -382,6 +391,7 @@ void store_repair_free(struct store_repair *repair)
     }
     disk_reader_close(&repair->reader);
     store_cleaning_free(repair->swap);
+    epochs_fini(&repair->epochs);
     buf_fini(&repair->own_aborted);
     buf_fini(&repair->peer_aborted);
     buf_fini(&repair->batches);

@@ -51,35 +51,7 @@ enum err salvage_txn_indexes(struct store_log *log)
     return ERR_NONE;
 }
 
-/* ---- the two ends of the log ---- */
-
-enum err salvage_start(struct store_log *log, const struct store_log_options *options)
-{
-    /* Retention raises the first epoch's start and the log start, but a crash can undo both. */
-    int64_t base = log->segments[0].base;
-    bool are_current = options->clean || (options->keeps_start && options->recovery_point > base);
-    if (!are_current || options->keeps_epochs || log->epochs.count == 0) {
-        return ERR_NONE;
-    }
-    int64_t start = max_i64(log->epochs.at[0].start, options->log_start_offset);
-    if (start >= base) {
-        return ERR_NONE;
-    }
-    log_warn(log->log, "store", "the first segments are missing",
-             "dir=%s from=%" PRId64 " to=%" PRId64, log->dir, start, base);
-    /* Apache Kafka keeps the epochs of segments that were removed by hand or before a crash. */
-    bool may_be_deleted = !log->has_witness && !log->lacks_first_log && !options->keeps_start;
-    if (options->last_copy || may_be_deleted) {
-        return ERR_NONE; /* its log start says truly what it has */
-    }
-    TRY(segment_create(log, start, options->now_ms));
-    struct segment seg = *log_active(log);
-    memmove(log->segments + 1, log->segments, (log->segment_count - 1) * sizeof seg);
-    log->segments[0] = seg;
-    segment_add_damage(log->segments,
-                       (struct store_damage){start, base, 0, 0, "the file is missing"});
-    return ERR_NONE;
-}
+/* ---- the end of the log ---- */
 
 enum err salvage_last_offset(struct store_log *log, int64_t end)
 {

@@ -10,10 +10,6 @@ enum err salvage_short_segments(struct store_log *log) MUST_USE;
 /* After recovery: a .txnindex that contradicts its seal is left to the owner to rebuild. */
 enum err salvage_txn_indexes(struct store_log *log) MUST_USE;
 
-/* If the log's first segments are missing, puts an empty one with a damaged range in their place.
- */
-enum err salvage_start(struct store_log *log, const struct store_log_options *options) MUST_USE;
-
 /* After a clean stop: the last batch is damaged if only its base offset, which no CRC covers, keeps
  * the log from ending at `end`. */
 enum err salvage_last_offset(struct store_log *log, int64_t end) MUST_USE;

@@ -1,8 +1,9 @@
-"""One broker comes back from an old disk image after a crash of all, and no record is destroyed."""
+"""A broker comes back from an old disk image or without some files, and no record is destroyed."""
 import shutil
 from pathlib import Path
 
 from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
+from moves import move
 
 OLD, NEWER, SINCE = [b"old"] * 10, [b"newer"] * 90, [b"since"] * 5
 
@@ -59,7 +60,7 @@ def the_election_compares_the_logs_of_those_that_return_in_time() -> None:
 
 @case
 def late_replicas_take_over_or_hold_until_an_operator_chooses() -> None:
-    topics = {"unwritable": 2, "restored": 1, "given-up": 1}
+    topics = {"unwritable": 2, "restored": 1, "given-up": 1, "moved": 1}
     cluster = crash_and_restore("late", 0, topics)
     wait_for(lambda: all(cluster.leader_of(topic, 0) == "broker-3" for topic in topics), 30,
              "broker 3 to lead")
@@ -74,6 +75,11 @@ def late_replicas_take_over_or_hold_until_an_operator_chooses() -> None:
 
     wait_for(lambda: len(cluster.metadata("unwritable").partitions[0].isrs) == 3, 30, "a takeover")
     assert read(cluster, "unwritable") == OLD + NEWER
+    for node in "broker-1", "broker-2":
+        wait_for(lambda: "are kept partition=moved-0" in cluster.log_text(node), 30, "both to hold")
+    move(cluster, "moved", {0: [3]})
+    wait_for(lambda: list(Path(cluster.dir, "broker-1").glob("moved-0.*-stray/*.log")), 30,
+             "a holder to keep its log")
     held = [(topic, 10, 90, 5, "held") for topic in ("given-up", "restored")]
     wait_for(lambda: recover("--all", "--dry-run") == held, 30, "the followers to hold")
     status, out, _ = cluster.craft("doctor", *where, timeout=60)
@@ -90,6 +96,46 @@ def late_replicas_take_over_or_hold_until_an_operator_chooses() -> None:
         assert set_aside(cluster, node, "given-up").count(b"newer") == len(NEWER)
     status, out, _ = cluster.craft("doctor", *where, timeout=60)
     assert status == 0, out
+
+
+def remove_oldest_segments(cluster: Cluster, node: str, topic: str) -> int:
+    """With all that names them. Returns where the log begins then."""
+    folder = Path(cluster.dir, node, f"{topic}-0")
+    bases = sorted(int(file.stem) for file in folder.glob("*.log"))
+    for base in bases[:2]:
+        for file in [*folder.glob(f"{base:020}.*"), *folder.glob(f"sealed-{base}-*")]:
+            file.unlink()
+    (folder / "leader-epoch-checkpoint").unlink(missing_ok=True)
+    return bases[2]
+
+
+@case
+def segments_that_one_replica_lacks_are_fetched_and_those_that_all_lack_are_gone() -> None:
+    cluster = Cluster("prefix", controllers=1)
+    cluster.start()
+    values = [b"%06d" % i * 50_000 for i in range(12)]
+    for topic in "one", "all":
+        create_topic(cluster, topic, segment_bytes=1 << 20, retention_ms=-1, min_insync_replicas=2)
+        for value in values:
+            produce(cluster, topic, [value])
+    preferred = cluster.leader_of("one", 0)
+    for node in "broker-1", "broker-2", "broker-3":
+        if node != preferred:
+            cluster.stop(node)
+    cluster.kill(preferred)
+    remove_oldest_segments(cluster, preferred, "one")
+    start = min(remove_oldest_segments(cluster, f"broker-{id}", "all") for id in (1, 2, 3))
+    cluster.start()
+    wait_for(lambda: "log is intact again partition=one-0" in cluster.log_text(preferred), 60,
+             "the repair")
+
+    def leads_again() -> bool:
+        cluster.craft("partition", "elect", "--all", "--bootstrap-server", cluster.bootstrap)
+        return cluster.leader_of("one", 0) == preferred
+
+    wait_for(leads_again, 30, "a preferred election")
+    assert read(cluster, "one") == values
+    assert read(cluster, "all") == values[start:]
 
 
 main(own_clusters=True)

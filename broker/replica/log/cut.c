@@ -44,7 +44,7 @@ static enum err cut_log(struct cut *cut)
 {
     struct replica_job *job = &cut->job;
     if (cut->sets_aside) {
-        TRY(store_log_set_aside(job->log, cut->offset, cut->is_loss));
+        TRY(store_log_set_aside(job->log, cut->anew ? -1 : cut->offset, cut->is_loss));
         cut->sets_aside = false;
     }
     if (cut->anew) {
@@ -122,12 +122,13 @@ static void submit(struct replica *r, struct cut *cut)
     replica_job_start(r, &cut->job);
 }
 
-static void start(struct replica *r, int64_t offset, bool anew)
+static void start(struct replica *r, int64_t offset, bool anew, bool sets_aside)
 {
     struct cut *cut = MEM_NEW(struct cut);
     cut->job = (struct replica_job){.work = work, .done = done, .free = cut_free};
     cut->offset = offset;
     cut->anew = anew;
+    cut->sets_aside = sets_aside;
     cut->syncs = anew && replica_has_flush_messages(r);
     if (anew) {
         r->truncated_epoch = (int32_t)max_i64(r->truncated_epoch, store_log_latest_epoch(r->log));
@@ -144,7 +145,7 @@ bool replica_cut(struct replica *r, int64_t offset)
     if (offset >= store_log_end_offset(r->log)) {
         return false;
     }
-    start(r, offset, false);
+    start(r, offset, false, false);
     return true;
 }
 
@@ -219,7 +220,13 @@ static void log_restart(const struct replica *r, int64_t offset)
 void replica_begin_anew(struct replica *r, int64_t offset)
 {
     log_restart(r, offset);
-    start(r, offset, true);
+    start(r, offset, true, false);
+}
+
+void replica_begin_anew_aside(struct replica *r, int64_t offset)
+{
+    log_restart(r, offset);
+    start(r, offset, true, true);
 }
 
 enum err replica_begin_at(struct replica *r, int64_t offset)

@@ -27,6 +27,9 @@ void replica_assume_cut(struct replica *r);
 /* The leader's log begins behind our end: starts anew at `offset`, after a while. */
 void replica_begin_anew(struct replica *r, int64_t offset);
 
+/* The same, once the whole log is saved (store/aside.h). */
+void replica_begin_anew_aside(struct replica *r, int64_t offset);
+
 /* The same at once, for a log without a batch: there is nothing to remove or to read.
  * ERR_NOT_LEADER_OR_FOLLOWER: not now, as the replica's queue is not empty. */
 enum err replica_begin_at(struct replica *r, int64_t offset) MUST_USE;

@@ -9,7 +9,7 @@
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/producers.h"
-#include "broker/replica/log/remote.h"
+#include "broker/replica/log/start.h"
 #include "broker/replica/replicas_private.h"
 #include "proto/kafka/compress.h"
 #include "store/prefix.h"
@@ -30,7 +30,7 @@ static struct checkpoint_entry entry_of(const struct hosted_log *h)
     const struct replica *r = container_of(h, struct replica, hosted);
     return (struct checkpoint_entry){.high_watermark = r->part.high_watermark,
                                      .recovery_point = recovery_point_of(r),
-                                     .log_start = replica_local_start(r),
+                                     .log_start = replica_confirmed_start(r),
                                      .compacted = r->compaction.done_to};
 }
 

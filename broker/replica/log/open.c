@@ -12,6 +12,7 @@
 #include "broker/replica/replica_place.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/remote.h"
+#include "broker/replica/log/start.h"
 #include "broker/replica/logdir/synced.h"
 #include "metadata/way_back.h"
 #include "store/damage.h"
@@ -275,6 +276,16 @@ static void flush_recovered(struct replica *r)
     replica_flush_soon(r, min_i64(delay_ms, r->config.flush_ms));
 }
 
+/* Apache Kafka checkpoints no start that retention has set, and each of its replicas has its own.
+ * After a crash, a log of craft's may not be sealed yet and look like one of Kafka's. */
+static bool is_start_confirmed(const struct replica *r, const struct opening *o)
+{
+    bool is_of_kafka =
+        o->migrating || (o->options.clean && store_log_recovery(o->job.log)->was_foreign);
+    return replica_local_start(r) <= o->options.log_start_offset || o->options.only_replica ||
+           replica_remote_part(r) != NULL || (is_of_kafka && r->config.delete);
+}
+
 static void done(struct replica_job *job)
 {
     struct opening *o = container_of(job, struct opening, job);
@@ -295,6 +306,9 @@ static void done(struct replica_job *job)
     partition_set_log(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log),
                       known == NULL ? 0 : known->entry.high_watermark);
     replica_note_local_start(r, store_log_start_offset(job->log));
+    if (!is_start_confirmed(r, o)) {
+        replica_doubt_start(r, o->options.log_start_offset);
+    }
     if (known != NULL) {
         r->hosted.written = known->entry;
         r->hosted.start.synced = min_i64(known->entry.log_start, replica_local_start(r));
@@ -340,7 +354,6 @@ static struct store_log_options log_options(struct replica *r, const struct brok
                                       .gapless = !r->config.compact && r->compaction.done_to < 0 &&
                                                  (known == NULL || known->entry.compacted < 0),
                                       .only_replica = p != NULL && metadata_replicas(p).count == 1,
-                                      .keeps_start = !r->config.delete,
                                       .keeps_epochs = replica_remote_part(r) != NULL,
                                       .now_ms = net_wall_ms(r->broker->loop),
                                       .log = r->broker->log};

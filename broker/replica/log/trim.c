@@ -17,6 +17,7 @@
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/log/append.h"
 #include "broker/replica/log/remote.h"
+#include "broker/replica/log/start.h"
 #include "objects/objects.h"
 #include "store/prefix.h"
 
@@ -49,7 +50,9 @@ static enum err note_start(struct replica *r, enum err e)
 
 static enum err raise_start(struct replica *r, int64_t offset)
 {
-    return note_start(r, store_log_set_start(r->log, offset));
+    enum err e = note_start(r, store_log_set_start(r->log, offset));
+    replica_confirm_start(r, min_i64(offset, replica_local_start(r)));
+    return e;
 }
 
 static enum err lead_start(struct replica *r, int64_t offset)
@@ -78,6 +81,7 @@ enum err replica_trim(struct replica *r, int64_t *offset)
         return ERR_OFFSET_OUT_OF_RANGE;
     }
     if (*offset <= r->part.log_start_offset) {
+        replica_confirm_start(r, *offset);
         return ERR_NONE;
     }
     if (replica_is_tiered(r) && metadata_archive(r->broker->image)->superseded) {
@@ -244,6 +248,7 @@ void replica_retain(struct replica *r)
     if (!moved) {
         return;
     }
+    replica_confirm_start(r, replica_local_start(r));
     log_info(r->broker->log, "replica",
              replica_is_tiered(r) ? "local copy deleted" : "old records deleted",
              "partition=%s-%d from=%" PRId64 " to=%" PRId64, r->topic, r->index, start,
@@ -270,6 +275,9 @@ void replica_follow_pointer(struct replica *r)
     }
     const struct metadata_remote *part = replica_remote_part(r);
     store_log_keep_epochs(r->log, part != NULL ? part->start_offset : INT64_MAX);
+    if (part != NULL) { /* gap.h takes over */
+        replica_confirm_start(r, replica_local_start(r));
+    }
     int64_t offset = lowest_local_offset(r);
     if (offset > replica_local_start(r) && replica_matches_pointer(r)) {
         enum err e = raise_start(r, offset);

@@ -57,7 +57,7 @@ static struct checkpoint_entry entry_of(const struct hosted_log *h)
     return (struct checkpoint_entry){
         .high_watermark = min_i64(move->view.end_offset, move->replica->part.high_watermark),
         .recovery_point = move->view.recovery_point,
-        .log_start = move->view.start_offset,
+        .log_start = min_i64(move->view.start_offset, move->replica->part.unconfirmed_from),
         .compacted = -1};
 }
 

@@ -82,6 +82,27 @@ START_TEST(two_eligible_replicas_do_not_wait_for_the_third)
 }
 END_TEST
 
+/* Only broker 3 is eligible, and it is damaged or lacks its first segments. */
+START_TEST(a_whole_log_leads_in_place_of_a_damaged_one_unless_it_has_less)
+{
+    for (int64_t end = 99; end <= 100; end++) {
+        struct asking a;
+        stop_all(&a, false);
+        world_beat(&a.w, 3, (struct beat){.damaged = a.t});
+        ask(&a);
+        unfence(&a, 1);
+        unfence(&a, 2);
+        elect_again(&a);
+        report(&a, 1, 50, 50);
+        report(&a, 2, end, 50);
+        report(&a, 3, 100, 50);
+        ck_assert_int_eq(leader_now(&a), end == 100 ? 2 : 3);
+        ck_assert_int_eq(loss_of(&a), METADATA_LOSS_NONE);
+        tear_down(&a);
+    }
+}
+END_TEST
+
 /* Broker 2 is down, or live and still recovering its log. */
 START_TEST(a_lone_replica_leads_after_the_wait_and_a_loss_is_possible)
 {
@@ -208,6 +229,7 @@ END_TEST
 
 UNIT_MAIN("restarts", after_a_stop_of_all_a_short_log_leads_in_no_start_order,
           two_eligible_replicas_do_not_wait_for_the_third,
+          a_whole_log_leads_in_place_of_a_damaged_one_unless_it_has_less,
           a_lone_replica_leads_after_the_wait_and_a_loss_is_possible,
           a_replica_that_was_only_fenced_leads_at_once,
           a_refuted_replica_waits_for_the_other_eligible_one_or_an_operator,

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "store/damage.h"
+#include "store/prefix.h"
 #include "store/seal.h"
 #include "tests/lib/log_bench.h"
 
@@ -43,11 +44,11 @@ static void remove_middle_seal(void)
     ck_assert_int_eq(store_fs_unlink(b.fs, seal_of(SPAN, segment_bytes, ACTIVE)), ERR_NONE);
 }
 
-static void remove_middle_segment(void)
+static void remove_segment(int64_t base)
 {
     static const char *const suffixes[] = {".log", ".index", ".timeindex"};
     for (size_t i = 0; i < ARRAY_LEN(suffixes); i++) {
-        store_segment_path(path, LOG_BENCH_DIR, SPAN, suffixes[i]);
+        store_segment_path(path, LOG_BENCH_DIR, base, suffixes[i]);
         ck_assert_int_eq(store_fs_unlink(b.fs, path), ERR_NONE);
     }
 }
@@ -67,7 +68,7 @@ static void assert_lacks_from(int64_t from, bool clean)
 
 START_TEST(a_segment_that_is_removed_with_its_seal_is_a_damaged_range)
 {
-    remove_middle_segment();
+    remove_segment(SPAN);
     remove_middle_seal();
     assert_lacks_from(SPAN, _i == 1);
 }
@@ -75,7 +76,7 @@ END_TEST
 
 START_TEST(an_only_replica_gives_up_a_segment_that_is_removed_with_its_seal)
 {
-    remove_middle_segment();
+    remove_segment(SPAN);
     remove_middle_seal();
     b.options.only_replica = true;
     assert_lacks_from(ACTIVE, true);
@@ -98,10 +99,30 @@ END_TEST
 
 START_TEST(what_release_0_3_0_has_compacted_after_a_downgrade_is_no_loss)
 {
-    remove_middle_segment();
+    remove_segment(SPAN);
     ck_assert_int_eq(store_fs_create(b.fs, seal_of(0, segment_bytes, 0)), ERR_NONE);
     assert_lacks_from(ACTIVE, true);
     ck_assert(store_fs_exists(b.fs, seal_of(0, segment_bytes, ACTIVE)));
+}
+END_TEST
+
+START_TEST(a_missing_beginning_stays_a_damaged_range_once_it_is_marked)
+{
+    remove_segment(0);
+    ck_assert_int_eq(store_fs_unlink(b.fs, seal_of(0, segment_bytes, SPAN)), ERR_NONE);
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    ck_assert_int_eq(store_log_start_offset(b.log), SPAN);
+    ck_assert_int_eq(store_log_prepend_missing(b.log, RECORDS), ERR_NONE);
+    for (int start = 0; start < 3; start++) {
+        struct store_damaged_segment damaged = store_log_damage(b.log, 0);
+        ck_assert_uint_eq(damaged.count, 1);
+        ck_assert_int_eq(damaged.ranges->from, RECORDS);
+        ck_assert_int_eq(damaged.ranges->to, SPAN);
+        ck_assert_int_eq(store_log_start_offset(b.log), RECORDS);
+        ck_assert_int_eq(store_log_end_offset(b.log), END);
+        log_bench_close(&b);
+        ck_assert_int_eq(log_bench_open(&b, start == 0), ERR_NONE);
+    }
 }
 END_TEST
 
@@ -114,6 +135,7 @@ int main(void)
     tcase_add_test(tc, an_only_replica_gives_up_a_segment_that_is_removed_with_its_seal);
     tcase_add_test(tc, old_segments_that_are_copied_over_a_merged_one_show_what_they_lack);
     tcase_add_test(tc, what_release_0_3_0_has_compacted_after_a_downgrade_is_no_loss);
+    tcase_add_test(tc, a_missing_beginning_stays_a_damaged_range_once_it_is_marked);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);

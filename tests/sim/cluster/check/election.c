@@ -336,13 +336,14 @@ static void check_waited(struct sim_checks *checks, const struct check_partition
 
 /* G-ELECTION: has the new leader won a comparison with a replica that had every committed record?
  */
-static bool has_more_than_a_holder(const struct sim_checks *checks,
-                                   const struct metadata_partition_diff *d)
+static bool has_as_much_as_a_holder(const struct sim_checks *checks,
+                                    const struct metadata_partition_diff *d)
 {
     struct log_end leader;
     struct log_end trusted;
     return find_end(checks, d->after->leader, d, &leader) && find_trusted(checks, d, 0, &trusted) &&
-           (leader.epoch > trusted.epoch || leader.offset > trusted.offset);
+           (leader.epoch > trusted.epoch || leader.offset > trusted.offset ||
+            (leader.epoch == trusted.epoch && leader.offset == trusted.offset));
 }
 
 /* G-ELECTION: a replica that is elected as intact has every committed record, even if all others
@@ -356,7 +357,7 @@ static void check_intact(struct sim_checks *checks, const struct check_partition
     bool is_known = !p->may_have_lost && p->standing != CHECK_ABANDONED &&
                     !sim_machine_of_node(checks->world, id)->unsound &&
                     find_end(checks, id, d, &end);
-    if (!(is_holder(d->before, id) || has_more_than_a_holder(checks, d)) ||
+    if (!(is_holder(d->before, id) || has_as_much_as_a_holder(checks, d)) ||
         (is_known && end.offset < p->log.end)) {
         sim_fail(checks->world,
                  "IntactHasAll: a cleanly elected replica may lack committed records",

@@ -164,8 +164,12 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
                      const struct broker_server_partition *view)
 {
     int64_t start = store_log_start_offset(view->log);
+    /* X-DAMAGE: it may lack its first segments, but must not report that start (G-FOLLOWER). */
     if (p->replicas[m->index].altered && view->state->role != PARTITION_ROLE_LEADER) {
-        return; /* X-DAMAGE: it may lack its first segments, but must not lead without them */
+        return;
+    }
+    if (p->replicas[m->index].altered) {
+        start = min_i64(start, view->state->unconfirmed_from);
     }
     note_end(&p->log, view->log);
     if (start > p->replicas[m->index].start && start <= check_remote_end(p) &&
