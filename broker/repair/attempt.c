@@ -316,7 +316,8 @@ static void repaired(struct repair_attempt *a)
     static const char *const scopes[] = {[STORE_REPAIR_RANGES] = "ranges",
                                          [STORE_REPAIR_SEGMENT] = "segment",
                                          [STORE_REPAIR_PREFIX] = "log"};
-    const struct replica *r = a->replica;
+    struct replica *r = a->replica;
+    replica_flush_soon(r, 0); /* for the leader epochs that it has found */
     a->repairs->stats.repaired_segments++;
     log_info(r->broker->log, "repair", "segment repaired",
              "partition=%s-%d segment=%" PRId64 " from_broker=%d fetched=%s", r->topic, r->index,

@@ -116,6 +116,23 @@ bool epochs_prepend(struct epochs *x, int32_t epoch, int64_t start)
     return true;
 }
 
+void epochs_insert(struct epochs *x, int32_t epoch, int64_t start)
+{
+    uint32_t i = 0;
+    while (i < x->count && x->at[i].epoch < epoch) {
+        i++;
+    }
+    if ((i > 0 && x->at[i - 1].start >= start) || (i < x->count && x->at[i].start <= start)) {
+        return;
+    }
+    if (i == x->count || x->at[i].epoch > epoch) {
+        push(x, epoch, start);
+        memmove(x->at + i + 1, x->at + i, (x->count - 1 - i) * sizeof *x->at);
+    }
+    x->at[i] = (struct epoch_entry){start, epoch};
+    changed(x);
+}
+
 void epochs_lead(struct epochs *x, int32_t epoch, int64_t start)
 {
     x->leads = true;

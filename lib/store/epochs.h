@@ -40,6 +40,10 @@ void epochs_assign(struct epochs *x, int32_t epoch, int64_t start);
 /* The same in front of the oldest entry, which may begin earlier then. False: it is not older. */
 bool epochs_prepend(struct epochs *x, int32_t epoch, int64_t start);
 
+/* A batch of `epoch` was found at `start`, anywhere in the log. Ignored if the list contradicts it.
+ */
+void epochs_insert(struct epochs *x, int32_t epoch, int64_t start);
+
 /* The log's owner leads from now on, and writes `epoch` from `start` on, where the log ends. That
  * is known beside the list until a batch of another epoch comes: who led without a write may follow
  * a leader that has more of the epoch before, which must go on where it began. */

@@ -378,6 +378,7 @@ static enum err note_missing(struct store_log *log, int64_t base)
 {
     struct place place;
     bool merged = false;
+    log->recovery.was_foreign &= base < 0 || log->segment_count > 1; /* Kafka leaves no index */
     if (base < 0 || log->segment_count < 2 || log->contiguous) {
         return ERR_NONE;
     }

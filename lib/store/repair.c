@@ -371,9 +371,9 @@ void store_repair_swap(struct store_repair *repair, struct store_log *log)
 {
     store_cleaning_swap(repair->swap, log);
     log->last_aborted = max_i64(log->last_aborted, repair->next_offset - 1);
-    /* A log that lacked its first segments has forgotten their epochs. */
-    for (uint32_t i = repair->epochs.count; i-- > 0;) {
-        epochs_prepend(&log->epochs, repair->epochs.at[i].epoch, repair->epochs.at[i].start);
+    /* A list that was rebuilt or cut around the damage lacks the epochs that began in it. */
+    for (uint32_t i = 0; i < repair->epochs.count; i++) {
+        epochs_insert(&log->epochs, repair->epochs.at[i].epoch, repair->epochs.at[i].start);
     }
     log_cut_epochs(log);
 }

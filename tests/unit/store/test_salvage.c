@@ -324,6 +324,11 @@ START_TEST(a_missing_segment_is_a_damaged_range)
         b.options.last_copy = true;
     }
     open_log(_i < 2);
+    if (base == 0) { /* the peers decide on that one, so it must not pass for Kafka's retention */
+        ck_assert_int_eq(store_log_start_offset(b.log), SPAN);
+        ck_assert(!store_log_recovery(b.log)->was_foreign);
+        return;
+    }
     log_bench_close(&b);
     open_log(true);
     assert_lacks_only(base, base + SPAN);
@@ -343,6 +348,7 @@ START_TEST(a_stale_first_epoch_of_another_program_is_no_damage)
     remove_segment(0);
     for (int start = 0; start < 2; start++) {
         open_log(true);
+        ck_assert_int_eq(store_log_recovery(b.log)->was_foreign, start == 0);
         ck_assert_int_eq(store_log_start_offset(b.log), SPAN);
         ck_assert_uint_eq(store_log_damage(b.log, 0).count, 0);
         log_bench_close(&b);

@@ -348,12 +348,15 @@ static bool has_as_much_as_a_holder(const struct sim_checks *checks,
 
 /* G-ELECTION: a replica that is elected as intact has every committed record, even if all others
  * are lossy. */
-static void check_intact(struct sim_checks *checks, const struct check_partition *p,
+static void check_intact(struct sim_checks *checks, struct check_partition *p,
                          const struct metadata_partition_diff *d)
 {
     struct log_end end;
     int32_t id = d->after->leader;
     sim_tally(checks->world->report, "elections of an intact replica", 1);
+    /* X-ALL-LOSSY: it takes the place of altered replicas, which alone had the last records. */
+    p->may_have_lost |= p->was_altered && !is_holder(d->before, id) &&
+                        count_holders(checks, p, d->before, false) == 0;
     bool is_known = !p->may_have_lost && p->standing != CHECK_ABANDONED &&
                     !sim_machine_of_node(checks->world, id)->unsound &&
                     find_end(checks, id, d, &end);

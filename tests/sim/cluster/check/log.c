@@ -1,5 +1,6 @@
 /* What the checks of all logs share: reading them, and what is known to be committed. */
 #include "base/mem.h"
+#include "store/damage.h"
 #include "tests/sim/cluster/check/state.h"
 
 void check_look(struct sim_machine *m)
@@ -47,6 +48,10 @@ bool check_epochs_true(const struct check_log *committed, const struct store_log
 {
     uint32_t count = store_log_epoch_count(log);
     int64_t start = store_log_start_offset(log);
+    struct store_damaged_segment first = store_log_damage(log, 0);
+    if (first.count > 0 && first.ranges->from <= start && first.ranges->end_position == 0) {
+        start = max_i64(start, first.ranges->to); /* G-REPAIR: those come with the records */
+    }
     to = min_i64(to, committed->end);
     *offset = start;
     if (count > 0) { /* a tiered log keeps epochs below its local start */
