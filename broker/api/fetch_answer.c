@@ -58,6 +58,7 @@ bool fetch_has_news(const struct fetch *fetch, const struct fetch_result *result
     const struct partition *part = &result->replica->part;
     return entry->answered_hw != part->high_watermark ||
            entry->answered_log_start != fetch_log_start(fetch, part) ||
+           entry->answered_log_start + entry->answered_missing_start != part->log_start_offset ||
            (fetch_is_follower(fetch) &&
             entry->answered_compacted_to != result->replica->compaction.done_to);
 }
@@ -197,6 +198,7 @@ static void fill_partition(const struct fetch *fetch, struct fetch_result *resul
     fill_log_start(fetch, part, out);
     entry->answered_hw = part->high_watermark;
     entry->answered_log_start = out->log_start_offset;
+    entry->answered_missing_start = out->missing_start;
     if (fetch_is_follower(fetch)) {
         fill_compaction(result->replica, out);
         entry->answered_compacted_to = result->replica->compaction.done_to;

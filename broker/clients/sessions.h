@@ -39,6 +39,7 @@ struct fetch_entry {
     /* What was answered last. */
     int64_t answered_hw;
     int64_t answered_log_start;
+    int64_t answered_missing_start;
     int64_t answered_compacted_to; /* to a follower */
     bool answered_error;
     /* Where it reads: told of what happens there. */

@@ -27,7 +27,7 @@ void replica_assume_cut(struct replica *r);
 /* The leader's log begins behind our end: starts anew at `offset`, after a while. */
 void replica_begin_anew(struct replica *r, int64_t offset);
 
-/* The same, once the whole log is saved (store/aside.h). */
+/* The same, once the whole log is saved as lost records (store/aside.h). */
 void replica_begin_anew_aside(struct replica *r, int64_t offset);
 
 /* The same at once, for a log without a batch: there is nothing to remove or to read.

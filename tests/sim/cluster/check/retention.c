@@ -168,7 +168,7 @@ void check_log_start(struct sim_checks *checks, struct sim_machine *m, struct ch
     if (p->replicas[m->index].altered && view->state->role != PARTITION_ROLE_LEADER) {
         return;
     }
-    if (p->replicas[m->index].altered) {
+    if (p->was_altered) { /* also a follower that has had to restart there (G-KEPT) */
         start = min_i64(start, view->state->unconfirmed_from);
     }
     note_end(&p->log, view->log);
