@@ -305,6 +305,9 @@ static enum err read_partition(struct fetch *fetch, struct fetch_result *result,
     result->stable_offset = replica_last_stable_offset(r);
     if (r->config.compression == WIRE_COMPRESSION_ZSTD &&
         fetch->req->header.api_version < FETCH_VERSION_ZSTD) {
+        if (first_pass) {
+            net_request_note_unsupported(fetch->req);
+        }
         return ERR_UNSUPPORTED_COMPRESSION_TYPE; /* older clients may not know it (KIP-110) */
     }
     result->remote = replica_is_remote(r, result->entry->fetch_offset) && !fetch_is_follower(fetch);

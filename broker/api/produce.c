@@ -1,7 +1,6 @@
 /* Produce: append each partition's batch, answer when the acks asked for are there.
  *
- * Versions 0 to 2 are advertised because librdkafka looks for them before it compresses
- * (KAFKA-18659), but their message formats are not accepted (KIP-896). */
+ * Versions 0 to 2 are served as by Apache Kafka 3.9; prepare.c has converted their messages. */
 #include "broker/api/api.h"
 #include "broker/api/produce_parts.h"
 #include "broker/api/produce_txn.h"
@@ -12,7 +11,7 @@
 #include "proto/kafka/batch.h"
 #include "proto/kafka/wire.h"
 
-enum { PRODUCE_VERSION_MIN = 3, PRODUCE_VERSION_ZSTD = 7, PRODUCE_VERSION_HINTS = 10 };
+enum { PRODUCE_VERSION_ZSTD = 7, PRODUCE_VERSION_HINTS = 10 };
 
 struct produce;
 
@@ -120,6 +119,11 @@ static void answer(struct produce *produce)
 
 static void set_error(struct produce_part *part, enum err e)
 {
+    /* The oldest producers do not know that error, and would not retry. */
+    if (e == ERR_KAFKA_STORAGE_ERROR &&
+        part->produce->req->header.api_version < PRODUCE_VERSION_BATCHES) {
+        e = ERR_NOT_LEADER_OR_FOLLOWER;
+    }
     part->answer->error_code = err_wire(e);
     if (e != ERR_NONE) {
         part->answer->base_offset = -1;
@@ -183,10 +187,12 @@ static enum err check_codec(const struct produce *produce, struct slice records)
 {
     struct wire_batch batch;
     bool old = produce->req->header.api_version < PRODUCE_VERSION_ZSTD;
-    return old && wire_batch_parse(records, &batch) == ERR_NONE &&
-                   wire_batch_compression(&batch) == WIRE_COMPRESSION_ZSTD
-               ? ERR_UNSUPPORTED_COMPRESSION_TYPE
-               : ERR_NONE;
+    if (!old || wire_batch_parse(records, &batch) != ERR_NONE ||
+        wire_batch_compression(&batch) != WIRE_COMPRESSION_ZSTD) {
+        return ERR_NONE;
+    }
+    net_request_note_unsupported(produce->req);
+    return ERR_UNSUPPORTED_COMPRESSION_TYPE;
 }
 
 /* Names the records that the topic did not take (KIP-467): clients send the others again. */
@@ -308,8 +314,6 @@ static void produce_partition(struct produce *produce, struct produce_part *part
     enum err e = ERR_NONE;
     if (request->acks < -1 || request->acks > 1) {
         e = ERR_INVALID_REQUIRED_ACKS;
-    } else if (produce->req->header.api_version < PRODUCE_VERSION_MIN) {
-        e = ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT;
     } else {
         e = produce_find_replica(produce->broker, produce->req, topic, data->index, &r);
     }

@@ -5,6 +5,9 @@
 
 #include "proto/kafka/wire.h"
 
+/* Earlier versions may carry message formats 0 and 1. */
+enum { PRODUCE_VERSION_BATCHES = 3 };
+
 static inline size_t produce_parts_count(const struct wire_produce_request *request)
 {
     size_t count = 0;

@@ -15,6 +15,7 @@
 #include "broker/replica/log/conflict.h"
 #include "broker/replica/replicas.h"
 #include "broker/tiered/stats.h"
+#include "daemon/door.h"
 #include "metadata/record/quote.h"
 #include "objects/objects.h"
 
@@ -217,6 +218,10 @@ static void respond_with_stats(void *arg, struct net_request *req)
     broker_health_describe(broker->health, req, &response);
     broker_repairs_describe(broker, &req->arena, &response);
     broker_conflicts_describe(broker, &req->arena, &response);
+    if (broker->door != NULL) {
+        daemon_refused_describe(&broker->door->refused, net_now_ms(broker->loop), &req->arena,
+                                &response);
+    }
     fill_queues(broker->queues, &req->arena, &response);
     const struct wire_describe_broker_stats_request *request = req->body;
     if (broker->console != NULL) {

@@ -65,6 +65,7 @@ static enum err open_envelope(struct rpc *outer, struct rpc *inner)
     }
     if (inner->header.api_version < inner->api->min_version ||
         inner->header.api_version > wire_api(inner->api->key)->version_max) {
+        daemon_door_unsupported(&outer->server->front.door, &inner->origin);
         return ERR_UNSUPPORTED_VERSION;
     }
     const struct wire_message *message = wire_request(inner->header.api_key);

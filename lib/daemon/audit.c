@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/map.h"
+#include "daemon/refused.h"
 #include "metadata/record/quote.h"
 #include "metadata/record/record.h"
 #include "metadata/record/redact.h"
@@ -74,10 +75,22 @@ static void put_client(struct buf *out, struct slice principal, struct slice hos
     put(out, "request", slice_str(wire_api(api)->name));
 }
 
-static void write_line(const struct daemon_audit *audit, const char *event, struct buf *line)
+static void put_omitted(struct daemon_audit *audit, int64_t repeated, struct buf *line)
+{
+    if (repeated > 0) {
+        buf_printf(line, " repeated=%" PRId64, repeated);
+    }
+    if (audit->dropped > 0) {
+        buf_printf(line, " others_not_told=%" PRId64, audit->dropped);
+        audit->dropped = 0;
+    }
+}
+
+static void write_line(const struct daemon_audit *audit, enum log_level level, const char *event,
+                       struct buf *line)
 {
     buf_put_u8(line, 0);
-    log_info(audit->log, "audit", event, "%s", (const char *)line->data + 1);
+    LOG_AT(audit->log, level, "audit", event, "%s", (const char *)line->data + 1);
     buf_fini(line);
 }
 
@@ -95,15 +108,27 @@ void daemon_audit_denied(void *arg, const struct acl_denial *denial)
     buf_printf(&resource, "%s:%.*s", metadata_acl_resource_name(denial->type),
                SLICE_ARG(denial->name));
     put(&line, "resource", buf_slice(&resource));
-    if (repeated > 0) {
-        buf_printf(&line, " repeated=%" PRId64, repeated);
-    }
-    if (audit->dropped > 0) {
-        buf_printf(&line, " others_not_told=%" PRId64, audit->dropped);
-        audit->dropped = 0;
-    }
-    write_line(audit, "denied", &line);
+    put_omitted(audit, repeated, &line);
+    write_line(audit, LOG_INFO, "denied", &line);
     buf_fini(&resource);
+}
+
+void daemon_audit_unsupported(struct daemon_audit *audit, const struct metadata_cause *request)
+{
+    struct slice client_id = daemon_refused_client_id(request);
+    int16_t numbers[] = {request->api_key, request->api_version};
+    uint64_t hash =
+        map_hash(client_id) ^ 3 * map_hash(request->host) ^ 5 * map_hash(MAP_KEY(numbers));
+    int64_t repeated;
+    if (!log_wants(audit->log, LOG_WARN) || !is_due(audit, hash, &repeated)) {
+        return;
+    }
+    struct buf line = {0};
+    put_client(&line, metadata_principal_name(request->principal), request->host, request->api_key);
+    buf_printf(&line, " version=%d", request->api_version);
+    put(&line, "client_id", client_id);
+    put_omitted(audit, repeated, &line);
+    write_line(audit, LOG_WARN, "unsupported version", &line);
 }
 
 static bool is_told(enum metadata_record_type type)
@@ -129,7 +154,7 @@ void daemon_audit_changed(struct daemon_audit *audit, const struct metadata_caus
     metadata_record_print(&shown, &text);
     put_client(&line, metadata_principal_name(cause->principal), cause->host, cause->api_key);
     put(&line, "record", buf_slice(&text));
-    write_line(audit, "changed", &line);
+    write_line(audit, LOG_INFO, "changed", &line);
     buf_fini(&text);
 }
 
@@ -140,5 +165,5 @@ void daemon_audit_console(const struct daemon_audit *audit, const struct acl_cli
     put_client(&line, client->principal, client->host, api);
     put(&line, "resource", resource);
     put(&line, "result", slice_str(err_name(result)));
-    write_line(audit, "console", &line);
+    write_line(audit, LOG_INFO, "console", &line);
 }

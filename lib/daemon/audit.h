@@ -38,6 +38,9 @@ struct daemon_audit {
 /* `arg` is the struct daemon_audit; for struct acl_guard. */
 void daemon_audit_denied(void *arg, const struct acl_denial *denial);
 
+/* A warning about a request that is refused because of its version; limited as denials are. */
+void daemon_audit_unsupported(struct daemon_audit *audit, const struct metadata_cause *request);
+
 /* A record that was committed for somebody, of a user, an ACL, a quota or a setting; of others
  * nothing is said. */
 void daemon_audit_changed(struct daemon_audit *audit, const struct metadata_cause *cause,

@@ -350,6 +350,18 @@ static void leave(struct net_door *net, const struct net_request *req, size_t by
     daemon_times_leave(door->times, req, now_us);
 }
 
+void daemon_door_unsupported(struct daemon_door *door, const struct metadata_cause *request)
+{
+    daemon_refused_add(&door->refused, request, net_now_ms(door->loop));
+    daemon_audit_unsupported(&door->audit, request);
+}
+
+static void unsupported(struct net_door *net, const struct net_request *req)
+{
+    struct metadata_cause request = daemon_request_cause(req);
+    daemon_door_unsupported(container_of(net, struct daemon_door, net), &request);
+}
+
 const struct daemon_door_count *daemon_door_count(const struct daemon_door *door, int16_t api_key)
 {
     return &door->counts[wire_api_slot(api_key)];
@@ -402,10 +414,13 @@ enum err daemon_check_addressee(const struct wire_api_versions_request *request,
 
 void daemon_door_init(struct daemon_door *door, struct net_loop *loop, const struct log *log)
 {
-    *door = (struct daemon_door){
-        .net = {.knock = knock, .enter = enter, .answer = answer, .leave = leave},
-        .loop = loop,
-        .log = log};
+    *door = (struct daemon_door){.net = {.knock = knock,
+                                         .enter = enter,
+                                         .answer = answer,
+                                         .leave = leave,
+                                         .unsupported = unsupported},
+                                 .loop = loop,
+                                 .log = log};
     door->times = &door->own_times;
     net_timer_init(&door->report_timer, loop, on_timer, door);
 }

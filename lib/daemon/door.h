@@ -21,6 +21,7 @@
 
 #include "daemon/audit.h"
 #include "daemon/door_times.h"
+#include "daemon/refused.h"
 #include "daemon/throttle.h"
 #include "metadata/record/cause.h"
 #include "net/net.h"
@@ -50,6 +51,7 @@ struct daemon_door {
     struct net_timer report_timer;
     struct acl_guard guard; /* without an authorizer it lets everything pass */
     struct daemon_audit audit;
+    struct daemon_refused refused;
     struct daemon_throttle throttle;
     const struct metadata_image *(*image)(void *arg); /* the newest that is committed, or NULL */
     bool (*may_deny)(void *arg, int16_t api);
@@ -87,6 +89,9 @@ void daemon_door_reply_raw(struct daemon_door *door, struct net_request *req, st
 /* For a request inside of another one. Returns `since_us`, for its answer. */
 int64_t daemon_door_enter(struct daemon_door *door, int16_t api_key, size_t bytes);
 void daemon_door_leave(struct daemon_door *door, int16_t api_key, int64_t since_us, size_t bytes);
+
+/* Logs and counts a request that is refused because of its version. */
+void daemon_door_unsupported(struct daemon_door *door, const struct metadata_cause *request);
 
 static inline bool daemon_door_is_guarded(const struct daemon_door *door)
 {

@@ -19,6 +19,11 @@ static const struct metric versions[] = {
     {"kafka_network_requestmetrics_requests_total", METRIC_COUNTER, "Requests by API and version."},
 };
 
+static const struct metric refusals[] = {
+    {"craft_unsupported_version_requests_total", METRIC_COUNTER,
+     "Requests that were refused because of their version; the log names the clients."},
+};
+
 static const struct metric seconds[] = {
     {"craft_request_seconds", METRIC_HISTOGRAM, "Time from a request to its response."},
 };
@@ -113,4 +118,6 @@ void daemon_metrics_requests(struct daemon_metrics *m, struct metrics_page *page
         metrics_label(local, "request", slice_str(name));
         metrics_histogram(local, &now.local);
     }
+    metrics_row(metrics_sheet(page, refusals, ARRAY_LEN(refusals)))[0] =
+        (double)m->door->refused.total;
 }

@@ -18,4 +18,5 @@ void health_evaluate(const struct health_facts *facts, struct health_report *rep
     for (size_t i = 0; i < ARRAY_LEN(checks); i++) {
         checks[i](&e);
     }
+    health_find_refused_clients(facts, report);
 }

@@ -33,6 +33,7 @@ enum health_check {
     HEALTH_SETTINGS,
     HEALTH_CLOCK,
     HEALTH_CERTIFICATE,
+    HEALTH_CLIENT,
     HEALTH_CHECKS
 };
 
@@ -58,6 +59,9 @@ struct health_report {
 
 /* Appends a finding for each check, also for those that pass. */
 void health_evaluate(const struct health_facts *facts, struct health_report *report);
+
+/* Only the part of it about clients that were refused for a request's version in the last hour. */
+void health_find_refused_clients(const struct health_facts *facts, struct health_report *report);
 
 /* Appends a finding that passes, and returns it until the next one is added. `target` is kept. */
 struct health_finding *health_add(struct health_report *report, enum health_check check,

@@ -26,6 +26,7 @@ const char *health_check_name(enum health_check check)
         [HEALTH_SETTINGS] = "settings",
         [HEALTH_CLOCK] = "clock",
         [HEALTH_CERTIFICATE] = "certificate",
+        [HEALTH_CLIENT] = "client",
     };
     return names[check];
 }

@@ -3,7 +3,7 @@
 
 #include <zlib.h>
 
-enum { MAGIC_AT = 16, ATTRIBUTE_LOG_APPEND_TIME = 8, LZ4_CHECKSUM_AT = 6 };
+enum { MAGIC_AT = 16, ATTRIBUTE_LOG_APPEND_TIME = 8 };
 
 struct message {
     int64_t offset;
@@ -21,7 +21,8 @@ static struct slice take_bytes(struct reader *r)
     return len < 0 ? SLICE_NULL : reader_bytes(r, (size_t)len);
 }
 
-static enum err next_message(struct reader *r, struct message *out)
+/* The offset is not checked. */
+static enum err parse_message(struct reader *r, struct message *out)
 {
     *out = (struct message){.offset = reader_i64(r), .timestamp = -1};
     int32_t size = reader_i32(r);
@@ -40,10 +41,15 @@ static enum err next_message(struct reader *r, struct message *out)
     }
     out->key = take_bytes(&in);
     out->value = take_bytes(&in);
-    return in.bad || reader_left(&in) > 0 || out->offset < 0 || out->offset == INT64_MAX ||
-                   (out->magic != 0 && out->magic != 1)
+    return in.bad || reader_left(&in) > 0 || (out->magic != 0 && out->magic != 1)
                ? ERR_CORRUPT_MESSAGE
                : ERR_NONE;
+}
+
+static enum err next_message(struct reader *r, struct message *out)
+{
+    TRY(parse_message(r, out));
+    return out->offset < 0 || out->offset == INT64_MAX ? ERR_CORRUPT_MESSAGE : ERR_NONE;
 }
 
 static enum wire_compression codec_of(const struct message *m)
@@ -66,13 +72,39 @@ static void finish(struct wire_builder *b, const struct message *m)
     (void)wire_builder_finish(b);
 }
 
-/* Clients of magic 0 computed the checksum of an LZ4 frame's header over the wrong bytes
- * (KAFKA-3160). They all wrote the same header, whose right checksum is known. */
-static void mend_lz4(const struct message *wrapper, uint8_t *frame, size_t len)
+static uint32_t rotate_left(uint32_t v, unsigned bits)
 {
-    static const uint8_t header[] = {0x04, 0x22, 0x4d, 0x18, 0x60, 0x40};
-    if (wrapper->magic == 0 && len > LZ4_CHECKSUM_AT && memcmp(frame, header, sizeof header) == 0) {
-        frame[LZ4_CHECKSUM_AT] = 0x82;
+    return v << bits | v >> (32 - bits);
+}
+
+/* xxHash-32 with seed 0, of fewer than 16 bytes. liblz4 does not export its own. */
+static uint32_t short_xxhash(const uint8_t *p, size_t len)
+{
+    static const uint32_t primes[] = {2654435761U, 2246822519U, 3266489917U, 668265263U,
+                                      374761393U};
+    uint32_t h = primes[4] + (uint32_t)len;
+    for (; len >= 4; p += 4, len -= 4) {
+        h = rotate_left(h + __builtin_bswap32(load_u32(p)) * primes[2], 17) * primes[3];
+    }
+    for (; len > 0; p++, len--) {
+        h = rotate_left(h + *p * primes[4], 11) * primes[0];
+    }
+    h = (h ^ h >> 15) * primes[1];
+    h = (h ^ h >> 13) * primes[2];
+    return h ^ h >> 16;
+}
+
+/* Most clients of magic 0 compute the checksum of an LZ4 frame's header over the wrong bytes
+ * (KAFKA-3160), so it is replaced. The message's CRC covers the header. */
+static void fix_lz4_checksum(uint8_t *frame, size_t len)
+{
+    enum { FLAGS_AT = 4, HAS_CONTENT_SIZE = 8 };
+    if (len <= FLAGS_AT) {
+        return;
+    }
+    size_t descriptor = (frame[FLAGS_AT] & HAS_CONTENT_SIZE) != 0 ? 2 + sizeof(uint64_t) : 2;
+    if (len > FLAGS_AT + descriptor) {
+        frame[FLAGS_AT + descriptor] = (uint8_t)(short_xxhash(frame + FLAGS_AT, descriptor) >> 8);
     }
 }
 
@@ -80,9 +112,12 @@ static enum err unfold(const struct message *wrapper, size_t bytes_max, struct b
 {
     enum wire_compression codec = codec_of(wrapper);
     struct buf frame = {0};
+    if (wrapper->value.len == 0) {
+        return ERR_CORRUPT_MESSAGE;
+    }
     buf_put_slice(&frame, wrapper->value);
-    if (codec == WIRE_COMPRESSION_LZ4) {
-        mend_lz4(wrapper, frame.data, frame.len);
+    if (codec == WIRE_COMPRESSION_LZ4 && wrapper->magic == 0) {
+        fix_lz4_checksum(frame.data, frame.len);
     }
     enum err e = wire_decompress(codec, buf_slice(&frame), bytes_max, plain);
     buf_fini(&frame);
@@ -169,6 +204,77 @@ static enum err convert(struct slice message, struct conversion how, size_t byte
     buf_fini(&plain);
     return e;
 }
+
+/* ---- message sets of producers ---- */
+
+static enum err add_inner(struct wire_builder *b, struct slice plain)
+{
+    for (struct reader r = reader_of(plain); reader_left(&r) > 0;) {
+        struct message m;
+        TRY(parse_message(&r, &m));
+        if (codec_of(&m) != WIRE_COMPRESSION_NONE) {
+            return ERR_INVALID_RECORD;
+        }
+        add(b, &m, b->count, m.timestamp);
+    }
+    return ERR_NONE;
+}
+
+static enum err add_wrapped(struct wire_builder *b, const struct message *wrapper,
+                            size_t *bytes_left)
+{
+    if (codec_of(wrapper) > WIRE_COMPRESSION_LZ4) {
+        return ERR_UNSUPPORTED_COMPRESSION_TYPE;
+    }
+    struct buf plain = {0};
+    enum err e = unfold(wrapper, *bytes_left, &plain);
+    if (e == ERR_NONE) {
+        *bytes_left -= plain.len;
+        e = plain.len == 0 ? ERR_INVALID_RECORD : add_inner(b, buf_slice(&plain));
+    } else if (e == ERR_MESSAGE_TOO_LARGE) {
+        *bytes_left = 0;
+    } else {
+        e = ERR_INVALID_RECORD; /* the CRC was right, so a retry would fail too */
+    }
+    buf_fini(&plain);
+    return e;
+}
+
+static enum err add_produced(struct wire_builder *b, struct reader *r, size_t *bytes_left)
+{
+    struct message m;
+    size_t before = reader_left(r);
+    TRY(parse_message(r, &m));
+    if (m.magic == 1 && (m.attributes & ATTRIBUTE_LOG_APPEND_TIME) != 0) {
+        return ERR_INVALID_TIMESTAMP;
+    }
+    if (codec_of(&m) != WIRE_COMPRESSION_NONE) {
+        b->options.compression = codec_of(&m);
+        return add_wrapped(b, &m, bytes_left);
+    }
+    size_t size = before - reader_left(r);
+    if (size > *bytes_left) {
+        return ERR_MESSAGE_TOO_LARGE;
+    }
+    *bytes_left -= size;
+    add(b, &m, b->count, m.timestamp);
+    return ERR_NONE;
+}
+
+enum err wire_legacy_convert_set(struct slice set, size_t *bytes_left, struct buf *out)
+{
+    ASSERT(*bytes_left <= INT32_MAX / 2);
+    struct wire_builder b;
+    struct reader r = reader_of(set);
+    wire_builder_init(&b, &(struct wire_builder_options){WIRE_BUILDER_DEFAULTS}, out);
+    do {
+        TRY(add_produced(&b, &r, bytes_left));
+    } while (reader_left(&r) > 0);
+    (void)wire_builder_finish(&b);
+    return ERR_NONE;
+}
+
+/* ---- stored messages ---- */
 
 bool wire_is_legacy(struct slice bytes)
 {

@@ -291,7 +291,10 @@ def check_next_broker(scene: Scene) -> None:
         return json.loads(http_get(scene.broker, "/console/health")[1]).get("next")
     verdict = in_console()
     assert verdict == {"broker": 2, "mayStop": True, "reason": ""}, verdict
-    assert "broker 2, which is safe now" in craft("migrate", "status", *scene.words)[0]
+    with Connection(*scene.broker.address.split(":")) as connection:
+        connection.fetch_too_old("billing")
+    said = craft("migrate", "status", *scene.words)[0]
+    assert "broker 2, which is safe now" in said and 'version 3 of client "billing"' in said, said
     scene.put("/brokers/topics/thin", partitions={0: [2, 1]})
     scene.client.create(STATE.format("thin", 0), state(2, 0, [2]), makepath=True)
     wait_for(lambda: scene.leader("thin") == 2, 30, "the topic")

@@ -145,7 +145,10 @@ def the_lines_of_the_manual() -> None:
         site.assert_craft()
         assert owners(site) == {CRAFT_ID if has_users else 0}
         compare_with_stored(site.address(1))
-        assert site.shell(2, line_of("status")).end().count(" serves\n") == 3
+        with Connection(*site.address(1).split(":")) as connection:
+            connection.fetch_too_old("billing")
+        said = site.shell(2, line_of("status")).end()
+        assert said.count(" serves\n") == 3 and 'version 3 of client "billing"' in said, said
         assert "broker 2      serves" in site.shell(
             1, "craft migrate status --zookeeper-config $SERVER "
                "--config /etc/craft/controller-3001.properties").end()

@@ -234,3 +234,8 @@ class Connection:
     def call(self, api, version, **fields):
         self.send(api, version, **fields)
         return self.answer(api, version)
+
+    def fetch_too_old(self, client_id: str) -> None:
+        """The version is refused, in a response that is not of Fetch."""
+        self.send("Fetch", 3, client_id=client_id)
+        self.receive(struct.unpack(">i", self.receive(4))[0])

@@ -1,5 +1,5 @@
 /* Fuzzing of proto/kafka/: any bytes as any message, as a request with its header, as record
- * batches, as compressed bytes.
+ * batches, as compressed bytes, as an old producer's message set.
  *
  * Build and run by `make V=fuzz build/fuzz/tests/fuzz/fuzz_wire`, then
  * `build/fuzz/tests/fuzz/fuzz_wire -max_total_time=60 CORPUS`; with files as arguments it runs each
@@ -14,11 +14,13 @@
  * byte of an input is the kind of target, the next two choose message and version, the rest is
  * what is decoded. */
 #include "proto/kafka/batch.h"
+#include "proto/kafka/legacy.h"
 #include "proto/kafka/wire.h"
 
+#include "tests/unit/proto/kafka/old_messages.h"
 #include "tests/unit/proto/kafka/random.h"
 
-enum kind { MESSAGE, REQUEST, BATCHES, COMPRESSED, KINDS };
+enum kind { MESSAGE, REQUEST, BATCHES, COMPRESSED, MESSAGE_SET, KINDS };
 
 enum { PREFIX = 3, PLAIN_MAX = 1 << 20 };
 
@@ -126,6 +128,37 @@ static void try_compressed(enum wire_compression codec, struct slice in)
     buf_fini(&plain);
 }
 
+/* What is converted is a batch that a leader takes. */
+static void try_message_set(struct slice set)
+{
+    struct buf out = {0};
+    size_t bytes_left = PLAIN_MAX;
+    if (wire_legacy_convert_set(set, &bytes_left, &out) == ERR_NONE) {
+        struct wire_batch batch;
+        ASSERT(wire_batch_parse(buf_slice(&out), &batch) == ERR_NONE);
+        ASSERT(wire_batch_check_crc(&batch) == ERR_NONE);
+        ASSERT(batch.record_count == batch.last_offset_delta + 1);
+        try_batch(&batch);
+    }
+    ASSERT(out.len <= 2 * PLAIN_MAX);
+    buf_fini(&out);
+}
+
+/* Mutations do not get past a CRC, so the input is also tried inside of valid messages: as the
+ * value of a wrapper, and as the set that a wrapper compresses. */
+static void try_old_messages(const uint8_t *prefix, struct slice in)
+{
+    struct old_message m = {.magic = prefix[1] % 2, .attributes = prefix[2] % 16, .value = in};
+    struct buf set = {0};
+    try_message_set(in);
+    old_message_put(&set, &m);
+    try_message_set(buf_slice(&set));
+    buf_reset(&set);
+    old_wrapper_put(&set, m.magic, (enum wire_compression)(1 + prefix[2] % 3), in);
+    try_message_set(buf_slice(&set));
+    buf_fini(&set);
+}
+
 static const struct wire_message *message_of(const uint8_t *data)
 {
     return wire_messages[data[1] % wire_messages_count];
@@ -155,6 +188,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     case COMPRESSED:
         try_compressed((enum wire_compression)(data[1] % 6), in);
+        return 0;
+    case MESSAGE_SET:
+        try_old_messages(data, in);
         return 0;
     case KINDS:
         break;
@@ -204,6 +240,18 @@ static void make_batch(struct prng *prng, struct arena *arena, struct buf *out)
     wire_builder_finish(&b);
 }
 
+static void make_message_set(struct prng *prng, struct arena *arena, struct buf *out)
+{
+    for (uint64_t left = 1 + prng_below(prng, 5); left > 0; left--) {
+        struct old_message m = {.offset = random_integer(prng)};
+        m.magic = (uint8_t)prng_below(prng, 2);
+        m.timestamp = random_integer(prng);
+        m.key = random_slice(prng, arena, true, false);
+        m.value = random_slice(prng, arena, true, false);
+        old_message_put(out, &m);
+    }
+}
+
 /* One time in eight a new input, else a mutation of the old one. */
 size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsigned int seed)
 {
@@ -221,6 +269,8 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsi
         enum wire_compression codec = (enum wire_compression)(prefix[1] % 5);
         out.data[1] = (uint8_t)codec;
         wire_compress(codec, WIRE_LEVEL_DEFAULT, random_slice(&prng, &arena, false, true), &out);
+    } else if (prefix[0] == MESSAGE_SET) {
+        make_message_set(&prng, &arena, &out);
     } else if (prefix[0] == BATCHES) {
         make_batch(&prng, &arena, &out);
     } else {

@@ -11,6 +11,7 @@ enum { BROKER_UNFOLDED_BYTES_MAX = 128 << 20 };
 
 struct batch_facts {
     struct slice records; /* whose they are */
+    enum err conversion;  /* why a message set of format 0 or 1 has not become a batch */
     bool has_crc;         /* it was looked at: */
     enum err crc;
     bool is_open; /* the records were, if the CRC is right: */

@@ -21,6 +21,9 @@ static enum err check_form(const struct replica *r, struct slice records, struct
     if (slice_is_null(records) || records.len == 0) {
         return fail(why, ERR_INVALID_RECORD, "a partition's records are empty");
     }
+    if (facts->conversion != ERR_NONE) {
+        return fail(why, facts->conversion, "the messages of format 0 or 1 cannot be converted");
+    }
     enum err e = wire_batch_parse(records, batch);
     if (e != ERR_NONE) {
         return fail(why, e, "the bytes are not a record batch of magic 2");

@@ -4,6 +4,7 @@
 #define CLI_COMMANDS_MIGRATE_MIXED_H
 
 #include "cli/frame/cli.h"
+#include "health/health.h"
 #include "migrate/migrate.h"
 
 struct mixed {
@@ -14,6 +15,7 @@ struct mixed {
     int64_t partitions;
     struct migrate_mixed cluster;
     struct migrate_findings findings;
+    struct health_report refused; /* clients with unsupported versions; only for status */
     struct buf idle; /* settings of Apache Kafka's nodes that have no effect in craft */
 };
 

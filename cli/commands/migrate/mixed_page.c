@@ -2,6 +2,8 @@
  * go on, and who is next. */
 #include "cli/commands/migrate/migration.h"
 #include "cli/commands/migrate/mixed.h"
+#include "cli/commands/migrate/refused.h"
+#include "cli/client/admin/health.h"
 #include "metadata/metadata.h"
 
 static const char *const makers[] = {
@@ -116,6 +118,7 @@ static void print_page(const struct mixed *m, const struct migrate_next *next, b
     table_print(&table, TABLE_FOR_PEOPLE, out);
     table_fini(&table);
     (void)migration_print(&m->findings, MIGRATE_STOP, "Must be fixed first", out);
+    refused_print(&m->refused, out);
     if (with_findings) {
         (void)migration_print(&m->findings, MIGRATE_CHANGE,
                               "To be changed in a copy of the node's settings, before it is "
@@ -133,13 +136,24 @@ static void print_page(const struct mixed *m, const struct migrate_next *next, b
 
 /* ---- for programs ---- */
 
+static json_t *refused_json(const struct mixed *m)
+{
+    json_t *all = json_array();
+    for (size_t i = 0; i < m->refused.count; i++) {
+        const struct health_finding *f = &m->refused.items[i];
+        json_array_append_new(all, json_pack("{s:s, s:o}", "target", f->target, "text",
+                                             table_json_text(slice_str(f->text))));
+    }
+    return all;
+}
+
 static void print_json(const struct mixed *m, const struct migrate_next *next, struct buf *out)
 {
     struct table table;
     json_t *commands = json_array();
     fill(m, &table);
     const char *text = next_text(m, next, commands);
-    table_print_json(json_pack("{s:o, s:s?, s:s, s:I, s:I, s:I, s:o, s:o, s:b, s:s, s:o, s:o}",
+    table_print_json(json_pack("{s:o, s:s?, s:s, s:I, s:I, s:I, s:o, s:o, s:b, s:s, s:o, s:o, s:o}",
                                "cluster", table_json_text(m->cluster_id), "metadataVersion",
                                metadata_level_name(m->metadata_version), "encoding",
                                m->cluster.is_craft_encoding ? "craft" : "kafka", "partitions",
@@ -149,7 +163,7 @@ static void print_json(const struct mixed *m, const struct migrate_next *next, s
                                "findings", migration_findings_json(&m->findings), "isSafe",
                                is_safe(m, next), "next", text, "node",
                                next->node == NULL ? json_null() : json_integer(next->node->id),
-                               "commands", commands),
+                               "commands", commands, "refusedClients", refused_json(m)),
                      out);
     table_fini(&table);
 }
@@ -172,6 +186,10 @@ static void look(struct cli *cli, bool is_plan)
                 "--format tsv is not possible here, as this is no table; use json");
     mixed_ask(cli, &m);
     find_idle(&m);
+    if (!is_plan && !client_asks_controllers(cli)) {
+        m.refused.arena = &cli->arena;
+        health_find_refused_clients(observer_survey(observer_new(cli)), &m.refused);
+    }
     struct migrate_next next = migrate_mixed_next(&m.cluster);
     if (cli->format == TABLE_JSON) {
         print_json(&m, &next, &out);

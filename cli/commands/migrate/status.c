@@ -6,6 +6,7 @@
 #include "cli/commands/migrate/give_back.h"
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/moved.h"
+#include "cli/commands/migrate/refused.h"
 #include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/rolling/rolling.h"
 
@@ -63,11 +64,13 @@ static bool print_brokers(struct migration *m, struct moved *moved, struct buf *
 {
     struct local_controllers local = controllers_read(m);
     size_t local_count = local.count;
-    bool lacks_quorum = remote_add_log(m, &local) != NULL && local.count == local_count;
+    struct remote *remote = remote_add_log(m, &local);
+    bool lacks_quorum = remote != NULL && local.count == local_count;
     if (local.count > local_count) {
         moved_take(m, local.items[0].image, moved);
         buf_put_str(out, "By the active controller:\n");
         moved_print(moved, out);
+        refused_query(remote, local.items[0].image, out);
     } else if (local.count > 0) {
         moved_take(m, local.items[0].image, moved);
         buf_printf(out,

@@ -255,6 +255,14 @@ void net_request_drop_body(struct net_request *req)
     req->body = NULL;
 }
 
+void net_request_note_unsupported(const struct net_request *req)
+{
+    struct net_door *door = req->server->options.door;
+    if (door != NULL && door->unsupported != NULL) {
+        door->unsupported(door, req);
+    }
+}
+
 /* Size (patched later) and header. */
 static void begin_response(struct slot *slot)
 {
@@ -423,6 +431,9 @@ static void reply_unsupported(struct net_request *req, const struct net_api *api
 {
     log_debug(req->server->options.log, "net", "unsupported version", "peer=%s api=%s version=%d",
               net_conn_peer(req->conn), wire_api(api->key)->name, req->header.api_version);
+    if (api->key != WIRE_API_API_VERSIONS) { /* clients begin with their newest version of it */
+        net_request_note_unsupported(req);
+    }
     if (api->key == WIRE_API_API_VERSIONS || api->error_response == NULL) {
         reply_with_ranges(req);
         return;

@@ -56,6 +56,10 @@ void net_request_on_close(struct net_request *req, net_fn *fn, void *arg);
  * too. */
 void net_request_drop_body(struct net_request *req);
 
+/* Reports to the door that the request, or a part of it, is refused because of its version. The
+ * server does that itself for a version outside of the API's range. */
+void net_request_note_unsupported(const struct net_request *req);
+
 /* ---- answers: each of them ends the request ---- */
 
 /* Encodes `response` (struct wire_…_response * of the request's API and version). The structure is
@@ -130,6 +134,8 @@ struct net_door {
     /* `bytes` go to the client as its answer, 0: none does. Of `req` only the numbers of the
      * header, the connection and `since_us` are still to be read. */
     void (*leave)(struct net_door *door, const struct net_request *req, size_t bytes);
+    /* net_request_note_unsupported(); `req` may have no body. May be NULL. */
+    void (*unsupported)(struct net_door *door, const struct net_request *req);
 };
 
 /* The arrays of a decoded request may take this much, and so much for each of its bytes: several

@@ -63,7 +63,6 @@ static const struct expectation {
     int16_t last; /* version */
     enum err error;
 } expected[] = {
-    {WIRE_API_PRODUCE, 2, ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT},
     {WIRE_API_JOIN_GROUP, 9, ERR_MEMBER_ID_REQUIRED},
     {WIRE_API_HEARTBEAT, 9, ERR_UNKNOWN_MEMBER_ID},
     {WIRE_API_LEAVE_GROUP, 9, ERR_UNKNOWN_MEMBER_ID},

@@ -187,6 +187,23 @@ START_TEST(a_sole_replica_is_a_warning_where_there_could_be_more)
 }
 END_TEST
 
+START_TEST(a_refused_client_is_named_for_an_hour)
+{
+    struct wire_refused_client client = {.client_id = slice_str("billing"),
+                                         .host = slice_str("10.0.0.7"),
+                                         .api_key = WIRE_API_FETCH,
+                                         .api_version = 3,
+                                         .count = 5,
+                                         .age_ms = 3599 * 1000};
+    site_init(&s, SEPARATE);
+    s.stats[1].refused_clients = &client;
+    s.stats[1].refused_clients_count = 1;
+    expect("", "broker 2: refused Fetch version 3 of client \"billing\" at 10.0.0.7; 5 in all");
+    client.age_ms += 1000;
+    expect("", NULL);
+}
+END_TEST
+
 START_TEST(certificates_that_expire_are_found)
 {
     site_init(&s, SEPARATE);
@@ -214,7 +231,7 @@ START_TEST(a_store_is_not_well_before_its_first_check_or_while_a_switch_off_stal
 }
 END_TEST
 
-UNIT_MAIN("evaluate", certificates_that_expire_are_found,
+UNIT_MAIN("evaluate", a_refused_client_is_named_for_an_hour, certificates_that_expire_are_found,
           dead_nodes_are_named_also_without_a_quorum,
           a_store_is_not_well_before_its_first_check_or_while_a_switch_off_stalls,
           a_leader_that_is_cut_off_is_blamed_and_not_its_followers,

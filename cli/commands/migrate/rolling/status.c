@@ -3,6 +3,7 @@
 
 #include "cli/commands/migrate/give_back.h"
 #include "cli/commands/migrate/moved.h"
+#include "cli/commands/migrate/refused.h"
 #include "cli/commands/migrate/rolling/rolling.h"
 #include "migrate/rolling/registration.h"
 
@@ -47,7 +48,8 @@ static const char *next_step(struct remote *remote, const struct wire_migrate_re
     return "watch your clients for as long as you like; then craft migrate finalize";
 }
 
-void rolling_print_drift(struct remote *remote)
+/* The sections that need the quorum's log. */
+static void print_by_log(struct remote *remote, bool with_drift, bool with_clients)
 {
     struct cli *cli = remote->m->cli;
     struct migrate_findings drift = {.items = NULL};
@@ -57,11 +59,21 @@ void rolling_print_drift(struct remote *remote)
         cli_say(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
         return;
     }
-    give_back_find_drift(remote->m, quorum.image, &drift);
-    (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", &out);
+    if (with_drift) {
+        give_back_find_drift(remote->m, quorum.image, &drift);
+        (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", &out);
+    }
+    if (with_clients) {
+        refused_query(remote, quorum.image, &out);
+    }
     cli_print(cli, &out);
     migrate_findings_fini(&drift);
     metadata_image_unref(quorum.image);
+}
+
+void rolling_print_drift(struct remote *remote)
+{
+    print_by_log(remote, true, false);
 }
 
 static void print_progress(struct remote *remote, const struct wire_migrate_response *p)
@@ -72,9 +84,11 @@ static void print_progress(struct remote *remote, const struct wire_migrate_resp
     buf_printf(&out, "Rolling migration: %s\nCluster %.*s, ZooKeeper %s\n\n",
                stage == NULL ? "unknown to these controllers" : stage,
                SLICE_ARG(remote->cluster_id), m->connect);
+    bool has_craft_broker = false;
     buf_put_str(&out, "BROKER  RUNS          STATE       REPLICAS  OUT OF SYNC\n");
     for (int32_t i = 0; i < p->brokers_count; i++) {
         const struct wire_migrate_response_brokers *b = &p->brokers[i];
+        has_craft_broker = has_craft_broker || (b->is_up && !b->is_kafka);
         const char *state = !b->is_up                                ? "down"
                             : b->broker_id == p->kafka_controller_id ? "controller"
                                                                      : "up";
@@ -85,8 +99,9 @@ static void print_progress(struct remote *remote, const struct wire_migrate_resp
         buf_printf(&out, "%s  %.*s\n", i == 0 ? "\nProblems\n" : "", SLICE_ARG(p->problems[i]));
     }
     cli_print(m->cli, &out);
-    if (p->stage == METADATA_STAGE_TAKEN_OVER) {
-        rolling_print_drift(remote);
+    bool has_taken_over = p->stage == METADATA_STAGE_TAKEN_OVER;
+    if (has_taken_over || (has_craft_broker && m->image != NULL)) {
+        print_by_log(remote, has_taken_over, has_craft_broker && m->image != NULL);
     }
     printf("\nNext: %s\n", next_step(remote, p));
 }

@@ -4,6 +4,7 @@
 #include "tests/unit/unit.h"
 #include "proto/kafka/batch.h"
 #include "proto/kafka/legacy.h"
+#include "tests/unit/proto/kafka/old_messages.h"
 
 #define FIXTURES "tests/unit/store/fixtures/old-formats"
 
@@ -151,6 +152,133 @@ START_TEST(damage_is_noticed)
 }
 END_TEST
 
+/* ---- message sets of producers ---- */
+
+static enum err convert_set(struct buf *take_set, size_t bytes_max, struct buf *out)
+{
+    buf_reset(out);
+    enum err e = wire_legacy_convert_set(buf_slice(take_set), &bytes_max, out);
+    buf_reset(take_set);
+    return e;
+}
+
+/* Their offsets are of no use, as some producers send them. */
+static void put_three(struct buf *out, uint8_t magic)
+{
+    const struct old_message messages[] = {
+        {.offset = -1, .magic = magic, .timestamp = 30, .key = slice_str("k")},
+        {.magic = magic, .timestamp = 10, .value = slice_str("")},
+        {.magic = magic, .timestamp = 20, .value = slice_str("v")}};
+    for (size_t i = 0; i < ARRAY_LEN(messages); i++) {
+        old_message_put(out, &messages[i]);
+    }
+}
+
+START_TEST(invalid_sets_are_refused)
+{
+    uint8_t magic = (uint8_t)_i;
+    struct buf set = {0};
+    struct buf inner = {0};
+    struct buf out = {0};
+    put_three(&inner, magic);
+    for (size_t i = WIRE_BATCH_PREFIX; i < wire_batch_size(buf_slice(&inner)); i++) {
+        inner.data[i] ^= 1;
+        buf_put_slice(&set, buf_slice(&inner));
+        ck_assert_int_eq(convert_set(&set, 1000, &out), ERR_CORRUPT_MESSAGE);
+        old_wrapper_put(&set, magic, WIRE_COMPRESSION_GZIP, buf_slice(&inner));
+        ck_assert_int_eq(convert_set(&set, 1000, &out), ERR_CORRUPT_MESSAGE);
+        inner.data[i] ^= 1;
+    }
+    buf_put(&set, inner.data, inner.len - 1);
+    ck_assert_int_eq(convert_set(&set, 1000, &out), ERR_CORRUPT_MESSAGE);
+    old_wrapper_put(&set, magic, WIRE_COMPRESSION_ZSTD, buf_slice(&inner));
+    ck_assert_int_eq(convert_set(&set, 1000, &out), ERR_UNSUPPORTED_COMPRESSION_TYPE);
+    old_wrapper_put(&set, magic, WIRE_COMPRESSION_GZIP, slice_str(""));
+    ck_assert_int_eq(convert_set(&set, 1000, &out), ERR_INVALID_RECORD);
+    old_message_put(&set,
+                    &(struct old_message){.magic = magic, .attributes = WIRE_COMPRESSION_LZ4});
+    ck_assert_int_eq(convert_set(&set, 1000, &out), ERR_INVALID_RECORD);
+    buf_reset(&out);
+    old_wrapper_put(&out, magic, WIRE_COMPRESSION_GZIP, buf_slice(&inner));
+    old_wrapper_put(&set, magic, WIRE_COMPRESSION_GZIP, buf_slice(&out));
+    ck_assert_int_eq(convert_set(&set, 1000, &out), ERR_INVALID_RECORD);
+    old_message_put(&set,
+                    &(struct old_message){.magic = 1, .attributes = WIRE_BATCH_LOG_APPEND_TIME});
+    ck_assert_int_eq(convert_set(&set, 1000, &out), ERR_INVALID_TIMESTAMP);
+    buf_fini(&set);
+    buf_fini(&inner);
+    buf_fini(&out);
+}
+END_TEST
+
+/* Each format with each codec. */
+START_TEST(a_set_becomes_one_batch_within_its_limit)
+{
+    uint8_t magic = (uint8_t)(_i % 2);
+    enum wire_compression codec = (enum wire_compression)(_i / 2);
+    struct buf set = {0};
+    struct buf inner = {0};
+    struct buf out = {0};
+    put_three(&inner, magic);
+    for (size_t limit = 2 * inner.len - 1; limit <= 2 * inner.len; limit++) {
+        old_wrapper_put(&set, magic, codec, buf_slice(&inner));
+        old_wrapper_put(&set, magic, codec, buf_slice(&inner));
+        ck_assert_int_eq(convert_set(&set, limit, &out),
+                         limit < 2 * inner.len ? ERR_MESSAGE_TOO_LARGE : ERR_NONE);
+    }
+    json_t *rows = json_array();
+    for (int i = 0; i < 6; i += 3) {
+        json_array_append_new(rows, json_pack("[iiisn]", i, magic, 30, "k"));
+        json_array_append_new(rows, json_pack("[iiins]", i + 1, magic, 10, ""));
+        json_array_append_new(rows, json_pack("[iiins]", i + 2, magic, 20, "v"));
+    }
+    struct wire_batch batch;
+    size_t row = 0;
+    ck_assert_int_eq(wire_batch_parse(buf_slice(&out), &batch), ERR_NONE);
+    ck_assert_uint_eq(batch.bytes.len, out.len);
+    ck_assert_int_eq(wire_batch_compression(&batch), codec);
+    ck_assert_int_eq(batch.max_timestamp, magic == 0 ? -1 : 30);
+    expect_records(&batch, rows, &row);
+    ck_assert_uint_eq(row, 6);
+    json_decref(rows);
+    buf_fini(&set);
+    buf_fini(&inner);
+    buf_fini(&out);
+}
+END_TEST
+
+/* With every block size, and with the content's size in the header. */
+START_TEST(only_format_0_may_have_a_wrong_lz4_checksum)
+{
+    struct buf set = {0};
+    struct buf inner = {0};
+    struct buf frame = {0};
+    struct buf out = {0};
+    bool has_size = _i % 2 == 1;
+    put_three(&inner, 0);
+    buf_put(&frame, "\x04\x22\x4d\x18", 4);
+    buf_put_u8(&frame, has_size ? 0x68 : 0x60);
+    buf_put_u8(&frame, (uint8_t)((4 + _i / 2) << 4));
+    if (has_size) {
+        buf_put_i64(&frame, (int64_t)__builtin_bswap64(inner.len));
+    }
+    buf_put_u8(&frame, 0x1a);
+    buf_put_u32(&frame, __builtin_bswap32(1U << 31 | (uint32_t)inner.len)); /* a stored block */
+    buf_put_slice(&frame, buf_slice(&inner));
+    buf_put_u32(&frame, 0);
+    for (uint8_t magic = 0; magic < 2; magic++) {
+        old_message_put(&set, &(struct old_message){.magic = magic,
+                                                    .attributes = WIRE_COMPRESSION_LZ4,
+                                                    .value = buf_slice(&frame)});
+        ck_assert_int_eq(convert_set(&set, 1000, &out), magic == 0 ? ERR_NONE : ERR_INVALID_RECORD);
+    }
+    buf_fini(&set);
+    buf_fini(&inner);
+    buf_fini(&frame);
+    buf_fini(&out);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("legacy");
@@ -160,6 +288,9 @@ int main(void)
     tcase_add_loop_test(tc, damage_is_noticed, 0, ARRAY_LEN(logs));
     tcase_add_loop_test(tc, readers_get_the_whole_messages, 0, 2);
     tcase_add_loop_test(tc, records_below_a_segment_are_left_out, 0, 2);
+    tcase_add_loop_test(tc, invalid_sets_are_refused, 0, 2);
+    tcase_add_loop_test(tc, a_set_becomes_one_batch_within_its_limit, 0, 8);
+    tcase_add_loop_test(tc, only_format_0_may_have_a_wrong_lz4_checksum, 0, 8);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
