@@ -85,7 +85,8 @@ PUBLIC = {
                     "share_state.h", "versions.h"],
     "raft": "raft.h",
     "metadata": "*",
-    "lib/store": "store.h aside.h cause.h deferred.h journal_reader.h progress.h served.h unopened.h",
+    "lib/store": "store.h aside.h cause.h deferred.h journal_reader.h placeholders.h progress.h "
+                 "served.h unopened.h",
     "lib/store/clean": "*",
     "lib/security": "*",
     "lib/security/security": "*",

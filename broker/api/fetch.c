@@ -238,7 +238,11 @@ static enum err read_log(struct fetch *fetch, struct fetch_result *result,
 {
     struct replica *r = result->replica;
     struct replica_read read = {.query = *query,
-                                .aborted = fetch->committed ? &result->aborted : NULL};
+                                .aborted = fetch->committed ? &result->aborted : NULL,
+                                .avoids_placeholders = !fetch_is_follower(fetch) &&
+                                                       !is_debugging(fetch) &&
+                                                       !replica_is_gapless(r),
+                                .needs_record = fetch_needs_record(fetch)};
     if (result->remote) {
         if (fetch_remote_read(fetch, result, query)) {
             return ERR_NONE;
@@ -254,6 +258,7 @@ static enum err read_log(struct fetch *fetch, struct fetch_result *result,
         result->read = (struct store_read){0};
         return ERR_KAFKA_STORAGE_ERROR;
     }
+    result->is_cut = read.is_cut && result->read.length > 0;
     r->traffic->counts.failed_fetches += e != ERR_NONE;
     return e == ERR_NONE ? e : replica_read_failed(r, read.query.offset, e);
 }
@@ -601,7 +606,7 @@ static bool read_all(struct fetch *fetch, bool first_pass)
     for (size_t i = 0; i < fetch->count; i++) {
         struct fetch_result *result = &fetch->results[i];
         result->error = read_partition(fetch, result, room, first_pass);
-        answer_now = answer_now || result->error != ERR_NONE || result->diverging ||
+        answer_now = answer_now || result->error != ERR_NONE || result->diverging || result->is_cut ||
                      result->read_at != BROKER_READ_AT_LEADER || is_urgent_news(fetch, result);
         room -= result->read.length;
         fetch_entry_watch(result->entry, result->replica);

@@ -13,6 +13,7 @@ struct fetch_result {
     enum err error;
     bool diverging;
     bool remote; /* the consumer's offset is only in the object store */
+    bool is_cut; /* `read` ends at a placeholder, so waiting would not add to it */
     struct store_epoch_end diverging_end;
     struct store_read read;
     struct buf aborted;    /* for read_committed: the struct store_aborted_txn of `read` */
@@ -53,6 +54,13 @@ static inline bool fetch_is_follower(const struct fetch *fetch)
 static inline int64_t fetch_log_start(const struct fetch *fetch, const struct partition *part)
 {
     return fetch_is_follower(fetch) ? partition_confirmed_start(part) : part->log_start_offset;
+}
+
+/* kafka-python 2.0 raises IndexError if a partition has batches in a response, but no record. */
+static inline bool fetch_needs_record(const struct fetch *fetch)
+{
+    enum { KAFKA_PYTHON_2_0_VERSION = 4 };
+    return fetch->req->header.api_version == KAFKA_PYTHON_2_0_VERSION;
 }
 
 /* ---- fetch_remote.c ---- */

@@ -10,9 +10,6 @@
 /* Further partitions get their turn as those that were served move to the end. */
 enum { DOWNLOADS_MAX = 32 };
 
-/* That client raises IndexError if a partition has batches in a response, but no record. */
-enum { KAFKA_PYTHON_2_0_VERSION = 4 };
-
 struct fetch_remote {
     struct tiered_reader readers[DOWNLOADS_MAX];
     size_t downloads; /* the readers in use */
@@ -48,7 +45,7 @@ bool fetch_remote_read(struct fetch *fetch, struct fetch_result *result,
         .aborted = fetch->committed ? &result->aborted : NULL,
         .reader = remote->downloads < DOWNLOADS_MAX ? &remote->readers[remote->downloads] : NULL,
         .may_go_local = true,
-        .needs_record = fetch->req->header.api_version == KAFKA_PYTHON_2_0_VERSION};
+        .needs_record = fetch_needs_record(fetch)};
     enum err e = tiered_read(result->replica, &read, &result->read);
     if (e == ERR_WOULD_BLOCK) {
         remote->waits = true;

@@ -7,11 +7,11 @@
  * its records, outside the cache. One Fetch or ShareFetch response holds or copies at most an
  * eighth of the cache's size and one block.
  *
- * A read skips what compaction has removed. If nothing is left up to the end of the remote part, it
- * goes on in the local log; if that has nothing either, one empty batch moves the consumer to the
- * end. kafka-python 2.0 fails on a response without any record. So Fetch version 4 skips empty
- * batches, and that last batch has an empty record just below the fetch offset, which clients
- * drop. */
+ * A read skips what compaction has removed or emptied, and ends before the next empty batch
+ * (store/placeholders.h). If nothing is left up to the end of the remote part, it goes on in the
+ * local log; if that has nothing either, one empty batch moves the consumer to the end.
+ * kafka-python 2.0 fails on a response without any record. So for Fetch version 4 that last batch
+ * has an empty record just below the fetch offset, which clients drop. */
 #include "broker/tiered/read.h"
 
 #include "base/mem.h"
@@ -178,13 +178,31 @@ static size_t seek(const struct tiered_block *block, int64_t offset, size_t limi
     return at;
 }
 
+static bool is_empty(const struct store_batch *batch)
+{
+    return batch->magic == WIRE_BATCH_MAGIC && batch->size == WIRE_BATCH_HEADER;
+}
+
+/* The position of the first empty batch, or `to`. */
+static size_t find_empty(const struct tiered_block *block, size_t from, size_t to)
+{
+    while (from < to) {
+        struct store_batch batch = batch_at(block, from);
+        if (is_empty(&batch)) {
+            return from;
+        }
+        from += batch.size;
+    }
+    return to;
+}
+
 /* The offset behind the empty batches that come next. */
 static int64_t skip_empty(const struct tiered_block *block, int64_t offset)
 {
     for (size_t at = seek(block, offset, SIZE_MAX); at < block->bytes.len;
          at += WIRE_BATCH_HEADER) {
         struct store_batch batch = batch_at(block, at);
-        if (batch.magic != WIRE_BATCH_MAGIC || batch.size > WIRE_BATCH_HEADER) {
+        if (!is_empty(&batch)) {
             break;
         }
         offset = batch.last_offset + 1;
@@ -202,7 +220,7 @@ static size_t give_batches(struct tiered_block *block, const struct store_read_q
     }
     struct store_batch first = batch_at(block, from);
     size_t bytes_max = max_size(query->max_bytes, query->min_one ? first.size : 0);
-    size_t to = seek(block, query->end_offset, from + bytes_max);
+    size_t to = find_empty(block, from, seek(block, query->end_offset, from + bytes_max));
     if (to <= from) {
         return 0;
     }
@@ -332,9 +350,7 @@ static enum err read_piece(struct replica *r, const struct tiered_read *read,
             return ERR_NONE;
         }
         TRY(tiered_cache_block(cursor.cache, &cursor.ref, wait, &block));
-        if (read->needs_record) {
-            cursor.position.offset = skip_empty(block, cursor.position.offset);
-        }
+        cursor.position.offset = skip_empty(block, cursor.position.offset);
     } while (cursor.position.offset >= cursor.ref.block.end_offset);
     struct store_read_query query = read->query;
     query.offset = cursor.position.offset;

@@ -53,8 +53,8 @@ struct tiered_read {
  * gets ERR_NOT_FOUND instead if it can read on in the local log. The only other error is
  * ERR_WOULD_BLOCK.
  *
- * With `needs_record`, empty batches at the offset count as a gap. The batch for a gap at the end
- * then begins with an empty record just below the offset, which every client skips. */
+ * Empty batches count as a gap, and a piece ends before one. With `needs_record`, the batch for a
+ * gap at the end begins with an empty record just below the offset, which every client skips. */
 enum err tiered_read(struct replica *r, const struct tiered_read *read,
                      struct store_read *out) MUST_USE;
 

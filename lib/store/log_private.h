@@ -407,6 +407,11 @@ enum err segment_position_floor(struct store_log *log, struct segment *seg, int6
 void log_recent_add(struct store_log *log, const struct store_batch *batch, uint32_t position);
 void log_recent_clear(struct store_log *log);
 
+/* ---- view.c ---- */
+
+/* The leader epochs of a log, or of a view those that begin in its segments. */
+const struct epochs *log_batch_epochs(const struct store_log *log);
+
 /* ---- append.c ---- */
 
 /* What is to be appended. */

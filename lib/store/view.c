@@ -7,6 +7,7 @@
 struct store_view {
     struct store_log copy;          /* its segments have files only during the run */
     struct store_deferred deferred; /* of its last segment */
+    struct epochs epochs;           /* that begin in its segments */
     uint64_t serials[];             /* of the log's own .log files, one for each segment */
 };
 
@@ -68,7 +69,17 @@ struct store_view *store_log_view(const struct store_log *log, int64_t offset,
     }
     const struct segment *last = &log->segments[first + count - 1];
     view->deferred = store_file_deferred(last->file, 0, last->size);
+    for (uint32_t i = 0; i < log->epochs.count && log->epochs.at[i].start < copy->end; i++) {
+        if (log->epochs.at[i].start >= copy->start) {
+            epochs_assign(&view->epochs, log->epochs.at[i].epoch, log->epochs.at[i].start);
+        }
+    }
     return view;
+}
+
+const struct epochs *log_batch_epochs(const struct store_log *log)
+{
+    return log->is_view ? &((const struct store_view *)log)->epochs : &log->epochs;
 }
 
 int64_t store_view_end(const struct store_view *view)
@@ -180,6 +191,7 @@ void store_view_free(struct store_view *view)
         segment_fini(&view->copy.segments[i]);
     }
     mem_free(view->copy.segments);
+    epochs_fini(&view->epochs);
     mem_free((char *)(uintptr_t)view->copy.dir);
     store_block_unref(view->deferred.block);
     mem_free(view);

@@ -7,6 +7,7 @@
 #include "broker/replica/log/damage.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas_private.h"
+#include "store/placeholders.h"
 
 enum { THREADS_PER_DIR = 4 };
 
@@ -50,15 +51,30 @@ struct replica_lookup {
     atomic_bool abandoned; /* freed by its owner while it was running */
     enum err result;
     struct store_span span;
+    bool is_cut;
     struct buf blocks; /* of aborted transactions, if a second run has prefetched some */
 };
+
+static enum err narrow(struct store_log *log, const struct replica_read *read,
+                       struct store_read_query *query, bool *is_cut)
+{
+    if (read->avoids_placeholders) {
+        TRY(store_log_avoid_placeholders(log, read->needs_record, query));
+    }
+    *is_cut = query->end_offset < read->query.end_offset;
+    return ERR_NONE;
+}
 
 static void find_span(void *arg, struct store_log *copy)
 {
     struct replica_lookup *lookup = container_of(arg, struct replica_lookup, job);
     struct store_read_query query = lookup->asked.query;
     query.offset = lookup->from;
-    if (!lookup->abandoned) {
+    if (lookup->abandoned) {
+        return;
+    }
+    lookup->result = narrow(copy, &lookup->asked, &query, &lookup->is_cut);
+    if (lookup->result == ERR_NONE) {
         lookup->result =
             store_log_find_span(copy, &query, lookup->asked.aborted != NULL, &lookup->span);
     }
@@ -161,14 +177,17 @@ static enum err use_lookup(struct replica *r, struct replica_read *read, struct 
     if (lookup->span.length > 0 && read->aborted != NULL) {
         TRY(list_aborted_of_span(r, read));
     }
+    read->is_cut = lookup->is_cut;
     return store_log_read_span(r->log, &lookup->span, &read->query, out);
 }
 
-static enum err read_cached(struct store_log *log, const struct replica_read *read,
+static enum err read_cached(struct store_log *log, struct replica_read *read,
                             struct store_read *out)
 {
+    struct store_read_query query = read->query;
     store_log_nowait_begin(log);
-    enum err e = store_log_read(log, &read->query, out);
+    enum err e = narrow(log, read, &query, &read->is_cut);
+    e = e == ERR_NONE ? store_log_read(log, &query, out) : e;
     if (e == ERR_NONE && out->length > 0 && read->aborted != NULL) {
         int64_t bound = 0;
         e = store_log_read_bound(log, out, &bound);

@@ -311,6 +311,28 @@ static void add_empty_batch(struct buf *out, int64_t offset)
     (void)wire_builder_finish(&builder);
 }
 
+START_TEST(no_piece_has_a_run_of_empty_batches)
+{
+    struct buf batches = {0};
+    start();
+    bucket_batch(&batches, 0, 0, 10);
+    size_t size = batches.len;
+    add_empty_batch(&batches, 1);
+    add_empty_batch(&batches, 2);
+    bucket_batch(&batches, 3, 0, 10);
+    bucket_segment(&bucket, &batches, 4, NULL);
+    publish(0, 0);
+    for (int64_t offset = 0; offset < 2; offset++) {
+        struct store_read piece = read_at((struct store_read_query){offset, 4, MIB, true}, NULL);
+        ck_assert_int_eq(piece.base_offset, offset == 0 ? 0 : 3);
+        ck_assert_uint_eq(piece.length, size);
+        store_read_done(&piece);
+    }
+    buf_fini(&batches);
+    stop();
+}
+END_TEST
+
 START_TEST(a_client_that_needs_a_record_gets_no_piece_without_one)
 {
     struct buf batches = {0};
@@ -495,6 +517,7 @@ UNIT_MAIN("tiered_read", a_failing_store_is_no_error_to_a_reader, a_search_can_e
           read_ahead_crosses_segments_and_a_consumer_downloads_each_byte_once,
           pieces_that_are_never_given_back_do_not_stall_other_readers,
           a_gap_at_the_end_leads_to_the_local_log_if_that_has_records,
+          no_piece_has_a_run_of_empty_batches,
           a_client_that_needs_a_record_gets_no_piece_without_one,
           old_formats_are_sent_as_they_are_and_searched,
           epochs_below_the_local_start_come_from_a_footer,

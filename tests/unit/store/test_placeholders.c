@@ -1,0 +1,143 @@
+/* What a consumer reads of a log with placeholders: every small log, and a long run of them. */
+#include "store/placeholders.h"
+
+#include "proto/kafka/batch.h"
+#include "store/store.h"
+#include "store/view.h"
+#include "tests/sim/fs/sim_fs.h"
+#include "tests/unit/unit.h"
+
+enum { BATCHES = 6, RECORD_BATCH_BYTES = WIRE_BATCH_HEADER + WIRE_RECORD_MIN };
+
+struct world {
+    struct sim_disk *disk;
+    struct store_files *files;
+    struct store_log *log;
+};
+
+static struct world begin(void)
+{
+    struct world w = {.disk = sim_disk_new_standalone(1)};
+    struct store_error why = {""};
+    w.files = store_files_new(sim_disk_store(w.disk), 16);
+    struct store_log_options options = {
+        .files = w.files, .dir = "/t-0", .config = STORE_LOG_CONFIG_DEFAULT};
+    ck_assert_msg(store_log_open(&options, &w.log, &why) == ERR_NONE, "%s", why.text);
+    return w;
+}
+
+static void end(struct world *w)
+{
+    store_log_abandon(w->log);
+    store_files_free(w->files);
+    sim_disk_free(w->disk);
+}
+
+/* Each batch has one offset, and begins an epoch. */
+static void put(struct world *w, int32_t offset, bool is_empty)
+{
+    struct buf bytes = {0};
+    struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS, .base_offset = offset};
+    struct wire_builder b;
+    options.leader_epoch = offset;
+    wire_builder_init(&b, &options, &bytes);
+    if (!is_empty) {
+        wire_builder_add(&b, &(struct wire_record){0});
+    }
+    wire_builder_set_last_offset(&b, offset);
+    struct slice batch = wire_builder_finish(&b);
+    ck_assert_int_eq(store_log_append(w->log, &batch, 1, 0), ERR_NONE);
+    buf_fini(&bytes);
+}
+
+struct reading {
+    struct store_read_query query;
+    bool needs_record;
+    struct store_span span;
+};
+
+static void find(void *arg, struct store_log *log)
+{
+    struct reading *r = arg;
+    ck_assert_int_eq(store_log_avoid_placeholders(log, r->needs_record, &r->query), ERR_NONE);
+    ck_assert_int_eq(store_log_find_span(log, &r->query, false, &r->span), ERR_NONE);
+}
+
+/* As a broker's threads do it: one segment after the other. */
+static struct store_span find_on_views(struct store_log *log, struct reading wanted)
+{
+    for (;;) {
+        struct reading r = wanted;
+        struct store_view *view = store_log_view(log, wanted.query.offset, 1);
+        store_view_run(view, find, &r);
+        wanted.query.offset = store_view_end(view);
+        store_view_free(view);
+        if (r.span.length > 0 || wanted.query.offset >= wanted.query.end_offset) {
+            return r.span;
+        }
+    }
+}
+
+/* `empty` has a bit for each batch, and the second segment begins at `split`. */
+static void check_read(struct world *w, unsigned empty, int64_t split, struct reading r)
+{
+    int64_t first = r.query.offset;
+    while (first < BATCHES - 1 && (empty >> first & 1) != 0) {
+        first++;
+    }
+    int64_t limit = first < split ? split : BATCHES;
+    int64_t next = first;
+    while (next < limit && (empty >> next & 1) == 0) {
+        next++;
+    }
+    bool keeps_tail = next == first || (r.needs_record && limit == BATCHES &&
+                                        empty >> next == (1U << (BATCHES - next)) - 1);
+    int64_t length =
+        (next - first) * RECORD_BATCH_BYTES + (keeps_tail ? (limit - next) * WIRE_BATCH_HEADER : 0);
+    struct store_span on_views = find_on_views(w->log, r);
+    ck_assert_int_eq(on_views.base_offset, first);
+    ck_assert_int_eq(on_views.length, length);
+    find(&r, w->log);
+    ck_assert_int_eq(r.span.base_offset, first);
+    ck_assert_int_eq(r.span.length, length);
+}
+
+START_TEST(a_piece_has_the_next_records_or_the_last_batch)
+{
+    for (unsigned i = 0; i < BATCHES << BATCHES; i++) {
+        unsigned empty = i / BATCHES;
+        int32_t split = (int32_t)(1 + i % BATCHES);
+        struct world w = begin();
+        for (int32_t offset = 0; offset < BATCHES; offset++) {
+            put(&w, offset, (empty >> offset & 1) != 0);
+            if (offset + 1 == split) {
+                ck_assert_int_eq(store_log_roll(w.log, 0), ERR_NONE);
+            }
+        }
+        for (int k = 0; k < 2 * BATCHES; k++) {
+            struct reading r = {.query = {k / 2, BATCHES, 1 << 20, true}, .needs_record = k % 2};
+            check_read(&w, empty, split, r);
+        }
+        end(&w);
+    }
+}
+END_TEST
+
+START_TEST(a_long_run_is_left_to_a_thread)
+{
+    enum { RUN = 500 };
+    struct world w = begin();
+    for (int32_t offset = 0; offset <= RUN; offset++) {
+        put(&w, offset, offset < RUN);
+    }
+    struct reading r = {.query = {0, RUN + 1, 1 << 20, true}};
+    ck_assert_int_eq(find_on_views(w.log, r).base_offset, RUN);
+    store_log_nowait_begin(w.log);
+    ck_assert_int_eq(store_log_avoid_placeholders(w.log, false, &r.query), ERR_WOULD_BLOCK);
+    (void)store_log_nowait_end(w.log);
+    end(&w);
+}
+END_TEST
+
+UNIT_MAIN("placeholders", a_piece_has_the_next_records_or_the_last_batch,
+          a_long_run_is_left_to_a_thread)
