@@ -8,8 +8,8 @@
 
 enum {
     METADATA_VERSION_NULL_IS_ALL = 1,
-    METADATA_VERSION_RETRIES_UNKNOWN = 3,
-    METADATA_VERSION_MAY_REFUSE_CREATION = 4
+    METADATA_VERSION_MAY_REFUSE_CREATION = 4,
+    METADATA_VERSION_RETRIES_UNKNOWN = 9
 };
 
 #define TOPIC struct wire_metadata_response_topics
@@ -140,7 +140,7 @@ static enum err missing_topic(struct answering *a, struct slice name)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
     broker_forward_create_topic(a->broker->forward, name, a->req);
-    /* Clients of the oldest versions may give up on a topic that is called unknown. */
+    /* As on ZooKeeper: older clients, such as kafka-go, give up on an unknown topic. */
     return a->req->header.api_version < METADATA_VERSION_RETRIES_UNKNOWN
                ? ERR_LEADER_NOT_AVAILABLE
                : ERR_UNKNOWN_TOPIC_OR_PARTITION;

@@ -299,7 +299,7 @@ def offsets_are_deleted(cluster):
 @case
 def metadata_tells_of_a_topic_that_it_creates(cluster):
     with connect(cluster, "broker-1") as broker:
-        for version, code in (2, Error.LEADER_NOT_AVAILABLE), (3, Error.UNKNOWN_TOPIC_OR_PARTITION):
+        for version, code in (8, Error.LEADER_NOT_AVAILABLE), (9, Error.UNKNOWN_TOPIC_OR_PARTITION):
             def error(version=version, name=unique("automatic")):
                 response = broker.call("Metadata", version, Topics=[{"Name": name}])
                 return response["Topics"][0]["ErrorCode"]
