@@ -331,7 +331,7 @@ static enum err read_partition(struct fetch *fetch, struct fetch_result *result,
     if (result->entry->fetch_offset >= limit || result->entry->max_bytes < 0) {
         return ERR_NONE;
     }
-    if (is_held_up(fetch, r)) {
+    if (fetch->is_over_quota || is_held_up(fetch, r)) {
         return ERR_NONE;
     }
     bool nothing_yet = room == fetch->max_bytes;
@@ -653,6 +653,9 @@ static struct fetch *fetch_new(struct broker *broker, struct net_request *req,
         fetch_is_follower(fetch) ? INT32_MAX : settings_int(broker->settings, "fetch.max.bytes");
     if (!fetch_is_follower(fetch) && broker->door != NULL) {
         limit = daemon_door_fetch_bytes(broker->door, req, limit);
+        /* Muting is not enough: the quota is shared by all connections, also new ones. */
+        fetch->is_over_quota = daemon_door_fetch_delay_ms(broker->door, req) > 0 &&
+                               !(is_debugging(fetch) && may_replicate(fetch));
     }
     fetch->max_bytes = (int32_t)min_i64(max_i64(request->max_bytes, 0), limit);
     net_timer_init(&fetch->timer, req->loop, on_timer, fetch);
@@ -695,7 +698,7 @@ void broker_api_fetch(void *arg, struct net_request *req)
     }
     int32_t wait_ms = request->max_wait_ms;
     bool closing = request->session_epoch < 0 && request->session_id != 0;
-    if (wait_ms <= 0 || closing || session->count == 0) {
+    if (wait_ms <= 0 || closing || session->count == 0 || fetch->is_over_quota) {
         fetch->min_bytes = 0;
     }
     if (maybe_answer(fetch, read_all(fetch, true))) {

@@ -38,6 +38,7 @@ struct fetch {
     size_t lookups_running;
     struct fetch_remote *remote; /* NULL: no pass has met a remote partition */
     bool woken_meanwhile;        /* so their results may be too short */
+    bool is_over_quota;          /* it gets no records */
     bool timed_out;
     bool retry_deferred;
     bool lingers;   /* a leader has moved: the answer waits a moment for it */

@@ -509,6 +509,28 @@ def a_small_quota_delivers_everything(cluster):
 
 
 @case
+def a_new_connection_gets_no_records_over_the_quota(cluster):
+    topic, client = new_topic(cluster, "shared"), unique("many")
+    produce_all(cluster, topic, [{"value": os.urandom(100000)}])
+    quota(cluster, "set", "client", client, "consumer_byte_rate=100")
+
+    def fetch(client_id):
+        with connect(cluster, cluster.leader_of(topic, 0)) as leader:
+            answer = leader.call("Fetch", 11, client_id=client_id, ReplicaId=-1, MaxWaitMs=60000,
+                                 MinBytes=1, SessionEpoch=-1, Topics=[
+                                     {"Topic": topic, "Partitions": [
+                                         {"Partition": 0, "PartitionMaxBytes": 10000}]}])
+        found = answer["Responses"][0]["Partitions"][0]
+        assert found["ErrorCode"] == Error.NONE, found
+        return bool(found["Records"]), answer["ThrottleTimeMs"] > 0
+    assert fetch(client) == (True, True)
+    assert fetch(client) == (False, True)
+    assert fetch("another") == (True, False)
+    quota(cluster, "unset", "client", client, "consumer_byte_rate")
+    assert fetch(client) == (True, False)
+
+
+@case
 def addresses_connect_at_their_rate(cluster):
     """Ten seconds' worth at once; who comes too soon is closed after a while, without an answer."""
     address, port, burst, many = "127.0.0.9", cluster.port("broker-1"), 10, 40
