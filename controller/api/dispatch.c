@@ -18,11 +18,7 @@ void controller_rpc_decide(struct controller_op *op, const struct decide_input *
             rpc, ERR_POLICY_VIOLATION, slice_str("The cluster is going back to ZooKeeper."));
         return;
     }
-    if (controller_mutation_refused(rpc, in->image, &out->response)) {
-        return;
-    }
-    rpc->api->decide(rpc, in, out);
-    controller_mutation_count(rpc, in->image, out);
+    controller_decide_within_quota(rpc, in, out);
 }
 
 /* What an error of the controller is for a client: full queues are a reason to try again. */

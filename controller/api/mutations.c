@@ -27,56 +27,26 @@ static bool is_mutation(const struct rpc *rpc, bool *strict)
     return false;
 }
 
-static int32_t take(struct rpc *rpc, const struct metadata_image *image, int64_t partitions,
-                    bool is_done)
-{
-    struct daemon_mutation mutation = {.principal = metadata_principal_name(rpc->origin.principal),
-                                       .client_id = rpc->header.client_id,
-                                       .partitions = partitions,
-                                       .is_done = is_done};
-    return daemon_throttle_mutation_ms(&rpc->server->front.door.throttle, image, &mutation);
-}
-
-static void tell_delay(const struct rpc *rpc, void *response, int32_t delay_ms)
-{
-    wire_field_set(wire_response(rpc->header.api_key), response, "ThrottleTimeMs", delay_ms);
-}
-
-bool controller_mutation_refused(struct rpc *rpc, const struct metadata_image *image,
-                                 void **response)
+void controller_decide_within_quota(struct rpc *rpc, const struct decide_input *in,
+                                    struct decision *out)
 {
     bool strict;
-    if (metadata_quota_count(image) == 0 || !is_mutation(rpc, &strict) || !strict) {
-        return false;
-    }
-    int32_t delay_ms = take(rpc, image, 0, false);
-    if (delay_ms > 0) {
-        *response = controller_refuse(rpc, ERR_THROTTLING_QUOTA_EXCEEDED);
-        tell_delay(rpc, *response, delay_ms);
-    }
-    return delay_ms > 0;
-}
-
-void controller_mutation_count(struct rpc *rpc, const struct metadata_image *image,
-                               struct decision *decision)
-{
-    bool strict;
-    int64_t partitions = 0;
-    if (metadata_quota_count(image) == 0 || !is_mutation(rpc, &strict)) {
+    if (metadata_quota_count(in->image) == 0 || !is_mutation(rpc, &strict)) {
+        rpc->api->decide(rpc, in, out);
         return;
     }
-    for (size_t i = 0; i < decision->count; i++) {
-        const struct metadata_record *record = &decision->records[i];
-        if (record->type == METADATA_RECORD_PARTITION) {
-            partitions++;
-        } else if (record->type == METADATA_RECORD_REMOVE_TOPIC) {
-            const struct metadata_topic *topic =
-                metadata_topic_by_id(image, record->remove_topic.topic_id);
-            partitions += topic == NULL ? 0 : topic->partition_count;
-        }
-    }
-    int32_t delay_ms = partitions > 0 ? take(rpc, image, partitions, !strict) : 0;
-    if (delay_ms > 0 && decision->response != NULL) {
-        tell_delay(rpc, decision->response, delay_ms);
+    struct daemon_throttle *throttle = &rpc->server->front.door.throttle;
+    struct daemon_mutation mutation = {.principal = metadata_principal_name(rpc->origin.principal),
+                                       .client_id = rpc->header.client_id};
+    int64_t left = daemon_throttle_mutations_left(throttle, in->image, &mutation);
+    struct decide_input limited = *in;
+    limited.mutations_left = strict ? &left : NULL;
+    rpc->api->decide(rpc, &limited, out);
+    mutation.partitions = out->mutations;
+    int64_t delay_ms = daemon_throttle_mutation_ms(throttle, in->image, &mutation);
+    if (strict ? out->is_throttled : out->mutations > 0) {
+        /* One more, so that the debt is paid when the client retries. */
+        wire_field_set(wire_response(rpc->header.api_key), out->response, "ThrottleTimeMs",
+                       min_i64(delay_ms + strict, INT32_MAX));
     }
 }

@@ -4,13 +4,10 @@
 
 #include "controller/api/rpc.h"
 
-/* Is the client still in debt for what it has done? Then the request is refused: *response says so,
- * and for how long. */
-bool controller_mutation_refused(struct rpc *rpc, const struct metadata_image *image,
-                                 void **response);
-
-/* What was decided is counted; the response tells clients of older versions to wait for it. */
-void controller_mutation_count(struct rpc *rpc, const struct metadata_image *image,
-                               struct decision *decision);
+/* Runs the request's decision, and counts its partitions. Topics are refused from the one on at
+ * which the client is in debt, and the response says for how long. Clients of older versions are
+ * refused nothing, and wait afterwards. */
+void controller_decide_within_quota(struct rpc *rpc, const struct decide_input *in,
+                                    struct decision *out);
 
 #endif

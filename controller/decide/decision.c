@@ -103,3 +103,15 @@ struct uuid decide_new_id(struct prng *prng)
     }
     return id;
 }
+
+enum err decide_mutate(const struct decide_input *in, int64_t partitions, struct decision *out,
+                       struct slice *why)
+{
+    if (in->mutations_left != NULL && out->mutations > *in->mutations_left) {
+        out->is_throttled = true;
+        *why = slice_str("The throttling quota has been exceeded.");
+        return ERR_THROTTLING_QUOTA_EXCEEDED;
+    }
+    out->mutations += partitions;
+    return ERR_NONE;
+}

@@ -30,6 +30,9 @@ struct decide_input {
     const struct decide_links *links;     /* which brokers reach which; NULL: not known */
     int64_t next_offset;                  /* where the decision's first record will be written */
     int64_t producer_id_min;              /* of this leadership; see producer_ids.h */
+    /* controller_mutation_rate: a topic is refused once the request has created or deleted more
+     * partitions than this. NULL: no limit. */
+    const int64_t *mutations_left;
     int32_t node_id;
     int16_t api_version; /* of the request, where the answer depends on it */
 };
@@ -51,6 +54,8 @@ struct decision {
     size_t wanted_count;
     struct decide_unclean_loss *losses;
     size_t losses_count;
+    int64_t mutations; /* partitions that it creates or deletes */
+    bool is_throttled; /* a topic was refused by `mutations_left` */
     bool awaits_links; /* no response yet: brokers must first report on a candidate (links.h) */
     void *response;    /* struct wire_…_response * of the request's API, or NULL */
 };
@@ -66,6 +71,11 @@ void decision_atomic_end(struct decision *out);
 
 /* Forgets the records from `count` on, of a part of the request that was refused. */
 void decision_cut(struct decision *out, size_t count);
+
+/* The last check of a topic whose partitions are created or deleted (KIP-599); counts them. Pass 0
+ * for a request that only validates. Errors: THROTTLING_QUOTA_EXCEEDED. */
+enum err decide_mutate(const struct decide_input *in, int64_t partitions, struct decision *out,
+                       struct slice *why) MUST_USE;
 
 /* The finalized level of metadata.version; the highest while there is none. */
 int16_t decide_level(const struct metadata_image *image);

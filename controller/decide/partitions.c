@@ -129,6 +129,10 @@ void decide_create_partitions(const struct decide_input *in,
             e = create_one(in, &request->topics[i], out, &why);
         }
         decision_atomic_end(out);
+        if (e == ERR_NONE) {
+            int64_t added = request->validate_only ? 0 : (int64_t)(out->count - before);
+            e = decide_mutate(in, added, out, &why);
+        }
         if (e != ERR_NONE || request->validate_only) {
             decision_cut(out, before);
         }

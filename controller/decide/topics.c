@@ -297,7 +297,7 @@ static enum err create_one(struct creation *c,
     } else {
         TRY(place_partitions(c, topic, result, why));
     }
-    return ERR_NONE;
+    return decide_mutate(c->in, c->validate_only ? 0 : result->num_partitions, c->out, why);
 }
 
 static void refuse(struct wire_create_topics_response_topics *result, enum err e, struct slice why)
@@ -423,6 +423,7 @@ static enum err delete_one(const struct decide_input *in, struct map *done,
         *why = decide_text(in->arena, "The topic is in the request more than once.");
         return ERR_INVALID_REQUEST;
     }
+    TRY(decide_mutate(in, topic->partition_count, out, why));
     map_put(done, MAP_KEY(topic->id), result);
     result->name = topic->name;
     result->topic_id = topic->id;

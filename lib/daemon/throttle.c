@@ -246,26 +246,42 @@ int32_t daemon_throttle_fetch_delay_ms(struct daemon_throttle *t,
     return delay_by(t, image, client_of(req), METADATA_QUOTA_FETCH);
 }
 
-int32_t daemon_throttle_mutation_ms(struct daemon_throttle *t, const struct metadata_image *image,
-                                    const struct daemon_mutation *mutation)
+/* Takes `partitions` from the client's bucket. NULL: it has no quota. */
+static const struct quota_bucket *charge(struct daemon_throttle *t,
+                                         const struct metadata_image *image,
+                                         const struct daemon_mutation *mutation, int64_t partitions,
+                                         double *quota)
 {
     struct client client = client_named(mutation->principal, mutation->client_id);
     struct metadata_quota_entity counted;
-    double quota =
+    *quota =
         metadata_quota_for(image, METADATA_QUOTA_MUTATION, client.user, client.client_id, &counted);
-    if (quota <= 0) {
-        return 0;
+    if (*quota <= 0) {
+        return NULL;
     }
-    struct counter *c = use_counter(t, &counted);
-    int64_t now_ms = net_now_ms(t->loop);
-    double partitions = (double)mutation->partitions;
-    if (mutation->is_done) {
-        quota_bucket_owe(&c->mutations, &t->mutation_form, now_ms, quota, partitions);
-    } else if (quota_bucket_take(&c->mutations, &t->mutation_form, now_ms, quota, partitions)) {
-        return 0;
+    struct quota_bucket *bucket = &use_counter(t, &counted)->mutations;
+    quota_bucket_owe(bucket, &t->mutation_form, net_now_ms(t->loop), *quota, (double)partitions);
+    return bucket;
+}
+
+int64_t daemon_throttle_mutations_left(struct daemon_throttle *t,
+                                       const struct metadata_image *image,
+                                       const struct daemon_mutation *mutation)
+{
+    double quota;
+    const struct quota_bucket *bucket = charge(t, image, mutation, 0, &quota);
+    if (bucket == NULL || bucket->tokens > INT32_MAX) {
+        return INT64_MAX;
     }
-    int64_t delay_ms = quota_bucket_delay_ms(&c->mutations, quota);
-    return (int32_t)min_i64(mutation->is_done ? delay_ms : 1 + delay_ms, INT32_MAX);
+    return bucket->tokens < 0 ? -1 : (int64_t)bucket->tokens;
+}
+
+int32_t daemon_throttle_mutation_ms(struct daemon_throttle *t, const struct metadata_image *image,
+                                    const struct daemon_mutation *mutation)
+{
+    double quota;
+    const struct quota_bucket *bucket = charge(t, image, mutation, mutation->partitions, &quota);
+    return bucket == NULL ? 0 : (int32_t)min_i64(quota_bucket_delay_ms(bucket, quota), INT32_MAX);
 }
 
 int64_t daemon_throttle_connection_ms(struct daemon_throttle *t, const struct metadata_image *image,

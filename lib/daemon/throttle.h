@@ -71,11 +71,14 @@ struct daemon_mutation {
     struct slice principal;
     struct slice client_id;
     int64_t partitions;
-    bool is_done; /* its client does not know that it can be refused */
 };
 
-/* 0: they are counted. Else the client did too much, and has to wait for so many ms: what is not
- * done is refused, and not counted. */
+/* How many partitions its client has left: negative in debt, INT64_MAX without a quota. */
+int64_t daemon_throttle_mutations_left(struct daemon_throttle *throttle,
+                                       const struct metadata_image *image,
+                                       const struct daemon_mutation *mutation);
+
+/* Counts the partitions. Returns for how many ms the client is in debt then. */
 int32_t daemon_throttle_mutation_ms(struct daemon_throttle *throttle,
                                     const struct metadata_image *image,
                                     const struct daemon_mutation *mutation);

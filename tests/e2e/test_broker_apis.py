@@ -580,6 +580,28 @@ def who_creates_too_much_waits_for_what_the_controller_says(cluster):
     quota(cluster, "unset", "client", client, "controller_mutation_rate")
 
 
+@case
+def the_mutation_quota_is_checked_topic_by_topic(cluster):
+    """Each client has 1.1 partitions left, so its first topic passes and puts it into debt."""
+    names = [unique("first"), unique("second")]
+
+    def check(api, version, results, **fields):
+        client = unique("bulk")
+        quota(cluster, "set", "client", client, "controller_mutation_rate=0.1")
+        with connect(cluster, "broker-1") as connection:
+            answer = connection.call(api, version, client_id=client, **fields)
+        codes = {result["Name"]: result["ErrorCode"] for result in answer[results]}
+        assert [codes[name] for name in names] == [Error.NONE, Error.THROTTLING_QUOTA_EXCEEDED], api
+        assert answer["ThrottleTimeMs"] > 10000, answer
+        quota(cluster, "unset", "client", client, "controller_mutation_rate")
+    check("CreateTopics", 6, "Topics", timeoutMs=10000, Topics=[
+        {"Name": name, "NumPartitions": 3, "ReplicationFactor": 1} for name in names])
+    create_topic(cluster, names[1], 3, 1)
+    check("CreatePartitions", 3, "Results", TimeoutMs=10000, Topics=[
+        {"Name": name, "Count": 6, "Assignments": None} for name in names])
+    check("DeleteTopics", 5, "Responses", TimeoutMs=10000, TopicNames=names)
+
+
 # ---- pipelining ----
 @case
 def metadata_behind_a_parked_fetch_is_not_stale(cluster):

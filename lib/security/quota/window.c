@@ -71,17 +71,6 @@ static void fill(struct quota_bucket *bucket, const struct quota_window_form *fo
     bucket->filled_ms = now_ms;
 }
 
-bool quota_bucket_take(struct quota_bucket *bucket, const struct quota_window_form *form,
-                       int64_t now_ms, double limit, double amount)
-{
-    fill(bucket, form, now_ms, limit);
-    if (bucket->tokens < 0) {
-        return false;
-    }
-    bucket->tokens -= amount;
-    return true;
-}
-
 void quota_bucket_owe(struct quota_bucket *bucket, const struct quota_window_form *form,
                       int64_t now_ms, double limit, double amount)
 {

@@ -46,11 +46,7 @@ struct quota_bucket {
     int64_t filled_ms; /* 0: never; it is full */
 };
 
-/* Takes `amount`, and may be in debt then; refused only while it is already. */
-bool quota_bucket_take(struct quota_bucket *bucket, const struct quota_window_form *form,
-                       int64_t now_ms, double limit, double amount);
-
-/* Takes it in any case: it is done already. */
+/* Takes `amount`, and may be in debt then. */
 void quota_bucket_owe(struct quota_bucket *bucket, const struct quota_window_form *form,
                       int64_t now_ms, double limit, double amount);
 

@@ -277,11 +277,10 @@ START_TEST(partitions_are_paid_for)
     gate_init(&g);
     set_quota(&g, "controller_mutation_rate", 1);
     struct daemon_mutation m = {.principal = slice_str("User:a"), .partitions = 31};
-    ck_assert_int_eq(daemon_throttle_mutation_ms(&g.throttle, g.image, &m), 0);
-    ck_assert_int_gt(daemon_throttle_mutation_ms(&g.throttle, g.image, &m), 19000);
-    ck_assert_int_le(daemon_throttle_mutation_ms(&g.throttle, g.image, &m), 20001);
+    ck_assert_int_eq(daemon_throttle_mutations_left(&g.throttle, g.image, &m), 11);
+    ck_assert_int_eq(daemon_throttle_mutation_ms(&g.throttle, g.image, &m), 20000);
+    ck_assert_int_lt(daemon_throttle_mutations_left(&g.throttle, g.image, &m), 0);
     /* Who cannot be refused owes more and more. */
-    m.is_done = true;
     ck_assert_int_gt(daemon_throttle_mutation_ms(&g.throttle, g.image, &m), 50000);
     m.client_id = slice_str("another");
     m.partitions = 11;

@@ -48,21 +48,21 @@ START_TEST(who_waits_gets_the_quota)
 }
 END_TEST
 
-START_TEST(a_bucket_may_be_in_debt_once)
+START_TEST(a_bucket_pays_its_debt_at_its_rate)
 {
     struct quota_bucket b = {0};
-    ck_assert(quota_bucket_take(&b, &kafka, 1000, 2, 22)); /* it starts full: 2 × 11 */
+    quota_bucket_owe(&b, &kafka, 1000, 2, 22); /* it starts full: 2 × 11 */
     ck_assert_int_eq(quota_bucket_delay_ms(&b, 2), 0);
-    ck_assert(quota_bucket_take(&b, &kafka, 1000, 2, 10));
+    quota_bucket_owe(&b, &kafka, 1000, 2, 10);
     ck_assert_int_eq(quota_bucket_delay_ms(&b, 2), 5000);
-    ck_assert(!quota_bucket_take(&b, &kafka, 2000, 2, 1));
+    quota_bucket_owe(&b, &kafka, 2000, 2, 0);
     ck_assert_int_eq(quota_bucket_delay_ms(&b, 2), 4000);
-    ck_assert(quota_bucket_take(&b, &kafka, 6000, 2, 1));
-    ck_assert(quota_bucket_take(&b, &kafka, 999000, 2, 22));
-    ck_assert(quota_bucket_take(&b, &kafka, 999000, 2, 1));
-    ck_assert(!quota_bucket_take(&b, &kafka, 999000, 2, 1));
+    quota_bucket_owe(&b, &kafka, 6000, 2, 0);
+    ck_assert_int_eq(quota_bucket_delay_ms(&b, 2), 0);
+    quota_bucket_owe(&b, &kafka, 999000, 2, 23); /* it holds no more than at the start */
+    ck_assert_int_eq(quota_bucket_delay_ms(&b, 2), 500);
 }
 END_TEST
 
 UNIT_MAIN("window", ten_seconds_may_come_at_once, what_is_old_is_forgotten,
-          who_waits_gets_the_quota, a_bucket_may_be_in_debt_once)
+          who_waits_gets_the_quota, a_bucket_pays_its_debt_at_its_rate)
