@@ -70,6 +70,15 @@ def check_metrics(port: int) -> None:
 
 
 @case
+def the_metrics_that_replace_beans_exist() -> None:
+    page = Path(ROOT, "docs/operators/monitoring.md").read_text()
+    named = set(re.findall(r"`((?:kafka|craft|process)_\w+)`", page))
+    assert len(named) > 20
+    assert named <= set(re.findall(r"(?m)^\| `(\w+)`",
+                                   Path(ROOT, "docs/reference/metrics.md").read_text()))
+
+
+@case
 def the_readme() -> None:
     with tutorial(f"{ROOT}/README.md", SERVER="") as page:
         run, test, migrate = page.blocks
