@@ -10,6 +10,7 @@
 #include "daemon/own_controller.h"
 #include "daemon/providers.h"
 #include "metadata/settings/unsupported.h"
+#include "metadata/settings/topic_rules.h"
 
 void broker_dynamic_set_rates(struct broker *broker)
 {
@@ -52,6 +53,13 @@ static void warn_of_unsupported(const struct broker *broker)
         }
     }
     arena_fini(&arena);
+}
+
+static void warn_of_bypassed_rules(const struct broker *broker, const struct metadata_image *image)
+{
+    if (topic_rules_are_bypassed(broker->given, image)) {
+        log_warn(broker->log, "broker", TOPIC_RULES_BYPASSED, "%s", TOPIC_RULES_BYPASSED_DETAILS);
+    }
 }
 
 /* One line for each setting, however many topics or groups have it. */
@@ -107,6 +115,7 @@ enum err broker_dynamic_start(struct broker *broker, const struct metadata_image
     enum err e = broker_listening_restart(broker, &changed, why);
     if (e == ERR_NONE) { /* else it is called again every second */
         warn_of_unsupported(broker);
+        warn_of_bypassed_rules(broker, image);
         warn_of_unsupported_in(broker, image, METADATA_CONFIG_TOPIC, SETTINGS_TOPIC);
         warn_of_unsupported_in(broker, image, METADATA_CONFIG_GROUP, SETTINGS_GROUP);
     }
@@ -127,6 +136,7 @@ void broker_dynamic_apply(struct broker *broker)
     }
     buf_fini(&why);
     struct settings *before = take_settings(broker, next);
+    warn_of_bypassed_rules(broker, broker->image);
     broker_dynamic_set_rates(broker);
     broker_replicas_configure(broker, SLICE_NULL);
     broker_cleaner_configure(broker);

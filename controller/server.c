@@ -10,6 +10,7 @@
 #include "controller/server_struct.h"
 #include "raft/node/change.h"
 #include "store/cause.h"
+#include "metadata/settings/topic_rules.h"
 
 /* ---- the log, as the controller sees it ---- */
 
@@ -172,9 +173,21 @@ static void deactivated(void *arg)
     controller_rolling_stop(s->rolling);
 }
 
+static void maybe_warn_of_rules(struct controller_server *s)
+{
+    const struct metadata_image *image = controller_committed(s->controller);
+    if (!s->has_warned_of_rules && image != NULL &&
+        topic_rules_are_bypassed(s->options.settings, image)) {
+        s->has_warned_of_rules = true;
+        log_warn(s->options.log, "controller", TOPIC_RULES_BYPASSED, "%s",
+                 TOPIC_RULES_BYPASSED_DETAILS);
+    }
+}
+
 static void committed(void *arg)
 {
     struct controller_server *s = arg;
+    maybe_warn_of_rules(s);
     s->has_acls = s->has_acls || controller_is_registered(&s->registration);
     controller_registration_poke(&s->registration);
     controller_survivors_look(&s->survivors);

@@ -606,8 +606,9 @@ static bool read_all(struct fetch *fetch, bool first_pass)
     for (size_t i = 0; i < fetch->count; i++) {
         struct fetch_result *result = &fetch->results[i];
         result->error = read_partition(fetch, result, room, first_pass);
-        answer_now = answer_now || result->error != ERR_NONE || result->diverging || result->is_cut ||
-                     result->read_at != BROKER_READ_AT_LEADER || is_urgent_news(fetch, result);
+        answer_now = answer_now || result->error != ERR_NONE || result->diverging ||
+                     result->is_cut || result->read_at != BROKER_READ_AT_LEADER ||
+                     is_urgent_news(fetch, result);
         room -= result->read.length;
         fetch_entry_watch(result->entry, result->replica);
         if ((first_pass || !fetch_is_follower(fetch)) && may_rest(fetch, result)) {

@@ -12,6 +12,7 @@
 #include "metadata/settings/group.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
+#include "metadata/settings/topic_rules.h"
 
 /* What is being configured. */
 struct resource {
@@ -382,6 +383,12 @@ static enum err alter_resource(const struct decide_input *in, struct resource *r
     }
     if (e == ERR_NONE && resource->type == METADATA_CONFIG_TOPIC && out->count > first) {
         e = decide_check_tiers(in, resource->name, &out->records[first], out->count - first, why);
+    }
+    if (e == ERR_NONE && resource->type == METADATA_CONFIG_TOPIC && out->count > first) {
+        struct topic_change change = {.name = resource->name,
+                                      .configs = &out->records[first],
+                                      .config_count = out->count - first};
+        e = decide_check_rules(in, &change, why);
     }
     maybe_clear_elr(in, resource, first, out);
     return e;

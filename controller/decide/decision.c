@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "metadata/record/format.h"
+#include "metadata/settings/topic_rules.h"
 
 void decision_init(struct decision *out, struct arena *arena)
 {
@@ -114,4 +115,11 @@ enum err decide_mutate(const struct decide_input *in, int64_t partitions, struct
     }
     out->mutations += partitions;
     return ERR_NONE;
+}
+
+enum err decide_check_rules(const struct decide_input *in, const struct topic_change *change,
+                            struct slice *why)
+{
+    struct settings_view view = {in->settings, in->image, in->node_id};
+    return topic_rules_check(&view, change, in->arena, why);
 }

@@ -18,6 +18,7 @@ struct decide_links;
 struct decide_unclean;
 struct decide_unclean_wanted;
 struct decide_unclean_loss;
+struct topic_change;
 
 struct decide_input {
     const struct metadata_image *image;         /* the latest state, uncommitted changes included */
@@ -71,6 +72,10 @@ void decision_atomic_end(struct decision *out);
 
 /* Forgets the records from `count` on, of a part of the request that was refused. */
 void decision_cut(struct decision *out, size_t count);
+
+/* topic_rules_check() with this controller's settings. */
+enum err decide_check_rules(const struct decide_input *in, const struct topic_change *change,
+                            struct slice *why) MUST_USE;
 
 /* The last check of a topic whose partitions are created or deleted (KIP-599); counts them. Pass 0
  * for a request that only validates. Errors: THROTTLING_QUOTA_EXCEEDED. */

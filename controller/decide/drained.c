@@ -4,6 +4,7 @@
 #include "base/grow.h"
 #include "metadata/settings/config_change.h"
 #include "metadata/settings/rows.h"
+#include "metadata/settings/topic_rules.h"
 
 const char *decide_cluster_setting(const struct settings *given, const struct metadata_image *image,
                                    const char *name, struct arena *arena)
@@ -15,7 +16,7 @@ const char *decide_cluster_setting(const struct settings *given, const struct me
 bool decide_is_cluster_setting(struct slice name)
 {
     static const char prefix[] = "craft.balancer.";
-    return slice_eq_str(name, DECIDE_DRAINED) ||
+    return slice_eq_str(name, DECIDE_DRAINED) || topic_rules_has_setting(name) ||
            (slice_eq_str(slice_of(name.data, min_size(name.len, sizeof prefix - 1)), prefix) &&
             !slice_eq_str(name, "craft.balancer.rate.bytes"));
 }

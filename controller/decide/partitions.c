@@ -5,6 +5,7 @@
 #include "controller/decide/assignment.h"
 #include "controller/decide/placement.h"
 #include "metadata/topic_name.h"
+#include "metadata/settings/topic_rules.h"
 
 /* As many replicas as the topic's first partition has, or will have after its reassignment. */
 static int32_t replication_factor(const struct metadata_topic *topic)
@@ -72,6 +73,8 @@ static enum err create_one(const struct decide_input *in,
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
     TRY(check_count(in, topic, wanted, why));
+    struct topic_change change = {.name = topic->name, .partitions = wanted->count};
+    TRY(decide_check_rules(in, &change, why));
     if (wanted->assignments_count >= 0) {
         return assign(in, topic, wanted, out, why);
     }

@@ -14,6 +14,7 @@
 #include "controller/decide/assignment.h"
 #include "controller/decide/elect.h"
 #include "metadata/moves.h"
+#include "metadata/settings/topic_rules.h"
 
 #define WANTED struct wire_alter_partition_reassignments_request_topics_partitions
 #define RESULT struct wire_alter_partition_reassignments_response_responses_partitions
@@ -189,6 +190,11 @@ static enum err alter_one(struct altering *a, const struct metadata_topic *topic
     TRY(decide_assignment_check_room(in, coming, why));
     if (!a->request->allow_replication_factor_change) {
         TRY(check_factor(in, &change, target, why));
+    }
+    if (target.count < change.replicas.count - change.adding.count) {
+        struct topic_change lowered = {.name = topic->name,
+                                       .replication_factor = (int32_t)target.count};
+        TRY(decide_check_rules(in, &lowered, why));
     }
     return decide_reassign(in, &change, target, a->out, why);
 }

@@ -8,6 +8,7 @@
 #include "controller/decide/names.h"
 #include "controller/decide/placement.h"
 #include "controller/decide/tiers.h"
+#include "metadata/settings/topic_rules.h"
 
 /* From which versions on the answers changed. */
 enum {
@@ -291,12 +292,20 @@ static enum err create_one(struct creation *c,
     result->topic_id = decide_new_id(c->in->prng);
     struct metadata_record *record = decision_add(c->out, METADATA_RECORD_TOPIC);
     record->topic = (struct metadata_topic_record){topic->name, result->topic_id};
+    size_t first_config = c->out->count;
     add_configs(topic, c->out);
     if (topic->assignments_count > 0) {
         TRY(assign_partitions(c, topic, result, why));
     } else {
         TRY(place_partitions(c, topic, result, why));
     }
+    struct topic_change change = {.name = topic->name,
+                                  .creates = true,
+                                  .partitions = result->num_partitions,
+                                  .replication_factor = result->replication_factor,
+                                  .configs = &c->out->records[first_config],
+                                  .config_count = (size_t)max_i64(topic->configs_count, 0)};
+    TRY(decide_check_rules(c->in, &change, why));
     return decide_mutate(c->in, c->validate_only ? 0 : result->num_partitions, c->out, why);
 }
 
@@ -423,6 +432,7 @@ static enum err delete_one(const struct decide_input *in, struct map *done,
         *why = decide_text(in->arena, "The topic is in the request more than once.");
         return ERR_INVALID_REQUEST;
     }
+    TRY(decide_check_rules(in, &(struct topic_change){.name = topic->name, .deletes = true}, why));
     TRY(decide_mutate(in, topic->partition_count, out, why));
     map_put(done, MAP_KEY(topic->id), result);
     result->name = topic->name;

@@ -38,6 +38,7 @@ static const struct {
     {"craft.remote.deleted.", SETTINGS_CONTROLLER},
     {"craft.remote.merge.", SETTINGS_BROKER},
     {"craft.throttle.", SETTINGS_CONTROLLER},
+    {"craft.topic.rule.", SETTINGS_CONTROLLER},
     {"craft.unclean.", SETTINGS_CONTROLLER},
     {"delegation.token.expiry.", SETTINGS_CONTROLLER},
     {"delegation.token.max.", SETTINGS_CONTROLLER},

@@ -20,6 +20,8 @@
  *     "@throttled"               "*", or items partition:broker
  *     "@counts"                  items host:number
  *     "@ids"                     items that are node ids
+ *     "@pattern"                 a regular expression
+ *     "@ranges"                  items name=range: a topic's setting, and numbers or words as above
  *     "@reset"                   latest, earliest or by_duration:…
  *     "@topic"                   empty, or the name of a topic that is not internal */
 #ifndef METADATA_SETTINGS_ROWS_H
@@ -60,6 +62,9 @@ bool settings_value_allowed(const struct setting *row, struct slice value);
 
 /* Whether a value that is in a file or in the metadata already counts. */
 bool settings_value_counts(const struct setting *row, struct slice value);
+
+/* Whether `value` is within `range`, of an item of a valid "@ranges" for that row. */
+bool settings_value_within(const struct setting *row, struct slice range, struct slice value);
 
 /* Appends what the row allows: "a whole number of at least 1". */
 void settings_describe_allowed(const struct setting *row, struct buf *out);

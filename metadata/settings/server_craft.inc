@@ -184,6 +184,17 @@
          "development only."),
     ACTS("craft.throttle.undo", LIST, "", NULL, CLUSTER_WIDE, NULL,
          "Set by craft's commands: the throttles of their reassignments, and the values before."),
+    ACTS("craft.topic.rule.config.ranges", LIST, "", "@ranges", CLUSTER_WIDE, NULL,
+         "The values that a topic's own settings may get, such as "
+         "retention.ms=60000..604800000,min.insync.replicas=2..,cleanup.policy=delete."),
+    ACTS("craft.topic.rule.max.partitions", INT, NULL, "1..", CLUSTER_WIDE, NULL,
+         "No topic is created with more partitions, or extended beyond them."),
+    ACTS("craft.topic.rule.min.replication.factor", INT, NULL, "1..", CLUSTER_WIDE, NULL,
+         "No topic is created with fewer replicas, and no reassignment lowers them below it."),
+    ACTS("craft.topic.rule.name.pattern", STRING, NULL, "@pattern", CLUSTER_WIDE, NULL,
+         "A regular expression that the whole name of a new topic must match."),
+    ACTS("craft.topic.rule.protected.pattern", STRING, NULL, "@pattern", CLUSTER_WIDE, NULL,
+         "A topic whose whole name matches this regular expression cannot be deleted."),
     ACTS("craft.unclean.recovery.wait.ms", INT, "30000", "0..", READ_ONLY, NULL,
          "After all replicas of a partition have stopped, the controller waits this long "
          "for those that are still down before it elects the longest log."),

@@ -17,11 +17,13 @@
 #define OTHER_LOGIN \
     NO_JAVA "it would authenticate to others in another way. Put the credentials in " \
             "sasl.jaas.config or a JAAS file"
+#define RULES_OF_CRAFT " on the controllers, and keep the policy on nodes of Apache Kafka"
 #define OTHER_TLS "craft uses OpenSSL and no Java providers. Configure OpenSSL in openssl.cnf"
 
 static const struct settings_unsupported rows[] = {
     {"alter.config.policy.class.name", NULL,
-     NO_JAVA "changes that the policy forbids would be made. Limit ALTER_CONFIGS by ACLs"},
+     NO_JAVA "changes that the policy forbids would be made. State its rules in "
+             "craft.topic.rule.config.ranges" RULES_OF_CRAFT},
     {"client.quota.callback.class", NULL,
      NO_JAVA "its limits would not apply. Set quotas with `craft quota set`"},
     {PROVIDER_CLASS,
@@ -30,7 +32,9 @@ static const struct settings_unsupported rows[] = {
      NO_JAVA "its placeholders could not be resolved. Use Kafka's providers for files, directories "
              "or the environment"},
     {"create.topic.policy.class.name", NULL,
-     NO_JAVA "topics that the policy forbids would be created. Limit CREATE by ACLs"},
+     NO_JAVA "topics that the policy forbids would be created. State its rules in "
+             "craft.topic.rule.min.replication.factor, craft.topic.rule.max.partitions, "
+             "craft.topic.rule.name.pattern and craft.topic.rule.config.ranges" RULES_OF_CRAFT},
     {"group.consumer.assignors",
      "uniform,range,UniformAssignor,RangeAssignor,"
      "org.apache.kafka.coordinator.group.assignor.UniformAssignor,"

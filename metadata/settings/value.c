@@ -1,6 +1,7 @@
 /* What a setting's type and range allow, and saying so. */
 #include <stdlib.h>
 
+#include "metadata/pattern.h"
 #include "metadata/settings/rows.h"
 
 static bool is_space(uint8_t c)
@@ -233,6 +234,91 @@ static bool is_count(struct slice item)
     return number_within(slice_of(colon + 1, item.len - host - 1), 0, INT32_MAX);
 }
 
+static bool is_number(const struct setting *row)
+{
+    return row->type == SETTINGS_INT || row->type == SETTINGS_SHORT || row->type == SETTINGS_LONG ||
+           row->type == SETTINGS_DOUBLE;
+}
+
+/* One alternative of an operator's range for that row. */
+static bool is_alternative(const struct setting *row, struct slice text)
+{
+    if (!is_number(row)) {
+        return text.len > 0;
+    }
+    struct interval in = interval_of(text);
+    struct slice high = slice_is_null(in.high) ? in.low : in.high;
+    if (row->type == SETTINGS_DOUBLE) {
+        double bounds[2];
+        return settings_parse_double(in.low, &bounds[0]) &&
+               settings_parse_double(high, &bounds[1]) && bounds[0] <= bounds[1];
+    }
+    int64_t low;
+    return settings_parse_long(in.low, &low) && number_within(high, low, INT64_MAX);
+}
+
+static bool is_range(struct slice item)
+{
+    struct slice name;
+    struct slice part;
+    const struct setting *row =
+        split(&item, '=', &name) ? settings_find(SETTINGS_TOPIC, settings_trim(name)) : NULL;
+    bool is_valid = row != NULL && item.len > 0;
+    while (is_valid && split(&item, '|', &part)) {
+        is_valid = is_alternative(row, settings_trim(part));
+    }
+    return is_valid;
+}
+
+static bool is_in_alternative(const struct setting *row, struct slice text, struct slice value)
+{
+    int64_t whole;
+    double fraction;
+    if (row->type == SETTINGS_DOUBLE) {
+        return settings_parse_double(value, &fraction) &&
+               double_within(fraction, interval_of(text));
+    }
+    return is_number(row)
+               ? settings_parse_long(value, &whole) && long_within(whole, interval_of(text))
+               : same_word(text, value, true);
+}
+
+static bool is_in_range(const struct setting *row, struct slice range, struct slice value)
+{
+    struct slice part;
+    while (split(&range, '|', &part)) {
+        if (is_in_alternative(row, settings_trim(part), value)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool settings_value_within(const struct setting *row, struct slice range, struct slice value)
+{
+    struct slice item;
+    if (row->type != SETTINGS_LIST) {
+        return is_in_range(row, range, settings_trim(value));
+    }
+    /* An empty list is in no range: as cleanup.policy it would keep the records for ever. */
+    bool is_within = false;
+    while (settings_next_item(&value, &item)) {
+        is_within = is_in_range(row, range, item);
+        if (!is_within) {
+            break;
+        }
+    }
+    return is_within;
+}
+
+static bool is_pattern(struct slice text)
+{
+    struct metadata_pattern *pattern = metadata_pattern_new(text, NULL);
+    bool is_valid = pattern != NULL;
+    metadata_pattern_free(pattern);
+    return is_valid;
+}
+
 static bool items_allowed(const struct setting *row, struct slice value)
 {
     struct slice item;
@@ -241,6 +327,7 @@ static bool items_allowed(const struct setting *row, struct slice value)
                     : strcmp(row->range, "@servers") == 0   ? is_server(item)
                     : strcmp(row->range, "@throttled") == 0 ? is_throttled(item)
                     : strcmp(row->range, "@counts") == 0    ? is_count(item)
+                    : strcmp(row->range, "@ranges") == 0    ? is_range(item)
                     : strcmp(row->range, "@ids") == 0       ? number_within(item, 0, INT32_MAX)
                                                             : word_allowed(row->range, item);
         if (!good) {
@@ -273,6 +360,9 @@ static bool text_allowed(const struct setting *row, struct slice value)
     if (strcmp(row->range, "@reset") == 0) {
         struct settings_offset_reset reset;
         return settings_parse_offset_reset(value, &reset);
+    }
+    if (strcmp(row->range, "@pattern") == 0) {
+        return is_pattern(value);
     }
     if (strcmp(row->range, "@url") == 0) {
         return value.len == 0 || is_base_url(value);
@@ -378,6 +468,11 @@ static void describe_text(const struct setting *row, struct buf *out)
         buf_put_str(out, "a list of host:number");
     } else if (strcmp(row->range, "@ids") == 0) {
         buf_put_str(out, "a list of broker ids");
+    } else if (strcmp(row->range, "@pattern") == 0) {
+        buf_put_str(out, "a regular expression");
+    } else if (strcmp(row->range, "@ranges") == 0) {
+        buf_put_str(out, "a list of NAME=RANGE for settings of topics, such as "
+                         "retention.ms=-1|1000..9000,min.insync.replicas=2..");
     } else if (strcmp(row->range, "@reset") == 0) {
         buf_put_str(out, "latest, earliest or by_duration:PnDTnHnMn.nS");
     } else if (strcmp(row->range, "@url") == 0) {

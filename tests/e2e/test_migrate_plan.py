@@ -51,6 +51,8 @@ def what_would_lose_data_or_open_a_door_stops_it() -> None:
         says(found, "stop", f"--ignore {name}")
         assert not any("the ACLs are migrated" in text for _, text in found), found
         says(plan(site, line, "--ignore", name), "loss", f"{name} is ignored")
+    says(plan(site, "alter.config.policy.class.name=P", status=FAILED), "stop",
+         "craft.topic.rule.config.ranges")
 
 
 @case

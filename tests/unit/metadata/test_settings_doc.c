@@ -17,6 +17,7 @@ static const struct subject {
      {"ssl.", "sasl.", "acl.", "authorizer", "super.users", "delegation", "jaas", "scram",
       "security.", "config.providers"}},
     {"Metrics and the console", {"http", "console", "metric", "telemetry"}},
+    {"Topic rules", {"craft.topic.rule."}},
     {"Tiered storage", {"remote.", "tiered", "local.retention"}},
     {"Migration", {"craft.migration", "zookeeper"}},
     {"Queues", {"share.", "deadletter"}},
@@ -199,7 +200,8 @@ static void put_page(struct buf *out)
                 "`@counts` a list of `host:number`,\n"
                 "`@url` one HTTP or HTTPS URL, "
                 "`@reset` `latest`, `earliest` or `by_duration:PnDTnHnMn.nS`, `@topic` a name "
-                "that does not begin with `__`, `@ids` a list of node ids, `!` not empty.\n"
+                "that does not begin with `__`, `@ids` a list of node ids, `!` not empty,\n"
+                "`@pattern` a regular expression, `@ranges` a list of `NAME=RANGE`.\n"
                 "\n"
                 "*change*: *at start* means only in the file; *per broker*, *cluster-wide* "
                 "and *always* mean also dynamically, with immediate effect.\n"
