@@ -51,7 +51,8 @@ enum err segment_write(struct store_log *log, struct segment *seg, const struct 
     int fd = store_file_fd(seg->file);
     uint32_t end = seg->size + bytes;
     uint32_t to = write_to(log, seg, end, bytes);
-    seg->file_size = (uint32_t)max_size(seg->file_size, to);
+    uint32_t had = seg->file_size;
+    seg->file_size = (uint32_t)max_size(had, to);
     struct store_reserve reserve = reserve_plan(log, bytes);
     reserve_run(&reserve, log->fs, fd);
     reserve_note(&reserve, log);
@@ -59,6 +60,7 @@ enum err segment_write(struct store_log *log, struct segment *seg, const struct 
     if (to == end) {
         return store_file_write(seg->file, (struct store_bulk){parts, count, use}, seg->size);
     }
+    use = to > had ? STORE_RESERVE_NONE : use; /* zeroes are not worth the disk reserve */
     /* One write, so that nobody sees a batch without the mark behind it. */
     struct slice *all = mem_alloc((count + ROOM_PARTS_MAX) * sizeof *all);
     memcpy(all, parts, count * sizeof *all);

@@ -95,6 +95,7 @@ enum err log_roll(struct store_log *log, int64_t base, int64_t now_ms)
         log_active(log)->has_marker = true;
     }
     TRY(segment_create(log, base, now_ms));
+    log->no_ahead = false;
     log_note_rolled(log);
     return ERR_NONE;
 }

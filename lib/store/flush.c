@@ -84,10 +84,27 @@ static bool adopt_damage(struct store_log *log, const struct store_flush *flush)
     return has_changed;
 }
 
+/* Writes the index entries that have lacked space, from segment `*at` on. It stops at the first
+ * that still does, or else at the active one. */
+static enum err finish_deferred(struct store_log *log, uint32_t *at)
+{
+    for (; *at + 1 < log->segment_count; ++*at) {
+        struct segment *seg = &log->segments[*at];
+        TRY(seg->index_deferred ? segment_finish_or_defer(seg) : ERR_NONE);
+        if (seg->index_deferred) {
+            break;
+        }
+    }
+    return ERR_NONE;
+}
+
 static enum err gather(struct store_log *log, struct store_flush *flush)
 {
     uint32_t first = log_segment_floor(log, min_i64(log->flushed_below, log->recovery_point));
     VERIFY(are_synced(log, first));
+    uint32_t unfinished = first;
+    TRY(finish_deferred(log, &unfinished));
+    flush->no_space = unfinished + 1 < log->segment_count;
     for (uint32_t i = first; i < log->segment_count; i++) {
         struct segment *seg = &log->segments[i];
         bool is_new = log_segment_end(log, i) > log->recovery_point && seg->size > 0;
@@ -112,7 +129,7 @@ static enum err gather(struct store_log *log, struct store_flush *flush)
     }
     /* Only now, as a failure above leaves nothing pending. If a sync fails the log goes offline, so
      * that this is true or does not matter. */
-    log->flushed_below = log_active(log)->base;
+    log->flushed_below = log->segments[unfinished].base;
     for (uint32_t i = first; i < log->segment_count; i++) {
         struct segment *seg = &log->segments[i];
         seg->index_synced = seg->index_synced || indexes_want_sync(seg);
@@ -200,7 +217,6 @@ static enum err write_small_files(struct store_flush *flush)
     if (e == ERR_NONE && flush->epochs.len > 0) {
         e = write_epochs(flush);
     }
-    flush->no_space = e == ERR_NO_SPACE;
     return e;
 }
 
@@ -216,8 +232,25 @@ static enum err sync_parent(const struct store_fs *fs, const char *dir)
     return e;
 }
 
-static enum err run(struct store_flush *flush)
+static enum err sync_names(struct store_flush *flush)
 {
+    enum err e = write_small_files(flush);
+    if (e != ERR_NONE && e != ERR_NO_SPACE) {
+        return e;
+    }
+    if (flush->sync_dir && (flush->epochs.len == 0 || e == ERR_NO_SPACE)) {
+        TRY(store_fs_sync_dir(flush->fs, flush->dir));
+    }
+    TRY(flush->sync_parent ? sync_parent(flush->fs, flush->dir) : ERR_NONE);
+    flush->no_space = e == ERR_NO_SPACE;
+    return e;
+}
+
+/* `*is_durable`: the records are, even if indexes or epochs lack space. */
+static enum err run(struct store_flush *flush, bool *is_durable)
+{
+    bool lacks_indexes = flush->no_space;
+    flush->no_space = false;
     /* The syncs follow even if this lacks space, because gather() counts the indexes as synced. */
     enum err rewritten = rewrites_run(&flush->rewrites);
     for (uint32_t i = 0; i < flush->count; i++) {
@@ -225,19 +258,26 @@ static enum err run(struct store_flush *flush)
     }
     flush->no_space = rewritten == ERR_NO_SPACE;
     TRY(rewritten);
-    TRY(write_small_files(flush));
-    if (flush->sync_dir && flush->epochs.len == 0) {
-        TRY(store_fs_sync_dir(flush->fs, flush->dir));
+    enum err e = sync_names(flush);
+    *is_durable = e == ERR_NONE || flush->no_space;
+    TRY(e);
+    flush->no_space = lacks_indexes;
+    return lacks_indexes ? ERR_NO_SPACE : ERR_NONE;
+}
+
+static bool run_and_verify(struct store_flush *flush)
+{
+    bool is_durable = false;
+    flush->result = run(flush, &is_durable);
+    for (size_t i = 0; flush->result == ERR_CORRUPT && verification_at(flush, i) != NULL; i++) {
+        (void)store_verify_run(verification_at(flush, i), UINT64_MAX);
     }
-    return flush->sync_parent ? sync_parent(flush->fs, flush->dir) : ERR_NONE;
+    return is_durable;
 }
 
 void store_flush_run(struct store_flush *flush)
 {
-    flush->result = run(flush);
-    for (size_t i = 0; flush->result == ERR_CORRUPT && verification_at(flush, i) != NULL; i++) {
-        (void)store_verify_run(verification_at(flush, i), UINT64_MAX);
-    }
+    (void)run_and_verify(flush);
 }
 
 bool store_flush_has_failed(const struct store_flush *flush)
@@ -270,7 +310,7 @@ enum err store_log_flush_done(struct store_log *log, struct store_flush *flush)
     store_flush_drop(flush);
     log->flushes--;
     if (flush->result == ERR_BUSY || flush->no_space || is_damaged) {
-        /* The files were synced, but not the epochs. */
+        /* The files were synced, but not the epochs or an index. */
         log->epochs.unsynced = log->epochs.unsynced || had_epochs;
         return flush->result;
     }
@@ -304,4 +344,13 @@ enum err store_log_flush(struct store_log *log)
     TRY(store_log_flush_begin(log, &flush));
     store_flush_run(&flush);
     return store_log_flush_done(log, &flush);
+}
+
+enum err log_flush_records(struct store_log *log)
+{
+    struct store_flush flush;
+    TRY(store_log_flush_begin(log, &flush));
+    bool is_durable = run_and_verify(&flush);
+    enum err e = store_log_flush_done(log, &flush);
+    return is_durable && e == ERR_NO_SPACE ? ERR_NONE : e;
 }

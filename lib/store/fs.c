@@ -309,6 +309,17 @@ static enum err sync_parent(const struct store_fs *fs, const char *path)
     return e;
 }
 
+static bool has_content(const struct store_fs *fs, const char *path, struct slice content)
+{
+    int saved = errno;
+    struct buf found = {0};
+    bool has = store_fs_read_file(fs, path, content.len, &found) == ERR_NONE &&
+               slice_eq(buf_slice(&found), content);
+    buf_fini(&found);
+    errno = saved;
+    return has;
+}
+
 enum err store_fs_write_file(const struct store_fs *fs, const char *path, struct slice content,
                              bool durable)
 {
@@ -325,7 +336,12 @@ enum err store_fs_write_file(const struct store_fs *fs, const char *path, struct
         int saved = errno;
         (void)!store_fs_unlink(fs, tmp_path);
         errno = saved;
-    } else if (durable) {
+    }
+    /* A start writes several files again only to make them durable. That needs no second copy. */
+    if (e == ERR_NO_SPACE && has_content(fs, path, content)) {
+        e = durable ? store_fs_sync_again(fs, path, content) : ERR_NONE;
+    }
+    if (e == ERR_NONE && durable) {
         e = sync_parent(fs, path);
     }
     buf_fini(&tmp);

@@ -242,13 +242,15 @@ enum err index_finish(struct index *x)
     const struct store_fs *fs = store_file_fs(x->file);
     TRY(store_file_pin(x->file, STORE_OPEN_WRITE | STORE_OPEN_CREATE));
     enum err e = x->in_tail > 0 ? write_tail(x) : ERR_NONE;
-    if (e == ERR_NONE) {
-        e = store_fs_truncate(fs, store_file_fd(x->file), (uint64_t)x->in_file * x->entry_size);
+    if (e == ERR_NONE || e == ERR_NO_SPACE) { /* old entries must not stay behind the valid ones */
+        uint64_t size = (uint64_t)x->in_file * x->entry_size;
+        enum err cut = store_fs_truncate(fs, store_file_fd(x->file), size);
+        e = cut != ERR_NONE ? cut : e;
+        x->allocated = false;
     }
     if (e == ERR_NONE) {
         free_tail(x);
         x->exact = true;
-        x->allocated = false;
     }
     store_file_unpin(x->file);
     return e;

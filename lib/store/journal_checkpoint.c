@@ -175,8 +175,8 @@ static enum err finish_flush(struct store_journal *journal, struct journal_membe
     } else {
         e = store_log_flush_done(member->log, flush);
     }
-    /* Only the leader epochs lack space, and recovery rebuilds them. Deletions wait for this
-     * checkpoint, so it must succeed on a full disk. */
+    /* Only leader epochs or indexes lack space, and recovery rebuilds them. Deletions wait for
+     * this checkpoint, so it must succeed on a full disk. */
     if (e == ERR_NONE || e == ERR_NO_SPACE) {
         return ERR_NONE;
     }

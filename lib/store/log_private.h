@@ -91,8 +91,9 @@ struct segment {
     bool was_reindexed;    /* by this process, so its indexes cannot show a lost end */
     bool has_marker;       /* roll_marker.h */
     bool index_synced;
-    bool cut_synced;    /* that zeroes or batches were truncated */
-    bool future_logged; /* retention has warned of a timestamp in the future */
+    bool index_deferred; /* see segment_finish_or_defer() */
+    bool cut_synced;     /* that zeroes or batches were truncated */
+    bool future_logged;  /* retention has warned of a timestamp in the future */
     bool txn_index_synced;
     bool txn_index_rebuilt; /* see store_log_sync_aborted() */
 };
@@ -273,6 +274,13 @@ void segment_note(struct segment *seg, int32_t interval_bytes, const struct stor
 
 /* Gives the indexes the form that they have in a closed segment. */
 enum err segment_finish(struct segment *seg) MUST_USE;
+
+/* The same for a log that must open or roll on a full disk, so that it can be trimmed. Entries that
+ * do not fit stay in memory. The recovery point waits until a flush has written them. */
+enum err segment_finish_or_defer(struct segment *seg) MUST_USE;
+
+/* store_log_flush(), which also succeeds if only what recovery rebuilds finds no space. */
+enum err log_flush_records(struct store_log *log) MUST_USE;
 
 /* Makes the file end at `size`, which is at most what it has. Not synced. */
 enum err segment_cut(struct store_log *log, struct segment *seg, uint32_t size) MUST_USE;

@@ -237,7 +237,7 @@ static enum err distrust_cache(struct store_log *log, const struct store_log_opt
 {
     uint64_t max = options->unsynced_bytes_max;
     TRY(plan_rewrites(log, max > 0 ? max : UINT64_MAX));
-    return log->config.flush_messages < INT64_MAX ? store_log_flush(log) : ERR_NONE;
+    return log->config.flush_messages < INT64_MAX ? log_flush_records(log) : ERR_NONE;
 }
 
 enum err store_log_open(const struct store_log_options *options, struct store_log **out,

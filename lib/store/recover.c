@@ -119,7 +119,7 @@ static enum err end_log(struct recovery_site *site)
 /* The files of an empty segment keep their common time, which is evidence of compaction. */
 static enum err finish_closed(struct store_log *log, struct segment *seg)
 {
-    TRY(segment_finish(seg));
+    TRY(segment_finish_or_defer(seg));
     if (seg->size > 0) {
         return ERR_NONE;
     }

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "store/seal.h"
+#include "store/trash.h"
 
 struct store_trash {
     const struct store_fs *fs;
@@ -41,6 +42,16 @@ void store_trash_empty(struct store_trash *trash)
         (void)!store_fs_unlink(trash->fs, trash->paths[i]);
     }
     store_trash_drop(trash);
+}
+
+void store_trash_empty_durably(struct store_trash *trash)
+{
+    const struct store_fs *fs = trash->fs;
+    const char *first = trash->paths[0];
+    char *dir = slice_dup_str(slice_of(first, (size_t)(strrchr(first, '/') - first)));
+    store_trash_empty(trash);
+    (void)!store_fs_sync_dir(fs, dir); /* the log's next flush meets any error again */
+    mem_free(dir);
 }
 
 void store_trash_drop(struct store_trash *trash)

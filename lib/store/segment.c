@@ -158,8 +158,17 @@ enum err segment_finish(struct segment *seg)
     if (!seg->offsets.exact || !seg->times.exact) {
         seg->index_synced = seg->size == 0;
     }
-    TRY(index_finish(&seg->offsets));
-    return index_finish(&seg->times);
+    enum err e = index_finish(&seg->offsets);
+    TRY(e == ERR_NO_SPACE ? ERR_NONE : e);
+    TRY(index_finish(&seg->times));
+    return e;
+}
+
+enum err segment_finish_or_defer(struct segment *seg)
+{
+    enum err e = segment_finish(seg);
+    seg->index_deferred = e == ERR_NO_SPACE || (seg->index_deferred && e != ERR_NONE);
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
 enum err segment_first_timestamp(struct store_log *log, struct segment *seg, int64_t *out)

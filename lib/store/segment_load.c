@@ -81,7 +81,7 @@ enum err segment_store_rebuilt(struct store_log *log, struct segment *seg)
     seg->was_reindexed = true;
     seg->index_synced = false;
     log_note_unsynced(log, seg);
-    return seg == log_active(log) ? ERR_NONE : segment_finish(seg);
+    return seg == log_active(log) ? ERR_NONE : segment_finish_or_defer(seg);
 }
 
 enum err segment_rebuild_indexes(struct store_log *log, struct segment *seg)

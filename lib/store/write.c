@@ -130,8 +130,9 @@ bool store_write_rolls(const struct store_write *write)
 
 /* ---- on any thread ---- */
 
-static enum err close_segment(struct store_write_extras *extras)
+static enum err close_segment(const struct store_write *write)
 {
+    struct store_write_extras *extras = write->extras;
     struct segment *seg = &extras->active;
     if (extras->trims) {
         TRY(store_file_pin(seg->file, STORE_OPEN_WRITE));
@@ -139,7 +140,7 @@ static enum err close_segment(struct store_write_extras *extras)
         store_file_unpin(seg->file);
         TRY(e);
     }
-    TRY(segment_finish(seg));
+    TRY(write->count == 0 ? segment_finish_or_defer(seg) : segment_finish(seg));
     return roll_marker_write(seg, extras->dir, extras->may_leave_gap);
 }
 
@@ -149,7 +150,7 @@ static enum err make_ready(struct store_write *write)
     struct store_write_extras *extras = write->extras;
     uint32_t flags = STORE_OPEN_WRITE;
     if (store_write_rolls(write)) {
-        TRY(close_segment(extras));
+        TRY(close_segment(write));
         flags |= STORE_OPEN_CREATE | STORE_OPEN_TRUNCATE;
     } else if (extras != NULL) {
         TRY(index_maybe_write(&extras->active.offsets, extras->index_bytes_max));
@@ -245,6 +246,7 @@ static void note_segment(struct store_log *log, struct store_write *write)
     if (extras->rolled) {
         seg->reserved = 0;
         seg->has_marker = true;
+        seg->index_deferred = extras->active.index_deferred;
         extras->rolls = false; /* the file belongs to the log now */
         segment_adopt(log, extras->base, write->file, write->now_ms);
         log_note_rolled(log);
