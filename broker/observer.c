@@ -13,8 +13,7 @@
 
 struct broker_observer {
     struct broker *broker;
-    struct node *own;      /* with a copy of the log; or */
-    struct node *followed; /* the controller's; one of them is NULL */
+    struct node *own; /* with a copy of the log; NULL: it follows the controller's */
     struct daemon_snapshots snapshots;
     struct broker_metadata_mark *mark; /* NULL until the broker acts on metadata */
 };
@@ -26,7 +25,7 @@ struct broker_observer {
 static void save_mark(const struct broker_observer *observer)
 {
     if (observer->mark != NULL) {
-        broker_metadata_mark_save(observer->mark, node_mark(observer->broker->node));
+        broker_metadata_mark_save(observer->mark, node_mark(node_source(observer->broker->node)));
     }
 }
 
@@ -77,20 +76,21 @@ static void on_commit(void *arg, const struct node_batch *batch)
     if (!is_no_op(batch)) {
         save_mark(observer);
     }
-    if (observer->own == NULL) {
+    struct node *source = node_source(broker->node);
+    if (observer->own == NULL && source == broker->node) {
         return; /* the controller writes the snapshots of its log */
     }
     const struct metadata_image *image = broker_publisher_image(broker->publisher);
     if (image == NULL) {
         daemon_snapshots_disable(&observer->snapshots);
     } else {
-        daemon_snapshots_committed(&observer->snapshots, observer->own, batch, image);
+        daemon_snapshots_committed(&observer->snapshots, source, batch, image);
     }
 }
 
 static void report_forgotten(const struct broker *broker)
 {
-    struct node_mark mark = node_mark(broker->node);
+    struct node_mark mark = node_mark(node_source(broker->node));
     log_error(broker->log, "metadata", "the controllers have lost committed metadata: not serving",
               "seen_end=%" PRId64 " seen_epoch=%d hint=\"No partition was changed. To get the "
               "metadata back, stop all controllers and give them the most complete log, perhaps "
@@ -169,8 +169,7 @@ static enum err make_node(struct broker_observer *observer,
         .fetch_snapshot_bytes =
             settings_int(settings, "controller.quorum.fetch.snapshot.max.bytes"),
         .seed = given->seed,
-        .log = given->log,
-        .listener = listener_of(observer)};
+        .log = given->log};
     TRY(read_quorum(broker, arena, &options, why));
     TRY(daemon_snapshots_retention(settings, &options.retention, why));
     enum err e = node_new(&options, &observer->own);
@@ -189,21 +188,17 @@ enum err broker_observer_new(struct broker *broker, const struct broker_server_o
     observer->broker = broker;
     daemon_snapshots_init(&observer->snapshots, broker->loop, broker->settings, broker->log);
     struct node_mark mark = broker_metadata_mark_read(broker);
-    if (broker->node != NULL) {
-        struct node_listener listener = listener_of(observer);
-        observer->followed = broker->node;
-        node_follow(broker->node, &listener);
-        node_expect(broker->node, mark);
-        return ERR_NONE;
+    if (broker->node == NULL) {
+        struct arena arena = {0};
+        enum err e = make_node(observer, options, &arena, why);
+        arena_fini(&arena);
+        TRY(e);
+        broker->node = observer->own;
     }
-    struct arena arena = {0};
-    enum err e = make_node(observer, options, &arena, why);
-    broker->node = observer->own;
-    if (e == ERR_NONE) {
-        node_expect(broker->node, mark);
-    }
-    arena_fini(&arena);
-    return e;
+    struct node_listener listener = listener_of(observer);
+    node_follow(broker->node, &listener);
+    node_expect(broker->node, mark);
+    return ERR_NONE;
 }
 
 void broker_observer_start(struct broker_observer *observer)
@@ -224,8 +219,8 @@ void broker_observer_free(struct broker_observer *observer)
     if (observer == NULL) {
         return;
     }
-    if (observer->followed != NULL) {
-        node_follow(observer->followed, NULL);
+    if (observer->broker->node != NULL) {
+        node_follow(observer->broker->node, NULL);
     }
     node_free(observer->own);
     broker_metadata_mark_free(observer->mark);

@@ -79,6 +79,7 @@
 #include "daemon/front.h"
 #include "daemon/own_controller.h"
 #include "daemon/pages.h"
+#include "raft/node/follow.h"
 #include "raft/node/history.h"
 #include "broker/zookeeper/zookeeper.h"
 
@@ -442,7 +443,7 @@ static void on_caught_up(void *arg)
     struct broker *broker = arg;
     struct buf why = {0};
     const struct metadata_image *image = broker_publisher_image(broker->publisher);
-    if (image == NULL || !node_check_new_offset(broker->node, broker->epoch)) {
+    if (image == NULL || !node_check_new_offset(node_source(broker->node), broker->epoch)) {
         return; /* the publisher or the node has failed, and the broker ends */
     }
     if (broker_dynamic_start(broker, metadata_image_stable(image), &why) != ERR_NONE) {

@@ -9,6 +9,7 @@
 #include "controller/health.h"
 #include "controller/server_struct.h"
 #include "raft/node/change.h"
+#include "raft/node/space.h"
 #include "store/cause.h"
 #include "metadata/settings/topic_rules.h"
 
@@ -416,7 +417,9 @@ static enum err make_listeners(struct controller_server *s, struct buf *why)
 static void on_space_changed(void *arg)
 {
     struct controller_server *s = arg;
-    node_set_disk_full(s->node, daemon_space_state(s->space).full);
+    struct store_disk_state disk = daemon_space_state(s->space);
+    node_set_disk_full(s->node, disk.full);
+    node_note_space(s->node, &disk);
 }
 
 static void watch_space(struct controller_server *s)

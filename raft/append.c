@@ -2,6 +2,8 @@
  * is sent to a snapshot, download.c has what becomes of the pieces. */
 #include "raft/private.h"
 
+enum { READER_POLL_MS = 100 };
+
 /* A fetch claims that everything before its offset is synced, so there is none until it is. */
 static bool may_fetch(const struct raft *raft)
 {
@@ -103,7 +105,7 @@ int64_t raft_poll_follower(struct raft *raft)
     }
     int32_t leader_id = raft->hard.leader_id;
     int64_t ready_ms = raft_peers_ready_ms(&raft->peers, leader_id, raft->now_ms);
-    ready_ms = max_i64(ready_ms, raft->loading.keep_off_ms);
+    ready_ms = max_i64(ready_ms, max_i64(raft->loading.keep_off_ms, follow->next_poll_ms));
     if (ready_ms <= raft->now_ms) {
         if (raft_wants_piece(raft)) {
             raft_send_fetch_snapshot(raft);
@@ -296,6 +298,9 @@ void raft_on_fetch_response(struct raft *raft, int32_t from, const struct raft_r
     if (fetch->offers_snapshot || raft->loading.active) {
         raft_on_offer(raft, fetch->snapshot);
         return;
+    }
+    if (raft->options.self.id == RAFT_READER && fetch->batch_count == 0) {
+        raft->follow.next_poll_ms = raft->now_ms + READER_POLL_MS;
     }
     if (fetch->diverging) {
         truncate_diverging(raft, fetch);

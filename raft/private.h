@@ -55,6 +55,7 @@ struct raft_follow {
     /* The leader's connection dropped, or it said that it does not lead, and no fetch has succeeded
      * since: pre-votes are granted, and the next failure starts a campaign. */
     bool leader_lost;
+    int64_t next_poll_ms; /* of RAFT_READER, whose fetches no leader parks */
 };
 
 /* A read that waits for a majority. */

@@ -45,6 +45,7 @@ enum {
     RAFT_VOTERS_MAX = 15,      /* a larger quorum only slows every commit down */
     RAFT_BOOTSTRAP_MAX = 32,   /* addresses to find the quorum by */
     RAFT_BOOTSTRAP_FIRST = -2, /* the first such address as a destination, then −3, −4, … */
+    RAFT_READER = INT32_MIN,   /* the id of a node that fetches as no replica */
     RAFT_OBSERVERS_MAX = 4096, /* brokers that a leader keeps track of */
     RAFT_FETCH_WAIT_MS = 500,  /* how long a leader parks a fetch that has nothing to give */
 };

@@ -86,7 +86,7 @@ PUBLIC = {
     "raft": "raft.h",
     "metadata": "*",
     "lib/store": "store.h aside.h cause.h deferred.h journal_reader.h placeholders.h progress.h "
-                 "served.h unopened.h",
+                 "fs_memory.h served.h trash.h unopened.h",
     "lib/store/clean": "*",
     "lib/security": "*",
     "lib/security/security": "*",
@@ -100,7 +100,7 @@ PUBLIC = {
     "lib/health": "health.h",
     "lib/health/survey": "survey.h",
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
-                  "history.h"],
+                  "history.h", "space.h"],
     "lib/daemon": "daemon.h format_state.h front.h isr_log.h jvm_options.h migration.h "
                   "node_login.h providers.h quorum_report.h settings_load.h",
     "migrate": "migrate.h",

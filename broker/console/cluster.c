@@ -5,7 +5,7 @@
 #include "metadata/record/quote.h"
 #include "metadata/settings/settings.h"
 #include "metadata/way_back.h"
-#include "raft/node/node.h"
+#include "raft/node/follow.h"
 #include "migrate/rolling/progress.h"
 
 static void put_text(struct buf *out, const char *name, struct slice text)
@@ -58,9 +58,9 @@ static void put_broker(struct buf *out, const struct broker *broker,
 static void put_controllers(struct buf *out, const struct broker *broker)
 {
     const struct node_voter *voters;
-    int count = node_voters(broker->node, &voters);
+    int count = node_voters(node_source(broker->node), &voters);
     struct node_glance quorum;
-    node_glance(broker->node, &quorum);
+    node_glance(node_source(broker->node), &quorum);
     for (int i = 0; i < count; i++) {
         buf_printf(out, "%s{\"id\":%d,\"active\":%s", i == 0 ? "" : ",", voters[i].id,
                    voters[i].id == quorum.leader_id ? "true" : "false");

@@ -159,6 +159,31 @@ static enum err note_records(struct fetch_partition *p, const RESPONSE_PARTITION
     return p->halted ? ERR_NONE : follow_log_start(p, answer->log_start_offset);
 }
 
+/* The answer has been used, or `e` says why not. */
+static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer, enum err e)
+{
+    struct replica *r = p->replica;
+    if (e == ERR_NONE) {
+        p->backoff_ms = 0;
+        replica_end_conflict(r);
+        fetch_partition_count_throttled(p, (int64_t)answer->records.len);
+        return;
+    }
+    if (replica_append_was_cut_off(e) || replica_note_no_space(r, e, answer->records.len)) {
+        fetch_partition_back_off(p);
+        return;
+    }
+    log_warn(r->broker->log, "fetcher", "fetch response discarded",
+             "partition=%s-%d leader=%d offset=%" PRId64 " error=%s", r->topic, r->index,
+             p->source->lane.leader_id, p->sent_offset, err_name(e));
+    if (replica_is_disk_error(r, e)) {
+        replica_offline(r, err_text(e));
+        broker_fetcher_remove(r);
+        return;
+    }
+    fetch_partition_back_off(p);
+}
+
 static void cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITION *answer)
 {
     struct replica *r = p->replica;
@@ -168,7 +193,13 @@ static void cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITION *
                                         .high_watermark = answer->high_watermark,
                                         .elected_end = answer->diverging_epoch.elected_end_offset,
                                         .end = answer->diverging_epoch.log_end_offset};
-    if (cut.offset >= r->part.log_end_offset) {
+    /* A replica that holds records, or needs space to set them aside, may stay here for long. */
+    bool trims = !cut.again && (replica_is_holding(r) || replica_lacks_space(r));
+    enum err e =
+        trims ? follow_log_start(p, min_i64(answer->log_start_offset, cut.offset)) : ERR_NONE;
+    if (e != ERR_NONE) {
+        conclude(p, answer, e);
+    } else if (cut.offset >= r->part.log_end_offset) {
         fetch_partition_changed(p);
     } else if (!replica_diverge(r, cut.offset, &leader)) {
         fetch_partition_back_off(p);
@@ -196,31 +227,6 @@ static bool is_current(const struct fetch_source *source, const struct fetch_par
     return p != NULL && p->source == source && p->in_session && fetch_partition_may_ask(p) &&
            p->sent_in <= request && p->sent_offset == p->replica->part.log_end_offset &&
            p->sent_epoch == p->replica->part.state.leader_epoch;
-}
-
-/* The answer has been used, or `e` says why not. */
-static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer, enum err e)
-{
-    struct replica *r = p->replica;
-    if (e == ERR_NONE) {
-        p->backoff_ms = 0;
-        replica_end_conflict(r);
-        fetch_partition_count_throttled(p, (int64_t)answer->records.len);
-        return;
-    }
-    if (replica_append_was_cut_off(e) || replica_note_no_space(r, e, answer->records.len)) {
-        fetch_partition_back_off(p);
-        return;
-    }
-    log_warn(r->broker->log, "fetcher", "fetch response discarded",
-             "partition=%s-%d leader=%d offset=%" PRId64 " error=%s", r->topic, r->index,
-             p->source->lane.leader_id, p->sent_offset, err_name(e));
-    if (replica_is_disk_error(r, e)) {
-        replica_offline(r, err_text(e));
-        broker_fetcher_remove(r);
-        return;
-    }
-    fetch_partition_back_off(p);
 }
 
 static void on_written(struct replica_append *append, struct replica *r, enum err e)

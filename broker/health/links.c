@@ -10,7 +10,7 @@
 #include "broker/replica/replicas.h"
 #include "daemon/front.h"
 #include "daemon/secure.h"
-#include "raft/node/node.h"
+#include "raft/node/follow.h"
 
 enum {
     /* The fastest one counts, so neither a handshake nor a busy moment makes a link slow. */
@@ -120,7 +120,7 @@ static void start_round(struct broker_health *health)
         }
     }
     const struct node_voter *voters;
-    int count = node_voters(broker->node, &voters);
+    int count = node_voters(node_source(broker->node), &voters);
     for (int i = 0; i < count; i++) {
         if (voters[i].host != NULL && voters[i].id >= 0) {
             start_probe(health, (struct link_key){voters[i].id, true}, slice_str(voters[i].host),

@@ -7,7 +7,7 @@
 #include "broker/replica/replicas.h"
 #include "daemon/own_controller.h"
 #include "health/probes.h"
-#include "raft/node/node.h"
+#include "raft/node/follow.h"
 
 /* A partition without a leader does not count, or the first broker of a cold start would wait for
  * the others. Nor does a replica that a reassignment is adding, which may take hours. */
@@ -44,7 +44,7 @@ static struct health_own_broker observe(const struct broker_health *health)
     const struct metadata_broker *registration =
         health->is_listening ? metadata_broker(broker->image, broker->id) : NULL;
     struct node_glance quorum;
-    node_glance(broker->node, &quorum);
+    node_glance(node_source(broker->node), &quorum);
     return (struct health_own_broker){
         .is_listening = health->is_listening,
         .is_stopping = broker_lifecycle_is_leaving(broker->lifecycle),

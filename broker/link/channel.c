@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "broker/link/lifecycle.h"
-#include "raft/node/node.h"
+#include "raft/node/follow.h"
 #include "proto/kafka/field.h"
 
 enum { CHANNEL_LINES = 3, CHANNEL_RETRY_MS = 20 };
@@ -211,7 +211,7 @@ static void on_closed(void *arg, enum err why)
         close_idle_connections(channel);
     }
     if (channel->leader_id >= 0) {
-        node_connection_lost(broker->node, channel->leader_id);
+        node_connection_lost(node_source(broker->node), channel->leader_id);
     }
     /* The controller counts the silence from here: show that this process lives. */
     broker_lifecycle_heartbeat_now(broker->lifecycle);

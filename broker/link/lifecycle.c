@@ -12,7 +12,6 @@
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replicas.h"
-#include "raft/node/node.h"
 #include "proto/kafka/wire.h"
 
 enum {
@@ -365,13 +364,6 @@ static void send_heartbeat(struct broker_lifecycle *l)
     arena_fini(&arena);
 }
 
-/* A broker that cannot follow the metadata for lack of space stays silent, so that others lead if
- * that lasts for a session. */
-static bool holds_back(const struct broker_lifecycle *l)
-{
-    return l->state == LIFECYCLE_RUNNING && node_waits_for_space(l->broker->node);
-}
-
 static void next_step(void *arg)
 {
     struct broker_lifecycle *l = arg;
@@ -380,9 +372,7 @@ static void next_step(void *arg)
     }
     l->again = false;
     broker_clock_review(l->broker);
-    if (holds_back(l)) {
-        schedule(l, heartbeat_interval(l));
-    } else if (l->registered) {
+    if (l->registered) {
         send_heartbeat(l);
     } else {
         register_broker(l);

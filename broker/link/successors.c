@@ -5,7 +5,7 @@
 #include "broker/link/peers.h"
 #include "broker/link/reachability.h"
 #include "broker/replica/replicas.h"
-#include "raft/node/node.h"
+#include "raft/node/follow.h"
 #include "metadata/way_back.h"
 
 enum {
@@ -37,7 +37,7 @@ struct broker_successors {
 
 static bool has_lost_controller(const struct broker *broker)
 {
-    return node_leader_silence_ms(broker->node) > SILENCE_MS;
+    return node_leader_silence_ms(node_source(broker->node)) > SILENCE_MS;
 }
 
 bool broker_is_superseded(const struct broker *broker)
@@ -253,7 +253,7 @@ static void maybe_disconnect_clients(struct broker_successors *s)
 static void on_timer(void *arg)
 {
     struct broker_successors *s = arg;
-    int64_t silence_ms = node_leader_silence_ms(s->broker->node);
+    int64_t silence_ms = node_leader_silence_ms(node_source(s->broker->node));
     if (silence_ms <= SILENCE_MS) {
         reset(s);
         net_timer_set(&s->timer, max_i64(SILENCE_MS + 1 - silence_ms, POLL_MS));

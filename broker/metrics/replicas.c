@@ -2,7 +2,7 @@
 #include "broker/link/lifecycle.h"
 #include "broker/metrics/private.h"
 #include "broker/replica/replicas.h"
-#include "raft/node/node.h"
+#include "raft/node/follow.h"
 
 enum {
     STATE,
@@ -95,7 +95,7 @@ static void add(struct sums *sums, const struct replica *r)
 static double metadata_lag(const struct broker *broker)
 {
     struct node_glance quorum;
-    node_glance(broker->node, &quorum);
+    node_glance(node_source(broker->node), &quorum);
     return (double)max_i64(quorum.high_watermark - 1 - broker->metadata_offset, 0);
 }
 

@@ -48,18 +48,31 @@ static bool holds_back(const struct partition *p, const struct partition_remote 
            (remote->broker_epoch < 0 || remote->broker_epoch == broker_epoch);
 }
 
+/* It cannot join the ISR before records are deleted, and only committed records are. So what every
+ * replica has counts as committed: any election keeps it. */
+static bool has_full_follower(const struct partition *p)
+{
+    for (int i = 0; i < p->remotes_count; i++) {
+        if (p->remotes[i].disk_full) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void partition_maybe_advance(struct partition *p, int64_t now_ms,
                              const struct partition_eligibility *may_join,
                              struct partition_effects *effects)
 {
     ASSERT(p->role == PARTITION_ROLE_LEADER);
     /* Of a proposed member the controller may never hear, and could elect without it. */
-    if (p->state.isr_count < effective_min_isr(p)) {
+    bool needs_all = p->state.isr_count < effective_min_isr(p);
+    if (needs_all && !has_full_follower(p)) {
         return;
     }
     int64_t lowest = p->log_end_offset;
     for (int i = 0; i < p->remotes_count; i++) {
-        if (holds_back(p, &p->remotes[i], now_ms, may_join)) {
+        if (needs_all || holds_back(p, &p->remotes[i], now_ms, may_join)) {
             lowest = min_i64(lowest, p->remotes[i].log_end_offset);
         }
     }

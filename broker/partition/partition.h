@@ -14,7 +14,8 @@
  * - A state with an older partition epoch than the known one is ignored.
  * - high watermark = lowest log end offset over the maximal ISR (committed ∪ proposed) and over
  *   the replicas that are caught up and may join; it never goes back while leading, and stands
- *   still while the ISR is smaller than min.insync.replicas.
+ *   still while the ISR is smaller than min.insync.replicas. If a follower's disk is full, it then
+ *   goes as far as every replica has come.
  * - A proposed expansion counts for the high watermark at once, a proposed shrink only when it has
  *   come with the metadata log. One proposal is in flight at a time.
  * - A proposal counts until no copy of it can be accepted any more. When one copy was refused and

@@ -3,7 +3,6 @@
 #include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replica.h"
 #include "broker/zookeeper/private.h"
-#include "raft/node/node.h"
 
 enum { FULL_INTERVAL_MS = 60000 }; /* the next leader may be full too, and give way in turn */
 
@@ -41,9 +40,6 @@ const char *broker_zookeeper_disk_trouble(struct broker_zookeeper *z)
     int64_t now_ms = net_now_ms(broker->loop);
     if (!metadata_follows_zookeeper(broker->image)) {
         return NULL;
-    }
-    if (node_waits_for_space(broker->node)) {
-        return "the disk of the metadata log is full"; /* so it would miss elections */
     }
     if (disk_watchdog_worst(broker).is_hung && (z->gives_way || blocks_writes(broker, true))) {
         return "a disk hangs";

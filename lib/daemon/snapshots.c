@@ -5,7 +5,7 @@
 #include "metadata/record/format.h"
 #include "metadata/metadata.h"
 #include "net/net.h"
-#include "raft/node/node.h"
+#include "raft/node/space.h"
 
 void daemon_snapshots_init(struct daemon_snapshots *snapshots, struct net_loop *loop,
                            const struct settings *settings, const struct log *log)
@@ -95,8 +95,11 @@ static void note_level(struct daemon_snapshots *snapshots, const struct metadata
     snapshots->level = level;
 }
 
-static const char *why_now(const struct daemon_snapshots *snapshots)
+static const char *why_now(const struct daemon_snapshots *snapshots, const struct node *node)
 {
+    if (node_needs_snapshot(node, snapshots->bytes)) {
+        return "disk_full";
+    }
     if (snapshots->failed != NULL) {
         return net_now_ms(snapshots->loop) >= snapshots->retry_ms ? snapshots->failed : NULL;
     }
@@ -160,7 +163,7 @@ void daemon_snapshots_committed(struct daemon_snapshots *snapshots, struct node 
     if (snapshots->disabled || metadata_image_in_transaction(image)) {
         return;
     }
-    const char *why = why_now(snapshots);
+    const char *why = why_now(snapshots, node);
     if (why != NULL) {
         begin(snapshots, node, image, why);
     }

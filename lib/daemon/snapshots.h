@@ -10,7 +10,7 @@
  * Not while a metadata transaction is open, not while the one before is being written, and never
  * again after something could not be replayed: a state that nobody can explain must not replace the
  * log that led to it. One that could not be written, as on a full disk, is tried again after a
- * minute.
+ * minute. A node that must save space wants them sooner (raft/node/space.h).
  *
  * One thread; the loop of the node. */
 #ifndef DAEMON_SNAPSHOTS_H

@@ -12,6 +12,7 @@ struct daemon_space {
     struct net_timer check_timer;
     struct net_timer changed_timer;
     struct store_disk_state state;
+    bool held;
     bool outdated;                   /* a write has failed since the check under way began */
     struct store_disk_state checked; /* belongs to the thread during a check */
 };
@@ -26,6 +27,8 @@ void daemon_space_use_reserves(struct store_fs *fs, const struct settings *setti
 static void set_state(struct daemon_space *space, struct store_disk_state next)
 {
     const struct daemon_space_options *o = &space->options;
+    next.full |= space->held;
+    next.spare &= !space->held;
     if (next.full && !space->state.full) {
         log_error(o->log, "disk", "disk is full",
                   "dir=%s hint=\"no records are written here until there is free space: delete "
@@ -96,6 +99,15 @@ void daemon_space_note_failure(struct daemon_space *space, size_t bytes)
         next.wanted_bytes = max_size(next.wanted_bytes, bytes);
         space->outdated = true;
         set_state(space, next);
+    }
+}
+
+void daemon_space_hold(struct daemon_space *space, bool held)
+{
+    ASSERT(space != NULL || !held);
+    if (space != NULL) {
+        space->held = held;
+        set_state(space, space->state);
     }
 }
 

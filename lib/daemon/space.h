@@ -35,6 +35,9 @@ void daemon_space_free(struct daemon_space *space);
  * on. `changed` is called later, from the loop. */
 void daemon_space_note_failure(struct daemon_space *space, size_t bytes);
 
+/* While held, the disk counts as full and without a spare reserve, so no record is appended. */
+void daemon_space_hold(struct daemon_space *space, bool held);
+
 struct store_disk_state daemon_space_state(const struct daemon_space *space);
 
 #endif

@@ -20,8 +20,10 @@ static const char *advise_retention(const struct evaluation *e,
             largest = dir->topics[i].name;
         }
     }
-    return arena_printf(e->arena, "craft config set topic %.*s retention.ms=86400000",
-                        SLICE_ARG(largest));
+    return arena_printf(
+        e->arena,
+        "craft config set topic %.*s retention.ms=MS, with less than the age of its records",
+        SLICE_ARG(largest));
 }
 
 static void check_dir(const struct evaluation *e, int32_t id,

@@ -8,7 +8,7 @@ const void *codec_fetch_request(struct node *node, const struct raft_request *re
     const struct raft_fetch_request *fetch = &request->u.fetch;
     struct wire_fetch_request *wire = wire_new(&wire_msg_fetch_request, arena);
     wire->cluster_id = codec_cluster_id(node);
-    wire->replica_state.replica_id = fetch->replica.id;
+    wire->replica_state.replica_id = fetch->replica.id == RAFT_READER ? -1 : fetch->replica.id;
     wire->max_wait_ms = fetch->wait_ms_max;
     wire->max_bytes = node->options.fetch_bytes;
     wire->topics = wire_new_array(&wire_msg_fetch_request_topics, arena, 1);

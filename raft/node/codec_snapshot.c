@@ -8,7 +8,7 @@ const void *codec_snapshot_request(struct node *node, const struct raft_request 
     const struct raft_fetch_snapshot_request *fetch = &request->u.fetch_snapshot;
     struct wire_fetch_snapshot_request *wire = wire_new(&wire_msg_fetch_snapshot_request, arena);
     wire->cluster_id = codec_cluster_id(node);
-    wire->replica_id = fetch->replica.id;
+    wire->replica_id = fetch->replica.id == RAFT_READER ? -1 : fetch->replica.id;
     wire->max_bytes = node->options.fetch_snapshot_bytes;
     wire->topics = wire_new_array(&wire_msg_fetch_snapshot_request_topics, arena, 1);
     wire->topics_count = 1;

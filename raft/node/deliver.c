@@ -1,6 +1,5 @@
 /* What the owner hears: never from within a step, always in the order in which it became true. */
 #include "base/mem.h"
-#include "raft/node/follow.h"
 #include "raft/node/private.h"
 #include "raft/node/snapshot.h"
 
@@ -14,12 +13,6 @@
             } \
         } \
     } while (0)
-
-void node_follow(struct node *node, const struct node_listener *follower)
-{
-    ASSERT(follower == NULL || !node->started);
-    node->follower = follower == NULL ? (struct node_listener){0} : *follower;
-}
 
 /* ---- batches ---- */
 

@@ -142,6 +142,21 @@ bool node_history_check_truncation(struct node *node, int64_t end_offset)
 
 /* ---- deliveries ---- */
 
+struct node_mark node_history_last(const struct node *node)
+{
+    return last_mark(&node->history);
+}
+
+bool node_history_confirms(const struct node *node, struct node_mark mark)
+{
+    return confirms(&node->history, mark);
+}
+
+bool node_history_require(struct node *node, struct node_mark mark)
+{
+    return require(node, !contradicts(&node->history, mark));
+}
+
 bool node_history_add_batch(struct node *node, const struct node_batch *batch)
 {
     struct node_history *h = &node->history;

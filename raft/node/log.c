@@ -51,7 +51,7 @@ enum err node_log_open(struct node *node, struct store_error *why)
         return store_fail_errno(why, e, "write partition.metadata in", node->log_dir);
     }
     e = store_log_flush(log->store);
-    if (e != ERR_NONE) {
+    if (e != ERR_NONE && e != ERR_NO_SPACE) { /* opening has synced a controller's records */
         return store_fail_errno(why, e, "sync", node->log_dir);
     }
     log->synced = store_log_end_offset(log->store);
@@ -78,7 +78,10 @@ void node_log_close(struct node *node)
 bool node_log_append(struct node *node, struct slice batches)
 {
     ASSERT(!node->log.cutting);
-    enum err e = store_log_append(node->log.store, &batches, 1, net_wall_ms(node->options.loop));
+    enum err e = ERR_NO_SPACE;
+    if (node->options.is_controller || !node->saves_space) {
+        e = store_log_append(node->log.store, &batches, 1, net_wall_ms(node->options.loop));
+    }
     if (e == ERR_NONE) {
         node->log.unsynced_bytes += (int64_t)batches.len;
         return true;

@@ -4,7 +4,7 @@
  *   look), change.c changes voters (after probe.c has called the new one), upgrade.c makes records
  *   of static ones, own_entry.c keeps what the voters know of this node right; snapshot_write.c
  *   makes a snapshot, retention.c says how long each stays; bootstrap.c and snapshots_boot.c read
- *   what is there at the start. deliver.c tells the owner, by a timer.
+ *   what is there at the start. deliver.c tells the owner, by a timer, and follow.c a broker.
  * - The machine: execute.c steps the core and obeys it, in order; disk.c and calls.c do what takes
  *   time, and come back with it. These three need each other.
  * - What it works with: answer.c, read.c, control.c (control records), log.c, synced.c,
@@ -234,6 +234,8 @@ struct node {
     int64_t say_short_ms;      /* that it does, not before that */
     int64_t no_space_until_ms; /* a write has failed for lack of space a moment before that */
     bool disk_full;
+    bool saves_space;                        /* space.h */
+    struct store_fs *memory_fs;              /* options.fs, if the node owns it */
     int32_t full_disks[NODE_FULL_DISKS_MAX]; /* members whose last fetch from this node said so */
     int full_disks_count;
     struct list effects;
@@ -273,7 +275,9 @@ struct node {
     struct node_advertised *advertised; /* its listeners; the strings are in `arena` */
     int advertised_count;
 
-    struct node_listener follower; /* who else hears it */
+    struct node_listener follower;   /* who else hears it: */
+    struct node_follower *following; /* follow.c's; NULL: nobody */
+    struct net_timer no_space;       /* tells follow.c that the node waits for space */
     /* What the owner has been told. */
     struct node_view view;
     int64_t delivered;
@@ -700,6 +704,15 @@ void node_answer(struct node *node, const struct raft_answer *answer);
 enum node_mark_verdict { NODE_MARK_ACCEPTED, NODE_MARK_LOST, NODE_MARK_AHEAD /* of the history */ };
 
 enum node_mark_verdict node_history_judge(const struct node *node, struct node_mark mark);
+
+/* The last record that was delivered, or is being delivered. */
+struct node_mark node_history_last(const struct node *node);
+
+/* Is this very record known to be committed? */
+bool node_history_confirms(const struct node *node, struct node_mark mark);
+
+/* False: the history has another record in the mark's place, and the node has failed. */
+bool node_history_require(struct node *node, struct node_mark mark);
 
 /* The number of epochs that begin before that offset. */
 int32_t node_history_count_before(const struct node_history *h, int64_t end_offset);

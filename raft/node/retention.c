@@ -6,8 +6,12 @@
 #include "base/mem.h"
 #include "raft/node/private.h"
 #include "raft/node/snapshot.h"
+#include "raft/node/space.h"
 
-enum { CLEAN_EVERY_MS = 60 * 1000 };
+enum {
+    CLEAN_EVERY_MS = 60 * 1000,
+    SNAPSHOT_AFTER_BYTES_MIN = 32 << 10, /* of log, when space is to be saved */
+};
 
 /* Is it time for the oldest, and if so, why? */
 static const char *is_too_much(const struct node *node)
@@ -15,6 +19,9 @@ static const char *is_too_much(const struct node *node)
     const struct node_snapshots *snapshots = &node->snapshots;
     const struct node_retention *limits = &node->options.retention;
     int64_t bytes = (int64_t)store_log_size(node->log.store);
+    if (node->saves_space) {
+        return "disk_full";
+    }
     for (int i = 0; i < snapshots->count; i++) {
         bytes += snapshots->kept[i].bytes;
     }
@@ -68,6 +75,21 @@ void node_snapshots_add(struct node *node, const struct node_kept *kept)
     node_step(node, &event, SLICE_NULL);
     node_log_roll(node);
     node_snapshots_clean(node);
+}
+
+void node_note_space(struct node *node, const struct store_disk_state *disk)
+{
+    node->saves_space = disk->full && !disk->spare;
+    if (node->saves_space && node->started) {
+        node_snapshots_clean(node);
+    }
+}
+
+bool node_needs_snapshot(const struct node *node, int64_t bytes)
+{
+    const struct node_snapshots *snapshots = &node->snapshots;
+    int64_t last_bytes = snapshots->count == 0 ? 0 : snapshots->kept[snapshots->count - 1].bytes;
+    return node->saves_space && bytes >= max_i64(last_bytes, SNAPSHOT_AFTER_BYTES_MIN);
 }
 
 /* ---- life ---- */

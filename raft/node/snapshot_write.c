@@ -25,6 +25,7 @@ struct node_snapshot_job {
     struct raft_position place;
     int64_t log_timestamp_ms; /* of the last record contained */
     int64_t now_ms;
+    enum store_reserve_use reserve;
     struct node_snapshot_source source;
     char dir[NODE_PATH_MAX];
     char path[NODE_PATH_MAX];
@@ -112,7 +113,7 @@ static enum err write_slice(struct node_snapshot_job *job)
         node_snapshot_add_footer(&job->bytes, at, job->now_ms);
     }
     struct slice bytes = buf_slice(&job->bytes);
-    struct store_bulk data = {&bytes, 1, STORE_RESERVE_NONE};
+    struct store_bulk data = {&bytes, 1, job->reserve};
     TRY(store_fs_pwrite_bulk(job->fs, job->fd, data, job->size));
     job->size += job->bytes.len;
     buf_reset(&job->bytes);
@@ -176,7 +177,7 @@ static void finish(struct node_snapshot_job *job)
         node_snapshots_add(node, &(struct node_kept){.place = job->place,
                                                      .bytes = (int64_t)job->size,
                                                      .timestamp_ms = job->log_timestamp_ms});
-    } else if (job->result != ERR_NO_SPACE || !node->disk_full) { /* that was logged once */
+    } else if (job->result != ERR_NO_SPACE || !(node->disk_full || node->saves_space)) {
         log_error(node->options.log, "raft", "snapshot could not be written",
                   "node=%d file=%s error=%s", node->options.node_id, job->part,
                   err_name(job->result));
@@ -280,6 +281,7 @@ enum err node_snapshot_write(struct node *node, const struct node_snapshot_place
                                       .now_ms = net_wall_ms(node->options.loop),
                                       .source = *source,
                                       .fd = -1};
+    job->reserve = node->saves_space ? STORE_RESERVE_ALL : STORE_RESERVE_NONE;
     snprintf(job->dir, sizeof job->dir, "%s", node->log_dir);
     node_snapshot_path(node, place, job->path, job->part);
     make_header(node, job);

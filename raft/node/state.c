@@ -2,6 +2,7 @@
  * Nothing is called for that: a timer is set, and the file whose timer it is looks. */
 #include "base/mem.h"
 #include "raft/node/private.h"
+#include "store/fs_memory.h"
 
 /* ---- its life ---- */
 
@@ -19,6 +20,7 @@ void node_unref(struct node *node)
     if (node->log.files != NULL) {
         store_files_free(node->log.files);
     }
+    store_fs_memory_free(node->memory_fs);
     arena_fini(&node->arena);
     mem_free(node);
 }
@@ -67,7 +69,6 @@ bool node_waits_for_space(const struct node *node)
     return net_now_ms(node->options.loop) < node->no_space_until_ms;
 }
 
-/* The reserve is used up, or there never was one. */
 static void wait_for_space(struct node *node)
 {
     if (!node_waits_for_space(node)) {
@@ -77,6 +78,9 @@ static void wait_for_space(struct node *node)
     }
     node->no_space_until_ms = net_now_ms(node->options.loop) + NO_SPACE_MS;
     net_timer_set(&node->again, AGAIN_MS);
+    if (node->following != NULL) {
+        net_timer_set(&node->no_space, 0);
+    }
 }
 
 bool node_is_short(struct node *node, enum err e)

@@ -3,6 +3,7 @@
 
 The test runs in a mount namespace of its own, so that nothing stays mounted however it ends."""
 import errno
+import itertools
 import json
 import os
 import shutil
@@ -174,12 +175,12 @@ class Site(ExitStack):
     def __init__(self, name: str) -> None:
         super().__init__()
         self.dir = os.path.join(DIR, name)
-        self.base = free_port_base(1, 3)
+        self.base = free_port_base(1, 4)
         shutil.rmtree(self.dir, ignore_errors=True)
         os.makedirs(self.dir)
 
-    def disk(self, kind: str) -> Disk:
-        return self.enter_context(mounted(kind, os.path.join(self.dir, kind)))
+    def disk(self, kind: str, name: str = "") -> Disk:
+        return self.enter_context(mounted(kind, os.path.join(self.dir, kind + name)))
 
     def node(self, id: int, roles: str, **settings: object) -> DiskNode:
         """Dots are '_' in settings."""
@@ -290,6 +291,52 @@ def a_broker_hands_over_with_its_metadata_on_another_disk() -> None:
 @case
 def a_broker_hands_over_with_its_metadata_on_the_same_disk() -> None:
     two_brokers("xfs", metadata_apart=False)
+
+
+@case
+def three_brokers_without_space_for_metadata_empty_their_disks() -> None:
+    with Site("exhausted") as site:
+        site.node(1, "controller")
+        disks = {id: site.disk("ext4", f"-{id}") for id in (2, 3, 4)}
+        brokers = [site.node(id, "broker", log_dirs=disk.path + "/data",
+                             craft_disk_reserve_bytes=1 << 20) for id, disk in disks.items()]
+        first, restarted = brokers[:2]
+        for broker in brokers:
+            broker.wait_until_ready()
+        for topic in "aged", "cut", "dropped":  # of one segment each
+            first.craft("topic", "create", topic, "--assignment", "2:3:4", "--config",
+                        "min.insync.replicas=2")
+            first.produce_megabytes(topic, 7)
+        changes = itertools.count(1)
+
+        def metadata_logs_are_stopped() -> bool:
+            replicas = ",".join([f"0:{next(changes)}"] * 6000)
+            first.craft("config", "set", "topic", "cut",
+                        f"follower.replication.throttled.replicas={replicas}")
+            return all("no space left for the metadata log" in each.log() for each in brokers)
+        for broker in brokers:
+            broker.fill(disks[broker.id])
+        wait_for(metadata_logs_are_stopped, PATIENCE_S, "the metadata logs use the reserves")
+        assert all(os.path.getsize(disk.path + "/data/.reserve") > 0 for disk in disks.values())
+
+        for remedy in (("topic", "alter", "aged", "--config", "retention.ms=1"),
+                       ("records", "delete", "cut", "--all"),
+                       ("topic", "delete", "dropped")):
+            for broker in brokers:  # as if another program had taken each piece
+                os.truncate(disks[broker.id].path + "/data/.reserve", 0)
+                broker.fill(disks[broker.id])
+            if "aged" in remedy:
+                restarted.stop()
+                disks[restarted.id].fill()
+                restarted.start()
+            first.craft(*remedy)
+            for broker in brokers:
+                broker.wait_until_ready()
+        wait_for(lambda: first.partitions("cut")[0][1] == [2, 3, 4], PATIENCE_S, "all are in sync")
+        leader = brokers[first.partitions("cut")[0][0] - first.id]
+        leader.produce_megabytes("cut", 1)
+        wait_for(lambda: all("on the disk has caught up" in each.log() for each in brokers),
+                 PATIENCE_S, "the brokers write their metadata logs again")
 
 
 @case

@@ -130,7 +130,7 @@ static void start(struct replica *r, int64_t offset, bool anew, bool sets_aside)
     cut->anew = anew;
     cut->sets_aside = sets_aside;
     cut->is_loss = sets_aside;
-    cut->syncs = anew && replica_has_flush_messages(r);
+    cut->syncs = anew && (replica_has_flush_messages(r) || replica_lacks_space(r));
     if (anew) {
         r->truncated_epoch = (int32_t)max_i64(r->truncated_epoch, store_log_latest_epoch(r->log));
     }

@@ -8,6 +8,7 @@
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/remote.h"
 #include "broker/replica/logdir/watchdog.h"
+#include "broker/replica/replica_place.h"
 
 static void run(void *arg)
 {
@@ -223,6 +224,7 @@ void replica_job_finish(struct replica_job *job)
     if (!r->broker->replicas->stopped &&
         hosted_log_is_overstated(&r->hosted, r->part.log_end_offset)) {
         job->written.written = checkpoints_written;
+        job->written.guards_appends = true;
         replicas_checkpoint_wait(job->dir, &job->written);
     } else {
         ready(job);
@@ -237,6 +239,7 @@ struct deletion {
     char *from;                         /* its directory */
     char *path;                         /* of what is left to remove; NULL: nothing */
     int64_t delay_ms;                   /* until that is removed */
+    struct uuid topic_id;               /* of a log that could not be opened */
 };
 
 static void delete_work(struct replica_job *job)
@@ -265,6 +268,19 @@ static void retire_work(struct replica_job *job)
     }
 }
 
+/* The directory may be of an older topic of that name, or missing. */
+static void delete_unopened_work(struct replica_job *job)
+{
+    const struct deletion *deletion = container_of(job, struct deletion, job);
+    struct uuid found;
+    job->skipped =
+        store_partition_meta_read(job->broker->fs, deletion->from, &found, NULL) != ERR_NONE ||
+        !uuid_eq(found, deletion->topic_id);
+    if (!job->skipped) {
+        delete_work(job);
+    }
+}
+
 static void set_aside_work(struct replica_job *job)
 {
     job->result = replicas_set_aside(job->broker, container_of(job, struct deletion, job)->from);
@@ -282,7 +298,7 @@ static void deletion_free(struct replica_job *job)
 static void deleted(struct replica_job *job)
 {
     struct deletion *deletion = container_of(job, struct deletion, job);
-    if (job->skipped) { /* its journal has failed; the next start renames it as stray */
+    if (job->skipped) { /* as when its journal has failed; the next start renames it as stray */
         store_log_abandon(job->log);
         return;
     }
@@ -300,9 +316,9 @@ static void deleted(struct replica_job *job)
 }
 
 /* `take_log` is the log in `from`, or NULL if that is not open. */
-static void start_deletion(struct broker_dir *dir, const char *from, struct store_log *take_log,
-                           void (*work)(struct replica_job *job),
-                           const struct broker_dir *successor)
+static struct deletion *add_deletion(struct broker_dir *dir, const char *from,
+                                     struct store_log *take_log,
+                                     void (*work)(struct replica_job *job))
 {
     struct deletion *deletion = MEM_NEW(struct deletion);
     struct replica_job *job = &deletion->job;
@@ -315,7 +331,6 @@ static void start_deletion(struct broker_dir *dir, const char *from, struct stor
                                 .work = work,
                                 .done = deleted,
                                 .free = deletion_free};
-    deletion->successor = successor;
     deletion->from = mem_strdup(from);
     if (take_log != NULL) { /* a reader may still have its files */
         deletion->delay_ms = settings_long(dir->broker->settings, "log.segment.delete.delay.ms");
@@ -323,7 +338,44 @@ static void start_deletion(struct broker_dir *dir, const char *from, struct stor
     list_init(&job->written.node);
     list_init(&job->journal_wait.node);
     list_add_tail(&dir->broker->replicas->jobs_left, &job->node);
-    give_to_thread(job);
+    return deletion;
+}
+
+static void start_deletion(struct broker_dir *dir, const char *from, struct store_log *take_log,
+                           void (*work)(struct replica_job *job),
+                           const struct broker_dir *successor)
+{
+    struct deletion *deletion = add_deletion(dir, from, take_log, work);
+    deletion->successor = successor;
+    give_to_thread(&deletion->job);
+}
+
+/* A deletion of an unopened log starts when the jobs of that name before it have ended. */
+static void start_unopened_deletion(const struct broker_dir *dir, const char *name)
+{
+    struct replica_job *pending = NULL;
+    LIST_EACH(node, &dir->broker->replicas->jobs_left)
+    {
+        struct replica_job *job = LIST_ENTRY(node, struct replica_job, node);
+        if (job->dir == dir && strcmp(job->name.text, name) == 0) {
+            if (job->running) {
+                return;
+            }
+            pending = job;
+        }
+    }
+    if (pending != NULL) {
+        give_to_thread(pending);
+    }
+}
+
+void replica_job_delete_unopened(const struct replica *r)
+{
+    char *path = replica_path_in(r, r->dir);
+    struct deletion *deletion = add_deletion(r->dir, path, NULL, delete_unopened_work);
+    deletion->topic_id = r->topic_id;
+    mem_free(path);
+    start_unopened_deletion(r->dir, deletion->job.name.text);
 }
 
 void replica_job_delete(struct broker_dir *dir, struct store_log *take_log)
@@ -352,6 +404,8 @@ void replica_job_discard(const struct log_copy *copy, const struct broker_dir *s
 static void end_left(struct replica_job *job)
 {
     struct broker *broker = job->broker;
+    const struct broker_dir *dir = job->dir;
+    struct store_dir_text name = job->name;
     if (job->done == deleted) {
         deleted(job);
     } else if (job->log != NULL && job->dispose != NULL) {
@@ -360,6 +414,7 @@ static void end_left(struct replica_job *job)
         store_log_abandon(job->log);
     }
     end(job);
+    start_unopened_deletion(dir, name.text);
     replica_jobs_look(broker);
 }
 

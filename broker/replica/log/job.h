@@ -90,6 +90,9 @@ void replica_job_retire(struct broker_dir *dir, struct store_log *take_log,
 /* Like replica_job_delete(), but the directory is renamed as stray and is never removed. */
 void replica_job_set_aside(struct broker_dir *dir, struct store_log *take_log);
 
+/* For a replica whose log has lacked the space to open. Call it after replica_job_leave(). */
+void replica_job_delete_unopened(const struct replica *r);
+
 /* For a copy that was never opened: it is retired and removed at once if it is redundant, and
  * otherwise renamed as stray. */
 void replica_job_discard(const struct log_copy *copy, const struct broker_dir *successor);

@@ -8,6 +8,7 @@
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
+#include "broker/replica/log/journal.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/start.h"
 #include "broker/replica/replicas_private.h"
@@ -201,6 +202,9 @@ void replica_log_delete(struct replica *r)
     if (r->log != NULL) {
         dispose(r->dir, r->log);
         r->log = NULL;
+    } else if (r->failing.open && r->dir->online && !r->change.becomes_stray &&
+               !broker_journal_awaits_replay(r->dir)) { /* the replay would miss its files */
+        replica_job_delete_unopened(r);
     }
 }
 

@@ -189,9 +189,29 @@ static struct store_retention retention_of(struct replica *r)
     if (!r->config.delete || !replica_has_authority(r)) {
         return only_deleted(r);
     }
+    if (replica_local_start(r) == store_log_end_offset(r->log)) { /* after DeleteRecords */
+        return only_deleted(r);
+    }
     return (struct store_retention){.bytes = replica_log_setting(r, "retention.bytes"),
                                     .ms = replica_log_setting(r, "retention.ms"),
                                     .high_watermark = r->part.high_watermark};
+}
+
+/* Below min.insync.replicas the high watermark may stay inside a segment, which then never goes.
+ * Followers with full disks end there, and cannot catch up before they have deleted their copies.
+ * So the committed part of such a segment is deleted when all of it has expired. */
+static enum err delete_committed_part(struct replica *r, struct store_retention retention)
+{
+    int64_t committed = r->part.high_watermark;
+    if (r->part.role != PARTITION_ROLE_LEADER || partition_check_min_isr(&r->part) == ERR_NONE ||
+        retention.high_watermark != committed || replica_is_tiered(r) ||
+        committed == replica_local_start(r)) {
+        return ERR_NONE;
+    }
+    int64_t end = 0;
+    retention.high_watermark = INT64_MAX;
+    TRY(store_log_expired_end(r->log, &retention, store_log_start_offset(r->log), &end));
+    return end > committed ? store_log_set_start(r->log, committed) : ERR_NONE;
 }
 
 /* The active segment follows when it has been rolled. Segments whose timestamps are still on the
@@ -206,6 +226,7 @@ static enum err remove_expired(struct replica *r)
     uint32_t removed = 0;
     store_log_nowait_begin(r->log);
     enum err e = store_log_retain(r->log, &retention, &removed);
+    e = e == ERR_NONE ? delete_committed_part(r, retention) : e;
     int64_t missed = store_log_nowait_end(r->log);
     if (e == ERR_WOULD_BLOCK) {
         int64_t until_ms = retention.ms < 0 ? INT64_MIN : retention.now_ms - retention.ms;

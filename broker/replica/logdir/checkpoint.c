@@ -247,6 +247,8 @@ static enum err write_file(const struct store_fs *fs, const struct log *log, con
 
 /* ---- in the background: the loop must not wait for the disk every few seconds ---- */
 
+enum { NO_SPACE_RETRY_MS = 1000 }; /* DeleteRecords waits for the space that it has freed */
+
 /* One writing of the checkpoints, and who waits for it. The lock is held while a file is replaced,
  * so that a newer writing can wait for that and stop the rest. */
 struct replicas_checkpoint_job {
@@ -319,6 +321,22 @@ static void end_waits(struct list *waits)
     }
 }
 
+/* After a lack of space; see `guards_appends`. */
+static void end_append_waits(struct broker_dir *dir, struct list *waits)
+{
+    struct list ended;
+    list_init(&ended);
+    LIST_EACH(node, waits)
+    {
+        if (LIST_ENTRY(node, struct replicas_checkpoint_wait, node)->guards_appends) {
+            daemon_space_hold(dir->space, true);
+            list_remove(node);
+            list_add_tail(&ended, node);
+        }
+    }
+    end_waits(&ended);
+}
+
 static bool has_waits(const struct broker_dir *dir)
 {
     LIST_EACH(node, &dir->broker->replicas->checkpoint_waits)
@@ -355,7 +373,11 @@ static void job_done(void *arg)
     if (written && job->wanted[LOG_START] && !replicas->stopped && !replicas->ending) {
         note_starts_synced(dir);
     }
+    if (e == ERR_NO_SPACE && dir->space != NULL) {
+        end_append_waits(dir, &job->waits);
+    }
     if (written) {
+        daemon_space_hold(dir->space, false);
         note_written(dir, job->gone);
         end_waits(&job->waits);
     } else {
@@ -367,6 +389,8 @@ static void job_done(void *arg)
         net_timer_is_set(&replicas->checkpoint_timer)) {
         /* What came meanwhile. That is no reason for other directories to write again. */
         net_timer_set(&replicas->checkpoint_timer, 0);
+    } else if (e == ERR_NO_SPACE && net_timer_is_set(&replicas->checkpoint_timer)) {
+        net_timer_set(&replicas->checkpoint_timer, again ? 0 : NO_SPACE_RETRY_MS);
     }
 }
 

@@ -33,6 +33,9 @@ struct replicas_checkpoint_wait {
     void (*written)(struct replicas_checkpoint_wait *wait);
     /* Does an acknowledgement wait for the waiter? NULL: never. */
     bool (*is_awaited)(struct replicas_checkpoint_wait *wait);
+    /* Only appends need the checkpoints. If those lack space the wait ends, so that the log can be
+     * trimmed, and the directory counts as full until they are written. */
+    bool guards_appends;
 };
 
 /* Has them written soon, in the background, once for all who wait. On a full disk that takes until

@@ -135,7 +135,7 @@ struct metadata_dirs broker_dirs_cordoned(const struct broker *broker, struct ar
 void broker_dirs_watch_space(struct broker *broker);
 void broker_dirs_unwatch_space(struct broker *broker);
 
-/* Tells a new broker->node whether a separate metadata.log.dir is full. */
+/* Tells broker->node whether the disk of the metadata log is full. */
 void broker_dirs_report_metadata_space(struct broker *broker);
 
 bool broker_dir_is_full(const struct broker_dir *dir);

@@ -1,7 +1,7 @@
 /* Log directories whose disks are full: who is told, and what is done sooner. */
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/log/journal.h"
-#include "raft/node/node.h"
+#include "raft/node/space.h"
 #include "broker/replica/log/trim.h"
 
 struct metadata_dirs broker_dirs_full(const struct broker *broker, struct arena *arena)
@@ -24,6 +24,7 @@ static void on_dir_changed(void *arg)
         return;
     }
     broker->tell(broker, BROKER_NEWS_HEARTBEAT, NULL);
+    broker_dirs_report_metadata_space(broker);
     size_t at = 0;
     for (struct replica *r; (r = broker_replicas_next(broker, &at)) != NULL;) {
         if (r->dir == dir) {
@@ -41,7 +42,11 @@ static void on_dir_changed(void *arg)
 
 void broker_dirs_report_metadata_space(struct broker *broker)
 {
-    node_set_disk_full(broker->node, daemon_space_state(broker->dirs->metadata_space).full);
+    const struct broker_dir *dir = broker_dir_by_path(broker, slice_str(broker->metadata_dir));
+    struct store_disk_state disk =
+        daemon_space_state(dir != NULL ? dir->space : broker->dirs->metadata_space);
+    node_set_disk_full(broker->node, dir == NULL && disk.full); /* heartbeats report the others */
+    node_note_space(broker->node, &disk);
 }
 
 static void on_metadata_dir_changed(void *arg)
@@ -64,8 +69,8 @@ void broker_dirs_watch_space(struct broker *broker)
         options.changed = on_metadata_dir_changed;
         options.arg = broker;
         broker->dirs->metadata_space = daemon_space_new(&options);
-        broker_dirs_report_metadata_space(broker);
     }
+    broker_dirs_report_metadata_space(broker);
     if (broker_dirs_any_full(broker)) {
         replicas_retention_hurry(broker);
     }

@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "broker/replica/replicas_private.h"
 #include "metadata/way_back.h"
+#include "store/trash.h"
 
 /* ---- setting aside ---- */
 
@@ -111,6 +112,7 @@ struct removal {
     struct broker *broker;
     char *path;                /* NULL: `trash` */
     struct store_trash *trash; /* NULL when done */
+    bool is_urgent;            /* a disk is full */
     enum err result;
     struct net_timer timer;
 };
@@ -124,13 +126,30 @@ static void removal_free(struct removal *removal)
     mem_free(removal);
 }
 
+/* See store/trash.h for the sync. */
+static enum err remove_dir(const struct removal *removal)
+{
+    const char *path = removal->path;
+    TRY(store_fs_remove_tree(removal->broker->fs, path));
+    if (!removal->is_urgent) {
+        return ERR_NONE;
+    }
+    char *parent = slice_dup_str(slice_of(path, (size_t)(strrchr(path, '/') - path)));
+    enum err e = store_fs_sync_dir(removal->broker->fs, parent);
+    mem_free(parent);
+    return e;
+}
+
 static void remove_work(void *arg)
 {
     struct removal *removal = arg;
     if (removal->path != NULL) {
-        removal->result = store_fs_remove_tree(removal->broker->fs, removal->path);
+        removal->result = remove_dir(removal);
+    } else if (removal->is_urgent) {
+        store_trash_empty_durably(removal->trash);
+    } else {
+        store_trash_empty(removal->trash);
     }
-    store_trash_empty(removal->trash);
     removal->trash = NULL;
 }
 
@@ -147,6 +166,7 @@ static void remove_done(void *arg)
 static void remove_now(void *arg)
 {
     struct removal *removal = arg;
+    removal->is_urgent = broker_dirs_any_full(removal->broker);
     net_work_on(removal->broker->replicas->queue, remove_work, remove_done, removal);
 }
 

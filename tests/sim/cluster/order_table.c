@@ -235,6 +235,22 @@ static void expect_expired(struct sim_world *world, const struct sim_order *orde
     }
 }
 
+static void expect_free(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machines list;
+    sim_word_machines(world, order->argv[1], NULL, &list);
+    for (int i = 0; i < list.count; i++) {
+        struct store_space space = {0};
+        sim_disk_observe(list.at[i]->disk, true);
+        enum err e = store_fs_space(sim_disk_store(list.at[i]->disk), "/data", &space);
+        sim_disk_observe(list.at[i]->disk, false);
+        if (e != ERR_NONE || space.free_bytes < strtoull(order->argv[2], NULL, 10)) {
+            sim_fail(world, "DeletedGoes: a full disk has not emptied",
+                     "%s has %" PRIu64 " bytes free", list.at[i]->name, space.free_bytes);
+        }
+    }
+}
+
 static void quiet(struct sim_world *world, const struct sim_order *order)
 {
     (void)order;
@@ -307,6 +323,7 @@ static const struct sim_order_kind kinds[] = {
     {"exhaust", 2, 2, sim_order_exhaust},
     {"files", 3, 5, sim_order_files},
     {"expect-expired", 4, 4, expect_expired},
+    {"expect-free", 3, 3, expect_free},
     {"store", 4, 4, sim_order_store},
     {"load", 3, SIM_ARGS_MAX, load},
     {"progress-within", 2, 2, sim_order_progress},

@@ -405,9 +405,23 @@ START_TEST(a_full_follower_that_lacks_nothing_joins)
 }
 END_TEST
 
-UNIT_MAIN("partition_isr", a_full_follower_that_lacks_nothing_joins,
-          joining_needs_the_high_watermark, joining_needs_the_start_of_the_epoch,
-          fenced_brokers_do_not_join, a_proposed_member_counts_at_once,
+START_TEST(below_the_minimum_full_followers_commit_what_every_replica_has)
+{
+    struct partition p;
+    lead(&p, 2, 10, 0, "1");
+    append(&p, 30, 0);
+    int64_t before = p.high_watermark;
+    ck_assert(!fetch_full(&p, F2, 25));
+    ck_assert_int_eq(p.high_watermark, before);
+    ck_assert(!fetch_full(&p, F3, 20));
+    ck_assert_int_eq(p.high_watermark, 20);
+}
+END_TEST
+
+UNIT_MAIN("partition_isr", below_the_minimum_full_followers_commit_what_every_replica_has,
+          a_full_follower_that_lacks_nothing_joins, joining_needs_the_high_watermark,
+          joining_needs_the_start_of_the_epoch, fenced_brokers_do_not_join,
+          a_proposed_member_counts_at_once,
           a_proposed_member_does_not_count_for_min_insync_replicas, one_proposal_at_a_time,
           a_laggard_is_proposed_to_leave, silence_without_records_is_no_lag,
           who_is_silent_does_not_come_back, a_follower_that_runs_along_does_not_lag,

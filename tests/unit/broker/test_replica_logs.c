@@ -1,5 +1,6 @@
 /* What a broker reports to the controller about the log of a partition without a leader. */
 #include "broker/link/replica_logs.h"
+#include "broker/replica/log/job.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
@@ -74,6 +75,47 @@ START_TEST(a_log_that_exists_is_not_reported_before_it_is_open)
 }
 END_TEST
 
-UNIT_MAIN("replica_logs", an_open_log_is_reported_in_the_epoch_without_a_leader,
+static void delete_unopened(struct uuid on_disk)
+{
+    fixture_make(&f, METADATA_NO_LEADER, NULL);
+    ck_assert_int_eq(store_fs_mkdir(f.broker.fs, "/data/t-0"), ERR_NONE);
+    ck_assert_int_eq(store_partition_meta_write(f.broker.fs, "/data/t-0", fixture_topic, true),
+                     ERR_NONE);
+    begin_without_space();
+    ck_assert_int_eq(store_partition_meta_write(f.broker.fs, "/data/t-0", on_disk, true), ERR_NONE);
+    const struct metadata_image *before = f.broker.image;
+    struct metadata_delta *delta = metadata_delta_begin(before);
+    struct metadata_record removal = {.type = METADATA_RECORD_REMOVE_TOPIC,
+                                      .remove_topic = {fixture_topic}};
+    ck_assert_int_eq(metadata_delta_replay(delta, metadata_image_offset(before) + 1, &removal),
+                     ERR_NONE);
+    f.broker.image = metadata_delta_finish(delta);
+    broker_replicas_apply(&f.broker, before, f.broker.image);
+    metadata_image_unref(before);
+    for (int turns = 0; replica_job_is_left(f.broker.dirs->items[0], "t-0"); turns++) {
+        ck_assert_int_lt(turns, TURNS_MAX);
+        net_loop_step(f.broker.loop, 10);
+    }
+}
+
+START_TEST(a_log_that_lacks_the_space_to_open_is_deleted_with_its_topic)
+{
+    delete_unopened(fixture_topic);
+    ck_assert(!store_fs_exists(f.broker.fs, "/data/t-0"));
+    fixture_stop(&f);
+}
+END_TEST
+
+START_TEST(an_unopened_log_of_another_topic_id_is_not_deleted)
+{
+    delete_unopened(UUID_METADATA_TOPIC);
+    ck_assert(store_fs_exists(f.broker.fs, "/data/t-0"));
+    fixture_stop(&f);
+}
+END_TEST
+
+UNIT_MAIN("replica_logs", a_log_that_lacks_the_space_to_open_is_deleted_with_its_topic,
+          an_unopened_log_of_another_topic_id_is_not_deleted,
+          an_open_log_is_reported_in_the_epoch_without_a_leader,
           a_log_that_could_not_be_created_is_reported_as_missing,
           a_log_that_exists_is_not_reported_before_it_is_open)
