@@ -9,6 +9,7 @@
 #include "controller/health.h"
 #include "controller/server_struct.h"
 #include "raft/node/change.h"
+#include "raft/node/scrub.h"
 #include "raft/node/space.h"
 #include "store/cause.h"
 #include "metadata/settings/topic_rules.h"
@@ -476,8 +477,11 @@ static enum err make_node(struct controller_server *s, struct buf *why)
     if (e != ERR_NONE) {
         buf_printf(why, "the metadata log in %s cannot be opened: %s", s->config.dir,
                    store_cause(e));
+        return e;
     }
-    return e;
+    node_scrub_configure(s->node,
+                         settings_long(s->options.settings, "craft.log.scrub.interval.ms"));
+    return ERR_NONE;
 }
 
 static enum err make_archive(struct controller_server *s, struct buf *why)

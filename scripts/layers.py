@@ -100,7 +100,7 @@ PUBLIC = {
     "lib/health": "health.h",
     "lib/health/survey": "survey.h",
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
-                  "history.h", "space.h"],
+                  "history.h", "scrub.h", "space.h"],
     "lib/daemon": "daemon.h format_state.h front.h isr_log.h jvm_options.h migration.h "
                   "node_login.h providers.h quorum_report.h settings_load.h",
     "migrate": "migrate.h",

@@ -177,6 +177,10 @@ static void fill_partition(const struct fetch *fetch, struct fetch_result *resul
         fill_aborted(fetch, result, out);
     }
     entry->answered_error = result->error != ERR_NONE;
+    if (fetch->session->replica_id == REPLICA_ID_DEBUGGING && result->replica != NULL &&
+        replica_is_online(result->replica)) {
+        out->intact_from = replica_intact_from(result->replica, entry->fetch_offset);
+    }
     if (result->error == ERR_OFFSET_MOVED_TO_TIERED_STORAGE) {
         out->high_watermark = result->replica->part.high_watermark;
         out->log_start_offset = result->replica->part.log_start_offset;

@@ -146,6 +146,7 @@ static enum err note_records(struct fetch_partition *p, const RESPONSE_PARTITION
                                    answer->log_start_offset + answer->missing_start, INT64_MAX});
     r->leader_hw = answer->high_watermark;
     fetch_note_copied(r, answer);
+    replica_note_copied(r);
     r->compaction.leader =
         (struct replica_leader_compaction){p->source->lane.leader_id, answer->compacted_to,
                                            answer->tombstones_from, answer->delete_retention_ms};
@@ -302,7 +303,7 @@ static void copy_again(struct fetch_partition *p, const RESPONSE_PARTITION *answ
     struct replica *r = p->replica;
     log_warn(r->broker->log, "fetcher", "the log may have missed tombstones, and is copied again",
              "partition=%s-%d end=%" PRId64, r->topic, r->index, r->part.log_end_offset);
-    replica_begin_anew(r, answer->log_start_offset);
+    replica_copy_again(r, answer->log_start_offset);
 }
 
 static void apply_partition(struct fetch_source *source, struct uuid topic_id,
@@ -323,7 +324,7 @@ static void apply_partition(struct fetch_source *source, struct uuid topic_id,
         log_warn(r->broker->log, "fetcher", "the log lacks old records that are not in the store",
                  "partition=%s-%d local_start=%" PRId64, r->topic, r->index,
                  replica_local_start(r));
-        replica_begin_anew(r, 0);
+        replica_copy_again(r, 0);
     } else if (answer->error_code == ERR_OFFSET_OUT_OF_RANGE) {
         fetch_partition_resolve(p,
                                 answer->missing_start > 0 ? answer->log_start_offset : INT64_MAX);

@@ -1,6 +1,8 @@
 /* See attempt.h. */
 #include "broker/repair/attempt.h"
 
+#include <stdio.h>
+
 #include "base/mem.h"
 #include "broker/link/peers.h"
 #include "broker/repair/check.h"
@@ -8,6 +10,7 @@
 #include "broker/replica/log/compact.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/journal.h"
+#include "broker/replica/log/remote.h"
 #include "broker/replica/logdir/checkpoint.h"
 #include "proto/kafka/wire.h"
 
@@ -39,6 +42,10 @@ struct repair_attempt {
     struct net_call *call;
     bool rolled;
     bool needs_wider_scope;
+    bool has_met_gap;
+    bool accepts_loss;
+    int64_t intact_from; /* LOSS: the lowest of the peers that were queried for the wanted offset */
+    int32_t holder;      /* LOSS: a peer that may have that offset; -1: none */
     bool swapped;
     const char *failure;
     uint64_t bytes;
@@ -55,12 +62,30 @@ static void enter(struct repair_attempt *a, enum phase phase)
     net_timer_set(&a->timer, 0);
 }
 
+static void refuse_loss(const struct repair_attempt *a, const char *failure)
+{
+    struct repair_loss *loss = a->accepts_loss ? repair_loss_of(a->replica) : NULL;
+    if (loss == NULL) {
+        return;
+    }
+    list_remove(&loss->node);
+    if (a->holder < 0) {
+        snprintf(loss->refusal, sizeof loss->refusal, "%s", failure);
+    } else {
+        snprintf(loss->refusal, sizeof loss->refusal,
+                 "broker %" PRId32 " may have the records (%s). Start it, and run craft log scrub "
+                 "%.100s; if it is gone for good, reassign the partition without it",
+                 a->holder, failure, a->replica->topic);
+    }
+}
+
 static void end(struct repair_attempt *a, const char *failure)
 {
     struct broker_repairs *repairs = a->repairs;
     if (a->replica != NULL && failure != NULL) {
         a->replica->damage->retry.failure = failure;
         a->replica->damage->retry.bytes += a->bytes;
+        refuse_loss(a, failure);
     }
     repair_attempt_cancel(repairs);
     repair_attempt_free(repairs);
@@ -95,7 +120,14 @@ static bool is_deleted(const struct repair_attempt *a)
 static bool has_source(const struct repair_attempt *a)
 {
     const struct partition *part = &a->replica->part;
-    return is_deleted(a) || (part->state.isr_count > 1 && partition_in_isr(part, part->local_id));
+    return is_deleted(a) || ((part->state.isr_count > 1 || a->accepts_loss) &&
+                             partition_in_isr(part, part->local_id));
+}
+
+/* Followers that cannot pass the damage may keep a leader's high watermark down for good. */
+static bool must_be_committed(const struct repair_attempt *a)
+{
+    return !is_deleted(a) && !(a->accepts_loss && a->replica->part.role == PARTITION_ROLE_LEADER);
 }
 
 static void roll(struct repair_attempt *a)
@@ -115,7 +147,8 @@ static void verified(void *arg, const struct repair_checked *result)
     if (a->replica == NULL || result->replica == NULL || result->damage.count == 0) {
         end(a, NULL);
     } else if (!has_source(a)) {
-        end(a, "no other replica is in sync with this one");
+        end(a, a->accepts_loss ? "this replica is not in the ISR"
+                               : "no other replica is in sync with this one");
     } else {
         a->options.is_dense = store_verify_is_dense(result->verify);
         a->options.end = store_verify_end(result->verify);
@@ -154,7 +187,7 @@ static void flush(struct repair_attempt *a)
     } else if (store_log_is_journaled_below(r->log, a->options.end)) {
         broker_journal_checkpoint(r->dir);
         wait_for(a, "the segment is still in the journal");
-    } else if (r->part.high_watermark < a->options.end && !is_deleted(a)) {
+    } else if (r->part.high_watermark < a->options.end && must_be_committed(a)) {
         wait_for(a, "the segment is not committed yet");
     } else if (r->compaction.running) {
         wait_for(a, "the log is being compacted");
@@ -167,6 +200,20 @@ static void flush(struct repair_attempt *a)
         enter(a, CHECKPOINTS);
         replicas_checkpoint_wait(r->dir, &a->checkpoint);
     }
+}
+
+/* No member of the ISR could supply the ranges. */
+static void end_or_accept_loss(struct repair_attempt *a, const char *failure)
+{
+    if (!a->accepts_loss) {
+        end(a, failure);
+        return;
+    }
+    a->options.scope = STORE_REPAIR_LOSS;
+    a->options.is_dense = false;
+    a->peers_tried = 0;
+    a->failure = NULL;
+    enter(a, COPIES);
 }
 
 /* Even the active segment may have been copied from a compacted log, so the prefix reaches to the
@@ -187,7 +234,7 @@ static void widen_scope(struct repair_attempt *a)
         a->options.end = *prefix_end;
         enter(a, FLUSHES);
     } else {
-        end(a, "the replicas are compacted differently, and this one leads");
+        end_or_accept_loss(a, "the replicas are compacted differently, and this one leads");
     }
 }
 
@@ -224,6 +271,28 @@ static void give(struct repair_attempt *a, const struct wire_fetch_response_resp
     mem_free(aborted);
 }
 
+static void query_anew(struct repair_attempt *a)
+{
+    a->peers_tried = 0;
+    a->intact_from = INT64_MAX;
+    a->holder = -1;
+}
+
+/* The peer has delivered nothing. `intact_from` -1: it has not said what it has. */
+static void missed(struct repair_attempt *a, const char *failure, int64_t intact_from)
+{
+    if (a->options.scope != STORE_REPAIR_LOSS) {
+        discard(a, failure);
+        return;
+    }
+    if (intact_from <= store_repair_wanted(a->repair)) {
+        a->holder = a->peer;
+        a->failure = failure;
+    }
+    a->intact_from = min_i64(a->intact_from, intact_from);
+    net_timer_set(&a->timer, 0);
+}
+
 static void fetched(void *arg, enum err e, const void *body, struct net_response *raw)
 {
     (void)raw;
@@ -236,15 +305,20 @@ static void fetched(void *arg, enum err e, const void *body, struct net_response
         p = response->responses[0].partitions;
         e = (enum err)p->error_code;
     }
+    int64_t intact_from = p == NULL ? -1 : p->intact_from;
     if (e != ERR_NONE) {
-        discard(a, err_name(e));
+        missed(a, err_name(e), intact_from);
     } else if (p != NULL && p->records.len > 0) {
         give(a, p);
+        if (a->options.scope == STORE_REPAIR_LOSS) {
+            query_anew(a);
+        }
         step(a);
     } else if (response->throttle_time_ms > 0) {
+        a->peers_tried -= a->options.scope == STORE_REPAIR_LOSS; /* the same peer again */
         net_timer_set(&a->timer, min_i64(response->throttle_time_ms, TIMEOUT_MS));
     } else {
-        discard(a, "the other replica has no stable records there");
+        missed(a, "the other replica has no stable records there", intact_from);
     }
 }
 
@@ -277,8 +351,52 @@ static void fetch(struct repair_attempt *a)
                                  .arg = a};
     a->call = broker_peers_call(a->repairs->peers, a->peer, &args);
     if (a->call == NULL) {
-        discard(a, "the other replica has no address");
+        missed(a, "the other replica has no address", -1);
     }
+}
+
+static void query_next_replica(struct repair_attempt *a)
+{
+    const struct replica *r = a->replica;
+    const struct partition_state *state = &r->part.state;
+    while (a->peers_tried < state->replicas_count) {
+        a->peer = state->replicas[a->peers_tried++];
+        if (a->peer != r->broker->id) {
+            fetch(a);
+            return;
+        }
+    }
+    const struct metadata_remote *remote = replica_remote_part(r);
+    if (a->holder >= 0) {
+        discard(a, a->failure);
+    } else if (remote != NULL && store_repair_wanted(a->repair) < remote->end_offset) {
+        discard(a, "the object store has the records; lower local.retention.ms to read them there");
+    } else if (repair_loss_of(r) == NULL) {
+        discard(a, "the loss is no longer accepted");
+    } else {
+        store_repair_give_up(a->repair, a->intact_from);
+        query_anew(a);
+        repair_work(a->repairs, work, step, a);
+    }
+}
+
+static void begin_loss(struct repair_attempt *a)
+{
+    struct store_repair_options options = a->options;
+    struct buf open = {0};
+    size_t at = 0;
+    for (const struct producer *p; (p = producers_next(&a->replica->producers, &at)) != NULL;) {
+        if (p->txn != NULL) {
+            struct store_aborted_txn txn = {.producer_id = p->id,
+                                            .first_offset = p->txn->first_offset};
+            buf_put(&open, &txn, sizeof txn);
+        }
+    }
+    options.open_txns = buf_slice(&open);
+    a->repair = store_repair_new(a->replica->log, &options);
+    buf_fini(&open);
+    query_anew(a);
+    repair_work(a->repairs, work, step, a);
 }
 
 static void try_next_peer(struct repair_attempt *a)
@@ -294,10 +412,17 @@ static void try_next_peer(struct repair_attempt *a)
             return;
         }
     }
-    if (a->needs_wider_scope && a->options.scope == STORE_REPAIR_RANGES) {
+    if (a->has_met_gap && a->options.is_dense) {
+        /* A replica that was copied from a compacted log has gaps that it never made. Only what is
+         * left of a segment can show them, and of a missing one nothing is left. */
+        a->options.is_dense = false;
+        a->options.scope = STORE_REPAIR_RANGES;
+        a->peers_tried = 0;
+        enter(a, COPIES);
+    } else if (a->needs_wider_scope && a->options.scope == STORE_REPAIR_RANGES) {
         widen_scope(a);
     } else {
-        end(a, a->failure);
+        end_or_accept_loss(a, a->failure);
     }
 }
 
@@ -307,18 +432,41 @@ static void failed(struct repair_attempt *a, enum err e)
         replica_offline(a->replica, "a repaired segment cannot be written");
     }
     a->needs_wider_scope |= e == ERR_UNSUPPORTED;
+    a->has_met_gap |= store_repair_has_met_gap(a->repair);
     bool is_of_peer = e == ERR_UNSUPPORTED || e == ERR_CORRUPT_MESSAGE;
+    if (is_of_peer && a->options.scope == STORE_REPAIR_LOSS) {
+        a->holder = a->peer;
+    }
     discard(a, is_of_peer ? "the other replica has no intact copy" : err_text(e));
+}
+
+static void report_lost(const struct repair_attempt *a)
+{
+    const struct replica *r = a->replica;
+    struct repair_loss *loss = repair_loss_of(r);
+    struct slice lost = store_repair_lost(a->repair);
+    const int64_t *offsets = (const void *)lost.data;
+    for (size_t i = 0; i < lost.len / sizeof *offsets; i += 2) {
+        struct wire_lost_range range = {offsets[i], offsets[i + 1]};
+        log_warn(r->broker->log, "repair", "damaged records are given up",
+                 "partition=%s-%d offset=%" PRId64 " end_offset=%" PRId64, r->topic, r->index,
+                 range.first_offset, range.end_offset);
+        if (loss != NULL) {
+            buf_put(&loss->lost, &range, sizeof range);
+        }
+    }
 }
 
 static void repaired(struct repair_attempt *a)
 {
     static const char *const scopes[] = {[STORE_REPAIR_RANGES] = "ranges",
                                          [STORE_REPAIR_SEGMENT] = "segment",
-                                         [STORE_REPAIR_PREFIX] = "log"};
+                                         [STORE_REPAIR_PREFIX] = "log",
+                                         [STORE_REPAIR_LOSS] = "remains"};
     struct replica *r = a->replica;
     replica_flush_soon(r, 0); /* for the leader epochs that it has found */
     a->repairs->stats.repaired_segments++;
+    report_lost(a);
     log_info(r->broker->log, "repair", "segment repaired",
              "partition=%s-%d segment=%" PRId64 " from_broker=%d fetched=%s", r->topic, r->index,
              a->options.base, a->peer, scopes[a->options.scope]);
@@ -338,7 +486,11 @@ static void copy(struct repair_attempt *a)
         repair_work(a->repairs, work, step, a);
         break;
     case STORE_REPAIR_FETCHES:
-        fetch(a);
+        if (a->options.scope == STORE_REPAIR_LOSS) {
+            query_next_replica(a);
+        } else {
+            fetch(a);
+        }
         break;
     case STORE_REPAIR_DONE:
         repaired(a);
@@ -386,15 +538,20 @@ static void step(void *arg)
     } else if (a->repair != NULL) {
         discard(a, NULL);
     } else if (!is_current(a)) {
-        end(a, NULL);
+        bool moves = a->accepts_loss && a->replica != NULL && a->replica->move != NULL;
+        end(a, moves ? "the log is being moved to another directory; cancel that first" : NULL);
     } else if (a->phase == ROLLS) {
         roll_and_verify(a);
     } else if (a->phase == FLUSHES) {
         flush(a);
     } else if (a->phase == CHECKPOINTS) {
         wait_for(a, "the checkpoint files cannot be written");
-    } else {
+    } else if (a->options.scope != STORE_REPAIR_LOSS) {
         try_next_peer(a);
+    } else if (a->failure == NULL) {
+        begin_loss(a);
+    } else {
+        end(a, a->failure);
     }
 }
 
@@ -405,6 +562,8 @@ void repair_attempt_start(struct replica *r, int64_t segment_base)
                                  .replica = r,
                                  .claim = replica_claim(r, r->dir),
                                  .partition_epoch = r->part.state.partition_epoch,
+                                 .accepts_loss = repair_loss_of(r) != NULL,
+                                 .holder = -1,
                                  .checkpoint.written = checkpointed,
                                  .options.base = segment_base};
     list_init(&a->checkpoint.node);

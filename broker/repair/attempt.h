@@ -4,7 +4,11 @@
  *
  * Both replicas are in the ISR of one leader epoch and the range is committed, so they had the same
  * records there. The fetch is that of Kafka's debugging replica, which does not count as
- * replication. Every replica serves it; with releases before 0.3 only the leader does. */
+ * replication. Every replica serves it; with releases before 0.3 only the leader does.
+ *
+ * If that fails and an operator has accepted the loss, every other replica is queried for each
+ * offset that is still wanted, in the ISR or not. What one delivers is taken, and what all of them
+ * say they lack is given up. If one may have an offset but does not deliver it, nothing changes. */
 #ifndef BROKER_REPAIR_ATTEMPT_H
 #define BROKER_REPAIR_ATTEMPT_H
 

@@ -21,7 +21,31 @@ struct broker_repairs {
     struct repair_attempt *attempt;
     struct scrub_schedule *schedule;
     struct list requests; /* of scrub_request.c */
+    struct list losses;   /* struct repair_loss */
 };
+
+/* An operator has accepted the loss of what no replica has of a partition's damaged ranges.
+ * Embedded in its request, and listed until the damage is gone or it is refused. */
+struct repair_loss {
+    struct list node;
+    struct uuid topic_id;
+    int32_t index;
+    char refusal[320]; /* empty: none */
+    struct buf lost;   /* struct wire_lost_range */
+};
+
+/* NULL: none is accepted. */
+static inline struct repair_loss *repair_loss_of(const struct replica *r)
+{
+    LIST_EACH(node, &r->broker->repairs->losses)
+    {
+        struct repair_loss *loss = LIST_ENTRY(node, struct repair_loss, node);
+        if (uuid_eq(loss->topic_id, r->topic_id) && loss->index == r->index) {
+            return loss;
+        }
+    }
+    return NULL;
+}
 
 /* One each for a response, a suspicion, a repair and the scrub. */
 enum { REPAIR_THREADS = 4 };

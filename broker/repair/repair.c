@@ -7,6 +7,7 @@
 #include "broker/repair/served.h"
 #include "broker/replica/log/cut.h"
 #include "proto/kafka/wire.h"
+#include "raft/node/scrub.h"
 
 enum {
     TICK_MS = 250,
@@ -60,7 +61,8 @@ static void finish_repair(struct replica *r)
     }
     log_info(r->broker->log, "repair", "log is intact again", "partition=%s-%d", r->topic,
              r->index);
-    *d = (struct replica_damage){.replica = r, .node = d->node, .suspicion = d->suspicion};
+    *d = (struct replica_damage){
+        .replica = r, .node = d->node, .suspicion = d->suspicion, .replaced = d->replaced};
     d->suspicion.quiet_until_ms = 0;
     r->compaction.impossible = false;
     r->broker->repairs->damage_changed = true;
@@ -74,8 +76,10 @@ static void end_round(struct replica *r, int64_t now_ms)
     if (d->retry.failure != NULL && !d->unrepairable && now_ms - d->found_ms >= SETTLE_MS) {
         d->unrepairable = true;
         log_error(r->broker->log, "repair", "damaged log is kept and cannot be repaired now",
-                  "partition=%s-%d offset=%" PRId64 " reason=\"%s\"", r->topic, r->index,
-                  store_log_damage(r->log, 0).ranges[0].from, d->retry.failure);
+                  "partition=%s-%d offset=%" PRId64 " reason=\"%s\" hint=\"if no replica has the "
+                  "records: craft log repair %s:%d --accept-loss\"",
+                  r->topic, r->index, store_log_damage(r->log, 0).ranges[0].from, d->retry.failure,
+                  r->topic, r->index);
     }
     int64_t most_ms = max_i64(BACKOFF_MAX_MS, (int64_t)d->retry.bytes / RETRY_BYTES_PER_MS);
     d->retry.backoff_ms = min_i64(2 * d->retry.backoff_ms + TICK_MS, most_ms);
@@ -89,8 +93,17 @@ static void maybe_repair(struct replica *r)
 {
     struct replica_damage *d = r->damage;
     int64_t now_ms = net_now_ms(r->broker->loop);
-    if (store_log_damage(r->log, 0).count == 0) {
+    struct store_damaged_segment first = store_log_damage(r->log, 0);
+    struct repair_loss *loss = repair_loss_of(r);
+    if (first.count == 0) {
+        if (loss != NULL) {
+            list_remove(&loss->node);
+        }
         finish_repair(r);
+        return;
+    }
+    if (loss != NULL) { /* in order, as a transaction's ending depends on all before it */
+        repair_attempt_start(r, first.base);
         return;
     }
     if (d->retry.partition_epoch != r->part.state.partition_epoch ||
@@ -227,6 +240,7 @@ void broker_repairs_start(struct broker *broker)
     repairs->broker = broker;
     repairs->peers = broker_peers_new(broker, "repair");
     list_init(&repairs->requests);
+    list_init(&repairs->losses);
     net_timer_init(&repairs->timer, broker->loop, tick, repairs);
     repairs->schedule = scrub_schedule_new(repairs);
     broker_repairs_configure(broker);
@@ -240,6 +254,8 @@ void broker_repairs_configure(struct broker *broker)
         broker_throttle_set_rate(&repairs->throttle, rate);
         broker_throttle_set_rate(&repairs->served_throttle, rate);
         scrub_schedule_configure(repairs->schedule);
+        node_scrub_configure(broker->node,
+                             settings_long(broker->settings, "craft.log.scrub.interval.ms"));
     }
 }
 

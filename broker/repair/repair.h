@@ -7,7 +7,8 @@
  *
  * A damaged replica stays in the ISR, takes new records and serves what is intact. Heartbeats name
  * it, so the controller moves its leadership to a member of the ISR without damage. It is not
- * compacted. A repair is tried until it succeeds or the range is deleted; nothing is truncated. */
+ * compacted. A repair is tried until it succeeds, the range is deleted, or an operator accepts its
+ * loss; nothing is truncated. */
 #ifndef BROKER_REPAIR_REPAIR_H
 #define BROKER_REPAIR_REPAIR_H
 
@@ -31,7 +32,7 @@ struct broker_repair_stats {
     uint64_t found_segments;
     uint64_t repaired_segments;
     uint64_t scrubbed_bytes;
-    uint64_t rechecked_bytes; /* of responses that were repeated */
+    uint64_t rechecked_bytes;   /* of responses that were repeated */
     int64_t scrub_completed_ms; /* wall clock; 0: never */
 };
 struct broker_repair_stats broker_repair_stats(const struct broker *broker);

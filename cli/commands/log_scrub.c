@@ -70,7 +70,8 @@ static void add_result(struct cli *cli, struct scrub *scrub, int32_t broker,
 /* Starts the broker's scrub, or polls it. Returns whether it has ended. */
 static bool poll_broker(struct cli *cli, struct scrub *scrub, struct target *target)
 {
-    struct wire_scrub_logs_request request = {.scrub_id = target->scrub_id, .topic = scrub->topic};
+    struct wire_scrub_logs_request request = {
+        .scrub_id = target->scrub_id, .topic = scrub->topic, .accept_loss_of = -1};
     const void *body = NULL;
     if (!client_has_node(cli, target->broker)) {
         cli_complain(cli, "broker %" PRId32 " is not running and was not verified", target->broker);
@@ -129,7 +130,10 @@ static void ask(struct cli *cli)
     cli_say(cli, "verified %" PRId64 " replicas, %" PRId64 " bytes; ranges repaired: %" PRId64,
             scrub.replicas, scrub.bytes, scrub.repaired);
     if (scrub.damaged > 0) {
-        cli_complain(cli, "ranges still damaged: %" PRId64 "; the brokers' logs say why",
+        cli_complain(cli,
+                     "ranges still damaged: %" PRId64
+                     "; the brokers' logs say why. If no replica has them: craft log repair "
+                     "TOPIC:N --accept-loss",
                      scrub.damaged);
     }
 }

@@ -1,8 +1,9 @@
 /* The metadata log and this node's part in its quorum. */
 #include "daemon/metrics.h"
 #include "raft/node/node.h"
+#include "raft/node/scrub.h"
 
-enum { LEADER, EPOCH, VOTE, HIGH_WATERMARK, LOG_END, APPEND_RATE, FETCH_RATE, COMMIT_MS };
+enum { LEADER, EPOCH, VOTE, HIGH_WATERMARK, LOG_END, APPEND_RATE, FETCH_RATE, COMMIT_MS, DAMAGE };
 
 static const struct metric metrics[] = {
     [LEADER] = {"kafka_server_raftmetrics_current_leader", METRIC_GAUGE,
@@ -20,6 +21,8 @@ static const struct metric metrics[] = {
                     "Metadata records that a follower or broker fetched per second."},
     [COMMIT_MS] = {"kafka_server_raftmetrics_commit_latency_avg", METRIC_GAUGE,
                    "Milliseconds from an append to its commit, at the leader."},
+    [DAMAGE] = {"craft_metadata_damage_total", METRIC_COUNTER,
+                "Scrubs that have found damage in this node's metadata log or newest snapshot."},
 };
 
 static const struct metric states[] = {
@@ -55,6 +58,7 @@ void daemon_metrics_quorum(struct daemon_metrics *m, struct metrics_page *page)
     row[LOG_END] = (double)state.log_end_offset;
     row[APPEND_RATE] = glance.leads ? rate : 0;
     row[FETCH_RATE] = glance.leads ? 0 : rate;
+    row[DAMAGE] = (double)node_scrub_state(*m->node).found;
     if (m->commits != NULL) {
         row[COMMIT_MS] = mean_ms(&m->commit, m->commits, now_ms);
     }

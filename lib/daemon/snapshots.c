@@ -5,6 +5,7 @@
 #include "metadata/record/format.h"
 #include "metadata/metadata.h"
 #include "net/net.h"
+#include "raft/node/scrub.h"
 #include "raft/node/space.h"
 
 void daemon_snapshots_init(struct daemon_snapshots *snapshots, struct net_loop *loop,
@@ -95,13 +96,17 @@ static void note_level(struct daemon_snapshots *snapshots, const struct metadata
     snapshots->level = level;
 }
 
-static const char *why_now(const struct daemon_snapshots *snapshots, const struct node *node)
+static const char *why_now(const struct daemon_snapshots *snapshots, const struct node *node,
+                           int64_t end_offset)
 {
     if (node_needs_snapshot(node, snapshots->bytes)) {
         return "disk_full";
     }
     if (snapshots->failed != NULL) {
         return net_now_ms(snapshots->loop) >= snapshots->retry_ms ? snapshots->failed : NULL;
+    }
+    if (node_scrub_wants_snapshot(node, end_offset)) {
+        return "damage";
     }
     if (snapshots->lowered) {
         return METADATA_VERSION_FEATURE;
@@ -163,7 +168,7 @@ void daemon_snapshots_committed(struct daemon_snapshots *snapshots, struct node 
     if (snapshots->disabled || metadata_image_in_transaction(image)) {
         return;
     }
-    const char *why = why_now(snapshots, node);
+    const char *why = why_now(snapshots, node, metadata_image_offset(image) + 1);
     if (why != NULL) {
         begin(snapshots, node, image, why);
     }

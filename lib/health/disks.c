@@ -84,6 +84,38 @@ static void check_metadata_logs(const struct evaluation *e)
     }
 }
 
+static void check_metadata_damage(const struct evaluation *e)
+{
+    const struct health_quorum *quorum = &e->facts->quorum;
+    for (size_t i = 0; i < quorum->damaged_logs.count; i++) {
+        int32_t id = quorum->damaged_logs.items[i];
+        if (health_find_voter(e->facts, id) != NULL ||
+            metadata_ids_contain(quorum->observers, id)) {
+            health_fail(health_add(e->report, HEALTH_DAMAGE, health_node_name(e, id),
+                                   "its copy of the metadata log is damaged"),
+                        id,
+                        "do not restart the node: it replaces the damage with a snapshot after the "
+                        "next metadata record. Its log says why if that fails");
+            health_name_problem(e->report, "damaged");
+        }
+    }
+}
+
+/* The command for a replica that cannot be repaired. */
+static const char *advise_repair(const struct evaluation *e,
+                                 const struct wire_describe_broker_stats_response *stats)
+{
+    const struct wire_damaged_range *first = stats->damage;
+    const char *partition =
+        stats->damage_count <= 0
+            ? "TOPIC:N"
+            : arena_printf(e->arena, "%.*s:%" PRId32, SLICE_ARG(first->topic), first->partition);
+    return arena_printf(e->arena,
+                        "a repair needs an intact replica in the ISR; craft log scrub lists the "
+                        "ranges. If no replica has them: craft log repair %s --accept-loss",
+                        partition);
+}
+
 static void check_stats(const struct evaluation *e, int32_t id,
                         const struct wire_describe_broker_stats_response *stats)
 {
@@ -102,10 +134,9 @@ static void check_stats(const struct evaluation *e, int32_t id,
                 : arena_printf(e->arena, "; %.*s-%" PRId32 " at offset %" PRId64 ": %.*s",
                                SLICE_ARG(first->topic), first->partition, first->first_offset,
                                SLICE_ARG(first->reason));
-        health_fail(
-            health_add(e->report, HEALTH_DAMAGE, health_node_name(e, id),
-                       "damaged replicas: %" PRId32 "%s", stats->damaged_replicas, example),
-            id, "a repair needs an intact replica in the ISR; craft log scrub lists the ranges");
+        health_fail(health_add(e->report, HEALTH_DAMAGE, health_node_name(e, id),
+                               "damaged replicas: %" PRId32 "%s", stats->damaged_replicas, example),
+                    id, advise_repair(e, stats));
         health_name_problem(e->report, "damaged");
     }
 }
@@ -113,6 +144,7 @@ static void check_stats(const struct evaluation *e, int32_t id,
 void health_check_disks(const struct evaluation *e)
 {
     check_metadata_logs(e);
+    check_metadata_damage(e);
     for (size_t i = 0; i < e->facts->broker_count; i++) {
         const struct health_broker *broker = &e->facts->brokers[i];
         health_note_missing(e, HEALTH_DISK, broker, broker->dirs_error);

@@ -46,7 +46,8 @@ struct health_quorum {
     const struct health_voter *voters;
     size_t voter_count;
     struct metadata_ids observers;
-    struct metadata_ids full_disks; /* members whose metadata log is on one */
+    struct metadata_ids full_disks;   /* members whose metadata log is on one */
+    struct metadata_ids damaged_logs; /* members whose metadata log is damaged */
 };
 
 struct health_partition {

@@ -112,7 +112,8 @@ static enum err save_segments(struct store_log *log, int64_t from, bool is_loss,
     return store_fs_sync_dir(log->fs, log->dir);
 }
 
-enum err store_log_set_aside(struct store_log *log, int64_t from, bool is_loss)
+static enum err set_aside(struct store_log *log, int64_t from, bool is_loss,
+                          struct store_names *out)
 {
     ASSERT(!log->writing);
     if (log->offline) {
@@ -130,8 +131,34 @@ enum err store_log_set_aside(struct store_log *log, int64_t from, bool is_loss)
             (void)!store_fs_unlink(log->fs, saved.at[i]);
         }
     }
+    if (e == ERR_NONE) {
+        *out = saved;
+    } else {
+        store_names_fini(&saved);
+    }
+    return e;
+}
+
+enum err store_log_set_aside(struct store_log *log, int64_t from, bool is_loss)
+{
+    struct store_names saved = {0};
+    enum err e = set_aside(log, from, is_loss, &saved);
     store_names_fini(&saved);
     return e;
+}
+
+enum err store_log_set_aside_all(struct store_log *log, struct store_names *saved)
+{
+    *saved = (struct store_names){0};
+    return set_aside(log, -1, false, saved);
+}
+
+enum err aside_keep_segment(struct store_log *log, struct segment *seg)
+{
+    char path[STORE_PATH_MAX];
+    find_free_name(log, seg->base, false, path);
+    TRY(link_segment(log, seg, path));
+    return store_fs_sync_dir(log->fs, log->dir);
 }
 
 /* ---- in recovery ---- */

@@ -16,13 +16,20 @@
  * An error leaves no file. After ERR_NO_SPACE and ERR_BUSY it can be called again. */
 enum err store_log_set_aside(struct store_log *log, int64_t from, bool is_loss) MUST_USE;
 
-/* ---- private, for recovery ---- */
+/* Before a full truncation, for an owner that removes the files again once it has another copy of
+ * the records. Sets `*saved` (store_names_fini()) to their paths. */
+enum err store_log_set_aside_all(struct store_log *log, struct store_names *saved) MUST_USE;
+
+/* ---- private, for recovery and repairs ---- */
 
 struct segment;
 
 /* Copies the bytes from `position` on, where `offset` should begin. */
 enum err aside_copy_tail(struct store_log *log, struct segment *seg, uint32_t position,
                          int64_t offset) MUST_USE;
+
+/* Gives the segment's .log a second name. `log` may be a view. */
+enum err aside_keep_segment(struct store_log *log, struct segment *seg) MUST_USE;
 
 /* Renames the segment's .log. */
 enum err aside_take_segment(struct store_log *log, const struct segment *seg) MUST_USE;

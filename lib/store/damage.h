@@ -75,6 +75,11 @@ bool store_verify_has_new_damage(const struct store_verify *v);
  */
 enum err store_log_verified(struct store_log *log, struct store_verify *v) MUST_USE;
 
+/* In place of that, for a log that keeps no damage: sets `*out` to the first range that was found.
+ * False: there is none, or the segment has changed meanwhile. */
+bool store_verify_first_damage(const struct store_verify *v, const struct store_log *log,
+                               struct store_damage *out);
+
 /* Afterwards: has that replaced the indexes? The next flush syncs them. */
 bool store_verify_has_rebuilt_indexes(const struct store_verify *v);
 

@@ -267,6 +267,15 @@ static inline int64_t segment_newest_ms(const struct segment *seg)
     return seg->max_timestamp >= 0 ? seg->max_timestamp : seg->written_ms;
 }
 
+/* The stand-in of a lost segment is a new file. Its records were older than the next ones. */
+static inline struct segment *segment_aged_with(struct store_log *log, struct segment *seg)
+{
+    while (seg->size == 0 && seg->damage_count > 0 && seg < log_active(log)) {
+        seg++;
+    }
+    return seg;
+}
+
 /* Enters a batch at `position` into the indexes, one at most every `interval_bytes`; the segment is
  * loaded. */
 void segment_note(struct segment *seg, int32_t interval_bytes, const struct store_batch *batch,

@@ -6,6 +6,7 @@
 #include "proto/kafka/aborted.h"
 #include "store/cleaning_private.h"
 #include "store/disk_reader.h"
+#include "store/loss.h"
 #include "store/snapshot.h"
 #include "store/txn_index.h"
 
@@ -36,6 +37,11 @@ struct store_repair {
     uint64_t range_bytes;
     int pass;
     uint32_t digests[2]; /* of each pass */
+    bool has_met_gap;
+
+    struct loss *loss; /* NULL in the other scopes */
+    int64_t lost_to;   /* above `wanted`: is to be given up */
+    struct buf lost;
 
     int64_t next_offset; /* behind the last batch that was written */
     uint64_t bytes;
@@ -61,7 +67,7 @@ struct store_repair *store_repair_new(struct store_log *log,
     struct clean_range range = {.from = seg->base,
                                 .to = is_prefix ? options->end : log_segment_end(log, first)};
     struct store_damage all = {.from = range.from, .to = range.to, .end_position = seg->size};
-    bool is_all = options->scope != STORE_REPAIR_RANGES;
+    bool is_all = is_prefix || options->scope == STORE_REPAIR_SEGMENT;
     struct store_repair *repair = MEM_NEW(struct store_repair);
     struct store_cleaning *c =
         store_cleaning_new(log, &(struct store_clean_options){.range = range});
@@ -84,6 +90,7 @@ struct store_repair *store_repair_new(struct store_log *log,
     for (uint32_t i = 0; i < repair->count; i++) {
         repair->ranges[i] = is_all ? all : seg->damage[i];
     }
+    repair->loss = options->scope == STORE_REPAIR_LOSS ? loss_new(log, options) : NULL;
     return repair;
 }
 
@@ -139,6 +146,9 @@ static enum err index_marker(struct store_repair *repair, struct slice bytes)
             peer[i].first_offset = INT64_MAX;
         }
     }
+    if (repair->loss != NULL && txn.first_offset == INT64_MAX) {
+        txn.first_offset = loss_txn_start(repair->loss, txn.producer_id);
+    }
     if (aborts && txn.first_offset != INT64_MAX) {
         clean_output_add_aborted(output_of(repair->swap), &txn);
     }
@@ -164,7 +174,55 @@ static enum err write_batch(struct store_repair *repair, const struct store_batc
     TRY(clean_output_add(output_of(c), bytes, BUFFER_BYTES, c->config.index_interval_bytes));
     bool is_marker =
         batch->magic == WIRE_BATCH_MAGIC && (batch->attributes & WIRE_BATCH_CONTROL) != 0;
-    return is_marker ? index_marker(repair, bytes) : ERR_NONE;
+    TRY(is_marker ? index_marker(repair, bytes) : ERR_NONE);
+    if (repair->loss != NULL) {
+        loss_note(repair->loss, batch);
+    }
+    return ERR_NONE;
+}
+
+/* ---- offsets that are given up ---- */
+
+static enum err write_batches(struct store_repair *repair, struct slice rest)
+{
+    while (rest.len > 0) {
+        struct store_batch batch;
+        TRY(store_batch_parse(rest, &batch));
+        TRY(write_batch(repair, &batch, slice_of(rest.data, batch.size)));
+        rest = slice_of(rest.data + batch.size, rest.len - batch.size);
+    }
+    return ERR_NONE;
+}
+
+/* From the wanted offset on. A peer that has given them up before has written the markers. */
+static enum err write_lost(struct store_repair *repair, int64_t to, bool with_markers)
+{
+    int64_t range[] = {repair->wanted, min_i64(to, repair->ranges[repair->at].to)};
+    struct buf batches = {0};
+    enum err e = ERR_NONE;
+    if (with_markers) {
+        e = loss_replace(repair->loss, range[0], range[1], &batches);
+    } else {
+        loss_put_fillers(repair->loss, range[0], range[1], &batches);
+    }
+    e = e == ERR_NONE ? write_batches(repair, buf_slice(&batches)) : e;
+    buf_fini(&batches);
+    buf_put(&repair->lost, range, sizeof range);
+    repair->wanted = range[1];
+    repair->lost_to = 0;
+    return e;
+}
+
+void store_repair_give_up(struct store_repair *repair, int64_t to)
+{
+    ASSERT(repair->loss != NULL);
+    ASSERT(to > repair->wanted);
+    repair->lost_to = to;
+}
+
+struct slice store_repair_lost(const struct store_repair *repair)
+{
+    return buf_slice(&repair->lost);
 }
 
 /* ---- the peer's batches ---- */
@@ -210,8 +268,15 @@ static enum err take_batch(struct store_repair *repair, const struct store_batch
     bool has_base = batch->magic == WIRE_BATCH_MAGIC;
     if (!store_batch_is_intact(batch, bytes.data) || batch->last_offset < repair->wanted ||
         batch->last_offset >= repair->peer_high_watermark ||
-        (repair->options.is_dense && has_base && batch->base_offset > repair->wanted)) {
+        (repair->loss != NULL && !loss_fits_epoch(repair->loss, batch))) {
         return ERR_CORRUPT_MESSAGE;
+    }
+    if (repair->options.is_dense && has_base && batch->base_offset > repair->wanted) {
+        repair->has_met_gap = true;
+        return ERR_CORRUPT_MESSAGE;
+    }
+    if (repair->loss != NULL && loss_is_filler(batch)) { /* the peer's segments may end elsewhere */
+        return write_lost(repair, batch->last_offset + 1, false);
     }
     repair->wanted = batch->last_offset + 1;
     if (batch->last_offset >= to) {
@@ -279,14 +344,21 @@ static enum err begin(struct store_repair *repair)
 {
     struct store_cleaning *c = repair->swap;
     c->phase = CLEAN_COPIES;
-    if (repair->options.scope != STORE_REPAIR_RANGES) {
+    if (repair->options.scope != STORE_REPAIR_RANGES && repair->loss == NULL) {
         return ERR_NONE;
     }
     enum err e = txn_index_scan(c->fs, c->dir, repair->options.base, add_own_aborted, repair);
     if (e == ERR_NONE) {
         e = txn_index_check(c->fs, c->dir, repair->options.base, c->txn_sums[c->group]);
     }
-    return e == ERR_IO || e == ERR_CORRUPT ? ERR_UNSUPPORTED : e;
+    bool is_damaged = e == ERR_IO || e == ERR_CORRUPT;
+    if (repair->loss == NULL) {
+        return is_damaged ? ERR_UNSUPPORTED : e;
+    }
+    if (is_damaged) { /* the entries are derived from the batches then */
+        buf_reset(&repair->own_aborted);
+    }
+    return is_damaged || e == ERR_NONE ? loss_begin(repair->loss) : e;
 }
 
 static enum err copy_batch(struct store_repair *repair)
@@ -315,6 +387,9 @@ static enum err step(struct store_repair *repair)
     if (c->phase == CLEAN_BEGINS) {
         return begin(repair);
     }
+    if (repair->lost_to > 0) {
+        return write_lost(repair, repair->lost_to, true);
+    }
     if (repair->wanted >= 0) {
         return repair->wanted < range->to ? take_response(repair) : end_range(repair);
     }
@@ -326,6 +401,7 @@ static enum err step(struct store_repair *repair)
         return ERR_NONE;
     }
     disk_reader_close(&repair->reader);
+    TRY(repair->lost.len > 0 ? loss_finish(repair->loss, &repair->modified_ms) : ERR_NONE);
     TRY(add_outputs_to(repair, INT64_MAX));
     TRY(clean_output_finish(output_of(c), repair->modified_ms));
     c->phase = CLEAN_SWAPS;
@@ -359,12 +435,18 @@ enum store_repair_state store_repair_state(const struct store_repair *repair)
         break;
     }
     bool wants = repair->wanted >= 0 && repair->wanted < repair->ranges[repair->at].to;
-    return wants && repair->batches.len == 0 ? STORE_REPAIR_FETCHES : STORE_REPAIR_WORKS;
+    bool has_response = repair->batches.len > 0 || repair->lost_to > 0;
+    return wants && !has_response ? STORE_REPAIR_FETCHES : STORE_REPAIR_WORKS;
 }
 
 enum err store_repair_error(const struct store_repair *repair)
 {
     return store_cleaning_error(repair->swap);
+}
+
+bool store_repair_has_met_gap(const struct store_repair *repair)
+{
+    return repair->has_met_gap;
 }
 
 void store_repair_swap(struct store_repair *repair, struct store_log *log)
@@ -395,6 +477,8 @@ void store_repair_free(struct store_repair *repair)
     buf_fini(&repair->own_aborted);
     buf_fini(&repair->peer_aborted);
     buf_fini(&repair->batches);
+    buf_fini(&repair->lost);
+    loss_free(repair->loss);
     mem_free(repair->ranges);
     mem_free(repair);
 }

@@ -10,19 +10,29 @@
  *     RANGES   Only the damaged ranges are fetched. Each must have the size that it had here.
  *     SEGMENT  For a dense segment: all of it is fetched, and no offset may be missing.
  *     PREFIX   Everything from the log start to `end` is fetched, and then once more. If both
- *              copies are equal, the peer has not compacted them meanwhile. */
+ *              copies are equal, the peer has not compacted them meanwhile.
+ *     LOSS     An operator has accepted a loss. The ranges are fetched from any replicas, piece by
+ *              piece, and what none has is given up (loss.h). */
 #ifndef STORE_REPAIR_H
 #define STORE_REPAIR_H
 
 #include "store/log.h"
 
-enum store_repair_scope { STORE_REPAIR_RANGES, STORE_REPAIR_SEGMENT, STORE_REPAIR_PREFIX };
+enum store_repair_scope {
+    STORE_REPAIR_RANGES,
+    STORE_REPAIR_SEGMENT,
+    STORE_REPAIR_PREFIX,
+    STORE_REPAIR_LOSS
+};
 
 struct store_repair_options {
     enum store_repair_scope scope;
     int64_t base;  /* of the damaged segment, which was verified after it was closed */
     int64_t end;   /* PREFIX: the base of a segment; no compaction has touched what follows */
     bool is_dense; /* store_verify_is_dense() */
+    /* LOSS, copied: a struct store_aborted_txn with the producer and first offset of each open one.
+     */
+    struct slice open_txns;
 };
 
 struct store_repair;
@@ -50,6 +60,9 @@ enum store_repair_state store_repair_state(const struct store_repair *repair);
  * needs a wider scope. ERR_CORRUPT: there is more damage here. Others as store_cleaning_error(). */
 enum err store_repair_error(const struct store_repair *repair);
 
+/* Has it failed only because a segment that was taken for dense has a gap on the peer? */
+bool store_repair_has_met_gap(const struct store_repair *repair);
+
 /* Any thread. Returns how many bytes it has handled, which is a few MiB at most. */
 uint64_t store_repair_run(struct store_repair *repair);
 
@@ -63,6 +76,12 @@ struct store_fetched {
 };
 int64_t store_repair_wanted(const struct store_repair *repair);
 void store_repair_give(struct store_repair *repair, const struct store_fetched *fetched);
+
+/* LOSS, in place of a fetch: no replica has an offset from the wanted one up to `to`. */
+void store_repair_give_up(struct store_repair *repair, int64_t to);
+
+/* What was given up so far: pairs of int64_t, the first offset and the one behind the last. */
+struct slice store_repair_lost(const struct store_repair *repair);
 
 /* As their counterparts in cleaning.h. */
 void store_repair_swap(struct store_repair *repair, struct store_log *log);

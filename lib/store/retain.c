@@ -206,7 +206,7 @@ static enum err count_removable(struct store_log *log, const struct store_retent
         if (by_size) {
             over -= seg->size;
         } else {
-            TRY(is_expired(log, seg, r, &expired));
+            TRY(is_expired(log, segment_aged_with(log, seg), r, &expired));
         }
         if (!by_size && !expired) {
             break;

@@ -367,12 +367,29 @@ static void adopt_findings(struct segment *seg, const struct store_verify *v)
     }
 }
 
+static bool is_current(const struct store_verify *v, const struct store_log *log)
+{
+    const struct segment *seg = &log->segments[log_segment_floor(log, v->found.base)];
+    ASSERT(v->done);
+    return v->generation == log->generation && v->serial == store_file_serial(seg->file) &&
+           strcmp(v->dir, log->dir) == 0;
+}
+
+bool store_verify_first_damage(const struct store_verify *v, const struct store_log *log,
+                               struct store_damage *out)
+{
+    *out = v->found.damage_count > 0 ? v->found.damage[0]
+                                     : (struct store_damage){.from = v->found.base,
+                                                             .to = v->limit,
+                                                             .reason = "unreadable block"};
+    return is_current(v, log) &&
+           (v->error == ERR_IO || (v->error == ERR_NONE && v->found.damage_count > 0));
+}
+
 enum err store_log_verified(struct store_log *log, struct store_verify *v)
 {
     struct segment *seg = &log->segments[log_segment_floor(log, v->found.base)];
-    ASSERT(v->done);
-    if (v->generation != log->generation || v->serial != store_file_serial(seg->file) ||
-        strcmp(v->dir, log->dir) != 0) {
+    if (!is_current(v, log)) {
         return ERR_NOT_FOUND;
     }
     TRY(v->error);

@@ -28,6 +28,7 @@ static const struct {
     {"craft.drained.", SETTINGS_CONTROLLER},
     {"craft.journal.", SETTINGS_BROKER},
     {"craft.log.", SETTINGS_BROKER},
+    {"craft.log.scrub.interval.ms", SETTINGS_BOTH_ROLES},
     {"craft.metrics.", SETTINGS_BROKER},
     {"craft.migration.", SETTINGS_CONTROLLER},
     {"craft.migration.rolling", SETTINGS_BOTH_ROLES},

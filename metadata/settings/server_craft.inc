@@ -90,7 +90,8 @@
     ACTS("craft.log.scrub.bytes.per.second", LONG, "16777216", "1024..", CLUSTER_WIDE, NULL,
          "Read rate of a broker's scrubs, in the background and for craft log scrub."),
     ACTS("craft.log.scrub.interval.ms", LONG, "604800000", "0..", CLUSTER_WIDE, NULL,
-         "Interval at which the background scrub begins to verify all segments. 0: never."),
+         "Interval at which the background scrub begins to verify all segments; for the "
+         "metadata log an hour at most. 0: never."),
     ACTS("craft.metrics.partitions", BOOLEAN, "true", NULL, READ_ONLY, NULL,
          "/metrics has series for every partition; false: sums per topic, for nodes with many "
          "thousands."),

@@ -76,9 +76,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.target }} has damaged replicas that are not repaired"
-          action: "craft doctor names them; bring the other replicas back into the ISR"
+          action: "craft doctor names them; bring the other replicas back into the ISR, or see craft log repair"
       - alert: CraftDiskCorruptsData
-        expr: increase(craft_log_damaged_segments_total[1d]) > 0
+        expr: increase(craft_log_damaged_segments_total[1d]) > 0 or increase(craft_metadata_damage_total[1d]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has found damaged segments"

@@ -25,6 +25,7 @@ const void *codec_fetch_request(struct node *node, const struct raft_request *re
     partition->replica_directory_id = fetch->replica.directory_id;
     partition->high_watermark = fetch->high_watermark;
     partition->disk_full = node->disk_full;
+    partition->log_damaged = node->log_damaged;
     struct node_seekers_query query = {request->epoch, net_now_ms(node->options.loop),
                                        node->options.timers.fetch_timeout_ms};
     wire->seekers_count = node_seekers_list(&node->seekers, query, arena, &wire->seekers);
@@ -37,16 +38,16 @@ const void *codec_fetch_request(struct node *node, const struct raft_request *re
     return wire;
 }
 
-static void note_disk(struct node *node, int32_t id, bool full)
+static void note_member(int32_t ids[NODE_FULL_DISKS_MAX], int *count, int32_t id, bool is_listed)
 {
     int at = 0;
-    while (at < node->full_disks_count && node->full_disks[at] != id) {
+    while (at < *count && ids[at] != id) {
         at++;
     }
-    if (at < node->full_disks_count && !full) {
-        node->full_disks[at] = node->full_disks[--node->full_disks_count];
-    } else if (at == node->full_disks_count && full && at < NODE_FULL_DISKS_MAX) {
-        node->full_disks[node->full_disks_count++] = id;
+    if (at < *count && !is_listed) {
+        ids[at] = ids[--*count];
+    } else if (at == *count && is_listed && at < NODE_FULL_DISKS_MAX) {
+        ids[(*count)++] = id;
     }
 }
 
@@ -62,7 +63,8 @@ enum err codec_fetch_request_read(struct node *node, const struct net_request *r
     TRY(codec_check(node, wire->cluster_id, ours));
     const struct wire_fetch_request_topics_partitions *partition = wire->topics->partitions;
     int32_t replica_id = version >= 15 ? wire->replica_state.replica_id : wire->replica_id;
-    note_disk(node, replica_id, partition->disk_full);
+    note_member(node->full_disks, &node->full_disks_count, replica_id, partition->disk_full);
+    note_member(node->damaged_logs, &node->damaged_logs_count, replica_id, partition->log_damaged);
     int32_t epoch = raft_epoch(node->raft);
     if (raft_role(node->raft) == RAFT_ROLE_FOLLOWER && partition->current_leader_epoch == epoch) {
         node_seekers_note(&node->seekers, epoch, replica_id, net_now_ms(node->options.loop));

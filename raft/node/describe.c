@@ -149,15 +149,20 @@ static void fill_replicas(struct wire_describe_quorum_response_topics_partitions
     }
 }
 
-static void fill_full_disks(const struct node *node,
-                            struct wire_describe_quorum_response_topics_partitions *partition,
-                            struct arena *arena)
+static void fill_disks(const struct node *node,
+                       struct wire_describe_quorum_response_topics_partitions *partition,
+                       struct arena *arena)
 {
     int count = node->full_disks_count;
     partition->full_disks = ARENA_ARRAY(arena, (size_t)count + 1, int32_t);
     memcpy(partition->full_disks, node->full_disks, (size_t)count * sizeof(int32_t));
     partition->full_disks[count] = node->options.node_id;
     partition->full_disks_count = count + node->disk_full;
+    count = node->damaged_logs_count;
+    partition->damaged_logs = ARENA_ARRAY(arena, (size_t)count + 1, int32_t);
+    memcpy(partition->damaged_logs, node->damaged_logs, (size_t)count * sizeof(int32_t));
+    partition->damaged_logs[count] = node->options.node_id;
+    partition->damaged_logs_count = count + node->log_damaged;
 }
 
 /* As the record of the voters has them; the static ones have but an address. */
@@ -251,7 +256,7 @@ node_describe_quorum(struct node *node, const struct wire_describe_quorum_reques
     } else {
         partition->high_watermark = state.high_watermark;
         fill_replicas(partition, &state, version, arena);
-        fill_full_disks(node, partition, arena);
+        fill_disks(node, partition, arena);
         if (version >= DESCRIBE_VERSION_NODES) {
             fill_nodes(node, response, arena);
         }

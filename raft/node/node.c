@@ -193,6 +193,7 @@ enum err node_new(const struct node_options *options, struct node **out)
     net_timer_init(&node->again, options->loop, node_try_again, node);
     copy_options(node, options);
     node_snapshots_init(node);
+    node_scrub_init(node);
     struct store_error why = {{0}};
     enum err e = open_node(node, &why);
     if (e != ERR_NONE) {
@@ -247,7 +248,9 @@ void node_free(struct node *node)
     node_own_entry_fini(node);
     node_peers_fini(node);
     node_snapshot_cancel(node);
+    node_scrub_stop(node);
     node_snapshots_close(node);
+    node_scrub_fini(node);
     node_log_close(node);
     LIST_EACH(at, &node->effects)
     {

@@ -238,6 +238,10 @@ struct node {
     struct store_fs *memory_fs;              /* options.fs, if the node owns it */
     int32_t full_disks[NODE_FULL_DISKS_MAX]; /* members whose last fetch from this node said so */
     int full_disks_count;
+    int32_t damaged_logs[NODE_FULL_DISKS_MAX]; /* the same */
+    int damaged_logs_count;
+    struct node_scrub *scrub;
+    bool log_damaged; /* as that has found, and not replaced yet */
     struct list effects;
     bool saving;
     struct raft_hard_state saved; /* on the disk */
@@ -381,6 +385,14 @@ void node_log_roll(struct node *node);
 /* Whole batches of [from, to), as many as fit, at least one; in node->log.bytes. */
 enum err node_log_read(struct node *node, int64_t from, int64_t to, uint32_t bytes_max,
                        struct slice *out) MUST_USE;
+
+/* ---- scrub.c ---- */
+
+void node_scrub_init(struct node *node);
+
+/* Before and after the thread of the snapshots has ended. */
+void node_scrub_stop(struct node *node);
+void node_scrub_fini(struct node *node);
 
 /* ---- synced.c ---- */
 

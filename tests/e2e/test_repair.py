@@ -4,6 +4,8 @@ import contextlib
 import json
 import os
 import pathlib
+import re
+import shutil
 import struct
 
 from lib import Cluster, Error, case, main, metric, new_topic, produce_all, read_all, wait_for
@@ -37,6 +39,16 @@ def scrub(cluster: Cluster, topic: str) -> tuple[int, list[tuple[int, int, str]]
                                    "--bootstrap-server", cluster.bootstrap, timeout=60)
     return status, sorted((row["first_offset"], row["end_offset"], row["status"])
                           for row in json.loads(out))
+
+
+def accept_loss(cluster: Cluster, topic: str) -> tuple[int, list[tuple[int, int]], str]:
+    status, out, err = cluster.craft("log", "repair", f"{topic}:0", "--accept-loss", "--format",
+                                     "json", "--bootstrap-server", cluster.bootstrap, timeout=60)
+    return status, [(row["first_offset"], row["end_offset"]) for row in json.loads(out)], err
+
+
+def offsets(cluster: Cluster, topic: str) -> list[int]:
+    return [m.offset() for m in read_all(cluster, topic)[0]]
 
 
 def fetch_on(connection: Connection, topic: str, offset: int, **fields: int) -> tuple[int, bytes]:
@@ -148,6 +160,124 @@ def the_last_copy_is_kept_and_reported(cluster: Cluster) -> None:
 
 
 @case
+def a_reassignment_ends_once_the_loss_in_an_only_replica_is_accepted(cluster: Cluster) -> None:
+    topic, leader, good = filled_topic(cluster, 1)
+    other, = set(cluster.brokers) - {leader}
+    path = segment(cluster, leader, topic)
+    damage(path, 10)
+    damaged = path.read_bytes()
+    with Connection("127.0.0.1", cluster.port(leader)) as connection:
+        connection.call("AlterPartitionReassignments", 0, TimeoutMs=30000, Topics=[
+            {"Name": topic, "Partitions": [{"PartitionIndex": 0, "Replicas": [1, 2]}]}])
+    command = f"craft log repair {topic}:0 --accept-loss"
+    wait_for(lambda: command in cluster.log_text(leader), 30, "the follower to meet the damage")
+    assert command in cluster.craft("doctor", "--bootstrap-server", cluster.bootstrap)[1]
+    cluster.stop(other)
+    status, lost, err = accept_loss(cluster, topic)
+    assert (status, lost) == (1, []) and f"broker {other[-1]} may have the records" in err, err
+    assert path.read_bytes() == damaged
+    cluster.start(other)
+    wait_for(lambda: segment(cluster, other, topic).stat().st_size == len(good) // 4 and fetch(
+        cluster, other, topic, 0)[0] == Error.NOT_LEADER_OR_FOLLOWER, 30, "the follower")
+    assert accept_loss(cluster, topic)[:2] == (0, [(10, 11)])
+    cluster.wait_until_whole()
+    assert path.with_suffix(".log.truncated").read_bytes() == damaged
+    assert segment(cluster, other, topic).read_bytes() == path.read_bytes()
+    assert offsets(cluster, topic) == [i for i in range(RECORDS) if i != 10]
+    assert scrub(cluster, topic) == (0, [])
+
+
+@case
+def only_what_every_replica_lacks_is_given_up(cluster: Cluster) -> None:
+    topic, _, _ = filled_topic(cluster, 2)
+    for node, first in zip(cluster.brokers, (5, 7)):
+        for offset in range(first, first + 4):
+            damage(segment(cluster, node, topic), offset)
+    assert scrub(cluster, topic) == (1, [(5, 9, "damaged"), (7, 11, "damaged")])
+    status, lost, err = accept_loss(cluster, topic)
+    assert (status, set(lost)) == (0, {(7, 9)}), (lost, err)
+    assert offsets(cluster, topic) == [i for i in range(RECORDS) if i not in (7, 8)]
+    assert scrub(cluster, topic) == (0, [])
+
+
+@case
+def consumers_get_past_first_segments_that_all_replicas_lack(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "removed", replicas=2, segment_bytes=1 << 20)
+    produce_all(cluster, topic, [{"value": bytes(300000)}] * 10, **{"batch.num.messages": 1})
+    cluster.stop()
+    for node in cluster.brokers:
+        directory = segment(cluster, node, topic).parent
+        for path in [*directory.glob(f"{0:020}.*"), *directory.glob(f"{3:020}.*")]:
+            path.unlink()
+    cluster.start()
+    cluster.wait_until_whole()
+    status, lost, err = accept_loss(cluster, topic)
+    assert (status, set(lost)) == (0, {(0, 3), (3, 6)}), (lost, err)
+    assert offsets(cluster, topic) == [6, 7, 8, 9]
+    assert scrub(cluster, topic) == (0, [])
+
+
+@case
+def a_missing_segment_of_a_formerly_compacted_log_is_repaired(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "changed", replicas=2, cleanup_policy="compact",
+                      segment_bytes=1 << 20, min_cleanable_dirty_ratio=0.01)
+    produce_all(cluster, topic, [{"key": b"%d" % (i if i % 2 else 0), "value": bytes(300000)}
+                                 for i in range(16)], **{"batch.num.messages": 1})
+    leader = cluster.leader_of(topic, 0)
+    follower, = set(cluster.brokers) - {leader}
+    wait_for(lambda: offsets(cluster, topic)[:6] == [1, 3, 5, 7, 9, 11], 60, "compaction")
+    assert cluster.craft("config", "set", "topic", topic, "cleanup.policy=delete",
+                         "--bootstrap-server", cluster.bootstrap)[0] == 0
+    directory = segment(cluster, follower, topic).parent
+    cluster.kill(follower)
+    shutil.rmtree(directory)
+    cluster.start(follower)
+    cluster.wait_until_whole()
+    cluster.stop(follower)
+    path = sorted(directory.glob("*.log"))[1]
+    good = path.read_bytes()
+    for each in directory.glob(path.stem + ".*"):
+        each.unlink()
+    cluster.start(follower)
+    wait_for(lambda: path.read_bytes() == good, 30, "the repair")
+
+
+@case
+def a_damaged_metadata_log_is_replaced_while_its_node_runs(cluster: Cluster) -> None:
+    def damage_metadata(node: str, pattern: str) -> pathlib.Path:
+        path = min(path for path in pathlib.Path(cluster.dir, node).glob(
+            f"__cluster_metadata-0/{pattern}") if path.name != f"{0:020}-{0:010}.checkpoint")
+        with path.open("r+b") as file:
+            os.pwrite(file.fileno(), b"damage", 64)
+        return path
+
+    controller, = cluster.controllers
+    for count, pattern in enumerate(("*.log", "*.checkpoint"), 1):
+        path = damage_metadata(controller, pattern)
+        wait_for(lambda: not path.exists(), 30, "a snapshot in its place")
+        assert cluster.log_text(controller).count("the metadata log is damaged") >= count
+    path = damage_metadata("broker-1", "*.log")
+    _, out, _ = cluster.craft("log", "scrub", "--broker", "1", "--bootstrap-server",
+                              cluster.bootstrap, timeout=60)
+    assert re.search(r"__cluster_metadata +0 +1 .* repaired", out) and not path.exists(), out
+    assert metric(cluster.node("broker-1"), "craft_metadata_damage_total") == 1
+    cluster.stop()
+    cluster.start()
+    cluster.wait_until_whole()
+
+
+@case
+def an_only_replica_that_has_lost_its_active_segment_says_so(cluster: Cluster) -> None:
+    topic, leader, _ = filled_topic(cluster, 1)
+    cluster.stop(leader)
+    for path in segment(cluster, leader, topic).parent.glob(f"{0:020}.*"):
+        path.unlink()
+    cluster.start(leader)
+    line = f"the only replica has lost committed records partition={topic}-0 offset=0 end_offset=40"
+    wait_for(lambda: line in cluster.log_text(leader), 30, "the error")
+
+
+@case
 def no_reader_skips_the_lost_end_of_a_segment(cluster: Cluster) -> None:
     topics = [new_topic(cluster, policy, replicas=2, cleanup_policy=policy, segment_bytes=1 << 20)
               for policy in ("delete", "compact")]
@@ -175,8 +305,7 @@ def no_reader_skips_the_lost_end_of_a_segment(cluster: Cluster) -> None:
 
 
 @case
-def an_eligible_replica_replaces_a_leader_whose_uncommitted_end_is_damaged(
-        cluster: Cluster) -> None:
+def a_follower_catches_up_once_damage_in_an_uncommitted_end_is_given_up(cluster: Cluster) -> None:
     topic = new_topic(cluster, "uncommitted", replicas=2, min_insync_replicas=2)
     records = [{"value": value} for value in VALUES]
     produce_all(cluster, topic, records[:10], **{"batch.num.messages": 1})
@@ -189,12 +318,12 @@ def an_eligible_replica_replaces_a_leader_whose_uncommitted_end_is_damaged(
     cluster.start(leader)
     cluster.start(follower)
     assert scrub(cluster, topic) == (1, [(10, 11, "damaged")])
-    cluster.stop(leader)
-    cluster.start(leader)
+    assert accept_loss(cluster, topic)[:2] == (0, [(10, 11)])
     cluster.wait_until_whole()
-    assert [m.value() for m in read_all(cluster, topic)[0]] == VALUES[:10]
+    assert [m.value() for m in read_all(cluster, topic)[0]] == VALUES[:10] + VALUES[11:]
 
 
 if __name__ == "__main__":
     main(needs_nodes=True, controllers=1, brokers=2,
-         broker=["craft.http.listener=127.0.0.1:0"])
+         broker=["craft.http.listener=127.0.0.1:0", "log.cleaner.backoff.ms=200"],
+         controller=["craft.log.scrub.interval.ms=500"])

@@ -7,9 +7,11 @@
 
 #include "base/mem.h"
 #include "broker/replica/log/compact.h"
+#include "broker/replica/log/damage.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/producers.h"
+#include "broker/replica/log/read.h"
 #include "broker/replica/log/remote.h"
 #include "store/aside.h"
 
@@ -27,6 +29,8 @@ struct cut {
     bool read;       /* what is known of producers is not whole: the log has to say it */
     bool sets_aside; /* that is still to be done */
     bool is_loss;
+    struct store_names replaced; /* the files, if all is set aside */
+    int64_t replaced_end;
 };
 
 static enum err load_producers(struct replica_job *job)
@@ -44,7 +48,10 @@ static enum err cut_log(struct cut *cut)
 {
     struct replica_job *job = &cut->job;
     if (cut->sets_aside) {
-        TRY(store_log_set_aside(job->log, cut->anew ? -1 : cut->offset, cut->is_loss));
+        cut->replaced_end = store_log_end_offset(job->log);
+        TRY(cut->anew && !cut->is_loss
+                ? store_log_set_aside_all(job->log, &cut->replaced)
+                : store_log_set_aside(job->log, cut->anew ? -1 : cut->offset, cut->is_loss));
         cut->sets_aside = false;
     }
     if (cut->anew) {
@@ -95,12 +102,22 @@ static bool has_succeeded(struct replica_job *job)
     return true;
 }
 
+static void note_replaced(struct replica *r, const struct cut *cut)
+{
+    for (size_t i = 0; i < cut->replaced.count; i++) {
+        struct replica_replaced *replaced = &replica_damage_of(r)->replaced;
+        buf_put(&replaced->paths, cut->replaced.at[i], strlen(cut->replaced.at[i]) + 1);
+        replaced->end = max_i64(replaced->end, cut->replaced_end);
+    }
+}
+
 static void done(struct replica_job *job)
 {
     struct replica *r = job->replica;
     if (!has_succeeded(job)) {
         return;
     }
+    note_replaced(r, container_of(job, struct cut, job));
     partition_truncated(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log));
     replica_note_local_start(r, store_log_start_offset(job->log));
     replica_compact_cut(r, job->log);
@@ -112,6 +129,7 @@ static void cut_free(struct replica_job *job)
 {
     struct cut *cut = container_of(job, struct cut, job);
     net_timer_stop(&cut->retry);
+    store_names_fini(&cut->replaced);
     mem_free(cut);
 }
 
@@ -122,14 +140,16 @@ static void submit(struct replica *r, struct cut *cut)
     replica_job_start(r, &cut->job);
 }
 
-static void start(struct replica *r, int64_t offset, bool anew, bool sets_aside)
+enum aside { ASIDE_NOTHING, ASIDE_LOST, ASIDE_UNTIL_COPIED };
+
+static void start(struct replica *r, int64_t offset, bool anew, enum aside aside)
 {
     struct cut *cut = MEM_NEW(struct cut);
     cut->job = (struct replica_job){.work = work, .done = done, .free = cut_free};
     cut->offset = offset;
     cut->anew = anew;
-    cut->sets_aside = sets_aside;
-    cut->is_loss = sets_aside;
+    cut->sets_aside = aside != ASIDE_NOTHING;
+    cut->is_loss = aside == ASIDE_LOST;
     cut->syncs = anew && (replica_has_flush_messages(r) || replica_lacks_space(r));
     if (anew) {
         r->truncated_epoch = (int32_t)max_i64(r->truncated_epoch, store_log_latest_epoch(r->log));
@@ -146,7 +166,7 @@ bool replica_cut(struct replica *r, int64_t offset)
     if (offset >= store_log_end_offset(r->log)) {
         return false;
     }
-    start(r, offset, false, false);
+    start(r, offset, false, ASIDE_NOTHING);
     return true;
 }
 
@@ -221,13 +241,51 @@ static void log_restart(const struct replica *r, int64_t offset)
 void replica_begin_anew(struct replica *r, int64_t offset)
 {
     log_restart(r, offset);
-    start(r, offset, true, false);
+    start(r, offset, true, ASIDE_NOTHING);
 }
 
 void replica_begin_anew_aside(struct replica *r, int64_t offset)
 {
     log_restart(r, offset);
-    start(r, offset, true, true);
+    start(r, offset, true, ASIDE_LOST);
+}
+
+void replica_copy_again(struct replica *r, int64_t offset)
+{
+    log_restart(r, offset);
+    start(r, offset, true, ASIDE_UNTIL_COPIED);
+}
+
+struct removal {
+    const struct store_fs *fs;
+    struct buf paths;
+};
+
+static void remove_files(void *arg)
+{
+    struct removal *removal = arg;
+    for (size_t at = 0; at < removal->paths.len;) {
+        const char *path = (const char *)removal->paths.data + at;
+        (void)!store_fs_unlink(removal->fs, path); /* else it stays as any set-aside file */
+        at += strlen(path) + 1;
+    }
+    buf_fini(&removal->paths);
+    mem_free(removal);
+}
+
+void replica_note_copied(struct replica *r)
+{
+    struct replica_replaced *replaced = r->damage == NULL ? NULL : &r->damage->replaced;
+    if (replaced == NULL || replaced->paths.len == 0 ||
+        store_log_end_offset(r->log) < replaced->end) {
+        return;
+    }
+    log_info(r->broker->log, "replica", "log is copied again, and its old files are removed",
+             "partition=%s-%d", r->topic, r->index);
+    struct removal *removal = MEM_NEW(struct removal);
+    *removal = (struct removal){r->broker->fs, replaced->paths};
+    *replaced = (struct replica_replaced){0};
+    replica_read_on_thread(r->broker, remove_files, NULL, removal);
 }
 
 enum err replica_begin_at(struct replica *r, int64_t offset)

@@ -30,7 +30,12 @@ void replica_begin_anew(struct replica *r, int64_t offset);
 /* The same, once the whole log is saved as lost records (store/aside.h). */
 void replica_begin_anew_aside(struct replica *r, int64_t offset);
 
-/* The same at once, for a log without a batch: there is nothing to remove or to read.
+/* The same for a log whose records are to be copied again. The leader may turn out to be damaged,
+ * so they stay set aside until replica_note_copied() finds that the log has reached its old end. */
+void replica_copy_again(struct replica *r, int64_t offset);
+void replica_note_copied(struct replica *r);
+
+/* replica_begin_anew() at once, for a log without a batch: there is nothing to remove or to read.
  * ERR_NOT_LEADER_OR_FOLLOWER: not now, as the replica's queue is not empty. */
 enum err replica_begin_at(struct replica *r, int64_t offset) MUST_USE;
 

@@ -2,6 +2,7 @@
 #include "broker/replica/log/damage.h"
 
 #include "base/mem.h"
+#include "broker/replica/log/remote.h"
 #include "broker/replica/replicas_private.h"
 #include "store/served.h"
 
@@ -33,6 +34,7 @@ void replica_damage_free(struct replica *r)
 {
     if (r->damage != NULL) {
         list_remove(&r->damage->node);
+        buf_fini(&r->damage->replaced.paths);
         mem_free(r->damage);
         r->damage = NULL;
     }
@@ -95,4 +97,19 @@ bool replica_suspect_gap(struct replica *r, int64_t offset, int64_t found)
            !store_log_is_verified(r->log, offset) &&
            replica_suspect_damage(r, offset, offset + 1, ERR_CORRUPT) &&
            r->damage->suspicion.pending;
+}
+
+int64_t replica_intact_from(const struct replica *r, int64_t offset)
+{
+    if (replica_is_remote(r, offset)) {
+        return offset;
+    }
+    offset = max_i64(offset, store_log_start_offset(r->log));
+    for (struct store_damaged_segment seg = store_log_damage(r->log, offset);
+         seg.count > 0 && seg.base <= offset; seg = store_log_damage(r->log, seg.end)) {
+        for (uint32_t i = 0; i < seg.count && seg.ranges[i].from <= offset; i++) {
+            offset = max_i64(offset, seg.ranges[i].to);
+        }
+    }
+    return offset < store_log_end_offset(r->log) ? offset : INT64_MAX;
 }

@@ -25,6 +25,10 @@ static inline bool replica_is_gapless(const struct replica *r)
     return !r->config.compact && r->compaction.done_to < 0;
 }
 
+/* The first offset from `offset` on of which the replica may have an intact record; INT64_MAX:
+ * none. It is online. */
+int64_t replica_intact_from(const struct replica *r, int64_t offset);
+
 /* The replica id of a fetch that any replica serves, as in Apache Kafka. Repairs use it. */
 enum { REPLICA_ID_DEBUGGING = -2 };
 
@@ -52,6 +56,10 @@ struct replica_damage {
         int64_t next;           /* to be verified */
         int64_t quiet_until_ms; /* after the verification the same report is ignored so long */
     } suspicion;
+    struct replica_replaced {
+        struct buf paths; /* each ends with a zero */
+        int64_t end;
+    } replaced; /* the records that replica_copy_again() has set aside */
     bool damaged;
     bool unrepairable; /* the last repair has failed with every replica */
     int64_t found_ms;

@@ -245,7 +245,8 @@ read_quorum(const struct visit *visit,
         .voters = voters,
         .voter_count = voter_count,
         .observers = {observers, observer_count},
-        .full_disks = {p->full_disks, (size_t)max_i64(p->full_disks_count, 0)}};
+        .full_disks = {p->full_disks, (size_t)max_i64(p->full_disks_count, 0)},
+        .damaged_logs = {p->damaged_logs, (size_t)max_i64(p->damaged_logs_count, 0)}};
 }
 
 static enum survey_next take_quorum(struct visit *visit, enum err e, const void *body)

@@ -1,4 +1,6 @@
 /* When a follower of a compacted partition drops its log to copy it again. */
+#include <stdio.h>
+
 #include "tests/lib/txn_batches.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
@@ -35,4 +37,33 @@ START_TEST(an_unfinished_copy_starts_over_unless_the_new_leader_is_damaged)
 }
 END_TEST
 
-UNIT_MAIN("recopy", an_unfinished_copy_starts_over_unless_the_new_leader_is_damaged)
+static bool has_set_aside(const struct replica_fixture *f)
+{
+    char path[512];
+    snprintf(path, sizeof path, "%s/%020d.log.truncated", store_log_dir(f->r->log), 0);
+    return store_fs_exists(f->r->broker->fs, path);
+}
+
+/* The leader may have damage that it has not found yet. */
+START_TEST(the_old_records_stay_until_the_new_copy_has_them)
+{
+    struct replica_fixture f;
+    fixture_start(&f, FIXTURE_OTHER, "log.cleanup.policy=compact");
+    replicate(&f, 0, false);
+    replicate(&f, 1, false);
+    f.r->copied_from = FORMER_LEADER;
+    replicate(&f, 2, false);
+    ck_assert(store_log_end_offset(f.r->log) == 0 && has_set_aside(&f));
+    replicate(&f, 0, false);
+    ck_assert(has_set_aside(&f));
+    replicate(&f, 1, false);
+    for (int turns = 0; turns < 1000 && has_set_aside(&f); turns++) {
+        net_loop_step(f.broker.loop, 10);
+    }
+    ck_assert(store_log_end_offset(f.r->log) == 2 && !has_set_aside(&f));
+    fixture_stop(&f);
+}
+END_TEST
+
+UNIT_MAIN("recopy", an_unfinished_copy_starts_over_unless_the_new_leader_is_damaged,
+          the_old_records_stay_until_the_new_copy_has_them)
