@@ -43,8 +43,9 @@ static void restart_at(struct fetch_partition *p, int64_t start)
     } else {
         replica_confirm_start(r, start);
     }
-    if (max_i64(from, replica_local_start(r)) < r->part.log_end_offset) {
-        replica_begin_anew_aside(r, start);
+    bool is_loss = max_i64(from, replica_local_start(r)) < r->part.log_end_offset;
+    if (is_loss || replica_may_have_lost_records(r)) {
+        replica_begin_anew_aside(r, start, is_loss);
     } else {
         replica_begin_anew(r, start);
     }
@@ -54,18 +55,20 @@ static void restart_at(struct fetch_partition *p, int64_t start)
 static enum err use_range(struct fetch_partition *p, int64_t start, int64_t end)
 {
     struct replica *r = p->replica;
+    bool holds =
+        replica_is_holding(r); /* what the leader deletes of its own log ends no conflict */
     if (r->part.log_end_offset > end) {
-        if (!replica_diverge(r, end, &(struct replica_leader_log){end, -1, -1, -1})) {
-            p->resolving = false;
-            fetch_partition_back_off(p);
-        }
-        return ERR_NONE;
-    }
-    if (r->part.log_end_offset < start) {
+        holds = !replica_diverge(r, end, &(struct replica_leader_log){end, -1, -1, -1});
+    } else if (r->part.log_end_offset >= start) {
+        return ERR_OFFSET_OUT_OF_RANGE; /* inside the range, and yet refused: ask again later */
+    } else if (!holds) {
         restart_at(p, start);
-        return ERR_NONE;
     }
-    return ERR_OFFSET_OUT_OF_RANGE; /* inside the range, and yet refused: ask again later */
+    if (holds) {
+        p->resolving = false;
+        fetch_partition_back_off(p);
+    }
+    return ERR_NONE;
 }
 
 static void not_resolved(struct fetch_partition *p, enum err e)

@@ -105,6 +105,16 @@ enum err store_checkpoint_read(const struct store_fs *fs, const char *path,
     return e;
 }
 
+bool store_checkpoint_lacks_crc(const struct store_fs *fs, const char *path)
+{
+    struct buf content = {0};
+    bool lacks = store_fs_read_file(fs, path, CHECKPOINT_FILE_MAX, &content) == ERR_NONE &&
+                 content.len > 0 &&
+                 memmem(content.data, content.len, CRC_TOPIC, strlen(CRC_TOPIC)) == NULL;
+    buf_fini(&content);
+    return lacks;
+}
+
 /* By hand, as a broker adds a line for each of its partitions every few seconds, on its loop:
  * buf_printf() would hold up clients for 30 ms where there are 100,000. */
 static void put_number(struct buf *out, int64_t number)
@@ -137,9 +147,8 @@ enum err store_checkpoint_write(const struct store_fs *fs, const char *path,
                                 const struct store_checkpoint *c, struct store_error *why)
 {
     struct buf content = {0};
-    bool has_crc = c->has_crc && c->count > 0;
-    buf_printf(&content, "0\n%" PRIu32 "\n", c->count + has_crc);
-    if (has_crc) {
+    buf_printf(&content, "0\n%" PRIu32 "\n", c->count + c->has_crc);
+    if (c->has_crc) {
         buf_printf(&content, CRC_TOPIC " %d %" PRIu32 "\n", CRC_PARTITION,
                    crc_of(text_lines(buf_slice(&c->lines))));
     }

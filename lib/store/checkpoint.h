@@ -22,6 +22,9 @@ enum err store_checkpoint_read(const struct store_fs *fs, const char *path,
                                store_checkpoint_fn *each, void *arg,
                                struct store_error *why) MUST_USE;
 
+/* Is there such a file, without a CRC? Then Apache Kafka or an earlier release has written it. */
+bool store_checkpoint_lacks_crc(const struct store_fs *fs, const char *path);
+
 /* Builds the content: begin, add for each, write. The buffer is the caller's. */
 struct store_checkpoint {
     struct buf lines;

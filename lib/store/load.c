@@ -399,13 +399,16 @@ struct chain {
 };
 
 /* Sets `missing` if the segment ends before `next`. One that lies in a sealed range, but fits no
- * seal, was copied in from another time or replica: it vouches only for its batches. */
-static enum err check_chain(struct store_log *log, const struct chain *chain, int64_t next,
-                            int64_t *missing)
+ * seal, was copied in from another time or replica: it vouches only for its batches. So does a
+ * synced one whose seal was removed, unless compaction may explain a gap. */
+static enum err check_chain(struct store_log *log, const struct store_log_options *options,
+                            const struct chain *chain, int64_t next, int64_t *missing)
 {
     const struct segment *seg = log_active(log);
     int64_t end = chain->end;
-    if (end == 0 && seg->base < chain->sealed_to && seg->size >= seg->seal.size) {
+    bool lost_seal =
+        options->gapless && seg->size > 0 && !seg->seal.exists && next <= options->recovery_point;
+    if (end == 0 && (seg->base < chain->sealed_to || lost_seal) && seg->size >= seg->seal.size) {
         TRY(batches_end(log, chain->segment, &end));
     }
     if (end > 0 && end < next) {
@@ -431,7 +434,7 @@ static enum err push_segments(struct store_log *log, const struct store_log_opti
         }
         if (f->kind == KIND_LOG) {
             if (checks_chain && chain.segment != NULL && f->base > options->log_start_offset) {
-                TRY(check_chain(log, &chain, f->base, &missing));
+                TRY(check_chain(log, options, &chain, f->base, &missing));
             }
             chain = (struct chain){.segment = f, .sealed_to = chain.sealed_to};
             TRY(push_segment(log, f->base));

@@ -98,6 +98,26 @@ def late_replicas_take_over_or_hold_until_an_operator_chooses() -> None:
     assert status == 0, out
 
 
+@case
+def what_the_leader_deletes_of_its_own_log_does_not_end_a_hold() -> None:
+    cluster = crash_and_restore("purged", 0, {"purged": 1})
+    wait_for(lambda: cluster.leader_of("purged", 0) == "broker-3", 30, "broker 3 to lead")
+    produce(cluster, "purged", SINCE * 20)
+    cluster.start()
+    for node in "broker-1", "broker-2":
+        wait_for(lambda: "are kept partition=purged-0" in cluster.log_text(node), 30, "a hold")
+    with cluster.connect(cluster.port("broker-3")) as leader:
+        leader.call("DeleteRecords", 2, TimeoutMs=0, Topics=[
+            dict(Name="purged", Partitions=[dict(PartitionIndex=0, Offset=105)])])
+    for node in "broker-1", "broker-2":
+        wait_for(lambda: cluster.log_text(node).count("offset not in the leader's log") > 1, 30,
+                 "the holder to learn the new start, and to go on holding")
+    cluster.craft_json("partition", "recover", "--all", "--bootstrap-server", cluster.bootstrap)
+    wait_for(lambda: cluster.leader_of("purged", 0) != "broker-3", 30, "a holder to lead")
+    cluster.wait_until_whole()
+    assert read(cluster, "purged") == OLD + NEWER
+
+
 def remove_oldest_segments(cluster: Cluster, node: str, topic: str) -> int:
     """With all that names them. Returns where the log begins then."""
     folder = Path(cluster.dir, node, f"{topic}-0")
@@ -105,7 +125,8 @@ def remove_oldest_segments(cluster: Cluster, node: str, topic: str) -> int:
     for base in bases[:2]:
         for file in [*folder.glob(f"{base:020}.*"), *folder.glob(f"sealed-{base}-*")]:
             file.unlink()
-    (folder / "leader-epoch-checkpoint").unlink(missing_ok=True)
+    for file in [*folder.glob("*index"), *folder.glob("leader-epoch-checkpoint")]:
+        file.unlink()
     return bases[2]
 
 
@@ -121,8 +142,8 @@ def segments_that_one_replica_lacks_are_fetched_and_those_that_all_lack_are_gone
     preferred = cluster.leader_of("one", 0)
     for node in "broker-1", "broker-2", "broker-3":
         if node != preferred:
-            cluster.stop(node)
-    cluster.kill(preferred)
+            cluster.kill(node)
+    cluster.stop(preferred)
     remove_oldest_segments(cluster, preferred, "one")
     start = min(remove_oldest_segments(cluster, f"broker-{id}", "all") for id in (1, 2, 3))
     cluster.start()

@@ -130,6 +130,12 @@ bool replica_diverge(struct replica *r, int64_t offset, const struct replica_lea
     return true;
 }
 
+bool replica_may_have_lost_records(const struct replica *r)
+{
+    enum metadata_loss loss = recorded_loss(r);
+    return loss == METADATA_LOSS_POSSIBLE || loss == METADATA_LOSS_ACCEPTED;
+}
+
 void replica_end_conflict(struct replica *r)
 {
     if (r->conflict != NULL) {

@@ -66,6 +66,10 @@ struct replica_leader_log {
  * is being truncated, as by replica_cut(). False: the follower holds. */
 bool replica_diverge(struct replica *r, int64_t offset, const struct replica_leader_log *leader);
 
+/* For a follower that ends below its leader's start, so that their logs cannot be compared: has an
+ * election since its last record left it open whether the leader ever had its records? */
+bool replica_may_have_lost_records(const struct replica *r);
+
 static inline bool replica_is_holding(const struct replica *r)
 {
     return r->conflict != NULL;

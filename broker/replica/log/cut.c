@@ -29,7 +29,8 @@ struct cut {
     bool read;       /* what is known of producers is not whole: the log has to say it */
     bool sets_aside; /* that is still to be done */
     bool is_loss;
-    struct store_names replaced; /* the files, if all is set aside */
+    bool is_copy;
+    struct store_names replaced; /* the files that a copy sets aside */
     int64_t replaced_end;
 };
 
@@ -49,7 +50,7 @@ static enum err cut_log(struct cut *cut)
     struct replica_job *job = &cut->job;
     if (cut->sets_aside) {
         cut->replaced_end = store_log_end_offset(job->log);
-        TRY(cut->anew && !cut->is_loss
+        TRY(cut->is_copy
                 ? store_log_set_aside_all(job->log, &cut->replaced)
                 : store_log_set_aside(job->log, cut->anew ? -1 : cut->offset, cut->is_loss));
         cut->sets_aside = false;
@@ -140,7 +141,7 @@ static void submit(struct replica *r, struct cut *cut)
     replica_job_start(r, &cut->job);
 }
 
-enum aside { ASIDE_NOTHING, ASIDE_LOST, ASIDE_UNTIL_COPIED };
+enum aside { ASIDE_NOTHING, ASIDE_KEPT, ASIDE_LOST, ASIDE_UNTIL_COPIED };
 
 static void start(struct replica *r, int64_t offset, bool anew, enum aside aside)
 {
@@ -150,6 +151,7 @@ static void start(struct replica *r, int64_t offset, bool anew, enum aside aside
     cut->anew = anew;
     cut->sets_aside = aside != ASIDE_NOTHING;
     cut->is_loss = aside == ASIDE_LOST;
+    cut->is_copy = aside == ASIDE_UNTIL_COPIED;
     cut->syncs = anew && (replica_has_flush_messages(r) || replica_lacks_space(r));
     if (anew) {
         r->truncated_epoch = (int32_t)max_i64(r->truncated_epoch, store_log_latest_epoch(r->log));
@@ -244,10 +246,10 @@ void replica_begin_anew(struct replica *r, int64_t offset)
     start(r, offset, true, ASIDE_NOTHING);
 }
 
-void replica_begin_anew_aside(struct replica *r, int64_t offset)
+void replica_begin_anew_aside(struct replica *r, int64_t offset, bool is_loss)
 {
     log_restart(r, offset);
-    start(r, offset, true, ASIDE_LOST);
+    start(r, offset, true, is_loss ? ASIDE_LOST : ASIDE_KEPT);
 }
 
 void replica_copy_again(struct replica *r, int64_t offset)

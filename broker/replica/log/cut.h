@@ -27,8 +27,8 @@ void replica_assume_cut(struct replica *r);
 /* The leader's log begins behind our end: starts anew at `offset`, after a while. */
 void replica_begin_anew(struct replica *r, int64_t offset);
 
-/* The same, once the whole log is saved as lost records (store/aside.h). */
-void replica_begin_anew_aside(struct replica *r, int64_t offset);
+/* The same, once the whole log is saved (store/aside.h). */
+void replica_begin_anew_aside(struct replica *r, int64_t offset, bool is_loss);
 
 /* The same for a log whose records are to be copied again. The leader may turn out to be damaged,
  * so they stay set aside until replica_note_copied() finds that the log has reached its old end. */

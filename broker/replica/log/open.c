@@ -277,11 +277,11 @@ static void flush_recovered(struct replica *r)
 }
 
 /* Apache Kafka checkpoints no start that retention has set, and each of its replicas has its own.
- * After a crash, a log of craft's may not be sealed yet and look like one of Kafka's. */
+ * No removal of files makes a log of ours look like one of Kafka's. */
 static bool is_start_confirmed(const struct replica *r, const struct opening *o)
 {
     bool is_of_kafka =
-        o->migrating || (o->options.clean && store_log_recovery(o->job.log)->was_foreign);
+        o->job.dir->checkpoint_foreign && store_log_recovery(o->job.log)->was_foreign;
     return replica_local_start(r) <= o->options.log_start_offset || o->options.only_replica ||
            replica_remote_part(r) != NULL || (is_of_kafka && r->config.delete);
 }

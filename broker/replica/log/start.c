@@ -14,6 +14,7 @@ struct replica_doubt {
     struct replica *replica;
     struct net_timer timer;
     struct replica_peer_range peers[PARTITION_REPLICAS_MAX]; /* the last report of each */
+    bool began_earlier[PARTITION_REPLICAS_MAX]; /* than this log, in any of its reports */
     int peer_count;
 };
 
@@ -142,23 +143,30 @@ static void decide(void *arg)
     }
 }
 
+/* A follower of Apache Kafka or of an earlier release takes a start that it has copied from this
+ * log for a confirmed one. */
 void replica_note_peer_range(struct replica *r, struct replica_peer_range peer)
 {
-    replica_confirm_start(r, min_i64(peer.confirmed_start, replica_local_start(r)));
     struct replica_doubt *doubt = r->doubt;
     if (doubt == NULL || peer.start < 0) {
         return;
     }
+    int64_t start = replica_local_start(r);
     int i = index_of(doubt, peer.id);
     if (i == PARTITION_REPLICAS_MAX) { /* only after many reassignments; they report again */
         doubt->peer_count = i = 0;
     }
     if (i == doubt->peer_count) {
-        doubt->peer_count++;
+        doubt->began_earlier[doubt->peer_count++] = false;
     }
+    bool may_have_copied = doubt->began_earlier[i] && r->part.role == PARTITION_ROLE_LEADER;
     doubt->peers[i] = peer;
+    doubt->began_earlier[i] |= peer.start < start;
     if (!net_timer_is_set(&doubt->timer)) {
         net_timer_set(&doubt->timer, 0);
+    }
+    if (!may_have_copied) {
+        replica_confirm_start(r, min_i64(peer.confirmed_start, start));
     }
 }
 

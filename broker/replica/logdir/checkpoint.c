@@ -69,6 +69,9 @@ enum err replicas_checkpoints_read(struct broker_dir *dir)
         struct store_error why = {""};
         char *path = path_of(dir, column);
         enum err e = store_checkpoint_read(dir->broker->fs, path, read_line, &reading, &why);
+        if (column == LOG_START && e == ERR_NONE) {
+            dir->checkpoint_foreign = store_checkpoint_lacks_crc(dir->broker->fs, path);
+        }
         mem_free(path);
         if (e == ERR_CORRUPT) {
             /* They only save work or are found again from the leader. */

@@ -50,6 +50,7 @@ struct broker_dir {
     int64_t checkpoints_gone;
     int64_t checkpoints_gone_written;
     struct replicas_checkpoint_job *checkpoint_job;
+    bool checkpoint_foreign;        /* the log starts that were read are not from this release */
     bool checkpoint_lost;           /* a writing failed, or a log came: the next is of everything */
     struct net_timer failure_timer; /* set while the controller has to be told */
 };

@@ -106,6 +106,16 @@ START_TEST(what_release_0_3_0_has_compacted_after_a_downgrade_is_no_loss)
 }
 END_TEST
 
+START_TEST(without_compaction_a_removed_segment_shows_even_if_all_seals_are_gone)
+{
+    remove_segment(SPAN);
+    remove_middle_seal();
+    ck_assert_int_eq(store_fs_unlink(b.fs, seal_of(0, segment_bytes, SPAN)), ERR_NONE);
+    b.options.gapless = true;
+    assert_lacks_from(SPAN, true);
+}
+END_TEST
+
 START_TEST(a_missing_beginning_stays_a_damaged_range_once_it_is_marked)
 {
     remove_segment(0);
@@ -135,6 +145,7 @@ int main(void)
     tcase_add_test(tc, an_only_replica_gives_up_a_segment_that_is_removed_with_its_seal);
     tcase_add_test(tc, old_segments_that_are_copied_over_a_merged_one_show_what_they_lack);
     tcase_add_test(tc, what_release_0_3_0_has_compacted_after_a_downgrade_is_no_loss);
+    tcase_add_test(tc, without_compaction_a_removed_segment_shows_even_if_all_seals_are_gone);
     tcase_add_test(tc, a_missing_beginning_stays_a_damaged_range_once_it_is_marked);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
