@@ -4,6 +4,7 @@
 #include "broker/api/api.h"
 #include "broker/console/console.h"
 #include "broker/repair/repair.h"
+#include "broker/replica/logdir/aside.h"
 #include "proto/kafka/one_way.h"
 
 /* From the oldest that librdkafka 1.x, kafka-python 2.0 and Java 2.1 send to those of Kafka 4.4.
@@ -100,6 +101,7 @@ const struct net_api broker_apis[] = {
     {WIRE_API_DESCRIBE_ARCHIVES, .handle = broker_api_forward},
     {WIRE_API_RESTORE_ARCHIVE, .handle = broker_api_forward},
     {WIRE_API_SCRUB_LOGS, 0, 0, .handle = broker_repairs_scrub_logs},
+    {WIRE_API_ALTER_SET_ASIDE, 0, 0, .handle = broker_aside_alter},
     {WIRE_API_REPAIR_ARCHIVE, .handle = broker_api_forward},
 };
 

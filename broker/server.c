@@ -15,7 +15,7 @@
  *   craft-cleaner    1 per running compaction; 1 stays: compaction
  *   craft-scrub      up to 3: verifying and repairing segments
  *   craft-move       1: copying replicas between directories
- *   craft-remove     1: the first scan, and removals
+ *   craft-remove     1: the first scan, removals, and the list of set-aside files
  *   craft-space      1 per directory: free space, the disk reserve
  *   craft-tiered     2: building, merging and compacting remote segments
  *   craft-cache      2: checking downloads
@@ -70,6 +70,7 @@
 #include "broker/publish.h"
 #include "broker/queues/queues.h"
 #include "broker/repair/repair.h"
+#include "broker/replica/logdir/aside.h"
 #include "broker/replica/ingest/codecs.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
@@ -515,6 +516,7 @@ void broker_server_start(struct broker_server *server)
 static void leave(void *arg)
 {
     struct broker_server *server = arg;
+    broker_aside_stop(&server->broker);
     broker_health_stop(server->broker.health);
     /* First: clients look for the new leaders while the logs are synced. */
     broker_listening_close(&server->broker);
@@ -592,6 +594,7 @@ void broker_server_free(struct broker_server *server)
     daemon_alterer_fini(&server->alterer);
     broker_waiting_for(&server->waiting, NULL);
     broker_cluster_id_free(server->cluster_id);
+    broker_aside_stop(broker);
     broker_health_free(broker->health);
     close_pages(server);
     broker_successors_stop(broker);

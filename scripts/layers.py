@@ -130,7 +130,7 @@ PUBLIC = {
     "broker/clock": "*",
     "broker/permit": "*",
     "broker/replica": "replica.h ingest/codecs.h ingest/inspect.h ingest/validate.h logdir/dirs.h "
-                      "logdir/synced.h log/producer_limit.h "
+                      "logdir/aside.h logdir/synced.h log/producer_limit.h "
                       "logdir/checkpoint.h logdir/watchdog.h "
                       "log/producers.h",
     "broker/link": "*",

@@ -71,6 +71,13 @@ restrict_stats(const struct viewer *viewer, const struct wire_describe_broker_st
     stats->damage_count = all->damage_count > 0 && sees_topic(viewer, all->damage->topic) ? 1 : 0;
     stats->conflicts_count =
         all->conflicts_count > 0 && sees_topic(viewer, all->conflicts->topic) ? 1 : 0;
+    stats->set_aside = ARENA_ARRAY(arena, (size_t)all->set_aside_count, struct wire_set_aside_file);
+    stats->set_aside_count = 0;
+    for (int32_t i = 0; i < all->set_aside_count; i++) {
+        if (sees_topic(viewer, all->set_aside[i].topic)) {
+            stats->set_aside[stats->set_aside_count++] = all->set_aside[i];
+        }
+    }
     stats->queues = arena_array(arena, (size_t)all->queues_count + 1, sizeof *stats->queues);
     stats->queues_count = 0;
     for (int32_t i = 0; i < all->queues_count; i++) {

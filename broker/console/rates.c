@@ -13,6 +13,7 @@
 #include "broker/queues/queues.h"
 #include "broker/repair/repair.h"
 #include "broker/replica/log/conflict.h"
+#include "broker/replica/logdir/aside.h"
 #include "broker/replica/replicas.h"
 #include "broker/tiered/stats.h"
 #include "daemon/door.h"
@@ -222,6 +223,7 @@ static void respond_with_stats(void *arg, struct net_request *req)
         daemon_refused_describe(&broker->door->refused, net_now_ms(broker->loop), &req->arena,
                                 &response);
     }
+    broker_aside_describe(broker, req, &response);
     fill_queues(broker->queues, &req->arena, &response);
     const struct wire_describe_broker_stats_request *request = req->body;
     if (broker->console != NULL) {
@@ -239,6 +241,8 @@ void broker_console_describe_stats(void *arg, struct net_request *req)
     const struct wire_describe_broker_stats_request *request = req->body;
     if (request->probe) {
         broker_health_probe(broker->health, req, respond_with_stats);
+    } else if (request->list_set_aside) {
+        broker_aside_scan(broker, req, respond_with_stats);
     } else {
         respond_with_stats(broker, req);
     }

@@ -11,6 +11,7 @@
 #include "daemon/front.h"
 #include "daemon/secure.h"
 #include "raft/node/follow.h"
+#include "security/acl/guard.h"
 
 enum {
     /* The fastest one counts, so neither a handshake nor a busy moment makes a link slow. */
@@ -32,7 +33,8 @@ struct link_probe {
     struct net_call *call;
     int attempts; /* 0: it is not part of this round */
     int64_t sent_ms;
-    int64_t round_trip_ms; /* −1: no response */
+    int64_t round_trip_ms;             /* −1: no response */
+    enum health_authorizer authorizer; /* it cannot change while the connection lasts */
     int64_t follower_lag_ms;
     /* Where it lags most, and the end of that log when the lag was measured. */
     struct uuid lag_topic_id;
@@ -48,6 +50,43 @@ struct waiting_request {
 
 static void send_probe(struct link_probe *probe);
 
+static void end_probe(struct link_probe *probe)
+{
+    if (--probe->health->probes.pending == 0 && !probe->health->probes.is_confirming) {
+        net_timer_set(&probe->health->probes.deadline, 0);
+    }
+}
+
+static void on_acls(void *arg, enum err e, const void *body, struct net_response *raw)
+{
+    (void)raw;
+    struct link_probe *probe = arg;
+    const struct wire_describe_acls_response *response = body;
+    probe->call = NULL;
+    e = e == ERR_NONE ? (enum err)response->error_code : e;
+    if (e == ERR_SECURITY_DISABLED) {
+        probe->authorizer = HEALTH_AUTHORIZER_OFF;
+    } else if (e == ERR_NONE || e == ERR_CLUSTER_AUTHORIZATION_FAILED) {
+        probe->authorizer = HEALTH_AUTHORIZER_ON;
+    }
+    end_probe(probe);
+}
+
+/* Nodes of older releases and of Apache Kafka respond to this too. The filter matches no ACL. */
+static void query_authorizer(struct link_probe *probe)
+{
+    struct wire_describe_acls_request request = {.resource_type_filter = METADATA_RESOURCE_CLUSTER,
+                                                 .resource_name_filter = slice_str("craft-health"),
+                                                 .pattern_type_filter = METADATA_PATTERN_LITERAL,
+                                                 .operation = METADATA_OPERATION_ALL,
+                                                 .permission_type = METADATA_PERMISSION_DENY};
+    probe->call = net_call(probe->client, &(struct net_call_args){.api = WIRE_API_DESCRIBE_ACLS,
+                                                                  .version = 1,
+                                                                  .request = &request,
+                                                                  .done = on_acls,
+                                                                  .arg = probe});
+}
+
 static void on_response(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     (void)response;
@@ -60,13 +99,18 @@ static void on_response(void *arg, enum err e, const void *response, struct net_
     }
     if ((e != ERR_NONE || took_ms > FAST_MS) && probe->attempts < ATTEMPTS) {
         send_probe(probe);
-    } else if (--probe->health->probes.pending == 0 && !probe->health->probes.is_confirming) {
-        net_timer_set(&probe->health->probes.deadline, 0);
+    } else if (e == ERR_NONE && probe->authorizer == HEALTH_AUTHORIZER_UNKNOWN) {
+        query_authorizer(probe);
+    } else {
+        end_probe(probe);
     }
 }
 
 static void send_probe(struct link_probe *probe)
 {
+    if (!net_client_is_open(probe->client)) {
+        probe->authorizer = HEALTH_AUTHORIZER_UNKNOWN;
+    }
     struct wire_api_versions_request request;
     wire_init(&wire_msg_api_versions_request, &request);
     probe->attempts++;
@@ -246,6 +290,8 @@ void broker_health_describe(const struct broker_health *health, struct net_reque
     const struct wire_describe_broker_stats_request *request = req->body;
     const struct map *targets = &health->probes.targets;
     response->node_id = broker->id;
+    response->authorizer =
+        broker->guard->authorizer != NULL ? HEALTH_AUTHORIZER_ON : HEALTH_AUTHORIZER_OFF;
     response->metadata_offset = metadata_image_offset(broker->image);
     response->partition_count = (int64_t)metadata_partition_count(broker->image);
     response->is_stopping = broker_lifecycle_is_leaving(broker->lifecycle);
@@ -262,7 +308,8 @@ void broker_health_describe(const struct broker_health *health, struct net_reque
                 (struct wire_probed_link){.node_id = probe->key.id,
                                           .is_controller = probe->key.is_controller,
                                           .round_trip_ms = (int32_t)probe->round_trip_ms,
-                                          .follower_lag_ms = probe->follower_lag_ms};
+                                          .follower_lag_ms = probe->follower_lag_ms,
+                                          .authorizer = (int8_t)probe->authorizer};
         }
     }
 }

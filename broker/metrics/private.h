@@ -37,6 +37,7 @@ void broker_metrics_producers(struct broker_metrics *m, struct metrics_page *pag
 void broker_metrics_share_states(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_queues(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_repairs(struct broker_metrics *m, struct metrics_page *page);
+void broker_metrics_set_aside(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_rebuilds(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_remote_reads(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_remote_copies(struct broker_metrics *m, struct metrics_page *page);

@@ -20,8 +20,10 @@
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/verify.h"
 #include "broker/replica/log/compact.h"
+#include "broker/replica/logdir/aside.h"
 #include "broker/replica/logdir/io.h"
 #include "broker/replica/logdir/synced.h"
+#include "store/aside.h"
 #include "store/deferred.h"
 
 enum {
@@ -341,6 +343,9 @@ void replica_depose(struct replica *r)
 
 static void log_ready(struct replica *r)
 {
+    if (r->log != NULL && store_log_take_aside_flag(r->log)) {
+        broker_aside_note_change(r->broker);
+    }
     const struct metadata_partition *p = newest_state(r);
     if (p != NULL) {
         replica_move_restart(r);
@@ -396,6 +401,7 @@ static void maybe_all_open(struct broker *broker)
         !list_empty(&replicas->jobs) || !list_empty(&replicas->jobs_waiting)) {
         return;
     }
+    broker_aside_note_change(broker);
     replicas->all_open = true;
     tell_open(replicas);
 }
@@ -614,6 +620,7 @@ void broker_replicas_start(struct broker *broker)
     list_init(&replicas->checkpoint_waits);
     list_init(&replicas->making);
     replicas->queue = net_work_queue_new(broker->loop, "craft-remove", 1);
+    broker_aside_start(broker);
     broker_evictor_start(&replicas->evictor, broker, &replicas->by_key);
     replica_reads_start(broker);
     disk_watchdog_start(broker);
@@ -754,6 +761,7 @@ void broker_replicas_free(struct broker *broker)
     replica_flushes_detach(broker);
     end_queues(broker);
     replica_reads_stop(broker);
+    broker_aside_stop(broker);
     net_work_queue_free(replicas->queue);
     for (size_t i = 0; i < broker->dirs->count; i++) {
         broker_journal_free(broker->dirs->items[i]);
@@ -782,6 +790,7 @@ void broker_replicas_free(struct broker *broker)
         replicas_checkpoints_fini(broker->dirs->items[i]);
     }
     disk_watchdog_free(broker);
+    broker_aside_free(broker);
     store_files_free(replicas->files);
     mem_free(replicas);
     broker->replicas = NULL;

@@ -92,6 +92,7 @@ struct broker_replicas {
     struct map found;                  /* struct log_copies by name, until a replica takes them */
     struct map preferred;              /* struct replica_preference */
     struct synced_logs *synced_logs;   /* logdir/synced.h; may be NULL */
+    struct broker_aside *aside;        /* logdir/aside.h */
     struct map listed_as_synced;       /* its logs, by their replicas' keys */
 };
 
@@ -154,6 +155,10 @@ void replicas_found_free(struct map *found);
 
 /* ---- directories of partitions: broker/replica/logdir/strays.c ---- */
 
+/* Apache Kafka before 3.6 does not start with a name that ends in "-stray" in a log directory. It
+ * takes partition 0 of this topic for an empty log, and ignores the directories in it. */
+#define REPLICAS_STRAYS_TOPIC "__craft_strays"
+
 /* Renames every partition directory that `image` does not place on this broker, future ones too.
  * Any thread. */
 enum err replicas_set_strays_aside(struct broker_dir *dir,
@@ -176,6 +181,10 @@ void replicas_removals_drop(struct broker *broker);
 
 /* Renames a partition directory so that nobody takes it for a partition again. Any thread. */
 enum err replicas_set_aside(struct broker *broker, const char *path) MUST_USE;
+
+/* In place of deleting a log's directory that has set-aside files: leaves a stray with only those
+ * files. Any thread. */
+enum err replicas_keep_only_set_aside(struct broker *broker, const char *path) MUST_USE;
 
 /* replicas_expiry.c: starts `expiry_timer`. */
 void replicas_expiry_start(struct broker *broker);

@@ -6,6 +6,7 @@
 #include "cli/logfiles/dump.h"
 #include "base/grow.h"
 #include "cli/commands/metadata/metadata.h"
+#include "store/aside.h"
 #include "store/cause.h"
 
 enum { PATH_BYTES_MAX = 4096, NAMES_MAX = 1000000 };
@@ -21,6 +22,7 @@ struct kind {
 static const struct kind kinds[] = {
     {".log", dump_batches},
     {".checkpoint", dump_batches},
+    {STORE_ASIDE_SUFFIX, dump_set_aside},
     {STORE_JOURNAL_FILE, dump_journal},
     {".index", dump_offset_index},
     {".timeindex", dump_time_index},
@@ -94,9 +96,10 @@ struct names {
 static void add_name(void *arg, const char *name)
 {
     struct names *names = arg;
-    /* The journal only if it is named: while a broker writes it, it may look damaged. */
+    /* The journal only if it is named: while a broker writes it, it may look damaged.
+     * Set-aside files likewise, since they are not part of the log. */
     if (kind_of(name) == NULL || strcmp(name, STORE_JOURNAL_FILE) == 0 ||
-        names->count == NAMES_MAX) {
+        ends_with(name, STORE_ASIDE_SUFFIX) || names->count == NAMES_MAX) {
         return;
     }
     names->items = GROW(&names->arena, names->items, names->count);
@@ -170,7 +173,8 @@ const struct cli_verb cli_log_dump = {
     .uses = CLI_USES_FORMAT,
     .about = "Decodes the files of a log and reports corruption",
     .more =
-        "A PATH is a segment (.log), an index, a snapshot, a checkpoint, .journal, quorum-state,\n"
+        "A PATH is a segment (.log, .truncated), an index, a snapshot, a checkpoint, .journal,\n"
+        "quorum-state, "
         "meta.properties, or a directory of such files. Records of __cluster_metadata,\n"
         "__consumer_offsets, __transaction_state and __share_group_state are decoded. "
         "--format json\n"

@@ -39,6 +39,7 @@ void dump_flush(struct dump *dump);
 /* ---- the kinds of files; each complains through dump_error() ---- */
 
 void dump_batches(struct dump *dump);      /* .log, .checkpoint */
+void dump_set_aside(struct dump *dump);    /* .truncated: it goes on behind damage */
 void dump_offset_index(struct dump *dump); /* .index */
 void dump_time_index(struct dump *dump);   /* .timeindex */
 void dump_txn_index(struct dump *dump);    /* .txnindex */

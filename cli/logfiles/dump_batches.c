@@ -98,7 +98,7 @@ static void dump_end(struct dump *dump, const struct segment *segment, enum segm
     }
 }
 
-static void walk(struct dump *dump, struct segment *segment)
+static enum segment_found walk(struct dump *dump, struct segment *segment)
 {
     enum segment_found found = SEGMENT_BATCH;
     int64_t last_offset = -1;
@@ -117,18 +117,33 @@ static void walk(struct dump *dump, struct segment *segment)
         }
     }
     dump_end(dump, segment, found);
+    return found;
 }
 
-void dump_batches(struct dump *dump)
+static void dump_segment(struct dump *dump, bool skips_damage)
 {
     struct segment segment;
     enum err e = segment_open(&segment, dump->fs, dump->path);
     if (e == ERR_NONE) {
-        walk(dump, &segment);
+        enum segment_found found = walk(dump, &segment);
+        while (skips_damage && (found == SEGMENT_CUT || found == SEGMENT_BAD) &&
+               segment_seek_intact(&segment)) {
+            found = walk(dump, &segment);
+        }
     } else {
         struct store_error why;
         (void)store_fail_errno(&why, e, "open", dump->path);
         dump_error(dump, 0, "%s", why.text);
     }
     segment_close(&segment);
+}
+
+void dump_batches(struct dump *dump)
+{
+    dump_segment(dump, false);
+}
+
+void dump_set_aside(struct dump *dump)
+{
+    dump_segment(dump, true);
 }

@@ -89,3 +89,33 @@ enum segment_found segment_next(struct segment *segment)
     segment->head.position = (uint32_t)segment->position;
     return read_at(segment, segment->position, size) ? SEGMENT_BATCH : SEGMENT_UNREADABLE;
 }
+
+static bool is_intact_at(struct segment *segment, uint64_t position)
+{
+    struct wire_batch batch;
+    segment_seek(segment, position);
+    return segment_next(segment) == SEGMENT_BATCH &&
+           wire_batch_parse(buf_slice(&segment->bytes), &batch) == ERR_NONE &&
+           wire_batch_check_crc(&batch) == ERR_NONE;
+}
+
+bool segment_seek_intact(struct segment *segment)
+{
+    enum { WINDOW = 1 << 16, MAGIC_AT = WIRE_BATCH_CRC_AT - 1 };
+    uint8_t window[WINDOW];
+    size_t got = 0;
+    for (uint64_t from = segment->position + 1; from + MAGIC_AT < segment->end; from += got) {
+        struct store_room room = store_room(window, sizeof window);
+        if (store_fs_pread(segment->fs, segment->fd, room, from + MAGIC_AT, &got) != ERR_NONE ||
+            got == 0) {
+            return false;
+        }
+        for (size_t i = 0; i < got; i++) {
+            if (window[i] == WIRE_BATCH_MAGIC && is_intact_at(segment, from + i)) {
+                segment_seek(segment, from + i);
+                return true;
+            }
+        }
+    }
+    return false;
+}

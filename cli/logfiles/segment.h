@@ -41,7 +41,11 @@ void segment_close(struct segment *segment);
 /* The next one is that at `position`. */
 void segment_seek(struct segment *segment, uint64_t position);
 
-/* The next one. After anything but SEGMENT_BATCH there is none. */
+/* The next one. After anything but SEGMENT_BATCH there is none without a seek. */
 enum segment_found segment_next(struct segment *segment);
+
+/* After SEGMENT_CUT or SEGMENT_BAD: seeks to the next batch that passes its CRC. False: there is
+ * none. */
+bool segment_seek_intact(struct segment *segment);
 
 #endif

@@ -5,7 +5,7 @@
 #include "controller/api/rpc.h"
 #include "controller/server_struct.h"
 
-static bool is_off(const struct rpc *rpc)
+bool controller_acls_are_off(const struct rpc *rpc)
 {
     return !daemon_door_is_guarded(&rpc->server->front.door);
 }
@@ -13,7 +13,7 @@ static bool is_off(const struct rpc *rpc)
 void controller_serve_describe_acls(struct rpc *rpc)
 {
     struct wire_describe_acls_response response;
-    if (is_off(rpc)) {
+    if (controller_acls_are_off(rpc)) {
         controller_rpc_reply(rpc, controller_refuse(rpc, ERR_SECURITY_DISABLED));
         return;
     }
@@ -26,7 +26,7 @@ void controller_serve_describe_acls(struct rpc *rpc)
 void controller_decide_create_acls(struct rpc *rpc, const struct decide_input *in,
                                    struct decision *out)
 {
-    if (is_off(rpc)) {
+    if (controller_acls_are_off(rpc)) {
         out->response = controller_refuse(rpc, ERR_SECURITY_DISABLED);
     } else {
         decide_create_acls(in, rpc->body, out);
@@ -36,7 +36,7 @@ void controller_decide_create_acls(struct rpc *rpc, const struct decide_input *i
 void controller_decide_delete_acls(struct rpc *rpc, const struct decide_input *in,
                                    struct decision *out)
 {
-    if (is_off(rpc)) {
+    if (controller_acls_are_off(rpc)) {
         out->response = controller_refuse(rpc, ERR_SECURITY_DISABLED);
     } else {
         decide_delete_acls(in, rpc->body, out);

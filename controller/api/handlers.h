@@ -40,6 +40,7 @@ void controller_serve_voters(struct rpc *rpc);
 void controller_serve_describe_cluster(struct rpc *rpc);
 
 /* acls.c: SECURITY_DISABLED without an authorizer. */
+bool controller_acls_are_off(const struct rpc *rpc);
 void controller_serve_describe_acls(struct rpc *rpc);
 void controller_decide_create_acls(struct rpc *rpc, const struct decide_input *in,
                                    struct decision *out);

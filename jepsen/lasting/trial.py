@@ -118,6 +118,8 @@ class LastingTrial(Trial):
             self.verdict.add("doctor", INVALID, f"no report, status {run.returncode}: {run.stderr}")
             return [Problem("doctor", [], "no report")]
         known = {node.id: node.name for node in driver.nodes}
+        # Uncommitted records that a failover has set aside outlast the fault; lost ones fail.
         return [Problem(row["check"], [known.get(one, f"node {one}") for one in row["nodes"]],
                         row["finding"])
-                for row in json.loads(run.stdout) if row["result"] != "ok"]
+                for row in json.loads(run.stdout) if row["result"] != "ok"
+                and (row["check"], row["result"]) != ("set aside", "doubtful")]

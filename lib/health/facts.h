@@ -8,6 +8,13 @@
 #include "metadata/metadata.h"
 #include "proto/kafka/wire.h"
 
+/* The fields Authorizer of DescribeBrokerStats. */
+enum health_authorizer {
+    HEALTH_AUTHORIZER_OFF = -1,
+    HEALTH_AUTHORIZER_UNKNOWN,
+    HEALTH_AUTHORIZER_ON
+};
+
 /* A broker at its advertised address, or whatever is behind a bootstrap address. */
 struct health_broker {
     int32_t id; /* −1: a bootstrap address */

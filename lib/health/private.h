@@ -79,6 +79,8 @@ void health_check_brokers(const struct evaluation *e);
 void health_check_links(const struct evaluation *e);
 void health_check_replicas(const struct evaluation *e);
 void health_check_disks(const struct evaluation *e);
+void health_check_set_aside(const struct evaluation *e);
+void health_check_authorizers(const struct evaluation *e);
 void health_check_store(const struct evaluation *e);
 void health_check_groups(const struct evaluation *e);
 void health_check_transactions(const struct evaluation *e);

@@ -9,15 +9,12 @@
 #include "base/mem.h"
 #include "store/log_private.h"
 
-#define SUFFIX_TRUNCATED ".truncated"
-#define SUFFIX_LOST ".lost" SUFFIX_TRUNCATED
-
 enum { CHUNK_BYTES = 256 << 10 };
 
 static void find_free_name(const struct store_log *log, int64_t offset, bool is_loss,
                            char path[STORE_PATH_MAX])
 {
-    const char *kind = is_loss ? SUFFIX_LOST : SUFFIX_TRUNCATED;
+    const char *kind = is_loss ? STORE_ASIDE_LOST_SUFFIX : STORE_ASIDE_SUFFIX;
     char suffix[48];
     snprintf(suffix, sizeof suffix, SEGMENT_LOG "%s", kind);
     store_segment_path(path, log->dir, offset, suffix);
@@ -131,6 +128,7 @@ static enum err set_aside(struct store_log *log, int64_t from, bool is_loss,
             (void)!store_fs_unlink(log->fs, saved.at[i]);
         }
     }
+    log->has_set_aside |= saved.count > 0;
     if (e == ERR_NONE) {
         *out = saved;
     } else {
@@ -161,10 +159,18 @@ enum err aside_keep_segment(struct store_log *log, struct segment *seg)
     return store_fs_sync_dir(log->fs, log->dir);
 }
 
+bool store_log_take_aside_flag(struct store_log *log)
+{
+    bool has_set_aside = log->has_set_aside;
+    log->has_set_aside = false;
+    return has_set_aside;
+}
+
 /* ---- in recovery ---- */
 
-static enum err report_saved(const struct store_log *log, const char *path, uint32_t bytes)
+static enum err report_saved(struct store_log *log, const char *path, uint32_t bytes)
 {
+    log->has_set_aside = true;
     log_error(log->log, "store", "records of the last copy are saved outside the log",
               "file=%s bytes=%" PRIu32, path, bytes);
     return store_fs_sync_dir(log->fs, log->dir);

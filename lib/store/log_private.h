@@ -159,6 +159,7 @@ struct store_log {
     bool truncation_unsynced; /* a partial one: no append may follow */
     bool gapless;
     bool contiguous;
+    bool has_set_aside; /* aside.h */
     bool has_witness;   /* seal.h */
     bool no_ahead;      /* writing ahead has failed */
     bool no_reserve;    /* so has setting room aside, or it does not help */

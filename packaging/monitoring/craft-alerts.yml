@@ -77,6 +77,19 @@ groups:
         annotations:
           summary: "{{ $labels.target }} has damaged replicas that are not repaired"
           action: "craft doctor names them; bring the other replicas back into the ISR, or see craft log repair"
+      - alert: CraftCommittedRecordsLost
+        expr: max by (target) (craft_health_finding{problem="records_lost"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.target }} has set aside committed records that their partitions have lost"
+          action: "craft doctor names the files; read them with craft log dump, then run craft set-aside accept-loss"
+      - alert: CraftFilesSetAside
+        expr: max by (target) (craft_health_finding{problem="set_aside"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.target }} keeps truncated records or stray directories"
+          action: "craft set-aside list shows them, and craft set-aside delete frees their space"
       - alert: CraftDiskCorruptsData
         expr: increase(craft_log_damaged_segments_total[1d]) > 0 or increase(craft_metadata_damage_total[1d]) > 0
         labels: {severity: warning}
@@ -287,7 +300,7 @@ groups:
           summary: "the migration off ZooKeeper has {{ $value }} problems; craft's brokers may miss elections"
           action: "craft migrate status lists them"
       - alert: CraftHealthError
-        expr: max by (check, target) (craft_health_finding{severity="error", problem=~"|disk_full"}) > 0
+        expr: max by (check, target) (craft_health_finding{severity="error", problem=~"|disk_full|leader_lacks_records"}) > 0
         for: 2m
         labels: {severity: critical}
         annotations:

@@ -390,6 +390,7 @@ PROBES = [
     Probe("RestoreArchive", "", CLUSTER, lambda n: dict(ArchiveId=SOME_ID)),
     Probe("ScrubLogs", "", CLUSTER, lambda n: {}),
     Probe("ScrubLogs", "accepting a loss", CLUSTER, lambda n: dict(Topic=n.topic, AcceptLossOf=0)),
+    Probe("AlterSetAside", "", CLUSTER, lambda n: dict(Paths=["/none"])),
     Probe("DescribeQuorum", "", CLUSTER, lambda n: dict(Topics=quorum()["Topics"])),
     Probe("UpdateFeatures", "", CLUSTER, lambda n: dict(
         FeatureUpdates=[dict(Feature="group.version", MaxVersionLevel=1)])),

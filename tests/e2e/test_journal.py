@@ -174,6 +174,9 @@ def damage_takes_the_directory_offline(cluster: Cluster) -> None:
     assert re.search(r"log directory has failed .*\.journal is damaged at byte", log), log
     assert cluster.craft("log", "replay", path)[0] == 1
     assert cluster.craft_json("log", "replay", "--skip-damage", path)[0]["journal"] == "damaged"
+    cluster.start("broker-1")
+    cluster.wait_until_whole()
+    assert all(values[-2:] == ["third", "fourth"] for values in values_of(cluster, topic))
 
 
 @case_with("cf807b4")

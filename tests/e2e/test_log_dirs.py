@@ -406,6 +406,33 @@ def the_beginning_of_a_copy_does_not_stand_in_for_a_failed_disk(cluster: Cluster
 
 
 @case
+def the_last_copy_in_a_failed_directory_can_be_given_up(cluster: Cluster) -> None:
+    """As docs/operators/disks.md has it."""
+    _, other, named = paths(cluster, "broker-1")
+    topic = only_on_broker_1(cluster, [(other, named)])
+    with connect(cluster, "broker-1") as connection:
+        connection.call("AlterPartitionReassignments", 0, TimeoutMs=30000, Topics=[
+            {"Name": topic, "Partitions": [{"PartitionIndex": 0, "Replicas": [1, 2]}]}])
+    wait_for(lambda: len(cluster.metadata(topic).partitions[0].isrs) == 2, 30, "the follower")
+    cluster.stop("broker-2")
+    produce_all(cluster, topic, [{"value": b"only on broker 1"}])
+    cluster.stop("broker-1")
+    break_dir(named)
+    try:
+        cluster.start("broker-1")
+        cluster.start("broker-2")
+        wait_for(lambda: offline(cluster, topic, 0) == [1], 30, "the replica to be offline")
+        assert cluster.metadata(topic).partitions[0].leader == -1
+        cluster.stop("broker-1")
+        at(cluster, "partition", "elect", f"{topic}:0", "--unclean")
+        cluster.start("broker-1")
+        has_its_records(cluster, topic)
+    finally:
+        cluster.stop("broker-1")
+        mend_dir(named)
+
+
+@case
 def a_failed_directory_takes_only_its_replicas_offline(cluster):
     topic = new_topic(cluster, "failing", partitions=9, min_insync_replicas=2)
     for number in range(9):
@@ -467,8 +494,6 @@ def a_damaged_partition_takes_only_its_directory_offline(cluster):
     assert lost and kept
     cluster.stop(node)
     path = os.path.join(victim, f"{topic}-{min(lost)}", "partition.metadata")
-    with open(path, "rb") as file:
-        good = file.read()
     with open(path, "wb"):
         pass  # after a clean stop no power cut can have done that
     cluster.start(node)
@@ -480,8 +505,7 @@ def a_damaged_partition_takes_only_its_directory_offline(cluster):
     produce_all(cluster, topic, [{"value": b"w", "partition": p} for p in range(9)], acks="all")
 
     cluster.stop(node)
-    with open(path, "wb") as file:
-        file.write(good)
+    shutil.rmtree(os.path.dirname(path))  # as docs/operators/disks.md has it
     cluster.start(node)
     cluster.wait_until_whole()
     for p in range(9):

@@ -8,6 +8,7 @@ import os
 import re
 from collections.abc import Iterator
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import tiers
@@ -210,6 +211,25 @@ def describing_the_cluster_neither_names_damaged_topics_nor_releases_holds() -> 
             assert (response["DamagedPartitions"], response["Damage"]) == (1, []), response
             assert errors(client.call("RepairArchive", 0, Action=3)) == {
                 Error.CLUSTER_AUTHORIZATION_FAILED}
+
+
+@case
+def describing_the_cluster_neither_names_nor_deletes_set_aside_files() -> None:
+    with Guarded("aside", ["viewer"], STILL) as node:
+        node.create_topic("secret")
+        node.allow("viewer", ("DESCRIBE", "CLUSTER", "kafka-cluster"))
+        directory = Path(node.settings["log.dirs"], "secret-0")
+        wait_for(directory.exists, 30, "the log")
+        file = directory.resolve() / "0.log.truncated"
+        file.write_bytes(b"records")
+        viewer, admin = node.broker("viewer"), node.broker("admin")
+        response = viewer.call("DescribeBrokerStats", 0, ListSetAside=True)
+        assert sum(total["Bytes"] for total in response["SetAsideTotals"]) == 7, response
+        assert not response["SetAside"], response
+        assert errors(viewer.call("AlterSetAside", 0, Paths=[str(file)])) == {
+            Error.CLUSTER_AUTHORIZATION_FAILED}
+        assert file.exists()
+        assert not errors(admin.call("AlterSetAside", 0, Paths=[str(file)])) and not file.exists()
 
 
 @case

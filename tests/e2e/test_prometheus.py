@@ -256,7 +256,7 @@ def the_disk_of_a_combined_node_is_slow_and_hangs(cluster: Watched, watch: Prome
 
 
 @scenario("CraftLogDamaged CraftDiskCorruptsData CraftDiskAlmostFull CraftDiskFullSoon "
-          "CraftLogDirectoryFailed", log_dirs=2)
+          "CraftLogDirectoryFailed CraftCommittedRecordsLost CraftFilesSetAside", log_dirs=2)
 def disks_rot_fill_and_fail(cluster: Watched, watch: Prometheus) -> None:
     topic = new_topic(cluster, "rots", replicas=1)
     produce_all(cluster, topic, [{"value": bytes(1000)}])
@@ -264,6 +264,11 @@ def disks_rot_fill_and_fail(cluster: Watched, watch: Prometheus) -> None:
     with watch.raises("CraftLogDamaged", "CraftDiskCorruptsData"), segment.open("r+b") as file:
         os.pwrite(file.fileno(), b"damage", 500)
         tool("craft", "log", "scrub", topic, "--bootstrap-server", cluster.bootstrap)
+    with watch.raises("CraftCommittedRecordsLost"):
+        Path(f"{segment}.lost.truncated").write_bytes(b"records")
+        tool("craft", "set-aside", "list", "-b", cluster.bootstrap)
+    with watch.raises("CraftFilesSetAside"):
+        tool("craft", "set-aside", "accept-loss", "--broker", "1", "--all", "-b", cluster.bootstrap)
     with watch.raises("CraftDiskAlmostFull", "CraftDiskFullSoon"):
         with open(f"{cluster.disk}/filler", "wb") as filler:
             os.posix_fallocate(filler.fileno(), 0, DISK_BYTES * 9 // 10)

@@ -7,6 +7,7 @@
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/remote.h"
+#include "broker/replica/logdir/aside_files.h"
 #include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replica_place.h"
 
@@ -240,18 +241,26 @@ struct deletion {
     char *path;                         /* of what is left to remove; NULL: nothing */
     int64_t delay_ms;                   /* until that is removed */
     struct uuid topic_id;               /* of a log that could not be opened */
+    bool keeps_set_aside;               /* the topic lives on, so its set-aside files must too */
 };
 
 static void delete_work(struct replica_job *job)
 {
     struct deletion *deletion = container_of(job, struct deletion, job);
     const struct store_fs *fs = job->broker->fs;
-    job->result = job->log != NULL
-                      ? store_log_delete(job->log, uuid_random(), &deletion->path)
-                      : store_dir_delete(fs, deletion->from, uuid_random(), &deletion->path);
+    bool keeps = deletion->keeps_set_aside && aside_files_exist(fs, deletion->from);
+    if (keeps) {
+        store_log_abandon(job->log);
+        job->result = replicas_keep_only_set_aside(job->broker, deletion->from);
+    } else if (job->log != NULL) {
+        job->result = store_log_delete(job->log, uuid_random(), &deletion->path);
+    } else {
+        job->result = store_dir_delete(fs, deletion->from, uuid_random(), &deletion->path);
+    }
     job->log = NULL;
     /* A new name needs space. A log that has a successor must go, whatever the reason. */
-    if (job->result == ERR_NO_SPACE || (job->result != ERR_NONE && deletion->successor != NULL)) {
+    if ((job->result == ERR_NO_SPACE && !keeps) ||
+        (job->result != ERR_NONE && deletion->successor != NULL)) {
         job->result = store_fs_remove_tree(fs, deletion->from);
     }
 }
@@ -331,6 +340,9 @@ static struct deletion *add_deletion(struct broker_dir *dir, const char *from,
                                 .work = work,
                                 .done = deleted,
                                 .free = deletion_free};
+    deletion->keeps_set_aside =
+        dir->broker->image != NULL &&
+        metadata_topic_by_name(dir->broker->image, slice_str(name.topic)) != NULL;
     deletion->from = mem_strdup(from);
     if (take_log != NULL) { /* a reader may still have its files */
         deletion->delay_ms = settings_long(dir->broker->settings, "log.segment.delete.delay.ms");

@@ -1,38 +1,58 @@
 /* Directories that are no partition's any more: strays and deleted ones. */
 #include "base/mem.h"
+#include "broker/replica/logdir/aside_files.h"
 #include "broker/replica/replicas_private.h"
 #include "metadata/way_back.h"
 #include "store/trash.h"
 
 /* ---- setting aside ---- */
 
-/* Apache Kafka before 3.6 does not start with a name that ends in "-stray" in a log directory. It
- * takes this one for an empty log, and ignores the directories in it. */
-#define STRAYS_TOPIC "__craft_strays"
-
-enum err replicas_set_aside(struct broker *broker, const char *path)
+static enum err rename_as_stray(struct broker *broker, const char *path, struct buf *to)
 {
     const char *slash = strrchr(path, '/');
     ASSERT(slash != NULL);
     struct store_dir_name name;
     store_dir_parse(slash + 1, &name);
     struct store_dir_text stray = store_dir_format_as(&name, STORE_DIR_STRAY, uuid_random());
-    struct buf to = {0};
     enum err e = ERR_NONE;
-    buf_printf(&to, "%.*s", (int)(slash - path), path);
+    buf_printf(to, "%.*s", (int)(slash - path), path);
     if (broker->dirs->from_zookeeper) {
-        buf_printf(&to, "/" STRAYS_TOPIC "-0%c", '\0');
-        e = store_fs_mkdir(broker->fs, (const char *)to.data);
-        to.len--;
+        buf_printf(to, "/" REPLICAS_STRAYS_TOPIC "-0%c", '\0');
+        e = store_fs_mkdir(broker->fs, (const char *)to->data);
+        to->len--;
     }
-    buf_printf(&to, "/%s%c", stray.text, '\0');
+    buf_printf(to, "/%s%c", stray.text, '\0');
     if (e == ERR_NONE || e == ERR_EXISTS) {
-        e = store_fs_rename(broker->fs, path, (const char *)to.data);
+        e = store_fs_rename(broker->fs, path, (const char *)to->data);
     }
     log_warn(broker->log, "replicas", "directory renamed as stray", "dir=%s as=%s error=%s", path,
-             (const char *)to.data + (slash + 1 - path), err_name(e));
-    buf_fini(&to);
+             (const char *)to->data + (slash + 1 - path), err_name(e));
     return e;
+}
+
+enum err replicas_set_aside(struct broker *broker, const char *path)
+{
+    struct buf stray = {0};
+    enum err e = rename_as_stray(broker, path, &stray);
+    buf_fini(&stray);
+    broker_aside_note_change(broker);
+    return e;
+}
+
+/* The rename comes first, so that a crash leaves no partial log. On a full disk it may fail until
+ * the other files are gone. */
+enum err replicas_keep_only_set_aside(struct broker *broker, const char *path)
+{
+    struct buf stray = {0};
+    bool is_renamed = rename_as_stray(broker, path, &stray) == ERR_NONE;
+    const char *dir = is_renamed ? (const char *)stray.data : path;
+    (void)!aside_files_remove_others(broker->fs, dir); /* what stays is listed as a stray */
+    if (is_renamed) {
+        (void)!store_fs_rmdir(broker->fs, dir); /* it fails unless nothing was there to keep */
+    }
+    buf_fini(&stray);
+    broker_aside_note_change(broker);
+    return is_renamed ? ERR_NONE : replicas_set_aside(broker, path);
 }
 
 struct scan {
@@ -72,8 +92,8 @@ static bool hosted_here(const struct scan *scan, const char *path,
 static void look_for_stray(void *arg, const char *path, const struct store_dir_name *name)
 {
     struct scan *scan = arg;
-    bool is_own =
-        strcmp(name->topic, "__cluster_metadata") == 0 || strcmp(name->topic, STRAYS_TOPIC) == 0;
+    bool is_own = strcmp(name->topic, "__cluster_metadata") == 0 ||
+                  strcmp(name->topic, REPLICAS_STRAYS_TOPIC) == 0;
     bool is_log = name->kind == STORE_DIR_PARTITION || name->kind == STORE_DIR_FUTURE;
     if (is_log && !is_own && !hosted_here(scan, path, name)) {
         buf_put(&scan->strays, path, strlen(path) + 1);

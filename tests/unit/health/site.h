@@ -45,7 +45,8 @@ static inline void site_init(struct site *s, int32_t first_voter)
         for (int32_t k = 0; k < 6; k++) {
             int32_t id = k < 3 ? k + 1 : first_voter + k - 3;
             if (id != i + 1) {
-                stats->links[stats->links_count++] = (struct wire_probed_link){id, k >= 3, 1, 0};
+                stats->links[stats->links_count++] = (struct wire_probed_link){
+                    .node_id = id, .is_controller = k >= 3, .round_trip_ms = 1};
             }
         }
     }

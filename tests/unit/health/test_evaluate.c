@@ -46,6 +46,27 @@ START_TEST(dead_nodes_are_named_also_without_a_quorum)
 }
 END_TEST
 
+START_TEST(a_node_without_an_authorizer_is_named_if_another_has_one)
+{
+    site_init(&s, SEPARATE);
+    s.stats[1].authorizer = HEALTH_AUTHORIZER_OFF;
+    expect("", NULL);
+    s.stats[0].authorizer = HEALTH_AUTHORIZER_ON;
+    expect("2", "broker 2: it has no authorizer, unlike broker 1");
+    s.links[0][3].authorizer = HEALTH_AUTHORIZER_OFF;
+    expect("28", "controller 8: it has no authorizer");
+    site_use_kafka(&s);
+    struct wire_describe_configs_response_results_configs rows[2] = {
+        {.name = slice_str("authorizer.class.name"), .value = slice_str("x")},
+        {.name = slice_str("authorizer.class.name"), .value = slice_str("")}};
+    struct wire_describe_configs_response_results settings[2] = {
+        {.configs = &rows[0], .configs_count = 1}, {.configs = &rows[1], .configs_count = 1}};
+    s.brokers[0].settings = &settings[0];
+    s.brokers[2].settings = &settings[1];
+    expect("3", "broker 3: it has no authorizer");
+}
+END_TEST
+
 START_TEST(a_leader_that_is_cut_off_is_blamed_and_not_its_followers)
 {
     site_init(&s, SEPARATE);
@@ -233,6 +254,7 @@ END_TEST
 
 UNIT_MAIN("evaluate", a_refused_client_is_named_for_an_hour, certificates_that_expire_are_found,
           dead_nodes_are_named_also_without_a_quorum,
+          a_node_without_an_authorizer_is_named_if_another_has_one,
           a_store_is_not_well_before_its_first_check_or_while_a_switch_off_stalls,
           a_leader_that_is_cut_off_is_blamed_and_not_its_followers,
           one_cut_link_names_both_ends_until_one_is_fenced,
