@@ -29,7 +29,7 @@
     X(migrate_may_stop) X(migrate_run) X(migrate_copy) X(migrate_verify) \
     X(migrate_status) X(migrate_rollback) X(migrate_finalize) X(log_dump) X(log_replay) \
     X(log_scrub) X(log_repair) X(set_aside_list) X(set_aside_delete) X(set_aside_accept_loss) \
-    X(secure_init) \
+    X(secure_init) X(secure_renew) \
     X(user_add) X(user_remove) X(user_list) X(token_create) X(token_renew) \
     X(token_expire) X(token_list) X(profile_add) X(profile_use) X(profile_list) X(profile_remove) \
     X(completion)

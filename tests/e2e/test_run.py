@@ -179,6 +179,20 @@ def bitnami_users_authenticate_and_no_password_is_shown() -> None:
 
 
 @case
+def a_dangling_link_to_the_settings_is_not_taken_for_no_settings() -> None:
+    private = ["unshare", "--map-root-user", "--mount", "sh", "-ec", """
+        mount -t tmpfs none /mnt; mkdir -p /mnt/shared/config
+        ln -s gone /mnt/shared/config/server.properties; exec "$@" """, "sh"]
+    if subprocess.run([*private, "true"], capture_output=True).returncode != 0:
+        raise Skip("no mount namespace can be made")
+    node = Container()
+    node.command = [*private, *node.command]
+    node.env["PATH"] = os.defpath
+    run = node.craft_run("--print")
+    assert run.returncode == 2 and "server.properties" in run.stderr, run
+
+
+@case
 def the_first_process_of_a_container_stops_on_an_early_sigterm() -> None:
     first = ["unshare", "--user", "--map-root-user", "--pid", "--fork", "--kill-child"]
     if subprocess.run([*first, "true"], capture_output=True).returncode != 0:

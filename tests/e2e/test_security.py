@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A secured cluster, as `cluster.sh start --secure` makes it: who gets in, what he may do, and how
 certificates are renewed. One cluster for all cases."""
+import json
 import os
 import shutil
 import socket
@@ -34,6 +35,12 @@ def certificate(cluster: Cluster, node: str) -> str:
     return ssl.DER_cert_to_PEM_cert(der)
 
 
+def certificate_in(path: str) -> str:
+    with open(path) as pem:
+        text = pem.read()
+    return text[text.index("-----BEGIN CERTIFICATE"):]
+
+
 def issue_again(cluster: Cluster, name: str) -> str:
     """Replaces a node's key and certificate, as their owner does; the new certificate."""
     path = file_of(cluster, name + ".pem")
@@ -42,9 +49,7 @@ def issue_again(cluster: Cluster, name: str) -> str:
     status, _, err = cluster.craft("secure", "init", str(cluster.secure), "--node",
                                    name + "=localhost,127.0.0.1,::1")
     assert status == 0, err
-    with open(path) as pem:
-        text = pem.read()
-    return text[text.index("-----BEGIN CERTIFICATE"):]
+    return certificate_in(path)
 
 
 @case
@@ -133,7 +138,9 @@ def complaints(cluster: Cluster, node: str) -> int:
 @case
 def certificates_are_renewed_without_a_restart(cluster: Cluster) -> None:
     before = certificate(cluster, "broker-1")
-    renewed = issue_again(cluster, "node")
+    status, _, err = cluster.craft("secure", "renew", str(cluster.secure))
+    assert status == 0, err
+    renewed = certificate_in(file_of(cluster, "node.pem"))
     assert renewed != before
     for node in cluster.nodes:  # each looks at its files in its own time
         wait_for(lambda: certificate(cluster, node) == renewed, 30, f"{node} shows the new one")
@@ -170,6 +177,32 @@ def secrets_are_not_told(cluster: Cluster) -> None:
         key = pem.read().splitlines()[1]
     for node in cluster.nodes:
         assert key not in cluster.log_text(node)
+
+
+@case
+def the_doctor_names_nodes_without_an_authorizer(_: Cluster) -> None:
+    """A standby controller, and a broker at which the doctor cannot authenticate."""
+    cluster = Cluster("unguarded", controllers=2, brokers=2, secure=True)
+    cluster.start()
+
+    def unguarded() -> set[str]:
+        out = cluster.craft("doctor", "--bootstrap-server", cluster.address("broker-1"),
+                            "--format", "json", timeout=60)[1]
+        return {row["target"] for row in json.loads(out)
+                if (row["check"], row["result"]) == ("authorizer", "FAILED")}
+
+    assert not unguarded()
+    cluster.stop("broker-2")
+    cluster.start("broker-2", overrides=[
+        "authorizer.class.name=",
+        "listener.security.protocol.map=CONTROLLER:SSL,NODES:SSL,CLIENT:SSL"])
+    wait_for(lambda: unguarded() == {"broker 2"}, 30, "the broker to be named")
+    [standby] = set(cluster.controllers) - {cluster.active_controller()}
+    cluster.stop(standby)
+    cluster.start(standby, overrides=["authorizer.class.name="])
+    wait_for(lambda: unguarded() == {"broker 2", f"controller 300{standby[-1]}"}, 30,
+             "the controller to be named")
+    cluster.end()
 
 
 @case

@@ -266,6 +266,13 @@ void local_check_shape(struct local *l)
         cli_fail(l->cli, "%s holds something, but not a cluster made here: use another --dir",
                  l->dir);
     }
+    if (local_remembered(l, "secure") == NULL && local_is_secure(l, LOCAL_OPEN) &&
+        store_fs_exists(store_fs_posix(), local_secret(l, ""))) {
+        cli_fail(
+            l->cli,
+            "%s has keys, but cluster.conf lacks its line secure=: give --secure or --certificates",
+            l->dir);
+    }
     /* The quorum is written into the data, so that it cannot change under it. */
     check_same(l, "controllers", arena_printf(&l->cli->arena, "%d", l->controllers));
     check_same(l, "combined", arena_printf(&l->cli->arena, "%d", l->combined));

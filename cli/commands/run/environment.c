@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/system.h"
@@ -18,8 +19,10 @@ noreturn void run_refuse(struct cli *cli)
 static bool exists(void *cli, const char *path)
 {
     (void)cli;
-    /* What cannot be seen for lack of permission is reported when it is read. */
-    return access(path, F_OK) == 0 || errno == EACCES;
+    /* A dangling link or a file that cannot be seen is reported when it is read. To take it for
+     * absent would start the node without the security settings in it. */
+    struct stat st;
+    return lstat(path, &st) == 0 || (errno != ENOENT && errno != ENOTDIR);
 }
 
 static enum err read_file(void *cli, const char *path, struct slice *out, struct buf *why)

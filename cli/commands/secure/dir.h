@@ -17,6 +17,8 @@ struct secure_dir {
     bool passwords; /* clients log in with them; else they show certificates */
 };
 
+enum { SECURE_DAYS = 825 }; /* what clients of the web accept at most */
+
 /* Files that hold a secret can be read by their owner alone. */
 enum secure_mode { SECURE_SECRET = 0600, SECURE_PUBLIC = 0644 };
 
@@ -24,6 +26,20 @@ enum secure_mode { SECURE_SECRET = 0600, SECURE_PUBLIC = 0644 };
 const char *secure_path(const struct secure_dir *dir, const char *name, const char *ending);
 
 bool secure_exists(const char *path);
+
+/* The names in the directory, sorted, NULL at the end. */
+const char **secure_names(struct secure_dir *dir);
+
+struct slice secure_read(struct secure_dir *dir, const char *path);
+
+/* Sets dir->authority from the files of an earlier run. */
+void secure_read_authority(struct secure_dir *dir);
+
+/* Appends dir->passwords to the text of a new ca.key. */
+void secure_record_mode(const struct secure_dir *dir, struct buf *key);
+
+/* Sets dir->passwords as the first run chose, or ends the command if that is not known. */
+void secure_find_mode(struct secure_dir *dir);
 
 /* Writes a file that is not there yet, and a row that says what it is. Wipes and frees `text`. */
 void secure_write(struct secure_dir *dir, const char *path, enum secure_mode mode, struct buf *text,

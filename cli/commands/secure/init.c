@@ -7,8 +7,6 @@
 #include "cli/frame/node_user.h"
 #include "security/tls/issue.h"
 
-enum { DAYS = 825 }; /* what clients of the web accept at most */
-
 static void share(const struct secure_dir *dir, const char *parent, const char *path)
 {
     if (node_user_share(parent, path) != ERR_NONE) {
@@ -18,34 +16,15 @@ static void share(const struct secure_dir *dir, const char *parent, const char *
 
 /* ---- the authority ---- */
 
-static struct slice read_file(struct secure_dir *dir, const char *path)
-{
-    struct slice text;
-    if (cli_read_file(dir->cli, path, &text) != ERR_NONE) {
-        cli_fail(dir->cli, "%s: %s", path, strerror(errno));
-    }
-    return text;
-}
-
-/* That of an earlier call, so that nodes and clients can be added. */
-static void open_authority(struct secure_dir *dir)
+static void make_authority(struct secure_dir *dir)
 {
     const char *certificate = secure_path(dir, "ca", ".pem");
     const char *key = secure_path(dir, "ca", ".key");
-    if (secure_exists(certificate)) {
-        struct buf *why = &dir->cli->why;
-        buf_printf(why, "%s: ", certificate);
-        if (tls_authority_read(read_file(dir, certificate), read_file(dir, key), &dir->authority,
-                               why) != ERR_NONE) {
-            cli_fail_why(dir->cli);
-        }
-        buf_reset(why);
-        return;
-    }
     struct buf public = {0};
     struct buf secret = {0};
     dir->authority = tls_authority_new("craft");
     tls_authority_put(dir->authority, &public, &secret);
+    secure_record_mode(dir, &secret);
     secure_write(dir, key, SECURE_SECRET, &secret,
                  "key of the certificate authority: keep it apart");
     secure_write(dir, certificate, SECURE_PUBLIC, &public,
@@ -98,7 +77,8 @@ static void check_new(struct secure_dir *dir, const char *name, const char *cons
     for (; *endings != NULL; endings++) {
         const char *path = secure_path(dir, name, *endings);
         if (secure_exists(path)) {
-            cli_fail(dir->cli, "%s is there already; remove it to have another", path);
+            cli_fail(dir->cli, "%s is there already; craft secure renew renews a certificate",
+                     path);
         }
     }
 }
@@ -156,19 +136,29 @@ static void run(struct cli *cli)
 {
     const char *given = cli->args.words[0];
     char full[PATH_MAX];
+    cli_allow_one(cli, (const char *const[]){"passwords", "certificates", NULL});
     bool is_created = mkdir(given, 0700) == 0;
     if ((!is_created && errno != EEXIST) || realpath(given, full) == NULL) {
         cli_fail(cli, "%s: %s", given, strerror(errno));
     }
-    struct secure_dir dir = {.cli = cli, .path = full, .days = (int)cli_number(cli, "days", DAYS)};
+    struct secure_dir dir = {
+        .cli = cli, .path = full, .days = (int)cli_number(cli, "days", SECURE_DAYS)};
     if (is_created) {
         share(&dir, secure_path(&dir, "..", ""), full);
     }
-    bool is_new = !secure_exists(secure_path(&dir, "ca", ".pem"));
-    dir.passwords = is_new ? !cli_has(cli, "certificates")
-                           : secure_exists(secure_path(&dir, SECURE_ADMIN, ".password"));
+    bool is_new = !secure_exists(secure_path(&dir, "ca", ".pem")) &&
+                  !secure_exists(secure_path(&dir, "ca", ".key"));
+    if (is_new) {
+        dir.passwords = !cli_has(cli, "certificates");
+    } else {
+        secure_find_mode(&dir);
+    }
     take_all(&dir, is_new, false);
-    open_authority(&dir);
+    if (is_new) {
+        make_authority(&dir);
+    } else {
+        secure_read_authority(&dir);
+    }
     take_all(&dir, is_new, true);
     tls_authority_free(dir.authority);
 }
@@ -176,6 +166,7 @@ static void run(struct cli *cli)
 static const struct args_option options[] = {
     ARGS_TEXT("node", "NAME=HOST,…", "a node with its host names and addresses; may be repeated"),
     ARGS_TEXT("client", "NAME", "a client, with the principal User:NAME; may be repeated"),
+    ARGS_FLAG("passwords", "clients use SCRAM, and nodes an authorizer; the default for a new DIR"),
     ARGS_FLAG("certificates", "clients use certificates instead of passwords: User:CN=NAME"),
     ARGS_NUMBER("days", "N", 1, 36500, "how long certificates are valid; default: 825"),
     {0}};
@@ -192,7 +183,7 @@ const struct cli_verb cli_secure_init = {
         "--certificates. The first client is the super user admin; create it with craft format\n"
         "--add-user admin=DIR/admin.password. The default is one node for this machine. Run it "
         "again\n"
-        "to add nodes and clients under the same CA.",
+        "to add nodes and clients under the same CA; they authenticate as the first run chose.",
     .examples = "craft secure init /etc/craft/secure\n"
                 "craft secure init secure --node broker-4=broker-4.example,10.0.0.4\n"
                 "craft secure init secure --client reports",

@@ -135,6 +135,14 @@ void tls_authority_free(struct tls_authority *authority)
     }
 }
 
+int tls_authority_days_left(const struct tls_authority *authority)
+{
+    int days = 0;
+    int seconds = 0;
+    ASN1_TIME_diff(&days, &seconds, NULL, X509_get0_notAfter(authority->certificate));
+    return days;
+}
+
 void tls_authority_put(const struct tls_authority *authority, struct buf *certificate,
                        struct buf *key)
 {
@@ -199,4 +207,42 @@ enum err tls_issue(const struct tls_authority *authority, const struct tls_subje
     X509_free(certificate);
     EVP_PKEY_free(key);
     return good ? ERR_NONE : ERR_CONFIG;
+}
+
+static void put_successor(const struct tls_authority *authority, X509 *old, int days,
+                          struct buf *pem)
+{
+    EVP_PKEY *key = EVP_EC_gen("P-256");
+    ASSERT(key != NULL);
+    X509 *certificate = new_certificate(key, "replaced", days, authority->certificate);
+    X509_set_subject_name(certificate, X509_get_subject_name(old));
+    for (int i = 0; i < X509_get_ext_count(old); i++) {
+        X509_EXTENSION *extension = X509_get_ext(old, i);
+        if (OBJ_obj2nid(X509_EXTENSION_get_object(extension)) != NID_subject_key_identifier) {
+            X509_add_ext(certificate, extension, -1);
+        }
+    }
+    sign(certificate, authority->key);
+    put_key(key, pem);
+    put_certificate(certificate, pem);
+    X509_free(certificate);
+    EVP_PKEY_free(key);
+}
+
+enum err tls_reissue(const struct tls_authority *authority, struct slice old, int days,
+                     struct buf *pem, struct buf *why)
+{
+    struct tls_identity identity;
+    struct tls_passwords none = {0};
+    TRY(tls_identity_read(old, &none, &identity, why));
+    X509 *certificate = sk_X509_value(identity.chain, 0);
+    bool is_ours = X509_verify(certificate, authority->key) == 1 && X509_check_ca(certificate) == 0;
+    if (is_ours) {
+        put_successor(authority, certificate, days, pem);
+    } else {
+        buf_put_str(why, "it is no certificate that this CA has issued to a node or client");
+    }
+    ERR_clear_error();
+    tls_identity_fini(&identity);
+    return is_ours ? ERR_NONE : ERR_CONFIG;
 }

@@ -18,6 +18,9 @@ enum err MUST_USE tls_authority_read(struct slice certificate, struct slice key,
 
 void tls_authority_free(struct tls_authority *authority);
 
+/* Whole days until its own certificate expires. */
+int tls_authority_days_left(const struct tls_authority *authority);
+
 /* Appends it as PEM; the key must be kept from others. */
 void tls_authority_put(const struct tls_authority *authority, struct buf *certificate,
                        struct buf *key);
@@ -32,5 +35,11 @@ struct tls_subject {
 /* Appends a new key and its certificate as PEM. Errors: ERR_CONFIG: `hosts` makes no sense. */
 enum err MUST_USE tls_issue(const struct tls_authority *authority,
                             const struct tls_subject *subject, struct buf *pem);
+
+/* The same in place of `old`, a key and a certificate of this authority, which may have expired.
+ * The subject, the host names and the purposes stay. Errors: ERR_CONFIG with the end of a sentence
+ * in `why`. */
+enum err MUST_USE tls_reissue(const struct tls_authority *authority, struct slice old, int days,
+                              struct buf *pem, struct buf *why);
 
 #endif
