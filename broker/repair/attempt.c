@@ -11,6 +11,7 @@
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/journal.h"
 #include "broker/replica/log/remote.h"
+#include "broker/replica/logdir/aside.h"
 #include "broker/replica/logdir/checkpoint.h"
 #include "proto/kafka/wire.h"
 
@@ -451,6 +452,7 @@ static void report_lost(const struct repair_attempt *a)
         log_warn(r->broker->log, "repair", "damaged records are given up",
                  "partition=%s-%d offset=%" PRId64 " end_offset=%" PRId64, r->topic, r->index,
                  range.first_offset, range.end_offset);
+        broker_aside_note_change(r->broker); /* the damaged segment is kept */
         if (loss != NULL) {
             buf_put(&loss->lost, &range, sizeof range);
         }

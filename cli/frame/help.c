@@ -38,7 +38,7 @@ static const struct {
     {"Security and quotas", "secure user token acl quota"},
     {"Backup and restore", "restore archive"},
     {"Migration from Apache Kafka", "migrate"},
-    {"Inspection and repair", "metadata log api-versions"},
+    {"Inspection and repair", "metadata log set-aside api-versions"},
     {"This tool", ""},
 };
 
