@@ -254,6 +254,8 @@ void broker_repairs_configure(struct broker *broker)
         broker_throttle_set_rate(&repairs->throttle, rate);
         broker_throttle_set_rate(&repairs->served_throttle, rate);
         scrub_schedule_configure(repairs->schedule);
+    }
+    if (repairs != NULL && broker->node != NULL) {
         node_scrub_configure(broker->node,
                              settings_long(broker->settings, "craft.log.scrub.interval.ms"));
     }

@@ -140,7 +140,8 @@ START_TEST(fetch_with_tagged_fields)
            "CurrentLeader={LeaderId=2, LeaderEpoch=8}, "
            "SnapshotId={EndOffset=-1, Epoch=-1}, AbortedTransactions=[], "
            "PreferredReadReplica=-1, Records=<0 bytes>, GapsUnsafeBelow=0, CompactedTo=-1, "
-           "TombstonesFrom=0, DeleteRetentionMs=0, IsDamaged=false}]}], "
+           "TombstonesFrom=0, DeleteRetentionMs=0, IsDamaged=false, IntactFrom=-1, "
+           "MissingStart=0}]}], "
            "NodeEndpoints=[{NodeId=2, "
            "Host=\"h\", Port=9092, Rack=null}]}");
 }
