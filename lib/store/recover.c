@@ -384,6 +384,26 @@ static void rewrite_partition_meta(const struct store_log *log)
     buf_fini(&content);
 }
 
+static bool check_epoch_of(void *arg, const struct store_batch *batch)
+{
+    struct store_log *log = arg;
+    int32_t listed = store_log_epoch_at(log, batch->last_offset);
+    if (listed >= 0 && batch->leader_epoch > listed) {
+        log->epochs.count = 0;
+    }
+    return false;
+}
+
+/* An epoch file that is older than the last batch which recovery has trusted is rebuilt. Whoever
+ * reads that batch next meets any error again. */
+static void check_trusted_epochs(struct store_log *log, uint32_t first, int64_t log_start)
+{
+    if (first > 0 && log->segments[first].base > log_start &&
+        log->segments[first - 1].damage_count == 0) {
+        (void)!store_log_scan(log, log->segments[first].base - 1, check_epoch_of, log);
+    }
+}
+
 enum err log_recover(struct store_log *log, const struct store_log_options *options)
 {
     int64_t recovery_point = log->recovery_point;
@@ -405,6 +425,9 @@ enum err log_recover(struct store_log *log, const struct store_log_options *opti
     epochs_cut_end(&log->epochs, log->segments[first].base);
     enum err e = recover_from(log, options, first, &known);
     epochs_fini(&known);
+    if (e == ERR_NONE && !log->contiguous) {
+        check_trusted_epochs(log, first, options->log_start_offset);
+    }
     reserve_assume(log);
     /* The last process may have truncated a segment, and died before it synced that. */
     for (uint32_t i = first; i < log->segment_count; i++) {
