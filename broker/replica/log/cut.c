@@ -6,6 +6,7 @@
 #include "broker/replica/log/cut.h"
 
 #include "base/mem.h"
+#include "broker/clock.h"
 #include "broker/replica/log/compact.h"
 #include "broker/replica/log/damage.h"
 #include "broker/replica/log/job.h"
@@ -30,7 +31,8 @@ struct cut {
     bool sets_aside; /* that is still to be done */
     bool is_loss;
     bool is_copy;
-    struct store_names replaced; /* the files that a copy sets aside */
+    struct store_retention retention; /* if `anew`: a log that has expired is not set aside */
+    struct store_names replaced;      /* the files that a copy sets aside */
     int64_t replaced_end;
 };
 
@@ -43,11 +45,26 @@ static enum err load_producers(struct replica_job *job)
     return e;
 }
 
+/* In doubt it has not. */
+static bool has_expired(struct store_log *log, const struct store_retention *retention)
+{
+    int64_t from = -1;
+    int64_t end = store_log_start_offset(log);
+    while (end > from && end < store_log_end_offset(log)) {
+        from = end;
+        (void)!store_log_expired_end(log, retention, from, &end);
+    }
+    return end >= store_log_end_offset(log);
+}
+
 /* On a thread. A cut takes a few batches away, as a rule: what is known of their producers loses
  * those, and the log is read only for who may have written before them. */
 static enum err cut_log(struct cut *cut)
 {
     struct replica_job *job = &cut->job;
+    if (cut->sets_aside && cut->anew && has_expired(job->log, &cut->retention)) {
+        cut->sets_aside = false;
+    }
     if (cut->sets_aside) {
         cut->replaced_end = store_log_end_offset(job->log);
         TRY(cut->is_copy
@@ -152,6 +169,13 @@ static void start(struct replica *r, int64_t offset, bool anew, enum aside aside
     cut->sets_aside = aside != ASIDE_NOTHING;
     cut->is_loss = aside == ASIDE_LOST;
     cut->is_copy = aside == ASIDE_UNTIL_COPIED;
+    int64_t now_ms = broker_clock_earliest_ms(r->broker);
+    bool expires = r->config.delete &&now_ms >= 0;
+    cut->retention =
+        (struct store_retention){.bytes = -1,
+                                 .ms = expires ? replica_log_setting(r, "retention.ms") : -1,
+                                 .high_watermark = INT64_MAX,
+                                 .now_ms = now_ms};
     cut->syncs = anew && (replica_has_flush_messages(r) || replica_lacks_space(r));
     if (anew) {
         r->truncated_epoch = (int32_t)max_i64(r->truncated_epoch, store_log_latest_epoch(r->log));
