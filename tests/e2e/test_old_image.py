@@ -4,6 +4,8 @@ from pathlib import Path
 
 from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
 from moves import move
+from released.builds import bin_of
+from released.cases import case_with
 
 OLD, NEWER, SINCE = [b"old"] * 10, [b"newer"] * 90, [b"since"] * 5
 
@@ -21,12 +23,18 @@ def set_aside(cluster: Cluster, node: str, topic: str) -> bytes:
     return b"".join(file.read_bytes() for file in files)
 
 
-def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int]) -> Cluster:
+def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int],
+                      controller: str | None = None) -> Cluster:
     """Broker 3 led last, and is back alone with an image that has only the OLD records."""
     cluster = Cluster(name, controllers=1, controller=[f"craft.unclean.recovery.wait.ms={wait_ms}"],
                       broker=["replica.high.watermark.checkpoint.interval.ms=100",
                               "craft.journal.bytes=4194304"])
     cluster.start()
+    if controller:
+        cluster.stop("controller-1")
+        node = cluster.node("controller-1")
+        node.command = [controller, "--config", node.properties]
+        node.start()
     disk, image = Path(cluster.dir, "broker-3"), Path(cluster.dir, "image")
     for topic, count in min_isr.items():
         create_topic(cluster, topic, flush_messages=1, min_insync_replicas=count)
@@ -116,6 +124,24 @@ def what_the_leader_deletes_of_its_own_log_does_not_end_a_hold() -> None:
     wait_for(lambda: cluster.leader_of("purged", 0) != "broker-3", 30, "a holder to lead")
     cluster.wait_until_whole()
     assert read(cluster, "purged") == OLD + NEWER
+
+
+@case_with("27660609")
+def under_an_older_controller_the_records_are_set_aside_as_lost(commit: str) -> None:
+    cluster = crash_and_restore("older", 0, {"lost": 1}, bin_of(commit) + "/craft-controller")
+    wait_for(lambda: cluster.leader_of("lost", 0) == "broker-3", 30, "broker 3 to lead")
+    cluster.start()
+    cluster.wait_until_whole()
+    where = "--bootstrap-server", cluster.bootstrap
+    for broker in "1", "2":
+        assert set_aside(cluster, f"broker-{broker}", "lost").count(b"newer") == len(NEWER)
+        command = f"set-aside accept-loss --broker {broker} --all"
+        wait_for(lambda: command in cluster.craft("doctor", *where, timeout=60)[1], 30,
+                 "the advice")
+        assert cluster.craft("doctor", *where, timeout=60)[0] == 1
+        assert cluster.craft_json(*command.split(), *where)
+    status, out, _ = cluster.craft("doctor", *where, timeout=60)
+    assert status == 0, out
 
 
 def remove_oldest_segments(cluster: Cluster, node: str, topic: str) -> int:
