@@ -127,7 +127,8 @@ START_TEST(fetch_with_tagged_fields)
            "CurrentLeaderEpoch=5, FetchOffset=77, LastFetchedEpoch=4, LogStartOffset=-1, "
            "PartitionMaxBytes=4096, ReplicaDirectoryId=AAAAAAAAAAEAAAAAAAAAAg, "
            "HighWatermark=70, DiskFull=false, Recalled=false, PointerVersion=0, "
-           "UnsyncedStart=0}]}], ForgottenTopicsData=[], "
+           "UnsyncedStart=0, "
+           "LogDamaged=false}]}], ForgottenTopicsData=[], "
            "RackId=\"r\", Committed={EndOffset=0, Epoch=0, EpochTimestamp=0}, Seekers=[]}");
     golden(&wire_msg_fetch_response, 16,
            "00000000000000000000020000000000000000000000000000000102000000000006ffffffffffffffffff"
