@@ -194,12 +194,12 @@ static struct decide_unclean_wanted as_reported(const struct decide_change *chan
     return in_epoch(change, unled ? change->partition->leader_epoch : -1);
 }
 
-/* Fenced or shutting down, but with a log as far as is known. */
+/* Fenced, shutting down or leaving by this very change, but with a log as far as is known. */
 static bool may_come_back(const struct decide_input *in, const struct decide_change *change,
                           int32_t broker_id)
 {
     const struct metadata_broker *broker = metadata_broker(in->image, broker_id);
-    return broker != NULL && !metadata_broker_is_active(broker) &&
+    return broker != NULL && (!metadata_broker_is_active(broker) || broker_id == change->leaving) &&
            metadata_broker_dir_online(broker, directory_of(in, change, broker_id));
 }
 
