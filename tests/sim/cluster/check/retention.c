@@ -53,8 +53,11 @@ static bool has_aged(const struct sim_world *world, const struct check_partition
         return min_i64(readings.age_ms, sim_confirmable_ms(world) - readings.earliest_ms) >
                p->retention_ms;
     }
-    int64_t latest_ms = sim_readings_since(world, clocks, b->seen_us).latest_ms;
-    return sim_deletion_time_ms(world, latest_ms) - b->max_timestamp > p->retention_ms;
+    /* A clock that has jumped back far enough is outvoted, and deletes on time. */
+    struct sim_readings readings = sim_readings_since(world, clocks, b->seen_us);
+    int64_t now_ms = max_i64(sim_deletion_time_ms(world, readings.latest_ms),
+                             sim_deletion_time_ms(world, readings.earliest_ms));
+    return now_ms - b->max_timestamp > p->retention_ms;
 }
 
 static bool is_too_old(struct sim_machine *m, const struct check_partition *p, int64_t start,
