@@ -316,7 +316,10 @@ static bool is_fit(struct replica *r)
         replica_retain(r);
         return false;
     }
-    return replica_may_lower_start(r) && replica_matches_pointer(r);
+    /* A follower may learn of a deletion before the pointer, and must not undo it. */
+    bool is_current =
+        r->remote->leader != NULL || r->remote->wanted_start <= r->remote->pointer.start_offset;
+    return is_current && replica_may_lower_start(r) && replica_matches_pointer(r);
 }
 
 /* The cleaner must start over: it would remove a tombstone, and leave an older value that has come

@@ -103,6 +103,7 @@ enum err replica_follow_start(struct replica *r, int64_t leader_start)
     /* The leader can no longer tell whether the records below its start had diverged. */
     if (replica_remote_part(r) != NULL) {
         store_log_keep_epochs(r->log, leader_start);
+        r->remote->wanted_start = leader_start; /* our pointer may not have it yet */
     }
     return raise_start(r, leader_start);
 }
@@ -296,6 +297,10 @@ void replica_follow_pointer(struct replica *r)
     }
     const struct metadata_remote *part = replica_remote_part(r);
     store_log_keep_epochs(r->log, part != NULL ? part->start_offset : INT64_MAX);
+    if (r->remote->leader == NULL &&
+        (part == NULL || part->start_offset >= r->remote->wanted_start)) {
+        r->remote->wanted_start = 0;
+    }
     if (part != NULL) { /* gap.h takes over */
         replica_confirm_start(r, replica_local_start(r));
     }
