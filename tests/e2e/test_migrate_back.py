@@ -99,12 +99,14 @@ def the_newest_log_of_a_majority_is_written_back() -> None:
         refuses(site, SECOND, "say --brokers-are-stopped")
 
         # A broker of Apache Kafka that was started by mistake has taken producer ids.
-        block = {"version": 1, "broker": 1, "block_start": "7000", "block_end": "7999"}
+        taken = 1 << 50  # far above those of the quorum, which skips some at each election
+        block = {"version": 1, "broker": 1, "block_start": str(taken),
+                 "block_end": str(taken + 999)}
         site.set_znode("/latest_producer_id_block", block)
         site.migrate(SECOND, "rollback", "--brokers-are-stopped")
         assert site.znode("/controller") is None
         assert site.znode(STATE)["isr"] == [2]
-        assert site.znode("/latest_producer_id_block")["block_end"] == "7999"
+        assert site.znode("/latest_producer_id_block")["block_end"] == str(taken + 999)
         assert site.znode("/brokers/topics/new").keys() == {"version", "partitions"}
         assert site.znode("/config/topics/new")["config"] == {"retention.ms": "7"}
         assert site.acl("/config/users/carol") == CLOSED
