@@ -104,6 +104,9 @@ bool replica_remote_load(struct replica *r)
     }
     r->remote->config = read_config(r, is_on, archive->superseded);
     r->remote->config.held = archive->hold != METADATA_HOLD_NONE;
+    if (r->remote->config.discard) {
+        r->remote->discard_version = r->remote->pointer.version;
+    }
     replica_note_local_start(r, local_start);
     return true;
 }

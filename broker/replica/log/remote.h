@@ -38,9 +38,10 @@ struct replica_remote {
     struct metadata_remote pointer; /* of the published image; version 0: there is none yet */
     struct replica_remote_config config;
     int64_t local_start;
-    int64_t wanted_start; /* DeleteRecords waits for the pointer to reach it; 0: nothing waits */
-    int64_t wanted_end;   /* DeleteTopics waits for the pointer's end to reach it */
-    bool committing;      /* the leader has sent a pointer, and does not know the outcome */
+    int64_t wanted_start;    /* DeleteRecords waits for the pointer to reach it; 0: nothing waits */
+    int64_t wanted_end;      /* DeleteTopics waits for the pointer's end to reach it */
+    int64_t discard_version; /* of the last pointer that was seen while switched off; 0: none */
+    bool committing;         /* the leader has sent a pointer, and does not know the outcome */
     struct metadata_damage found; /* by this leader's last verification; it holds at once */
     struct tiered_leader *leader; /* NULL unless it leads */
 };

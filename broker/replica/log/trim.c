@@ -145,9 +145,12 @@ static struct store_retention only_deleted(const struct replica *r)
     return (struct store_retention){.high_watermark = replica_local_start(r), .ms = -1};
 }
 
+/* After a recall or a discard, the commit that drops the remote part may still be on its way when
+ * tiering is switched on again. */
 static bool may_remove_copied(const struct replica *r)
 {
-    return replica_remote_part(r) != NULL && r->remote->config.copies && !replica_keeps_recalled(r);
+    return replica_remote_part(r) != NULL && r->remote->config.copies &&
+           !replica_keeps_recalled(r) && r->remote->discard_version != r->remote->pointer.version;
 }
 
 /* Objects seldom go missing alone. Only a full disk gives up copies behind the damage. */
