@@ -222,6 +222,13 @@ START_TEST(it_goes_on_after_a_power_cut_at_any_step)
 }
 END_TEST
 
+/* As local retention would. A leader's start would make the recall wait for a newer pointer. */
+static void raise_local_start(int64_t offset)
+{
+    ck_assert_int_eq(replica_follow_start(f.r, offset), ERR_NONE);
+    f.r->remote->wanted_start = 0;
+}
+
 /* The local log begins inside a remote segment, and its start lies inside its own first one. */
 START_TEST(a_segment_may_overlap_the_local_log)
 {
@@ -233,7 +240,7 @@ START_TEST(a_segment_may_overlap_the_local_log)
         replicate_batch(batch_at(f.r->part.log_end_offset));
     }
     tier();
-    ck_assert_int_eq(replica_follow_start(f.r, 26), ERR_NONE);
+    raise_local_start(26);
     recall(true);
     finish();
 }
@@ -269,7 +276,7 @@ START_TEST(the_journal_is_not_replayed_into_a_recalled_segment)
     }
     buf_fini(&bytes);
     tier();
-    ck_assert_int_eq(replica_follow_start(f.r, 23), ERR_NONE);
+    raise_local_start(23);
     ck_assert(store_log_has_journaled_prefix(f.r->log));
     recall(true);
     finish();
