@@ -17,6 +17,7 @@ from typing import Any
 from ends import finish
 
 import logins  # of the end-to-end tests, whose folder ends.py makes known
+from issuer import ISSUER, Tokens, make_keys
 from lib import Cluster, create_topic
 
 run: Any = importlib.import_module("run")  # of this folder; there are others
@@ -27,7 +28,7 @@ Way = dict[str, str]
 
 def ways_of(cluster: Cluster) -> list[Way]:
     """The properties of each way, as the clients of this folder read them."""
-    issuer = logins.Tokens(logins.ISSUER, lifetime_s=1800)
+    issuer = Tokens(ISSUER, lifetime_s=1800)
     nodes = ",".join(f"127.0.0.1:{cluster.port(broker) + 2000}" for broker in cluster.brokers)
     nothing = {"mechanism": "", "user": "", "password": "", "token": "", "certificate": "",
                "topic": TOPIC, "authority": f"{cluster.secure}/ca.pem",
@@ -84,7 +85,7 @@ def clients_of(ways: list[Way], folder: str) -> dict[str, Callable[[], list[str]
 
 def run_all(names: list[str]) -> list[str]:
     """"passed", "skipped" or "failed" for each that logs in here."""
-    logins.make_keys()
+    make_keys()
     cluster = Cluster("secured-clients", controllers=1, brokers=2, secure=True,
                       overrides=logins.OVERRIDES)
     cluster.start()

@@ -1,69 +1,26 @@
 """Logins by SASL, as cases of test_security.py: a listener for them is added to its running
 cluster, with users of every mechanism."""
-import base64
 import http.server
 import json
 import os
 import ssl
 import subprocess
 import threading
-import time
 from typing import Any
 
 from confluent_kafka import KafkaError as KafkaProblem
 from confluent_kafka.admin import AdminClient
 from kafka import KafkaConsumer
 from kafka.errors import KafkaError
-from kafka.oauth.abstract import AbstractTokenProvider
 
-from lib import BIN, DIR, Cluster, case, wait_for
+from issuer import ISSUER, KEYS, TRUSTED, TokenEndpoint, Tokens
+from lib import BIN, Cluster, case, wait_for
 
-ISSUER = "https://issuer.example"
-KEYS = os.path.join(DIR, "issuer.json")
 MODULES = "org.apache.kafka.common.security"
 MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
 
 # What cannot be set while a broker runs.
-OVERRIDES = [f"sasl.oauthbearer.jwks.endpoint.url=file:{KEYS}",
-             f"sasl.oauthbearer.expected.issuer={ISSUER}",
-             "sasl.oauthbearer.expected.audience=craft",
-             "delegation.token.secret.key=only-nodes-know-it"]
-
-
-def url_base64(data: bytes) -> str:
-    return base64.urlsafe_b64encode(data).decode().rstrip("=")
-
-
-def openssl(*words: str, given: bytes = b"") -> bytes:
-    return subprocess.run(["openssl", *words], input=given, capture_output=True, check=True).stdout
-
-
-def make_keys() -> None:
-    """An issuer of tokens: a key, and the file by which others know it."""
-    os.makedirs(DIR, exist_ok=True)
-    openssl("genpkey", "-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:2048",
-            "-out", KEYS + ".pem")
-    modulus = openssl("rsa", "-in", KEYS + ".pem", "-noout", "-modulus").decode()
-    number = bytes.fromhex(modulus.strip().removeprefix("Modulus="))
-    with open(KEYS, "w") as out:
-        json.dump({"keys": [{"kty": "RSA", "kid": "one", "use": "sig", "e": "AQAB",
-                             "n": url_base64(number)}]}, out)
-
-
-class Tokens(AbstractTokenProvider):  # type: ignore[misc]
-    def __init__(self, issuer: str, lifetime_s: int = 60) -> None:
-        self.issuer = issuer
-        self.lifetime_s = lifetime_s
-
-    def token(self) -> str:
-        now = int(time.time())
-        claims = {"iss": self.issuer, "aud": "craft", "sub": "alice", "iat": now,
-                  "exp": now + self.lifetime_s}
-        parts = [url_base64(json.dumps(part).encode())
-                 for part in ({"alg": "RS256", "kid": "one"}, claims)]
-        signature = openssl("dgst", "-sha256", "-sign", KEYS + ".pem",
-                            given=".".join(parts).encode())
-        return ".".join([*parts, url_base64(signature)])
+OVERRIDES = [*map("=".join, TRUSTED.items()), "delegation.token.secret.key=only-nodes-know-it"]
 
 
 def port_of(cluster: Cluster, broker: str) -> int:
@@ -155,25 +112,6 @@ def tokens_are_taken_from_their_issuer_alone(cluster: Cluster) -> None:
             assert not good
         else:
             assert good
-
-
-class TokenEndpoint(http.server.BaseHTTPRequestHandler):
-    """Gives a token to whoever shows the right name and secret, and keeps the connection open."""
-    def do_POST(self) -> None:  # noqa: N802
-        form = self.rfile.read(int(self.headers["Content-Length"])).decode()
-        known = base64.b64encode(b"app:app-secret").decode()
-        good = (self.headers["Authorization"] == "Basic " + known
-                and form == "grant_type=client_credentials&scope=read%20write")
-        self.send_response(200 if good else 401)
-        answer = {"access_token": Tokens(ISSUER).token(), "expires_in": 60} if good else {}
-        body = json.dumps(answer).encode()
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-        self.close_connection = not good
-
-    def log_message(self, format: str, *args: object) -> None:
-        pass
 
 
 @case

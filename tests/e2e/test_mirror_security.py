@@ -1,9 +1,12 @@
 #!/usr/bin/python3
 """Mirrors of a secured cluster: authentication, permissions, secrets and ACLs."""
 import base64
+import http.server
 import subprocess
+import threading
 from pathlib import Path
 
+import issuer
 from certificates import install, issue
 from guarded import MODULES
 from lib import BIN, Error, case, check_end, fresh_dir, main, unique
@@ -13,6 +16,7 @@ KEYS = fresh_dir("keys")
 PASSWORD = "a pass-phrase=of#the:mirror"
 TRUST = f"ssl.truststore.type=PEM\nssl.truststore.location={KEYS}/ca.crt\n"
 JAAS = f"{MODULES}.scram.ScramLoginModule required"
+PLAIN = f"{MODULES}.plain.PlainLoginModule required"
 
 
 def keystore(subject: str) -> str:
@@ -21,12 +25,17 @@ def keystore(subject: str) -> str:
 
 
 issue(KEYS, "ca", 365)
+issuer.make_keys()
 OLD = Site("old", {
     "ssl.keystore.type": "PEM", "ssl.keystore.location": keystore("server"),
     "ssl.truststore.type": "PEM", "ssl.truststore.location": f"{KEYS}/ca.crt",
     "listener.name.mutual.ssl.client.auth": "required",
     "listener.name.scram.sasl.enabled.mechanisms": "SCRAM-SHA-512",
-    "listener.name.scram.scram-sha-512.sasl.jaas.config": f"{JAAS};"})
+    "listener.name.scram.scram-sha-512.sasl.jaas.config": f"{JAAS};",
+    **issuer.TRUSTED, "listener.name.cloud.sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER",
+    "listener.name.cloud.plain.sasl.jaas.config": f'{PLAIN} user_key="{PASSWORD}";',
+    "listener.name.cloud.oauthbearer.connections.max.reauth.ms": 60000})
+CLOUD = f"127.0.0.1:{OLD.listen('CLOUD', 'SASL_SSL')}"
 SCRAM = f"127.0.0.1:{OLD.listen('SCRAM', 'SASL_SSL')}"
 MUTUAL = f"127.0.0.1:{OLD.listen('MUTUAL', 'SSL')}"
 NEW = Site("new")
@@ -105,6 +114,55 @@ def a_request_cannot_name_a_file_of_the_broker() -> None:
                             Options={"Servers": SCRAM, "ClientSettings": text.encode()})
         assert response["ErrorCode"] == Error.INVALID_REQUEST, response
         assert cause in response["ErrorMessage"], response
+
+
+@case
+def plain_works_with_a_whole_client_file() -> None:
+    text = (f"# Required settings\nbootstrap.servers={CLOUD}\nsession.timeout.ms=45000\n"
+            f"{TRUST}security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config={PLAIN} \\\n"
+            f"  username='key' password='{PASSWORD}';\n").replace("\n", "\r\n")
+    with Mirror(OLD, NEW) as mirror:
+        topic = mirror.topic()
+        permit("key", topic)
+        refusal = mirror.create(*config(text.replace(PASSWORD, "wrong")), address=CLOUD, status=1)
+        assert "uthentication" in refusal, refusal
+        mirror.start(*config(text), address=CLOUD)
+        assert mirror.is_equal(topic)
+
+
+class BriefTokens(issuer.TokenEndpoint):
+    lifetime_s = 5
+    is_down = False
+
+    def do_POST(self) -> None:  # noqa: N802
+        if self.is_down:
+            self.send_error(503)
+        else:
+            super().do_POST()
+
+
+@case
+def a_mirror_outlives_its_token_and_an_outage_of_the_issuer() -> None:
+    with (http.server.ThreadingHTTPServer(("127.0.0.1", 0), BriefTokens) as server,
+          Mirror(OLD, NEW) as mirror):
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        text = (f"{TRUST}security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\n"
+                f"sasl.oauthbearer.token.endpoint.url=http://127.0.0.1:{server.server_port}/token\n"
+                f"sasl.jaas.config={MODULES}.oauthbearer.OAuthBearerLoginModule required "
+                'clientId="app" clientSecret="app-secret" scope="read write";\n')
+        topic = mirror.topic()
+        permit("alice", topic)
+        refusal = mirror.create(*config(text.replace("app-secret", "x")), address=CLOUD, status=1)
+        assert "token" in refusal and "401" in refusal, refusal
+        mirror.start(*config(text), address=CLOUD)
+        BriefTokens.is_down = True
+        mirror.await_text("HeldBackBy", "token")
+        OLD.append(topic)
+        BriefTokens.is_down = False
+        mirror.await_checkpoint()
+        assert mirror.is_equal(topic)
+        assert "app-secret" not in NEW.log() + mirror.run("status")
+        server.shutdown()
 
 
 def offline(*words: str) -> str:

@@ -14,6 +14,7 @@ from typing import Any
 from confluent_kafka import KafkaError, Producer
 from confluent_kafka.admin import AdminClient, ConfigResource
 
+import issuer
 import logins
 from halves import half_a_login_holds_up_nobody
 import tickets  # noqa: F401  its case
@@ -312,6 +313,6 @@ def an_open_cluster_is_locked_while_it_serves(_: Cluster) -> None:
 
 
 case(half_a_login_holds_up_nobody)
-logins.make_keys()
+issuer.make_keys()
 main(needs_nodes=True, controllers=1, brokers=2, secure=True,
      overrides=[*logins.OVERRIDES, "socket.listen.backlog.size=4096"])
