@@ -14,21 +14,32 @@ from lib import Cluster, Error, case, fresh_dir, main, produce_all, read_all, un
 from mirrors import DEADLINE_S, EARLIEST, LATEST, MARGIN, Mirror, Site, columns
 from queues import Queue
 from recorded import pass_on, serve
+from wire import APIS, Reader, decode_struct, encode_struct
 
 EARLIEST_LOCAL = -4
 
 
 class Proxy:
-    """In front of a listener of its own. `change` gets each response."""
+    """In front of a listener of its own. `change` gets the bytes of each response, and `edits`
+    the fields, by the name of the API."""
 
     def __init__(self, site: Site) -> None:
         self.change: Callable[[bytes], bytes] = bytes
+        self.edits: dict[str, Callable[[Any], None]] = {}
         self.listener = serve(0, self.respond)
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.behind = site.listen("PROXIED", "PLAINTEXT", self.address)
 
-    def respond(self, request: bytes, _: str) -> bytes:
+    def respond(self, request: bytes, key: str) -> bytes:
         response = pass_on(self.behind, request)
+        api, version = map(int, key.split("/"))
+        for name, edit in self.edits.items():
+            if APIS[name].key == api:
+                message, reader = APIS[name].response, Reader(response)
+                reader.at = header = int(version >= message.flexible and name != "ApiVersions")
+                fields = decode_struct(reader, message, version)
+                edit(fields)
+                response = response[:header] + encode_struct(message, version, fields)
         return self.change(response)
 
 
@@ -81,6 +92,66 @@ def a_hanging_source_has_no_known_lag_and_delays_nothing_else() -> None:
             assert NEW.append(stuck) == 10 + MARGIN
         finally:
             released.set()
+
+
+@case
+def a_stale_leader_epoch_in_old_metadata_stops_nothing() -> None:
+    """Kafka 2.1 to 2.3 return one after a reassignment."""
+    def offer_old_metadata(response: Any) -> None:
+        [api] = (api for api in response["ApiKeys"] if api["ApiKey"] == APIS["Metadata"].key)
+        api["MaxVersion"] = 7
+
+    def forget_epochs(response: Any) -> None:
+        for each in response["Topics"]:
+            for partition in each["Partitions"]:
+                partition["LeaderEpoch"] = 0
+    with Mirror(OLD, NEW) as mirror:
+        topic = mirror.topic()
+        OLD.restart({})
+        OLD.await_offset(topic, LATEST, 10)
+        OLD.offsets_of("any")
+        PROXY.edits = {"ApiVersions": offer_old_metadata, "Metadata": forget_epochs}
+        try:
+            mirror.start(address=PROXY.address)
+        finally:
+            PROXY.edits = {}
+        assert mirror.is_equal(topic)
+
+
+@case
+def a_broker_is_followed_to_a_new_address_while_the_old_one_responds() -> None:
+    has_fetched = threading.Event()
+
+    def respond(request: bytes, key: str) -> bytes:
+        if key.startswith(f"{APIS['Fetch'].key}/"):
+            has_fetched.set()
+        return PROXY.respond(request, key)
+    with serve(0, respond) as listener, Mirror(OLD, NEW) as mirror:
+        topic, port = mirror.topic(), listener.getsockname()[1]
+        mirror.start(address=PROXY.address)
+        PROXY.edits = {"Metadata": lambda response: response["Brokers"][0].update(Port=port)}
+        try:
+            assert has_fetched.wait(DEADLINE_S), "no fetch at the new address"
+            NEW.await_offset(topic, LATEST, OLD.append(topic) + 1)
+        finally:
+            PROXY.edits = {}
+
+
+@case
+def a_group_that_cannot_be_read_keeps_its_offsets_and_the_checkpoint_waits() -> None:
+    with Mirror(OLD, NEW) as mirror:
+        topic = mirror.topic()
+        OLD.commit("loading", topic, 4)
+        mirror.start(address=PROXY.address)
+        PROXY.edits = {"OffsetFetch": lambda response: response.update(
+            Topics=[], ErrorCode=Error.COORDINATOR_LOAD_IN_PROGRESS)}
+        try:
+            mirror.await_text("HeldBackBy", "COORDINATOR_LOAD_IN_PROGRESS")
+            OLD.commit("loading", topic, 8)
+            mirror.run("failover")
+        finally:
+            PROXY.edits = {}
+        assert NEW.committed("loading") == {0: 4}
 
 
 @case
