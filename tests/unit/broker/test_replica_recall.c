@@ -5,6 +5,8 @@
 #include "broker/tiered/build.h"
 #include "broker/tiered/recall.h"
 #include "broker/tiered/stats.h"
+#include "remote/cut.h"
+#include "store/damage.h"
 #include "store/prefix.h"
 #include "tests/unit/broker/test_bucket.h"
 #include "tests/unit/broker/test_tiered_replica.h"
@@ -380,33 +382,80 @@ static void on_built(void *arg, enum err e, struct tiered_built *built)
     *(const struct tiered_built **)arg = built;
 }
 
-START_TEST(a_segment_without_the_footer_before_it_knows_idle_producers_and_open_aborts)
+/* Of the log's offsets [from, to) as a segment. */
+static struct remote_state build_footer(int64_t from, int64_t to, struct arena *arena)
 {
     static const struct tiered_built *built;
-    struct arena arena = {0};
+    struct tiered_leader leader = {.tiered = f.broker.tiered, .replica = f.r};
+    struct tiered_build *build = tiered_build_new(&leader, from, NULL, on_built, &built);
+    built = NULL;
+    tiered_build_next(build, to);
+    UNTIL(built != NULL);
+    struct slice object = arena_dup(arena, buf_slice(&built->object));
+    struct remote_segment segment;
     struct remote_footer footer;
+    ck_assert_int_eq(remote_footer_discover(object, object.len, arena, &segment, &footer),
+                     ERR_NONE);
+    tiered_build_free(build);
+    return footer.state;
+}
+
+START_TEST(a_segment_without_the_footer_before_it_knows_idle_producers_and_open_aborts)
+{
+    struct arena arena = {0};
     fill_bucket();
     start("log.retention.ms=-1");
     replicate_batch((struct txn_batch){.producer_id = 5, .leader_epoch = 1});
     for (int64_t offset = 1; offset <= MARKER; offset++) {
         replicate_batch(batch_at(offset));
     }
-    struct tiered_leader leader = {.tiered = f.broker.tiered, .replica = f.r};
-    struct tiered_build *build = tiered_build_new(&leader, FIRST + 1, NULL, on_built, &built);
-    tiered_build_next(build, MARKER);
-    UNTIL(built != NULL);
-    struct remote_segment segment;
-    ck_assert_int_eq(remote_footer_discover(buf_slice(&built->object), built->object.len, &arena,
-                                            &segment, &footer),
-                     ERR_NONE);
+    struct remote_state footer = build_footer(FIRST + 1, MARKER, &arena);
     int found = 0;
-    for (size_t i = 0; i < footer.state.producer_count; i++) {
-        const struct store_producer_entry *p = &footer.state.producers[i];
+    for (size_t i = 0; i < footer.producer_count; i++) {
+        const struct store_producer_entry *p = &footer.producers[i];
         found += p->producer_id == 5 || p->producer_id == PRODUCER;
         ck_assert_int_eq(p->txn_first_offset, p->producer_id == PRODUCER ? FIRST : -1);
     }
     ck_assert_int_eq(found, 2);
-    tiered_build_free(build);
+    arena_fini(&arena);
+    end();
+}
+END_TEST
+
+/* Overwrites a byte of the first segment, and lets the log find that. */
+static void damage_byte(uint64_t position)
+{
+    int fd = -1;
+    ck_assert_int_eq(
+        store_fs_open(f.broker.fs, "/data/t-0/00000000000000000000.log", STORE_OPEN_WRITE, &fd),
+        ERR_NONE);
+    ck_assert_int_eq(store_fs_pwrite(f.broker.fs, fd, slice_str("?"), position), ERR_NONE);
+    store_fs_close(f.broker.fs, fd);
+    struct store_verify *verify = store_verify_new(f.r->log, 0, true);
+    while (!store_verify_is_done(verify)) {
+        store_verify_run(verify, 1 << 20);
+    }
+    ck_assert(store_verify_has_new_damage(verify));
+    ck_assert_int_eq(store_log_verified(f.r->log, verify), ERR_NONE);
+    store_verify_free(verify);
+}
+
+START_TEST(a_transaction_is_not_whole_if_damage_lies_before_its_marker)
+{
+    struct arena arena = {0};
+    struct txn_batch batch = {.kind = TXN_BATCH_DATA, .producer_id = PRODUCER, .leader_epoch = 1};
+    fill_bucket();
+    start("log.retention.ms=-1");
+    replicate_batch(batch);
+    replicate_to(2, 1);
+    uint64_t marker_position = store_log_size(f.r->log);
+    batch.kind = TXN_BATCH_COMMIT;
+    replicate_batch(batch);
+    struct remote_state footer = build_footer(0, 1, &arena);
+    ck_assert_uint_eq(remote_cut_txns(&footer, 1, &arena).count, 0);
+    damage_byte(marker_position - 1);
+    footer = build_footer(0, 1, &arena);
+    ck_assert_uint_eq(remote_cut_txns(&footer, 1, &arena).count, 1);
     arena_fini(&arena);
     end();
 }
@@ -418,6 +467,7 @@ int main(void)
         a_recall_that_cannot_download_is_reported,
         the_copy_of_what_the_store_has_compacted_stays_while_that_is_damaged,
         a_segment_without_the_footer_before_it_knows_idle_producers_and_open_aborts,
+        a_transaction_is_not_whole_if_damage_lies_before_its_marker,
         a_store_that_is_away_delays_a_rebuild_and_leaves_the_log_alone,
         a_damaged_segment_does_not_get_into_the_log,
         it_stops_before_the_disk_is_full,
