@@ -29,6 +29,16 @@ def create_is_refused_with_the_cause() -> None:
 
 
 @case
+def create_lists_the_groups_in_order() -> None:
+    with Mirror(OLD, NEW) as mirror:
+        topic, groups = mirror.topic(), [f"{mirror.name}-{number}" for number in range(9)]
+        for group in reversed(groups):
+            OLD.commit(group, topic, 1)
+        report = mirror.report("create", "--source", OLD.bootstrap, "--topics", topic, "--dry-run")
+        assert report["groups"] == groups, report
+
+
+@case
 def topics_partitions_settings_and_deletions_follow() -> None:
     with Mirror(OLD, NEW) as mirror:
         first = mirror.topic(unclean_leader_election_enable="true")

@@ -57,7 +57,9 @@ void mirror_report_field(struct mirror_report *report, const char *title, const 
                          json_t *value);
 #define MIRROR_FIELD(report, title, name, value) \
     mirror_report_field(report, title, name, TABLE_CELL(value))
-json_t *mirror_texts(const struct slice *texts, int32_t count);
+
+/* Sorts them, and makes them the value of a field. */
+json_t *mirror_texts(struct slice *texts, int32_t count);
 
 /* Frees the table. People see none without rows. */
 void mirror_report_table(struct mirror_report *report, const char *title, const char *name,

@@ -1,8 +1,10 @@
 /* The output of `craft mirror`; see mirror.h. */
+#include "cli/client/parts.h"
 #include "cli/commands/mirror/mirror.h"
 #include "cli/frame/times.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 enum { TITLE_WIDTH = 18 };
 
@@ -38,8 +40,11 @@ void mirror_report_field(struct mirror_report *report, const char *title, const 
     json_object_set_new(report->json, name, value);
 }
 
-json_t *mirror_texts(const struct slice *texts, int32_t count)
+json_t *mirror_texts(struct slice *texts, int32_t count)
 {
+    if (count > 0) {
+        qsort(texts, (size_t)count, sizeof *texts, parts_compare_names);
+    }
     json_t *array = json_array();
     for (int32_t i = 0; i < count; i++) {
         json_array_append_new(array, table_json_text(texts[i]));
