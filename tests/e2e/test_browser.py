@@ -13,12 +13,14 @@ from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
 
+import cli_lib
 import registry
 import tiers
 import txn
 from browser import HOST, LISTENER, Browser, is_installed, place
 from lib import (BIN, SKIPPED, Cluster, case, create_topic, enter_own_network, main, new_topic,
                  produce_all, read_all, require_free_space, unique, wait_for)
+from mirrors import Site
 from queues import ACCEPT, REJECT, Queue
 from wire import Connection
 
@@ -550,6 +552,24 @@ def users_see_what_acls_allow(_cluster: Cluster) -> None:
     log = guarded.log_text("broker-1")
     assert "secret" not in log and mine.split("=")[1] not in log
     guarded.stop()
+
+
+@case
+def a_mirror_shows_its_lag_and_what_holds_it_back(cluster: Cluster) -> None:
+    with Browser(place(cluster, "broker-1")) as browser:
+        with Site("source") as source:
+            source.create_topic("mirrored")
+            source.append("mirrored", 10)
+            cli_lib.at(cluster, "mirror", "create", "dr", "--source", source.bootstrap, "--no-acls",
+               "--checkpoint-interval-ms", "200")
+            cli_lib.at(cluster, "mirror", "status", "dr", "--wait", "60")
+            browser.open("/", source.bootstrap)
+            wait_for(lambda: browser.rows("Mirrors")[0][:6]
+                     == ["dr", "mirroring", source.bootstrap, "1", "0", "0"], 60, "no lag")
+        wait_for(lambda: source.bootstrap in browser.rows("Mirrors")[0][7], 60, "the cause")
+        assert re.search(r"\d", browser.rows("Mirrors")[0][6]), "the checkpoint has no age"
+    cli_lib.at(cluster, "mirror", "failover", "dr")
+    cli_lib.at(cluster, "mirror", "delete", "dr")
 
 
 if not is_installed():
