@@ -119,7 +119,8 @@ def a_request_cannot_name_a_file_of_the_broker() -> None:
 @case
 def plain_works_with_a_whole_client_file() -> None:
     text = (f"# Required settings\nbootstrap.servers={CLOUD}\nsession.timeout.ms=45000\n"
-            f"{TRUST}security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config={PLAIN} \\\n"
+            f"{TRUST}security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n"
+            f"sasl.jaas.config={PLAIN} \\\n"
             f"  username='key' password='{PASSWORD}';\n").replace("\n", "\r\n")
     with Mirror(OLD, NEW) as mirror:
         topic = mirror.topic()
