@@ -557,11 +557,12 @@ def users_see_what_acls_allow(_cluster: Cluster) -> None:
 @case
 def a_mirror_shows_its_lag_and_what_holds_it_back(cluster: Cluster) -> None:
     with Browser(place(cluster, "broker-1")) as browser:
-        with Site("source") as source:
+        source = Site("source")
+        with source:
             source.create_topic("mirrored")
             source.append("mirrored", 10)
             cli_lib.at(cluster, "mirror", "create", "dr", "--source", source.bootstrap, "--no-acls",
-               "--checkpoint-interval-ms", "200")
+                       "--checkpoint-interval-ms", "200")
             cli_lib.at(cluster, "mirror", "status", "dr", "--wait", "60")
             browser.open("/", source.bootstrap)
             wait_for(lambda: browser.rows("Mirrors")[0][:6]
