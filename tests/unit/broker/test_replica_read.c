@@ -65,6 +65,7 @@ static void replicate_aborted(struct replica_fixture *f, int64_t offset)
     fixture_settle(f);
 }
 
+/* Returns when all is flushed: a flush reads too, and would meet the faults of a test. */
 static void start(struct replica_fixture *f, const char *setting)
 {
     fixture_make(f, FIXTURE_OTHER, setting);
@@ -78,6 +79,7 @@ static void start(struct replica_fixture *f, const char *setting)
     for (int64_t offset = 0; offset < END; offset += 2) {
         replicate_aborted(f, offset);
     }
+    UNTIL(f, store_log_recovery_point(f->r->log) == END);
     disk.reads_on_loop = 0;
 }
 
@@ -257,7 +259,6 @@ START_TEST(the_cleaner_learns_the_age_of_segments)
     struct replica_fixture f;
     struct store_log *reopened = NULL;
     start(&f, "log.cleaner.max.compaction.lag.ms=1000000");
-    UNTIL(&f, store_log_recovery_point(f.r->log) == END); /* no flush refers to it any more */
     struct store_log_options options = {.files = broker_replicas_files(&f.broker),
                                         .dir = "/data/t-0",
                                         .config = STORE_LOG_CONFIG_DEFAULT,
