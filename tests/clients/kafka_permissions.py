@@ -97,8 +97,6 @@ class Difference:
 A_BROKER = "cluster_action-cluster"
 REPAIR = "a broker repairs a log with a debugger's Fetch, under the ACL that lets it replicate"
 EXPECTED = [
-    Difference("Produce v0 ", [(CLOSED, 29), (CLOSED, 43)],
-               "Kafka 4 advertises Produce v0 and does not serve it"),
     Difference(r"ElectLeaders \(all\)", [(0, 0)],
                "Kafka lists the topics that needed no election; craft leaves them out"),
     Difference("(OffsetDelete|DeleteShareGroupOffsets) .* absent", [(69, 29)],
@@ -146,6 +144,12 @@ def calls(nodes: list[Guarded], apis: list[str]) -> list[Call]:
     return found
 
 
+def for_kafka(call: Call) -> Call:
+    """Kafka 4 advertises Produce from v0 on and serves it from v3 on. craft serves all of them, and
+    must authorize the older ones as Kafka does v3."""
+    return replace(call, version=max(call.version, 3)) if call.probe.api == "Produce" else call
+
+
 def set_up(node: Guarded) -> Scene:
     scene = Scene(node)
     node.add_acls([(user, each) for user, acls in USERS.items() for each in acls])
@@ -167,6 +171,10 @@ def send(scene: Scene, call: Call) -> Outcome:
         raise AssertionError(f"no response from {scene.node.dir} to {call}") from error
     if call.probe.removes and call.exists and not errors(response):
         scene.restore()
+    if call.probe.api == "CreateDelegationToken" and not errors(response):
+        # Its requester sees the token in later probes, but only once the broker has replayed it.
+        scene.must("DescribeDelegationToken", 3, dict(Owners=None),
+                   lambda seen: any(t["TokenId"] == response["TokenId"] for t in seen["Tokens"]))
     return Outcome(
         frozenset(errors(response)),
         frozenset(scene.revealed(call.probe, call.version, body, response)),
@@ -178,12 +186,12 @@ def compare(_release: str) -> None:
     settings: dict[str, object] = {**STILL, "log.cleaner.dedupe.buffer.size": 8 << 20}
     with Guarded("apache", USERS, settings, RELEASE) as apache, \
             Guarded("craft", USERS, settings) as craft:
-        scenes = set_up(apache), set_up(craft)
+        their_scene, our_scene = set_up(apache), set_up(craft)
         all_calls = calls([apache, craft], sys.argv[1:])
         explained = Counter[str]()
         unexplained: dict[str, list[str]] = {}
         for call in all_calls:
-            theirs, ours = (send(scene, call) for scene in scenes)
+            theirs, ours = send(their_scene, for_kafka(call)), send(our_scene, call)
             if theirs == ours:
                 continue
             reason = next((d.why for d in EXPECTED if d.explains(call, theirs, ours)), "")
