@@ -17,7 +17,7 @@ from nodes import TOOL
 from on_zookeeper import CHROOT, authorizer_of
 
 from lib import (BIN, DIR, check_output, wait_for, wait_until_agreed)
-from namespaces import Machine, Unit  # isort: skip
+from namespaces import KafkaUnit, Machine, Unit  # isort: skip
 from old_site import DIGEST_MODULE, STORE_PASSWORD, make_stores, write  # isort: skip
 from zookeeper import JAR_DIR, JARS  # isort: skip
 
@@ -137,7 +137,7 @@ class Site:
                 "zookeeper.ssl.truststore.location": f"{STORES}/ca.pem"}
         machine.write(SERVER, properties(settings))
         machine.environment["SERVER"] = SERVER
-        machine.units["kafka"] = Unit(
+        machine.units["kafka"] = KafkaUnit(
             machine, "kafka",
             ["env", f"KAFKA_RELEASE={release}",
              f"KAFKA_JVM_PERFORMANCE_OPTS=-Xmx{heap} {' '.join(LEAN_JVM)}",

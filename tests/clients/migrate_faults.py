@@ -7,7 +7,8 @@
 Apache Kafka 3.9.1 has three ZooKeepers with SASL and TLS, and brokers with SASL and a JAAS file
 (kafka_site.py). It goes the way of kafka_migrate.py. Before the first move, each kind of fault hits
 the first machine, which uploads the copy, at each step. An attempt may end with craft or with
-Apache Kafka, but all machines must agree and no acknowledged record may be lost.
+Apache Kafka, but all machines must agree and no acknowledged record may be lost. In two more
+attempts that machine is lost, or its Apache Kafka hangs, for longer than the others wait.
 """
 from __future__ import annotations
 
@@ -17,6 +18,7 @@ import threading
 from collections.abc import Callable
 from functools import partial
 from typing import Any
+from unittest import mock
 
 from ends import finish
 from four_commands import back, follow, line, on_all
@@ -92,6 +94,10 @@ def at_each_step(site: Site, stages: Stages, name: str) -> None:
             stages.move("back to Apache Kafka", partial(back, site))
 
 
+def impatient_run() -> str:
+    return line("craft migrate run") + " --give-up-after 20"
+
+
 def lose_a_machine(site: Site) -> None:
     """The first machine is cut off when Apache Kafka stops, until the others have gone back."""
     first = site.machines[0]
@@ -104,11 +110,23 @@ def lose_a_machine(site: Site) -> None:
             if step in cuts:
                 cuts.clear()
                 first.disconnect()
-        status = follow(machine, line("craft migrate run") + " --give-up-after 20", at_step)
+        status = follow(machine, impatient_run(), at_step)
         if machine is not first:
             others.wait()
         return status
     assert on_all(site, run_on) == [1, 1, 1] and site.runs_kafka()
+
+
+def hang_in_shutdown(site: Site) -> None:
+    """The first machine's Apache Kafka does not exit. The others go back without it, and it follows
+    when the service manager has killed it."""
+    kafka = site.machines[0].units["kafka"]
+    with mock.patch.object(kafka, "terminate", kafka.pause):
+        statuses = on_all(site, lambda machine: follow(machine, impatient_run()))
+    assert statuses == [1, 1, 1] and site.runs_kafka()
+
+
+ATTEMPTS = {"a machine is lost": lose_a_machine, "Apache Kafka hangs": hang_in_shutdown}
 
 
 def check(release: str) -> None:
@@ -118,8 +136,8 @@ def check(release: str) -> None:
     def with_faults(stages: Stages) -> None:
         for name in filter(is_chosen, FAULTS):
             at_each_step(site, stages, name)
-        if is_chosen(name := "a machine is lost"):
-            stages.through("attempts with faults", name, partial(lose_a_machine, site))
+        for name in filter(is_chosen, ATTEMPTS):
+            stages.through("attempts with faults", name, partial(ATTEMPTS[name], site))
     site: Any
     with Site("migrate-secured", release, secured=True, settings=QUICK) as site:
         there_back_and_for_good(site, with_faults)

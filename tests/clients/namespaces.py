@@ -25,6 +25,7 @@ from lib import BIN, JVM_TERMINATED, KILLED, REFUSALS, SKIPPED, Node, wait_for
 NETWORK = "10.26.0"
 RESTART_S = 1
 STOP_S = 900  # Apache Kafka does not stop while it is cut off
+KILL_AFTER_S = 90  # systemd's default for TimeoutStopSec
 CONFIG_ERROR = 2  # as RestartPreventExitStatus in craft's units
 SYSTEMCTL = """#!/usr/bin/python3 -IS
 import socket, sys
@@ -127,6 +128,18 @@ class Unit(Node):
                     self.start()
             finally:
                 self.lock.release()
+
+
+class KafkaUnit(Unit):
+    """Apache Kafka can hang in its shutdown after it was cut off from ZooKeeper, and systemd then
+    kills it. Any other unit that does not stop fails the test."""
+
+    def stop(self) -> None:
+        with self.lock:
+            self.terminate()
+            with contextlib.suppress(AssertionError):
+                wait_for(lambda: not self.runs(), KILL_AFTER_S, f"the exit of {self}")
+            self.switch_off()
 
 
 def kill(*units: Unit) -> None:
