@@ -4,6 +4,7 @@ import socket
 import struct
 import threading
 from collections.abc import Callable, Iterator
+from typing import Any
 
 from recorded import pass_on, serve, take_frame
 from wire import APIS, Reader, decode_struct, encode_struct
@@ -20,6 +21,15 @@ def relay(port: int, meddle: Meddler) -> Iterator[str]:
         return meddle(int(key.split("/")[0]), lambda: pass_on(port, request))
     with serve(0, answer) as listener:
         yield f"127.0.0.1:{listener.getsockname()[1]}"
+
+
+def edited(body: bytes, api: str, version: int, edit: Callable[[Any], None]) -> bytes:
+    """A response behind its correlation id, after `edit` has changed its fields."""
+    message, reader = APIS[api].response, Reader(body)
+    reader.at = header = int(version >= message.flexible and api != "ApiVersions")
+    fields = decode_struct(reader, message, version)
+    edit(fields)
+    return body[:header] + bytes(encode_struct(message, version, fields))
 
 
 class OlderRelease:
@@ -54,12 +64,11 @@ class OlderRelease:
             self.thread.node = socket.create_connection(("127.0.0.1", self.behind))
         self.thread.node.sendall(struct.pack(">i", len(request)) + request)
         body = take_frame(self.thread.node)[4:]
-        if name != "ApiVersions":
-            return body
-        response = decode_struct(Reader(body), APIS[name].response, version)
+        return edited(body, name, version, self.lower) if name == "ApiVersions" else body
+
+    def lower(self, response: Any) -> None:
         for api in response["ApiKeys"]:
             api["MaxVersion"] = self.highest.get(self.names[api["ApiKey"]], api["MaxVersion"])
-        return bytes(encode_struct(APIS[name].response, version, response))
 
 
 def pump(source: socket.socket, sink: socket.socket, left: float) -> None:

@@ -4,7 +4,8 @@ import json
 import shutil
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +15,8 @@ from lib import Cluster, Error, case, fresh_dir, main, produce_all, read_all, un
 from mirrors import DEADLINE_S, EARLIEST, LATEST, MARGIN, Mirror, Site, columns
 from queues import Queue
 from recorded import pass_on, serve
-from wire import APIS, Reader, decode_struct, encode_struct
+from relay import edited
+from wire import APIS
 
 EARLIEST_LOCAL = -4
 
@@ -35,12 +37,16 @@ class Proxy:
         api, version = map(int, key.split("/"))
         for name, edit in self.edits.items():
             if APIS[name].key == api:
-                message, reader = APIS[name].response, Reader(response)
-                reader.at = header = int(version >= message.flexible and name != "ApiVersions")
-                fields = decode_struct(reader, message, version)
-                edit(fields)
-                response = response[:header] + encode_struct(message, version, fields)
+                response = edited(response, name, version, edit)
         return self.change(response)
+
+    @contextmanager
+    def editing(self, **edits: Callable[[Any], None]) -> Iterator[None]:
+        self.edits = edits
+        try:
+            yield
+        finally:
+            self.edits = {}
 
 
 OLD = Site("old")
@@ -110,11 +116,8 @@ def a_stale_leader_epoch_in_old_metadata_stops_nothing() -> None:
         OLD.restart({})
         OLD.await_offset(topic, LATEST, 10)
         OLD.offsets_of("any")
-        PROXY.edits = {"ApiVersions": offer_old_metadata, "Metadata": forget_epochs}
-        try:
+        with PROXY.editing(ApiVersions=offer_old_metadata, Metadata=forget_epochs):
             mirror.start(address=PROXY.address)
-        finally:
-            PROXY.edits = {}
         assert mirror.is_equal(topic)
 
 
@@ -129,12 +132,9 @@ def a_broker_is_followed_to_a_new_address_while_the_old_one_responds() -> None:
     with serve(0, respond) as listener, Mirror(OLD, NEW) as mirror:
         topic, port = mirror.topic(), listener.getsockname()[1]
         mirror.start(address=PROXY.address)
-        PROXY.edits = {"Metadata": lambda response: response["Brokers"][0].update(Port=port)}
-        try:
+        with PROXY.editing(Metadata=lambda response: response["Brokers"][0].update(Port=port)):
             assert has_fetched.wait(DEADLINE_S), "no fetch at the new address"
             NEW.await_offset(topic, LATEST, OLD.append(topic) + 1)
-        finally:
-            PROXY.edits = {}
 
 
 @case
@@ -143,14 +143,11 @@ def a_group_that_cannot_be_read_keeps_its_offsets_and_the_checkpoint_waits() -> 
         topic = mirror.topic()
         OLD.commit("loading", topic, 4)
         mirror.start(address=PROXY.address)
-        PROXY.edits = {"OffsetFetch": lambda response: response.update(
-            Topics=[], ErrorCode=Error.COORDINATOR_LOAD_IN_PROGRESS)}
-        try:
+        with PROXY.editing(OffsetFetch=lambda response: response.update(
+                Topics=[], ErrorCode=Error.COORDINATOR_LOAD_IN_PROGRESS)):
             mirror.await_text("HeldBackBy", "COORDINATOR_LOAD_IN_PROGRESS")
             OLD.commit("loading", topic, 8)
             mirror.run("failover")
-        finally:
-            PROXY.edits = {}
         assert NEW.committed("loading") == {0: 4}
 
 
