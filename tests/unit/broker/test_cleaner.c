@@ -14,7 +14,7 @@
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
-enum { SEGMENTS = 3, RECORDS = 1000 /* in each */, END = SEGMENTS * RECORDS, TURNS_MAX = 500 };
+enum { SEGMENTS = 3, RECORDS = 1000 /* in each */, END = SEGMENTS * RECORDS };
 
 /* The broker's settings may not change while it looks at them: each change is a new set. */
 static void set(struct replica_fixture *f, const char *pair)
@@ -45,15 +45,6 @@ static void turn(struct replica_fixture *f)
     net_loop_step(f->broker.loop, 10);
 }
 
-#define UNTIL(f, condition) \
-    do { \
-        int turns = 0; \
-        for (; turns < TURNS_MAX && !(condition); turns++) { \
-            turn(f); \
-        } \
-        ck_assert_msg(condition, "never: %s", #condition); \
-    } while (0)
-
 static void end(struct replica_fixture *f)
 {
     broker_cleaner_stop(&f->broker);
@@ -74,7 +65,7 @@ static void begin_slowly(struct replica_fixture *f)
     begin(f);
     set(f, "log.cleaner.io.max.bytes.per.second=1");
     broker_cleaner_start(&f->broker);
-    UNTIL(f, f->r->compaction.running);
+    FIXTURE_UNTIL(f, f->r->compaction.running);
     for (int i = 0; i < 20; i++) {
         turn(f);
     }
@@ -97,7 +88,7 @@ static bool checkpoint_says(const struct replica_fixture *f, const char *dir, co
 static void compact_once(struct replica_fixture *f)
 {
     broker_cleaner_start(&f->broker);
-    UNTIL(f, f->r->compaction.done_to == END);
+    FIXTURE_UNTIL(f, f->r->compaction.done_to == END);
     set(f, "log.cleaner.backoff.ms=100000");
 }
 
@@ -107,7 +98,7 @@ START_TEST(a_dirty_log_is_compacted)
     begin(&f);
     compact_once(&f);
     assert_compact(&f);
-    UNTIL(&f, checkpoint_says(&f, "/data", "0\n1\nt 0 3000\n"));
+    FIXTURE_UNTIL(&f, checkpoint_says(&f, "/data", "0\n1\nt 0 3000\n"));
     ck_assert(!f.r->compaction.running);
     /* The log goes on. */
     fixture_replicate(&f, END, RECORDS, 0);
@@ -141,12 +132,12 @@ START_TEST(the_next_round_runs_on_the_same_thread)
     struct replica_fixture f;
     begin(&f);
     broker_cleaner_start(&f.broker);
-    UNTIL(&f, f.r->compaction.done_to == END);
+    FIXTURE_UNTIL(&f, f.r->compaction.done_to == END);
     struct buf first = cleaner_threads();
     fixture_replicate(&f, END, RECORDS, 0);
     fixture_settle(&f);
     ck_assert_int_eq(store_log_roll(f.r->log, 1000), ERR_NONE);
-    UNTIL(&f, f.r->compaction.done_to == END + RECORDS);
+    FIXTURE_UNTIL(&f, f.r->compaction.done_to == END + RECORDS);
     struct buf second = cleaner_threads();
     ck_assert_uint_gt(first.len, 0);
     ck_assert_int_eq(slice_cmp(buf_slice(&first), buf_slice(&second)), 0);
@@ -175,7 +166,7 @@ START_TEST(the_log_of_a_coordinator_is_closed_early)
     }
     ck_assert_int_eq(store_log_active_base(f.r->log), 0);
     fixture_replicate(&f, 99000, RECORDS, 0);
-    UNTIL(&f, f.r->compaction.done_to == 100000);
+    FIXTURE_UNTIL(&f, f.r->compaction.done_to == 100000);
     ck_assert_int_eq(store_log_active_base(f.r->log), 100000);
     f.r->topic = topic;
     end(&f);
@@ -193,7 +184,7 @@ START_TEST(nobody_compacts_without_a_thread)
     }
     ck_assert_int_eq(f.r->compaction.done_to, -1);
     set(&f, "log.cleaner.threads=1"); /* while it runs */
-    UNTIL(&f, f.r->compaction.done_to == END);
+    FIXTURE_UNTIL(&f, f.r->compaction.done_to == END);
     end(&f);
 }
 END_TEST
@@ -215,7 +206,7 @@ START_TEST(a_loaded_snapshot_delays_compaction_until_its_markers_are_replicated)
     }
     ck_assert_int_eq(f.r->compaction.done_to, -1);
     fixture_replicate(&f, END, RECORDS, 0);
-    UNTIL(&f, f.r->compaction.done_to == END);
+    FIXTURE_UNTIL(&f, f.r->compaction.done_to == END);
     end(&f);
 }
 END_TEST
@@ -225,7 +216,7 @@ START_TEST(the_pace_may_change)
     struct replica_fixture f;
     begin_slowly(&f);
     set(&f, "log.cleaner.io.max.bytes.per.second=1e9");
-    UNTIL(&f, f.r->compaction.done_to == END);
+    FIXTURE_UNTIL(&f, f.r->compaction.done_to == END);
     assert_compact(&f);
     end(&f);
 }
@@ -240,7 +231,7 @@ START_TEST(a_round_ends_with_its_policy)
     set(&f, "log.cleanup.policy=delete");
     set(&f, "log.retention.ms=-1");
     set(&f, "log.cleaner.io.max.bytes.per.second=1e9");
-    UNTIL(&f, !f.r->compaction.running);
+    FIXTURE_UNTIL(&f, !f.r->compaction.running);
     ck_assert_uint_eq(store_log_size(f.r->log), size);
     end(&f);
 }
@@ -254,9 +245,9 @@ START_TEST(a_cut_ends_the_round)
     ck_assert(replica_cut(f.r, RECORDS + 1));
     fixture_settle(&f);
     set(&f, "log.cleaner.io.max.bytes.per.second=1e9");
-    UNTIL(&f, !f.r->compaction.running);
+    FIXTURE_UNTIL(&f, !f.r->compaction.running);
     ck_assert_int_eq(store_log_end_offset(f.r->log), RECORDS);
-    UNTIL(&f, f.r->compaction.done_to == RECORDS); /* the next one, of what is left */
+    FIXTURE_UNTIL(&f, f.r->compaction.done_to == RECORDS); /* the next one, of what is left */
     end(&f);
 }
 END_TEST
@@ -282,13 +273,13 @@ START_TEST(a_cut_after_the_exchange_counts)
     begin_slowly(&f);
     uint64_t size = store_log_size(f.r->log);
     set(&f, "log.cleaner.io.max.bytes.per.second=100000");
-    UNTIL(&f, store_log_size(f.r->log) < size);
+    FIXTURE_UNTIL(&f, store_log_size(f.r->log) < size);
     set(&f, "log.cleaner.io.max.bytes.per.second=1");
     ck_assert(f.r->compaction.running);
     ck_assert(replica_cut(f.r, END - 1));
     fixture_settle(&f);
     set(&f, "log.cleaner.io.max.bytes.per.second=1e9");
-    UNTIL(&f, !f.r->compaction.running);
+    FIXTURE_UNTIL(&f, !f.r->compaction.running);
     ck_assert_int_eq(f.r->compaction.done_to, 0);
     end(&f);
 }
@@ -341,14 +332,14 @@ START_TEST(a_move_ends_the_round)
     uint64_t size = store_log_size(f.r->log);
     ck_assert_int_eq(replica_move_to(f.r, add_other_dir(&f), NULL), ERR_NONE);
     set(&f, "log.cleaner.io.max.bytes.per.second=1e9");
-    UNTIL(&f, !f.r->compaction.running);
+    FIXTURE_UNTIL(&f, !f.r->compaction.running);
     for (int i = 0; i < 20; i++) {
         turn(&f);
     }
     ck_assert(!f.r->compaction.running);
     ck_assert_uint_eq(store_log_size(f.r->log), size);
     replica_move_give_up(f.r, false);
-    UNTIL(&f, f.r->compaction.done_to == END);
+    FIXTURE_UNTIL(&f, f.r->compaction.done_to == END);
     end(&f);
 }
 END_TEST
@@ -377,13 +368,13 @@ START_TEST(what_was_compacted_moves_with_the_log)
     begin(&f);
     f.broker.tell = tell;
     compact_once(&f);
-    UNTIL(&f, checkpoint_says(&f, "/data", "0\n1\nt 0 3000\n"));
+    FIXTURE_UNTIL(&f, checkpoint_says(&f, "/data", "0\n1\nt 0 3000\n"));
     struct broker_dir *other = add_other_dir(&f);
     ck_assert_int_eq(replica_move_to(f.r, other, NULL), ERR_NONE);
     assign(&f, other->id);
-    UNTIL(&f, f.r->dir == other);
-    UNTIL(&f, checkpoint_says(&f, "/other", "0\n1\nt 0 3000\n"));
-    UNTIL(&f, checkpoint_says(&f, "/data", "0\n0\n"));
+    FIXTURE_UNTIL(&f, f.r->dir == other);
+    FIXTURE_UNTIL(&f, checkpoint_says(&f, "/other", "0\n1\nt 0 3000\n"));
+    FIXTURE_UNTIL(&f, checkpoint_says(&f, "/data", "0\n0\n"));
     ck_assert_int_eq(f.r->compaction.done_to, END);
     assert_compact(&f);
     end(&f);
@@ -402,19 +393,14 @@ END_TEST
 START_TEST(a_damaged_log_is_left_alone)
 {
     struct replica_fixture f;
-    int fd;
     begin(&f);
-    ck_assert_int_eq(
-        store_fs_open(f.broker.fs, "/data/t-0/00000000000000001000.log", STORE_OPEN_WRITE, &fd),
-        ERR_NONE);
-    ck_assert_int_eq(store_fs_pwrite(f.broker.fs, fd, slice_str("rubbish"), 100), ERR_NONE);
-    store_fs_close(f.broker.fs, fd);
+    fixture_damage(&f, "/data/t-0/00000000000000001000.log", 100, "rubbish");
     uint64_t size = store_log_size(f.r->log);
     broker_cleaner_start(&f.broker);
     f.broker.metadata_dir = "/data";
     broker_repairs_start(&f.broker);
-    UNTIL(&f, replica_is_damaged(f.r));
-    UNTIL(&f, !f.r->compaction.running);
+    FIXTURE_UNTIL(&f, replica_is_damaged(f.r));
+    FIXTURE_UNTIL(&f, !f.r->compaction.running);
     ck_assert(replica_is_online(f.r));
     ck_assert_uint_eq(store_log_size(f.r->log), size);
     ck_assert(!store_fs_exists(f.broker.fs, "/data/t-0/00000000000000000000.log.cleaned"));
@@ -428,9 +414,9 @@ START_TEST(a_full_disk_ends_the_round_and_no_more)
     begin(&f);
     broker_cleaner_start(&f.broker);
     sim_disk_set_rule(f.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 3);
-    UNTIL(&f, sim_disk_struck(f.disk));
+    FIXTURE_UNTIL(&f, sim_disk_struck(f.disk));
     sim_disk_heal(f.disk);
-    UNTIL(&f, f.r->compaction.done_to == END);
+    FIXTURE_UNTIL(&f, f.r->compaction.done_to == END);
     assert_compact(&f);
     end(&f);
 }

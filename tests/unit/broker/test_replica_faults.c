@@ -118,7 +118,6 @@ END_TEST
  * retry of what was cut would be taken for a duplicate. */
 START_TEST(a_broker_that_stops_in_a_cut_writes_nothing_wrong_down)
 {
-    enum { TURNS_MAX = 200 };
     struct replica_fixture f;
     struct store_snapshot snapshot;
     fixture_start(&f, FIXTURE_OTHER, NULL);
@@ -126,10 +125,7 @@ START_TEST(a_broker_that_stops_in_a_cut_writes_nothing_wrong_down)
     fixture_replicate(&f, 3, 3, 0);
     sim_disk_set_rule(f.disk, SIM_OP_LIST, 0, ERR_BUSY, SIM_FOR_EVER);
     ck_assert(replica_cut(f.r, 3));
-    for (int turns = 0; turns < TURNS_MAX && !sim_disk_struck(f.disk); turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
-    ck_assert(sim_disk_struck(f.disk));
+    FIXTURE_UNTIL(&f, sim_disk_struck(f.disk) > 0);
     broker_replicas_close(&f.broker);
     sim_disk_heal(f.disk);
     ck_assert_int_eq(store_snapshot_load(f.broker.fs, "/data/t-0", 3, &snapshot), ERR_NONE);

@@ -61,17 +61,32 @@ static const struct metadata_image *fixture_image(int32_t leader)
     return fixture_image_in(leader, fixture_dir);
 }
 
+/* Runs the loop. The deadline is a time, because a short timer makes any number of iterations
+ * pass before a thread has run. */
+enum { FIXTURE_DEADLINE_MS = 20000 };
+#define FIXTURE_UNTIL(f, condition) \
+    do { \
+        int64_t until_ms_ = net_now_ms((f)->broker.loop) + FIXTURE_DEADLINE_MS; \
+        while (!(condition)) { \
+            ck_assert_msg(net_now_ms((f)->broker.loop) < until_ms_, "never: %s", #condition); \
+            net_loop_step((f)->broker.loop, 10); \
+        } \
+    } while (0)
+
+/* Overwrites bytes of a file behind the log's back. */
+static inline void fixture_damage(struct replica_fixture *f, const char *path, uint64_t position,
+                                  const char *text)
+{
+    int fd = -1;
+    ck_assert_int_eq(store_fs_open(f->broker.fs, path, STORE_OPEN_WRITE, &fd), ERR_NONE);
+    ck_assert_int_eq(store_fs_pwrite(f->broker.fs, fd, slice_str(text), position), ERR_NONE);
+    store_fs_close(f->broker.fs, fd);
+}
+
 /* Lets threads finish what they have of the log, and what waits for them go on. */
 static void fixture_settle(struct replica_fixture *f)
 {
-    enum { TURNS_MAX = 1000 };
-    for (int turns = 0; turns < TURNS_MAX; turns++) {
-        if (!replica_is_busy(f->r) && !replica_has_uncounted(f->r)) {
-            return;
-        }
-        net_loop_step(f->broker.loop, 10);
-    }
-    ck_abort_msg("the log is busy for ever");
+    FIXTURE_UNTIL(f, !replica_is_busy(f->r) && !replica_has_uncounted(f->r));
 }
 
 /* On a disk that has /data. */

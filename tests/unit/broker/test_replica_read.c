@@ -12,7 +12,7 @@
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
-enum { SEGMENTS = 40, END = 2 * SEGMENTS, DEADLINE_MS = 20000 };
+enum { SEGMENTS = 40, END = 2 * SEGMENTS };
 
 static struct {
     struct store_fs_ops ops;
@@ -35,15 +35,6 @@ static enum err never_cached(void *state, int fd, struct store_room into, uint64
     (void)at;
     return ERR_WOULD_BLOCK;
 }
-
-#define UNTIL(f, condition) \
-    do { \
-        int64_t deadline_ms_ = net_now_ms((f)->broker.loop) + DEADLINE_MS; \
-        while (!(condition)) { \
-            ck_assert_int_lt(net_now_ms((f)->broker.loop), deadline_ms_); \
-            net_loop_step((f)->broker.loop, 10); \
-        } \
-    } while (0)
 
 /* A segment with an aborted transaction of producer `offset`: a record and the marker. */
 static void replicate_aborted(struct replica_fixture *f, int64_t offset)
@@ -79,7 +70,7 @@ static void start(struct replica_fixture *f, const char *setting)
     for (int64_t offset = 0; offset < END; offset += 2) {
         replicate_aborted(f, offset);
     }
-    UNTIL(f, store_log_recovery_point(f->r->log) == END);
+    FIXTURE_UNTIL(f, store_log_recovery_point(f->r->log) == END);
     disk.reads_on_loop = 0;
 }
 
@@ -102,7 +93,7 @@ static void look_up(struct replica_fixture *f, struct replica_read *read)
     struct store_read out;
     is_ready = false;
     ck_assert_int_eq(replica_read(f->r, read, &out), ERR_WOULD_BLOCK);
-    UNTIL(f, is_ready);
+    FIXTURE_UNTIL(f, is_ready);
 }
 
 static void assert_reads_from(struct replica_fixture *f, struct replica_read *read, int64_t offset)
@@ -209,7 +200,7 @@ START_TEST(a_coordinator_loads_its_log)
     state_log_open(
         &log, f.r,
         &(struct state_log_owner){.replay = count_record, .loaded = set_flag, .arg = &loaded});
-    UNTIL(&f, loaded);
+    FIXTURE_UNTIL(&f, loaded);
     ck_assert_int_eq(records_loaded, END);
     ck_assert_int_eq(disk.reads_on_loop, 0);
     state_log_close(&log);
@@ -234,7 +225,7 @@ static void copy_to_another_dir(struct replica_fixture *f)
     f->broker.tell = ignore_news;
     ck_assert_int_eq(replica_move_to(f->r, other, NULL), ERR_NONE);
     disk.reads_on_loop = 0; /* a move begins on the loop */
-    UNTIL(f, f->r->future->end_offset == END);
+    FIXTURE_UNTIL(f, f->r->future->end_offset == END);
 }
 
 START_TEST(a_move_copies_the_log)
@@ -267,7 +258,7 @@ START_TEST(the_cleaner_learns_the_age_of_segments)
     struct store_log *own = f.r->log;
     f.r->log = reopened; /* which has no timestamp of an old segment in memory */
     disk.reads_on_loop = 0;
-    UNTIL(&f, is_due(f.r) && !f.r->preloading);
+    FIXTURE_UNTIL(&f, is_due(f.r) && !f.r->preloading);
     ck_assert_int_eq(disk.reads_on_loop, 0);
     f.r->log = own;
     store_log_abandon(reopened);

@@ -425,12 +425,7 @@ END_TEST
 /* Overwrites a byte of the first segment, and lets the log find that. */
 static void damage_byte(uint64_t position)
 {
-    int fd = -1;
-    ck_assert_int_eq(
-        store_fs_open(f.broker.fs, "/data/t-0/00000000000000000000.log", STORE_OPEN_WRITE, &fd),
-        ERR_NONE);
-    ck_assert_int_eq(store_fs_pwrite(f.broker.fs, fd, slice_str("?"), position), ERR_NONE);
-    store_fs_close(f.broker.fs, fd);
+    fixture_damage(&f, "/data/t-0/00000000000000000000.log", position, "?");
     struct store_verify *verify = store_verify_new(f.r->log, 0, true);
     while (!store_verify_is_done(verify)) {
         store_verify_run(verify, 1 << 20);
