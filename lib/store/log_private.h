@@ -395,6 +395,9 @@ struct walk {
 enum err walk_begin(struct walk *walk, struct store_file *file, uint32_t position,
                     uint32_t end) MUST_USE;
 
+/* The same for a file that the caller has pinned, and that the log may have dropped since. */
+void walk_pinned(struct walk *walk, struct store_file *file, uint32_t position, uint32_t end);
+
 /* From `position` to the end of a segment, around its known damage; without waiting if the log says
  * so. */
 enum err walk_segment(struct walk *walk, struct store_log *log, const struct segment *seg,

@@ -171,8 +171,8 @@ static enum err read_last_batches(struct resume_point *p, struct store_file *fil
     struct walk walk;
     bool got = false;
     bool matches = false;
-    TRY(walk_begin(&walk, file, index->len == 0 ? 0 : load_u32(index->data + index->len - 4),
-                   p->position));
+    walk_pinned(&walk, file, index->len == 0 ? 0 : load_u32(index->data + index->len - 4),
+                p->position);
     enum err e = ERR_NONE;
     while (e == ERR_NONE && (e = walk_next(&walk, &batch, &got)) == ERR_NONE && got) {
         matches = batch.last_offset == p->offset - 1 && batch.leader_epoch == p->epoch;

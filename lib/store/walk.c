@@ -28,6 +28,12 @@ enum err walk_begin(struct walk *walk, struct store_file *file, uint32_t positio
     return begin(walk, file, position, end, false);
 }
 
+void walk_pinned(struct walk *walk, struct store_file *file, uint32_t position, uint32_t end)
+{
+    store_file_pin_again(file);
+    start(walk, file, position, end, false);
+}
+
 enum err walk_segment(struct walk *walk, struct store_log *log, const struct segment *seg,
                       uint32_t position)
 {

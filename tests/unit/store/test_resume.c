@@ -174,6 +174,42 @@ START_TEST(no_point_is_written_for_a_batch_that_is_replaced_during_the_flush)
 }
 END_TEST
 
+static void trim_to(int64_t offset)
+{
+    OK(store_log_roll(b.log, 0));
+    OK(store_log_set_start(b.log, offset));
+    OK(store_log_trim(b.log));
+}
+
+static void truncate_fully_to(int64_t offset)
+{
+    OK(store_log_truncate_fully(b.log, offset));
+}
+
+static void remove_during_the_flush(void (*remove_below)(int64_t offset))
+{
+    struct store_flush flush;
+    start(1);
+    append(MANY);
+    struct store_resume *resume = begin_flush(&flush);
+    ck_assert_ptr_nonnull(resume);
+    int64_t next = end();
+    remove_below(next);
+    append(FEW);
+    OK(end_flush(&flush, resume));
+    recover(SIM_DISK_KILL);
+    ck_assert_int_eq(store_log_base_offset(b.log), next);
+    ck_assert_int_eq(end(), next + (int64_t)FEW * RECORDS);
+    log_bench_fini(&b);
+}
+
+START_TEST(the_segment_of_a_point_may_be_removed_during_the_flush)
+{
+    remove_during_the_flush(trim_to);
+    remove_during_the_flush(truncate_fully_to);
+}
+END_TEST
+
 START_TEST(no_point_is_written_after_a_failed_sync_of_an_index)
 {
     start(1);
@@ -363,6 +399,7 @@ END_TEST
 UNIT_MAIN("resume", a_damaged_file_voids_the_point,
           another_batch_of_the_same_size_and_epoch_voids_the_point,
           no_point_is_written_for_a_batch_that_is_replaced_during_the_flush,
+          the_segment_of_a_point_may_be_removed_during_the_flush,
           no_point_is_written_after_a_failed_sync_of_an_index,
           a_point_above_the_checkpoint_gives_way_to_the_previous_one,
           the_scrub_finds_damage_in_what_was_skipped,
