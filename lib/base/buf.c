@@ -14,6 +14,11 @@ void buf_fini(struct buf *b)
     *b = (struct buf){0};
 }
 
+void buf_reset(struct buf *b)
+{
+    b->len = 0;
+}
+
 uint8_t *buf_grow(struct buf *b, size_t more)
 {
     ASSERT(more <= SIZE_MAX / 4 - b->len);

@@ -16,11 +16,8 @@ struct buf {
 /* Frees the bytes and makes the buffer empty again. */
 void buf_fini(struct buf *b);
 
-/* Makes the buffer empty, keeping its memory. */
-static inline void buf_reset(struct buf *b)
-{
-    b->len = 0;
-}
+/* Makes the buffer empty, keeping its capacity. Pointers into `data` become invalid. */
+void buf_reset(struct buf *b);
 
 static inline struct slice buf_slice(const struct buf *b)
 {
