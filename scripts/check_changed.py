@@ -60,7 +60,7 @@ def checks(paths: list[str]) -> list[list[str]]:
     if code := [path for path in paths if path.endswith((".c", ".h", ".cc"))]:
         commands = [["clang-format", "--dry-run", "-Werror", *code], *commands, *compilations(code)]
     if c_code := [path for path in code if not path.endswith(".cc")]:
-        commands.append([sys.executable, "scripts/clang_tidy.py", *c_code])
+        commands.append([sys.executable, "scripts/clang_tidy.py", "--analyze", *c_code])
     return commands
 
 

@@ -4,17 +4,20 @@
     scripts/clang_tidy.py            all of them
     scripts/clang_tidy.py FILE...    only these, unless they are exempt
 
+The path analyzer (clang-analyzer-*) takes over nine tenths of the time, and runs only with
+--analyze.
+
 A file is skipped if it has passed with the same release, checks, text and preprocessed text, in
 another clone too: that is noted in ~/.cache/craft-clang-tidy. The comments and line numbers of the
 headers that it includes do not count.
 """
+import argparse
 import concurrent.futures
 import hashlib
 import json
 import os
 import shlex
 import subprocess
-import sys
 
 from tree import ROOT, Report, make_values, read, tracked
 
@@ -44,13 +47,14 @@ def fingerprint(path: str, flags: list[str]) -> str:
     return hashlib.sha256(texts.encode() + b" ".join(expanded.split())).hexdigest()
 
 
-def findings(path: str, flags: list[str]) -> str:
+def findings(path: str, flags: list[str], analyze: bool) -> str:
     """What clang-tidy reports in this file; empty if nothing. Headers are checked on their own."""
-    stamp = os.path.join(PASSED, fingerprint(path, flags))
+    stamp = os.path.join(PASSED, fingerprint(path, flags) + ("" if analyze else "-quick"))
     if os.path.exists(stamp):
         return ""
+    checks = [] if analyze else ["--checks=-clang-analyzer-*"]
     run = subprocess.run(["clang-tidy", "--quiet", "--line-filter", json.dumps([{"name": path}]),
-                          path, "--", *flags], cwd=ROOT, capture_output=True, text=True)
+                          *checks, path, "--", *flags], cwd=ROOT, capture_output=True, text=True)
     if run.returncode != 0:
         return run.stdout.strip() or run.stderr.strip()
     open(stamp, "w").close()
@@ -58,17 +62,23 @@ def findings(path: str, flags: list[str]) -> str:
 
 
 def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("files", nargs="*")
+    parser.add_argument("--analyze", action="store_true", help="run the path analyzer too")
+    given = parser.parse_args()
     report = Report("clang-tidy")
     exempt = exempt_files()
     everything = tracked(".c", ".h")
     for path in sorted(exempt - set(everything)):
         report.error(EXEMPT, f"remove {path}, which does not exist")
-    paths = [path for path in sys.argv[1:] or everything if path not in exempt]
+    paths = [path for path in given.files or everything if path not in exempt]
     flags = shlex.split(make_values("ALL_CFLAGS", V="clang")["ALL_CFLAGS"])
     flags = [flag for flag in flags if not flag.startswith("-M")] + ["-DCRAFT_VERIFY", "-x", "c"]
     os.makedirs(PASSED, exist_ok=True)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for path, found in zip(paths, pool.map(lambda path: findings(path, flags), paths)):
+        results = pool.map(lambda path: findings(path, flags, given.analyze), paths)
+        for path, found in zip(paths, results):
             if found:
                 report.error(path, "\n" + found)
     report.finish(f"{len(paths)} files")

@@ -78,6 +78,7 @@ STEPS = [
     Step("older-releases", ["sh", "-c", "tests/e2e/released/builds.py && tests/run.py "
                             "e2e/test_released_nodes e2e/test_journal e2e/test_migrate_checks"],
          env={"CRAFT_ALL_RELEASES": "1"}),
+    target("check-analyzer"),
     target("test-races"),
     target("test-prometheus"),
     target("test-browser"),

@@ -29,8 +29,11 @@ check-compilers: check-ready ## of check: gcc and clang with -Werror, symbols, g
 	@$(PYTHON) scripts/circles.py
 	@$(MAKE) --no-print-directory V=clang WERROR=-Werror objects
 
-check-clang-tidy: check-ready ## of check: clang-tidy
+check-clang-tidy: check-ready ## of check: clang-tidy, without its path analyzer
 	@$(PYTHON) scripts/clang_tidy.py
+
+check-analyzer: check-ready ## clang-tidy with its path analyzer (half an hour of CPU time; not part of check)
+	@$(PYTHON) scripts/clang_tidy.py --analyze
 
 check-changed: check-ready ## the quick static checks, on the files that differ from main (or BASE=commit)
 	+@$(PYTHON) scripts/check_changed.py $(BASE)
@@ -67,5 +70,5 @@ OBJECTS := $(foreach f,$(FOLDERS),$(OBJS_$(f))) \
 objects: $(OBJECTS)
 	@:
 
-.PHONY: check check-ready check-style check-compilers check-clang-tidy check-changed
+.PHONY: check check-ready check-style check-compilers check-clang-tidy check-analyzer check-changed
 .PHONY: format docs show gen objects

@@ -201,7 +201,7 @@ def check_changed_takes_committed_edited_and_new_files() -> None:
     check = str(clone / "scripts/check_changed.py")
     output = machine.run(check)
     assert "scripts/lint.py committed.py edited.h new.c\n" in output, output
-    assert "scripts/clang_tidy.py edited.h new.c\n" in output, output
+    assert "scripts/clang_tidy.py --analyze edited.h new.c\n" in output, output
     assert "make -s -k V=opt WERROR=-Werror build/opt/obj/edited.o" in machine.calls()
     assert git("status --short") == before
     output = machine.run(check, "HEAD", status=1, FORMAT_STATUS="1")
