@@ -26,7 +26,8 @@ struct group_token {
     void (*reply)(struct group_token *token, const void *body);
     /* If `req` is of another API and has this request as a part: its API and version. */
     const struct wire_header *part;
-    bool is_mirrored; /* as in struct group_request */
+    bool is_mirrored; /* these two as in struct group_request */
+    bool keeps_local;
 };
 
 /* Gives `body`, a request of the API and version of token->req, to the group's shard, or refuses it

@@ -192,6 +192,7 @@ struct group_request {
     /* An OffsetCommit of a mirror. It is accepted unless a member subscribes to one of its topics
      * (GROUP_SUBSCRIBED_TO_TOPIC), and its offsets have GROUP_MIRRORED_EXPIRY. */
     bool is_mirrored;
+    bool keeps_local; /* and unless it would replace a client's offset (UNSTABLE_OFFSET_COMMIT) */
 };
 
 /* JoinGroup, SyncGroup, Heartbeat, LeaveGroup, ConsumerGroupHeartbeat, OffsetCommit,

@@ -112,7 +112,7 @@ static void add_topic(struct mirror_probe *probe, const struct mirror_source_top
                     SLICE_ARG(ours->name));
     }
     r->topics = GROW(probe->arena, r->topics, r->topics_count);
-    r->topics[r->topics_count++] = (struct wire_probe_mirror_response_topics){
+    r->topics[r->topics_count++] = (struct wire_mirror_probed_topic){
         .name = topic->name, .partitions = topic->partition_count};
 }
 

@@ -196,11 +196,11 @@ static void on_committed(struct group_token *token, const void *body)
 static void submit(struct sync *s, struct slice group, struct wire_header header, const void *body)
 {
     struct commit *commit = ARENA_NEW(&s->req->arena, struct commit);
-    *commit =
-        (struct commit){{s->req, on_committed, &commit->header, !mirror_is_checkpoint_group(group)},
-                        header,
-                        s,
-                        group};
+    *commit = (struct commit){
+        {s->req, on_committed, &commit->header, !mirror_is_checkpoint_group(group), false},
+        header,
+        s,
+        group};
     s->waiting++;
     if (header.api_key != WIRE_API_OFFSET_COMMIT &&
         metadata_feature_level(s->broker->image, slice_str(METADATA_SHARE_FEATURE)) == 0) {

@@ -35,7 +35,15 @@ request 0 flexible 0+
     AllowActiveGroups bool                   # PROMOTE
     KeptGroups []string                      # both
     ResetGroups []string
+    ProbedTopics []struct tag 0 as MirrorProbedTopic   # CREATE checks that each can be copied
+        Name string
+        Partitions int32
+        Settings []struct tag 0 as MirrorSetting
+            Name string
+            Value string
+        LogStartOffsets []int64 tag 1        # by partition; -1: not known
 
 response 0 flexible 0+
     ErrorCode int16
     ErrorMessage string nullable default null
+    Reasons []string tag 0                   # of a refusal, one for each topic

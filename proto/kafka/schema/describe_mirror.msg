@@ -55,6 +55,9 @@ response 0 flexible 0+
             Lag int64 default -1
             CheckpointOffset int64 default -1    # transactions that ended below it are whole
             Problem string nullable default null
+        CompleteMs int64 tag 0 default -1    # unless covered: its last checkpoint
+        Problem string nullable tag 1 default null   # coordinator: why it is not covered
+        Groups []string tag 2                # coordinator, unless covered: those that read it
 
     # The rest is the coordinator's.
     HasProgress bool
@@ -73,3 +76,10 @@ response 0 flexible 0+
         GroupId string
         HasMembers bool
     LateRecords int64                        # stopped: offsets at the source beyond the end offsets
+    Skips []struct tag 0 as MirrorSkip       # a stop would move these groups past unread records
+        GroupId string
+        Topic string
+        Partition int32
+        FirstOffset int64
+        LastOffset int64
+    Differences []string tag 1               # as in ProbeMirror

@@ -23,9 +23,13 @@ response 0 flexible 0+
     SourceClusterId string
     IsCraft bool
     Brokers int32
-    Topics []struct
+    Topics []struct as MirrorProbedTopic
         Name string
         Partitions int32
+        Settings []struct tag 0 as MirrorSetting
+            Name string
+            Value string
+        LogStartOffsets []int64 tag 1        # by partition; -1: not known
     Groups []string
     Acls int32                               # that would be copied
     # Those of the request, without the secret; a reverse takes what is missing from the source.
@@ -48,3 +52,4 @@ response 0 flexible 0+
         CompleteMs int64
         ForkOffsets []int64
         JoinOffsets []int64
+    Differences []string tag 0               # what would be less durable, or guarded otherwise, here

@@ -23,7 +23,7 @@ request 0 flexible 0+
             Partition int32
             Offset int64
             Metadata string
-            IsMirrored bool
+            IsMirrored bool                  # it must not replace an offset that a client committed
             IsSubscribed bool
 
 response 0 flexible 0+
