@@ -334,6 +334,12 @@ void group_join_handle(struct step *s, const struct group_request *rq)
         return;
     }
     if (group_type_of(j.g)->yields_to_classic && group_has_no_members(j.g)) {
+        /* It is converted only for a join that the classic group will accept. */
+        if (!unknown || !group_protocols_fit(j.g, j.body)) {
+            join_error(&j, j.body->member_id,
+                       unknown ? ERR_INCONSISTENT_GROUP_PROTOCOL : ERR_UNKNOWN_MEMBER_ID);
+            return;
+        }
         group_change_to_classic(s, j.g);
     }
     if (j.g->state == GROUP_STATE_DEAD) {

@@ -131,19 +131,22 @@ struct group {
     struct slice protocol_name; /* of this generation; null: none */
     int32_t generation;
     struct group_member *leader; /* NULL: no members */
-    struct map members;          /* by id */
-    struct map statics;          /* the static ones by instance id */
-    struct map pending;          /* struct group_pending_member by id */
-    struct map protocols;        /* struct group_protocol_count by name */
-    size_t joins_waiting;        /* members with a parked join */
-    size_t syncs_missing;        /* members with sync_missing */
-    uint64_t assign_append_id;   /* of the leader's assignment, on its way; else 0 */
-    bool subscribed_known;       /* the members' subscriptions could be read */
-    struct map subscribed;       /* the set of those topics, by name */
-    bool persisted;              /* there is, or may be, a record of it in the log */
-    bool new_member_added;       /* since the initial delay began */
-    int64_t initial_delay_ms;    /* the running part of the initial delay */
-    int64_t initial_left_ms;     /* what may still be added to it */
+    /* It has just become classic, and no member knows that it leads. Its record names no leader, so
+     * that the next coordinator rebalances too. */
+    bool is_leaderless;
+    struct map members;        /* by id */
+    struct map statics;        /* the static ones by instance id */
+    struct map pending;        /* struct group_pending_member by id */
+    struct map protocols;      /* struct group_protocol_count by name */
+    size_t joins_waiting;      /* members with a parked join */
+    size_t syncs_missing;      /* members with sync_missing */
+    uint64_t assign_append_id; /* of the leader's assignment, on its way; else 0 */
+    bool subscribed_known;     /* the members' subscriptions could be read */
+    struct map subscribed;     /* the set of those topics, by name */
+    bool persisted;            /* there is, or may be, a record of it in the log */
+    bool new_member_added;     /* since the initial delay began */
+    int64_t initial_delay_ms;  /* the running part of the initial delay */
+    int64_t initial_left_ms;   /* what may still be added to it */
     struct group_timer join_timer;
     struct group_timer sync_timer;
     struct map topics; /* struct group_topic by name */

@@ -185,6 +185,7 @@ static void begin_generation(struct step *s, struct group *g)
     struct slice selected = group_own(group_protocols_select(g));
     group_disown(&g->protocol_name);
     g->protocol_name = selected;
+    g->is_leaderless = false;
     group_subscriptions_update(g);
     group_become(s, g, GROUP_STATE_COMPLETING_REBALANCE);
     log_info(s->shard->log, "group", "generation",

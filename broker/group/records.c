@@ -166,7 +166,7 @@ struct shard_record group_records_group(const struct group *g, struct arena *are
     v.protocol_type = slice_is_null(g->protocol_type) ? slice_str("") : g->protocol_type;
     v.generation = g->generation;
     v.protocol = g->protocol_name;
-    v.leader = g->leader == NULL ? SLICE_NULL : g->leader->id;
+    v.leader = g->leader == NULL || g->is_leaderless ? SLICE_NULL : g->leader->id;
     v.current_state_timestamp = g->state_since_ms;
     v.members = ARENA_ARRAY(arena, g->members.count, struct wire_group_metadata_value_members);
     v.members_count = 0;

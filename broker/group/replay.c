@@ -89,6 +89,7 @@ static void apply_group_value(struct group *g, const struct wire_group_metadata_
     if (g->members.count > 0) {
         g->state = GROUP_STATE_STABLE;
         struct group_member *leader = group_member_find(g, value->leader);
+        g->is_leaderless = slice_is_null(value->leader);
         if (leader != NULL) {
             g->leader = leader;
         }

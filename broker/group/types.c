@@ -25,6 +25,8 @@ static void classic_loaded(struct step *s, struct group *g)
     if (g->members.count > (size_t)s->shard->config.max_size) {
         /* The limit was lowered: give members a chance to commit, then join again. */
         group_rebalance_prepare(s, g, "the loaded group is over group.max.size");
+    } else if (g->is_leaderless) {
+        group_rebalance_prepare(s, g, "the loaded group has no leader");
     }
 }
 

@@ -104,7 +104,8 @@ static void join(struct step *s, const struct group_request *rq, struct group *g
                                              : group_member_new_id(s, rq, body->group_instance_id),
         .instance_id = body->group_instance_id,
         .owned = &owned,
-        .joins = true,
+        /* A static member that has an id may have been replaced, and is then fenced. */
+        .joins = slice_is_null(body->group_instance_id) || body->member_id.len == 0,
         .classic = true};
     struct consumer_member *m = NULL;
     struct slice why;
@@ -264,6 +265,8 @@ void consumer_classic_leave(struct step *s, const struct group_request *rq, stru
     for (size_t i = 0; i < who.count; i++) {
         who.errors[i] = leave_one(&c, &who.at[i]);
     }
-    consumer_change_maybe_downgrade(&c);
+    if (c.append->effect.records_count > 0) {
+        consumer_change_maybe_downgrade(&c);
+    }
     consumer_change_finish(&c, rq, group_leavers_answer(rq, &who, &c.append->arena));
 }

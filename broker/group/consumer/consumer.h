@@ -253,9 +253,11 @@ struct group_set consumer_owned_of(const struct wire_consumer_protocol_subscript
 /* In the version that the member's own bytes have. */
 struct slice consumer_write_assignment(const struct consumer_member *m, struct arena *arena);
 
-/* convert.c: a classic group takes its first member of the new protocol. Errors:
- * GROUP_ID_NOT_FOUND. */
-enum err MUST_USE consumer_upgrade(struct consumer_change *c, struct group *g, struct slice *why);
+/* convert.c: a classic group is about to take its first member of the new protocol. Errors, after
+ * which it is unchanged: GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED, INVALID_REQUEST. */
+enum err MUST_USE consumer_upgrade(struct consumer_change *c, struct group *g,
+                                   const struct wire_consumer_group_heartbeat_request *join,
+                                   struct slice *why);
 
 /* verify.c */
 void consumer_group_verify(const struct consumer_group *cg);

@@ -83,7 +83,42 @@ static bool has_custom_assignor(const struct group *g)
     return false;
 }
 
-enum err consumer_upgrade(struct consumer_change *c, struct group *g, struct slice *why)
+/* What group_roster_admit() would refuse once the group is converted. */
+static enum err check_joiner(const struct group *g,
+                             const struct wire_consumer_group_heartbeat_request *join,
+                             struct slice *why)
+{
+    const struct group_member *by_id = group_member_find(g, join->member_id);
+    const struct group_member *former =
+        slice_is_null(join->instance_id) ? by_id : group_member_of_instance(g, join->instance_id);
+    if (by_id != NULL && by_id != former) {
+        *why = slice_str("The member is in the group without this instance id.");
+        return ERR_INVALID_REQUEST;
+    }
+    if (g->members.count + (former == NULL) > (size_t)g->shard->config.consumer_max_size) {
+        *why = slice_str("The group would have more than group.consumer.max.size members.");
+        return ERR_GROUP_MAX_SIZE_REACHED;
+    }
+    return ERR_NONE;
+}
+
+/* A classic leader may have assigned a partition twice; the member that is added first keeps it. */
+static void add_copy(struct consumer_group *cg, struct consumer_member *m)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < m->target.count; i++) {
+        if (map_get(&cg->owners, MAP_KEY(m->target.at[i])) == NULL) {
+            m->target.at[kept++] = m->target.at[i];
+        }
+    }
+    m->target.count = kept;
+    consumer_member_add(cg, m);
+    consumer_member_set_partitions(m, group_set_copy(&m->target), (struct group_set){0});
+}
+
+enum err consumer_upgrade(struct consumer_change *c, struct group *g,
+                          const struct wire_consumer_group_heartbeat_request *join,
+                          struct slice *why)
 {
     if (has_custom_assignor(g)) {
         *why = slice_str(arena_printf(&c->append->arena,
@@ -94,11 +129,13 @@ enum err consumer_upgrade(struct consumer_change *c, struct group *g, struct sli
     }
     const struct group_config *config = &c->s->shard->config;
     size_t members = g->members.count;
+    bool may_upgrade = config->consumer_upgrade && group_is_consumer(g) &&
+                       members <= (size_t)config->consumer_max_size;
+    if (may_upgrade) {
+        TRY(check_joiner(g, join, why));
+    }
     struct consumer_member **copies = mem_zalloc(members, sizeof *copies);
-    size_t copied = config->consumer_upgrade && group_is_consumer(g) &&
-                            members < (size_t)config->consumer_max_size
-                        ? copy_members(g, copies)
-                        : 0;
+    size_t copied = may_upgrade ? copy_members(g, copies) : 0;
     if (copied < members) {
         for (size_t i = 0; i < copied; i++) {
             consumer_member_free(copies[i]);
@@ -116,9 +153,7 @@ enum err consumer_upgrade(struct consumer_change *c, struct group *g, struct sli
     cg->epoch = generation;
     cg->target_epoch = generation;
     for (size_t i = 0; i < members; i++) {
-        consumer_member_add(cg, copies[i]);
-        consumer_member_set_partitions(copies[i], group_set_copy(&copies[i]->target),
-                                       (struct group_set){0});
+        add_copy(cg, copies[i]);
         consumer_member_touch(c->s, copies[i]);
     }
     consumer_record_all(cg, c->append);
@@ -174,6 +209,7 @@ static void become_classic(struct consumer_change *c, struct group *g, int32_t g
     g->state = GROUP_STATE_STABLE;
     g->state_since_ms = s->now.wall_ms;
     g->persisted = true;
+    g->is_leaderless = true;
     group_subscriptions_update(g);
     group_append_record(c->append, group_records_group(g, &c->append->arena));
     size_t at = 0;

@@ -9,18 +9,12 @@ enum { HEARTBEAT_V_CLIENT_MAKES_ID = 1 }; /* KIP-1082 */
 static void refuse(struct consumer_change *c, const struct group_request *rq, enum err error,
                    struct slice why)
 {
-    struct arena *arena = &c->s->out->arena;
+    struct arena *arena = &c->append->arena;
     struct wire_consumer_group_heartbeat_response *r =
         ARENA_NEW(arena, struct wire_consumer_group_heartbeat_response);
     r->error_code = err_wire(error);
     r->error_message = arena_dup(arena, why);
-    if (c->append->effect.records_count > 0) {
-        /* The group has changed its protocol before it turned the member away. */
-        consumer_change_finish(c, rq, r);
-        return;
-    }
-    group_reply_now(c->s, rq, r);
-    consumer_change_drop(c);
+    consumer_change_finish(c, rq, r);
 }
 
 GROUP_SET_WIRE_FORM(wire_consumer_group_heartbeat_request_topic_partitions);
@@ -135,7 +129,8 @@ static enum err check_request(const struct group_config *config, const struct gr
 
 /* ---- the group ---- */
 
-/* Makes the request's group one of consumers. */
+/* Makes the request's group one of consumers. A group is created or converted only for a member
+ * that it will admit. */
 static enum err open_group(struct consumer_change *c,
                            const struct wire_consumer_group_heartbeat_request *body,
                            struct slice *why)
@@ -157,7 +152,7 @@ static enum err open_group(struct consumer_change *c,
         }
         g = group_find_or_create(c->s->shard, body->group_id);
         if (g->members.count > 0) {
-            TRY(consumer_upgrade(c, g, why));
+            TRY(consumer_upgrade(c, g, body, why));
         } else {
             group_change_replace_classic(c->append, g);
             struct consumer_group *cg = consumer_group_new(g);

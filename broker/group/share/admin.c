@@ -106,6 +106,12 @@ void share_group_alter_offsets_handle(struct step *s, const struct group_request
     for (int32_t i = 0; i < body->topics_count; i++) {
         alter_topic(job, &body->topics[i], &r->responses[r->responses_count++]);
     }
+    if (job->partitions_count == 0) {
+        /* Nothing is written, so a group that was created for this request is dropped again. */
+        group_append_submit_or_answer(s, rq, c.append, r);
+        group_maybe_forget(c.g);
+        return;
+    }
     log_info(s->shard->log, "group", "share offsets are altered", "group=%.*s partitions=%zu",
              SLICE_ARG(c.g->id), job->partitions_count);
     job->partial = true;

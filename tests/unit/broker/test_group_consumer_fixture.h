@@ -210,6 +210,49 @@ static inline int fix_depart(struct fix_consumer *c, int32_t epoch)
     return error;
 }
 
+/* What a classic leader assigns: the partitions of "t" from `first` up to `end`. */
+static inline struct slice fix_assignment(struct fix *f, int32_t first, int32_t end,
+                                          const char *user_data)
+{
+    int32_t partitions[OWNED_MAX];
+    struct wire_consumer_protocol_assignment_assigned_partitions t = {slice_str("t"), partitions,
+                                                                      0};
+    for (int32_t p = first; p < end; p++) {
+        partitions[t.partitions_count++] = p;
+    }
+    struct wire_consumer_protocol_assignment a;
+    wire_init(&wire_msg_consumer_protocol_assignment, &a);
+    a.user_data = slice_str(user_data);
+    a.assigned_partitions = &t;
+    a.assigned_partitions_count = 1;
+    struct buf bytes = {0};
+    buf_put_i16(&bytes, 1);
+    ck_assert_int_eq(wire_encode(&wire_msg_consumer_protocol_assignment, 1, &a, &bytes), ERR_NONE);
+    struct slice copy = arena_dup(&f->arena, buf_slice(&bytes));
+    buf_fini(&bytes);
+    return copy;
+}
+
+/* What a classic member reads in its assignment, which must have no other topic than "t". */
+static inline struct wire_consumer_protocol_assignment_assigned_partitions
+fix_assigned(struct fix *f, struct slice assignment)
+{
+    struct wire_consumer_protocol_assignment a = {0};
+    if (assignment.len > 0) {
+        struct reader r = reader_of(assignment);
+        int16_t version = reader_i16(&r);
+        ck_assert_int_eq(
+            wire_decode_prefix(&wire_msg_consumer_protocol_assignment, version, &r, &f->arena, &a),
+            ERR_NONE);
+    }
+    if (a.assigned_partitions_count == 0) {
+        return (struct wire_consumer_protocol_assignment_assigned_partitions){0};
+    }
+    ck_assert_int_eq(a.assigned_partitions_count, 1);
+    ck_assert(slice_eq_str(a.assigned_partitions[0].topic, "t"));
+    return a.assigned_partitions[0];
+}
+
 static inline const struct wire_consumer_group_describe_response_groups *fix_describe(struct fix *f)
 {
     struct wire_consumer_group_describe_response_groups *out =

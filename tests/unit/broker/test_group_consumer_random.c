@@ -1,11 +1,18 @@
 /* Consumer groups at random: members come, go, fall silent and lose answers, batches fail, the
- * coordinator moves, topics grow. No partition is ever read by two; in peace everybody settles. */
+ * coordinator moves, topics grow. No partition is ever read by two; in peace everybody settles.
+ * In half of the runs each life of a member, static or not, draws one of the two protocols. */
 #include <stdio.h>
 
 #include "base/prng.h"
 #include "tests/unit/broker/test_group_consumer_fixture.h"
 
-enum { MEMBERS = 6, STEPS = 250, SEEDS = 60 };
+enum { MEMBERS = 6, STEPS = 250, SEEDS = 120 };
+
+/* What an eager classic member has besides its fix_consumer, whose `epoch` is the generation. */
+struct classic {
+    bool is_used;
+    bool is_assigned;
+};
 
 struct world {
     struct fix *f;
@@ -14,6 +21,9 @@ struct world {
     struct fix_consumer c[MEMBERS];
     char ids[MEMBERS][16];
     int lives[MEMBERS];
+    bool is_mixed;
+    struct classic classic[MEMBERS];
+    bool may_be_unreleased[MEMBERS]; /* an earlier life had the consumer protocol */
 };
 
 static void tell_topics(struct world *w)
@@ -24,9 +34,15 @@ static void tell_topics(struct world *w)
 static void born(struct world *w, size_t i)
 {
     static const char *const INSTANCES[MEMBERS] = {"one", "two", NULL, NULL, NULL, NULL};
+    w->may_be_unreleased[i] |= w->lives[i] > 0 && !w->classic[i].is_used;
+    w->classic[i] = (struct classic){.is_used = w->is_mixed && prng_chance(&w->prng, 2, 3)};
     snprintf(w->ids[i], sizeof w->ids[i], "m%zu-%d", i, w->lives[i]++);
     w->c[i] = (struct fix_consumer){.f = w->f, .id = w->ids[i], .instance = INSTANCES[i]};
     w->c[i].topics[0] = "t";
+    if (w->classic[i].is_used) {
+        w->c[i].id = "";
+        return;
+    }
     w->c[i].topics[1] = prng_chance(&w->prng, 1, 2) ? "u" : NULL;
     w->c[i].assignor = prng_chance(&w->prng, 1, 3) ? "range" : NULL;
 }
@@ -51,7 +67,7 @@ static void nobody_is_ahead(struct world *w)
     const struct wire_consumer_group_describe_response_groups *g = fix_describe(w->f);
     for (size_t i = 0; i < MEMBERS; i++) {
         const struct fix_consumer *c = &w->c[i];
-        for (int32_t k = 0; k < g->members_count && !c->left; k++) {
+        for (int32_t k = 0; k < g->members_count && !c->left && !w->classic[i].is_used; k++) {
             if (slice_eq_str(g->members[k].member_id, c->id)) {
                 ck_assert_msg(c->epoch <= g->members[k].member_epoch, "%s was told %d, has %d",
                               c->id, c->epoch, g->members[k].member_epoch);
@@ -60,12 +76,94 @@ static void nobody_is_ahead(struct world *w)
     }
 }
 
+static struct fix_who who(const struct fix_consumer *c)
+{
+    return (struct fix_who){.member = c->id, .instance = c->instance, .generation = c->epoch};
+}
+
+/* Sends SyncGroup; only the leader's JoinGroup response has members. */
+static size_t classic_sync(struct world *w, const struct fix_consumer *c,
+                           const struct wire_join_group_response *joined)
+{
+    int32_t count = joined->members_count;
+    int32_t partitions = w->topics[0].partitions;
+    struct wire_sync_group_request body = {
+        .group_id = slice_str("g"),
+        .generation_id = c->epoch,
+        .member_id = slice_str(c->id),
+        .group_instance_id = slice_str(c->instance),
+        .assignments =
+            ARENA_ARRAY(&w->f->arena, (size_t)count, struct wire_sync_group_request_assignments),
+        .assignments_count = count};
+    for (int32_t k = 0; k < count; k++) {
+        body.assignments[k].member_id = joined->members[k].member_id;
+        body.assignments[k].assignment =
+            fix_assignment(w->f, partitions * k / count, partitions * (k + 1) / count, NULL);
+    }
+    return fix_send(w->f, WIRE_API_SYNC_GROUP, 4, &body);
+}
+
+/* Takes the response to JoinGroup or SyncGroup; returns its error code. */
+static int classic_take_response(struct world *w, size_t i)
+{
+    struct fix_consumer *c = &w->c[i];
+    size_t token = c->token;
+    c->token = 0;
+    if (w->f->reply_api[token] == WIRE_API_JOIN_GROUP) {
+        const struct wire_join_group_response *r = fix_joined(w->f, token);
+        if (r->error_code == ERR_NONE || r->error_code == ERR_MEMBER_ID_REQUIRED) {
+            c->id = fix_str(w->f, r->member_id);
+        }
+        if (r->error_code == ERR_NONE) {
+            c->epoch = r->generation_id;
+            c->token = classic_sync(w, c, r);
+        }
+        return r->error_code;
+    }
+    const struct wire_sync_group_response *r = fix_synced(w->f, token);
+    struct wire_consumer_protocol_assignment_assigned_partitions t =
+        fix_assigned(w->f, r->assignment);
+    for (int32_t p = 0; p < t.partitions_count; p++) {
+        c->owned[c->owned_count++] = w->topics[0].id * 1000 + (uint64_t)t.partitions[p];
+    }
+    w->classic[i].is_assigned = true;
+    return r->error_code;
+}
+
+static void classic_beat(struct world *w, size_t i)
+{
+    struct fix_consumer *c = &w->c[i];
+    int error = ERR_NONE;
+    if (w->classic[i].is_assigned) {
+        error = fix_heartbeat(w->f, who(c));
+    } else if (c->token == 0) {
+        c->token = fix_join_now(
+            w->f, (struct fix_join){.member = c->id, .instance = c->instance, .session_ms = 45000});
+    }
+    while (c->token != 0 && w->f->replies[c->token] != NULL) {
+        error = classic_take_response(w, i);
+    }
+    /* A classic group stores a new member id only with the next assignment, as in Kafka. */
+    c->left = error == ERR_FENCED_INSTANCE_ID;
+    if (error != ERR_NONE) {
+        c->id = error == ERR_UNKNOWN_MEMBER_ID ? "" : c->id;
+        c->owned_count = 0;
+        w->classic[i].is_assigned = false;
+    }
+}
+
 static void beat(struct world *w, size_t i)
 {
     struct fix_consumer *c = &w->c[i];
+    if (w->classic[i].is_used) {
+        classic_beat(w, i);
+        return;
+    }
     int error = fix_beat(c);
-    if (error == ERR_UNRELEASED_INSTANCE_ID || error == ERR_FENCED_INSTANCE_ID) {
-        c->left = true; /* another life of the instance */
+    ck_assert_int_ne(error, ERR_FENCED_INSTANCE_ID);
+    if (error == ERR_UNRELEASED_INSTANCE_ID) {
+        ck_assert(w->may_be_unreleased[i]);
+        c->left = true;
     }
 }
 
@@ -73,6 +171,11 @@ static void beat(struct world *w, size_t i)
 static void beat_in_vain(struct world *w, size_t i)
 {
     struct fix_consumer *c = &w->c[i];
+    if (w->classic[i].is_used) {
+        classic_beat(w, i);
+        c->token = 0;
+        return;
+    }
     fix_beat_send(c);
     c->full = true;
 }
@@ -80,8 +183,10 @@ static void beat_in_vain(struct world *w, size_t i)
 static void depart(struct world *w, size_t i)
 {
     struct fix_consumer *c = &w->c[i];
-    if (c->epoch > 0) {
+    if (!w->classic[i].is_used && c->epoch > 0) {
         fix_depart(c, c->instance != NULL && prng_chance(&w->prng, 1, 2) ? -2 : -1);
+    } else if (w->classic[i].is_used && c->instance == NULL) {
+        fix_leave(w->f, who(c));
     }
     c->left = true;
     c->owned_count = 0;
@@ -155,14 +260,15 @@ static void settle(struct world *w)
     size_t all = members == 0 ? 0 : (size_t)w->topics[0].partitions;
     all += readers_of_u == 0 ? 0 : (size_t)w->topics[1].partitions;
     ck_assert_uint_eq(owned, all);
-    ck_assert_str_eq(fix_str(w->f, fix_describe(w->f)->group_state),
-                     members == 0 ? (fix_describe(w->f)->error_code == 0 ? "Empty" : "Dead")
-                                  : "Stable");
+    const struct wire_consumer_group_describe_response_groups *g = fix_describe(w->f);
+    const char *state = g->error_code == 0 ? fix_str(w->f, g->group_state) : fix_state(w->f, "g");
+    ck_assert_str_eq(state, members == 0 ? "Empty" : "Stable");
 }
 
 START_TEST(no_partition_is_read_by_two)
 {
-    struct world w = {.f = fix_new(), .topics = {{"t", 1, 7}, {"u", 2, 3}}};
+    struct world w = {
+        .f = fix_new(), .topics = {{"t", 1, 7}, {"u", 2, 3}}, .is_mixed = _i >= SEEDS / 2};
     prng_init(&w.prng, (uint64_t)_i + 1);
     tell_topics(&w);
     for (size_t i = 0; i < MEMBERS; i++) {

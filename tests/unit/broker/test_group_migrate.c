@@ -22,43 +22,6 @@ static struct fix *start(void)
     return f;
 }
 
-/* The assignment of a lone classic member of partitions 0..3 of "t". */
-static struct slice assignment_of_all(struct fix *f, const char *user_data)
-{
-    int32_t partitions[] = {0, 1, 2, 3};
-    struct wire_consumer_protocol_assignment_assigned_partitions t = {slice_str("t"), partitions,
-                                                                      4};
-    struct wire_consumer_protocol_assignment a;
-    wire_init(&wire_msg_consumer_protocol_assignment, &a);
-    a.user_data = slice_str(user_data);
-    a.assigned_partitions = &t;
-    a.assigned_partitions_count = 1;
-    struct buf bytes = {0};
-    buf_put_i16(&bytes, 1);
-    ck_assert_int_eq(wire_encode(&wire_msg_consumer_protocol_assignment, 1, &a, &bytes), ERR_NONE);
-    struct slice copy = arena_dup(&f->arena, buf_slice(&bytes));
-    buf_fini(&bytes);
-    return copy;
-}
-
-static int partitions_in(struct fix *f, struct slice assignment)
-{
-    if (assignment.len == 0) {
-        return 0;
-    }
-    struct reader r = reader_of(assignment);
-    int16_t version = reader_i16(&r);
-    struct wire_consumer_protocol_assignment a;
-    ck_assert_int_eq(
-        wire_decode_prefix(&wire_msg_consumer_protocol_assignment, version, &r, &f->arena, &a),
-        ERR_NONE);
-    int count = 0;
-    for (int32_t i = 0; i < a.assigned_partitions_count; i++) {
-        count += a.assigned_partitions[i].partitions_count;
-    }
-    return count;
-}
-
 /* JoinGroup, then SyncGroup; as the eager protocol has it, everything is given up before. */
 static void old_join(struct old *o)
 {
@@ -88,7 +51,7 @@ static void old_sync(struct old *o, bool leads)
     body.protocol_name = slice_str("range");
     struct wire_sync_group_request_assignments all = {slice_str(o->id), SLICE_NULL};
     if (leads) {
-        all.assignment = assignment_of_all(o->f, o->user_data);
+        all.assignment = fix_assignment(o->f, 0, 4, o->user_data);
         body.assignments = &all;
         body.assignments_count = 1;
     }
@@ -97,7 +60,7 @@ static void old_sync(struct old *o, bool leads)
     ck_assert_ptr_nonnull(r);
     o->error = r->error_code;
     if (r->error_code == 0) {
-        o->owned = partitions_in(o->f, r->assignment);
+        o->owned = fix_assigned(o->f, r->assignment).partitions_count;
     }
 }
 
@@ -414,6 +377,101 @@ START_TEST(who_waits_is_sent_to_join_again)
 }
 END_TEST
 
+/* A full classic group of the static member "i". */
+static struct old lone_static(void)
+{
+    struct fix *f = fix_raw();
+    f->config.consumer_max_size = 1;
+    fix_start(f);
+    fix_topics(f, T4, 1);
+    struct old o = {.f = f, .id = "", .instance = "i"};
+    old_join(&o);
+    old_sync(&o, true);
+    ck_assert_int_eq(o.owned, 4);
+    return o;
+}
+
+START_TEST(a_static_member_returns_with_the_new_protocol)
+{
+    struct old o = lone_static();
+    struct fix *f = o.f;
+    struct fix_consumer c = {.f = f, .id = "new", .instance = "i", .topics = {"t"}};
+    struct fix_consumer twin = {.f = f, .id = "twin", .instance = "i", .topics = {"t"}};
+    ck_assert_int_eq(fix_beat(&c), 0);
+    ck_assert_uint_eq(c.owned_count, 4);
+    fix_failover_same(f, T4, 1);
+    old_join(&o);
+    ck_assert_int_eq(o.error, ERR_FENCED_INSTANCE_ID);
+    ck_assert_int_eq(fix_beat(&twin), ERR_UNRELEASED_INSTANCE_ID);
+    ck_assert_int_eq(fix_beat(&c), 0);
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(a_refused_heartbeat_converts_no_group)
+{
+    struct old o = lone_static();
+    struct fix *f = o.f;
+    size_t written = f->written_count;
+    struct fix_consumer c = {.f = f, .id = o.id, .instance = "other", .topics = {"t"}};
+    ck_assert_int_eq(fix_beat(&c), ERR_INVALID_REQUEST);
+    c.id = "new";
+    ck_assert_int_eq(fix_beat(&c), ERR_GROUP_MAX_SIZE_REACHED);
+    ck_assert_uint_eq(f->written_count, written);
+    ck_assert_str_eq(fix_state(f, "g"), "Stable");
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(a_refused_join_converts_no_group)
+{
+    struct fix *f = start();
+    struct fix_consumer c = {.f = f, .id = "new", .topics = {"t"}};
+    fix_beat(&c);
+    fix_depart(&c, -1);
+    size_t written = f->written_count;
+    size_t stranger = fix_join_now(f, (struct fix_join){.member = "stranger"});
+    ck_assert_int_eq(fix_joined(f, stranger)->error_code, ERR_UNKNOWN_MEMBER_ID);
+    size_t unfit = fix_join_now(f, (struct fix_join){.protocols = ""});
+    ck_assert_int_eq(fix_joined(f, unfit)->error_code, ERR_INCONSISTENT_GROUP_PROTOCOL);
+    ck_assert_uint_eq(f->written_count, written);
+    ck_assert_int_eq(fix_describe(f)->error_code, 0);
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(the_rebalance_after_going_down_survives_a_failover)
+{
+    struct fix *f = start();
+    struct old o = lone(f);
+    struct fix_consumer c = {.f = f, .id = "new", .topics = {"t"}};
+    settle(&o, 1, &c, 1);
+    fix_depart(&c, -1);
+    fix_failover(f);
+    ck_assert_str_eq(fix_state(f, "g"), "PreparingRebalance");
+    old_join(&o);
+    old_sync(&o, true);
+    fix_failover(f);
+    ck_assert_str_eq(fix_state(f, "g"), "Stable");
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(a_static_member_returns_to_the_topics_of_its_expression)
+{
+    struct fix *f = start();
+    struct fix_consumer c[2] = {{.f = f, .id = "a", .instance = "i", .regex = "t"},
+                                {.f = f, .id = "b", .topics = {"t"}}};
+    fix_settle_consumers(c, 2);
+    fix_depart(&c[0], -2);
+    fix_depart(&c[1], -1);
+    struct fix_consumer back = {.f = f, .id = "c", .instance = "i", .regex = "t"};
+    fix_settle_consumers(&back, 1);
+    ck_assert_uint_eq(back.owned_count, 4);
+    fix_free(f);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("migrate");
@@ -430,5 +488,10 @@ int main(void)
     tcase_add_test(tc, the_policy_decides);
     tcase_add_test(tc, who_waits_is_sent_to_join_again);
     tcase_add_test(tc, a_classic_member_rejoins_only_when_the_assignment_is_due);
+    tcase_add_test(tc, a_static_member_returns_with_the_new_protocol);
+    tcase_add_test(tc, a_refused_heartbeat_converts_no_group);
+    tcase_add_test(tc, a_refused_join_converts_no_group);
+    tcase_add_test(tc, the_rebalance_after_going_down_survives_a_failover);
+    tcase_add_test(tc, a_static_member_returns_to_the_topics_of_its_expression);
     return fix_run(tc);
 }

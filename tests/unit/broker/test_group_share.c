@@ -351,11 +351,23 @@ START_TEST(admin_requests_need_an_empty_and_idle_group)
 }
 END_TEST
 
+START_TEST(a_refused_alteration_has_no_effect)
+{
+    for (int exists = 0; exists < 2; exists++) {
+        size_t written = f->written_count;
+        ck_assert_int_eq(served(fix_alter(f, "t", 2, 5)), ERR_UNKNOWN_TOPIC_OR_PARTITION);
+        ck_assert_int_eq(served(fix_alter(f, "x", 0, 5)), ERR_UNKNOWN_TOPIC_OR_PARTITION);
+        ck_assert_int_eq(served(fix_alter(f, "t", 0, -2)), ERR_INVALID_REQUEST);
+        ck_assert_uint_eq(f->written_count, written);
+        ck_assert_int_eq(fix_share_describe(f)->error_code,
+                         exists ? ERR_NONE : ERR_GROUP_ID_NOT_FOUND);
+        ck_assert_int_eq(served(fix_alter(f, "t", 0, 5)), ERR_NONE);
+    }
+}
+END_TEST
+
 START_TEST(each_alteration_fences_the_one_before)
 {
-    ck_assert_int_eq(served(fix_alter(f, "t", 2, 5)), ERR_UNKNOWN_TOPIC_OR_PARTITION);
-    ck_assert_int_eq(served(fix_alter(f, "x", 0, 5)), ERR_UNKNOWN_TOPIC_OR_PARTITION);
-    ck_assert_int_eq(served(fix_alter(f, "t", 0, -2)), ERR_INVALID_REQUEST);
     ck_assert_int_eq(served(fix_alter(f, "t", 0, 5)), ERR_NONE);
     int32_t epoch = w.states[T][0].epoch;
     ck_assert_int_eq(served(fix_alter(f, "t", 0, 7)), ERR_NONE);
@@ -552,6 +564,7 @@ int main(void)
         state_that_an_earlier_group_left_is_overtaken,
         a_deleted_topic_is_forgotten_and_its_successor_is_new,
         admin_requests_need_an_empty_and_idle_group,
+        a_refused_alteration_has_no_effect,
         each_alteration_fences_the_one_before,
         a_failed_alteration_does_not_reset_the_partition,
         a_slow_intent_ends_its_request,
