@@ -216,12 +216,6 @@ struct step {
 struct slice group_own(struct slice s);
 void group_disown(struct slice *s);
 void group_own_replace(struct slice *field, struct slice value);
-/* Replaces the array with the names, sorted and each once; true if that differs from what it had.
- */
-bool group_own_names(struct slice **items, size_t *items_count, const struct slice *names,
-                     size_t count);
-/* All of them, and the array. */
-void group_disown_array(struct slice **items, size_t *count);
 
 /* ---- appends ---- */
 

@@ -22,7 +22,7 @@ static struct consumer_member *make(struct consumer_change *c, const struct cons
 static void replace(struct consumer_change *c, struct consumer_member *old,
                     struct consumer_member *m)
 {
-    consumer_member_set_topics(m, old->topics, old->topics_count);
+    consumer_member_set_topics(m, old->topics.names, old->topics.count);
     consumer_member_set_regex(m, old->regex);
     m->target = group_set_copy(&old->target);
     consumer_member_set_partitions(m, group_set_copy(&old->assigned), (struct group_set){0});

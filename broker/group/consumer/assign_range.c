@@ -17,7 +17,7 @@ static void assign_topic(struct consumer_subscriber **readers, size_t count,
     int32_t each = topic->partitions / (int32_t)count;
     int32_t extra = topic->partitions % (int32_t)count;
     int32_t next = 0;
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; next < topic->partitions; i++) {
         int32_t end = next + each + ((int32_t)i < extra);
         for (; next < end; next++) {
             group_set_add(&readers[i]->target, topic->id, next);
@@ -25,23 +25,30 @@ static void assign_topic(struct consumer_subscriber **readers, size_t count,
     }
 }
 
-void consumer_assign_range(struct consumer_subscriber *members, size_t count)
+void consumer_assign_range(struct consumer_subscriber *members, size_t count,
+                           struct group_resolved topics)
 {
     struct arena arena = {0};
-    size_t topics_count;
-    struct group_known_topic *topics =
-        consumer_topics_of_all(members, count, &arena, &topics_count);
+    struct consumer_subscriber **sorted = ARENA_ARRAY(&arena, count, struct consumer_subscriber *);
     struct consumer_subscriber **readers = ARENA_ARRAY(&arena, count, struct consumer_subscriber *);
-    for (size_t t = 0; t < topics_count; t++) {
+    for (size_t i = 0; i < count; i++) {
+        sorted[i] = &members[i];
+    }
+    qsort(sorted, count, sizeof *sorted, by_name);
+    bool all_read_all = consumer_subscribers_read_all(members, count, topics);
+    for (size_t t = 0; t < topics.count; t++) {
+        if (all_read_all) {
+            assign_topic(sorted, count, &topics.at[t]);
+            continue;
+        }
         size_t readers_count = 0;
         for (size_t i = 0; i < count; i++) {
-            if (consumer_subscriber_reads(&members[i], topics[t].id)) {
-                readers[readers_count++] = &members[i];
+            if (consumer_subscriber_reads(sorted[i], topics.at[t].id)) {
+                readers[readers_count++] = sorted[i];
             }
         }
         ASSERT(readers_count > 0);
-        qsort(readers, readers_count, sizeof *readers, by_name);
-        assign_topic(readers, readers_count, &topics[t]);
+        assign_topic(readers, readers_count, &topics.at[t]);
     }
     arena_fini(&arena);
 }

@@ -25,27 +25,32 @@ struct uniform {
     size_t slots_count;
 };
 
-static void find_readers(struct uniform *u, size_t topic)
+/* A member's topics are a subsequence of all topics. */
+static void find_readers(struct uniform *u)
 {
-    int32_t *readers = ARENA_ARRAY(&u->arena, u->count, int32_t);
-    for (size_t i = 0; i < u->count; i++) {
-        if (consumer_subscriber_reads(&u->members[i], u->topics[topic].id)) {
-            readers[u->readers_count[topic]++] = (int32_t)i;
+    size_t *next = ARENA_ARRAY(&u->arena, u->count, size_t);
+    for (size_t t = 0; t < u->topics_count; t++) {
+        u->readers[t] = ARENA_ARRAY(&u->arena, u->count, int32_t);
+        for (size_t i = 0; i < u->count; i++) {
+            const struct consumer_subscriber *m = &u->members[i];
+            if (next[i] < m->topics_count && uuid_eq(m->topics[next[i]].id, u->topics[t].id)) {
+                u->readers[t][u->readers_count[t]++] = (int32_t)i;
+                next[i]++;
+            }
         }
     }
-    u->readers[topic] = readers;
 }
 
-static void init(struct uniform *u, struct consumer_subscriber *members, size_t count)
+static void init(struct uniform *u, struct consumer_subscriber *members, size_t count,
+                 struct group_resolved topics)
 {
-    *u = (struct uniform){.members = members, .count = count};
-    u->topics = consumer_topics_of_all(members, count, &u->arena, &u->topics_count);
+    *u = (struct uniform){
+        .members = members, .count = count, .topics = topics.at, .topics_count = topics.count};
     u->load = ARENA_ARRAY(&u->arena, count, size_t);
     u->readers = ARENA_ARRAY(&u->arena, u->topics_count, int32_t *);
     u->readers_count = ARENA_ARRAY(&u->arena, u->topics_count, size_t);
     for (size_t t = 0; t < u->topics_count; t++) {
         u->slots_count += (size_t)u->topics[t].partitions;
-        find_readers(u, t);
     }
     u->slots = ARENA_ARRAY(&u->arena, u->slots_count, struct slot);
     size_t at = 0;
@@ -137,6 +142,7 @@ static bool balance_once(struct uniform *u)
 
 static void assign_by_load(struct uniform *u)
 {
+    find_readers(u);
     for (size_t i = 0; i < u->slots_count; i++) {
         if (u->slots[i].owner == NOBODY) {
             give(u, &u->slots[i], least_loaded(u, u->slots[i].topic));
@@ -147,16 +153,6 @@ static void assign_by_load(struct uniform *u)
 }
 
 /* ---- everybody reads the same topics: the usual case ---- */
-
-static bool all_read_all(const struct uniform *u)
-{
-    for (size_t t = 0; t < u->topics_count; t++) {
-        if (u->readers_count[t] != u->count) {
-            return false;
-        }
-    }
-    return u->count > 0;
-}
 
 /* How many partitions each member is to have. Where they do not come out even, those have one more
  * who had more before, then the first ones. */
@@ -205,12 +201,13 @@ static void assign_by_quota(struct uniform *u)
     }
 }
 
-void consumer_assign_uniform(struct consumer_subscriber *members, size_t count)
+void consumer_assign_uniform(struct consumer_subscriber *members, size_t count,
+                             struct group_resolved topics)
 {
     struct uniform u;
-    init(&u, members, count);
+    init(&u, members, count, topics);
     keep(&u);
-    if (all_read_all(&u)) {
+    if (consumer_subscribers_read_all(members, count, topics)) {
         assign_by_quota(&u);
     } else {
         assign_by_load(&u);

@@ -23,7 +23,7 @@
 #include "broker/group/change.h"
 #include "broker/group/roster.h"
 #include "broker/group/set.h"
-#include "broker/group/topics.h"
+#include "broker/group/subscriptions.h"
 #include "broker/group/type.h"
 
 /* ---- members and groups ---- */
@@ -43,10 +43,9 @@ struct consumer_member {
     struct group_roster_member base;
     struct consumer_group *group;
     int32_t rebalance_timeout_ms;
-    struct slice *topics; /* subscribed by name, sorted, each once */
-    size_t topics_count;
-    struct slice regex;    /* null: none */
-    struct slice assignor; /* null: any */
+    struct group_subscription topics; /* by name */
+    struct slice regex;               /* null: none */
+    struct slice assignor;            /* null: any */
     /* Of a member that speaks the classic protocol; else NULL. */
     struct group_protocols *classic_protocols;
     int32_t classic_session_timeout_ms;
@@ -62,8 +61,7 @@ struct consumer_member {
 /* A regular expression that members subscribe to, and the topics it means. */
 struct consumer_regex {
     struct slice text;
-    struct slice *topics; /* sorted */
-    size_t topics_count;
+    struct group_subscription topics;
     size_t members;         /* that have it */
     uint64_t metadata_seen; /* shard->metadata_serial it was resolved for; 0: never */
 };
@@ -74,6 +72,8 @@ struct consumer_owner {
     int32_t since; /* epoch with which the member got it */
 };
 
+enum { CONSUMER_ASSIGNORS = 2 };
+
 struct consumer_group {
     struct group *group;
     int32_t epoch;
@@ -82,8 +82,10 @@ struct consumer_group {
     int64_t metadata_hash;  /* of the topics subscribed to, for the group epoch */
     uint64_t metadata_seen; /* shard->metadata_serial that the hash was compared with */
     struct group_roster roster;
-    struct map owners;  /* struct consumer_owner by partition */
-    struct map regexes; /* struct consumer_regex by text */
+    struct group_subscribed subscribed;
+    struct map owners;                /* struct consumer_owner by partition */
+    struct map regexes;               /* struct consumer_regex by text */
+    size_t votes[CONSUMER_ASSIGNORS]; /* members that ask for each assignor */
 };
 
 /* group.c */
@@ -93,13 +95,9 @@ void consumer_group_free(struct consumer_group *cg);
 void consumer_group_loaded(struct step *s, struct consumer_group *cg);
 /* No member, target epoch behind, members behind, all well: "Empty" … "Stable". */
 const char *consumer_group_state(const struct consumer_group *cg);
-/* The most wanted assignor of the members, else the first of the configuration. */
-struct slice consumer_group_assignor(const struct consumer_group *cg);
-bool consumer_group_subscribes(const struct consumer_group *cg, struct slice topic);
 
 /* member.c */
 struct consumer_member *consumer_member_new(struct slice id);
-void consumer_member_free(struct consumer_member *m);
 struct consumer_member *consumer_member_find(const struct consumer_group *cg, struct slice id);
 struct consumer_member *consumer_member_of_instance(const struct consumer_group *cg,
                                                     struct slice instance_id);
@@ -155,17 +153,23 @@ bool consumer_subscriptions_changed(struct consumer_group *cg);
 /* INVALID_REGULAR_EXPRESSION with a text made in `arena`. */
 enum err consumer_regex_check(struct slice regex, struct arena *arena, struct slice *why);
 /* The topics of a member that exist, each once, sorted by id. */
-struct group_known_topic *consumer_member_topics(const struct consumer_member *m,
-                                                 struct arena *arena, size_t *count);
+const struct group_known_topic *consumer_member_topics(const struct consumer_member *m,
+                                                       struct arena *arena, size_t *count);
 
 /* target.c: computes the target for the group's epoch, writes what changed. */
 void consumer_target_update(struct consumer_change *c);
+
+/* assignors.c: the member's vote, counted in the group; null: none. */
+void consumer_member_set_assignor(struct consumer_member *m, struct slice name);
+/* The most wanted assignor of the members, else the first of the configuration. */
+const struct consumer_assignor *consumer_group_assignor(const struct consumer_group *cg);
 
 /* reconcile.c: one step of the member towards its target. `owned` NULL: the member did not say what
  * it owns. True if anything changed. */
 bool consumer_reconcile(struct consumer_member *m, const struct group_set *owned);
 
-/* assign_uniform.c, assign_range.c. Members are in the order of their ids. */
+/* assign_uniform.c, assign_range.c. Members are in the order of their ids; `topics` are those
+ * that any of them reads. */
 struct consumer_subscriber {
     struct slice name;                      /* instance id, else member id */
     const struct group_known_topic *topics; /* sorted by id */
@@ -175,15 +179,17 @@ struct consumer_subscriber {
 };
 struct consumer_assignor {
     const char *name;
-    void (*assign)(struct consumer_subscriber *members, size_t count);
+    void (*assign)(struct consumer_subscriber *members, size_t count, struct group_resolved topics);
 };
-void consumer_assign_uniform(struct consumer_subscriber *members, size_t count);
-void consumer_assign_range(struct consumer_subscriber *members, size_t count);
+void consumer_assign_uniform(struct consumer_subscriber *members, size_t count,
+                             struct group_resolved topics);
+void consumer_assign_range(struct consumer_subscriber *members, size_t count,
+                           struct group_resolved topics);
 /* NULL: no such. Names as in configurations ("uniform", or the class name that Kafka takes too). */
 const struct consumer_assignor *consumer_assignor_find(struct slice name);
-/* Every topic of the members once, sorted by id. */
-struct group_known_topic *consumer_topics_of_all(const struct consumer_subscriber *members,
-                                                 size_t count, struct arena *arena, size_t *topics);
+/* The usual case, in which an assignment need not look at each member for each topic. */
+bool consumer_subscribers_read_all(const struct consumer_subscriber *members, size_t count,
+                                   struct group_resolved topics);
 bool consumer_subscriber_reads(const struct consumer_subscriber *m, struct uuid topic);
 
 /* ---- records (records.c): written in `arena`, applied at load ---- */

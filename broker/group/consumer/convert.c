@@ -5,32 +5,26 @@
 
 /* ---- up ---- */
 
-static enum err take_subscription(struct consumer_member *m, const struct group_shard *shard,
-                                  const struct group_member *from)
+/* Are its bytes those of a consumer? */
+static bool is_readable(const struct group_member *m)
 {
     struct arena arena = {0};
     struct wire_consumer_protocol_subscription subscription;
-    enum err e = consumer_read_subscription(from->protocols->at[0].metadata, &arena, &subscription);
-    if (e == ERR_NONE) {
-        e = consumer_read_assignment(from->assignment, shard, &m->target);
-    }
-    if (e == ERR_NONE) {
-        consumer_member_set_topics(m, subscription.topics,
-                                   (size_t)max_i64(subscription.topics_count, 0));
-        group_own_replace(&m->base.rack_id, subscription.rack_id);
-    }
+    struct group_set assigned = {0};
+    bool readable = consumer_read_subscription(m->protocols->at[0].metadata, &arena,
+                                               &subscription) == ERR_NONE &&
+                    consumer_read_assignment(m->assignment, m->group->shard, &assigned) == ERR_NONE;
+    group_set_free(&assigned);
     arena_fini(&arena);
-    return e;
+    return readable;
 }
 
-/* NULL: its bytes are not those of a consumer. */
+/* It must be readable. */
 static struct consumer_member *copy_member(const struct group_member *from)
 {
     struct consumer_member *m = consumer_member_new(from->id);
-    if (take_subscription(m, from->group->shard, from) != ERR_NONE) {
-        consumer_member_free(m);
-        return NULL;
-    }
+    enum err e = consumer_read_assignment(from->assignment, from->group->shard, &m->target);
+    ASSERT(e == ERR_NONE);
     group_own_replace(&m->base.instance_id, from->instance_id);
     group_own_replace(&m->base.client_id, from->client_id);
     group_own_replace(&m->base.client_host, from->client_host);
@@ -43,18 +37,29 @@ static struct consumer_member *copy_member(const struct group_member *from)
     return m;
 }
 
-static size_t copy_members(const struct group *g, struct consumer_member **out)
+static bool may_upgrade(const struct group *g)
 {
-    size_t count = 0;
+    const struct group_config *config = &g->shard->config;
+    bool may = config->consumer_upgrade && group_is_consumer(g) &&
+               g->members.count <= (size_t)config->consumer_max_size;
     size_t at = 0;
-    for (const struct group_member *m; (m = map_next(&g->members, &at)) != NULL;) {
-        out[count] = copy_member(m);
-        if (out[count] == NULL) {
-            break;
-        }
-        count++;
+    for (const struct group_member *m; may && (m = map_next(&g->members, &at)) != NULL;) {
+        may = is_readable(m);
     }
-    return count;
+    return may;
+}
+
+static void take_subscription(struct consumer_member *m)
+{
+    struct arena arena = {0};
+    struct wire_consumer_protocol_subscription subscription;
+    enum err e =
+        consumer_read_subscription(m->classic_protocols->at[0].metadata, &arena, &subscription);
+    ASSERT(e == ERR_NONE);
+    consumer_member_set_topics(m, subscription.topics,
+                               (size_t)max_i64(subscription.topics_count, 0));
+    group_own_replace(&m->base.rack_id, subscription.rack_id);
+    arena_fini(&arena);
 }
 
 /* Who waits for the old protocol is sent to join again. */
@@ -113,6 +118,7 @@ static void add_copy(struct consumer_group *cg, struct consumer_member *m)
     }
     m->target.count = kept;
     consumer_member_add(cg, m);
+    take_subscription(m);
     consumer_member_set_partitions(m, group_set_copy(&m->target), (struct group_set){0});
 }
 
@@ -127,23 +133,17 @@ enum err consumer_upgrade(struct consumer_change *c, struct group *g,
                                       SLICE_ARG(g->id)));
         return ERR_GROUP_ID_NOT_FOUND;
     }
-    const struct group_config *config = &c->s->shard->config;
-    size_t members = g->members.count;
-    bool may_upgrade = config->consumer_upgrade && group_is_consumer(g) &&
-                       members <= (size_t)config->consumer_max_size;
-    if (may_upgrade) {
-        TRY(check_joiner(g, join, why));
-    }
-    struct consumer_member **copies = mem_zalloc(members, sizeof *copies);
-    size_t copied = may_upgrade ? copy_members(g, copies) : 0;
-    if (copied < members) {
-        for (size_t i = 0; i < copied; i++) {
-            consumer_member_free(copies[i]);
-        }
-        mem_free(copies);
+    if (!may_upgrade(g)) {
         *why = slice_str(arena_printf(&c->append->arena, "Group %.*s is not a consumer group.",
                                       SLICE_ARG(g->id)));
         return ERR_GROUP_ID_NOT_FOUND;
+    }
+    TRY(check_joiner(g, join, why));
+    size_t members = g->members.count;
+    struct consumer_member **copies = mem_zalloc(members, sizeof *copies);
+    size_t at = 0;
+    for (size_t i = 0; i < members; i++) {
+        copies[i] = copy_member(map_next(&g->members, &at));
     }
     int32_t generation = g->generation;
     log_info(c->s->shard->log, "group", "changes to the consumer protocol",

@@ -20,11 +20,11 @@ static void describe_member(const struct consumer_member *m, struct arena *arena
     to->member_epoch = m->base.epoch;
     to->client_id = arena_dup(arena, m->base.client_id);
     to->client_host = arena_dup(arena, m->base.client_host);
-    to->subscribed_topic_names = ARENA_ARRAY(arena, m->topics_count, struct slice);
-    for (size_t i = 0; i < m->topics_count; i++) {
-        to->subscribed_topic_names[i] = arena_dup(arena, m->topics[i]);
+    to->subscribed_topic_names = ARENA_ARRAY(arena, m->topics.count, struct slice);
+    for (size_t i = 0; i < m->topics.count; i++) {
+        to->subscribed_topic_names[i] = arena_dup(arena, m->topics.names[i]);
     }
-    to->subscribed_topic_names_count = (int32_t)m->topics_count;
+    to->subscribed_topic_names_count = (int32_t)m->topics.count;
     to->subscribed_topic_regex =
         slice_is_null(m->regex) ? slice_str("") : arena_dup(arena, m->regex);
     struct group_set has = group_set_or(&m->assigned, &m->revoking);
@@ -61,7 +61,7 @@ void group_shard_describe_consumer(const struct group_shard *shard, struct slice
     out->group_state = slice_str(consumer_group_state(cg));
     out->group_epoch = cg->epoch;
     out->assignment_epoch = cg->target_epoch;
-    out->assignor_name = arena_dup(arena, consumer_group_assignor(cg));
+    out->assignor_name = arena_dup(arena, slice_str(consumer_group_assignor(cg)->name));
     out->members = ARENA_ARRAY(arena, cg->roster.members.count, MEMBER);
     size_t at = 0;
     for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {

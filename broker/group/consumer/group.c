@@ -20,6 +20,7 @@ void consumer_group_free(struct consumer_group *cg)
     ASSERT(cg->owners.count == 0);
     ASSERT(cg->regexes.count == 0);
     group_roster_fini(&cg->roster);
+    group_subscribed_fini(&cg->subscribed);
     map_fini(&cg->owners);
     map_fini(&cg->regexes);
     cg->group->consumer = NULL;
@@ -53,60 +54,6 @@ const char *consumer_group_state(const struct consumer_group *cg)
         }
     }
     return "Stable";
-}
-
-static size_t votes(const struct consumer_group *cg, struct slice assignor)
-{
-    size_t count = 0;
-    size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
-        count += !slice_is_null(m->assignor) && slice_eq(m->assignor, assignor);
-    }
-    return count;
-}
-
-struct slice consumer_group_assignor(const struct consumer_group *cg)
-{
-    struct slice best = slice_str(cg->group->shard->config.consumer_assignor);
-    size_t best_votes = 0;
-    size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
-        if (!slice_is_null(m->assignor) && !slice_eq(m->assignor, best)) {
-            size_t count = votes(cg, m->assignor);
-            if (count > max_size(best_votes, votes(cg, best))) {
-                best = m->assignor;
-                best_votes = count;
-            }
-        }
-    }
-    return best;
-}
-
-static bool has(const struct slice *names, size_t count, struct slice name)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (slice_eq(names[i], name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool consumer_group_subscribes(const struct consumer_group *cg, struct slice topic)
-{
-    size_t at = 0;
-    for (const struct consumer_member *m; (m = map_next(&cg->roster.members, &at)) != NULL;) {
-        if (has(m->topics, m->topics_count, topic)) {
-            return true;
-        }
-    }
-    at = 0;
-    for (const struct consumer_regex *r; (r = map_next(&cg->regexes, &at)) != NULL;) {
-        if (has(r->topics, r->topics_count, topic)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 enum err consumer_offsets_allowed(const struct consumer_group *cg, struct slice member_id,

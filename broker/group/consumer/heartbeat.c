@@ -179,7 +179,7 @@ static bool update_member(struct consumer_change *c, const struct group_request 
         group_own_replace(&m->base.rack_id, body->rack_id);
     }
     if (joins || !slice_is_null(body->server_assignor)) {
-        group_own_replace(&m->assignor, body->server_assignor);
+        consumer_member_set_assignor(m, body->server_assignor);
     }
     if (body->rebalance_timeout_ms >= 0) {
         m->rebalance_timeout_ms = body->rebalance_timeout_ms;
@@ -212,11 +212,6 @@ static bool is_full(const struct wire_consumer_group_heartbeat_request *body)
              !slice_is_null(body->subscribed_topic_regex)));
 }
 
-static const struct consumer_assignor *preferred(const struct consumer_group *cg)
-{
-    return consumer_assignor_find(consumer_group_assignor(cg));
-}
-
 /* A delayed assignment is computed at a heartbeat, so members return early while one is pending. */
 static int32_t heartbeat_interval_ms(const struct consumer_group *cg)
 {
@@ -233,7 +228,7 @@ static void stay(struct consumer_change *c, const struct group_request *rq,
     const struct wire_consumer_group_heartbeat_request *body = rq->body;
     struct group_set before = group_set_copy(&m->assigned);
     bool bump = update_member(c, rq, m);
-    bump = bump || (c->preferred != NULL && c->preferred != preferred(c->cg));
+    bump = bump || (c->preferred != NULL && c->preferred != consumer_group_assignor(c->cg));
     if (m->base.epoch == GROUP_EPOCH_STATIC_LEAVE) {
         group_roster_member_set_epoch(&m->base,
                                       GROUP_EPOCH_JOIN); /* it is back, under the same id */
@@ -278,7 +273,8 @@ static void join_or_stay(struct consumer_change *c, const struct group_request *
     };
     struct consumer_member *m = NULL;
     struct slice why = SLICE_NULL;
-    c->preferred = joins || !slice_is_null(body->server_assignor) ? preferred(c->cg) : NULL;
+    c->preferred =
+        joins || !slice_is_null(body->server_assignor) ? consumer_group_assignor(c->cg) : NULL;
     enum err error = consumer_member_admit(c, &j, &m, &why);
     if (error == ERR_NONE) {
         stay(c, rq, m, j.owned);

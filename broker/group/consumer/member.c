@@ -9,10 +9,9 @@ struct consumer_member *consumer_member_new(struct slice id)
     return m;
 }
 
-void consumer_member_free(struct consumer_member *m)
+static void member_free(struct consumer_member *m)
 {
     ASSERT(!group_timer_armed(&m->rebalance));
-    group_disown_array(&m->topics, &m->topics_count);
     group_roster_member_fini(&m->base);
     group_disown(&m->regex);
     group_disown(&m->assignor);
@@ -114,7 +113,7 @@ bool consumer_member_is_reconciled(const struct consumer_member *m)
 
 bool consumer_member_set_topics(struct consumer_member *m, const struct slice *names, size_t count)
 {
-    return group_own_names(&m->topics, &m->topics_count, names, count);
+    return group_subscription_set(&m->group->subscribed, &m->topics, names, count);
 }
 
 static void count_regex(struct consumer_group *cg, struct slice text, int change)
@@ -129,7 +128,7 @@ static void count_regex(struct consumer_group *cg, struct slice text, int change
     r->members += (size_t)change;
     if (r->members == 0) {
         map_remove(&cg->regexes, r->text);
-        group_disown_array(&r->topics, &r->topics_count);
+        group_subscription_set(&cg->subscribed, &r->topics, NULL, 0);
         group_disown(&r->text);
         mem_free(r);
     }
@@ -156,9 +155,11 @@ void consumer_member_remove(struct consumer_member *m)
     struct group_timers *timers = &cg->group->shard->timers;
     group_timer_cancel(timers, &m->rebalance);
     consumer_member_set_partitions(m, (struct group_set){0}, (struct group_set){0});
+    consumer_member_set_topics(m, NULL, 0);
     consumer_member_set_regex(m, SLICE_NULL);
+    consumer_member_set_assignor(m, SLICE_NULL);
     group_roster_remove(&cg->roster, &m->base, timers);
-    consumer_member_free(m);
+    member_free(m);
 }
 
 /* ---- time ---- */

@@ -124,7 +124,7 @@ static enum err replay_member(struct group_replay *r)
     group_own_replace(&m->base.rack_id, v.rack_id);
     group_own_replace(&m->base.client_id, v.client_id);
     group_own_replace(&m->base.client_host, v.client_host);
-    group_own_replace(&m->assignor, v.server_assignor);
+    consumer_member_set_assignor(m, v.server_assignor);
     consumer_member_set_topics(m, v.subscribed_topic_names, (size_t)v.subscribed_topic_names_count);
     consumer_member_set_regex(m, v.subscribed_topic_regex.len == 0 ? SLICE_NULL
                                                                    : v.subscribed_topic_regex);

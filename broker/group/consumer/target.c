@@ -1,21 +1,6 @@
 /* The target assignment: what every member should have, computed for a group epoch. */
 #include "broker/group/consumer/consumer.h"
 
-static const struct consumer_assignor ASSIGNORS[] = {
-    {"uniform", consumer_assign_uniform},
-    {"range", consumer_assign_range},
-};
-
-const struct consumer_assignor *consumer_assignor_find(struct slice name)
-{
-    for (size_t i = 0; i < ARRAY_LEN(ASSIGNORS); i++) {
-        if (slice_eq_str(name, ASSIGNORS[i].name)) {
-            return &ASSIGNORS[i];
-        }
-    }
-    return NULL;
-}
-
 void consumer_target_update(struct consumer_change *c)
 {
     struct consumer_group *cg = c->cg;
@@ -26,13 +11,17 @@ void consumer_target_update(struct consumer_change *c)
         ARENA_ARRAY(&arena, count, struct consumer_subscriber);
     for (size_t i = 0; i < count; i++) {
         const struct consumer_member *m = members[i];
+        if (i > 0 && m->topics.names == members[i - 1]->topics.names &&
+            slice_eq(m->regex, members[i - 1]->regex)) {
+            subscribers[i] = subscribers[i - 1]; /* names and an expression are merged once */
+        } else {
+            subscribers[i].topics = consumer_member_topics(m, &arena, &subscribers[i].topics_count);
+        }
         subscribers[i].name = slice_is_null(m->base.instance_id) ? m->base.id : m->base.instance_id;
-        subscribers[i].topics = consumer_member_topics(m, &arena, &subscribers[i].topics_count);
         subscribers[i].before = &m->target;
     }
-    const struct consumer_assignor *assignor = consumer_assignor_find(consumer_group_assignor(cg));
-    ASSERT(assignor != NULL);
-    assignor->assign(subscribers, count);
+    const struct consumer_assignor *assignor = consumer_group_assignor(cg);
+    assignor->assign(subscribers, count, group_subscribed_resolve(&cg->subscribed, c->s->shard));
     for (size_t i = 0; i < count; i++) {
         group_set_sort(&subscribers[i].target);
         if (group_set_eq(&members[i]->target, &subscribers[i].target)) {

@@ -35,7 +35,7 @@ static void tombstones(const struct group *g, struct group_pending_append *p)
 
 static bool subscribes(const struct group *g, struct slice topic)
 {
-    return consumer_group_subscribes(g->consumer, topic);
+    return group_subscribed_has(&g->consumer->subscribed, topic);
 }
 
 /* A member that has not heard of the newest epoch yet may commit what has been its own since. */
@@ -91,8 +91,8 @@ static void dump(const struct group *g, struct buf *out)
                    SLICE_ARG(m->base.client_host), m->rebalance_timeout_ms, SLICE_ARG(m->regex),
                    SLICE_ARG(m->assignor), m->classic_protocols != NULL, m->base.epoch,
                    m->base.previous_epoch, (int)m->state);
-        for (size_t i = 0; i < m->topics_count; i++) {
-            buf_printf(out, " reads=%.*s", SLICE_ARG(m->topics[i]));
+        for (size_t i = 0; i < m->topics.count; i++) {
+            buf_printf(out, " reads=%.*s", SLICE_ARG(m->topics.names[i]));
         }
         group_set_dump(&m->assigned, "assigned", out);
         group_set_dump(&m->revoking, "revoking", out);

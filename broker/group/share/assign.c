@@ -3,12 +3,6 @@
 
 #include "broker/group/share/share.h"
 
-/* The topics that have the same subscribers. */
-struct pool {
-    const bool *subscribed; /* by member */
-    struct group_set partitions;
-};
-
 struct taker {
     struct share_subscriber *member;
     size_t load;   /* partitions of the pool */
@@ -73,15 +67,16 @@ static void fill(struct balance *b)
     }
 }
 
-static void balance(const struct pool *pool, struct share_subscriber *members, size_t count)
+/* `pool`: the partitions of the topics that have the same subscribers. */
+static void balance(const struct group_set *pool, struct share_subscriber *members, size_t count)
 {
     struct arena arena = {0};
-    size_t partitions = pool->partitions.count;
-    struct balance b = {.partitions = &pool->partitions,
+    size_t partitions = pool->count;
+    struct balance b = {.partitions = pool,
                         .takers = ARENA_ARRAY(&arena, count, struct taker),
                         .vacancies = ARENA_ARRAY(&arena, partitions, size_t)};
     for (size_t i = 0; i < count; i++) {
-        if (pool->subscribed[i]) {
+        if (group_topics_have(members[i].topics, members[i].topics_count, pool->at[0].topic)) {
             b.takers[b.takers_count++].member = &members[i];
         }
     }
@@ -103,35 +98,53 @@ static void balance(const struct pool *pool, struct share_subscriber *members, s
     arena_fini(&arena);
 }
 
+/* Of the members that share an array of topics, one stands for all. */
+static size_t find_distinct(const struct share_subscriber *members, size_t count,
+                            struct share_subscriber *out)
+{
+    struct map seen = {0};
+    size_t found = 0;
+    for (size_t i = 0; i < count; i++) {
+        struct slice address = slice_of((const void *)&members[i].topics, sizeof(void *));
+        const struct share_subscriber *same = map_get(&seen, address);
+        if (same == NULL || same->topics_count != members[i].topics_count) {
+            out[found] = members[i];
+            map_put(&seen, address, &out[found++]);
+        }
+    }
+    map_fini(&seen);
+    return found;
+}
+
 void share_group_assign(struct share_subscriber *members, size_t count,
                         const struct group_set *partitions)
 {
     struct arena arena = {0};
+    struct share_subscriber *distinct = ARENA_ARRAY(&arena, count, struct share_subscriber);
+    size_t distinct_count = find_distinct(members, count, distinct);
     struct map pools = {0}; /* by the bytes of `subscribed` */
     size_t run = 0;
     for (size_t at = 0; count > 0 && at < partitions->count; at += run) {
         run = group_set_run(partitions, at);
-        bool *subscribed = ARENA_ARRAY(&arena, count, bool);
-        for (size_t i = 0; i < count; i++) {
-            subscribed[i] = group_topics_have(members[i].topics, members[i].topics_count,
+        bool *subscribed = ARENA_ARRAY(&arena, distinct_count, bool);
+        for (size_t i = 0; i < distinct_count; i++) {
+            subscribed[i] = group_topics_have(distinct[i].topics, distinct[i].topics_count,
                                               partitions->at[at].topic);
         }
-        struct slice key = slice_of(subscribed, count * sizeof *subscribed);
-        struct pool *pool = map_get(&pools, key);
+        struct slice key = slice_of(subscribed, distinct_count * sizeof *subscribed);
+        struct group_set *pool = map_get(&pools, key);
         if (pool == NULL) {
-            pool = ARENA_NEW(&arena, struct pool);
-            pool->subscribed = subscribed;
+            pool = ARENA_NEW(&arena, struct group_set);
             map_put(&pools, key, pool);
         }
         for (size_t i = at; i < at + run; i++) {
-            group_set_add(&pool->partitions, partitions->at[i].topic,
-                          (int32_t)partitions->at[i].index);
+            group_set_add(pool, partitions->at[i].topic, (int32_t)partitions->at[i].index);
         }
     }
     size_t at = 0;
-    for (struct pool *pool; (pool = map_next(&pools, &at)) != NULL;) {
+    for (struct group_set *pool; (pool = map_next(&pools, &at)) != NULL;) {
         balance(pool, members, count);
-        group_set_free(&pool->partitions);
+        group_set_free(pool);
     }
     for (size_t i = 0; i < count; i++) {
         group_set_sort(&members[i].target);

@@ -14,10 +14,10 @@ static void describe_member(const struct share_member *m, struct arena *arena, M
     to->member_epoch = m->base.epoch;
     to->client_id = arena_dup(arena, m->base.client_id);
     to->client_host = arena_dup(arena, m->base.client_host);
-    to->subscribed_topic_names = ARENA_ARRAY(arena, m->topics_count, struct slice);
-    for (size_t i = 0; i < m->topics_count; i++) {
+    to->subscribed_topic_names = ARENA_ARRAY(arena, m->topics.count, struct slice);
+    for (size_t i = 0; i < m->topics.count; i++) {
         to->subscribed_topic_names[to->subscribed_topic_names_count++] =
-            arena_dup(arena, m->topics[i]);
+            arena_dup(arena, m->topics.names[i]);
     }
     to->assignment.topic_partitions = group_topics_describe(
         m->group->group->shard, &m->assigned, arena, &to->assignment.topic_partitions_count);

@@ -30,6 +30,7 @@ void share_group_free(struct share_group *sg)
         share_group_topic_remove(sg, t);
     }
     group_roster_fini(&sg->roster);
+    group_subscribed_fini(&sg->subscribed);
     map_fini(&sg->topics);
     sg->group->share = NULL;
     group_set_type(sg->group, GROUP_TYPE_CLASSIC);
@@ -81,7 +82,7 @@ void share_member_remove(struct share_member *m)
 {
     group_roster_remove(&m->group->roster, &m->base, &m->group->group->shard->timers);
     group_roster_member_fini(&m->base);
-    group_disown_array(&m->topics, &m->topics_count);
+    group_subscription_set(&m->group->subscribed, &m->topics, NULL, 0);
     group_set_free(&m->assigned);
     group_set_free(&m->target);
     mem_free(m);

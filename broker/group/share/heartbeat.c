@@ -69,9 +69,10 @@ static bool update_member(struct group_change *c, const struct group_request *rq
         group_own_replace(&m->base.rack_id, body->rack_id);
         changed = true;
     }
-    bool subscribed = body->subscribed_topic_names_count >= 0 &&
-                      group_own_names(&m->topics, &m->topics_count, body->subscribed_topic_names,
-                                      (size_t)body->subscribed_topic_names_count);
+    bool subscribed =
+        body->subscribed_topic_names_count >= 0 &&
+        group_subscription_set(&m->group->subscribed, &m->topics, body->subscribed_topic_names,
+                               (size_t)body->subscribed_topic_names_count);
     if (changed || subscribed) {
         share_member_record(m, c->append);
     }

@@ -80,8 +80,8 @@ void share_member_record(const struct share_member *m, struct group_pending_appe
         .rack_id = m->base.rack_id,
         .client_id = m->base.client_id,
         .client_host = m->base.client_host,
-        .subscribed_topic_names = m->topics,
-        .subscribed_topic_names_count = (int32_t)m->topics_count,
+        .subscribed_topic_names = m->topics.names,
+        .subscribed_topic_names_count = (int32_t)m->topics.count,
     };
     add(p, member_key(SHARE_KEY_MEMBER, m, p), &wire_msg_share_group_member_metadata_value, &v);
 }

@@ -115,8 +115,8 @@ static enum err replay_member(struct group_replay *r)
         group_own_replace(&m->base.rack_id, v.rack_id);
         group_own_replace(&m->base.client_id, v.client_id);
         group_own_replace(&m->base.client_host, v.client_host);
-        group_own_names(&m->topics, &m->topics_count, v.subscribed_topic_names,
-                        (size_t)v.subscribed_topic_names_count);
+        group_subscription_set(&m->group->subscribed, &m->topics, v.subscribed_topic_names,
+                               (size_t)v.subscribed_topic_names_count);
     }
     return ERR_NONE;
 }

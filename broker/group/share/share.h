@@ -24,7 +24,7 @@
 #include "broker/group/change.h"
 #include "broker/group/roster.h"
 #include "broker/group/set.h"
-#include "broker/group/topics.h"
+#include "broker/group/subscriptions.h"
 #include "broker/group/type.h"
 
 /* The types of the records. */
@@ -40,8 +40,7 @@ enum {
 struct share_member {
     struct group_roster_member base;
     struct share_group *group;
-    struct slice *topics; /* subscribed, sorted, each once */
-    size_t topics_count;
+    struct group_subscription topics;
     struct group_set assigned;
     struct group_set target;
 };
@@ -60,6 +59,7 @@ struct share_group {
     int64_t assigned_ms; /* wall clock of the target; 0: the next one need not wait */
     int64_t metadata_hash;
     struct group_roster roster;
+    struct group_subscribed subscribed;
     struct map topics; /* struct share_group_topic by id */
     struct group_set initializing;
     struct group_set initialized; /* disjoint from `initializing` */
@@ -128,7 +128,7 @@ void share_group_assign(struct share_subscriber *members, size_t count,
 /* ---- target.c; c->g is the share group ---- */
 
 /* The subscribed partitions that lack state, except those of topics being deleted. */
-struct group_set share_group_missing(const struct share_group *sg);
+struct group_set share_group_missing(struct share_group *sg);
 /* Raises the group epoch if `changed`, if a subscribed topic has changed, or if the target lacks a
  * partition; schedules the initialization of missing partitions. */
 void share_group_refresh(struct group_change *c, bool changed);

@@ -1,36 +1,7 @@
 /* The three epochs of a share group: the group's, the target assignment's, and each member's. */
 #include "broker/group/share/share.h"
 
-static struct group_known_topic *topics_of(const struct share_member *m, struct arena *arena,
-                                           size_t *count)
-{
-    struct group_known_topic *topics =
-        ARENA_ARRAY(arena, m->topics_count, struct group_known_topic);
-    *count = 0;
-    group_topics_add(m->group->group->shard, m->topics, m->topics_count, topics, count);
-    *count = group_topics_sort(topics, *count);
-    return topics;
-}
-
-static struct group_known_topic *topics_of_all(const struct share_group *sg, struct arena *arena,
-                                               size_t *count)
-{
-    size_t capacity = 0;
-    size_t at = 0;
-    for (const struct share_member *m; (m = map_next(&sg->roster.members, &at)) != NULL;) {
-        capacity += m->topics_count;
-    }
-    struct group_known_topic *topics = ARENA_ARRAY(arena, capacity, struct group_known_topic);
-    *count = 0;
-    at = 0;
-    for (const struct share_member *m; (m = map_next(&sg->roster.members, &at)) != NULL;) {
-        group_topics_add(sg->group->shard, m->topics, m->topics_count, topics, count);
-    }
-    *count = group_topics_sort(topics, *count);
-    return topics;
-}
-
-/* Their partitions that have state, or those that have none. */
+/* The partitions of these topics that have state, or those that have none. */
 static struct group_set partitions_of(const struct share_group *sg,
                                       const struct group_known_topic *topics, size_t count,
                                       bool initialized)
@@ -48,14 +19,10 @@ static struct group_set partitions_of(const struct share_group *sg,
     return set;
 }
 
-struct group_set share_group_missing(const struct share_group *sg)
+struct group_set share_group_missing(struct share_group *sg)
 {
-    struct arena arena = {0};
-    size_t count = 0;
-    const struct group_known_topic *topics = topics_of_all(sg, &arena, &count);
-    struct group_set missing = partitions_of(sg, topics, count, false);
-    arena_fini(&arena);
-    return missing;
+    struct group_resolved topics = group_subscribed_resolve(&sg->subscribed, sg->group->shard);
+    return partitions_of(sg, topics.at, topics.count, false);
 }
 
 /* Kafka raises the epoch for new state only at the next heartbeat, so its log may end between. */
@@ -74,33 +41,41 @@ static bool target_lacks(const struct share_group *sg, const struct group_set *a
     return lacks;
 }
 
+static void raise_epoch(struct group_change *c, int64_t hash)
+{
+    struct share_group *sg = c->g->share;
+    sg->epoch++;
+    sg->metadata_hash = hash;
+    share_group_record_epoch(sg, c->append);
+    if (sg->roster.members.count == 0) {
+        /* Nothing is to be assigned, and the next member need not wait. */
+        sg->target_epoch = sg->epoch;
+        sg->assigned_ms = 0;
+        share_group_record_target_epoch(sg, c->append);
+    }
+}
+
 void share_group_refresh(struct group_change *c, bool changed)
 {
     struct share_group *sg = c->g->share;
-    if (!changed && sg->metadata_seen == c->s->shard->metadata_serial) {
+    bool same_metadata = sg->metadata_seen == c->s->shard->metadata_serial;
+    if (!changed && same_metadata) {
         return;
     }
     sg->metadata_seen = c->s->shard->metadata_serial;
-    struct arena arena = {0};
-    size_t count = 0;
-    const struct group_known_topic *topics = topics_of_all(sg, &arena, &count);
-    struct group_set assignable = partitions_of(sg, topics, count, true);
-    int64_t hash = group_topics_hash(topics, count);
-    if (changed || hash != sg->metadata_hash ||
+    struct group_resolved topics = group_subscribed_resolve(&sg->subscribed, c->s->shard);
+    if (same_metadata && topics.hash == sg->metadata_hash && sg->waiting_since_ms < 0) {
+        raise_epoch(c, topics.hash); /* the same partitions, which all have state */
+        return;
+    }
+    struct group_set assignable = partitions_of(sg, topics.at, topics.count, true);
+    if (changed || topics.hash != sg->metadata_hash ||
         (sg->epoch == sg->target_epoch && target_lacks(sg, &assignable))) {
-        sg->epoch++;
-        sg->metadata_hash = hash;
-        share_group_record_epoch(sg, c->append);
-        if (sg->roster.members.count == 0) {
-            /* Nothing is to be assigned, and the next member need not wait. */
-            sg->target_epoch = sg->epoch;
-            sg->assigned_ms = 0;
-            share_group_record_target_epoch(sg, c->append);
-        }
+        raise_epoch(c, topics.hash);
     }
     size_t subscribed = 0;
-    for (size_t i = 0; i < count; i++) {
-        subscribed += (size_t)topics[i].partitions;
+    for (size_t i = 0; i < topics.count; i++) {
+        subscribed += (size_t)topics.at[i].partitions;
     }
     if (assignable.count == subscribed) {
         sg->waiting_since_ms = -1;
@@ -109,7 +84,6 @@ void share_group_refresh(struct group_change *c, bool changed)
         share_group_schedule(c->s, sg, 0);
     }
     group_set_free(&assignable);
-    arena_fini(&arena);
 }
 
 void share_group_update_target(struct group_change *c)
@@ -120,7 +94,9 @@ void share_group_update_target(struct group_change *c)
     struct share_member **members = group_roster_sorted(&sg->roster, &arena);
     struct share_subscriber *subscribers = ARENA_ARRAY(&arena, count, struct share_subscriber);
     for (size_t i = 0; i < count; i++) {
-        subscribers[i].topics = topics_of(members[i], &arena, &subscribers[i].topics_count);
+        struct group_resolved topics = group_subscription_resolve(&members[i]->topics, c->s->shard);
+        subscribers[i].topics = topics.at;
+        subscribers[i].topics_count = topics.count;
         subscribers[i].before = &members[i]->target;
     }
     share_group_assign(subscribers, count, &sg->initialized);
@@ -141,16 +117,13 @@ void share_group_update_target(struct group_change *c)
 /* The target may be older than the member's subscription, or than the deletion of a topic. */
 static struct group_set valid_target(const struct share_member *m)
 {
-    struct arena arena = {0};
-    size_t count = 0;
-    const struct group_known_topic *topics = topics_of(m, &arena, &count);
+    struct group_resolved topics = group_subscription_resolve(&m->topics, m->group->group->shard);
     struct group_set valid = {0};
     for (size_t i = 0; i < m->target.count; i++) {
-        if (group_topics_have(topics, count, m->target.at[i].topic)) {
+        if (group_topics_have(topics.at, topics.count, m->target.at[i].topic)) {
             group_set_add(&valid, m->target.at[i].topic, (int32_t)m->target.at[i].index);
         }
     }
-    arena_fini(&arena);
     return valid;
 }
 

@@ -84,8 +84,8 @@ static void dump(const struct group *g, struct buf *out)
                    SLICE_ARG(m->base.id), SLICE_ARG(g->id), SLICE_ARG(m->base.rack_id),
                    SLICE_ARG(m->base.client_id), SLICE_ARG(m->base.client_host), m->base.epoch,
                    m->base.previous_epoch);
-        for (size_t i = 0; i < m->topics_count; i++) {
-            buf_printf(out, " reads=%.*s", SLICE_ARG(m->topics[i]));
+        for (size_t i = 0; i < m->topics.count; i++) {
+            buf_printf(out, " reads=%.*s", SLICE_ARG(m->topics.names[i]));
         }
         group_set_dump(&m->assigned, "assigned", out);
         group_set_dump(&m->target, "target", out);

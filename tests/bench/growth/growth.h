@@ -29,6 +29,7 @@ struct growth_case {
 void growth_begin(void);
 void growth_end(void);
 
+extern const struct growth_case growth_groups[];
 extern const struct growth_case growth_segments[];
 extern const struct growth_case growth_tenants[];
 extern const struct growth_case growth_transactions[];

@@ -17,10 +17,7 @@
 #endif
 
 static const struct growth_case *const subjects[] = {
-    growth_segments,
-    growth_tenants,
-    growth_transactions,
-    NULL,
+    growth_groups, growth_segments, growth_tenants, growth_transactions, NULL,
 };
 
 static const struct growth_case *chosen;
