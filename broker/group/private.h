@@ -108,7 +108,9 @@ struct group_offset {
     int32_t partition;
     uint32_t pending; /* records of it in the log, or in a transaction, with no fate yet */
     bool committed;   /* the fields below are valid */
+    bool was_orphan;  /* it stays one if its tombstone fails and the name is used again */
     int32_t leader_epoch;
+    struct uuid topic_id; /* zero: the record has none */
     int64_t offset;
     int64_t commit_ms;
     int64_t expire_ms; /* -1: by the group's retention */
@@ -196,8 +198,9 @@ struct group_shard {
     uint64_t offsets_expired;
     const struct group_request *asker;  /* whose request is handled, or NULL */
     const struct metadata_image *image; /* NULL: not told yet */
-    bool has_read_instance_ids;         /* a group record of version 3 or later was replayed */
-    uint64_t metadata_serial;           /* grows when its topics change */
+    bool is_migrating;          /* by that image, a migration off ZooKeeper is not finalized */
+    bool has_read_instance_ids; /* a group record of version 3 or later was replayed */
+    uint64_t metadata_serial;   /* grows when its topics change */
     /* While loading: the records of displaced groups (type.h), NULL if there are none, and the set
      * of their keys that no later record has. Those get tombstones. */
     struct group_pending_append *displaced;

@@ -1,9 +1,11 @@
 /* The shard: its life, and its events handed on. */
 #include "broker/group/consumer/consumer.h"
+#include "broker/group/orphans.h"
 #include "broker/group/share/share.h"
 #include "broker/group/streams/streams.h"
 #include "broker/group/types.h"
 #include "metadata/image/image.h"
+#include "metadata/way_back.h"
 
 struct group_config group_config_defaults(void)
 {
@@ -86,6 +88,7 @@ void group_shard_loaded(struct group_shard *shard, struct group_time now, struct
     for (struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
         group_type_of(g)->loaded(&s, g);
     }
+    group_orphans_remove(&s);
     group_expire_schedule(&s);
     log_debug(shard->log, "group", "loaded", "groups=%zu offsets=%zu", shard->groups.count,
               shard->offsets_count);
@@ -122,6 +125,8 @@ void group_shard_set_image(struct group_shard *shard, const struct metadata_imag
 {
     const struct metadata_image *old = shard->image;
     shard->image = metadata_image_ref(image);
+    enum metadata_stage stage = metadata_migration_stage(image);
+    shard->is_migrating = stage != METADATA_STAGE_NONE && stage != METADATA_STAGE_FINALIZED;
     if (topics_changed || old == NULL) {
         shard->metadata_serial++;
     }
@@ -152,6 +157,7 @@ static void run_timer(struct step *s, struct group_timer *timer)
         group_append_timeout(s, container_of(timer, struct group_pending_append, timer));
         break;
     case GROUP_TIMER_EXPIRY:
+        group_orphans_remove(s);
         group_expire_run(s);
         break;
     case GROUP_TIMER_CONSUMER_SESSION:

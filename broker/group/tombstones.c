@@ -185,6 +185,14 @@ void group_offset_delete_handle(struct step *s, const struct group_request *rq)
 
 /* ---- topics that are gone ---- */
 
+static void mark_orphans(const struct group_topic *topic)
+{
+    size_t at = 0;
+    for (struct group_offset *o; (o = map_next(&topic->offsets, &at)) != NULL;) {
+        o->was_orphan = true;
+    }
+}
+
 void group_shard_topics_deleted(struct group_shard *shard, const struct slice *topics,
                                 size_t topics_count, struct group_time now,
                                 struct group_effects *out)
@@ -206,6 +214,7 @@ void group_shard_topics_deleted(struct group_shard *shard, const struct slice *t
         size_t t_at = 0;
         for (const struct group_topic *topic; (topic = map_next(&g->topics, &t_at)) != NULL;) {
             if (map_get(&deleted, topic->name) != NULL) {
+                mark_orphans(topic);
                 tombstone_topic(&t, g, topic);
             }
         }

@@ -26,9 +26,8 @@ static inline struct fix *fix_new_undelayed(void)
     return f;
 }
 
-/* The shard is given an image of these topics, and of no other. */
-static inline void fix_image(struct fix *f, const struct fix_topic *topics, size_t count,
-                             bool topics_changed)
+/* An image of these topics, and of no other. */
+static inline struct metadata_image *fix_image_new(const struct fix_topic *topics, size_t count)
 {
     struct metadata_image *empty = metadata_image_new(slice_str("cluster"));
     struct metadata_delta *d = metadata_delta_begin(empty);
@@ -50,9 +49,16 @@ static inline void fix_image(struct fix *f, const struct fix_topic *topics, size
         }
     }
     struct metadata_image *image = metadata_delta_finish(d);
+    metadata_image_unref(empty);
+    return image;
+}
+
+static inline void fix_image(struct fix *f, const struct fix_topic *topics, size_t count,
+                             bool topics_changed)
+{
+    struct metadata_image *image = fix_image_new(topics, count);
     group_shard_set_image(f->shard, image, topics_changed);
     metadata_image_unref(image);
-    metadata_image_unref(empty);
 }
 
 static inline void fix_topics(struct fix *f, const struct fix_topic *topics, size_t count)

@@ -31,6 +31,7 @@ struct fix {
     struct group_config config;
     struct settings *settings; /* owned; may be NULL */
     struct group_shard *shard;
+    const struct metadata_image *image; /* that the next shard has while it loads; may be NULL */
     struct group_time now;
     struct group_effects out;
     struct arena arena;
@@ -165,6 +166,9 @@ static inline void fix_start(struct fix *f)
     struct fix_record *log = mem_zalloc(f->written_count + 1, sizeof *log);
     size_t count = 0;
     f->shard = group_shard_new(&f->config, NULL);
+    if (f->image != NULL) {
+        group_shard_set_image(f->shard, f->image, true);
+    }
     for (size_t i = 0; i < f->written_count; i++) {
         if (!f->lost[i]) {
             log[count++] = f->written[i];

@@ -1,0 +1,153 @@
+/* Offsets whose topic was deleted without their coordinator removing them. */
+#include "metadata/way_back.h"
+#include "tests/unit/broker/test_group_consumer_fixture.h"
+
+static const struct fix_topic BEFORE[] = {{"kept", 1, 1}, {"t", 2, 1}};
+static const struct fix_topic DELETED[] = {{"kept", 1, 1}, {"other", 3, 1}};
+static const struct fix_topic CREATED_AGAIN[] = {{"kept", 1, 1}, {"t", 4, 1}};
+
+static size_t commit(struct fix *f, const char *topic, int64_t offset)
+{
+    return fix_commit_send(
+        f, (struct fix_commit){.who.generation = -1, .topic = topic, .offset = offset});
+}
+
+static struct fix *start(bool stores_ids)
+{
+    struct fix *f = fix_new();
+    if (stores_ids) {
+        fix_topics(f, BEFORE, 2);
+    }
+    commit(f, "kept", 1);
+    commit(f, "t", 500);
+    return f;
+}
+
+static void fail_over(struct fix *f, const struct fix_topic *topics, enum metadata_stage stage)
+{
+    struct metadata_image *plain = fix_image_new(topics, 2);
+    struct metadata_delta *d = metadata_delta_begin(plain);
+    if (stage != METADATA_STAGE_NONE) {
+        struct metadata_record record = metadata_stage_record(stage);
+        ck_assert_int_eq(metadata_delta_replay(d, metadata_image_offset(plain) + 1, &record),
+                         ERR_NONE);
+    }
+    struct metadata_image *image = metadata_delta_finish(d);
+    f->image = image;
+    fix_failover(f);
+    f->image = NULL;
+    metadata_image_unref(image);
+    metadata_image_unref(plain);
+}
+
+static int64_t fetched(const struct fix *f)
+{
+    ck_assert_int_eq(fix_fetch(f, "g", "kept", 0, false), 1);
+    return fix_fetch(f, "g", "t", 0, false);
+}
+
+/* What the log has: a coordinator without an image hides nothing. */
+static int64_t stored(struct fix *f)
+{
+    fix_failover(f);
+    return fetched(f);
+}
+
+/* The topic is deleted and created again, and the tombstones cannot be written. */
+static void fail_to_remove(struct fix *f)
+{
+    struct slice name = slice_str("t");
+    f->hold = true;
+    group_shard_topics_deleted(f->shard, &name, 1, f->now, &f->out);
+    fix_absorb(f);
+    fix_decide(f, ERR_NOT_ENOUGH_REPLICAS);
+    f->hold = false;
+    fix_topics(f, CREATED_AGAIN, 2);
+}
+
+START_TEST(they_are_removed_after_loading)
+{
+    struct fix *f = start(_i);
+    fail_over(f, BEFORE, METADATA_STAGE_NONE);
+    ck_assert_int_eq(fetched(f), 500);
+    fail_over(f, DELETED, METADATA_STAGE_NONE);
+    ck_assert_int_eq(stored(f), -1);
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(only_a_stored_id_tells_a_topic_from_its_successor)
+{
+    struct fix *f = start(_i);
+    fail_over(f, CREATED_AGAIN, METADATA_STAGE_NONE);
+    ck_assert_int_eq(stored(f), _i ? -1 : 500);
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(nothing_is_removed_until_a_migration_is_finalized)
+{
+    struct fix *f = start(_i);
+    for (enum metadata_stage stage = METADATA_STAGE_COPIED; stage <= METADATA_STAGE_HANDED_BACK;
+         stage++) {
+        if (stage != METADATA_STAGE_FINALIZED && stage != METADATA_STAGE_WAITING) {
+            fail_over(f, DELETED, stage);
+            fix_pass(f, f->config.offsets_retention_check_ms);
+            ck_assert_int_eq(fetched(f), 500);
+        }
+    }
+    fail_over(f, DELETED, METADATA_STAGE_FINALIZED);
+    ck_assert_int_eq(stored(f), -1);
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(a_second_migration_may_give_the_topic_another_id)
+{
+    struct fix *f = start(false);
+    fail_over(f, BEFORE, _i ? METADATA_STAGE_FOLLOWING : METADATA_STAGE_COPIED);
+    commit(f, "t", 600);
+    fail_over(f, CREATED_AGAIN, METADATA_STAGE_FINALIZED);
+    ck_assert_int_eq(fetched(f), 600);
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(they_are_hidden_until_a_failed_removal_is_repeated)
+{
+    struct fix *f = start(_i);
+    fail_to_remove(f);
+    ck_assert_int_eq(fetched(f), -1);
+    fix_pass(f, f->config.offsets_retention_check_ms);
+    ck_assert_int_eq(stored(f), -1);
+    fix_free(f);
+}
+END_TEST
+
+START_TEST(a_pending_commit_for_the_successor_is_kept)
+{
+    struct fix *f = start(_i);
+    fail_to_remove(f);
+    fix_pass(f, f->config.offsets_retention_check_ms - 1);
+    f->hold = true;
+    size_t token = commit(f, "t", 7);
+    fix_pass(f, 1);
+    fix_decide(f, ERR_NONE);
+    ck_assert_int_eq(fix_commit_error(f, token), ERR_NONE);
+    ck_assert_int_eq(fetched(f), 7);
+    ck_assert_int_eq(stored(f), 7);
+    fix_free(f);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tc = tcase_create("orphans");
+    tcase_add_loop_test(tc, they_are_removed_after_loading, 0, 2);
+    tcase_add_loop_test(tc, only_a_stored_id_tells_a_topic_from_its_successor, 0, 2);
+    tcase_add_loop_test(tc, nothing_is_removed_until_a_migration_is_finalized, 0, 2);
+    tcase_add_loop_test(tc, a_second_migration_may_give_the_topic_another_id, 0, 2);
+    tcase_add_loop_test(tc, they_are_hidden_until_a_failed_removal_is_repeated, 0, 2);
+    tcase_add_loop_test(tc, a_pending_commit_for_the_successor_is_kept, 0, 2);
+    return fix_run(tc);
+}
