@@ -35,6 +35,7 @@ e2e-clients: ## run clients in Go, Java, JavaScript, Python and Rust (needs thei
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all
 	@tests/clients/run.py $(CLIENTS)
+	@[ -n "$(CLIENTS)" ] || tests/clients/protocol_roll.py
 	@[ -n "$(CLIENTS)" ] || tests/clients/companions.py faust quixstreams bytewax karapace
 
 prometheus: ## get Debian's Prometheus for test_prometheus into build/prometheus; nothing is installed
