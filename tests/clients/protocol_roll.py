@@ -45,8 +45,7 @@ class Group:
         print(*(f"{name}={value}" for name, value in settings.items()), file=self.program.stdin,
               flush=True)
         line = self.program.stdout.readline()
-        if not line:
-            raise RuntimeError("a consumer has failed")
+        assert line, "a consumer has failed"
         return json.loads(line)
 
     def restart(self, member: str, protocol: str) -> None:
