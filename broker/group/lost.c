@@ -34,8 +34,18 @@ static void settle_lost(struct step *s, struct group_pending_append *p, enum err
 void group_lost_take(struct group *g, struct group_pending_append *p)
 {
     p->group_id = arena_dup(&p->arena, g->id);
-    group_lost_write(g, p);
     if (g->lost != NULL) {
+        /* They come first: the log may still have the group with another type. */
+        size_t count = p->effect.records_count;
+        struct shard_record *later = p->effect.records;
+        p->effect.records = NULL;
+        p->effect.records_count = 0;
+        p->records_cap = 0;
+        group_lost_write(g, p);
+        for (size_t i = 0; i < count; i++) {
+            group_append_record(p, later[i]);
+        }
+        mem_free(later);
         group_append_free(g->lost);
         g->lost = NULL;
     }
