@@ -10,6 +10,7 @@
 #include "store/again.h"
 #include "store/dir.h"
 #include "store/log_private.h"
+#include "store/rebase.h"
 #include "store/resume_private.h"
 #include "store/roll_marker.h"
 #include "store/salvage.h"
@@ -180,6 +181,7 @@ static enum err open_existing(struct store_log *log, const struct store_log_opti
 static enum err load_segments(struct store_log *log, const struct store_log_options *options)
 {
     TRY(log_load_files(log, options));
+    TRY(options->keeps_epochs ? log_rebase_first(log, options->log_start_offset) : ERR_NONE);
     return log_split_oversized(log, options->recovery_point);
 }
 
@@ -248,7 +250,7 @@ enum err store_log_open(const struct store_log_options *options, struct store_lo
     errno = 0;
     struct store_log *log = new_log(options);
     enum err e = open_dir(log, options, why);
-    while (e == ERR_EXISTS) { /* a segment was split */
+    while (e == ERR_EXISTS) { /* a segment was split or renamed */
         free_log(log);
         log = new_log(options);
         log->gapless = false;

@@ -463,26 +463,31 @@ static void truncated(void *arg)
     move_step_soon(move);
 }
 
-/* Does to the future log what was done to the log. False: that has begun on a thread, or failed. */
+/* Does to the future log what was done to the log. False: that has begun on a thread, or failed.
+ *
+ * The future log restarts if all of it was truncated, or if it ends below the log's first batch.
+ * That batch begins below the log start offset if the start lies inside of it. */
 static bool follow_log(struct replica_move *move)
 {
     int64_t cut_to = move->cut_to;
-    bool lost_start =
-        move->view.end_offset < replica_local_start(move->replica) && move->view.size > 0;
+    bool restarts = cut_to < move->view.start_offset;
     enum err e = ERR_NONE;
+    if (restarts || move->view.end_offset < replica_local_start(move->replica)) {
+        e = move_first_offset(move->replica, &move->truncate_to);
+        if (e != ERR_NONE) {
+            failed(move, e, true);
+            return false;
+        }
+        restarts |= move->view.end_offset < move->truncate_to;
+    }
     move->cut_to = INT64_MAX;
     move->aborted_to = min_i64(move->aborted_to, cut_to);
-    if (cut_to != INT64_MAX || lost_start) {
+    if (cut_to != INT64_MAX || restarts) {
         move->end_seen = INT64_MAX;
     }
-    if (lost_start || cut_to < move->view.start_offset) {
-        /* It will end where the log is about to be read: at or below its log start offset, as that
-         * may lie inside of a batch. */
-        e = move_first_offset(move->replica, &move->truncate_to);
-        if (e == ERR_NONE) {
-            move->aborted_to = move->truncate_to;
-            work(move, truncate_log_fully, truncated);
-        }
+    if (restarts) {
+        move->aborted_to = move->truncate_to;
+        work(move, truncate_log_fully, truncated);
     } else if (cut_to < move->view.end_offset) {
         move->truncate_to = cut_to;
         work(move, truncate_log, truncated);
@@ -491,7 +496,7 @@ static bool follow_log(struct replica_move *move)
         move_note_log(move);
     }
     if (e != ERR_NONE) {
-        failed(move, e, e == ERR_KAFKA_STORAGE_ERROR); /* of move_first_offset() */
+        failed(move, e, false);
         return false;
     }
     return !move->busy;

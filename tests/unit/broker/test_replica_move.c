@@ -4,6 +4,7 @@
 
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
+#include "broker/replica/log/trim.h"
 #include "tests/lib/txn_batches.h"
 #include "tests/unit/broker/test_move_fixture.h"
 
@@ -358,6 +359,38 @@ START_TEST(records_that_wait_for_the_old_disk_count_on_the_new_one)
 }
 END_TEST
 
+/* ---- the log start passes a future log that is still empty ---- */
+
+/* The log has two batches. Returns the base offset of the moved log. */
+static int64_t move_and_delete_to(int64_t offset)
+{
+    start(NULL);
+    produce();
+    fixture_settle(&f);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), NULL), ERR_NONE);
+    ck_assert_int_eq(replica_lead_start(f.r, offset), ERR_NONE);
+    turn_until_in(SECOND);
+    ck_assert_int_eq(store_log_start_offset(f.r->log), offset);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), 2 * RECORDS);
+    int64_t base = store_log_base_offset(f.r->log);
+    stop();
+    return base;
+}
+
+START_TEST(the_moved_log_begins_with_its_first_batch)
+{
+    ck_assert_int_eq(move_and_delete_to(1), 0);
+    ck_assert_int_eq(move_and_delete_to(RECORDS), RECORDS);
+    ck_assert_int_eq(move_and_delete_to(RECORDS + 1), RECORDS);
+}
+END_TEST
+
+START_TEST(a_log_that_is_emptied_while_its_move_waits_is_moved)
+{
+    ck_assert_int_eq(move_and_delete_to(2 * RECORDS), 2 * RECORDS);
+}
+END_TEST
+
 /* ---- aborted transactions ---- */
 
 enum { ABORTED = 300, ENTRY_BYTES = 34 };
@@ -487,5 +520,7 @@ UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
           the_checkpoints_of_the_copy_commit_nothing_that_the_log_has_not,
           it_ends_though_each_turn_brings_durable_records,
           records_that_wait_for_the_old_disk_count_on_the_new_one,
+          the_moved_log_begins_with_its_first_batch,
+          a_log_that_is_emptied_while_its_move_waits_is_moved,
           aborted_transactions_are_copied_with_their_records,
           they_are_durable_before_the_old_log_goes, a_truncation_under_a_read_does_not_end_the_move)

@@ -248,6 +248,31 @@ START_TEST(a_segment_may_overlap_the_local_log)
 }
 END_TEST
 
+/* As a move of release 0.4.0 could leave it. The segment is active or closed, and has the marker.
+ */
+START_TEST(a_first_segment_whose_batches_begin_above_its_base_hides_no_records)
+{
+    struct buf bytes = {0};
+    fill_bucket();
+    start(NULL);
+    for (int64_t offset = FIRST; offset < END; offset = offset + 1 == GAP ? 20 : offset + 1) {
+        txn_batch_put(&bytes, batch_at(offset));
+    }
+    respond(buf_slice(&bytes), ERR_NONE);
+    buf_fini(&bytes);
+    if (_i == 1) {
+        replica_roll(f.r, NULL);
+    }
+    tier();
+    raise_local_start(FIRST);
+    ck_assert_int_eq(store_log_base_offset(f.r->log), 0);
+    restart(true);
+    ck_assert_int_eq(replica_local_start(f.r), FIRST);
+    recall(true);
+    finish();
+}
+END_TEST
+
 static bool has_journal(void)
 {
     struct store_journal_stats stats;
@@ -476,5 +501,7 @@ int main(void)
     tcase_add_loop_test(tc, a_leader_does_not_rely_on_a_report_from_before_a_restart_or_a_commit, 0,
                         2);
     tcase_add_loop_test(tc, the_cleaner_starts_over, 0, 2);
+    tcase_add_loop_test(tc, a_first_segment_whose_batches_begin_above_its_base_hides_no_records, 0,
+                        2);
     return unit_run(suite_create("replica recall"), tc);
 }

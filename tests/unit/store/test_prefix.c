@@ -339,6 +339,66 @@ START_TEST(offsets_too_far_apart_become_two_segments)
 }
 END_TEST
 
+/* ---- a first segment with base 0 whose batches begin at 30 ---- */
+
+static void begin_above_base(struct recall *r, uint64_t seed)
+{
+    recall_init(r, seed);
+    log_bench_fini(&r->b);
+    log_bench_init(&r->b, seed);
+    r->b.options.keeps_epochs = true;
+    ck_assert_int_eq(log_bench_open(&r->b, true), ERR_NONE);
+    struct slice batches = buf_slice(&r->rest);
+    ck_assert_int_eq(store_log_append(r->b.log, &batches, 1, 0), ERR_NONE);
+    ck_assert_int_eq(store_log_add_aborted(r->b.log, &aborted[1]), ERR_NONE);
+    ck_assert(store_log_prepend_epoch(r->b.log, 1, 0));
+    ck_assert_int_eq(store_log_roll(r->b.log, 0), ERR_NONE);
+    ck_assert_int_eq(store_log_flush(r->b.log), ERR_NONE);
+    log_bench_crash(&r->b, SIM_DISK_KILL, END);
+}
+
+static bool rename_and_crash(uint64_t seed, uint32_t calls)
+{
+    struct recall r;
+    begin_above_base(&r, seed);
+    r.b.options.log_start_offset = 34;
+    sim_disk_set_rule(r.b.disk, CHANGES, calls, ERR_IO, SIM_FOR_EVER);
+    bool done = log_bench_open(&r.b, false) == ERR_NONE;
+    store_log_abandon(r.b.log);
+    r.b.log = NULL;
+    sim_disk_crash(r.b.disk, seed == 1 ? SIM_DISK_KILL : SIM_DISK_POWER);
+    ck_assert_int_eq(log_bench_open(&r.b, false), ERR_NONE);
+    ck_assert_int_eq(store_log_base_offset(r.b.log), 30);
+    ck_assert_uint_eq(store_log_damage(r.b.log, 0).count, 0);
+    ck_assert_int_eq(prepend_segment(&r, 0), ERR_NONE);
+    check_recalled(&r);
+    recall_fini(&r);
+    return done;
+}
+
+START_TEST(opening_names_the_first_segment_after_its_first_batch)
+{
+    uint32_t calls = 0;
+    while (!rename_and_crash((uint64_t)_i, calls)) {
+        calls++;
+    }
+    ck_assert_uint_gt(calls, 5);
+}
+END_TEST
+
+/* Compaction leaves such segments too. */
+START_TEST(renaming_the_first_segment_does_not_raise_the_log_start)
+{
+    struct recall r;
+    begin_above_base(&r, 1);
+    r.b.options.log_start_offset = _i;
+    ck_assert_int_eq(log_bench_open(&r.b, false), ERR_NONE);
+    ck_assert_int_eq(store_log_start_offset(r.b.log), _i);
+    ck_assert_int_eq(store_log_base_offset(r.b.log), _i);
+    recall_fini(&r);
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {old_epochs_are_dropped_if_the_file_may_lack_some,
@@ -352,5 +412,7 @@ int main(void)
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
     tcase_add_loop_test(tc, a_restart_that_is_interrupted_never_looks_complete, 1, SEEDS + 1);
     tcase_add_loop_test(tc, a_prepended_segment_is_there_whole_or_not_at_all, 1, SEEDS + 1);
+    tcase_add_loop_test(tc, opening_names_the_first_segment_after_its_first_batch, 1, SEEDS + 1);
+    tcase_add_loop_test(tc, renaming_the_first_segment_does_not_raise_the_log_start, 0, 2);
     return unit_run(suite_create("prefix"), tc);
 }
