@@ -15,6 +15,12 @@
 
 enum { MAP_BYTES_MIN = 1 << 20, BUFFER_BYTES_MIN = 8192 };
 
+/* The buffer is allocated whole, and a larger one makes no disk faster. */
+enum { BUFFER_BYTES_MAX = 64 << 20 };
+
+/* The map grows until the keys of one batch fit, which they never would at a load of 0. */
+static const double MAP_LOAD_MIN = 0.1;
+
 /* ---- claims ---- */
 
 struct replica_claim *replica_claim(const struct replica *r, struct broker_dir *dir)
@@ -114,8 +120,9 @@ void replica_compact_options(struct replica *r, struct store_clean_options *opti
     options->map_bytes = (uint64_t)max_i64(map_bytes, MAP_BYTES_MIN);
     /* Once any number was taken. */
     double load = settings_double(s, "log.cleaner.io.buffer.load.factor");
-    options->map_load = load < 0 ? 0 : load > 1 ? 1 : load;
-    options->buffer_bytes = (uint32_t)max_i64(buffer_bytes, BUFFER_BYTES_MIN);
+    options->map_load = load < MAP_LOAD_MIN ? MAP_LOAD_MIN : load > 1 ? 1 : load;
+    options->buffer_bytes =
+        (uint32_t)min_i64(max_i64(buffer_bytes, BUFFER_BYTES_MIN), BUFFER_BYTES_MAX);
     system_random(options->secret, sizeof options->secret);
     options->high_watermark = r->part.high_watermark;
     struct broker_time now = broker_clock_now(r->broker);

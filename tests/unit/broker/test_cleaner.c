@@ -7,6 +7,7 @@
 #include <glob.h>
 #include <stdio.h>
 
+#include "broker/replica/log/compact.h"
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/move/move.h"
@@ -103,6 +104,23 @@ START_TEST(a_dirty_log_is_compacted)
     /* The log goes on. */
     fixture_replicate(&f, END, RECORDS, 0);
     ck_assert_int_eq(f.r->part.log_end_offset, END + RECORDS);
+    end(&f);
+}
+END_TEST
+
+START_TEST(extreme_settings_do_not_take_all_memory)
+{
+    struct replica_fixture f;
+    struct store_clean_options options = {0};
+    begin(&f);
+    set(&f, "log.cleaner.io.buffer.load.factor=0");
+    set(&f, "log.cleaner.io.buffer.size=2147483647");
+    replica_compact_options(f.r, &options);
+    mem_free(options.take_producers);
+    ck_assert_double_ge(options.map_load, 0.1);
+    ck_assert_uint_eq(options.buffer_bytes, 64 << 20);
+    compact_once(&f);
+    assert_compact(&f);
     end(&f);
 }
 END_TEST
@@ -425,8 +443,9 @@ END_TEST
 UNIT_MAIN("cleaner", a_dirty_log_is_compacted, the_next_round_runs_on_the_same_thread,
           a_loaded_snapshot_delays_compaction_until_its_markers_are_replicated,
           the_log_of_a_coordinator_is_closed_early, nobody_compacts_without_a_thread,
-          the_pace_may_change, a_round_ends_with_its_policy, a_cut_ends_the_round,
-          a_cut_lowers_what_was_compacted, a_cut_after_the_exchange_counts,
-          a_partition_that_goes_ends_its_round, what_was_compacted_moves_with_the_log,
-          a_move_ends_the_round, the_broker_stops_in_the_middle, a_damaged_log_is_left_alone,
+          extreme_settings_do_not_take_all_memory, the_pace_may_change,
+          a_round_ends_with_its_policy, a_cut_ends_the_round, a_cut_lowers_what_was_compacted,
+          a_cut_after_the_exchange_counts, a_partition_that_goes_ends_its_round,
+          what_was_compacted_moves_with_the_log, a_move_ends_the_round,
+          the_broker_stops_in_the_middle, a_damaged_log_is_left_alone,
           a_full_disk_ends_the_round_and_no_more)
