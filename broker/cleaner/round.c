@@ -22,8 +22,7 @@ struct cleaner_round {
     struct store_cleaning *cleaning;
     struct net_timer pause;
     int64_t began_ms;
-    bool busy;     /* the thread has it */
-    bool gives_up; /* removes what it has made, and ends */
+    bool busy; /* the thread has it */
     bool failed;
     uint64_t slice;
     uint64_t moved; /* bytes in the last slice */
@@ -55,17 +54,20 @@ static void end(struct cleaner_round *round)
 
 /* ---- on the thread ---- */
 
-static void work(void *arg)
+static void run_slice(void *arg)
 {
     struct cleaner_round *round = arg;
-    if (round->gives_up) {
-        round->discarded = store_cleaning_discard(round->cleaning);
-    } else {
-        round->moved = store_cleaning_run(round->cleaning, round->slice);
-    }
+    round->moved = store_cleaning_run(round->cleaning, round->slice);
+}
+
+static void discard(void *arg)
+{
+    struct cleaner_round *round = arg;
+    round->discarded = store_cleaning_discard(round->cleaning);
 }
 
 static void slice_done(void *arg);
+static void discarded(void *arg);
 
 static void give_slice(struct cleaner_round *round)
 {
@@ -75,16 +77,15 @@ static void give_slice(struct cleaner_round *round)
             ? SLICE_BYTES
             : max_size(SLICE_BYTES_MIN, min_size(SLICE_BYTES, (uint64_t)rate / SLICES_A_SECOND));
     round->busy = true;
-    net_work_on(round->queue, work, slice_done, round);
+    net_work_on(round->queue, run_slice, slice_done, round);
 }
 
+/* Removes what the round has written, and ends it. */
 static void give_up(struct cleaner_round *round)
 {
-    round->gives_up = true;
     net_timer_stop(&round->pause);
-    if (!round->busy) {
-        give_slice(round);
-    }
+    round->busy = true;
+    net_work_on(round->queue, discard, discarded, round);
 }
 
 /* ---- how a round ends ---- */
@@ -137,9 +138,13 @@ static void fail(struct cleaner_round *round, enum err e)
 }
 
 /* What is left of it would be taken for a later round's. */
-static void discarded(struct cleaner_round *round)
+static void discarded(void *arg)
 {
+    struct cleaner_round *round = arg;
     struct replica *r = round->replica;
+    if (round->rounds->ended == NULL) {
+        return; /* the broker ends */
+    }
     if (round->discarded != ERR_NONE && r != NULL && replica_is_online(r)) {
         replica_offline(r, "files of a compaction cannot be removed");
     }
@@ -172,10 +177,6 @@ static void slice_done(void *arg)
     round->busy = false;
     if (round->rounds->ended == NULL) {
         return; /* the broker ends */
-    }
-    if (round->gives_up) {
-        discarded(round);
-        return;
     }
     broker_throttle_take(&round->rounds->throttle, (int64_t)round->moved, net_now_ms(broker->loop));
     if (!is_wanted(round)) {
@@ -249,7 +250,9 @@ void cleaner_rounds_forget(struct cleaner_rounds *rounds, const struct replica *
         struct cleaner_round *round = LIST_ENTRY(node, struct cleaner_round, node);
         if (round->replica == r) {
             round->replica = NULL;
-            give_up(round);
+            if (!round->busy) { /* otherwise when its slice is done */
+                give_up(round);
+            }
         }
     }
 }
