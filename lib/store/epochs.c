@@ -107,12 +107,7 @@ bool epochs_prepend(struct epochs *x, int32_t epoch, int64_t start)
     if (x->count > 0 && (x->at[0].epoch < epoch || x->at[0].start <= start)) {
         return false;
     }
-    if (x->count == 0 || x->at[0].epoch > epoch) {
-        push(x, epoch, start);
-        memmove(x->at + 1, x->at, (x->count - 1) * sizeof *x->at);
-    }
-    x->at[0] = (struct epoch_entry){start, epoch};
-    changed(x);
+    epochs_insert(x, epoch, start);
     return true;
 }
 

@@ -107,8 +107,8 @@ enum err store_read_scan(const struct store_read *read, bool nowait, store_batch
         return ERR_NONE;
     }
     uint32_t position = (uint32_t)read->position;
-    store_file_pin_again(read->file); /* the log may have dropped it since the piece was found */
-    start(&walk, read->file, position, position + read->length, nowait);
+    walk_pinned(&walk, read->file, position, position + read->length);
+    walk.nowait = nowait;
     while (goes_on) {
         e = next(&walk, &batch, &goes_on, true);
         goes_on = e == ERR_NONE && goes_on && each(arg, &batch);
