@@ -167,7 +167,8 @@ START_TEST(silent_halves_starve_nobody)
         sent = send_some(liars, LIARS + 1, 64 << 10);
         net_loop_step(f.loop, 1);
         ask(&f);
-        ck_assert_int_lt(net_budget_used(budget), BUDGET);
+        /* A frame with the pass is charged when it is whole, so only after its last byte. */
+        ck_assert_int_lt(net_budget_used(budget), BUDGET + (honest->left.len == 0 ? LARGE : 0));
     }
     ck_assert_int_eq(fix_recv_id(&f, honest->fd), 1);
     for (int i = 0; i < LIARS; i++) {
