@@ -1,6 +1,7 @@
 /* DeleteRecords (KIP-107): raises the log start of partitions led here and answers when all live
  * replicas have synced theirs. */
 #include "broker/api/api.h"
+#include "broker/api/own_sync.h"
 #include "broker/replica/log/trim.h"
 #include "proto/kafka/wire.h"
 
@@ -12,6 +13,7 @@ struct deletion;
 struct deletion_part {
     struct replica_low low;
     struct deletion *deletion;
+    const struct replica *replica; /* while it waits; otherwise NULL */
     RESULT *result;
 };
 
@@ -23,6 +25,7 @@ struct deletion {
     int parts_count;
     int waiting; /* parts whose low watermark is not there yet */
     struct net_timer timer;
+    int64_t extra_ms; /* after the timer, for our own syncs */
 };
 
 static void answer(struct deletion *deletion)
@@ -37,6 +40,7 @@ static void on_low(struct replica_low *low, enum err e, int64_t low_watermark)
 {
     struct deletion_part *part = container_of(low, struct deletion_part, low);
     struct deletion *deletion = part->deletion;
+    part->replica = NULL;
     part->result->error_code = err_wire(e);
     part->result->low_watermark = low_watermark;
     ASSERT(deletion->waiting > 0);
@@ -45,17 +49,37 @@ static void on_low(struct replica_low *low, enum err e, int64_t low_watermark)
     }
 }
 
-/* What is not told by now keeps REQUEST_TIMED_OUT and the low watermark that it had. */
-static void give_up(void *arg)
+static bool waits_for_others(const struct deletion_part *part)
+{
+    struct partition_eligibility alive = replica_eligibility(part->replica);
+    return partition_low_watermark(&part->replica->part, &alive) < part->low.required_offset;
+}
+
+/* A part that stops waiting keeps REQUEST_TIMED_OUT and the low watermark that it had. */
+static void on_timeout(void *arg)
 {
     struct deletion *deletion = arg;
     for (int i = 0; i < deletion->parts_count; i++) {
-        struct list *node = &deletion->parts[i].low.node;
-        if (node->next != NULL) {
-            list_remove(node);
+        struct deletion_part *part = &deletion->parts[i];
+        if (part->replica != NULL && (deletion->extra_ms == 0 || waits_for_others(part))) {
+            list_remove(&part->low.node);
+            part->replica = NULL;
+            deletion->waiting--;
         }
     }
-    answer(deletion);
+    if (deletion->waiting == 0) {
+        answer(deletion);
+        return;
+    }
+    net_timer_set(&deletion->timer, deletion->extra_ms);
+    deletion->extra_ms = 0;
+}
+
+static void on_gone(void *arg)
+{
+    struct deletion *deletion = arg;
+    deletion->extra_ms = 0;
+    on_timeout(deletion);
 }
 
 static void park(struct deletion *deletion, int32_t timeout_ms)
@@ -66,7 +90,8 @@ static void park(struct deletion *deletion, int32_t timeout_ms)
         topic->name = arena_dup(arena, topic->name);
     }
     net_request_drop_body(deletion->req);
-    net_request_on_close(deletion->req, give_up, deletion);
+    net_request_on_close(deletion->req, on_gone, deletion);
+    deletion->extra_ms = own_sync_extra_ms(timeout_ms);
     net_timer_set(&deletion->timer, timeout_ms);
 }
 
@@ -84,6 +109,7 @@ static enum err trim(struct broker *broker, struct deletion_part *part, struct s
     part->result->low_watermark = replica_promise_low_watermark(r);
     if (part->result->low_watermark < offset) {
         part->deletion->waiting++;
+        part->replica = r;
         replica_wait_low(r, &part->low, offset);
         return ERR_REQUEST_TIMED_OUT; /* unless more is heard */
     }
@@ -124,7 +150,7 @@ void broker_api_delete_records(void *broker, struct net_request *req)
     const struct wire_delete_records_request *request = req->body;
     struct deletion *deletion = ARENA_NEW(&req->arena, struct deletion);
     deletion->req = req;
-    net_timer_init(&deletion->timer, req->loop, give_up, deletion);
+    net_timer_init(&deletion->timer, req->loop, on_timeout, deletion);
     wire_init(wire_response(WIRE_API_DELETE_RECORDS), &deletion->response);
     deletion->parts =
         ARENA_ARRAY(&req->arena, (size_t)count_partitions(request), struct deletion_part);

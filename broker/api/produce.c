@@ -2,11 +2,12 @@
  *
  * Versions 0 to 2 are served as by Apache Kafka 3.9; prepare.c has converted their messages. */
 #include "broker/api/api.h"
+#include "broker/api/own_sync.h"
+#include "broker/api/prepare.h"
 #include "broker/api/produce_parts.h"
 #include "broker/api/produce_wait.h"
 #include "broker/clients/client.h"
 #include "broker/clients/leader_hint.h"
-#include "broker/replica/ingest/inspect.h"
 #include "broker/replica/log/append.h"
 #include "proto/kafka/batch.h"
 #include "proto/kafka/wire.h"
@@ -19,6 +20,7 @@ struct produce;
 struct produce_part {
     struct replica_append append;
     struct replica_ack ack;
+    const struct replica *replica; /* while `ack` waits; otherwise NULL */
     struct produce *produce;
     struct wire_produce_response_responses_partition_responses *answer;
     struct uuid topic_id;
@@ -30,12 +32,12 @@ struct produce {
     struct net_request *req;
     struct wire_produce_response response;
     struct produce_wait wait;
-    const struct batch_facts *facts; /* of the next batch, or of one before */
     struct produce_part *parts;
     int parts_count;
     int appending; /* parts that are not in their logs yet */
     int waiting;   /* parts that are not acknowledged yet, and one while any is `appending` */
     struct net_timer timer;
+    int64_t extra_ms; /* after the timer, for our own syncs */
 };
 
 /* ---- the answer ---- */
@@ -134,6 +136,7 @@ static void on_acked(struct replica_ack *ack, enum err e)
 {
     struct produce_part *part = container_of(ack, struct produce_part, ack);
     struct produce *produce = part->produce;
+    part->replica = NULL;
     set_error(part, e);
     ASSERT(produce->waiting > 0);
     if (--produce->waiting == 0) {
@@ -141,16 +144,36 @@ static void on_acked(struct replica_ack *ack, enum err e)
     }
 }
 
+/* If the batch is not synced here yet, is that all that its acknowledgement waits for? */
+static bool waits_only_for_sync(const struct produce_part *part)
+{
+    const struct partition *p = &part->replica->part;
+    for (int i = 0; !part->ack.only_here && i < p->remotes_count; i++) {
+        if (partition_in_maximal_isr(p, p->remotes[i].id) &&
+            p->remotes[i].log_end_offset < part->ack.required_offset) {
+            return false;
+        }
+    }
+    return p->log_end_offset < part->ack.required_offset;
+}
+
 static void give_up(struct produce *produce, enum err e)
 {
     for (int i = 0; i < produce->parts_count; i++) {
         struct produce_part *part = &produce->parts[i];
-        if (part->ack.node.next != NULL && !list_empty(&part->ack.node)) {
+        if (part->replica != NULL && (produce->extra_ms == 0 || !waits_only_for_sync(part))) {
             list_remove(&part->ack.node);
+            part->replica = NULL;
             set_error(part, e);
+            produce->waiting--;
         }
     }
-    answer(produce);
+    if (produce->waiting == 0) {
+        answer(produce);
+        return;
+    }
+    net_timer_set(&produce->timer, produce->extra_ms);
+    produce->extra_ms = 0;
 }
 
 static void on_timeout(void *arg)
@@ -160,7 +183,9 @@ static void on_timeout(void *arg)
 
 static void on_gone(void *arg)
 {
-    give_up(arg, ERR_NETWORK_EXCEPTION);
+    struct produce *produce = arg;
+    produce->extra_ms = 0;
+    give_up(produce, ERR_NETWORK_EXCEPTION);
 }
 
 /* The frame can be large and is not needed while we wait; names that the answer repeats are. */
@@ -177,6 +202,7 @@ static void park(struct produce *produce, int32_t timeout_ms)
     }
     net_request_drop_body(produce->req);
     net_request_on_close(produce->req, on_gone, produce);
+    produce->extra_ms = own_sync_extra_ms(timeout_ms);
     net_timer_set(&produce->timer, timeout_ms);
 }
 
@@ -253,6 +279,7 @@ static enum err wait_for_acks(struct produce_part *part, struct replica *r)
     part->answer->log_start_offset = r->part.log_start_offset;
     part->ack.only_here = append->acks == 1;
     if (append->acks != 0 && !replica_wait_acked(r, &part->ack, append->required_offset, &e)) {
+        part->replica = r;
         produce->waiting++;
     }
     return e;
@@ -274,26 +301,20 @@ static void on_appended(struct replica_append *append, struct replica *r, enum e
     one_less_appending(part->produce);
 }
 
-/* Those of topics that the door has taken out of the request are passed by. */
-static const struct batch_facts *facts_of(struct produce *produce, struct slice records)
-{
-    while (produce->facts->records.data != records.data) {
-        produce->facts++;
-    }
-    return produce->facts;
-}
-
 /* Without an error on_appended() comes, or has come. */
 static enum err append(struct produce *produce, struct produce_part *part, struct replica *r,
                        struct slice records)
 {
     const struct wire_produce_request *request = produce->req->body;
     int index = (int)(part - produce->parts);
+    const struct batch_facts *facts =
+        produce_prepared_take(produce->req->prepared, records, &produce->req->arena);
+    records = facts->records;
     part->append = (struct replica_append){.kind = REPLICA_APPEND_CLIENT,
                                            .batches = records,
                                            .acks = request->acks,
                                            .done = on_appended,
-                                           .facts = facts_of(produce, records),
+                                           .facts = facts,
                                            .refusal.arena = &produce->req->arena};
     TRY(check_codec(produce, records));
     TRY(produce_txn_guard(produce->wait.txn, index, r, records, &part->append.guard));
@@ -375,7 +396,6 @@ void broker_api_produce(void *broker, struct net_request *req)
     struct produce *produce = ARENA_NEW(&req->arena, struct produce);
     produce->broker = broker;
     produce->req = req;
-    produce->facts = req->prepared;
     net_timer_init(&produce->timer, req->loop, on_timeout, produce);
     wire_init(wire_response(WIRE_API_PRODUCE), &produce->response);
     produce->parts = ARENA_ARRAY(&req->arena, produce_parts_count(request), struct produce_part);

@@ -234,6 +234,7 @@ static enum err add_wrapped(struct wire_builder *b, const struct message *wrappe
     } else if (e == ERR_MESSAGE_TOO_LARGE) {
         *bytes_left = 0;
     } else {
+        *bytes_left -= min_size(plain.cap, *bytes_left); /* about what came before the fault */
         e = ERR_INVALID_RECORD; /* the CRC was right, so a retry would fail too */
     }
     buf_fini(&plain);

@@ -82,14 +82,14 @@ static bool read_batch(struct slice input, struct arena *arena)
     enum { LENGTH_AT = 8, LENGTH_END = 12, CRC_AT = 17, CRC_END = 21 };
     (void)arena;
     struct batch_facts facts = {0};
-    broker_inspect(input, true, &facts);
+    broker_inspect(input, true, NULL, &facts);
     if (input.len < CRC_END) {
         return false;
     }
     uint8_t *copy = memcpy(mem_alloc(input.len), input.data, input.len);
     store_u32(copy + LENGTH_AT, (uint32_t)(input.len - LENGTH_END));
     store_u32(copy + CRC_AT, crc32c(0, copy + CRC_END, input.len - CRC_END));
-    broker_inspect(slice_of(copy, input.len), true, &facts);
+    broker_inspect(slice_of(copy, input.len), true, NULL, &facts);
     mem_free(copy);
     ASSERT(facts.form == ERR_NONE || facts.problem != NULL);
     return facts.is_open && facts.form == ERR_NONE;

@@ -11,6 +11,7 @@ enum { BROKER_UNFOLDED_BYTES_MAX = 128 << 20 };
 
 struct batch_facts {
     struct slice records; /* whose they are */
+    size_t *bytes_left;   /* what their request may still decompress; NULL: no such limit */
     enum err conversion;  /* why a message set of format 0 or 1 has not become a batch */
     bool has_crc;         /* it was looked at: */
     enum err crc;
@@ -23,7 +24,7 @@ struct batch_facts {
 };
 
 /* `records` may be anything. Compressed ones are opened if `opens`. */
-void broker_inspect(struct slice records, bool opens, struct batch_facts *out);
+void broker_inspect(struct slice records, bool opens, size_t *bytes_left, struct batch_facts *out);
 
 /* Looks at the records, of a batch whose CRC is right. */
 void broker_inspect_records(const struct wire_batch *batch, struct batch_facts *out);

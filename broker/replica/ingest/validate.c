@@ -180,10 +180,14 @@ static enum err judge_records(struct look *look)
 }
 
 /* Must a compressed batch be opened? Its header can be trusted with the timestamps but for one that
- * no producer would make who counted them: some send -1. */
-static bool must_open(const struct replica *r, const struct wire_batch *batch)
+ * no producer would make who counted them: some send -1. One that is yet to be recompressed is
+ * opened so that it counts against its request's limit. */
+static bool must_open(const struct look *look)
 {
+    const struct replica *r = look->r;
+    const struct wire_batch *batch = look->batch;
     return r->config.check_compressed || r->config.compact ||
+           (broker_needs_recompression(r, batch) && broker_recompressed(r, look->facts).len == 0) ||
            (!r->config.log_append_time && batch->max_timestamp < batch->base_timestamp);
 }
 
@@ -191,7 +195,7 @@ static enum err look_at_records(struct look *look)
 {
     const struct replica_config *config = &look->r->config;
     const struct wire_batch *batch = look->batch;
-    if (wire_batch_compression(batch) == WIRE_COMPRESSION_NONE || must_open(look->r, batch)) {
+    if (wire_batch_compression(batch) == WIRE_COMPRESSION_NONE || must_open(look)) {
         return judge_records(look);
     }
     int64_t timestamp = is_out_of_range(config, batch->base_timestamp, look->now_ms)

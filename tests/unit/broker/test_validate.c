@@ -58,7 +58,7 @@ static enum err check(const struct replica *r, struct slice records, int64_t now
     struct arena arena = {0};
     struct replica_append append = {.batches = records, .refusal = *why};
     buf_put_slice(&copy, records);
-    broker_inspect(buf_slice(&copy), r->config.check_compressed, &facts);
+    broker_inspect(buf_slice(&copy), r->config.check_compressed, NULL, &facts);
     struct replica_append informed = {
         .batches = buf_slice(&copy), .facts = &facts, .refusal.arena = &arena};
     enum err e = broker_validate_client_batch(r, &append, now_ms, batch);
@@ -354,7 +354,7 @@ START_TEST(what_was_written_anew_ahead_counts_if_the_topic_still_wants_it)
     struct wire_batch batch;
     struct buf ahead = {0};
     struct buf late = {0};
-    broker_inspect(buf_slice(&bytes), true, &facts);
+    broker_inspect(buf_slice(&bytes), true, NULL, &facts);
     struct broker_codec lz4 = {WIRE_COMPRESSION_LZ4, 1000};
     struct broker_codec same = {WIRE_COMPRESSION_NONE, 1000};
     struct broker_codec small = {WIRE_COMPRESSION_LZ4, (int32_t)bytes.len - 1};
@@ -380,7 +380,7 @@ START_TEST(what_was_written_anew_ahead_counts_if_the_topic_still_wants_it)
     r.config.max_message_bytes = (int32_t)ahead.len - 1;
     ck_assert_uint_eq(broker_recompressed(&r, &facts).len, 0);
     bytes.data[bytes.len - 2] ^= 1; /* a new CRC would hide it */
-    broker_inspect(buf_slice(&bytes), true, &facts);
+    broker_inspect(buf_slice(&bytes), true, NULL, &facts);
     ck_assert(!broker_recompress_ahead(&facts, lz4, &room, &ahead));
     buf_fini(&late);
     buf_fini(&ahead);
@@ -638,7 +638,7 @@ START_TEST(each_decompressed_record_is_limited)
         struct wire_batch batch;
         struct replica_append append = {.facts = &facts, .refusal.arena = &arena};
         bool checks_compressed = i % 2 == 0;
-        broker_inspect(buf_slice(&bytes), checks_compressed, &facts);
+        broker_inspect(buf_slice(&bytes), checks_compressed, NULL, &facts);
         ck_assert_int_eq(wire_batch_parse(buf_slice(&bytes), &batch), ERR_NONE);
         ck_assert_int_eq(broker_validate_record_sizes(&append, &batch, RECORD_BYTES - 1),
                          ERR_INVALID_RECORD);
