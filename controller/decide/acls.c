@@ -84,6 +84,7 @@ struct creating {
     const struct decide_input *in;
     struct decision *out;
     struct map known;
+    bool is_copy;
 };
 
 static bool is_there(struct creating *creating, const struct metadata_acl *acl)
@@ -102,6 +103,10 @@ static enum err create(struct creating *creating, const CREATION *c, struct slic
     const struct decide_input *in = creating->in;
     TRY(check_types(in->arena, c, why));
     TRY(check_names(in->arena, c, why));
+    if (c->host.len == 0 && !creating->is_copy) {
+        *why = slice_str("Invalid empty host: * stands for all hosts");
+        return ERR_INVALID_REQUEST;
+    }
     struct metadata_record record = {.type = METADATA_RECORD_ACCESS_CONTROL_ENTRY};
     record.access_control_entry.acl = (struct metadata_acl){
         .resource_type = c->resource_type,
@@ -129,8 +134,9 @@ static void refuse_all(struct wire_create_acls_response *response)
     }
 }
 
-void decide_create_acls(const struct decide_input *in,
-                        const struct wire_create_acls_request *request, struct decision *out)
+static void create_all(const struct decide_input *in,
+                       const struct wire_create_acls_request *request, bool is_copy,
+                       struct decision *out)
 {
     struct wire_create_acls_response *response =
         ARENA_NEW(in->arena, struct wire_create_acls_response);
@@ -142,7 +148,7 @@ void decide_create_acls(const struct decide_input *in,
         refuse_all(response);
         return;
     }
-    struct creating creating = {.in = in, .out = out};
+    struct creating creating = {.in = in, .out = out, .is_copy = is_copy};
     decision_atomic_begin(out);
     for (int32_t i = 0; i < request->creations_count; i++) {
         struct slice why = SLICE_NULL;
@@ -152,6 +158,18 @@ void decide_create_acls(const struct decide_input *in,
     }
     decision_atomic_end(out);
     map_fini(&creating.known);
+}
+
+void decide_create_acls(const struct decide_input *in,
+                        const struct wire_create_acls_request *request, struct decision *out)
+{
+    create_all(in, request, false, out);
+}
+
+void decide_copy_acls(const struct decide_input *in, const struct wire_create_acls_request *request,
+                      struct decision *out)
+{
+    create_all(in, request, true, out);
 }
 
 /* ---- DeleteAcls ---- */

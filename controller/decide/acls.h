@@ -14,6 +14,10 @@
 void decide_create_acls(const struct decide_input *in,
                         const struct wire_create_acls_request *request, struct decision *out);
 
+/* The same for the ACLs of a mirror's source, where older releases have accepted an empty host. */
+void decide_copy_acls(const struct decide_input *in, const struct wire_create_acls_request *request,
+                      struct decision *out);
+
 /* Answers each filter with what it has removed; what two of them have is removed once.
  * INVALID_REQUEST: a filter that has no meaning; for all of them: more than DECIDE_RECORDS_MAX. */
 void decide_delete_acls(const struct decide_input *in,

@@ -7,6 +7,7 @@
 #include "controller/decide/drained.h"
 #include "controller/decide/elr.h"
 #include "controller/decide/lags.h"
+#include "controller/decide/names.h"
 #include "controller/decide/tiers.h"
 #include "metadata/settings/client_metrics.h"
 #include "metadata/settings/group.h"
@@ -394,15 +395,14 @@ static enum err alter_resource(const struct decide_input *in, struct resource *r
     return e;
 }
 
-/* Which resources of a request were seen: key is type and name. */
-static bool seen_before(struct map *seen, struct arena *arena, const struct resource *resource)
+static struct slice key_of(int8_t type, struct slice name, struct arena *arena)
 {
-    uint8_t *key = arena_alloc(arena, resource->name.len + 1);
-    key[0] = (uint8_t)resource->type;
-    if (resource->name.len > 0) {
-        memcpy(key + 1, resource->name.data, resource->name.len);
+    uint8_t *key = arena_alloc(arena, name.len + 1);
+    key[0] = (uint8_t)type;
+    if (name.len > 0) {
+        memcpy(key + 1, name.data, name.len);
     }
-    return map_put(seen, slice_of(key, resource->name.len + 1), key) != NULL;
+    return slice_of(key, name.len + 1);
 }
 
 struct outcome {
@@ -411,12 +411,13 @@ struct outcome {
 };
 
 static struct outcome alter(const struct decide_input *in, struct resource resource,
-                            struct alterations list, struct map *seen, struct decision *out)
+                            struct alterations list, enum decide_mention mention,
+                            struct decision *out)
 {
     struct outcome outcome = {ERR_NONE, SLICE_NULL};
     size_t before = out->count;
     decision_atomic_begin(out);
-    if (seen_before(seen, in->arena, &resource)) {
+    if (mention != DECIDE_MENTION_ONLY) {
         outcome.error = ERR_INVALID_REQUEST;
         outcome.why = slice_str("Each resource must appear at most once.");
     } else {
@@ -440,7 +441,14 @@ void decide_incremental_alter_configs(const struct decide_input *in,
         ARENA_ARRAY(in->arena, count, struct wire_incremental_alter_configs_response_responses);
     response->responses_count = (int32_t)count;
     out->response = response;
+    enum decide_mention *mentions = ARENA_ARRAY(in->arena, count, enum decide_mention);
     struct map seen = {0};
+    for (size_t i = 0; i < count; i++) {
+        struct slice key = key_of(request->resources[i].resource_type,
+                                  request->resources[i].resource_name, in->arena);
+        decide_name_mention(&seen, key, &mentions[i]);
+    }
+    map_fini(&seen);
     for (size_t i = 0; i < count; i++) {
         const struct wire_incremental_alter_configs_request_resources *wanted =
             &request->resources[i];
@@ -453,7 +461,7 @@ void decide_incremental_alter_configs(const struct decide_input *in,
                                                             wanted->configs[k].value};
         }
         struct resource resource = {wanted->resource_type, wanted->resource_name, SETTINGS_SERVER};
-        struct outcome outcome = alter(in, resource, list, &seen, out);
+        struct outcome outcome = alter(in, resource, list, mentions[i], out);
         response->responses[i] = (struct wire_incremental_alter_configs_response_responses){
             .error_code = err_wire(outcome.error),
             .error_message = outcome.why,
@@ -461,7 +469,6 @@ void decide_incremental_alter_configs(const struct decide_input *in,
             .resource_name = wanted->resource_name,
         };
     }
-    map_fini(&seen);
     if (request->validate_only) {
         decision_cut(out, 0);
     }
@@ -498,7 +505,14 @@ void decide_alter_configs(const struct decide_input *in,
         ARENA_ARRAY(in->arena, count, struct wire_alter_configs_response_responses);
     response->responses_count = (int32_t)count;
     out->response = response;
+    enum decide_mention *mentions = ARENA_ARRAY(in->arena, count, enum decide_mention);
     struct map seen = {0};
+    for (size_t i = 0; i < count; i++) {
+        struct slice key = key_of(request->resources[i].resource_type,
+                                  request->resources[i].resource_name, in->arena);
+        decide_name_mention(&seen, key, &mentions[i]);
+    }
+    map_fini(&seen);
     for (size_t i = 0; i < count; i++) {
         const struct wire_alter_configs_request_resources *wanted = &request->resources[i];
         struct resource resource = {wanted->resource_type, wanted->resource_name, SETTINGS_SERVER};
@@ -513,7 +527,7 @@ void decide_alter_configs(const struct decide_input *in,
                 wanted->configs[k].name, METADATA_CONFIG_SET, wanted->configs[k].value};
         }
         add_deletions(in, &resource, &list);
-        struct outcome outcome = alter(in, resource, list, &seen, out);
+        struct outcome outcome = alter(in, resource, list, mentions[i], out);
         response->responses[i] = (struct wire_alter_configs_response_responses){
             .error_code = err_wire(outcome.error),
             .error_message = outcome.why,
@@ -521,7 +535,6 @@ void decide_alter_configs(const struct decide_input *in,
             .resource_name = wanted->resource_name,
         };
     }
-    map_fini(&seen);
     if (request->validate_only) {
         decision_cut(out, 0);
     }

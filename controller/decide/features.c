@@ -362,8 +362,9 @@ static enum err update_one(struct update *u,
 
 static bool is_repeated(const struct wire_update_features_request *request, size_t at)
 {
-    for (size_t i = 0; i < at; i++) {
-        if (slice_eq(request->feature_updates[i].feature, request->feature_updates[at].feature)) {
+    for (size_t i = 0; i < (size_t)request->feature_updates_count; i++) {
+        if (i != at &&
+            slice_eq(request->feature_updates[i].feature, request->feature_updates[at].feature)) {
             return true;
         }
     }

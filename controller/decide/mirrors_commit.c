@@ -207,7 +207,7 @@ static enum err commit_acls(struct commit *c)
     }
     struct decision part;
     decision_init(&part, c->in->arena);
-    decide_create_acls(c->in, &creation, &part);
+    decide_copy_acls(c->in, &creation, &part);
     for (size_t i = 0; i < part.count; i++) {
         part.records[i].access_control_entry.id.hi = c->mirror->id.hi;
     }

@@ -54,3 +54,15 @@ const struct metadata_topic *decide_name_collision(const struct metadata_image *
     memcpy(text, name.data, name.len);
     return search(image, text, name.len, 0);
 }
+
+void decide_name_mention(struct map *seen, struct slice name, enum decide_mention *mention)
+{
+    enum decide_mention *first = map_get(seen, name);
+    if (first == NULL) {
+        *mention = DECIDE_MENTION_ONLY;
+        map_put(seen, name, mention);
+    } else {
+        *first = DECIDE_MENTION_FIRST;
+        *mention = DECIDE_MENTION_LATER;
+    }
+}

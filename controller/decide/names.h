@@ -1,7 +1,8 @@
-/* Which topic names would get in each other's way. */
+/* Which topic names would get in each other's way, and which names a request repeats. */
 #ifndef CONTROLLER_DECIDE_NAMES_H
 #define CONTROLLER_DECIDE_NAMES_H
 
+#include "base/map.h"
 #include "controller/decide/decision.h"
 #include "metadata/topic_name.h"
 
@@ -13,5 +14,17 @@ struct slice decide_name_normal(struct slice name, struct arena *arena);
  * passed metadata_topic_name_check(). */
 const struct metadata_topic *decide_name_collision(const struct metadata_image *image,
                                                    struct slice name);
+
+/* What a request names more than once is refused in every mention, and is not changed: clients
+ * keep only one result for each name. */
+enum decide_mention {
+    DECIDE_MENTION_ONLY,
+    DECIDE_MENTION_FIRST, /* of several */
+    DECIDE_MENTION_LATER,
+};
+
+/* Sets `*mention` for the next name of a request, and corrects that of the name's first mention.
+ * `seen` borrows both arguments. */
+void decide_name_mention(struct map *seen, struct slice name, enum decide_mention *mention);
 
 #endif

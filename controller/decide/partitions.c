@@ -3,6 +3,7 @@
 
 #include "base/map.h"
 #include "controller/decide/assignment.h"
+#include "controller/decide/names.h"
 #include "controller/decide/placement.h"
 #include "metadata/topic_name.h"
 #include "metadata/settings/topic_rules.h"
@@ -124,12 +125,20 @@ void decide_create_partitions(const struct decide_input *in,
         ARENA_NEW(in->arena, struct wire_create_partitions_response);
     response->results =
         ARENA_ARRAY(in->arena, count, struct wire_create_partitions_response_results);
-    response->results_count = (int32_t)count;
     out->response = response;
     bool refused = too_many(in, request);
-    struct map names = {0};
+    enum decide_mention *mentions = ARENA_ARRAY(in->arena, count, enum decide_mention);
+    struct map seen = {0};
     for (size_t i = 0; i < count; i++) {
-        struct wire_create_partitions_response_results *result = &response->results[i];
+        decide_name_mention(&seen, request->topics[i].name, &mentions[i]);
+    }
+    map_fini(&seen);
+    for (size_t i = 0; i < count; i++) {
+        if (mentions[i] == DECIDE_MENTION_LATER) {
+            continue;
+        }
+        struct wire_create_partitions_response_results *result =
+            &response->results[response->results_count++];
         struct slice why = SLICE_NULL;
         size_t before = out->count;
         enum err e = ERR_NONE;
@@ -138,7 +147,7 @@ void decide_create_partitions(const struct decide_input *in,
         if (refused) {
             e = ERR_POLICY_VIOLATION;
             why = slice_str("Excessively large number of partitions per request.");
-        } else if (map_put(&names, result->name, result) != NULL) {
+        } else if (mentions[i] == DECIDE_MENTION_FIRST) {
             e = ERR_INVALID_REQUEST;
             why = slice_str("Duplicate topic name.");
         } else {
@@ -155,5 +164,4 @@ void decide_create_partitions(const struct decide_input *in,
         result->error_code = err_wire(e);
         result->error_message = why;
     }
-    map_fini(&names);
 }

@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "controller/decide/names.h"
 #include "metadata/describe/quotas.h"
 #include "metadata/security/network.h"
 
@@ -126,6 +127,36 @@ static void copy_entity(struct arena *arena, const ENTRY *entry,
     }
 }
 
+static void put_part(struct buf *key, struct metadata_quota_part part)
+{
+    buf_put_i32(key, part.is_set ? (int32_t)part.name.len : -1);
+    buf_put_slice(key, part.name);
+}
+
+/* Only of the entries whose entity can be read. */
+static const enum decide_mention *
+mentions_of(const struct wire_alter_client_quotas_request *request, struct arena *arena)
+{
+    enum decide_mention *mentions =
+        ARENA_ARRAY(arena, (size_t)request->entries_count, enum decide_mention);
+    struct map seen = {0};
+    struct buf key = {0};
+    for (int32_t i = 0; i < request->entries_count; i++) {
+        struct metadata_quota_entity entity;
+        struct slice why;
+        if (read_entity(arena, &request->entries[i], &entity, &why) == ERR_NONE) {
+            buf_reset(&key);
+            put_part(&key, entity.user);
+            put_part(&key, entity.client_id);
+            put_part(&key, entity.ip);
+            decide_name_mention(&seen, arena_dup(arena, buf_slice(&key)), &mentions[i]);
+        }
+    }
+    buf_fini(&key);
+    map_fini(&seen);
+    return mentions;
+}
+
 void decide_alter_quotas(const struct decide_input *in,
                          const struct wire_alter_client_quotas_request *request,
                          struct decision *out)
@@ -136,6 +167,7 @@ void decide_alter_quotas(const struct decide_input *in,
     response->entries = ARENA_ARRAY(in->arena, (size_t)request->entries_count,
                                     struct wire_alter_client_quotas_response_entries);
     response->entries_count = request->entries_count;
+    const enum decide_mention *mentions = mentions_of(request, in->arena);
     decision_atomic_begin(out);
     for (int32_t i = 0; i < request->entries_count; i++) {
         const ENTRY *entry = &request->entries[i];
@@ -143,6 +175,10 @@ void decide_alter_quotas(const struct decide_input *in,
         struct slice why = SLICE_NULL;
         enum err e = read_entity(in->arena, entry, &entity, &why);
         e = e == ERR_NONE ? check_ops(in, entity.ip, entry, &why) : e;
+        if (e == ERR_NONE && mentions[i] != DECIDE_MENTION_ONLY) {
+            e = ERR_INVALID_REQUEST;
+            why = slice_str("The entity is in the request more than once.");
+        }
         if (e == ERR_NONE && !request->validate_only) {
             write_ops(in, &entity, entry, out);
         }

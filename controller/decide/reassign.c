@@ -13,6 +13,7 @@
 #include "base/map.h"
 #include "controller/decide/assignment.h"
 #include "controller/decide/elect.h"
+#include "controller/decide/names.h"
 #include "metadata/moves.h"
 #include "metadata/settings/topic_rules.h"
 
@@ -159,9 +160,28 @@ enum err decide_reassign(const struct decide_input *in, struct decide_change *ch
 struct altering {
     const struct decide_input *in;
     const struct wire_alter_partition_reassignments_request *request;
-    struct map seen; /* topic id and index */
+    struct map seen; /* enum decide_mention, by key_of() */
     struct decision *out;
 };
+
+static struct slice key_of(const struct metadata_topic *topic, int32_t index, struct arena *arena)
+{
+    uint8_t *key = arena_alloc(arena, sizeof topic->id + sizeof index);
+    memcpy(key, &topic->id, sizeof topic->id);
+    memcpy(key + sizeof topic->id, &index, sizeof index);
+    return slice_of(key, sizeof topic->id + sizeof index);
+}
+
+static void note_mentions(struct altering *a,
+                          const struct wire_alter_partition_reassignments_request_topics *wanted)
+{
+    struct arena *arena = a->in->arena;
+    const struct metadata_topic *topic = metadata_topic_by_name(a->in->image, wanted->name);
+    for (int32_t i = 0; topic != NULL && i < wanted->partitions_count; i++) {
+        decide_name_mention(&a->seen, key_of(topic, wanted->partitions[i].partition_index, arena),
+                            ARENA_NEW(arena, enum decide_mention));
+    }
+}
 
 static enum err alter_one(struct altering *a, const struct metadata_topic *topic,
                           const WANTED *wanted, struct slice *why)
@@ -173,10 +193,9 @@ static enum err alter_one(struct altering *a, const struct metadata_topic *topic
                            wanted->partition_index);
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    uint8_t *key = arena_alloc(in->arena, sizeof topic->id + sizeof(int32_t));
-    memcpy(key, &topic->id, sizeof topic->id);
-    memcpy(key + sizeof topic->id, &wanted->partition_index, sizeof(int32_t));
-    if (map_put(&a->seen, slice_of(key, sizeof topic->id + sizeof(int32_t)), key) != NULL) {
+    const enum decide_mention *mention =
+        map_get(&a->seen, key_of(topic, wanted->partition_index, in->arena));
+    if (*mention != DECIDE_MENTION_ONLY) {
         *why = decide_text(in->arena, "The partition is in the request more than once.");
         return ERR_INVALID_REQUEST;
     }
@@ -266,6 +285,9 @@ void decide_alter_reassignments(const struct decide_input *in,
     response->responses =
         ARENA_ARRAY(in->arena, count, struct wire_alter_partition_reassignments_response_responses);
     response->responses_count = (int32_t)count;
+    for (size_t i = 0; i < count; i++) {
+        note_mentions(&a, &request->topics[i]);
+    }
     decision_atomic_begin(out);
     for (size_t i = 0; i < count; i++) {
         alter_topic(&a, &request->topics[i], &response->responses[i]);

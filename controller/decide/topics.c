@@ -345,24 +345,6 @@ static void create_topic(struct creation *c, const struct wire_create_topics_req
 
 /* ---- the request ---- */
 
-/* first[i] becomes the place where the i-th name is met first; twice[] is set there if it is met
- * again. */
-static void find_duplicates(const struct wire_create_topics_request *request, int32_t *first,
-                            bool *twice)
-{
-    struct map names = {0};
-    for (int32_t i = 0; i < request->topics_count; i++) {
-        int32_t *seen = map_get(&names, request->topics[i].name);
-        first[i] = seen == NULL ? i : *seen;
-        if (seen == NULL) {
-            map_put(&names, request->topics[i].name, &first[i]);
-        } else {
-            twice[*seen] = true;
-        }
-    }
-    map_fini(&names);
-}
-
 static bool too_many_partitions(const struct decide_input *in,
                                 const struct wire_create_topics_request *request)
 {
@@ -381,20 +363,23 @@ void decide_create_topics(const struct decide_input *in,
         ARENA_NEW(in->arena, struct wire_create_topics_response);
     response->topics = ARENA_ARRAY(in->arena, count, struct wire_create_topics_response_topics);
     out->response = response;
-    int32_t *first = ARENA_ARRAY(in->arena, count, int32_t);
-    bool *twice = ARENA_ARRAY(in->arena, count, bool);
-    find_duplicates(request, first, twice);
+    enum decide_mention *mentions = ARENA_ARRAY(in->arena, count, enum decide_mention);
+    struct map seen = {0};
+    for (size_t i = 0; i < count; i++) {
+        decide_name_mention(&seen, request->topics[i].name, &mentions[i]);
+    }
+    map_fini(&seen);
     bool too_many = too_many_partitions(in, request);
     struct creation c = {.in = in, .out = out, .validate_only = request->validate_only};
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct wire_create_topics_request_topics *topic = &request->topics[i];
-        if (first[i] != i) {
+        if (mentions[i] == DECIDE_MENTION_LATER) {
             continue;
         }
         struct wire_create_topics_response_topics *result =
             &response->topics[response->topics_count++];
         *result = (struct wire_create_topics_response_topics){.name = topic->name};
-        if (twice[i]) {
+        if (mentions[i] == DECIDE_MENTION_FIRST) {
             refuse(result, ERR_INVALID_REQUEST, slice_str("Duplicate topic name."));
         } else if (too_many) {
             refuse(result, ERR_POLICY_VIOLATION,
@@ -408,7 +393,18 @@ void decide_create_topics(const struct decide_input *in,
 
 /* ---- DeleteTopics ---- */
 
-static enum err delete_one(const struct decide_input *in, struct map *done,
+/* What tells an entry's topic from others, whether it is given by name or by id. */
+static struct slice identity_of(const struct decide_input *in,
+                                const struct wire_delete_topics_response_responses *entry)
+{
+    if (!slice_is_null(entry->name)) {
+        return entry->name;
+    }
+    const struct metadata_topic *topic = metadata_topic_by_id(in->image, entry->topic_id);
+    return topic == NULL ? MAP_KEY(entry->topic_id) : topic->name;
+}
+
+static enum err delete_one(const struct decide_input *in, bool is_repeated,
                            struct wire_delete_topics_response_responses *result,
                            struct decision *out, struct slice *why)
 {
@@ -425,16 +421,15 @@ static enum err delete_one(const struct decide_input *in, struct map *done,
     }
     const struct metadata_topic *topic = by_id ? metadata_topic_by_id(in->image, result->topic_id)
                                                : metadata_topic_by_name(in->image, result->name);
+    if (is_repeated) {
+        *why = slice_str(by_id ? "Duplicate topic id." : "Duplicate topic name.");
+        return ERR_INVALID_REQUEST;
+    }
     if (topic == NULL) {
         return by_id ? ERR_UNKNOWN_TOPIC_ID : ERR_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    if (map_get(done, MAP_KEY(topic->id)) != NULL) {
-        *why = decide_text(in->arena, "The topic is in the request more than once.");
-        return ERR_INVALID_REQUEST;
-    }
     TRY(decide_check_rules(in, &(struct topic_change){.name = topic->name, .deletes = true}, why));
     TRY(decide_mutate(in, topic->partition_count, out, why));
-    map_put(done, MAP_KEY(topic->id), result);
     result->name = topic->name;
     result->topic_id = topic->id;
     decision_add(out, METADATA_RECORD_REMOVE_TOPIC)->remove_topic.topic_id = topic->id;
@@ -445,22 +440,30 @@ void decide_delete_topics(const struct decide_input *in,
                           const struct wire_delete_topics_request *request, struct decision *out)
 {
     bool by_id = in->api_version >= DELETE_BY_ID;
-    int32_t count = by_id ? request->topics_count : request->topic_names_count;
+    size_t count = (size_t)max_i64(by_id ? request->topics_count : request->topic_names_count, 0);
     struct wire_delete_topics_response *response =
         ARENA_NEW(in->arena, struct wire_delete_topics_response);
-    response->responses = ARENA_ARRAY(in->arena, (size_t)max_i64(count, 0),
-                                      struct wire_delete_topics_response_responses);
+    response->responses =
+        ARENA_ARRAY(in->arena, count, struct wire_delete_topics_response_responses);
     out->response = response;
-    struct map done = {0};
-    for (int32_t i = 0; i < count; i++) {
-        struct wire_delete_topics_response_responses *result = &response->responses[i];
-        result->name = by_id ? request->topics[i].name : request->topic_names[i];
-        result->topic_id = by_id ? request->topics[i].topic_id : UUID_ZERO;
-        struct slice why = SLICE_NULL;
-        enum err e = delete_one(in, &done, result, out, &why);
-        result->error_code = err_wire(e);
-        result->error_message = why;
+    enum decide_mention *mentions = ARENA_ARRAY(in->arena, count, enum decide_mention);
+    struct map seen = {0};
+    for (size_t i = 0; i < count; i++) {
+        struct wire_delete_topics_response_responses *entry = &response->responses[i];
+        entry->name = by_id ? request->topics[i].name : request->topic_names[i];
+        entry->topic_id = by_id ? request->topics[i].topic_id : UUID_ZERO;
+        decide_name_mention(&seen, identity_of(in, entry), &mentions[i]);
     }
-    response->responses_count = (int32_t)max_i64(count, 0);
-    map_fini(&done);
+    map_fini(&seen);
+    for (size_t i = 0; i < count; i++) {
+        if (mentions[i] == DECIDE_MENTION_LATER) {
+            continue;
+        }
+        struct wire_delete_topics_response_responses result = response->responses[i];
+        struct slice why = SLICE_NULL;
+        enum err e = delete_one(in, mentions[i] == DECIDE_MENTION_FIRST, &result, out, &why);
+        result.error_code = err_wire(e);
+        result.error_message = why;
+        response->responses[response->responses_count++] = result;
+    }
 }

@@ -590,7 +590,9 @@ static void refuse_repeated(struct daemon_alter *alter, int8_t type)
     struct map seen = {0};
     for (size_t i = 0; i < alter->count; i++) {
         struct resource *r = &alter->resources[i];
-        if (r->type == type && map_put(&seen, r->name, r) != NULL) {
+        struct resource *earlier = r->type == type ? map_put(&seen, r->name, r) : NULL;
+        if (earlier != NULL) {
+            answer(alter, earlier, ERR_INVALID_REQUEST, slice_str(text));
             answer(alter, r, ERR_INVALID_REQUEST, slice_str(text));
         }
     }

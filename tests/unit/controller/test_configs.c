@@ -296,10 +296,15 @@ START_TEST(legacy_form_replaces_everything)
     struct decision *out = world_begin(&w);
     struct decide_input in = world_input(&w);
     decide_alter_configs(&in, &request, out);
-    world_apply(&w);
+    ck_assert_uint_eq(world_apply(&w), 0);
     const struct wire_alter_configs_response *response = out->response;
-    ck_assert_int_eq(response->responses[0].error_code, 0);
+    ck_assert_int_eq(response->responses[0].error_code, ERR_INVALID_REQUEST);
     ck_assert_int_eq(response->responses[1].error_code, ERR_INVALID_REQUEST);
+    request.resources_count = 1;
+    out = world_begin(&w);
+    in = world_input(&w);
+    decide_alter_configs(&in, &request, out);
+    ck_assert_uint_eq(world_apply(&w), 2);
     ck_assert(slice_is_null(VALUE(METADATA_CONFIG_TOPIC, "t", "retention.ms")));
     ck_assert(slice_eq_str(VALUE(METADATA_CONFIG_TOPIC, "t", "segment.ms"), "7"));
     world_fini(&w);

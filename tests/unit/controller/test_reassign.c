@@ -104,7 +104,7 @@ START_TEST(refusals)
 }
 END_TEST
 
-START_TEST(a_partition_named_twice_is_moved_once)
+START_TEST(a_partition_named_twice_is_not_moved)
 {
     struct world w;
     set_up(&w, "1,2,3");
@@ -118,9 +118,9 @@ START_TEST(a_partition_named_twice_is_moved_once)
     struct decision *out = world_begin(&w);
     struct decide_input in = world_input(&w);
     decide_alter_reassignments(&in, &request, out);
-    ck_assert_uint_eq(world_apply(&w), 1);
+    ck_assert_uint_eq(world_apply(&w), 0);
     const struct wire_alter_partition_reassignments_response *response = out->response;
-    ck_assert_int_eq(response->responses[0].partitions[0].error_code, 0);
+    ck_assert_int_eq(response->responses[0].partitions[0].error_code, ERR_INVALID_REQUEST);
     ck_assert_int_eq(response->responses[0].partitions[1].error_code, ERR_INVALID_REQUEST);
     world_fini(&w);
 }
@@ -472,7 +472,7 @@ START_TEST(what_moves_is_listed)
 }
 END_TEST
 
-UNIT_MAIN("reassign", refusals, a_partition_named_twice_is_moved_once,
+UNIT_MAIN("reassign", refusals, a_partition_named_twice_is_not_moved,
           too_many_partitions_are_refused_as_a_whole, more_replicas_than_fit_are_refused,
           another_order_is_taken_at_once, grows_when_the_new_replica_is_in_sync,
           shrinks_at_once_and_the_leader_moves, does_not_shrink_to_what_is_not_in_sync,

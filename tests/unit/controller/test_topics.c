@@ -369,9 +369,9 @@ START_TEST(deletes_nothing_when_it_is_forbidden_or_asked_twice)
     in.api_version = 3;
     decide_delete_topics(&in, &request, out);
     const struct wire_delete_topics_response *response = out->response;
-    ck_assert_uint_eq(out->count, 1);
-    ck_assert_int_eq(response->responses[0].error_code, 0);
-    ck_assert_int_eq(response->responses[1].error_code, ERR_INVALID_REQUEST);
+    ck_assert_uint_eq(out->count, 0);
+    ck_assert_int_eq(response->responses_count, 1);
+    ck_assert_int_eq(response->responses[0].error_code, ERR_INVALID_REQUEST);
     world_set(&w, "delete.topic.enable=false");
     ck_assert_int_eq(delete_topic(&w, "a", UUID_ZERO), ERR_TOPIC_DELETION_DISABLED);
     ck_assert_int_eq(delete_topic(&w, "unknown", UUID_ZERO), ERR_TOPIC_DELETION_DISABLED);
