@@ -78,7 +78,7 @@ PUBLIC = {
     "decode": ["decode.h"],
     "proto": "*",
     "proto/kafka": ["wire.h", "batch.h", "legacy.h", "compress.h", "field.h", "messages.h",
-                    "elect_leaders.h",
+                    "elect_leaders.h", "lists.h",
                     "echo.h", "tags.h", "aborted.h", "fetched.h", "list_offsets.h", "one_way.h",
                     "repair_archive.h", "set_aside.h", "mirror.h", "fetch_session.h",
                     "cluster_time.h", "diagnosis.h", "link_state.h", "refusal.h", "shard_append.h",

@@ -72,20 +72,6 @@ static struct group_deletion_part *part_of(struct group_deletion *deletion,
     return part;
 }
 
-/* Each name once; returns how many. */
-static int32_t drop_repeated(struct slice *names, int32_t count)
-{
-    struct map seen = {0};
-    int32_t kept = 0;
-    for (int32_t i = 0; i < count; i++) {
-        if (map_put(&seen, names[i], names) == NULL) {
-            names[kept++] = names[i];
-        }
-    }
-    map_fini(&seen);
-    return kept;
-}
-
 static void split(struct broker *broker, struct group_deletion *deletion, const struct slice *names,
                   int32_t count)
 {
@@ -113,7 +99,7 @@ void broker_api_delete_groups(void *arg, struct net_request *req)
     struct broker *broker = arg;
     struct wire_delete_groups_request *request = req->body;
     struct group_deletion *deletion = ARENA_NEW(&req->arena, struct group_deletion);
-    int32_t count = drop_repeated(request->groups_names, request->groups_names_count);
+    int32_t count = request->groups_names_count; /* each name once (proto/kafka/lists.h) */
     deletion->req = req;
     wire_init(wire_response(WIRE_API_DELETE_GROUPS), &deletion->response);
     deletion->response.results =

@@ -130,8 +130,7 @@ static void describe_named(struct describing *d,
     qsort(request->topics, (size_t)request->topics_count, sizeof request->topics[0], by_name);
     for (int32_t i = 0; i < request->topics_count; i++) {
         struct slice name = request->topics[i].name;
-        bool repeated = i > 0 && slice_eq(name, request->topics[i - 1].name);
-        if (repeated || slice_cmp(name, d->from_topic) < 0) {
+        if (slice_cmp(name, d->from_topic) < 0) {
             continue;
         }
         if (stops_before(d, name)) {

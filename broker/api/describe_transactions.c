@@ -71,6 +71,7 @@ struct listing {
     struct wire_list_transactions_response *response;
     struct arena *arena;
     struct metadata_pattern *pattern; /* NULL: every id */
+    struct map producer_ids;          /* empty: every producer */
     int64_t now_ms;
     int32_t room;
 };
@@ -106,19 +107,15 @@ static bool has_state(const struct wire_list_transactions_request *request, enum
     return any;
 }
 
-static bool has_producer(const struct wire_list_transactions_request *request, int64_t producer_id)
+static bool has_producer(const struct listing *l, int64_t producer_id)
 {
-    bool any = request->producer_id_filters_count <= 0;
-    for (int32_t i = 0; i < request->producer_id_filters_count; i++) {
-        any = any || request->producer_id_filters[i] == producer_id;
-    }
-    return any;
+    return l->producer_ids.count == 0 || map_get(&l->producer_ids, MAP_KEY(producer_id)) != NULL;
 }
 
 static bool is_wanted(const struct listing *l, const struct txn_info *info)
 {
     int64_t duration = l->request->duration_filter;
-    return has_state(l->request, info->state) && has_producer(l->request, info->producer_id) &&
+    return has_state(l->request, info->state) && has_producer(l, info->producer_id) &&
            (duration < 0 || l->now_ms - info->start_ms > duration) &&
            (l->pattern == NULL || metadata_pattern_matches(l->pattern, info->id));
 }
@@ -174,11 +171,15 @@ void broker_api_list_transactions(void *broker, struct net_request *req)
     if (l.pattern != NULL) {
         metadata_pattern_limit(l.pattern, REGEX_MATCH_LIMIT, REGEX_DEPTH_LIMIT);
     }
+    for (int32_t i = 0; i < request->producer_id_filters_count; i++) {
+        map_put(&l.producer_ids, MAP_KEY(request->producer_id_filters[i]), &l);
+    }
     tell_unknown_states(&l);
     if (e == ERR_NONE) {
         e = list_all(broker, &l);
     }
     response.error_code = err_wire(e);
     net_reply(req, &response);
+    map_fini(&l.producer_ids);
     metadata_pattern_free(l.pattern);
 }

@@ -170,6 +170,25 @@ static void fill_named(struct answering *a, const struct wire_metadata_request_t
     out->error_code = err_wire(by_id ? ERR_UNKNOWN_TOPIC_ID : missing_topic(a, wanted->name));
 }
 
+/* No name and no id is repeated (proto/kafka/lists.h), but a topic may be given by both. */
+static void fill_wanted(struct answering *a)
+{
+    const struct wire_metadata_request *request = a->req->body;
+    struct map listed = {0};
+    a->out->topics =
+        wire_new_array(&wire_msg_metadata_response_topics, &a->req->arena, request->topics_count);
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        TOPIC *out = &a->out->topics[a->out->topics_count];
+        fill_named(a, &request->topics[i], out);
+        if (out->error_code != ERR_NONE || map_put(&listed, out->name, a) == NULL) {
+            a->out->topics_count++;
+        } else {
+            wire_init(&wire_msg_metadata_response_topics, out);
+        }
+    }
+    map_fini(&listed);
+}
+
 static bool wants_all(const struct net_request *req)
 {
     const struct wire_metadata_request *request = req->body;
@@ -198,12 +217,7 @@ void broker_api_metadata(void *broker, struct net_request *req)
     if (wants_all(req)) {
         fill_all(&a);
     } else {
-        response.topics =
-            wire_new_array(&wire_msg_metadata_response_topics, &req->arena, request->topics_count);
-        response.topics_count = request->topics_count;
-        for (int32_t i = 0; i < request->topics_count; i++) {
-            fill_named(&a, &request->topics[i], &response.topics[i]);
-        }
+        fill_wanted(&a);
     }
     net_reply(req, &response);
 }

@@ -6,6 +6,7 @@
 #include "controller/api/dispatch.h"
 #include "controller/api/handlers.h"
 #include "controller/server_struct.h"
+#include "proto/kafka/lists.h"
 
 /* The principal as "type:name", null for the one that everybody is without authentication. */
 static enum err read_principal(struct slice bytes, struct arena *arena, struct slice *out,
@@ -115,7 +116,13 @@ void controller_serve_envelope(struct rpc *outer)
     inner->door = &outer->server->front.door;
     inner->since_us =
         daemon_door_enter(inner->door, inner->header.api_key, envelope->request_data.len);
-    if (!daemon_door_is_guarded(inner->door) || may_enter(inner)) {
+    const char *why;
+    const void *refusal =
+        wire_lists_apply(&inner->header, (void *)(uintptr_t)inner->body, envelope->request_data.len,
+                         controller_rpc_arena(outer), &why);
+    if (refusal != NULL) {
+        controller_rpc_reply(inner, refusal);
+    } else if (!daemon_door_is_guarded(inner->door) || may_enter(inner)) {
         controller_dispatch(inner);
     }
 }

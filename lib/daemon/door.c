@@ -4,6 +4,7 @@
 #include "metadata/settings/settings.h"
 #include "security/security.h"
 #include "proto/kafka/field.h"
+#include "proto/kafka/lists.h"
 #include "proto/kafka/one_way.h"
 
 enum { REPORT_MS = 60 * 1000 };
@@ -272,7 +273,14 @@ static void handle_if_allowed(struct daemon_door *door, const struct net_api *ap
     if (door->resolve_names != NULL) {
         door->resolve_names(arg, req);
     }
-    if (!daemon_door_is_guarded(door) || may_enter(door, req)) {
+    const char *why;
+    const void *refusal =
+        wire_lists_apply(&req->header, req->body, req->raw.len, &req->arena, &why);
+    if (refusal != NULL) { /* many responses have no place for the reason */
+        log_warn(door->log, "requests", "request refused", "peer=%s api=%s reason=\"%s\"",
+                 net_conn_peer(req->conn), wire_api(api->key)->name, why);
+        net_reply(req, refusal);
+    } else if (!daemon_door_is_guarded(door) || may_enter(door, req)) {
         api->handle(arg, req);
     }
 }

@@ -1,6 +1,7 @@
 /* Settings in effect, for DescribeConfigs. */
 #include "metadata/describe/configs.h"
 
+#include "base/map.h"
 #include "metadata/settings/client_metrics.h"
 #include "metadata/settings/lines.h"
 #include "metadata/settings/rows.h"
@@ -11,11 +12,16 @@
 
 enum { VERSION_DOCUMENTATION = 3 };
 
+/* In one request. A group need not exist, so nothing that is stored bounds such a response. */
+enum { GROUPS_MAX = 10000 };
+
 struct describing {
     const struct settings_view *view;
     const struct wire_describe_configs_request *request;
     int16_t version;
     const struct wire_describe_configs_request_resources *resource;
+    struct map keys; /* those that the request names */
+    int groups;      /* in the request, up to this resource */
     enum settings_scope scope;
     bool of_all; /* the dynamic default of all brokers */
     struct arena *arena;
@@ -28,15 +34,7 @@ static bool is_wanted(const struct describing *d, struct slice name)
                                                        slice_str(""), name))) {
         return false; /* only what is set there is there */
     }
-    if (d->resource->configuration_keys_count < 0) {
-        return true;
-    }
-    for (int i = 0; i < d->resource->configuration_keys_count; i++) {
-        if (slice_eq(d->resource->configuration_keys[i], name)) {
-            return true;
-        }
-    }
-    return false;
+    return d->resource->configuration_keys_count < 0 || map_get(&d->keys, name) != NULL;
 }
 
 /* Tools take a throttle that is listed for one that is set, as Apache Kafka lists no other. */
@@ -259,6 +257,9 @@ static enum err check_broker(struct describing *d)
 
 static enum err check_group(const struct describing *d)
 {
+    if (d->groups > GROUPS_MAX) {
+        return refuse(d, ERR_INVALID_REQUEST, "A request may describe at most 10000 groups.");
+    }
     return d->resource->resource_name.len == 0
                ? refuse(d, ERR_INVALID_REQUEST, "Group name must not be empty.")
                : ERR_NONE;
@@ -317,15 +318,22 @@ void metadata_describe_configs(const struct settings_view *view,
     out->results = wire_new_array(&wire_msg_describe_configs_response_results, arena,
                                   request->resources_count);
     out->results_count = request->resources_count;
+    int groups = 0;
     for (int i = 0; i < request->resources_count; i++) {
+        groups += request->resources[i].resource_type == METADATA_CONFIG_GROUP;
         struct describing d = {.view = view,
                                .request = request,
                                .version = version,
+                               .groups = groups,
                                .resource = &request->resources[i],
                                .arena = arena,
                                .result = &out->results[i]};
         d.result->resource_type = d.resource->resource_type;
         d.result->resource_name = d.resource->resource_name;
+        for (int k = 0; k < d.resource->configuration_keys_count; k++) {
+            map_put(&d.keys, d.resource->configuration_keys[k], &d);
+        }
         d.result->error_code = err_wire(describe(&d));
+        map_fini(&d.keys);
     }
 }

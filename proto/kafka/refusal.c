@@ -146,6 +146,31 @@ static void refuse_list(const struct wire_echo *levels, const struct wire_messag
     }
 }
 
+/* The lists of all items are joined first, because each append copies the response's list. */
+static void refuse_inner_lists(const struct wire_api_mirror *mirror, const void *body,
+                               const struct wire_echo_saying *saying,
+                               const struct wire_echo_asked *response)
+{
+    const struct wire_message *request = wire_request(mirror->api);
+    const struct wire_message *item = wire_field_items(request, mirror->inside);
+    const char *list = mirror->levels->asked;
+    size_t size = wire_field_size(item, list);
+    struct buf all = {0};
+    int32_t count;
+    const char *at = wire_field_list(request, body, mirror->inside, &count);
+    for (int32_t i = 0; i < count; i++, at += wire_size(item)) {
+        int32_t inner_count;
+        const void *inner = wire_field_list(item, at, list, &inner_count);
+        if (inner_count > 0) {
+            buf_put(&all, inner, (size_t)inner_count * size);
+        }
+    }
+    void *joined = wire_new(item, saying->arena);
+    wire_field_set_list(item, joined, list, all.data, (int32_t)(all.len / size));
+    refuse_list(mirror->levels, item, joined, saying, response);
+    buf_fini(&all);
+}
+
 /* False: that version of the request has no list whose items could say so. */
 static bool refuse_items(int16_t api, const void *body, const struct wire_echo_saying *saying,
                          void *response)
@@ -167,12 +192,7 @@ static bool refuse_items(int16_t api, const void *body, const struct wire_echo_s
             refuse_list(mirror->levels, request, body, saying, &into);
             continue;
         }
-        const struct wire_message *item = wire_field_items(request, mirror->inside);
-        int32_t count;
-        const char *at = wire_field_list(request, body, mirror->inside, &count);
-        for (int32_t k = 0; k < count; k++, at += wire_size(item)) {
-            refuse_list(mirror->levels, item, at, saying, &into);
-        }
+        refuse_inner_lists(mirror, body, saying, &into);
     }
     return has_lists;
 }

@@ -1,36 +1,80 @@
 /* The answer of a handler, with what was denied, and without what the client may not know of. */
+#include "base/map.h"
 #include "security/acl/pass.h"
 #include "proto/kafka/field.h"
 
 /* ---- what was denied ---- */
 
-/* The item of the outer list that the refusal belongs into; NULL: the handler has none. */
-static void *find_outer(const struct wire_message *m, void *response,
-                        const struct acl_refused *refused)
-{
+/* The denied items of one list of the response. They are appended at once, as that copies it. */
+struct denied {
+    const char *list;
+    struct buf items;
     int32_t count;
-    char *at = wire_field_list(m, response, refused->inside, &count);
-    const struct wire_message *item = wire_field_items(m, refused->inside);
-    for (int32_t i = 0; i < count; i++, at += wire_size(item)) {
-        if (slice_eq(*(const struct slice *)wire_field_at(item, at, "GroupId"), refused->of)) {
-            return at;
-        }
+};
+
+static void collect(struct denied *denied, const struct wire_message *owner,
+                    const struct acl_refused *refused)
+{
+    denied->list = refused->list;
+    buf_put(&denied->items, refused->item, wire_field_size(owner, refused->list));
+    denied->count++;
+}
+
+static void append_denied(struct denied *denied, const struct wire_message *owner, void *out,
+                          struct arena *arena)
+{
+    if (denied != NULL && denied->count > 0) {
+        struct wire_echo_asked more = {.items = denied->items.data, .count = denied->count};
+        wire_echo_append(owner, out, denied->list, arena, &more);
+        denied->count = 0;
     }
-    return NULL;
+}
+
+/* Topics go into the first item of their group, if the handler has made one. */
+static void add_refused_to_groups(const struct acl_pass *pass, const struct wire_message *m,
+                                  void *response, const char *inside)
+{
+    const struct wire_message *group = wire_field_items(m, inside);
+    struct map by_group = {0};
+    for (const struct acl_refused *r = pass->refused; r != NULL; r = r->next) {
+        if (r->inside == NULL) {
+            continue;
+        }
+        struct denied *denied = map_get(&by_group, r->of);
+        if (denied == NULL) {
+            denied = ARENA_NEW(pass->arena, struct denied);
+            map_put(&by_group, r->of, denied);
+        }
+        collect(denied, group, r);
+    }
+    int32_t count;
+    char *item = wire_field_list(m, response, inside, &count);
+    for (int32_t i = 0; i < count; i++, item += wire_size(group)) {
+        const struct slice *id = wire_field_at(group, item, "GroupId");
+        append_denied(map_get(&by_group, *id), group, item, pass->arena);
+    }
+    size_t at = 0;
+    for (struct denied *denied; (denied = map_next(&by_group, &at)) != NULL;) {
+        buf_fini(&denied->items);
+    }
+    map_fini(&by_group);
 }
 
 static void add_refused(const struct acl_pass *pass, const struct wire_message *m, void *response)
 {
+    struct denied denied = {0};
+    const char *inside = NULL;
     for (const struct acl_refused *r = pass->refused; r != NULL; r = r->next) {
-        struct wire_echo_asked more = {.items = r->item, .count = 1};
         if (r->inside == NULL) {
-            wire_echo_append(m, response, r->list, pass->arena, &more);
-            continue;
+            collect(&denied, m, r);
+        } else {
+            inside = r->inside;
         }
-        void *outer = find_outer(m, response, r);
-        if (outer != NULL) {
-            wire_echo_append(wire_field_items(m, r->inside), outer, r->list, pass->arena, &more);
-        }
+    }
+    append_denied(&denied, m, response, pass->arena);
+    buf_fini(&denied.items);
+    if (inside != NULL) {
+        add_refused_to_groups(pass, m, response, inside);
     }
 }
 
