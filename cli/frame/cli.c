@@ -126,12 +126,12 @@ static void complain_output(void)
 bool cli_put(struct buf *out)
 {
     struct slice text = buf_slice(out);
-    buf_reset(out);
-    if (fwrite(text.data, 1, text.len, stdout) == text.len && fflush(stdout) == 0) {
-        return true;
+    bool is_written = fwrite(text.data, 1, text.len, stdout) == text.len && fflush(stdout) == 0;
+    if (!is_written) {
+        complain_output();
     }
-    complain_output();
-    return false;
+    buf_reset(out);
+    return is_written;
 }
 
 void cli_print(struct cli *cli, struct buf *out)

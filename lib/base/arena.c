@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "base/sanitizer.h"
 
 struct arena_block {
     struct arena_block *next;
@@ -18,22 +19,32 @@ enum {
     ARENA_ALIGN = _Alignof(max_align_t),
 };
 
+/* With AddressSanitizer, every allocation takes twice its space, and the excess stays poisoned.
+ * `used` and `total` do not count the excess, so limits on memory act as in other builds. */
+enum { SPREAD = SANITIZER_IS_ON ? 2 : 1, GAP_BEFORE = SANITIZER_IS_ON ? ARENA_ALIGN : 0 };
+
+static void add_block(struct arena *a, size_t size)
+{
+    struct arena_block *block = mem_alloc(sizeof *block + size * SPREAD);
+    SANITIZER_POISON(block->bytes, size * SPREAD);
+    block->next = a->head;
+    block->size = size;
+    a->head = block;
+    a->used = 0;
+    a->total += size;
+}
+
 void *arena_alloc(struct arena *a, size_t size)
 {
     ASSERT(size <= SIZE_MAX / 4);
-    size = (size + ARENA_ALIGN - 1) / ARENA_ALIGN * ARENA_ALIGN;
-    if (a->head == NULL || size > a->head->size - a->used) {
+    size_t aligned = (size + ARENA_ALIGN - 1) / ARENA_ALIGN * ARENA_ALIGN;
+    if (a->head == NULL || aligned > a->head->size - a->used) {
         size_t grown = a->head == NULL ? ARENA_BLOCK_MIN : min_size(a->head->size * 2, 1 << 20);
-        size_t block_size = max_size(size, grown);
-        struct arena_block *block = mem_alloc(sizeof *block + block_size);
-        block->next = a->head;
-        block->size = block_size;
-        a->head = block;
-        a->used = 0;
-        a->total += block_size;
+        add_block(a, max_size(aligned, grown));
     }
-    void *at = a->head->bytes + a->used;
-    a->used += size;
+    void *at = a->head->bytes + a->used * SPREAD + min_size(aligned, GAP_BEFORE);
+    a->used += aligned;
+    SANITIZER_UNPOISON(at, size);
     return memset(at, 0, size);
 }
 
@@ -85,6 +96,9 @@ static void free_blocks(struct arena_block *block)
 void arena_reset(struct arena *a)
 {
     if (a->head != NULL) {
+        if (SANITIZER_IS_ON && a->used > 0) {
+            add_block(a, a->head->size); /* so that old pointers lead to freed memory */
+        }
         free_blocks(a->head->next);
         a->head->next = NULL;
         a->used = 0;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "base/sanitizer.h"
 
 enum { BUF_CAP_MIN = 64 };
 
@@ -16,6 +17,10 @@ void buf_fini(struct buf *b)
 
 void buf_reset(struct buf *b)
 {
+    if (SANITIZER_IS_ON && b->len > 0) { /* so that old pointers lead to freed memory */
+        mem_free(b->data);
+        b->data = mem_alloc(b->cap);
+    }
     b->len = 0;
 }
 

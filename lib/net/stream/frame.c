@@ -2,6 +2,7 @@
 #include "net/stream/frame.h"
 
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "net/stream/budget.h"
 
 static void trim(void *arg);
@@ -82,6 +83,7 @@ struct frame_buf *frame_buf_new(struct frame_pool *pool, size_t size)
         from->count--;
         from->count_min = min_size(from->count_min, from->count);
         pool->bytes -= buf->cap;
+        SANITIZER_UNPOISON(buf->data, buf->cap);
     } else {
         size_t cap = cap_of(class, size);
         buf = mem_alloc(sizeof *buf + cap);
@@ -176,6 +178,7 @@ void frame_buf_unref(struct frame_buf *buf)
         return;
     }
     struct frame_class *class = &pool->classes[buf->class];
+    SANITIZER_POISON(buf->data, buf->cap);
     buf->next = class->free;
     class->free = buf;
     class->count++;

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#include "base/sanitizer.h"
 #include "net/stream/budget.h"
 #include "net/stream/tls.h"
 
@@ -29,14 +30,19 @@ void input_fini(struct input *in)
 static struct frame_buf *take_scratch(struct net_loop *loop)
 {
     struct frame_buf *scratch = loop->scratch_in;
+    if (scratch == NULL) {
+        return frame_buf_new(&loop->pool, SCRATCH_IN_BYTES);
+    }
     loop->scratch_in = NULL;
-    return scratch != NULL ? scratch : frame_buf_new(&loop->pool, SCRATCH_IN_BYTES);
+    SANITIZER_UNPOISON(scratch->data, scratch->cap);
+    return scratch;
 }
 
 /* Requests that are kept by their handlers keep the buffer; it counts from now on. */
 static void give_scratch(struct stream *s, struct frame_buf *scratch)
 {
     if (scratch->refs == 1 && s->loop->scratch_in == NULL) {
+        SANITIZER_POISON(scratch->data, scratch->cap);
         s->loop->scratch_in = scratch;
         return;
     }

@@ -1,6 +1,7 @@
 /* Memory of one request. */
 #include "base/arena.h"
 
+#include "base/sanitizer.h"
 #include "tests/unit/unit.h"
 
 START_TEST(an_array_that_overflows)
@@ -79,7 +80,7 @@ START_TEST(reset_keeps_one_block)
     ck_assert_uint_lt(a.total, total);
     ck_assert_uint_ge(a.total, 200000);
     uint8_t *again = arena_alloc(&a, 1000);
-    ck_assert_ptr_eq(again, large);
+    ck_assert_int_eq(again == large, !SANITIZER_IS_ON);
     ck_assert_int_eq(again[999], 0);
     arena_fini(&a);
 }

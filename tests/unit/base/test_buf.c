@@ -1,6 +1,7 @@
 /* The growing buffer, and that the reader takes back what it was given. */
 #include "base/buf.h"
 
+#include "base/sanitizer.h"
 #include "tests/unit/unit.h"
 
 START_TEST(patch_before_there_are_four_bytes)
@@ -128,7 +129,7 @@ START_TEST(grows_and_keeps_what_it_has)
     uint8_t *memory = b.data;
     buf_reset(&b);
     buf_put_i32(&b, 7);
-    ck_assert_ptr_eq(b.data, memory);
+    ck_assert_int_eq(b.data == memory, !SANITIZER_IS_ON);
     buf_fini(&b);
 }
 END_TEST

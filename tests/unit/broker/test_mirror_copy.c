@@ -31,7 +31,7 @@ static struct slice respond(int64_t high_watermark)
     struct wire_fetch_response_responses_partitions response = {.high_watermark = high_watermark,
                                                                 .log_start_offset = source_start,
                                                                 .records = buf_slice(&sent)};
-    buf_reset(&sent);
+    sent.len = 0; /* the result may borrow its bytes */
     buf_reset(&built);
     struct slice batches = mirror_copy_take(&copy, &response, true, &built);
     mirror_copy_note_fetch(&copy, copy.facts.now_ms);
