@@ -33,15 +33,12 @@ struct bearer_keys {
 
 /* ---- numbers and texts ---- */
 
-bool bearer_take_base64(struct slice text, struct buf *out)
+/* In either alphabet, with or without padding: issuers publish their keys in all these forms. */
+static bool take_any_base64(struct slice text, struct buf *out)
 {
     struct buf padded = {0};
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i];
-        if (c == '+' || c == '/' || c == '=') {
-            buf_fini(&padded);
-            return false;
-        }
         buf_put_u8(&padded, c == '-' ? '+' : c == '_' ? '/' : c);
     }
     while (padded.len % 4 != 0) {
@@ -52,11 +49,21 @@ bool bearer_take_base64(struct slice text, struct buf *out)
     return good;
 }
 
+bool bearer_take_base64(struct slice text, struct buf *out)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] == '+' || text.data[i] == '/' || text.data[i] == '=') {
+            return false;
+        }
+    }
+    return take_any_base64(text, out);
+}
+
 static bool take_member(const json_t *object, const char *name, struct buf *out)
 {
     const json_t *value = json_object_get(object, name);
     buf_reset(out);
-    return json_is_string(value) && bearer_take_base64(slice_str(json_string_value(value)), out) &&
+    return json_is_string(value) && take_any_base64(slice_str(json_string_value(value)), out) &&
            out->len > 0;
 }
 

@@ -1,6 +1,8 @@
 /* Which tokens of OAUTHBEARER are good. */
 #include "security/sasl/bearer.h"
 
+#include <jansson.h>
+
 #include "tests/lib/issuer.h"
 #include "tests/unit/unit.h"
 
@@ -112,6 +114,45 @@ static void expect_any_key_to_count(struct fixture *f)
     ck_assert_str_eq(check(f, &strict), "the token is signed by an algorithm that is not taken");
     issuer_free(other);
 }
+
+static void use_standard_base64(json_t *key, const char *name)
+{
+    struct buf text = {0};
+    for (const char *c = json_string_value(json_object_get(key, name)); c != NULL && *c != 0; c++) {
+        buf_put_u8(&text, *c == '-' ? '+' : *c == '_' ? '/' : (uint8_t)*c);
+    }
+    buf_put(&text, "==", -text.len % 4);
+    json_object_set_new(key, name, json_stringn((const char *)buf_slice(&text).data, text.len));
+    buf_fini(&text);
+}
+
+START_TEST(keys_may_be_in_standard_base64_but_tokens_may_not)
+{
+    struct fixture f;
+    struct buf json = {0};
+    begin(&f);
+    issuer_keys(f.issuer, &json);
+    json_t *set = json_loadb((const char *)json.data, json.len, 0, NULL);
+    json_t *keys = json_object_get(set, "keys");
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        use_standard_base64(json_array_get(keys, i), "n");
+        use_standard_base64(json_array_get(keys, i), "x");
+    }
+    char *text = json_dumps(set, 0);
+    bearer_keys_free(f.keys);
+    f.keys = bearer_keys_parse(slice_str(text), &json);
+    ck_assert_ptr_nonnull(f.keys);
+    expect_any_key_to_count(&f);
+    issuer_sign(f.issuer, "RS256", "rsa", GOOD, &f.token);
+    ck_assert_ptr_null(check(&f, &strict));
+    buf_put_str(&f.token, "==");
+    ck_assert_ptr_nonnull(check(&f, &strict));
+    free(text);
+    json_decref(set);
+    buf_fini(&json);
+    end(&f);
+}
+END_TEST
 
 /* RFC 7515, 4.1.4 and RFC 7517, 4.5. */
 START_TEST(key_ids_are_optional)
@@ -311,7 +352,8 @@ START_TEST(unsigned_tokens_are_taken_only_where_that_is_asked_for)
 END_TEST
 
 UNIT_MAIN("bearer", signed_tokens_are_good, forged_tokens_are_not, key_ids_are_optional,
-          an_unknown_key_is_named, times_issuer_audience_and_name_are_checked, names_have_a_limit,
+          keys_may_be_in_standard_base64_but_tokens_may_not, an_unknown_key_is_named,
+          times_issuer_audience_and_name_are_checked, names_have_a_limit,
           the_configured_claims_count, what_is_not_configured_is_refused,
           key_sets_without_a_key_are_refused,
           unsigned_tokens_are_taken_only_where_that_is_asked_for)
