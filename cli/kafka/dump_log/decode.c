@@ -8,6 +8,7 @@
 #include "cli/kafka/dump_log/metadata_record.h"
 #include "metadata/kafka/kafka.h"
 #include "metadata/metadata.h"
+#include "metadata/record/redact.h"
 
 /* ---- classes ---- */
 
@@ -216,25 +217,33 @@ static bool decode_kafka(struct slice value, struct arena *arena, struct kafka_r
 }
 
 /* Ours are inside of what Kafka takes for a NO_OP_RECORD. */
-static bool decode_ours(struct slice value, struct arena *arena, struct kafka_record *out)
+static bool decode_ours(struct slice value, struct arena *arena, struct metadata_record *out)
 {
-    struct metadata_record record;
-    if (metadata_kafka_is(value) ||
-        metadata_record_decode(value, arena, &record, NULL) != ERR_NONE) {
-        return false;
+    return !metadata_kafka_is(value) && metadata_record_decode(value, arena, out, NULL) == ERR_NONE;
+}
+
+/* As its equivalent in Kafka; a type that has none, as `craft log dump` prints it. */
+static void print_ours(struct metadata_record *record, struct arena *arena, struct buf *out)
+{
+    if (wire_record_type_find(wire_metadata_records, (int16_t)record->type) == NULL) {
+        metadata_record_redact(record);
+        metadata_record_print_json(record, out);
+    } else {
+        struct kafka_record equivalent = kafka_record_of(record, arena);
+        kafka_record_print(&equivalent, out);
     }
-    *out = kafka_record_of(&record, arena);
-    return true;
 }
 
 bool dump_log_decode_metadata(const struct wire_record *record, struct dump_log_text *out)
 {
     struct arena arena = {0};
     struct buf why = {0};
+    struct metadata_record ours;
     struct kafka_record found;
     out->has_payload = true;
-    if (decode_ours(record->value, &arena, &found) ||
-        decode_kafka(record->value, &arena, &found, &why)) {
+    if (decode_ours(record->value, &arena, &ours)) {
+        print_ours(&ours, &arena, &out->payload);
+    } else if (decode_kafka(record->value, &arena, &found, &why)) {
         kafka_record_print(&found, &out->payload);
     } else {
         buf_printf(&out->payload, "Error at %" PRId64 ", skipping. %.*s", record->offset,

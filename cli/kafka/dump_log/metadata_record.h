@@ -12,7 +12,7 @@ struct kafka_record {
 };
 
 /* In the lowest version that has what the record says, but for registrations of brokers, which are
- * in the newest. Borrows from the record and the arena. */
+ * in the newest. The type must be one of Kafka's. Borrows from the record and the arena. */
 struct kafka_record kafka_record_of(const struct metadata_record *record, struct arena *arena);
 
 /* Appends {"type":"TOPIC_RECORD","version":0,"data":{…}}. */
