@@ -12,7 +12,7 @@ RUN scripts/deps.sh build
 COPY . .
 ARG COMMIT=unknown
 RUN make install PREFIX=/usr DESTDIR=/installed COMMIT="$COMMIT"
-RUN strip /installed/usr/bin/* && cp packaging/debian/copyright /installed/usr/share/doc/craft/
+RUN strip --strip-debug /installed/usr/bin/* && cp packaging/debian/copyright /installed/usr/share/doc/craft/
 RUN packaging/image/make.py --files /installed > /files.tar && mkdir /files && tar -xf /files.tar -C /files
 
 # The rest is CONFIG of packaging/image/make.py.

@@ -1,6 +1,7 @@
 /* craft: the command-line tool. Finds the command, reads its arguments, runs it. */
 #include <stdio.h>
 
+#include "base/crash.h"
 #include "base/version.h"
 #include "commit.h"
 #include "base/standard_files.h"
@@ -125,6 +126,7 @@ static enum cli_exit craft(char **argv, const char *script)
 int main(int argc, char **argv)
 {
     standard_files_keep();
+    crash_report_install(CRAFT_VERSION_TEXT);
     if (argc == 0) {
         return CLI_USAGE;
     }

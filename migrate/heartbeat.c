@@ -6,6 +6,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "base/crash.h"
 #include "base/mem.h"
 
 enum { INTERVAL_MS = 1000, SILENT_BEATS = 10 };
@@ -51,11 +52,13 @@ static bool waits_for_interval(struct migrate_heartbeat *h)
 
 static void *run(void *arg)
 {
+    void *signal_stack = crash_thread_begin();
     struct migrate_zookeeper *session = NULL;
     while (waits_for_interval(arg)) {
         beat(arg, &session);
     }
     migrate_zookeeper_close(session);
+    crash_thread_end(signal_stack);
     return NULL;
 }
 

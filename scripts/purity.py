@@ -47,7 +47,8 @@ SIMULATED = {
 # What lib/base/ has for the others.
 IMPURE_BASE = {"uuid_random", "log_to_stderr",
                "system_random", "system_wall_ms", "system_process_id", "cgroup_cores",
-               "page_cache_read", "page_cache_has", "page_cache_method"}
+               "page_cache_read", "page_cache_has", "page_cache_method",
+               "crash_report_install", "crash_thread_begin", "crash_thread_end"}
 
 # Writable data with a reason: (object, symbol).
 GLOBALS_ALLOWED = {
@@ -55,6 +56,7 @@ GLOBALS_ALLOWED = {
     ("lib/store/fs.o", "job_steps"): "thread-local, and set only during one job: store/progress.h",
     ("lib/base/system.o", "urandom_fd"): "opened once; a simulation replaces this file",
     ("lib/base/system.o", "once"): "the same",
+    ("lib/base/crash.o", "crash"): "a signal handler has no argument",
     # These programs never share a process with a node.
     ("cli/commands/migrate/drive.o", "is_interrupted"): "a signal handler has no argument",
     ("decode/main.o", "input"): "a buffer that is too large for the stack",

@@ -17,6 +17,7 @@ import urllib.request
 from collections.abc import Callable
 from typing import Any
 
+from harness.crashes import check_crash_report
 from harness.node import Node, end_nodes
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
@@ -250,6 +251,8 @@ def check(debian: Debian, package: str, folder: str) -> None:
     assert all(node.runs() for node in debian.nodes), "nodes go on"
     assert debian.inside(*read).splitlines()[0] == "hello"
     done("upgraded, and no node was restarted")
+    check_crash_report(debian.nodes[-1], os.path.join(debian.path, "usr/bin/craft-broker"))
+    done("a crash printed a stack that resolves to names")
     debian.stop()
     debian.inside("apt-get", "purge", "-y", "-qq", "craft")
     owned = "usr/bin/craft", "etc/craft", "lib/systemd/system/craft-broker@.service"

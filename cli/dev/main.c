@@ -6,10 +6,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/crash.h"
 #include "base/mem.h"
 #include "base/standard_files.h"
 #include "base/uuid.h"
+#include "base/version.h"
 #include "cli/dev/cluster.h"
+#include "commit.h"
 #include "net/net.h"
 #include "store/cause.h"
 #include "store/store.h"
@@ -194,6 +197,7 @@ static void run(struct dev *d)
 int main(int argc, char **argv)
 {
     standard_files_keep();
+    crash_report_install(CRAFT_VERSION_TEXT);
     struct dev d = {
         .log = {.level = LOG_WARN, .write = log_to_stderr},
         .options = {.controllers = 1, .brokers = 1, .ready = on_ready, .failed = on_failed}};

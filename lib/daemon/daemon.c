@@ -9,6 +9,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/crash.h"
 #include "base/standard_files.h"
 #include "base/uuid.h"
 #include "daemon/jvm_options.h"
@@ -333,6 +334,7 @@ char *daemon_metadata_dir(const struct settings *settings, struct arena *arena)
 int daemon_main(const struct daemon_program *program, int argc, char **argv)
 {
     standard_files_keep();
+    crash_report_install(program->version);
     daemon_defer_signals();
     struct daemon d = {.program = program,
                        .log = {.level = LOG_INFO, .write = log_to_stderr},

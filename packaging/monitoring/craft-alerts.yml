@@ -30,6 +30,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not responding"
           action: "check its log: journalctl -u craft-broker@N or craft-controller@N"
+      - alert: CraftNodeRestarting
+        expr: changes(process_start_time_seconds{job="craft"}[15m]) >= 3
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times in 15 minutes"
+          action: "its log has the cause before each start, and a stack under 'fatal signal' if it crashed"
       - alert: CraftBrokerFenced
         expr: >-
           count(max by (target) (craft_health_finding{problem="fenced"})) > 0

@@ -23,6 +23,7 @@ import tiers
 from confluent_kafka import Producer
 from harness.base import DIR, SKIPPED, fresh_dir, wait_for
 from harness.cases import case, main
+from harness.crashes import check_crash_report
 from harness.node import CLUSTER_ID, Node
 from isolate import must
 from mock_s3 import MockS3
@@ -168,7 +169,7 @@ def a_secured_cluster_finds_its_nodes_in_dns() -> None:
     as_user = f"-b {hosts[1]}:9092 --command-config secure/%s.properties"
     root.check_round_trip(as_user % "admin")
     assert "authoriz" in root.refusal(f"craft topic delete orders {as_user % 'shop'}").lower()
-    brokers[2].kill()
+    check_crash_report(brokers[2], f"{unpacked()}/bin/craft-broker")
     root.run(f"craft produce orders --timeout 60 {as_user % 'admin'}", text="again\n")
     brokers[2].start()
     root.run(f"craft ready --brokers 3 --in-sync --timeout 60 {as_user % 'admin'}")

@@ -246,6 +246,18 @@ def controllers_die(cluster: Watched, watch: Prometheus) -> None:
     watch.wait_until_silent()
 
 
+@scenario("CraftNodeRestarting")
+def a_broker_keeps_crashing(cluster: Watched, watch: Prometheus) -> None:
+    def restart(count: int) -> None:
+        cluster.kill("broker-1")
+        cluster.start("broker-1")
+        watch.wait_for(f"changes(process_start_time_seconds[15m] offset 2s) == {count}")
+    restart(1)
+    restart(2)  # as in an upgrade and its rollback
+    with watch.raises("CraftNodeRestarting"):
+        restart(3)
+
+
 @scenario("CraftIsrFlapping", lambda: ["replica.lag.time.max.ms=2000"], brokers=2)
 def a_follower_keeps_pausing(cluster: Watched, watch: Prometheus) -> None:
     cluster.run("kafka-topics", "--create", "--topic", "t", "--replica-assignment", "1:2",

@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <stdio.h>
 
+#include "base/crash.h"
 #include "base/mem.h"
 #include "net/os/os.h"
 
@@ -53,6 +54,7 @@ static struct os_job *next_job(struct os_threads *threads)
 static void *run_thread(void *arg)
 {
     struct os_threads *threads = arg;
+    void *signal_stack = crash_thread_begin();
     pthread_mutex_lock(&threads->lock);
     for (;;) {
         struct os_job *job = next_job(threads);
@@ -69,6 +71,7 @@ static void *run_thread(void *arg)
         }
     }
     pthread_mutex_unlock(&threads->lock);
+    crash_thread_end(signal_stack);
     return NULL;
 }
 
