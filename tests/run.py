@@ -38,7 +38,7 @@ from programs import ROOT, Test, all_tests, quick_tests
 SKIPPED = 77
 TAIL_LINES = 40
 REPEATED_LINES = 20
-SLOWEST = 20
+SLOWEST = 10
 
 SETTINGS = {
     "ASAN_OPTIONS": "abort_on_error=1:detect_leaks=1:strict_string_checks=1",
@@ -235,7 +235,7 @@ def main() -> None:
     os.environ.setdefault("CRAFT_BIN", f"{ROOT}/build/{'opt' if given.quick else 'asan'}/bin")
     start = time.monotonic()
     tests = run_rounds(tests, given.repeat, given.cores)
-    if len(tests) > 1 and not given.quick:
+    if len(tests) > 1:
         show_slowest(tests)
     for line in sorted({f"{test.name}: {text}" for test in tests for text in test.skips}):
         print("SKIPPED  " + line)

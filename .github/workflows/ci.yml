@@ -1,4 +1,4 @@
-# The stages of .ci/run as parallel jobs.
+# The stages of .ci/run as parallel jobs, and the analysis that is too slow for that script.
 name: CI
 
 on:
@@ -14,6 +14,21 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  analyzer:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container: debian:12
+    steps:
+      - name: Install git and make
+        run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Run clang-tidy's path analyzer
+        run: |
+          git config --global --add safe.directory "$PWD"
+          make check-analyzer
+
   stage:
     name: ${{ matrix.stage }}
     runs-on: ubuntu-24.04
