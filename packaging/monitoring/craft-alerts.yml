@@ -9,6 +9,9 @@
 # A finding names its `target`, but any broker may have exported it. So rules take `instance`,
 # `directory`, `group` and `topic` from the metrics of the node at fault. Their last line fires
 # without these labels if that node is not scraped.
+#
+# Every rule aggregates and joins by the label `cluster`, which the scrape configuration must set if
+# one Prometheus watches several clusters.
 groups:
   - name: craft
     rules:
@@ -16,8 +19,8 @@ groups:
         expr: label_replace(max without (address) (kafka_broker_info{job="craft"}), "target", "broker $1", "id", "(.*)")
       - alert: CraftNoActiveController
         expr: >-
-          count(craft_health_finding{problem="no_controller"}) == count(craft_health_findings{severity="error"})
-          or (sum(kafka_controller_kafkacontroller_activecontrollercount) != 1 unless on() craft_health_findings)
+          count by (cluster) (craft_health_finding{problem="no_controller"}) == count by (cluster) (craft_health_findings{severity="error"})
+          or (sum by (cluster) (kafka_controller_kafkacontroller_activecontrollercount) != 1 unless on (cluster) craft_health_findings)
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -38,8 +41,8 @@ groups:
           action: "its log has the cause before each start, and a stack under 'fatal signal' if it crashed"
       - alert: CraftBrokerFenced
         expr: >-
-          count(max by (target) (craft_health_finding{problem="fenced"})) > 0
-          or (max(kafka_controller_kafkacontroller_fencedbrokercount) > 0 unless on() craft_health_findings)
+          count by (cluster) (max by (cluster, target) (craft_health_finding{problem="fenced"})) > 0
+          or (max by (cluster) (kafka_controller_kafkacontroller_fencedbrokercount) > 0 unless on (cluster) craft_health_findings)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -47,8 +50,8 @@ groups:
           action: "craft broker list shows which, since when and why; run craft broker unregister for a decommissioned one"
       - alert: CraftPartitionsOffline
         expr: >-
-          max(craft_health_finding{problem="offline"}) > 0
-          or max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+          max by (cluster) (craft_health_finding{problem="offline"}) > 0
+          or max by (cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -56,50 +59,50 @@ groups:
           action: "craft topic describe --unavailable; restart a broker that has a replica"
       - alert: CraftUnderMinIsr
         expr: >-
-          max(craft_health_finding{problem=~"under_min_isr|offline"}) > 0
-          or sum(kafka_server_replicamanager_underminisrpartitioncount) > 0
+          max by (cluster) (craft_health_finding{problem=~"under_min_isr|offline"}) > 0
+          or sum by (cluster) (kafka_server_replicamanager_underminisrpartitioncount) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "partitions are below min.insync.replicas and reject acks=all"
           action: "craft doctor; restart the missing brokers"
       - alert: CraftUnderReplicated
-        expr: max(craft_health_finding{problem=~"under_replicated|under_min_isr|offline"}) > 0
+        expr: max by (cluster) (craft_health_finding{problem=~"under_replicated|under_min_isr|offline"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "partitions are under-replicated"
           action: "craft doctor names them and the lagging broker"
       - alert: CraftUncleanElection
-        expr: sum(increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
+        expr: sum by (cluster) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
         labels: {severity: critical}
         annotations:
           summary: "an unclean election may have lost records"
           action: "the active controller's log has a line \"unclean election\" with what may be lost"
       - alert: CraftLogDirectoryFailed
         expr: >-
-          max by (target, id) (label_replace(craft_health_finding{problem="directory_failed"}, "id", "$1", "node", "(.*)"))
-          * on (id) group_left (instance, job) topk by (id) (1, craft:broker_target:info)
-          or on (target) max by (target) (craft_health_finding{problem="directory_failed"})
+          max by (cluster, target, id) (label_replace(craft_health_finding{problem="directory_failed"}, "id", "$1", "node", "(.*)"))
+          * on (cluster, id) group_left (instance, job) topk by (cluster, id) (1, craft:broker_target:info)
+          or on (cluster, target) max by (cluster, target) (craft_health_finding{problem="directory_failed"})
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.target }}: the log directory has failed"
           action: "its log names the directory and the cause; repair the disk and restart the broker"
       - alert: CraftLogDamaged
-        expr: max by (target) (craft_health_finding{problem="damaged"}) > 0
+        expr: max by (cluster, target) (craft_health_finding{problem="damaged"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.target }} has damaged replicas that are not repaired"
           action: "craft doctor names them; bring the other replicas back into the ISR, or see craft log repair"
       - alert: CraftCommittedRecordsLost
-        expr: max by (target) (craft_health_finding{problem="records_lost"}) > 0
+        expr: max by (cluster, target) (craft_health_finding{problem="records_lost"}) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.target }} has set aside committed records that their partitions have lost"
           action: "craft doctor names the files; read them with craft log dump, then run craft set-aside accept-loss"
       - alert: CraftFilesSetAside
-        expr: max by (target) (craft_health_finding{problem="set_aside"}) > 0
+        expr: max by (cluster, target) (craft_health_finding{problem="set_aside"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -115,8 +118,8 @@ groups:
         expr: >-
           label_join(craft_log_directory_free_bytes * ignoring (directory, id, target) group_left (target) craft:broker_target:info,
           "target", ", ", "target", "directory")
-          and on (target) craft_health_finding{problem=~"low_space|disk_full"}
-          or on (target) max by (target) (craft_health_finding{problem=~"low_space|disk_full"})
+          and on (cluster, target) craft_health_finding{problem=~"low_space|disk_full"}
+          or on (cluster, target) max by (cluster, target) (craft_health_finding{problem=~"low_space|disk_full"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -131,7 +134,7 @@ groups:
           action: "lower retention.ms or retention.bytes of the largest topics, or add brokers, and craft rebalance plan"
       - alert: CraftGroupLags
         expr: >-
-          max by (consumergroup, topic) (kafka_consumergroup_lag_seconds > 300
+          max by (cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds > 300
           unless kafka_consumergroup_current_offset
           >= kafka_consumergroup_current_offset offset 5m + kafka_consumergroup_lag offset 5m)
         for: 10m
@@ -141,9 +144,9 @@ groups:
           action: "craft group describe {{ $labels.consumergroup }}: check that all members are running, or add more"
       - alert: CraftQueueLags
         expr: >-
-          label_replace(max by (group, topic) (craft_share_oldest_record_age_seconds) > 300, "target", "$1", "group", "(.*)")
-          and on (target) craft_health_finding{problem="queue_lags"}
-          or on (target) max by (target) (craft_health_finding{problem="queue_lags"})
+          label_replace(max by (cluster, group, topic) (craft_share_oldest_record_age_seconds) > 300, "target", "$1", "group", "(.*)")
+          and on (cluster, target) craft_health_finding{problem="queue_lags"}
+          or on (cluster, target) max by (cluster, target) (craft_health_finding{problem="queue_lags"})
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -151,16 +154,16 @@ groups:
           action: "craft group describe {{ $labels.target }}: check that its members are running, or add more"
       - alert: CraftDeadLettersWait
         expr: >-
-          label_replace(sum by (group, topic) (craft_share_dead_letters_waiting) > 0, "target", "$1", "group", "(.*)")
-          and on (target) craft_health_finding{problem="dead_letters"}
-          or on (target) max by (target) (craft_health_finding{problem="dead_letters"})
+          label_replace(sum by (cluster, group, topic) (craft_share_dead_letters_waiting) > 0, "target", "$1", "group", "(.*)")
+          and on (cluster, target) craft_health_finding{problem="dead_letters"}
+          or on (cluster, target) max by (cluster, target) (craft_health_finding{problem="dead_letters"})
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "dead letters of {{ $labels.target }} are not being written"
           action: "the leader's log names the cause under 'dead letters not written'; the queue stops when too many wait"
       - alert: CraftTransactionHangs
-        expr: max(craft_health_finding{problem="hanging_transaction"}) > 0
+        expr: max by (cluster) (craft_health_finding{problem="hanging_transaction"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -212,8 +215,8 @@ groups:
           action: "check timedatectl on all nodes before the disks fill up"
       - alert: CraftStoreFailing
         expr: >-
-          craft:broker_target:info and on (target) craft_health_finding{problem="store_failing"}
-          or on (target) max by (target) (craft_health_finding{problem="store_failing"})
+          craft:broker_target:info and on (cluster, target) craft_health_finding{problem="store_failing"}
+          or on (cluster, target) max by (cluster, target) (craft_health_finding{problem="store_failing"})
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -221,8 +224,8 @@ groups:
           action: "craft doctor names the cause"
       - alert: CraftStoreMissing
         expr: >-
-          craft:broker_target:info and on (target) craft_health_finding{problem="store_missing"}
-          or on (target) max by (target) (craft_health_finding{problem="store_missing"})
+          craft:broker_target:info and on (cluster, target) craft_health_finding{problem="store_missing"}
+          or on (cluster, target) max by (cluster, target) (craft_health_finding{problem="store_missing"})
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -237,8 +240,8 @@ groups:
           action: "its log names the key; restore it from the bucket's versions, and check the lifecycle rules"
       - alert: CraftRemoteCopyBehind
         expr: >-
-          craft:broker_target:info and on (target) craft_health_finding{problem="copy_behind"}
-          or on (target) max by (target) (craft_health_finding{problem="copy_behind"})
+          craft:broker_target:info and on (cluster, target) craft_health_finding{problem="copy_behind"}
+          or on (cluster, target) max by (cluster, target) (craft_health_finding{problem="copy_behind"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -246,8 +249,8 @@ groups:
           action: "craft doctor"
       - alert: CraftBackupOld
         expr: >-
-          craft_archive_backup_age_seconds and on () craft_health_finding{problem="backup_old"}
-          or on () max(craft_health_finding{problem="backup_old"})
+          craft_archive_backup_age_seconds and on (cluster) craft_health_finding{problem="backup_old"}
+          or on (cluster) max by (cluster) (craft_health_finding{problem="backup_old"})
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -262,22 +265,22 @@ groups:
           action: "craft doctor; look for offline partitions and open transactions. With remote.copy.lag.* raise the limit here"
       - alert: CraftArchiveSuperseded
         expr: >-
-          craft_archive_superseded > 0 and on () craft_health_finding{problem="superseded"}
-          or on () max(craft_health_finding{problem="superseded"})
+          craft_archive_superseded > 0 and on (cluster) craft_health_finding{problem="superseded"}
+          or on (cluster) max by (cluster) (craft_health_finding{problem="superseded"})
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "a restored cluster has taken over this cluster's archive"
           action: "move the clients, and shut this cluster down"
       - alert: CraftArchiveHeld
-        expr: max(craft_health_finding{problem="archive_held"}) > 0
+        expr: max by (cluster) (craft_health_finding{problem="archive_held"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "the archive is not as the metadata say, so tiered topics delete nothing and the disks fill"
           action: "craft archive status names the cause; stop any clone, then run craft archive release"
       - alert: CraftRemoteObjectsLost
-        expr: max(craft_health_finding{problem="objects_lost"}) > 0
+        expr: max by (cluster) (craft_health_finding{problem="objects_lost"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -285,52 +288,52 @@ groups:
           action: "check the bucket's lifecycle rules; craft archive verify names the offsets"
       - alert: CraftMirrorBehind
         expr: >-
-          min by (target) (label_replace(craft_mirror_checkpoint_age_seconds, "target", "$1", "mirror", "(.*)"))
-          and on (target) craft_health_finding{problem="mirror_behind"}
+          min by (cluster, target) (label_replace(craft_mirror_checkpoint_age_seconds, "target", "$1", "mirror", "(.*)"))
+          and on (cluster, target) craft_health_finding{problem="mirror_behind"}
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: >-
             mirror {{ $labels.target }} has had no checkpoint for {{ $value | humanizeDuration }}, and its lag is
-            {{ with printf "max(craft_mirror_lag_offsets{mirror='%s'})" $labels.target | query }}{{ . | first | value | humanize }} offsets{{ else }}unknown{{ end }}
+            {{ with printf "max(craft_mirror_lag_offsets{cluster=%q, mirror=%q})" $labels.cluster $labels.target | query }}{{ . | first | value | humanize }} offsets{{ else }}unknown{{ end }}
           action: "craft mirror status {{ $labels.target }} says what holds it back; a failover could lose what is newer"
       - alert: CraftMirrorFailed
-        expr: max by (target) (craft_health_finding{problem="mirror_failed"}) > 0
+        expr: max by (cluster, target) (craft_health_finding{problem="mirror_failed"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "partitions of mirror {{ $labels.target }} have stopped copying"
           action: "craft mirror status {{ $labels.target }} has the cause of each, and whether recopy or resume helps"
       - alert: CraftMirrorSkippedRecords
-        expr: max by (target) (craft_health_finding{problem="mirror_skipped"}) > 0
+        expr: max by (cluster, target) (craft_health_finding{problem="mirror_skipped"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "the source of mirror {{ $labels.target }} has deleted records before they were copied"
           action: "raise the source's retention or the throttle; craft mirror resume {{ $labels.target }} clears this"
       - alert: CraftMirrorIncomplete
-        expr: max by (target) (craft_health_finding{problem="mirror_incomplete"}) > 0
+        expr: max by (cluster, target) (craft_health_finding{problem="mirror_incomplete"}) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "mirror {{ $labels.target }} lacks topics of its source, or has not finished their first copy"
           action: "craft mirror status {{ $labels.target }} names them and the cause"
       - alert: CraftMirrorStopStuck
-        expr: max by (target) (craft_health_finding{problem="mirror_stuck"}) > 0
+        expr: max by (cluster, target) (craft_health_finding{problem="mirror_stuck"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "the promotion or failover of mirror {{ $labels.target }} does not end"
           action: "craft doctor says what it waits for; craft mirror resume {{ $labels.target }} gives up a promotion"
       - alert: CraftMirrorLateWrites
-        expr: max by (target) (craft_health_finding{problem="mirror_late_writes"}) > 0
+        expr: max by (cluster, target) (craft_health_finding{problem="mirror_late_writes"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "the source of the stopped mirror {{ $labels.target }} has records that were never copied"
           action: "move its producers and save those records; then craft mirror reverse there, or craft mirror delete here"
       - alert: CraftDiskHangs
-        expr: max by (target) (craft_health_finding{problem="disk_hangs"}) > 0
+        expr: max by (cluster, target) (craft_health_finding{problem="disk_hangs"}) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -344,7 +347,7 @@ groups:
           summary: "no controller has accepted a heartbeat of {{ $labels.instance }} for {{ $value | humanizeDuration }}"
           action: "its log has the error under 'heartbeat failed'; check its network to the controllers"
       - alert: CraftRepairBlocked
-        expr: max by (state) (craft_balancer_state{state=~"cannot-repair|many-down"}) > 0
+        expr: max by (cluster, state) (craft_balancer_state{state=~"cannot-repair|many-down"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -352,50 +355,52 @@ groups:
           action: "craft rebalance status has the cause"
       - alert: CraftIsrFlapping
         expr: >-
-          sum(changes(craft_controller_isr_shrinks_total[15m])) >= 3
-          unless on() changes(process_start_time_seconds{job="craft"}[20m]) > 0
+          sum by (cluster) (changes(craft_controller_isr_shrinks_total[15m])) >= 3
+          unless on (cluster) changes(process_start_time_seconds{job="craft"}[20m]) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "ISRs have shrunk {{ $value }} times in 15 minutes, without a restart"
           action: "the active controller's log names the replicas under 'ISR shrunk'; check their disks and network"
       - alert: CraftCertificateExpiresSoon
-        expr: min by (instance, listener, certificate) (craft_tls_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
+        expr: min by (cluster, instance, listener, certificate) (craft_tls_certificate_expiry_timestamp_seconds) - time() < 21 * 86400
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}, listener {{ $labels.listener }}: a certificate ({{ $labels.certificate }}) has {{ $value | humanizeDuration }} left"
           action: "its log names the subject; replace the keystore or truststore, which needs no restart"
       - alert: CraftCertificateExpires
-        expr: min by (instance, listener, certificate) (craft_tls_certificate_expiry_timestamp_seconds{certificate!="trusted"}) - time() < 3 * 86400
+        expr: min by (cluster, instance, listener, certificate) (craft_tls_certificate_expiry_timestamp_seconds{certificate!="trusted"}) - time() < 3 * 86400
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}, listener {{ $labels.listener }}: a certificate ({{ $labels.certificate }}) has {{ $value | humanizeDuration }} left"
           action: "its log names the subject; replace the keystore or truststore, which needs no restart"
       - alert: CraftMigrationHasProblems
-        expr: max(craft_migration_problems) > 0
+        expr: max by (cluster) (craft_migration_problems) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "the migration off ZooKeeper has {{ $value }} problems; craft's brokers may miss elections"
           action: "craft migrate status lists them"
       - alert: CraftHealthError
-        expr: max by (check, target) (craft_health_finding{severity="error", problem=~"|disk_full|leader_lacks_records"}) > 0
+        expr: max by (cluster, check, target) (craft_health_finding{severity="error", problem=~"|disk_full|leader_lacks_records"}) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "the check '{{ $labels.check }}' fails for {{ $labels.target }}"
           action: "craft doctor has the cause and the fix"
       - alert: CraftHealthWarning
-        expr: max by (check, target) (craft_health_finding{severity!="error", problem=""}) > 0
+        expr: max by (cluster, check, target) (craft_health_finding{severity!="error", problem=""}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "the check '{{ $labels.check }}' warns or cannot run for {{ $labels.target }}"
           action: "craft doctor has the cause and the fix"
       - alert: CraftHealthUnknown
-        expr: absent(craft_health_findings)
+        expr: >-
+          group by (cluster) (up{job="craft"}) unless on (cluster) craft_health_findings
+          or on () absent(craft_health_findings)
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -10,7 +10,9 @@ scrape_configs:
     # scheme: https
     # tls_config: {ca_file: /etc/craft/secure/ca.pem}
     static_configs:
-      - targets:
+      # One entry for each cluster. The alerts and the dashboard tell them apart by this label.
+      - labels: {cluster: main}
+        targets:
           # Those of `craft cluster start --console`: write your own there, as broker-1:9404.
           - 127.0.0.1:13092
           - 127.0.0.1:13093

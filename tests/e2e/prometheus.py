@@ -30,9 +30,11 @@ LABELS = {"CraftLogDirectoryFailed": "instance job target",
 
 
 class Prometheus:
-    """Scrapes every second, and fires alerts without their `for`."""
+    """Scrapes every second, and fires alerts without their `for`.
 
-    def __init__(self, ports: Sequence[int]) -> None:
+    The targets at `ports` have no label `cluster`; those in `clusters` have their key."""
+
+    def __init__(self, ports: Sequence[int] = (), **clusters: Sequence[int]) -> None:
         folder = Path(fresh_dir("prometheus"))
         self.seen: set[str] = set()
         self.address = f"127.0.0.1:{free_port()}"
@@ -41,7 +43,8 @@ class Prometheus:
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
             "rule_files": ["alerts.yml"],
             "scrape_configs": [{"job_name": "craft", "static_configs": [
-                {"targets": [f"127.0.0.1:{port}" for port in ports]}]}]}))
+                {"targets": [f"127.0.0.1:{port}" for port in each], "labels": {"cluster": name}}
+                for name, each in {"": ports, **clusters}.items()]}]}))
         with open(folder / "log", "w") as log:
             self.process = subprocess.Popen(
                 [str(PROGRAM), "--config.file=prometheus.yml", "--storage.tsdb.path=data",

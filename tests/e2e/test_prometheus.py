@@ -177,13 +177,48 @@ def alerts_name_the_instance_at_fault_and_fire_without_it() -> None:
     subprocess.run([PROMTOOL, "test", "rules", test], check=True)
 
 
+def dashboard_queries(cluster: str) -> list[str]:
+    text = (SHIPPED / "grafana-craft.json").read_text().replace("$cluster", cluster)
+    return [re.sub(r"\$(node|topic|group)", ".*", target["expr"].replace("$__rate_interval", "10s"))
+            for panel in json.loads(text)["panels"] for target in panel.get("targets", [])]
+
+
+@case
+def every_rule_and_panel_keeps_clusters_apart() -> None:
+    rules = RULES.replace("or on () absent(craft_health_findings)", "")  # nothing is scraped
+    mixing = r'.*(?:\b(?:by|on) ?\((?!cluster)|(?<!")\b(?:sum|count|min|max|avg|absent) ?\().*'
+    assert not re.findall(mixing, rules), re.findall(mixing, rules)
+    for query in dashboard_queries("a"):
+        assert not re.search(r'\b(kafka|craft|process)_\w+\b(?!{cluster="a")', query), query
+
+
+@case
+def a_healthy_cluster_neither_silences_nor_shares_the_alerts_of_another() -> None:
+    if PROGRAM is None:
+        raise Skip("Prometheus is not here; `make prometheus` gets it")
+    sites = {name: Cluster(name, 1, 1, SMALL) for name in ("east", "west")}
+    for site in sites.values():
+        site.options.append("--console")
+        site.start()
+    with ExitStack() as stack:
+        watch = Prometheus(**{name: [http_port(site.node(node)) for node in site.nodes]
+                              for name, site in sites.items()})
+        stack.callback(watch.end)
+        active = {name: dashboard_queries(name)[0] for name in sites}
+        watch.wait_for(f"{active['east']} == 1 and {active['west']} == 1")
+        for node, alert in (("controller-1", "CraftNoActiveController"),
+                            ("broker-1", "CraftHealthUnknown")):
+            with watch.raises(alert):
+                sites["east"].kill(node)
+            assert not watch.has_data(f'ALERTS{{alertname="{alert}", cluster!="east"}}')
+        assert watch.has_data(active["west"]) and not watch.has_data(active["east"])
+
+
 @scenario("", tiered, brokers=3)
 def the_dashboard_has_data_and_traffic_raises_no_alert(cluster: Watched, watch: Prometheus) -> None:
     subprocess.run([str(PROMTOOL), "check", "config", SHIPPED / "prometheus.yml"], check=True,
                    capture_output=True)
-    panels = json.loads((SHIPPED / "grafana-craft.json").read_text())["panels"]
-    left = [re.sub(r"\$(node|topic|group)", ".*", target["expr"].replace("$__rate_interval", "10s"))
-            for panel in panels for target in panel.get("targets", [])]
+    left = dashboard_queries("")
     assert len(left) > 25, left
     topic = new_topic(cluster, "watched", 2, flush_messages=1)
     queue = Queue(cluster.dial, topic)

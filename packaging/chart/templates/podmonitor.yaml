@@ -8,7 +8,9 @@ spec:
   podMetricsEndpoints:
     - port: http
       scheme: {{ include "craft.scheme" . }}
-      relabelings: [{targetLabel: job, replacement: craft}] # as the shipped alerts expect
+      relabelings: # as the shipped alerts expect
+        - {targetLabel: job, replacement: craft}
+        - {targetLabel: cluster, replacement: "{{ .Release.Namespace }}/{{ .Release.Name }}"}
       {{- with .Values.tlsSecret }}
       tlsConfig:
         ca: {secret: {name: {{ $.Values.caSecret | default . | quote }}, key: ca.crt}}
