@@ -76,7 +76,8 @@ STEPS = [
     Step("java-jepsen", ["tests/night_jepsen.py", "SEED", "--java"], 1, needs=f"root {JAVA}"),
 
     Step("older-releases", ["sh", "-c", "tests/e2e/released/builds.py && tests/run.py "
-                            "e2e/test_released_nodes e2e/test_journal e2e/test_migrate_checks"],
+                            "e2e/test_released_nodes e2e/test_journal e2e/test_migrate_checks "
+                            "e2e/test_old_image"],
          env={"CRAFT_ALL_RELEASES": "1"}),
     target("check-analyzer"),
     target("test-races"),

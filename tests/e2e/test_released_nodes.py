@@ -43,7 +43,8 @@ def upgrade_node_by_node_and_back(commit: str) -> None:
     cluster.options[programs] = old
     cluster.start()
     cluster.wait_until_whole()
-    assert "older releases grant no leases" in lease_warning(cluster)
+    if not contents.is_since(commit, "efee0bc8"):
+        assert "older releases grant no leases" in lease_warning(cluster)
     with Load(cluster) as load:
         for directory, nodes in ((BIN, cluster.nodes), (old, cluster.nodes[::-1])):
             for node in nodes:

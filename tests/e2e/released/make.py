@@ -3,6 +3,7 @@
 
     tests/e2e/released/make.py [COMMIT]       (the last release)
     tests/e2e/released/make.py COMMIT bucket
+    tests/e2e/released/make.py COMMIT sites
 """
 import glob
 import json
@@ -32,8 +33,6 @@ def keep(cluster: Any, name: str) -> None:
         for suffix in (".log", ".pid", ".properties"):
             if os.path.exists(os.path.join(copy, node + suffix)):
                 os.remove(os.path.join(copy, node + suffix))
-        assert glob.glob(f"{copy}/{node}/__cluster_metadata-0/*[1-9]-*.checkpoint"), \
-            f"{node} has no snapshot"
     conf = os.path.join(copy, "cluster.conf")
     with open(conf, encoding="utf-8") as file:
         lines = [line for line in file if not line.startswith(("bin=", "override="))]
@@ -69,6 +68,18 @@ def make_bucket(commit: str) -> None:
     store(f"{commit}-bucket", ["bucket"], seen)
 
 
+def make_sites(commit: str) -> None:
+    from released import sites
+    clusters = sites.clusters()
+    for cluster in clusters.values():
+        cluster.start()
+    seen = sites.fill(**clusters)
+    for name, cluster in clusters.items():
+        cluster.stop()
+        keep(cluster, f"stored-{name}")
+    store(f"{commit}-sites", [f"stored-{name}" for name in clusters], seen)
+
+
 def main() -> None:
     commit = sys.argv[1] if len(sys.argv) > 1 else RELEASES[-1]
     if not build(commit):
@@ -79,8 +90,8 @@ def main() -> None:
     from lib import Cluster, enter_own_network  # it looks at the environment
     from released import PORT_BASE, contents
     enter_own_network()
-    if sys.argv[2:] == ["bucket"]:
-        make_bucket(commit)
+    if sys.argv[2:]:
+        {"bucket": make_bucket, "sites": make_sites}[sys.argv[2]](commit)
         return
     cluster = Cluster("cluster", overrides=[*contents.settings(commit), *OVERRIDES],
                       port_base=PORT_BASE, log_dirs=contents.log_dirs(commit))
@@ -90,6 +101,9 @@ def main() -> None:
     contents.fill(cluster, commit)
     seen = {"clean": contents.observe(cluster)}
     cluster.stop()
+    for node in cluster.nodes:
+        assert glob.glob(f"{cluster.dir}/{node}/__cluster_metadata-0/*[1-9]-*.checkpoint"), \
+            f"{node} has no snapshot"
     keep(cluster, "clean")
     cluster.start()
     contents.fill_more(cluster)
