@@ -13,7 +13,7 @@ enum { RECORDS_BYTES_MAX = 1 << 30 };
 /* The JSON of printed text, which must be an object; a string if it is none. */
 static json_t *json_of(const struct buf *text)
 {
-    json_t *json = json_loadb((const char *)buf_slice(text).data, text->len, 0, NULL);
+    json_t *json = json_loadb((const char *)buf_slice(text).data, text->len, JSON_ALLOW_NUL, NULL);
     return json != NULL ? json : table_json_text(buf_slice(text));
 }
 

@@ -79,7 +79,8 @@ static void open_field(json_t *member, const char *field, const struct wire_mess
     const void *message = read_versioned(m, bytes, &arena, &version);
     if (message != NULL) {
         wire_print_json(m, version, message, &text);
-        json_object_set_new(member, field, json_loadb((const char *)text.data, text.len, 0, NULL));
+        json_object_set_new(member, field,
+                            json_loadb((const char *)text.data, text.len, JSON_ALLOW_NUL, NULL));
     }
     buf_fini(&text);
     arena_fini(&arena);
@@ -91,7 +92,7 @@ static void put_group_metadata(const struct wire_group_metadata_value *group, in
 {
     struct buf text = {0};
     wire_print_json(&wire_msg_group_metadata_value, version, group, &text);
-    json_t *json = json_loadb((const char *)text.data, text.len, 0, NULL);
+    json_t *json = json_loadb((const char *)text.data, text.len, JSON_ALLOW_NUL, NULL);
     json_t *members = json_object_get(json, "members");
     for (int32_t i = 0; i < group->members_count && json_is_array(members); i++) {
         json_t *member = json_array_get(members, (size_t)i);
