@@ -44,11 +44,7 @@ static void restart_at(struct fetch_partition *p, int64_t start)
         replica_confirm_start(r, start);
     }
     bool is_loss = max_i64(from, replica_local_start(r)) < r->part.log_end_offset;
-    if (is_loss || replica_may_have_lost_records(r)) {
-        replica_begin_anew_aside(r, start, is_loss);
-    } else {
-        replica_begin_anew(r, start);
-    }
+    replica_begin_anew_aside(r, start, is_loss ? REPLICA_ASIDE_LOST : REPLICA_ASIDE_NOTHING);
 }
 
 /* ERR_NONE: it is halted until the log is as it should be, or it holds. */

@@ -334,7 +334,7 @@ static void copy_again(struct fetch_partition *p, const RESPONSE_PARTITION *answ
     struct replica *r = p->replica;
     log_warn(r->broker->log, "fetcher", "the log may have missed tombstones, and is copied again",
              "partition=%s-%d end=%" PRId64, r->topic, r->index, r->part.log_end_offset);
-    replica_copy_again(r, answer->log_start_offset);
+    fetch_copy_again(r, answer->log_start_offset);
 }
 
 static void apply_partition(struct fetch_source *source, struct uuid topic_id,
@@ -359,7 +359,7 @@ static void apply_partition(struct fetch_source *source, struct uuid topic_id,
         log_warn(r->broker->log, "fetcher", "the log lacks old records that are not in the store",
                  "partition=%s-%d local_start=%" PRId64, r->topic, r->index,
                  replica_local_start(r));
-        replica_copy_again(r, 0);
+        fetch_copy_again(r, 0);
     } else if (answer->error_code == ERR_OFFSET_OUT_OF_RANGE) {
         fetch_partition_resolve(p,
                                 answer->missing_start > 0 ? answer->log_start_offset : INT64_MAX);

@@ -8,6 +8,7 @@
  * or marker. After a restart a leader assumes that of every gap in its log. */
 #include "broker/fetcher/recopy.h"
 
+#include "broker/replica/log/cut.h"
 #include "broker/replica/log/remote.h"
 #include "proto/kafka/batch.h"
 
@@ -66,6 +67,13 @@ bool fetch_must_copy_again(struct replica *r,
     }
     return (end < response->high_watermark && is_unfinished_copy(r)) ||
            (has_gap(response->records, end, response->gaps_unsafe_below) && !is_electable(r));
+}
+
+void fetch_copy_again(struct replica *r, int64_t offset)
+{
+    bool has_counted = !is_unfinished_copy(r) || is_electable(r);
+    replica_begin_anew_aside(r, offset,
+                             has_counted ? REPLICA_ASIDE_UNTIL_COPIED : REPLICA_ASIDE_NOTHING);
 }
 
 void fetch_note_copied(struct replica *r,

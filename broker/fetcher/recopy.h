@@ -18,4 +18,8 @@ bool fetch_must_copy_again(struct replica *r,
 void fetch_note_copied(struct replica *r,
                        const struct wire_fetch_response_responses_partitions *response);
 
+/* Truncates the log fully, to copy it from `offset` on. Its records are set aside meanwhile, unless
+ * it is itself an unfinished copy, on which no acknowledgement relies. */
+void fetch_copy_again(struct replica *r, int64_t offset);
+
 #endif

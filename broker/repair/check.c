@@ -25,6 +25,15 @@ struct repair_check {
     uint64_t bytes;
 };
 
+/* A crash between a deletion and its checkpoint leaves this, so it is no sign of a bad disk. */
+static bool is_missing_beginning(const struct replica *r,
+                                 const struct store_damaged_segment *damage)
+{
+    const struct store_damage *range = &damage->ranges[0];
+    return range->end_position == 0 && range->to > range->from &&
+           replica_intact_from(r, store_log_start_offset(r->log)) >= damage->end;
+}
+
 void repair_report(struct replica *r, const struct store_damaged_segment *damage)
 {
     struct broker_repairs *repairs = r->broker->repairs;
@@ -41,7 +50,7 @@ void repair_report(struct replica *r, const struct store_damaged_segment *damage
     d->unrepairable = false;
     d->found_ms = net_now_ms(r->broker->loop);
     d->retry.at_ms = 0;
-    repairs->stats.found_segments++;
+    repairs->stats.found_segments += !is_missing_beginning(r, damage);
     repairs->damage_changed = true;
     net_timer_set(&repairs->timer, 0);
     r->broker->tell(r->broker, BROKER_NEWS_HEARTBEAT, NULL);

@@ -77,7 +77,7 @@ static void end_round(struct replica *r, int64_t now_ms)
         d->unrepairable = true;
         log_error(r->broker->log, "repair", "damaged log is kept and cannot be repaired now",
                   "partition=%s-%d offset=%" PRId64 " reason=\"%s\" hint=\"if no replica has the "
-                  "records: craft log repair %s:%d --accept-loss\"",
+                  "records, give them up for good: craft log repair %s:%d --accept-loss\"",
                   r->topic, r->index, store_log_damage(r->log, 0).ranges[0].from, d->retry.failure,
                   r->topic, r->index);
     }

@@ -19,8 +19,14 @@ void controller_decide_registration(struct rpc *rpc, const struct decide_input *
     struct slice why;
     bool live = controller_heartbeats_is_live(&rpc->server->heartbeats, request->broker_id);
     decide_register_broker(in, request, live, out, &why);
+    const struct wire_broker_registration_response *response = out->response;
+    const struct metadata_broker *known = metadata_broker(in->image, request->broker_id);
+    if (known != NULL && response->broker_epoch > known->epoch &&
+        request->previous_broker_epoch >= 0 && request->previous_broker_epoch < known->epoch) {
+        decide_unclean_note_old_image(&rpc->server->survivors.unclean, known->id,
+                                      response->broker_epoch);
+    }
     if (!slice_is_null(why)) {
-        const struct wire_broker_registration_response *response = out->response;
         log_warn(rpc->server->options.log, "controller", "registration refused",
                  "broker=%d peer=%s code=%d reason=\"%.*s\"", request->broker_id,
                  net_conn_peer(rpc->request->conn), response->error_code, SLICE_ARG(why));

@@ -477,26 +477,66 @@ static void apply_election(const struct decide_input *in, struct target *t,
     }
 }
 
-/* Followers learn from this whether they may give up records that the new leader lacks. */
+/* Without KIP-966 the metadata do not record a crash, so every restart counts as one. A crash does
+ * not explain what an old image lacks, or what a live replica has held since an earlier election.
+ */
+static bool is_explained_by_crash(const struct decide_input *in, const struct target *t)
+{
+    const struct election *winner = &t->winner;
+    bool has_crashed = t->change.election != DECIDE_ELECT_TAKEOVER &&
+                       (winner->unclean || !decide_elr_enabled(in->image));
+    if (!has_crashed || decide_unclean_is_old_image(in, winner->leader)) {
+        return false;
+    }
+    struct decide_unclean_wanted partition = as_reported(&t->change);
+    int32_t earlier = metadata_partition_unpack(t->change.partition).loss_epoch;
+    return winner->log == NULL ||
+           !decide_unclean_has_conflict(in, &partition, winner->among.alive, winner->log, earlier);
+}
+
+/* Of an election whose winner may lack committed records. The first row that matches decides:
+ *
+ *     an operator has chosen one of two logs                ACCEPTED
+ *     the topic or an operator allows an unclean election   UNCLEAN if it is one, else ACCEPTED
+ *     an earlier loss is pending                            ACCEPTED
+ *     a crash explains what the winner lacks                ACCEPTED
+ *     the winner's log claims to be complete                POSSIBLE */
+static enum metadata_loss loss_of(const struct decide_input *in, const struct target *t,
+                                  bool is_pending)
+{
+    const struct decide_change *change = &t->change;
+    if (change->election == DECIDE_ELECT_DESIGNATED) {
+        return METADATA_LOSS_ACCEPTED;
+    }
+    if (change->election == DECIDE_ELECT_UNCLEAN ||
+        decide_unclean_enabled(in, change->topic->name)) {
+        return t->winner.unclean ? METADATA_LOSS_UNCLEAN : METADATA_LOSS_ACCEPTED;
+    }
+    return is_pending || is_explained_by_crash(in, t) ? METADATA_LOSS_ACCEPTED
+                                                      : METADATA_LOSS_POSSIBLE;
+}
+
+/* Followers learn from this whether they may give up records that the new leader lacks.
+ *
+ * A loss that was given up is *pending* until all replicas are in the ISR. After that it must not
+ * excuse another one, so the next change lowers it to POSSIBLE; a record cannot set it to NONE. */
 static void write_loss(const struct decide_input *in, const struct target *t,
                        struct metadata_partition_change *record)
 {
-    const struct decide_change *change = &t->change;
+    const struct metadata_partition *p = t->change.partition;
     const struct election *winner = &t->winner;
-    if (winner->leader == METADATA_NO_LEADER || change->replicas.count == 1 ||
-        !(winner->unclean || winner->unconfirmed)) {
-        return;
-    }
-    if (change->election == DECIDE_ELECT_DESIGNATED) {
-        record->loss = METADATA_LOSS_ACCEPTED;
-    } else if (change->election == DECIDE_ELECT_UNCLEAN ||
-               decide_unclean_enabled(in, change->topic->name)) {
-        record->loss = winner->unclean ? METADATA_LOSS_UNCLEAN : METADATA_LOSS_ACCEPTED;
-    } else {
+    struct metadata_partition_record state = metadata_partition_unpack(p);
+    bool is_given_up = state.loss > METADATA_LOSS_POSSIBLE;
+    bool is_pending = is_given_up && p->isr_count < p->replica_count;
+    if (winner->leader != METADATA_NO_LEADER && t->change.replicas.count > 1 &&
+        (winner->unclean || winner->unconfirmed)) {
+        record->leader = winner->leader;
+        record->loss = (int8_t)loss_of(in, t, is_pending);
+        record->loss_epoch = p->leader_epoch + 1;
+    } else if (is_given_up && !is_pending) {
         record->loss = METADATA_LOSS_POSSIBLE;
+        record->loss_epoch = state.loss_epoch;
     }
-    record->leader = winner->leader;
-    record->loss_epoch = change->partition->leader_epoch + 1;
 }
 
 /* The leader is named again where its epoch must grow although it stays. */

@@ -46,6 +46,7 @@ enum { WAIT_OVER = -1 };
 struct heard {
     int32_t id;
     int64_t epoch;
+    int64_t old_image_epoch; /* -1: none */
     bool answers;
     bool offers_intact;
     bool has_unconfirmed;
@@ -145,15 +146,27 @@ void decide_unclean_want(struct decide_unclean *u, const struct decide_unclean_w
     p->asked[p->count++] = asked;
 }
 
-void decide_unclean_heard(struct decide_unclean *u, int32_t broker_id, int64_t broker_epoch,
-                          bool answers)
+static struct heard *heard_of(struct decide_unclean *u, int32_t broker_id)
 {
     struct heard *heard = map_get(&u->brokers, MAP_KEY(broker_id));
     if (heard == NULL) {
         heard = MEM_NEW(struct heard);
-        heard->id = broker_id;
+        *heard = (struct heard){.id = broker_id, .epoch = -1, .old_image_epoch = -1};
         map_put(&u->brokers, MAP_KEY(heard->id), heard);
     }
+    return heard;
+}
+
+void decide_unclean_note_old_image(struct decide_unclean *u, int32_t broker_id,
+                                   int64_t broker_epoch)
+{
+    heard_of(u, broker_id)->old_image_epoch = broker_epoch;
+}
+
+void decide_unclean_heard(struct decide_unclean *u, int32_t broker_id, int64_t broker_epoch,
+                          bool answers)
+{
+    struct heard *heard = heard_of(u, broker_id);
     heard->epoch = broker_epoch;
     heard->answers = answers;
 }
@@ -420,6 +433,28 @@ struct decide_unclean_choice decide_unclean_choose(const struct decide_input *in
         }
     }
     return best;
+}
+
+bool decide_unclean_is_old_image(const struct decide_input *in, int32_t broker_id)
+{
+    const struct heard *heard =
+        in->unclean == NULL ? NULL : map_get(&in->unclean->brokers, MAP_KEY(broker_id));
+    return heard != NULL && heard->old_image_epoch == metadata_broker(in->image, broker_id)->epoch;
+}
+
+bool decide_unclean_has_conflict(const struct decide_input *in,
+                                 const struct decide_unclean_wanted *partition,
+                                 struct metadata_ids alive, const struct decide_unclean_log *log,
+                                 int32_t epoch)
+{
+    for (size_t i = 0; i < alive.count; i++) {
+        const struct decide_unclean_log *other = answer_of(in, partition, alive.items[i]);
+        if (other != NULL && other->last_epoch >= 0 && other->last_epoch < epoch &&
+            epoch_at(log, other->high_watermark - 1) > other->last_epoch) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool offers_intact(const struct decide_unclean *u, const struct decide_unclean_wanted *w)

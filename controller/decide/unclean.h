@@ -107,6 +107,11 @@ void decide_unclean_clear(struct decide_unclean *u);
 void decide_unclean_want(struct decide_unclean *u, const struct decide_unclean_wanted *wanted,
                          int64_t now_ms);
 
+/* That broker has registered with the clean-shutdown mark of a process before its last one. No
+ * crash leaves such a mark: its disk is an old image. */
+void decide_unclean_note_old_image(struct decide_unclean *u, int32_t broker_id,
+                                   int64_t broker_epoch);
+
 /* A heartbeat of that broker: does it answer such questions? */
 void decide_unclean_heard(struct decide_unclean *u, int32_t broker_id, int64_t broker_epoch,
                           bool answers);
@@ -175,6 +180,16 @@ int32_t decide_unclean_confirm(const struct decide_input *in,
                                const struct decide_unclean_wanted *partition,
                                const struct decide_unclean_candidates *among, int32_t candidate,
                                bool *is_confirmed);
+
+/* Has the running process of that broker registered with this controller as an old image? */
+bool decide_unclean_is_old_image(const struct decide_input *in, int32_t broker_id);
+
+/* Has one of `alive` reported a log that ends before leader epoch `epoch`, with a committed record
+ * in whose place `log` has one of a newer epoch? */
+bool decide_unclean_has_conflict(const struct decide_input *in,
+                                 const struct decide_unclean_wanted *partition,
+                                 struct metadata_ids alive, const struct decide_unclean_log *log,
+                                 int32_t epoch);
 
 /* Adds questions for all candidates that may answer, as an effect of the decision. */
 void decide_unclean_ask(const struct decide_input *in,

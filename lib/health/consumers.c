@@ -12,11 +12,12 @@ static void check_group(const struct evaluation *e, const struct health_group *g
                                             group->lag_ms / 60000)
                              : "");
     if (is_behind && group->member_count == 0) {
-        health_warn(f, HEALTH_NOBODY,
-                    arena_printf(e->arena,
-                                 "it has no active members: start its consumers; or, if it is not "
-                                 "needed any more, craft group delete %s",
-                                 id));
+        health_warn(
+            f, HEALTH_NOBODY,
+            arena_printf(e->arena,
+                         "it has no active members: start its consumers; or, if it is not "
+                         "needed any more, drop its committed offsets: craft group delete %s",
+                         id));
     } else if (is_behind) {
         health_warn(f, HEALTH_NOBODY,
                     arena_printf(e->arena,
@@ -52,7 +53,8 @@ static void check_queues(const struct evaluation *e, bool of_dead_letters, struc
                                        "it has a record waiting for %" PRId64 " min",
                                        q->oldest_age_ms / 60000),
                             HEALTH_NOBODY,
-                            "start or add consumers, or delete the group if it is unused");
+                            "start or add consumers, or delete the group, and with it its "
+                            "progress, if it is unused");
                 health_name_problem(e->report, "queue_lags");
             }
         }
@@ -82,7 +84,9 @@ void health_check_transactions(const struct evaluation *e)
     if (count > 0) {
         health_fail(
             health_add(e->report, HEALTH_TRANSACTIONS, "all topics", "%" PRId64 " hanging", count),
-            HEALTH_NOBODY, "they block read_committed consumers: craft txn abort --hanging");
+            HEALTH_NOBODY,
+            "they block read_committed consumers, and an abort discards their records. List them "
+            "first: craft txn abort --hanging --dry-run");
         health_name_problem(e->report, "hanging_transaction");
     } else if (facts->has_searched_transactions) {
         health_add(e->report, HEALTH_TRANSACTIONS, "all topics", "0 hanging");

@@ -22,7 +22,7 @@ static const char *advise_retention(const struct evaluation *e,
     }
     return arena_printf(
         e->arena,
-        "craft config set topic %.*s retention.ms=MS, with less than the age of its records",
+        "craft config set topic %.*s retention.ms=MS, which deletes its older records for good",
         SLICE_ARG(largest));
 }
 
@@ -36,7 +36,7 @@ static void check_dir(const struct evaluation *e, int32_t id,
             health_add(e->report, HEALTH_DISK, target, "%s", err_text((enum err)dir->error_code)),
             id,
             "the broker's log says why. Fix the disk and restart the broker, or take the "
-            "directory out of its log.dirs");
+            "directory out of its log.dirs, which loses the records that only it has");
         health_name_problem(e->report, "directory_failed");
     } else if (dir->total_bytes <= 0) {
         health_add(e->report, HEALTH_DISK, target, "it works");
@@ -45,7 +45,7 @@ static void check_dir(const struct evaluation *e, int32_t id,
                                "0 %% are free: the disk is full, and takes no records"),
                     id,
                     arena_printf(e->arena,
-                                 "delete a topic, or keep less, e.g. %s; or grow the disk. The "
+                                 "grow the disk; or delete a topic, or keep less, e.g. %s. The "
                                  "broker resumes by itself",
                                  advise_retention(e, dir)));
         health_name_problem(e->report, "disk_full");
@@ -56,8 +56,8 @@ static void check_dir(const struct evaluation *e, int32_t id,
         if (percent < LOW_PERCENT) {
             health_warn(f, id,
                         arena_printf(e->arena,
-                                     "when it is full, producers are refused. Keep less, e.g. %s; "
-                                     "or craft rebalance plan",
+                                     "when it is full, producers are refused. Grow the disk, see "
+                                     "craft rebalance plan, or keep less, e.g. %s",
                                      advise_retention(e, dir)));
             f->problem = "low_space";
             f->severity = percent < FULL_PERCENT ? HEALTH_ERROR : HEALTH_WARNING;
@@ -112,7 +112,8 @@ static const char *advise_repair(const struct evaluation *e,
             : arena_printf(e->arena, "%.*s:%" PRId32, SLICE_ARG(first->topic), first->partition);
     return arena_printf(e->arena,
                         "a repair needs an intact replica in the ISR; craft log scrub lists the "
-                        "ranges. If no replica has them: craft log repair %s --accept-loss",
+                        "ranges. If no replica has them, give their records up for good: craft log "
+                        "repair %s --accept-loss",
                         partition);
 }
 

@@ -30,9 +30,42 @@ static void check_conflicts(const struct evaluation *e, const struct health_brok
                            "%s",
                            stats->conflict_count, example),
                 HEALTH_NOBODY,
-                "to restore them, and set aside what those leaders have written since, run: craft "
-                "partition recover --all");
+                "only one log can stay, and restoring these records takes out those written since. "
+                "Compare the logs first: craft partition recover --all --dry-run");
     health_name_problem(e->report, "leader_lacks_records");
+}
+
+static bool is_replica_of_offline(const struct health_facts *facts, int32_t id)
+{
+    for (size_t i = 0; i < facts->partition_count; i++) {
+        const struct health_partition *p = &facts->partitions[i];
+        if (p->leader < 0 && metadata_ids_contain(p->replicas, id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Names the absent brokers for which partitions without a leader may be waiting. */
+static const char *advise_on_offline(const struct evaluation *e)
+{
+    const char *awaited = "";
+    for (size_t i = 0; i < e->facts->broker_count; i++) {
+        const struct health_broker *broker = &e->facts->brokers[i];
+        if ((broker->is_fenced || !health_broker_responds(e->facts, broker)) &&
+            is_replica_of_offline(e->facts, broker->id)) {
+            awaited = arena_printf(e->arena, "%s%s broker %" PRId32, awaited,
+                                   awaited[0] == '\0' ? "They wait for" : " or", broker->id);
+        }
+    }
+    return arena_printf(
+        e->arena,
+        "see craft topic describe --unavailable. %s. If that cannot be brought back, craft "
+        "partition elect --all --unclean elects among the running replicas, and loses the "
+        "acknowledged records that they lack",
+        awaited[0] != '\0'
+            ? awaited
+            : "Unless logs are still loading, they wait for a failed or replaced disk");
 }
 
 void health_check_partitions(const struct evaluation *e)
@@ -68,8 +101,7 @@ void health_check_partitions(const struct evaluation *e)
                        ? ""
                        : arena_printf(e->arena, ", %zu below min.insync.replicas", under_min_isr));
     if (offline > 0) {
-        health_fail(f, HEALTH_NOBODY,
-                    "see craft topic describe --unavailable, and craft broker list");
+        health_fail(f, HEALTH_NOBODY, advise_on_offline(e));
         f->problem = "offline";
     } else if (under_min_isr > 0) {
         health_fail(
@@ -91,8 +123,10 @@ static void warn_of_min_isr(const struct evaluation *e, const struct health_part
                            " of %zu replicas: without one broker it takes no writes with acks=all",
                            p->min_isr, p->replicas.count),
                 HEALTH_NOBODY,
-                arena_printf(e->arena, "craft config set topic %s min.insync.replicas=%zu", topic,
-                             p->replicas.count - 1));
+                arena_printf(e->arena,
+                             "add a replica, or accept that acknowledged records have fewer "
+                             "copies: craft config set topic %s min.insync.replicas=%zu",
+                             topic, p->replicas.count - 1));
 }
 
 void health_check_replicas(const struct evaluation *e)

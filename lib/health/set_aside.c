@@ -39,9 +39,10 @@ static void check_kind(const struct evaluation *e, const struct health_broker *b
                                  broker->id));
         f->problem = "records_lost";
     } else {
-        health_warn(f, HEALTH_NOBODY,
-                    "craft set-aside list shows them, craft log dump reads them, and craft "
-                    "set-aside delete frees their space");
+        health_warn(
+            f, HEALTH_NOBODY,
+            "craft set-aside list shows them, and craft log dump reads them. They may be the last "
+            "copy of acknowledged records, which craft set-aside delete removes for good");
         f->problem = "set_aside";
     }
 }

@@ -107,7 +107,8 @@ static void check_holds(const struct evaluation *e, const struct wire_describe_a
         f->severity = HEALTH_ERROR;
         f->problem = "archive_held";
         f->advice = "tiered topics keep all records on the disks, which fill. Find the cause "
-                    "(docs/operators/archive.md), then run craft archive release";
+                    "(docs/operators/archive.md), then run craft archive release, after which "
+                    "objects that the metadata do not know are deleted";
     }
     if (a->damaged_partitions > 0) {
         struct health_finding *f =

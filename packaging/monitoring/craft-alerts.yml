@@ -56,7 +56,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "partitions are offline: they have no leader"
-          action: "craft topic describe --unavailable; restart a broker that has a replica"
+          action: "craft doctor names the brokers to start, and the way out if they are gone"
       - alert: CraftUnderMinIsr
         expr: >-
           max by (cluster) (craft_health_finding{problem=~"under_min_isr|offline"}) > 0
@@ -94,7 +94,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.target }} has damaged replicas that are not repaired"
-          action: "craft doctor names them; bring the other replicas back into the ISR, or see craft log repair"
+          action: "craft doctor names them; bring the other replicas back into the ISR, or give the damaged records up with craft log repair"
       - alert: CraftCommittedRecordsLost
         expr: max by (cluster, target) (craft_health_finding{problem="records_lost"}) > 0
         labels: {severity: critical}
@@ -107,7 +107,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.target }} keeps truncated records or stray directories"
-          action: "craft set-aside list shows them, and craft set-aside delete frees their space"
+          action: "craft set-aside list shows them; they may be the last copy of acknowledged records, which craft set-aside delete removes for good"
       - alert: CraftDiskCorruptsData
         expr: increase(craft_log_damaged_segments_total[1d]) > 0 or increase(craft_metadata_damage_total[1d]) > 0
         labels: {severity: warning}
@@ -124,14 +124,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.target }}: little space is left"
-          action: "lower retention.ms or retention.bytes of the largest topics, or add brokers, and craft rebalance plan"
+          action: "grow the disk, or add brokers and run craft rebalance plan; lowering retention.ms or retention.bytes deletes records for good"
       - alert: CraftDiskFullSoon
         expr: predict_linear(craft_log_directory_free_bytes[1h], 4 * 3600) < 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.directory }} will be full within four hours"
-          action: "lower retention.ms or retention.bytes of the largest topics, or add brokers, and craft rebalance plan"
+          action: "grow the disk, or add brokers and run craft rebalance plan; lowering retention.ms or retention.bytes deletes records for good"
       - alert: CraftGroupLags
         expr: >-
           max by (cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds > 300
@@ -168,7 +168,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a hanging transaction blocks read_committed consumers"
-          action: "craft txn abort --hanging"
+          action: "craft txn abort --hanging --dry-run lists them; an abort discards their records"
       - alert: CraftTooManyProducerIds
         expr: kafka_server_replicamanager_produceridcount / craft_producer_ids_max > 0.8
         for: 5m
@@ -278,7 +278,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the archive is not as the metadata say, so tiered topics delete nothing and the disks fill"
-          action: "craft archive status names the cause; stop any clone, then run craft archive release"
+          action: "craft archive status names the cause; stop any clone, then run craft archive release, after which objects that the metadata do not know are deleted"
       - alert: CraftRemoteObjectsLost
         expr: max by (cluster) (craft_health_finding{problem="objects_lost"}) > 0
         for: 5m

@@ -198,6 +198,8 @@ def a_new_replica_is_copied_from_one_leader(cluster: Cluster) -> None:
     must(cluster, "config", "set", "broker", "1", "log.cleaner.threads=1")
     move(cluster, topic, {0: [3]})
     assert committed_keys(cluster, topic) == set()
+    assert not [line for line in cluster.log_text("broker-3").splitlines()
+                if "records are set aside" in line and topic in line]
 
 
 def commit(cluster: Cluster, group: str, topic: str, offsets: range) -> None:

@@ -1,8 +1,10 @@
-"""A broker comes back from an old disk image or without some files, and no record is destroyed."""
+"""A broker comes back after a power cut, from an old disk image or without some files."""
+import json
 import shutil
 from pathlib import Path
 
 from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
+from harness.metrics import metric
 from moves import move
 from released.builds import bin_of
 from released.cases import case_with
@@ -24,8 +26,9 @@ def set_aside(cluster: Cluster, node: str, topic: str) -> bytes:
 
 
 def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int],
-                      controller: str | None = None) -> Cluster:
-    """Broker 3 led last, and is back alone with an image that has only the OLD records."""
+                      controller: str | None = None, synced: bool = True) -> Cluster:
+    """Broker 3 led last, and is back alone with an image that has only the OLD records. Unless its
+    logs are `synced`, it does not claim to be complete, and is what a power cut leaves."""
     cluster = Cluster(name, controllers=1, controller=[f"craft.unclean.recovery.wait.ms={wait_ms}"],
                       broker=["replica.high.watermark.checkpoint.interval.ms=100",
                               "craft.journal.bytes=4194304"])
@@ -37,9 +40,11 @@ def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int],
         node.start()
     disk, image = Path(cluster.dir, "broker-3"), Path(cluster.dir, "image")
     for topic, count in min_isr.items():
-        create_topic(cluster, topic, flush_messages=1, min_insync_replicas=count)
+        create_topic(cluster, topic, min_insync_replicas=count,
+                     flush_messages=1 if synced else 2**63 - 1)
         produce(cluster, topic, OLD)
-    wait_for((disk / ".synced-logs").exists, 30, "the disk to vouch for its logs")
+    if synced:
+        wait_for((disk / ".synced-logs").exists, 30, "the disk to vouch for its logs")
     cluster.pause("broker-3")
     shutil.copytree(disk, image)
     cluster.resume("broker-3")
@@ -67,13 +72,67 @@ def the_election_compares_the_logs_of_those_that_return_in_time() -> None:
 
 
 @case
+def after_a_power_cut_late_replicas_set_their_records_aside_and_join() -> None:
+    cluster = crash_and_restore("power", 0, {"written": 1, "idle": 1}, synced=False)
+    produce(cluster, "written", SINCE)
+    cluster.start("broker-2")
+    wait_for(lambda: len(cluster.metadata("written").partitions[0].isrs) == 2, 30, "broker 2")
+    cluster.stop("broker-2")
+    cluster.stop("broker-3")
+    cluster.start("broker-3")  # this election must not undo the last one
+    produce(cluster, "written", SINCE)
+    cluster.start()
+    cluster.wait_until_whole()
+    assert read(cluster, "written") == OLD + 2 * SINCE
+    for node in "broker-1", "broker-2":
+        for topic in "written", "idle":
+            assert set_aside(cluster, node, topic).count(b"newer") == len(NEWER)
+    doctor = "doctor", "--bootstrap-server", cluster.bootstrap
+    wait_for(lambda: "craft set-aside list" in cluster.craft(*doctor, timeout=60)[1], 30,
+             "the warning")
+    status, out, _ = cluster.craft(*doctor, timeout=60)
+    assert status == 0, out
+
+
+@case
+def a_restart_undoes_neither_an_unclean_election_nor_a_deletion() -> None:
+    cluster = Cluster("decided", controllers=1, brokers=2,
+                      controller=["craft.unclean.recovery.wait.ms=0"])
+    cluster.start()
+    where = "--bootstrap-server", cluster.bootstrap
+    for topic in "elected", "deleted":
+        cluster.craft_json("topic", "create", topic, "--replication-factor", "2", "--partitions",
+                           "1", "--config", "min.insync.replicas=1", *where)
+        produce(cluster, topic, OLD)
+    cluster.stop("broker-1")
+    produce(cluster, "elected", NEWER)
+    cluster.stop("broker-2")
+    cluster.start("broker-1")
+    wait_for(lambda: 1 in cluster.unfenced(), 30, "broker 1 to be unfenced")
+    advice = cluster.craft("doctor", *where, timeout=60)[1]
+    assert "wait for broker 2" in advice and "partition elect --all --unclean" in advice, advice
+    cluster.craft_json("partition", "elect", "--all", "--unclean", *where)
+    for topic in "elected", "deleted":
+        produce(cluster, topic, SINCE)
+    cluster.craft_json("records", "delete", "deleted", "--before-offset", "12", *where)
+    cluster.stop("broker-1")
+    cluster.start("broker-1")
+    produce(cluster, "elected", SINCE)
+    cluster.start()
+    wait_for(lambda: len(cluster.metadata("deleted").partitions[0].isrs) == 2, 30, "broker 2")
+    assert not set_aside(cluster, "broker-2", "deleted")
+    cluster.wait_until_whole()
+    assert read(cluster, "elected") == OLD + 2 * SINCE
+
+
+@case
 def late_replicas_take_over_or_hold_until_an_operator_chooses() -> None:
-    topics = {"unwritable": 2, "restored": 1, "given-up": 1, "moved": 1}
+    topics = {"unwritable": 2, "idle": 1, "restored": 1, "given-up": 1, "moved": 1}
     cluster = crash_and_restore("late", 0, topics)
     wait_for(lambda: all(cluster.leader_of(topic, 0) == "broker-3" for topic in topics), 30,
              "broker 3 to lead")
-    produce(cluster, "restored", SINCE)
-    produce(cluster, "given-up", SINCE)
+    for topic in "restored", "given-up", "moved":
+        produce(cluster, topic, SINCE)
     cluster.start()
     where = "--bootstrap-server", cluster.bootstrap
 
@@ -81,8 +140,9 @@ def late_replicas_take_over_or_hold_until_an_operator_chooses() -> None:
         return [(row["topic"], row["offset"], row["held"], row["written_since"], row["status"])
                 for row in cluster.craft_json("partition", "recover", *words, *where)]
 
-    wait_for(lambda: len(cluster.metadata("unwritable").partitions[0].isrs) == 3, 30, "a takeover")
-    assert read(cluster, "unwritable") == OLD + NEWER
+    for topic in "unwritable", "idle":
+        wait_for(lambda: len(cluster.metadata(topic).partitions[0].isrs) == 3, 30, "a takeover")
+        assert read(cluster, topic) == OLD + NEWER
     for node in "broker-1", "broker-2":
         wait_for(lambda: "are kept partition=moved-0" in cluster.log_text(node), 30, "both to hold")
     move(cluster, "moved", {0: [3]})
@@ -91,7 +151,7 @@ def late_replicas_take_over_or_hold_until_an_operator_chooses() -> None:
     held = [(topic, 10, 90, 5, "held") for topic in ("given-up", "restored")]
     wait_for(lambda: recover("--all", "--dry-run") == held, 30, "the followers to hold")
     status, out, _ = cluster.craft("doctor", *where, timeout=60)
-    assert status == 1 and "craft partition recover --all" in out, out
+    assert status == 1 and "craft partition recover --all --dry-run" in out, out
 
     assert recover("given-up:0", "--accept-loss") == [("given-up", 10, 90, 5, "given up")]
     wait_for(lambda: recover("--all", "--dry-run") == held[1:], 30, "the holders to follow")
@@ -104,6 +164,51 @@ def late_replicas_take_over_or_hold_until_an_operator_chooses() -> None:
         assert set_aside(cluster, node, "given-up").count(b"newer") == len(NEWER)
     status, out, _ = cluster.craft("doctor", *where, timeout=60)
     assert status == 0, out
+
+
+def skipped_by_all(cluster: Cluster) -> list[tuple[str, int, int]]:
+    status, out, err = cluster.craft("partition", "recover", "--all", "--format", "json",
+                                     "--bootstrap-server", cluster.bootstrap)
+    assert status == 1 and "Name the partition" in err, err
+    return [(row["topic"], row["held"], row["written_since"])
+            for row in json.loads(out) if row["status"] == "skipped"]
+
+
+@case
+def an_internal_topic_is_restored_only_by_name() -> None:
+    """The image is of a broker that had stopped cleanly."""
+    cluster = Cluster("internal", controllers=1, brokers=2,
+                      controller=["craft.unclean.recovery.wait.ms=0"],
+                      broker=["offsets.topic.num.partitions=1", "min.insync.replicas=1",
+                              "offsets.topic.replication.factor=2"])
+    cluster.start()
+    where = "--bootstrap-server", cluster.bootstrap
+    cluster.craft_json("topic", "create", "t", "--replication-factor", "2", *where)
+    disk, image = Path(cluster.dir, "broker-1"), Path(cluster.dir, "image")
+
+    def commit(*groups: str) -> None:
+        for group in groups:
+            cluster.craft_json("group", "reset-offsets", group, "--topic", "t:0", "--to-earliest",
+                               "--execute", *where)
+
+    commit("old")
+    cluster.stop("broker-1")
+    shutil.copytree(disk, image)
+    cluster.start()
+    cluster.wait_until_whole()
+    commit("a", "b", "c")
+    cluster.stop("broker-2")
+    cluster.stop("broker-1")
+    shutil.rmtree(disk)
+    image.rename(disk)
+    cluster.start("broker-1")
+    commit("since")
+    cluster.start()
+    wait_for(lambda: "are kept partition=__consumer" in cluster.log_text("broker-2"), 30, "a hold")
+    assert skipped_by_all(cluster) == [("__consumer_offsets", 3, 1)]
+    [row] = cluster.craft_json("partition", "recover", "__consumer_offsets:0", *where)
+    assert row["status"] == "restored"
+    cluster.wait_until_whole()
 
 
 @case
@@ -120,7 +225,9 @@ def what_the_leader_deletes_of_its_own_log_does_not_end_a_hold() -> None:
     for node in "broker-1", "broker-2":
         wait_for(lambda: cluster.log_text(node).count("offset not in the leader's log") > 1, 30,
                  "the holder to learn the new start, and to go on holding")
-    cluster.craft_json("partition", "recover", "--all", "--bootstrap-server", cluster.bootstrap)
+    produce(cluster, "purged", SINCE)  # of which the holders learn nothing
+    assert skipped_by_all(cluster) == [("purged", 90, 105)]
+    cluster.craft_json("partition", "recover", "purged:0", "--bootstrap-server", cluster.bootstrap)
     wait_for(lambda: cluster.leader_of("purged", 0) != "broker-3", 30, "a holder to lead")
     cluster.wait_until_whole()
     assert read(cluster, "purged") == OLD + NEWER
@@ -158,7 +265,7 @@ def remove_oldest_segments(cluster: Cluster, node: str, topic: str) -> int:
 
 @case
 def segments_that_one_replica_lacks_are_fetched_and_those_that_all_lack_are_gone() -> None:
-    cluster = Cluster("prefix", controllers=1)
+    cluster = Cluster("prefix", controllers=1, broker=["craft.http.listener=127.0.0.1:0"])
     cluster.start()
     values = [b"%06d" % i * 50_000 for i in range(12)]
     for topic in "one", "all":
@@ -175,6 +282,7 @@ def segments_that_one_replica_lacks_are_fetched_and_those_that_all_lack_are_gone
     cluster.start()
     wait_for(lambda: "log is intact again partition=one-0" in cluster.log_text(preferred), 60,
              "the repair")
+    assert metric(cluster.node(preferred), "craft_log_damaged_segments_total") == 0
 
     def leads_again() -> bool:
         cluster.craft("partition", "elect", "--all", "--bootstrap-server", cluster.bootstrap)

@@ -125,6 +125,7 @@ def a_stuck_reader_makes_the_leader_hand_over_and_repair(cluster: Cluster) -> No
     wait_for(lambda: fetch(cluster, leader, topic, 7)[0] != 0, 30, "the damage to be found")
     wait_for(lambda: cluster.leader_of(topic, 0) != leader, 30, "the hand-over")
     wait_for(lambda: segment(cluster, leader, topic).read_bytes() == good, 30, "the repair")
+    assert metric(cluster.node(leader), "craft_log_damaged_segments_total") > 0
     assert [m.value() for m in read_all(cluster, topic)[0]] == VALUES
 
 

@@ -22,19 +22,19 @@ enum conflict_action conflict_decide(struct conflict_case c)
     if (c.loss == METADATA_LOSS_UNCLEAN) {
         return CONFLICT_TRUNCATE;
     }
-    if (c.loss == METADATA_LOSS_ACCEPTED) {
-        return CONFLICT_SET_ASIDE;
-    }
     if (c.loss == METADATA_LOSS_NONE && c.records == CONFLICT_ABOVE_HIGH_WATERMARK) {
         return CONFLICT_TRUNCATE;
     }
-    if (c.takeover_is_safe && !c.must_follow) {
+    if (c.leader == CONFLICT_LEADER_CANNOT_COMMIT && !c.must_follow) {
         return CONFLICT_TAKE_OVER;
     }
-    if (c.records == CONFLICT_COMMITTED) {
-        return c.must_follow ? CONFLICT_SET_ASIDE_LOST : CONFLICT_HOLD;
+    if (c.loss == METADATA_LOSS_ACCEPTED || c.records != CONFLICT_COMMITTED) {
+        return CONFLICT_SET_ASIDE;
     }
-    return CONFLICT_SET_ASIDE;
+    if (c.must_follow) {
+        return CONFLICT_SET_ASIDE_LOST;
+    }
+    return c.leader == CONFLICT_LEADER_IDLE ? CONFLICT_TAKE_OVER : CONFLICT_HOLD;
 }
 
 /* ---- its inputs ---- */
@@ -63,13 +63,22 @@ static enum conflict_records records_from(const struct replica *r, int64_t offse
 
 /* What the leader had when it was elected may be committed, whatever its high watermark says. What
  * it has taken since with acks=1 gives way only to records that are known to be committed. */
-static bool takeover_is_safe(const struct replica *r, int64_t offset,
-                             const struct replica_leader_log *leader, enum conflict_records records)
+static enum conflict_leader classify_leader(const struct replica *r, int64_t offset,
+                                            const struct replica_leader_log *leader,
+                                            struct conflict_case c)
 {
-    int64_t needed = records == CONFLICT_COMMITTED ? leader->elected_end : leader->end;
     int64_t common = min_i64(offset, leader->epoch_end);
-    return needed >= 0 && common >= max_i64(needed, leader->high_watermark) &&
-           partition_check_min_isr(&r->part) != ERR_NONE;
+    /* Logs without a record in common may be the two between which an operator has chosen. */
+    if (c.loss == METADATA_LOSS_ACCEPTED && common > 0 && common <= replica_local_start(r)) {
+        return CONFLICT_LEADER_MOVED_ON;
+    }
+    bool can_commit = partition_check_min_isr(&r->part) == ERR_NONE;
+    int64_t needed =
+        c.records == CONFLICT_COMMITTED && !can_commit ? leader->elected_end : leader->end;
+    if (needed < 0 || common < max_i64(needed, leader->high_watermark)) {
+        return CONFLICT_LEADER_MOVED_ON;
+    }
+    return can_commit ? CONFLICT_LEADER_IDLE : CONFLICT_LEADER_CANNOT_COMMIT;
 }
 
 /* ---- a follower ---- */
@@ -103,7 +112,7 @@ static void hold(struct replica *r, int64_t offset, int64_t leader_high_watermar
     } else if (has_changed) {
         log_error(broker->log, "replica", "the leader lacks committed records, which are kept",
                   "partition=%s-%d leader=%d from=%" PRId64 " to=%" PRId64
-                  " hint=\"run craft partition recover %s:%d\"",
+                  " hint=\"compare the logs: craft partition recover %s:%d --dry-run\"",
                   r->topic, r->index, state->leader, offset, r->part.high_watermark, r->topic,
                   r->index);
     }
@@ -112,12 +121,11 @@ static void hold(struct replica *r, int64_t offset, int64_t leader_high_watermar
 bool replica_diverge(struct replica *r, int64_t offset, const struct replica_leader_log *leader)
 {
     ASSERT(offset < r->part.log_end_offset);
-    enum conflict_records records = records_from(r, offset, leader);
-    enum conflict_action action = conflict_decide(
-        (struct conflict_case){.loss = recorded_loss(r),
-                               .records = records,
-                               .must_follow = r->broker->replicas->must_follow,
-                               .takeover_is_safe = takeover_is_safe(r, offset, leader, records)});
+    struct conflict_case c = {.loss = recorded_loss(r),
+                              .records = records_from(r, offset, leader),
+                              .must_follow = r->broker->replicas->must_follow};
+    c.leader = classify_leader(r, offset, leader, c);
+    enum conflict_action action = conflict_decide(c);
     if (action == CONFLICT_HOLD || action == CONFLICT_TAKE_OVER) {
         hold(r, offset, leader->high_watermark, action == CONFLICT_TAKE_OVER);
         return false;
@@ -126,14 +134,9 @@ bool replica_diverge(struct replica *r, int64_t offset, const struct replica_lea
     if (action == CONFLICT_TRUNCATE) {
         return replica_cut(r, offset);
     }
-    replica_cut_aside(r, offset, action == CONFLICT_SET_ASIDE_LOST);
+    replica_cut_aside(r, offset,
+                      action == CONFLICT_SET_ASIDE_LOST ? REPLICA_ASIDE_LOST : REPLICA_ASIDE_KEPT);
     return true;
-}
-
-bool replica_may_have_lost_records(const struct replica *r)
-{
-    enum metadata_loss loss = recorded_loss(r);
-    return loss == METADATA_LOSS_POSSIBLE || loss == METADATA_LOSS_ACCEPTED;
 }
 
 void replica_end_conflict(struct replica *r)

@@ -1,24 +1,27 @@
 /* What a follower does with records that its leader lacks.
  *
- * As a rule they were never committed, and it truncates them. But the leader's broker may have come
- * back with an old disk image or without some files, and then this may be the last copy. So the
- * first row that matches decides:
+ * As a rule they were never committed, and it truncates them. But the leader may have lost power,
+ * or come back with an old disk image, and then this may be the last copy. The first row that
+ * matches decides:
  *
- *     loss in the metadata   the records are           action
- *     UNCLEAN                any                       truncate
- *     ACCEPTED               any                       set aside
- *     NONE                   above the high watermark  truncate
- *     NONE, POSSIBLE         any                       take over, if that is safe and possible
- *     NONE, POSSIBLE         committed                 hold; if it must follow, set aside as lost
- *     NONE, POSSIBLE         not known to be           set aside
+ *     loss in the metadata   the records are           the leader     action
+ *     UNCLEAN                any                       any            truncate
+ *     NONE                   above the high watermark  any            truncate
+ *     any                    any                       cannot commit  take over
+ *     ACCEPTED               any                       any            set aside
+ *     NONE, POSSIBLE         not known to be committed any            set aside
+ *     NONE, POSSIBLE         committed                 is idle        take over
+ *     NONE, POSSIBLE         committed                 has moved on   hold
  *
- * A loss (enum metadata_loss) counts if its election came after the follower's last record.
+ * A loss (enum metadata_loss) counts if its election came after the follower's last record. A power
+ * cut is ACCEPTED, so only a log that has wrongly claimed to be complete needs an operator.
  *
  * To *hold* is to keep the log and stay out of the ISR, until `craft partition recover` has chosen
- * one of the two logs. To *take over* is to hold, and to ask the controller for the leadership.
- * That is safe while the ISR is too small to commit, if the follower has all that the leader has
- * committed. Controllers of Apache Kafka and of releases before 0.4.0 can end neither, so their
- * followers *must follow*.
+ * one of the two logs. To *take over* is to hold, and to ask the controller for the leadership. An
+ * idle leader may commit a record before it is replaced; then it becomes the holder.
+ *
+ * Controllers of Apache Kafka and of releases before 0.4.0 can end neither, so their followers
+ * *must follow*: they set the records aside, committed ones as lost.
  *
  * A conflict is not stored: the follower goes on fetching, and each response decides anew. */
 #ifndef BROKER_REPLICA_LOG_CONFLICT_H
@@ -35,6 +38,12 @@ enum conflict_records {
     CONFLICT_COMMITTED,
 };
 
+enum conflict_leader {
+    CONFLICT_LEADER_MOVED_ON,      /* it may have committed records that the follower lacks */
+    CONFLICT_LEADER_IDLE,          /* the follower has its whole log, but it can commit more */
+    CONFLICT_LEADER_CANNOT_COMMIT, /* its ISR is too small, and the follower has all it committed */
+};
+
 enum conflict_action {
     CONFLICT_TRUNCATE,
     CONFLICT_SET_ASIDE,
@@ -46,8 +55,8 @@ enum conflict_action {
 struct conflict_case {
     enum metadata_loss loss;
     enum conflict_records records;
+    enum conflict_leader leader;
     bool must_follow;
-    bool takeover_is_safe;
 };
 
 enum conflict_action conflict_decide(struct conflict_case c);
@@ -65,10 +74,6 @@ struct replica_leader_log {
 /* The leader lacks the records from `offset` on, which is below the follower's end. True: the log
  * is being truncated, as by replica_cut(). False: the follower holds. */
 bool replica_diverge(struct replica *r, int64_t offset, const struct replica_leader_log *leader);
-
-/* For a follower that ends below its leader's start, so that their logs cannot be compared: has an
- * election since its last record left it open whether the leader ever had its records? */
-bool replica_may_have_lost_records(const struct replica *r);
 
 static inline bool replica_is_holding(const struct replica *r)
 {

@@ -22,16 +22,14 @@ enum { RETRY_MS = 500 /* without a descriptor left */ };
 /* Each attempt to set records aside may fill the disk for a moment. */
 enum { NO_SPACE_RETRY_MS = 10000 };
 
-enum aside { ASIDE_NOTHING, ASIDE_KEPT, ASIDE_LOST, ASIDE_UNTIL_COPIED };
-
 struct cut {
     struct replica_job job;
     struct net_timer retry;
     int64_t offset;
-    bool anew;        /* everything goes, the log begins at the offset */
-    bool syncs;       /* and that is made durable */
-    bool read;        /* what is known of producers is not whole: the log has to say it */
-    enum aside aside; /* what is still to be done */
+    bool anew;                /* everything goes, the log begins at the offset */
+    bool syncs;               /* and that is made durable */
+    bool read;                /* what is known of producers is not whole: the log has to say it */
+    enum replica_aside aside; /* what is still to be done */
     struct store_retention retention; /* if `anew`: a log that has expired is not set aside */
     struct store_names replaced;      /* the files that a copy sets aside */
     int64_t replaced_end;
@@ -61,14 +59,14 @@ static bool has_expired(struct store_log *log, const struct store_retention *ret
 static enum err set_aside(struct cut *cut)
 {
     struct store_log *log = cut->job.log;
-    if (cut->aside == ASIDE_NOTHING || (cut->anew && has_expired(log, &cut->retention))) {
+    if (cut->aside == REPLICA_ASIDE_NOTHING || (cut->anew && has_expired(log, &cut->retention))) {
         return ERR_NONE;
     }
     cut->replaced_end = store_log_end_offset(log);
-    if (cut->aside == ASIDE_UNTIL_COPIED) {
+    if (cut->aside == REPLICA_ASIDE_UNTIL_COPIED) {
         return store_log_set_aside_all(log, &cut->replaced);
     }
-    return store_log_set_aside(log, cut->anew ? -1 : cut->offset, cut->aside == ASIDE_LOST);
+    return store_log_set_aside(log, cut->anew ? -1 : cut->offset, cut->aside == REPLICA_ASIDE_LOST);
 }
 
 /* On a thread. A cut takes a few batches away, as a rule: what is known of their producers loses
@@ -77,7 +75,7 @@ static enum err cut_log(struct cut *cut)
 {
     struct replica_job *job = &cut->job;
     TRY(set_aside(cut));
-    cut->aside = ASIDE_NOTHING;
+    cut->aside = REPLICA_ASIDE_NOTHING;
     if (cut->anew) {
         producers_clear(&job->producers);
         job->producers.history_unknown = cut->offset > 0;
@@ -111,7 +109,7 @@ static bool has_succeeded(struct replica_job *job)
         net_timer_set(&cut->retry, RETRY_MS);
         return false;
     }
-    if (job->result == ERR_NO_SPACE && cut->aside != ASIDE_NOTHING) {
+    if (job->result == ERR_NO_SPACE && cut->aside != REPLICA_ASIDE_NOTHING) {
         log_warn(r->broker->log, "replica", "no space to set records aside",
                  "partition=%s-%d hint=\"free as much as one of its segments\"", r->topic,
                  r->index);
@@ -174,21 +172,13 @@ static struct store_retention retention_by_age(const struct replica *r)
                                     .now_ms = now_ms};
 }
 
-static void start(struct replica *r, int64_t offset, bool anew, enum aside aside)
+static struct cut *cut_new(int64_t offset, enum replica_aside aside)
 {
     struct cut *cut = MEM_NEW(struct cut);
     cut->job = (struct replica_job){.work = work, .done = done, .free = cut_free};
     cut->offset = offset;
-    cut->anew = anew;
     cut->aside = aside;
-    if (anew && aside != ASIDE_NOTHING) {
-        cut->retention = retention_by_age(r);
-    }
-    cut->syncs = anew && (replica_has_flush_messages(r) || replica_lacks_space(r));
-    if (anew) {
-        r->truncated_epoch = (int32_t)max_i64(r->truncated_epoch, store_log_latest_epoch(r->log));
-    }
-    submit(r, cut);
+    return cut;
 }
 
 bool replica_cut(struct replica *r, int64_t offset)
@@ -200,13 +190,13 @@ bool replica_cut(struct replica *r, int64_t offset)
     if (offset >= store_log_end_offset(r->log)) {
         return false;
     }
-    start(r, offset, false, ASIDE_NOTHING);
+    replica_cut_aside(r, offset, REPLICA_ASIDE_NOTHING);
     return true;
 }
 
-void replica_cut_aside(struct replica *r, int64_t offset, bool is_loss)
+void replica_cut_aside(struct replica *r, int64_t offset, enum replica_aside aside)
 {
-    start(r, offset, false, is_loss ? ASIDE_LOST : ASIDE_KEPT);
+    submit(r, cut_new(offset, aside));
 }
 
 static void sync_work(struct replica_job *job)
@@ -269,20 +259,20 @@ static void log_restart(const struct replica *r, int64_t offset)
 
 void replica_begin_anew(struct replica *r, int64_t offset)
 {
-    log_restart(r, offset);
-    start(r, offset, true, ASIDE_NOTHING);
+    replica_begin_anew_aside(r, offset, REPLICA_ASIDE_NOTHING);
 }
 
-void replica_begin_anew_aside(struct replica *r, int64_t offset, bool is_loss)
+void replica_begin_anew_aside(struct replica *r, int64_t offset, enum replica_aside aside)
 {
     log_restart(r, offset);
-    start(r, offset, true, is_loss ? ASIDE_LOST : ASIDE_KEPT);
-}
-
-void replica_copy_again(struct replica *r, int64_t offset)
-{
-    log_restart(r, offset);
-    start(r, offset, true, ASIDE_UNTIL_COPIED);
+    struct cut *cut = cut_new(offset, aside);
+    cut->anew = true;
+    cut->syncs = replica_has_flush_messages(r) || replica_lacks_space(r);
+    if (aside != REPLICA_ASIDE_NOTHING) {
+        cut->retention = retention_by_age(r);
+    }
+    r->truncated_epoch = (int32_t)max_i64(r->truncated_epoch, store_log_latest_epoch(r->log));
+    submit(r, cut);
 }
 
 struct removal {

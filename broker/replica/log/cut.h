@@ -4,12 +4,22 @@
 
 #include "broker/replica/replica.h"
 
+/* Whether and how the records are saved before a truncation (store/aside.h). */
+enum replica_aside {
+    REPLICA_ASIDE_NOTHING,
+    REPLICA_ASIDE_KEPT,
+    REPLICA_ASIDE_LOST,
+    /* Of a whole log that is copied again. The leader may turn out to be damaged, so the files stay
+     * until replica_note_copied() finds that the log has reached its old end. */
+    REPLICA_ASIDE_UNTIL_COPIED,
+};
+
 /* Cuts the log at `offset`, or only takes note when it ends there. True: that takes a while; the
  * replica is busy and out of its fetcher until it is done. The truncation is synced. */
 bool replica_cut(struct replica *r, int64_t offset);
 
-/* The same below the log's end, once the records are saved (store/aside.h). */
-void replica_cut_aside(struct replica *r, int64_t offset, bool is_loss);
+/* The same below the log's end, once the records are saved. */
+void replica_cut_aside(struct replica *r, int64_t offset, enum replica_aside aside);
 
 /* Before a follower appends a batch of that leader epoch. A power cut may undo a full truncation,
  * or one that the last process did not finish. Elections trust the newer epoch, which is harmless
@@ -27,12 +37,10 @@ void replica_assume_cut(struct replica *r);
 /* The leader's log begins behind our end: starts anew at `offset`, after a while. */
 void replica_begin_anew(struct replica *r, int64_t offset);
 
-/* The same, once the whole log is saved (store/aside.h). */
-void replica_begin_anew_aside(struct replica *r, int64_t offset, bool is_loss);
+/* The same, once the whole log is saved. */
+void replica_begin_anew_aside(struct replica *r, int64_t offset, enum replica_aside aside);
 
-/* The same for a log whose records are to be copied again. The leader may turn out to be damaged,
- * so they stay set aside until replica_note_copied() finds that the log has reached its old end. */
-void replica_copy_again(struct replica *r, int64_t offset);
+/* A follower has appended what it fetched. */
 void replica_note_copied(struct replica *r);
 
 /* replica_begin_anew() at once, for a log without a batch: there is nothing to remove or to read.

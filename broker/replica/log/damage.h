@@ -59,7 +59,7 @@ struct replica_damage {
     struct replica_replaced {
         struct buf paths; /* each ends with a zero */
         int64_t end;
-    } replaced; /* the records that replica_copy_again() has set aside */
+    } replaced; /* the files of REPLICA_ASIDE_UNTIL_COPIED (cut.h) */
     bool damaged;
     bool unrepairable; /* the last repair has failed with every replica */
     int64_t found_ms;

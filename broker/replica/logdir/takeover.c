@@ -95,7 +95,8 @@ static enum err check(struct takeover *t, struct buf *why)
             "broker %" PRId32 " is in the ISR of %zu partitions that are in none of its "
             "log.dirs: %.*s%s. It would lead with empty logs, and the other replicas would "
             "truncate theirs. Mount the volume, or name it in log.dirs. If the data are lost, "
-            "let another replica lead (craft partition elect --unclean), or create the empty "
+            "let another replica lead (craft partition elect --unclean, which loses the records "
+            "that it lacks), or create the empty "
             "directory of a partition that has no other replica",
             broker->id, t->missing, SLICE_ARG(buf_slice(&t->missing_names)),
             t->missing > NAMED_MAX ? " and others" : "");

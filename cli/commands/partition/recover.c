@@ -9,6 +9,7 @@
 struct holder {
     struct wire_log_conflict log;
     int32_t broker;
+    const char *skipped; /* why --all leaves it out; NULL: it does not */
 };
 
 struct holders {
@@ -45,7 +46,7 @@ static void query_broker(struct cli *cli, int32_t broker, struct parts *wanted, 
         const struct wire_log_conflict *log = &stats->conflicts[i];
         if (wanted == NULL || parts_find(wanted, log->topic, log->partition) != NULL) {
             out->items = GROW(&cli->arena, out->items, out->count);
-            out->items[out->count++] = (struct holder){*log, broker};
+            out->items[out->count++] = (struct holder){.log = *log, .broker = broker};
         }
     }
 }
@@ -85,47 +86,103 @@ static struct holders find_holders(struct cli *cli)
     return best;
 }
 
+/* A holder does not always learn its leader's high watermark, so the leaders are queried. It is -1
+ * where that fails. */
+static void query_leaders(struct cli *cli, struct holders *holders)
+{
+    struct parts ends = {0};
+    for (int32_t i = 0; i < holders->count; i++) {
+        parts_add(&ends, &cli->arena, holders->items[i].log.topic, holders->items[i].log.partition);
+    }
+    client_restart_clock(cli);
+    ask_need(cli, "the leaders' offsets", cluster_offsets(cli, &ends, CLUSTER_LATEST));
+    for (int32_t i = 0; i < holders->count; i++) {
+        struct wire_log_conflict *log = &holders->items[i].log;
+        const struct part *end = parts_find(&ends, log->topic, log->partition);
+        log->leader_high_watermark = end->error == ERR_NONE ? end->offset : -1;
+    }
+}
+
+/* NULL: --all may restore the held records. */
+static const char *reason_to_skip(const struct wire_log_conflict *log)
+{
+    if (cluster_is_internal(log->topic)) {
+        return "restoring an internal topic sets groups or transactions back";
+    }
+    if (log->leader_high_watermark < 0) {
+        return "its leader has not reported how many records it has committed since";
+    }
+    return log->leader_high_watermark > log->end_offset
+               ? "restoring it takes out more acknowledged records than it brings back"
+               : NULL;
+}
+
 static struct parts designate(struct cli *cli, const struct holders *holders, bool accepts_loss)
 {
-    struct wire_elect_leaders_request request = {.election_type = WIRE_ELECTION_DESIGNATED,
-                                                 .topic_partitions_count = holders->count};
+    struct wire_elect_leaders_request request = {.election_type = WIRE_ELECTION_DESIGNATED};
     request.topic_partitions = wire_new_array(&wire_msg_elect_leaders_request_topic_partitions,
                                               &cli->arena, holders->count);
     for (int32_t i = 0; i < holders->count; i++) {
         struct holder *h = &holders->items[i];
-        request.topic_partitions[i] = (struct wire_elect_leaders_request_topic_partitions){
-            .topic = h->log.topic,
-            .partitions = &h->log.partition,
-            .partitions_count = 1,
-            .designated_leader = accepts_loss ? h->log.leader : h->broker,
-            .leader_epoch = h->log.leader_epoch};
+        if (h->skipped != NULL) {
+            continue;
+        }
+        request.topic_partitions[request.topic_partitions_count++] =
+            (struct wire_elect_leaders_request_topic_partitions){
+                .topic = h->log.topic,
+                .partitions = &h->log.partition,
+                .partitions_count = 1,
+                .designated_leader = accepts_loss ? h->log.leader : h->broker,
+                .leader_epoch = h->log.leader_epoch};
     }
-    return election_send(cli, &request);
+    client_restart_clock(cli);
+    return request.topic_partitions_count == 0 ? (struct parts){0} : election_send(cli, &request);
+}
+
+/* `result` NULL: no election was requested. */
+static void add_row(struct cli *cli, const struct holder *h, const struct part *result)
+{
+    const struct wire_log_conflict *log = &h->log;
+    const char *status = "held";
+    if (h->skipped != NULL && cli_has(cli, "dry-run")) {
+        cli_say(cli, "--all would skip %.*s:%" PRId32 ": %s", SLICE_ARG(log->topic), log->partition,
+                h->skipped);
+    } else if (h->skipped != NULL) {
+        status = "skipped";
+        cli_complain(cli,
+                     "skipped %.*s:%" PRId32 ": %s. Name the partition to restore it anyway, or "
+                     "keep the leader's log with --accept-loss",
+                     SLICE_ARG(log->topic), log->partition, h->skipped);
+    } else if (result != NULL && result->error == ERR_NONE) {
+        status = cli_has(cli, "accept-loss") ? "given up" : "restored";
+    } else if (result != NULL) {
+        cli_complain(cli, "%s: %s; run the command again", part_name(result, &cli->arena),
+                     err_text(result->error));
+    }
+    int64_t since = log->leader_high_watermark < 0
+                        ? -1
+                        : max_i64(log->leader_high_watermark - log->first_offset, 0);
+    TABLE_ROW(&cli->out, log->topic, log->partition, log->first_offset, h->broker,
+              log->end_offset - log->first_offset, log->leader, since, status);
 }
 
 static void recover(struct cli *cli)
 {
     struct holders holders = find_holders(cli);
     bool accepts_loss = cli_has(cli, "accept-loss");
-    struct parts results = {0};
     if (holders.count == 0) {
         cli_say(cli, "no running replica holds records that its leader lacks");
-    } else if (!cli_has(cli, "dry-run")) {
-        results = designate(cli, &holders, accepts_loss);
+    } else {
+        query_leaders(cli, &holders);
     }
+    for (int32_t i = 0; i < holders.count && cli_has(cli, "all") && !accepts_loss; i++) {
+        holders.items[i].skipped = reason_to_skip(&holders.items[i].log);
+    }
+    struct parts results =
+        cli_has(cli, "dry-run") ? (struct parts){0} : designate(cli, &holders, accepts_loss);
     for (int32_t i = 0; i < holders.count; i++) {
-        const struct wire_log_conflict *log = &holders.items[i].log;
-        const struct part *result = parts_find(&results, log->topic, log->partition);
-        const char *status = "held";
-        if (result != NULL && result->error == ERR_NONE) {
-            status = accepts_loss ? "given up" : "restored";
-        } else if (result != NULL) {
-            cli_complain(cli, "%s: %s; run the command again", part_name(result, &cli->arena),
-                         err_text(result->error));
-        }
-        TABLE_ROW(&cli->out, log->topic, log->partition, log->first_offset, holders.items[i].broker,
-                  log->end_offset - log->first_offset, log->leader,
-                  max_i64(log->leader_high_watermark - log->first_offset, 0), status);
+        const struct holder *h = &holders.items[i];
+        add_row(cli, h, parts_find(&results, h->log.topic, h->log.partition));
     }
     cli_print_rows(cli);
 }
@@ -151,11 +208,11 @@ const struct cli_verb cli_partition_recover = {
     .words = "[TOPIC[:P,…]…]",
     .uses = CLI_DESTROYS,
     .about = "Restores committed records that a leader lacks, from the replica that holds them",
-    .more = "The two logs differ from OFFSET on. Broker HOLDER has HELD records there, and the "
-            "leader has\n"
-            "committed WRITTEN-SINCE others. The holder becomes the leader, and the other replicas "
-            "set\n"
-            "their records aside in .truncated files. No record is deleted.",
+    .more = "The two logs differ from OFFSET on. Broker HOLDER has HELD records there, and the\n"
+            "leader has committed WRITTEN-SINCE others (-1: unknown). The holder becomes the\n"
+            "leader, which takes those others out of the topic and into .truncated files.\n\n"
+            "Without --accept-loss, --all skips internal topics and partitions with more\n"
+            "WRITTEN-SINCE than HELD, and then exits with 1. Name them to restore them anyway.",
     .examples = "craft partition recover --all --dry-run {B}\n"
                 "craft partition recover clicks:0 {B}",
     .options = options,

@@ -96,6 +96,19 @@ void sim_loads_read_back(struct sim_world *world)
     add_for_each_topic(world, &sim_load_consume);
 }
 
+/* Only such a disk can claim to be complete although it is not. A damaged one may be replaced. */
+static bool has_disk_changed(const struct sim_world *world)
+{
+    for (int i = 0; i < world->count; i++) {
+        const struct sim_machine *m = &world->machines[i];
+        if (m->altered || m->unsound || m->disks_replaced > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* After crashes and power cuts alone no operator comes, so a hold fails G-RECOVER. */
 void sim_loads_recover_given_up(struct sim_world *world)
 {
     LIST_EACH(at, &world->loads)
@@ -105,7 +118,7 @@ void sim_loads_recover_given_up(struct sim_world *world)
         }
     }
     struct broker_server_partition holder;
-    if (sim_find_holder(world, true, &holder)) {
+    if (has_disk_changed(world) && sim_find_holder(world, true, &holder)) {
         struct sim_load *load = MEM_NEW(struct sim_load);
         *load = (struct sim_load){.kind = &sim_load_recover,
                                   .machine = sim_machine_find(world, "client-1")};

@@ -20,19 +20,25 @@ static void check_case(struct conflict_case c)
     ck_assert((action == CONFLICT_TRUNCATE) ==
               (!may_be_committed || c.loss == METADATA_LOSS_UNCLEAN));
     ck_assert(!(waits && c.must_follow));
-    ck_assert(!(fails_verdict && is_given_up));
+    ck_assert(!is_given_up || (action != CONFLICT_HOLD && action != CONFLICT_SET_ASIDE_LOST));
     ck_assert(fails_verdict || is_given_up || c.records != CONFLICT_COMMITTED);
-    ck_assert(action != CONFLICT_TAKE_OVER || c.takeover_is_safe);
-    ck_assert(action != CONFLICT_HOLD || c.records == CONFLICT_COMMITTED);
+    bool may_take_over =
+        c.leader == CONFLICT_LEADER_CANNOT_COMMIT ||
+        (c.leader == CONFLICT_LEADER_IDLE && !is_given_up && c.records == CONFLICT_COMMITTED);
+    ck_assert((action == CONFLICT_TAKE_OVER) ==
+              (may_take_over && !c.must_follow && action != CONFLICT_TRUNCATE));
+    ck_assert(action != CONFLICT_HOLD ||
+              (c.records == CONFLICT_COMMITTED && c.leader == CONFLICT_LEADER_MOVED_ON));
 }
 
 START_TEST(no_case_destroys_committed_records_or_waits_without_a_way_out)
 {
     for (enum metadata_loss loss = 0; loss <= METADATA_LOSS_UNCLEAN; loss++) {
         for (enum conflict_records records = 0; records <= CONFLICT_COMMITTED; records++) {
-            for (unsigned flags = 0; flags < 4; flags++) {
-                check_case(
-                    (struct conflict_case){loss, records, (flags & 1) != 0, (flags & 2) != 0});
+            for (enum conflict_leader leader = 0; leader <= CONFLICT_LEADER_CANNOT_COMMIT;
+                 leader++) {
+                check_case((struct conflict_case){loss, records, leader, false});
+                check_case((struct conflict_case){loss, records, leader, true});
             }
         }
     }
@@ -52,7 +58,7 @@ static bool leader_ends_at_common(struct replica_fixture *f)
     return replica_diverge(f->r, COMMON, &(struct replica_leader_log){COMMON, -1, -1, -1});
 }
 
-START_TEST(a_holder_asks_to_lead_only_if_nothing_is_or_can_be_committed_without_it)
+START_TEST(a_holder_asks_to_lead_only_if_nothing_is_committed_without_it)
 {
     static const struct {
         struct replica_leader_log leader;
@@ -61,7 +67,8 @@ START_TEST(a_holder_asks_to_lead_only_if_nothing_is_or_can_be_committed_without_
     } cases[] = {
         {{COMMON, COMMON, COMMON, COMMON}, 1, 1},
         {{COMMON, COMMON, COMMON, COMMON + 1}, 1, 1}, /* written with acks=1 */
-        {{COMMON, COMMON, COMMON, COMMON}, 2, 0},
+        {{COMMON, COMMON, COMMON, COMMON}, 2, 1},
+        {{COMMON, COMMON, COMMON, COMMON + 1}, 2, 0}, /* about to be committed */
         {{COMMON, COMMON + 1, COMMON, COMMON + 1}, 1, 0},
         {{COMMON, 0, COMMON + 1, COMMON + 1}, 1, 0}, /* its high watermark may be stale */
         {{COMMON, COMMON, -1, -1}, 1, 0},            /* Apache Kafka leads */
@@ -134,7 +141,7 @@ START_TEST(without_space_to_set_records_aside_the_truncation_waits)
 END_TEST
 
 UNIT_MAIN("conflict", no_case_destroys_committed_records_or_waits_without_a_way_out,
-          a_holder_asks_to_lead_only_if_nothing_is_or_can_be_committed_without_it,
+          a_holder_asks_to_lead_only_if_nothing_is_committed_without_it,
           under_kafkas_controller_a_holder_sets_its_records_aside_as_lost,
           an_epoch_that_compaction_may_have_emptied_needs_no_operator,
           without_space_to_set_records_aside_the_truncation_waits)

@@ -154,6 +154,99 @@ START_TEST(a_refuted_replica_waits_for_the_other_eligible_one_or_an_operator)
 }
 END_TEST
 
+/* ---- which loss an election records ---- */
+
+static void crash(struct asking *a, int32_t id)
+{
+    world_broker(&a->w, id, NULL);
+    ask(a);
+}
+
+/* Broker 3 returns, and waits for the others in vain. */
+static enum metadata_loss return_alone(struct asking *a)
+{
+    unfence(a, 3);
+    report(a, 3, 100, 100);
+    decide_unclean_expire(&a->unclean, a->now_ms + FENCED_WAIT_MS);
+    ck_assert_int_eq(leader_now(a), 3);
+    return loss_of(a);
+}
+
+static void cut_power(struct asking *a, bool elr)
+{
+    stop_all(a, elr);
+    crash(a, 2);
+    world_fence(&a->w, 2);
+    crash(a, 3);
+}
+
+START_TEST(the_loss_of_a_power_cut_is_accepted_also_after_another_restart)
+{
+    for (int elr = 0; elr <= 1; elr++) {
+        struct asking a;
+        cut_power(&a, elr);
+        ck_assert_int_eq(return_alone(&a), METADATA_LOSS_ACCEPTED);
+        world_fence(&a.w, 3);
+        ck_assert_int_eq(return_alone(&a), METADATA_LOSS_ACCEPTED);
+        tear_down(&a);
+    }
+}
+END_TEST
+
+START_TEST(an_old_image_is_not_taken_for_a_crash_until_it_crashes)
+{
+    for (int elr = 0; elr <= 1; elr++) {
+        struct asking a;
+        cut_power(&a, elr);
+        decide_unclean_note_old_image(&a.unclean, 3, metadata_broker(a.w.image, 3)->epoch);
+        ck_assert_int_eq(return_alone(&a), METADATA_LOSS_POSSIBLE);
+        crash(&a, 3);
+        ck_assert_int_eq(return_alone(&a), METADATA_LOSS_ACCEPTED);
+        tear_down(&a);
+    }
+}
+END_TEST
+
+START_TEST(an_accepted_loss_excuses_no_other_once_all_replicas_were_in_sync)
+{
+    struct asking a;
+    cut_power(&a, true);
+    ck_assert_int_eq(return_alone(&a), METADATA_LOSS_ACCEPTED);
+    unfence(&a, 1);
+    unfence(&a, 2);
+    ck_assert_int_eq(world_alter_isr(&a.w, a.t, 0, "3,1,2"), 0);
+    for (int32_t id = 1; id <= 3; id++) {
+        world_fence(&a.w, id);
+    }
+    ck_assert_int_eq(return_alone(&a), METADATA_LOSS_POSSIBLE);
+    tear_down(&a);
+}
+END_TEST
+
+/* Broker 3 has written from offset 100 on. Broker 2 holds a record there, or is only behind. */
+START_TEST(a_crash_does_not_explain_a_conflict_from_before_it)
+{
+    for (int64_t end = 100; end <= 101; end++) {
+        struct asking a;
+        stop_all(&a, true);
+        ck_assert_int_eq(return_alone(&a), METADATA_LOSS_POSSIBLE);
+        int32_t epoch = partition_of(a.w.image, a.t, 0)->leader_epoch;
+        crash(&a, 2);
+        crash(&a, 3);
+        report(&a, 2, end, end);
+        ck_assert(told_by(&a, 3, metadata_broker(a.w.image, 3)->epoch,
+                          (struct decide_unclean_log){.last_epoch = epoch,
+                                                      .end_offset = 105,
+                                                      .high_watermark = 105,
+                                                      .epochs = {{0, 0}, {epoch, 100}},
+                                                      .epoch_count = 2}));
+        ck_assert_int_eq(return_alone(&a),
+                         end > 100 ? METADATA_LOSS_POSSIBLE : METADATA_LOSS_ACCEPTED);
+        tear_down(&a);
+    }
+}
+END_TEST
+
 /* ---- followers that have records which their leader lacks ---- */
 
 /* 1 leads alone, 2 is live, 3 is fenced. */
@@ -233,5 +326,9 @@ UNIT_MAIN("restarts", after_a_stop_of_all_a_short_log_leads_in_no_start_order,
           a_lone_replica_leads_after_the_wait_and_a_loss_is_possible,
           a_replica_that_was_only_fenced_leads_at_once,
           a_refuted_replica_waits_for_the_other_eligible_one_or_an_operator,
+          the_loss_of_a_power_cut_is_accepted_also_after_another_restart,
+          an_old_image_is_not_taken_for_a_crash_until_it_crashes,
+          an_accepted_loss_excuses_no_other_once_all_replicas_were_in_sync,
+          a_crash_does_not_explain_a_conflict_from_before_it,
           a_takeover_needs_a_live_replica_and_the_present_partition_epoch,
           an_operator_designates_a_live_replica_in_the_present_leader_epoch)

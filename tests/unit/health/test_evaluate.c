@@ -47,6 +47,17 @@ START_TEST(dead_nodes_are_named_also_without_a_quorum)
 }
 END_TEST
 
+START_TEST(an_offline_partition_names_the_absent_broker_and_the_cost_of_not_waiting)
+{
+    site_init(&s, SEPARATE);
+    s.partition.leader = -1;
+    expect("", "they wait for a failed or replaced disk");
+    site_kill(&s, 3);
+    expect("3", "They wait for broker 3. If");
+    expect("3", "elect --all --unclean elects among the running replicas, and loses");
+}
+END_TEST
+
 START_TEST(a_node_without_an_authorizer_is_named_if_another_has_one)
 {
     site_init(&s, SEPARATE);
@@ -396,6 +407,7 @@ UNIT_MAIN("evaluate", a_wrong_ca_is_named_and_not_the_network,
           a_broker_that_only_old_connections_reach_is_named, refused_certificate_files_are_an_error,
           a_deposed_leader_is_a_warning_for_a_while_and_a_crash_is_none,
           a_refused_client_is_named_for_an_hour, certificates_that_expire_are_found,
+          an_offline_partition_names_the_absent_broker_and_the_cost_of_not_waiting,
           dead_nodes_are_named_also_without_a_quorum,
           between_vendors_only_chosen_settings_are_compared,
           a_node_without_an_authorizer_is_named_if_another_has_one,
