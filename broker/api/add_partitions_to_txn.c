@@ -32,6 +32,7 @@ struct adding {
     struct net_request *req;
     struct wire_add_partitions_to_txn_response response;
     int waiting;
+    int32_t shard; /* of a query for hanging transactions; else -1 */
 };
 
 static void answered(struct adding *adding)
@@ -121,6 +122,29 @@ static void ask(struct added *added, struct txn_request *request)
             broker_txns_submit(added->adding->broker->txns, txn_shard_confirm, request);
             return;
         }
+    }
+    added->fill(added);
+}
+
+/* One entry of a query for hanging transactions; coordinator/txn_hanging.h has the format. */
+static void ask_by_producer(struct added *added, struct txn_request *request)
+{
+    struct adding *adding = added->adding;
+    struct broker_txns *txns = adding->broker->txns;
+    bool names_shard = adding->shard < 0 && slice_eq_str(added->partitions->topic, TXN_TOPIC);
+    adding->shard = names_shard ? added->partitions->index : adding->shard;
+    const struct txn_shard *shard = broker_txns_shard_of(txns, adding->shard);
+    enum err e = shard == NULL ? ERR_NOT_COORDINATOR : txn_shard_error(shard);
+    set_all(added, e);
+    if (e == ERR_NONE && names_shard) {
+        added->token.reply = confirmed;
+        request->token = &added->token;
+        adding->waiting++;
+        broker_txns_submit_to(txns, adding->shard, txn_shard_confirm, request);
+        return;
+    }
+    if (e == ERR_NONE && !txn_shard_owes_marker(shard, request->producer_id, added->partitions)) {
+        set_all(added, ERR_UNKNOWN_PRODUCER_ID);
     }
     added->fill(added);
 }
@@ -231,7 +255,9 @@ static void add_batched(struct adding *adding,
                                  .producer_id = txn->producer_id,
                                  .producer_epoch = txn->producer_epoch,
                                  .v2 = true};
-    if (txn->verify_only) {
+    if (txn->verify_only && wanted.id.len == 0 && count == 1) {
+        ask_by_producer(added, &wanted);
+    } else if (txn->verify_only) {
         ask(added, &wanted);
     } else {
         add(added, &wanted);
@@ -244,6 +270,7 @@ void broker_api_add_partitions_to_txn(void *broker, struct net_request *req)
     struct adding *adding = ARENA_NEW(&req->arena, struct adding);
     adding->broker = broker;
     adding->req = req;
+    adding->shard = -1;
     adding->waiting = 1; /* until all were looked at */
     wire_init(wire_response(WIRE_API_ADD_PARTITIONS_TO_TXN), &adding->response);
     if (req->header.api_version < ADD_VERSION_BATCHED) {

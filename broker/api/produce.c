@@ -8,6 +8,7 @@
 #include "broker/api/produce_wait.h"
 #include "broker/clients/client.h"
 #include "broker/clients/leader_hint.h"
+#include "broker/link/producer_ids.h"
 #include "broker/replica/log/append.h"
 #include "proto/kafka/batch.h"
 #include "proto/kafka/wire.h"
@@ -301,6 +302,18 @@ static void on_appended(struct replica_append *append, struct replica *r, enum e
     one_less_appending(part->produce);
 }
 
+/* A producer begins with sequence 0 in a partition that has never had a record (KAFKA-15591). An
+ * empty log does not prove that: it may have been lost in an election, or the topic may have been
+ * created again under a running producer, for which the refusal can be fatal. */
+static bool needs_predecessor(const struct replica *r, struct slice records)
+{
+    struct wire_batch batch;
+    return r->part.log_end_offset == 0 && r->part.state.leader_epoch == 0 &&
+           wire_batch_parse(records, &batch) == ERR_NONE && batch.base_sequence > 0 &&
+           batch.producer_id >=
+               broker_producer_ids_new_to_topic(r->broker->producer_ids, slice_str(r->topic));
+}
+
 /* Without an error on_appended() comes, or has come. */
 static enum err append(struct produce *produce, struct produce_part *part, struct replica *r,
                        struct slice records)
@@ -316,6 +329,7 @@ static enum err append(struct produce *produce, struct produce_part *part, struc
                                            .done = on_appended,
                                            .facts = facts,
                                            .refusal.arena = &produce->req->arena};
+    part->append.needs_predecessor = needs_predecessor(r, records);
     TRY(check_codec(produce, records));
     TRY(produce_txn_guard(produce->wait.txn, index, r, records, &part->append.guard));
     produce->appending++;

@@ -42,7 +42,7 @@ enum err produce_find_replica(struct broker *broker, const struct net_request *r
 
 /* ---- asking ---- */
 
-/* Who has an older epoch than is known here is refused without a question. */
+/* A batch with an older epoch than is known here is refused, whatever the coordinator says. */
 static bool is_fenced(const struct replica *r, const struct wire_batch *batch)
 {
     const struct producer *known = producers_find(&r->producers, batch->producer_id);
@@ -56,7 +56,9 @@ static void look_at(struct produce_txn *txn, struct guarded *out, struct replica
     struct producer_batch wanted = {.producer_id = batch->producer_id,
                                     .producer_epoch = batch->producer_epoch,
                                     .first_sequence = batch->base_sequence};
-    if (is_fenced(r, batch)) {
+    /* The partition is added all the same. If the coordinator accepts that epoch, its log is
+     * behind, and it learns so from the refusal of its marker. */
+    if (is_fenced(r, batch) && !txn->ask.adds) {
         return;
     }
     if (!txn->ask.adds && !txn->verifies) {

@@ -20,6 +20,7 @@ struct marker_part {
     int16_t producer_epoch;
     bool v2;
     bool commit;
+    bool is_last;
     struct txn_partition partition; /* the name is owned */
 };
 
@@ -52,7 +53,7 @@ marker_of(struct wire_write_txn_markers_request *request, const struct marker_pa
     marker->producer_id = part->producer_id;
     marker->producer_epoch = part->producer_epoch;
     marker->transaction_result = part->commit;
-    marker->coordinator_epoch = part->host->epoch;
+    marker->coordinator_epoch = part->is_last ? INT32_MAX : part->host->epoch;
     marker->transaction_version = part->v2 ? TRANSACTION_V2 : 0;
     return marker;
 }
@@ -115,6 +116,25 @@ static void marked(struct marker_part *part)
     shard_host_apply(host, &out);
 }
 
+/* The first refusal ends the attempt. Its other parts are dropped, because a response names only
+ * the producer and the partition, and could be taken for that of the next attempt. */
+static void refused(struct marker_part *part)
+{
+    struct txn_host *host = part->host;
+    struct txn_effects out = {0};
+    txn_shard_refused(host->host.shard, part->marker_id, &part->partition,
+                      txn_now(host->host.hosts->broker), &out);
+    LIST_EACH(node, &host->markers)
+    {
+        struct marker_part *other = LIST_ENTRY(node, struct marker_part, in_host);
+        if (!part->is_last && other != part && other->marker_id == part->marker_id) {
+            part_free(other);
+        }
+    }
+    part_free(part);
+    shard_host_apply(&host->host, &out);
+}
+
 static void apply_to_part(struct txn_markers *markers, struct marker_part *part, enum err e)
 {
     switch ((int)e) {
@@ -124,12 +144,11 @@ static void apply_to_part(struct txn_markers *markers, struct marker_part *part,
         return;
     case ERR_INVALID_PRODUCER_EPOCH:
     case ERR_TRANSACTION_COORDINATOR_FENCED:
-        /* Somebody newer is at work: it is no longer ours to end. */
         log_warn(markers->broker->log, "txns", "marker refused",
                  "partition=%.*s-%d producer=%" PRId64 " epoch=%d error=%s",
                  SLICE_ARG(part->partition.topic), part->partition.index, part->producer_id,
                  part->producer_epoch, err_name(e));
-        part_free(part);
+        refused(part);
         return;
     default:
         log_debug(markers->broker->log, "txns", "marker not written",
@@ -211,6 +230,7 @@ void txn_markers_send(struct txn_markers *markers, struct txn_host *host,
         part->marker_id = marker->id;
         part->producer_id = marker->producer_id;
         part->producer_epoch = marker->producer_epoch;
+        part->is_last = marker->is_last;
         part->v2 = marker->v2;
         part->commit = marker->commit;
         part->partition =

@@ -12,6 +12,7 @@ struct txn_markers;
 struct txn_host {
     struct shard_host host;
     int32_t epoch;       /* of its leadership: the coordinator epoch of its markers */
+    int32_t loss_epoch;  /* while loading: records may be missing before it; -1: none */
     struct list markers; /* struct marker_part, in_host */
 };
 

@@ -2,12 +2,15 @@
 #include "broker/coordinator/txns.h"
 
 #include "base/mem.h"
+#include "broker/coordinator/txn_hanging.h"
 #include "broker/coordinator/txn_markers.h"
 #include "broker/link/producer_ids.h"
+#include "broker/replica/replicas.h"
 
 struct broker_txns {
     struct shard_hosts hosts; /* of struct txn_host */
     struct txn_markers *markers;
+    struct txn_hanging *hanging;
     struct txn_config config;
 };
 
@@ -21,6 +24,11 @@ struct txn_shard *broker_txns_shard(struct broker_txns *txns, struct slice trans
     return shard_of(shard_hosts_find(&txns->hosts, transactional_id));
 }
 
+struct txn_shard *broker_txns_shard_of(struct broker_txns *txns, int32_t partition)
+{
+    return shard_of(shard_hosts_get(&txns->hosts, partition));
+}
+
 struct txn_shard *broker_txns_next(struct broker_txns *txns, size_t *at)
 {
     return shard_of(shard_hosts_next(&txns->hosts, at));
@@ -29,7 +37,13 @@ struct txn_shard *broker_txns_next(struct broker_txns *txns, size_t *at)
 void broker_txns_submit(struct broker_txns *txns, txn_shard_call *call,
                         const struct txn_request *request)
 {
-    struct shard_host *host = shard_hosts_find(&txns->hosts, request->id);
+    broker_txns_submit_to(txns, shard_hosts_partition(&txns->hosts, request->id), call, request);
+}
+
+void broker_txns_submit_to(struct broker_txns *txns, int32_t partition, txn_shard_call *call,
+                           const struct txn_request *request)
+{
+    struct shard_host *host = shard_hosts_get(&txns->hosts, partition);
     if (host == NULL) {
         struct txn_token *token = request->token;
         struct txn_reply refused = {
@@ -44,9 +58,18 @@ void broker_txns_submit(struct broker_txns *txns, txn_shard_call *call,
 
 /* ---- the shard's type ---- */
 
+static void maybe_replay_loss(struct txn_host *host, int32_t reached_epoch)
+{
+    if (host->loss_epoch >= 0 && reached_epoch >= host->loss_epoch) {
+        txn_shard_replay_loss(host->host.shard);
+        host->loss_epoch = -1;
+    }
+}
+
 static enum err replay(struct shard_host *host, const struct wire_batch *batch,
                        const struct wire_record *record)
 {
+    maybe_replay_loss(container_of(host, struct txn_host, host), batch->leader_epoch);
     if (!wire_batch_has(batch, WIRE_BATCH_CONTROL)) {
         /* A record that cannot be read is logged by the shard and left out. */
         enum err ignored = txn_shard_replay(host->shard, record->key, record->value);
@@ -60,6 +83,7 @@ static void step(struct shard_host *host, struct shard_event event, void *out)
     struct txn_time now = txn_now(host->hosts->broker);
     switch (event.kind) {
     case SHARD_LOADED:
+        maybe_replay_loss(container_of(host, struct txn_host, host), INT32_MAX);
         txn_shard_loaded(host->shard, now, out);
         break;
     case SHARD_TICK:
@@ -124,12 +148,27 @@ static int16_t level_of(const struct broker *broker)
     return metadata_feature_level(broker->image, slice_str(METADATA_TRANSACTION_FEATURE));
 }
 
+/* The controller records no loss for a single replica, which any crash may have cost its tail. */
+static int32_t loss_epoch_of(const struct replica *r)
+{
+    const struct metadata_partition *p = replica_in_image(r);
+    if (p == NULL) {
+        return -1;
+    }
+    if (metadata_replicas(p).count == 1 && broker_replicas_previous_epoch(r->broker) < 0) {
+        return r->part.state.leader_epoch;
+    }
+    struct metadata_partition_record state = metadata_partition_unpack(p);
+    return state.loss == METADATA_LOSS_NONE ? -1 : state.loss_epoch;
+}
+
 void broker_txns_elected(struct broker_txns *txns, struct replica *r)
 {
     broker_txns_resigned(txns, r->index);
     struct txn_host *host = MEM_NEW(struct txn_host);
     txns->config.level = level_of(txns->hosts.broker);
     host->epoch = r->part.state.leader_epoch;
+    host->loss_epoch = loss_epoch_of(r);
     host->host.shard = txn_shard_new(&txns->config, txns->hosts.broker->log);
     list_init(&host->markers);
     broker_producer_ids_prepare(txns->hosts.broker->producer_ids);
@@ -172,6 +211,7 @@ struct broker_txns *broker_txns_new(struct broker *broker)
             settings_int(s, "transaction.remove.expired.transaction.cleanup.interval.ms"),
         .new_id = new_producer_id,
         .new_id_arg = broker};
+    txns->hanging = txn_hanging_new(broker, txns->config.timeout_interval_ms);
     return txns;
 }
 
@@ -180,6 +220,7 @@ void broker_txns_free(struct broker_txns *txns)
     if (txns == NULL) {
         return;
     }
+    txn_hanging_free(txns->hanging);
     shard_hosts_fini(&txns->hosts);
     txn_markers_free(txns->markers);
     mem_free(txns);

@@ -37,6 +37,11 @@ void broker_txns_submit(struct broker_txns *txns, txn_shard_call *call,
 /* The shard of an id, for questions that change nothing; NULL: not here. */
 struct txn_shard *broker_txns_shard(struct broker_txns *txns, struct slice transactional_id);
 
+/* The same two by the partition of __transaction_state. */
+void broker_txns_submit_to(struct broker_txns *txns, int32_t partition, txn_shard_call *call,
+                           const struct txn_request *request);
+struct txn_shard *broker_txns_shard_of(struct broker_txns *txns, int32_t partition);
+
 /* All shards here; start with *at = 0, NULL ends. */
 struct txn_shard *broker_txns_next(struct broker_txns *txns, size_t *at);
 

@@ -24,7 +24,7 @@ static enum err check(const struct txn_shard *shard, const struct txn_request *r
         return ERR_CONCURRENT_TRANSACTIONS;
     }
     if (t->data.producer_id != rq->producer_id) {
-        return ERR_INVALID_PRODUCER_ID_MAPPING;
+        return txn_other_producer_error(t, rq);
     }
     *out = t;
     return t->data.producer_epoch != rq->producer_epoch ? ERR_PRODUCER_FENCED : ERR_NONE;
@@ -67,7 +67,7 @@ enum err txn_shard_ask(const struct txn_shard *shard, const struct txn_request *
     TRY(txn_shard_error(shard));
     const struct txn *t = txn_find(shard, rq->id);
     if (t == NULL || t->data.producer_id != rq->producer_id) {
-        return ERR_INVALID_PRODUCER_ID_MAPPING;
+        return t == NULL ? ERR_INVALID_PRODUCER_ID_MAPPING : txn_other_producer_error(t, rq);
     }
     if (t->data.producer_epoch != rq->producer_epoch) {
         return ERR_PRODUCER_FENCED;

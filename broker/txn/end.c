@@ -15,13 +15,13 @@ static const int FIRST[TXN_STATES][2] = {
 
 /* Of the second: abort, commit; each with the present epoch, and with the one before it, which only
  * a repeated request has. Nothing at all may be aborted, too, as the client does not know whether
- * its writes have arrived. */
+ * its writes have arrived. A commit that comes after a timeout is fenced (KAFKA-20785). */
 static const int SECOND[TXN_STATES][2][2] = {
     [TXN_STATE_EMPTY] = {{ENDS, ERR_PRODUCER_FENCED}, {ERR_INVALID_TXN_STATE, ERR_PRODUCER_FENCED}},
     [TXN_STATE_ONGOING] = {{ENDS, ERR_PRODUCER_FENCED}, {ENDS, ERR_PRODUCER_FENCED}},
     [TXN_STATE_COMPLETE_COMMIT] = {{ENDS, ERR_INVALID_TXN_STATE},
                                    {ERR_INVALID_TXN_STATE, ERR_NONE}},
-    [TXN_STATE_COMPLETE_ABORT] = {{ENDS, ERR_NONE}, {ERR_INVALID_TXN_STATE, ERR_INVALID_TXN_STATE}},
+    [TXN_STATE_COMPLETE_ABORT] = {{ENDS, ERR_NONE}, {ERR_INVALID_TXN_STATE, ERR_PRODUCER_FENCED}},
 };
 
 /* The epoch of what ends is closed: late writes of it meet a newer one. When there is none left,
@@ -93,7 +93,7 @@ static bool is_repeated(const struct txn_data *known, const struct txn_request *
 static int decide_first(const struct txn *t, const struct txn_request *rq)
 {
     if (t->data.producer_id != rq->producer_id) {
-        return ERR_INVALID_PRODUCER_ID_MAPPING;
+        return txn_other_producer_error(t, rq);
     }
     if (t->data.producer_epoch != rq->producer_epoch) {
         return ERR_PRODUCER_FENCED;
@@ -108,7 +108,7 @@ static int decide_second(const struct txn *t, const struct txn_request *rq)
     }
     bool repeated = is_repeated(&t->data, rq);
     if (t->data.producer_id != rq->producer_id && !repeated) {
-        return ERR_INVALID_PRODUCER_ID_MAPPING;
+        return txn_other_producer_error(t, rq);
     }
     if (t->data.producer_epoch != rq->producer_epoch && !repeated) {
         return ERR_PRODUCER_FENCED;

@@ -24,6 +24,12 @@ static enum err next_identity(struct step *s, const struct txn_request *rq, stru
     if (current < 0 || current >= TXN_EPOCH_EXHAUSTED) {
         next->producer_id = s->shard->config.new_id(s->shard->config.new_id_arg);
         next->producer_epoch = 0;
+        next->may_be_behind = false;
+    } else if (next->may_be_behind && !named) {
+        /* The epoch still rises: Apache Flink takes epoch 0 for an id that was never used. */
+        next->retired_id = next->producer_id;
+        next->producer_id = s->shard->config.new_id(s->shard->config.new_id_arg);
+        next->may_be_behind = false;
     }
     return next->producer_id < 0 ? ERR_COORDINATOR_LOAD_IN_PROGRESS : ERR_NONE;
 }

@@ -7,11 +7,24 @@ enum { AGAIN_MS = 100 /* until a last record that was refused is tried again */ 
 static void complete(struct step *s, struct txn *t)
 {
     bool committed = t->data.state == TXN_STATE_PREPARE_COMMIT;
+    bool retires = t->data.is_behind && t->data.next_id < 0;
+    int64_t next_id =
+        retires ? s->shard->config.new_id(s->shard->config.new_id_arg) : t->data.next_id;
+    if (retires && next_id < 0) {
+        txn_complete_later(s, t);
+        return;
+    }
     struct txn_change *c =
         txn_change_new(s, t, committed ? TXN_STATE_COMPLETE_COMMIT : TXN_STATE_COMPLETE_ABORT);
-    if (t->data.next_id >= 0) {
-        c->next.producer_id = t->data.next_id;
+    if (next_id >= 0) {
+        c->next.producer_id = next_id;
         c->next.producer_epoch = 0;
+        c->next.may_be_behind = false;
+        c->next.is_behind = false;
+    }
+    if (retires) {
+        c->next.retired_id = t->data.producer_id;
+        c->next.last_epoch = -1;
     }
     txn_change_submit(s, c, NULL, ERR_NONE);
 }
@@ -37,6 +50,7 @@ void txn_send_markers(struct step *s, struct txn *t)
                                   .producer_epoch = t->data.producer_epoch,
                                   .v2 = t->data.v2,
                                   .commit = t->data.state == TXN_STATE_PREPARE_COMMIT,
+                                  .is_last = t->data.is_behind,
                                   .partitions = partitions,
                                   .partitions_count = set->count};
     if (s->out->markers_last == NULL) {
@@ -71,6 +85,27 @@ void txn_shard_marked(struct txn_shard *shard, uint64_t marker_id,
     }
 }
 
+void txn_shard_refused(struct txn_shard *shard, uint64_t marker_id,
+                       const struct txn_partition *partition, struct txn_time now,
+                       struct txn_effects *out)
+{
+    struct step s = {shard, now, out};
+    struct txn *t = map_get(&shard->marking, MAP_KEY(marker_id));
+    if (t == NULL || shard->phase != TXN_PHASE_ACTIVE) {
+        return;
+    }
+    if (t->data.is_behind) {
+        txn_shard_marked(shard, marker_id, partition, now, out);
+        return;
+    }
+    txn_forget_markers(shard, t);
+    struct txn_change *c = txn_change_new(&s, t, t->data.state);
+    txn_partitions_copy(&c->next.partitions, &t->data.partitions);
+    c->next.next_id = t->data.next_id;
+    c->next.is_behind = true;
+    txn_change_submit(&s, c, NULL, ERR_NONE);
+}
+
 void txn_complete_later(struct step *s, struct txn *t)
 {
     list_remove(&t->in_unfinished);
@@ -80,9 +115,10 @@ void txn_complete_later(struct step *s, struct txn *t)
 
 void txn_complete_unfinished(struct step *s)
 {
-    while (!list_empty(&s->shard->unfinished)) {
+    /* One that has to wait again moves the deadline, which ends the loop. */
+    while (!list_empty(&s->shard->unfinished) && s->shard->unfinished_due_ms <= s->now.mono_ms) {
         struct txn *t = LIST_ENTRY(s->shard->unfinished.next, struct txn, in_unfinished);
         list_remove(&t->in_unfinished);
-        complete(s, t);
+        txn_send_markers(s, t);
     }
 }

@@ -22,10 +22,13 @@ struct txn_data {
     int16_t producer_epoch; /* −1: nothing is in the log yet */
     int16_t last_epoch;     /* what a client may name that did not hear of its new one; −1: none.
                                Not in the log */
+    bool may_be_behind;     /* a partition may know a newer epoch. Not in the log */
+    bool is_behind;         /* Prepare*: a partition has refused its marker. Not in the log */
     int32_t timeout_ms;
     int64_t producer_id;
     int64_t previous_id; /* before the last change; −1: none */
     int64_t next_id;     /* Prepare*: the one to go on with, −1: the same */
+    int64_t retired_id;  /* replaced because it was behind; -1: none, or compacted away */
     int64_t start_ms;    /* wall clock; −1: none since the producer began */
     int64_t update_ms;
     struct txn_partitions partitions; /* without their marker yet */
@@ -38,7 +41,8 @@ struct txn {
     uint64_t marker_id;        /* Prepare*: of its markers; else 0 */
     int64_t open_since_ms;     /* Ongoing: monotonic clock */
     struct list in_open;       /* of shard->open while Ongoing */
-    struct list in_unfinished; /* of shard->unfinished: Complete* could not be written */
+    struct list in_decided;    /* of shard->decided while Prepare* */
+    struct list in_unfinished; /* of shard->unfinished: its next record could not be written */
 };
 
 /* A change that the log has not confirmed: the next state of one id, the end of several, or
@@ -63,6 +67,7 @@ struct txn_shard {
     struct map txns;    /* struct txn by id */
     struct map marking; /* those with markers on their way, by marker_id */
     struct list open;
+    struct list decided;
     struct list unfinished;
     struct list changes;
     uint64_t next_append_id;
@@ -87,6 +92,8 @@ struct txn *txn_find_or_create(struct txn_shard *shard, struct slice id);
 void txn_forget(struct txn_shard *shard, struct txn *t);
 /* Its state is about to be another, or is decided and not carried out: everybody has to wait. */
 bool txn_is_busy(const struct txn *t);
+/* The error for a request that names another producer id than the current one. */
+enum err txn_other_producer_error(const struct txn *t, const struct txn_request *rq) MUST_USE;
 /* Its list and its clock follow its state. */
 void txn_settle(struct txn_shard *shard, struct txn *t, int64_t open_since_ms);
 
@@ -117,7 +124,7 @@ enum err txn_abort(struct step *s, struct txn *t, const struct txn_request *rq) 
 /* A transaction is decided: its markers go out, or it is complete if it needs none. */
 void txn_send_markers(struct step *s, struct txn *t);
 void txn_forget_markers(struct txn_shard *shard, struct txn *t);
-/* Complete* was not written: it is tried again. */
+/* The next record of a decided transaction was not written: it is tried again. */
 void txn_complete_later(struct step *s, struct txn *t);
 void txn_complete_unfinished(struct step *s);
 

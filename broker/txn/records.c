@@ -122,6 +122,7 @@ enum err txn_record_value(struct slice bytes, struct arena *arena, struct txn_da
                              .v2 = value.client_transaction_version >= CLIENT_V2,
                              .producer_epoch = value.producer_epoch,
                              .last_epoch = -1,
+                             .retired_id = -1,
                              .timeout_ms = value.transaction_timeout_ms,
                              .producer_id = value.producer_id,
                              .previous_id = value.previous_producer_id,

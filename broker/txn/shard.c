@@ -36,8 +36,10 @@ struct txn *txn_find_or_create(struct txn_shard *shard, struct slice id)
                                     .producer_id = -1,
                                     .previous_id = -1,
                                     .next_id = -1,
+                                    .retired_id = -1,
                                     .start_ms = -1};
         list_init(&t->in_open);
+        list_init(&t->in_decided);
         list_init(&t->in_unfinished);
         map_put(&shard->txns, t->id, t);
     }
@@ -50,6 +52,7 @@ void txn_forget(struct txn_shard *shard, struct txn *t)
     map_remove(&shard->txns, t->id);
     txn_forget_markers(shard, t);
     list_remove(&t->in_open);
+    list_remove(&t->in_decided);
     list_remove(&t->in_unfinished);
     txn_partitions_fini(&t->data.partitions);
     mem_free((void *)(uintptr_t)t->id.data);
@@ -62,8 +65,18 @@ bool txn_is_busy(const struct txn *t)
            t->data.state == TXN_STATE_PREPARE_ABORT;
 }
 
+enum err txn_other_producer_error(const struct txn *t, const struct txn_request *rq)
+{
+    bool is_retired = rq->producer_id >= 0 && rq->producer_id == t->data.retired_id;
+    return is_retired ? ERR_PRODUCER_FENCED : ERR_INVALID_PRODUCER_ID_MAPPING;
+}
+
 void txn_settle(struct txn_shard *shard, struct txn *t, int64_t open_since_ms)
 {
+    list_remove(&t->in_decided);
+    if (txn_is_busy(t)) {
+        list_add_tail(&shard->decided, &t->in_decided);
+    }
     if (t->data.state != TXN_STATE_ONGOING) {
         list_remove(&t->in_open);
     } else if (list_empty(&t->in_open)) {
@@ -82,6 +95,7 @@ struct txn_shard *txn_shard_new(const struct txn_config *config, const struct lo
     shard->next_append_id = 1;
     shard->next_marker_id = 1;
     list_init(&shard->open);
+    list_init(&shard->decided);
     list_init(&shard->unfinished);
     list_init(&shard->changes);
     return shard;
@@ -117,6 +131,12 @@ static enum err replay(struct txn_shard *shard, struct slice key, struct slice v
     }
     TRY(txn_record_value(value, arena, &data));
     t = txn_find_or_create(shard, id);
+    if (t->data.producer_id == data.producer_id) {
+        data.may_be_behind = t->data.may_be_behind;
+        data.retired_id = t->data.retired_id;
+    } else if (t->data.producer_epoch < TXN_EPOCH_EXHAUSTED) {
+        data.retired_id = t->data.producer_id;
+    }
     txn_partitions_fini(&t->data.partitions);
     t->data = data;
     return ERR_NONE;
@@ -133,6 +153,15 @@ enum err txn_shard_replay(struct txn_shard *shard, struct slice key, struct slic
                   key.len, value.len);
     }
     return error;
+}
+
+void txn_shard_replay_loss(struct txn_shard *shard)
+{
+    ASSERT(shard->phase == TXN_PHASE_LOADING);
+    size_t at = 0;
+    for (struct txn *t; (t = map_next(&shard->txns, &at)) != NULL;) {
+        t->data.may_be_behind = true;
+    }
 }
 
 void txn_shard_loaded(struct txn_shard *shard, struct txn_time now, struct txn_effects *out)
@@ -202,6 +231,30 @@ enum err txn_shard_describe(const struct txn_shard *shard, struct slice id, stru
     }
     *out = info_of(t);
     return ERR_NONE;
+}
+
+static bool includes(const struct txn *t, int64_t producer_id, const struct txn_partition *p)
+{
+    return t->data.producer_id == producer_id && txn_partitions_has(&t->data.partitions, p);
+}
+
+bool txn_shard_owes_marker(const struct txn_shard *shard, int64_t producer_id,
+                           const struct txn_partition *partition)
+{
+    ASSERT(shard->phase == TXN_PHASE_ACTIVE);
+    LIST_EACH(node, &shard->open)
+    {
+        if (includes(LIST_ENTRY(node, struct txn, in_open), producer_id, partition)) {
+            return true;
+        }
+    }
+    LIST_EACH(node, &shard->decided)
+    {
+        if (includes(LIST_ENTRY(node, struct txn, in_decided), producer_id, partition)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 size_t txn_shard_count(const struct txn_shard *shard)

@@ -62,9 +62,7 @@ void txn_shard_tick(struct txn_shard *shard, struct txn_time now, struct txn_eff
     if (shard->phase != TXN_PHASE_ACTIVE) {
         return;
     }
-    if (!list_empty(&shard->unfinished) && shard->unfinished_due_ms <= now.mono_ms) {
-        txn_complete_unfinished(&s);
-    }
+    txn_complete_unfinished(&s);
     if (shard->timeouts_due_ms <= now.mono_ms) {
         abort_timed_out(&s);
         shard->timeouts_due_ms = now.mono_ms + shard->config.timeout_interval_ms;

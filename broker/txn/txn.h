@@ -36,7 +36,12 @@
  * change that failed leaves nothing behind, and memory is what a reload would give.
  *
  * A shard may have a successor that it has not learned of. So an error that ends a transaction, and
- * the response to a repeated request of the first protocol, wait for an append as well. */
+ * the response to a repeated request of the first protocol, wait for an append as well.
+ *
+ * A log that has lost its tail does not know which epochs it has issued, but partitions do. They
+ * would refuse a producer with an older epoch, and take the batches of one with the same epoch for
+ * retries. So an id gets a new producer id: at the next InitProducerId of a new producer if a loss
+ * is possible (txn_shard_replay_loss), and at once if a partition proves it (txn_shard_refused). */
 #ifndef BROKER_TXN_TXN_H
 #define BROKER_TXN_TXN_H
 
@@ -94,6 +99,7 @@ struct txn_marker {
     int16_t producer_epoch;
     bool v2; /* the epoch is newer than all that the transaction wrote */
     bool commit;
+    bool is_last; /* of its producer id: to be sent with the highest coordinator epoch */
     const struct txn_partition *partitions;
     size_t partitions_count; /* at least 1 */
 };
@@ -132,6 +138,9 @@ void txn_shard_free(struct txn_shard *shard);
 /* Applies one record of the log while LOADING; value null = tombstone. Unknown types are skipped.
  * Errors: CORRUPT (logged; the shard is unchanged and loading can go on). */
 enum err txn_shard_replay(struct txn_shard *shard, struct slice key, struct slice value) MUST_USE;
+
+/* While LOADING: records may be missing at this point of the log. */
+void txn_shard_replay_loss(struct txn_shard *shard);
 
 void txn_shard_loaded(struct txn_shard *shard, struct txn_time now, struct txn_effects *out);
 void txn_shard_unload(struct txn_shard *shard, struct txn_effects *out);
@@ -188,12 +197,18 @@ void txn_shard_confirm(struct txn_shard *shard, const struct txn_request *reques
 void txn_shard_append_done(struct txn_shard *shard, uint64_t append_id, enum err error,
                            struct txn_time now, struct txn_effects *out);
 
-/* A partition has its marker, or is gone and needs none. Unknown ones are ignored. A partition that
- * refuses the marker for good (a newer epoch was there) is not told: its transaction stays as it is
- * until the next coordinator tries again. */
+/* A partition has its marker, or is gone and needs none. Unknown ones are ignored. */
 void txn_shard_marked(struct txn_shard *shard, uint64_t marker_id,
                       const struct txn_partition *partition, struct txn_time now,
                       struct txn_effects *out);
+
+/* A partition has refused its marker, because it knows a newer producer epoch or coordinator epoch.
+ * Either the shard has a successor, or its log is behind that partition. It writes the decision
+ * again, which only commits in the second case. Then it sends the missing markers with `is_last`,
+ * and the id gets a new producer id. A partition that refuses again is past the transaction. */
+void txn_shard_refused(struct txn_shard *shard, uint64_t marker_id,
+                       const struct txn_partition *partition, struct txn_time now,
+                       struct txn_effects *out);
 
 /* Runs what is due at `now`: transactions without end, ids without use. */
 void txn_shard_tick(struct txn_shard *shard, struct txn_time now, struct txn_effects *out);
@@ -220,6 +235,10 @@ struct txn_info {
 /* What it borrows lives until the next event. TRANSACTIONAL_ID_NOT_FOUND, or txn_shard_error(). */
 enum err txn_shard_describe(const struct txn_shard *shard, struct slice id,
                             struct txn_info *out) MUST_USE;
+
+/* Does a transaction of this ACTIVE shard still owe the partition a marker of that producer? */
+bool txn_shard_owes_marker(const struct txn_shard *shard, int64_t producer_id,
+                           const struct txn_partition *partition);
 
 /* The number of transactional ids in memory. */
 size_t txn_shard_count(const struct txn_shard *shard);

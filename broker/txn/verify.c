@@ -17,6 +17,8 @@ static void verify_txn(const struct txn_shard *shard, const struct txn *t)
     ASSERT(data->partitions.count == 0 || decided || data->state == TXN_STATE_ONGOING);
     ASSERT(data->next_id < 0 || decided);
     ASSERT(!active || !list_empty(&t->in_open) == (data->state == TXN_STATE_ONGOING));
+    ASSERT(!active || !list_empty(&t->in_decided) == decided);
+    ASSERT(!data->is_behind || decided);
     /* Somebody always looks after what is decided: markers, its last record, or the next try. */
     ASSERT(!active || !decided || t->marker_id != 0 || t->change != NULL ||
            !list_empty(&t->in_unfinished));

@@ -9,9 +9,11 @@ AT_CRC, AT_ATTRIBUTES, AT_MAX_TIMESTAMP, AT_RECORDS = 17, 21, 35, 61
 
 
 def batch(timestamps: list[int], keys: list[bytes | None] | None = None, codec: int = NONE,
-          value: bytes | None = None, producer: tuple[int, int, int] = (-1, -1, -1)) -> bytearray:
+          value: bytes | None = None, producer: tuple[int, int, int] = (-1, -1, -1),
+          transactional: bool = False) -> bytearray:
     """`producer` is its id, epoch and sequence number."""
-    builder = DefaultRecordBatchBuilder(magic=2, compression_type=codec, is_transactional=0,
+    builder = DefaultRecordBatchBuilder(magic=2, compression_type=codec,
+                                        is_transactional=transactional,
                                         producer_id=producer[0], producer_epoch=producer[1],
                                         base_sequence=producer[2], batch_size=1 << 20)
     for n, timestamp in enumerate(timestamps):

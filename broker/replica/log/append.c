@@ -112,6 +112,10 @@ static enum err check_producer(struct replica *r, struct replica_append *append)
         append->part.len = 0;
         return ERR_NONE;
     }
+    if (e == ERR_NONE && append->needs_predecessor &&
+        producers_find(&r->producers, batch->producer_id) == NULL) {
+        e = ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    }
     if (e == ERR_UNKNOWN_PRODUCER_ID) {
         producer_note_refused(&r->producers, batch->producer_id);
         producer_limit_of(&r->producers)->refusals++;
@@ -734,12 +738,32 @@ void replica_roll(struct replica *r, void (*done)(struct replica *r, enum err e)
     }
 }
 
-static bool has_marker(const struct list *appends, int64_t producer_id)
+static bool has_append(const struct list *appends, int64_t producer_id, bool only_markers)
 {
     LIST_EACH(node, appends)
     {
         const struct replica_append *append = LIST_ENTRY(node, struct replica_append, node);
         if (append->kind == REPLICA_APPEND_MARKER && append->marker->producer_id == producer_id) {
+            return true;
+        }
+        struct wire_batch batch;
+        if (!only_markers && append->batches.len > 0 &&
+            wire_batch_parse(append->batches, &batch) == ERR_NONE &&
+            batch.producer_id == producer_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_queued(const struct replica *r, int64_t producer_id, bool only_markers)
+{
+    LIST_EACH(node, &r->queue)
+    {
+        const struct replica_op *op = LIST_ENTRY(node, struct replica_op, node);
+        const struct write *w = op->type == &write_type ? container_of(op, struct write, op) : NULL;
+        if (w != NULL && (has_append(&w->taken, producer_id, only_markers) ||
+                          has_append(&w->waiting, producer_id, only_markers))) {
             return true;
         }
     }
@@ -748,14 +772,10 @@ static bool has_marker(const struct list *appends, int64_t producer_id)
 
 bool replica_has_marker_queued(const struct replica *r, int64_t producer_id)
 {
-    LIST_EACH(node, &r->queue)
-    {
-        const struct replica_op *op = LIST_ENTRY(node, struct replica_op, node);
-        const struct write *w = op->type == &write_type ? container_of(op, struct write, op) : NULL;
-        if (w != NULL &&
-            (has_marker(&w->taken, producer_id) || has_marker(&w->waiting, producer_id))) {
-            return true;
-        }
-    }
-    return false;
+    return has_queued(r, producer_id, true);
+}
+
+bool replica_has_append_queued(const struct replica *r, int64_t producer_id)
+{
+    return has_queued(r, producer_id, false);
 }

@@ -42,7 +42,8 @@ enum replica_append_kind {
 
 struct replica_append {
     enum replica_append_kind kind;
-    int16_t acks; /* −1: the ISR must be large enough */
+    int16_t acks;           /* −1: the ISR must be large enough */
+    bool needs_predecessor; /* of a client: out of order if its producer is unknown here */
     struct slice batches;
     /* Called once, on the main loop, never from inside replica_append(). A duplicate of an
      * idempotent producer is ERR_NONE with the offsets of the first attempt. Errors are Kafka's
@@ -92,5 +93,8 @@ void replica_roll(struct replica *r, void (*done)(struct replica *r, enum err e)
 
 /* Is a marker of this producer queued, of which the producer state does not know yet? */
 bool replica_has_marker_queued(const struct replica *r, int64_t producer_id);
+
+/* The same for a marker or a batch. */
+bool replica_has_append_queued(const struct replica *r, int64_t producer_id);
 
 #endif

@@ -47,6 +47,9 @@ enum err txns_list(struct cli *cli, const struct txn_filter *filter, struct txn_
                                                     : LIST_VERSION;
     struct wire_list_transactions_request request;
     wire_init(wire_request(WIRE_API_LIST_TRANSACTIONS), &request);
+    struct slice prepared[] = {slice_str("PrepareCommit"), slice_str("PrepareAbort")};
+    request.state_filters = prepared;
+    request.state_filters_count = filter->only_prepared ? (int32_t)ARRAY_LEN(prepared) : 0;
     request.producer_id_filters = (int64_t *)(uintptr_t)filter->producer_ids;
     request.producer_id_filters_count = filter->producer_id_count;
     request.duration_filter = version == LIST_VERSION ? -1 : filter->longer_than_ms;

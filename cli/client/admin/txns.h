@@ -21,6 +21,7 @@ struct txn_listings {
 struct txn_filter {
     const int64_t *producer_ids;
     int32_t producer_id_count;
+    bool only_prepared;     /* PrepareCommit and PrepareAbort */
     int64_t longer_than_ms; /* they have been open */
     const char *pattern;    /* a regular expression that the whole id matches; NULL: any */
 };

@@ -6,9 +6,13 @@
 
 enum {
     HANGING_MS = 15 * 60 * 1000,
+    PREPARE_MS = 5000, /* markers normally take milliseconds */
+    PREPARE_POLL_MS = 100,
     /* Each of them takes questions of its own. */
     PARTITIONS_MAX = 2000
 };
+
+#define DESCRIPTION struct wire_describe_transactions_response_transaction_states
 
 static const char *why_of(const struct cli *cli, enum err e)
 {
@@ -62,11 +66,64 @@ void doctor_groups(struct doctor *d)
     }
 }
 
+static bool is_prepared(struct slice state)
+{
+    return slice_eq_str(state, "PrepareCommit") || slice_eq_str(state, "PrepareAbort");
+}
+
+/* The transaction of that id if it stays in a Prepare state for PREPARE_MS; else NULL. */
+static const DESCRIPTION *find_stuck(struct cli *cli, struct slice id)
+{
+    const DESCRIPTION *first = NULL;
+    const DESCRIPTION *txn = NULL;
+    for (int waited_ms = 0; waited_ms < PREPARE_MS; waited_ms += PREPARE_POLL_MS) {
+        client_restart_clock(cli);
+        if (txns_describe(cli, id, &txn) != ERR_NONE || !is_prepared(txn->transaction_state)) {
+            return NULL;
+        }
+        first = first == NULL ? txn : first;
+        if (txn->transaction_start_time_ms != first->transaction_start_time_ms) {
+            return NULL;
+        }
+        client_pause(cli, PREPARE_POLL_MS);
+    }
+    return txn;
+}
+
+/* Only the first is reported, because each takes a wait. */
+static void check_prepared(struct doctor *d)
+{
+    struct txn_listings all;
+    client_restart_clock(d->cli);
+    enum err e = txns_list(d->cli, &(struct txn_filter){.only_prepared = true}, &all);
+    if (e != ERR_NONE && e != ERR_UNSUPPORTED) {
+        health_add_unchecked(&d->report, HEALTH_TRANSACTIONS, "all ids", why_of(d->cli, e));
+    }
+    for (int32_t i = 0; e == ERR_NONE && i < all.count; i++) {
+        const DESCRIPTION *txn = find_stuck(d->cli, all.items[i].id);
+        if (txn != NULL) {
+            struct slice partitions = txns_partitions(d->cli, txn);
+            health_fail(health_add(&d->report, HEALTH_TRANSACTIONS,
+                                   arena_str(&d->cli->arena, all.items[i].id),
+                                   "it stays in %.*s and waits for %s",
+                                   SLICE_ARG(txn->transaction_state),
+                                   partitions.len == 0 ? "__transaction_state"
+                                                       : arena_str(&d->cli->arena, partitions)),
+                        HEALTH_NOBODY,
+                        "its producer is blocked until these partitions take writes. If they do, "
+                        "upgrade its "
+                        "coordinator to craft 0.5.0 or later. Other ids: craft txn list");
+            return;
+        }
+    }
+}
+
 void doctor_transactions(struct doctor *d)
 {
     struct hanging_query query = {
         .topic = SLICE_NULL, .partition = -1, .broker = -1, .older_than_ms = HANGING_MS};
     struct open_txns hanging = {0};
+    check_prepared(d);
     if (d->facts.partition_count > PARTITIONS_MAX) {
         health_add_unchecked(
             &d->report, HEALTH_TRANSACTIONS, "all topics",

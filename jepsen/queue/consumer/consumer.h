@@ -56,9 +56,6 @@ void queue_consumer_hurry(struct queue_consumer *consumer);
  * k). Then it reads all dead letters. Call it until it returns true. */
 bool queue_consumer_drain(struct queue_consumer *consumer, uint32_t ignored);
 
-/* For the drain, only the key's records below that offset count as lag. */
-void queue_consumer_limit_drain(struct queue_consumer *consumer, int key, int64_t end);
-
 /* Leaves the group, so that it can be deleted. Call it until it returns true. */
 bool queue_consumer_leave(struct queue_consumer *consumer);
 

@@ -150,8 +150,7 @@ static void on_lag(void *arg, enum err e, const void *response, struct net_respo
             const struct wire_describe_share_group_offsets_response_groups_topics_partitions *p =
                 &r->groups[0].topics[t].partitions[i];
             int key = queue_key_by_name(c, r->groups[0].topics[t].topic_name, p->partition_index);
-            if (key >= 0 && p->error_code == 0 &&
-                (p->lag == 0 || p->start_offset >= c->drain_ends[key])) {
+            if (key >= 0 && p->error_code == 0 && p->lag == 0) {
                 done |= 1U << key;
             }
         }
@@ -392,9 +391,6 @@ struct queue_consumer *queue_consumer_new(const struct queue_consumer_options *o
     c->options = *options;
     c->key_count = options->topic_count * options->partitions;
     ASSERT(c->key_count <= QUEUE_KEYS_MAX);
-    for (int key = 0; key < c->key_count; key++) {
-        c->drain_ends[key] = INT64_MAX;
-    }
     c->has_configured = options->settings == NULL;
     c->has_read_letters = options->letters == NULL;
     prng_init(&c->prng, options->seed);
@@ -441,11 +437,6 @@ bool queue_consumer_drain(struct queue_consumer *consumer, uint32_t ignored)
     consumer->drains = true;
     consumer->ignored = ignored;
     return consumer->has_no_lag && consumer->has_read_letters;
-}
-
-void queue_consumer_limit_drain(struct queue_consumer *consumer, int key, int64_t end)
-{
-    consumer->drain_ends[key] = end;
 }
 
 bool queue_consumer_leave(struct queue_consumer *consumer)

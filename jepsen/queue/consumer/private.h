@@ -42,7 +42,6 @@ struct queue_consumer {
     bool leaves;
     bool drains;
     uint32_t ignored;
-    int64_t drain_ends[QUEUE_KEYS_MAX];
     bool has_no_lag;
     int64_t letters_position;
     bool has_read_letters;

@@ -35,7 +35,8 @@ def stopped_nodes_are_found(site: Site) -> None:
     site.paste(blocks_in("troubleshooting#Logs and exit codes")[0])
 
 
-@procedure("troubleshooting#A transaction is stuck")
+@procedure("troubleshooting#A transaction is stuck",  # before its leader aborts it
+           broker="transaction.abort.timed.out.transaction.cleanup.interval.ms=3600000")
 def a_hanging_transaction_is_aborted(site: Site) -> None:
     find, abort = blocks_in("troubleshooting#A transaction is stuck")
     at_once = {"--hanging": "--hanging --older-than 0"}

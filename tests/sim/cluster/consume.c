@@ -45,22 +45,13 @@ static void start(struct sim_worker *w)
     look(c);
 }
 
-/* X-LOST-COORDINATOR: nobody reads past a hanging transaction. */
-static int64_t readable_end(const struct sim_worker *w, const struct sim_reader_partition *p)
-{
-    const struct sim_ledger *ledger = w->client->world->ledger;
-    int64_t hangs_from = sim_check_hangs_from(sim_ledger_partition(ledger, p->log));
-    return hangs_from < p->high_watermark ? sim_ledger_acked_end(ledger, p->log, hangs_from)
-                                          : p->high_watermark;
-}
-
 /* Everything that there is was read. */
 static bool is_idle(const struct sim_worker *w)
 {
     const struct consumer *c = (const struct consumer *)w;
     for (int32_t i = 0; i < c->partitions && i < SIM_READER_PARTITIONS; i++) {
         const struct sim_reader_partition *p = &c->reader.partitions[i];
-        if (p->wanted && (p->high_watermark < 0 || p->position < readable_end(w, p))) {
+        if (p->wanted && (p->high_watermark < 0 || p->position < p->high_watermark)) {
             return false;
         }
     }

@@ -104,30 +104,6 @@ static bool is_lost(const struct sim_load *load, int32_t key)
             sim_check_group_standing(world->checks, name_of(load)) != CHECK_KEPT);
 }
 
-/* X-LOST-COORDINATOR: with read_committed nothing is delivered from the first offset of a hanging
- * transaction on. INT64_MAX: there is none. */
-static int64_t readable_end(const struct sim_load *load, int32_t key)
-{
-    int log = log_of(load, sim_load_str(load, "topic", "q"), key);
-    return log >= 0 && sim_load_int(load, "committed", 0) != 0
-               ? sim_check_hangs_from(sim_ledger_partition(world_of(load)->ledger, log))
-               : INT64_MAX;
-}
-
-static bool hangs(const struct sim_load *load, int32_t key)
-{
-    return readable_end(load, key) != INT64_MAX;
-}
-
-/* How far the group's start offset must get before a hanging transaction. */
-static int64_t drain_end(const struct sim_load *load, int32_t key)
-{
-    int log = log_of(load, sim_load_str(load, "topic", "q"), key);
-    return hangs(load, key)
-               ? sim_ledger_acked_end(world_of(load)->ledger, log, readable_end(load, key))
-               : INT64_MAX;
-}
-
 /* Bit k: it holds for partition k. */
 static uint32_t keys_where(const struct sim_load *load,
                            bool (*holds)(const struct sim_load *, int32_t))
@@ -273,9 +249,6 @@ static void look(void *arg)
         queue_consumer_hurry(q->consumers[i]);
     }
     if (world->phase == SIM_PHASE_READ && first_load(q->worker.load) == q->worker.load) {
-        for (int32_t key = 0; key < sim_load_int(q->worker.load, "partitions", 1); key++) {
-            queue_consumer_limit_drain(q->consumers[0], key, drain_end(q->worker.load, key));
-        }
         uint32_t ignored = keys_where(q->worker.load, is_lost);
         q->is_drained =
             is_stalled(q->worker.load) || queue_consumer_drain(q->consumers[0], ignored);
@@ -390,8 +363,7 @@ static void fail(void *arg, const struct queue_anomaly *anomaly)
     char name[SIM_FAILURE_MAX / 4];
     bool lacks_letter = strcmp(anomaly->type, "letter-dropped") == 0;
     bool is_unfinished = lacks_letter || strcmp(anomaly->type, "undelivered") == 0;
-    if ((is_unfinished && (is_stalled(load) || e->offset >= readable_end(load, (int32_t)e->key))) ||
-        (lacks_letter && may_letter_be_lost(load, e))) {
+    if ((is_unfinished && is_stalled(load)) || (lacks_letter && may_letter_be_lost(load, e))) {
         return;
     }
     if (!world_of(load)->failed && (e->key < 0 || !is_lost(load, (int32_t)e->key))) {
@@ -430,7 +402,7 @@ static void check(const struct sim_load *load, const struct metadata_image *imag
     if (load != first) {
         return;
     }
-    group_of(first)->has_ended = !is_stalled(load) && keys_where(load, hangs) == 0;
+    group_of(first)->has_ended = !is_stalled(load);
     stop_all(first);
     for (int32_t key = 0; key < sim_load_int(load, "partitions", 1); key++) {
         add_records(load, key);

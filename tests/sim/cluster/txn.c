@@ -43,7 +43,6 @@ static int64_t newest_init_us(const struct txn_client *t)
 
 static void begin_epoch(struct txn_client *t, int64_t producer_id, int16_t epoch)
 {
-    sim_check_note_txn_producer(txn_world(t)->checks, t->id, producer_id);
     t->producer_id = producer_id;
     t->epoch = epoch;
     t->unanswered = false;

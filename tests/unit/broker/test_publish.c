@@ -4,6 +4,7 @@
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/share_states.h"
 #include "broker/coordinator/txns.h"
+#include "broker/link/producer_ids.h"
 #include "broker/link/assign.h"
 #include "broker/link/channel.h"
 #include "broker/link/lifecycle.h"
@@ -92,6 +93,7 @@ static void start(struct told *t)
     b->assign = broker_assign_new(b);
     b->lifecycle = broker_lifecycle_new(b);
     b->groups = broker_groups_new(b);
+    b->producer_ids = broker_producer_ids_new(b);
     b->txns = broker_txns_new(b);
     b->share_states = broker_share_states_new(b);
     b->publisher = broker_publisher_new(b);
@@ -110,6 +112,7 @@ static void stop(struct told *t)
     broker_publisher_free(b->publisher);
     b->image = image;
     broker_txns_free(b->txns);
+    broker_producer_ids_free(b->producer_ids);
     broker_share_states_free(b->share_states);
     broker_groups_free(b->groups);
     broker_lifecycle_free(b->lifecycle);

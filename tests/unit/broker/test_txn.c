@@ -261,7 +261,7 @@ START_TEST(second_protocol_ends_transactions)
          {ERR_INVALID_TXN_STATE, ERR_NONE},
          {ERR_NONE, ERR_INVALID_TXN_STATE}},
         {TXN_STATE_COMPLETE_ABORT,
-         {ERR_INVALID_TXN_STATE, ERR_INVALID_TXN_STATE},
+         {ERR_INVALID_TXN_STATE, ERR_PRODUCER_FENCED},
          {ERR_NONE, ERR_NONE}},
     };
     for (size_t i = 0; i < ARRAY_LEN(ROWS); i++) {
@@ -502,7 +502,7 @@ START_TEST(a_transaction_without_end_is_aborted)
     txf_mark(f);
     /* What its producer is told, as Kafka tells it. */
     struct txf_who old = {100, 0};
-    ck_assert_int_eq(txf_end(f, old, true, true).error, ERR_INVALID_TXN_STATE);
+    ck_assert_int_eq(txf_end(f, old, true, true).error, ERR_PRODUCER_FENCED);
     ck_assert_int_eq(txf_end(f, old, false, false).error, ERR_PRODUCER_FENCED);
     ck_assert_int_eq(txf_end(f, old, false, true).producer_epoch, 1);
     ck_assert_int_eq(txf_init(f, old).producer_epoch, 1);
@@ -614,6 +614,59 @@ START_TEST(an_id_whose_tombstone_failed_lives_on)
 }
 END_TEST
 
+static void refuse_last_marker(struct txf *f)
+{
+    struct txf_marker *m = &f->markers[f->markers_count - 1];
+    m->done = true;
+    txn_shard_refused(f->shard, m->marker.id, &m->partition, f->now, &f->out);
+    txn_shard_verify(f->shard);
+    txf_absorb(f);
+}
+
+START_TEST(a_refused_marker_changes_nothing_until_an_append_commits)
+{
+    struct txf *f = in_state(2, TXN_STATE_ONGOING);
+    ck_assert_int_eq(txf_end(f, (struct txf_who){100, 0}, true, true).error, ERR_NONE);
+    struct txn_partition partition = f->markers[0].partition;
+    f->hold = true;
+    refuse_last_marker(f);
+    ck_assert(txn_shard_owes_marker(f->shard, 100, &partition));
+    txf_decide(f, ERR_NOT_ENOUGH_REPLICAS);
+    txf_pass(f, 1000);
+    ck_assert_uint_eq(f->markers_count, 2);
+    ck_assert(!f->markers[1].marker.is_last);
+    refuse_last_marker(f);
+    /* It was deposed. The producer is not affected, even if the record survives. */
+    txf_failover(f);
+    ck_assert(!f->markers[0].marker.is_last);
+    txf_mark(f);
+    ck_assert(!txn_shard_owes_marker(f->shard, 100, &partition));
+    ck_assert_int_eq(txf_add(f, (struct txf_who){100, 1}, 0, true), ERR_NONE);
+    txf_free(f);
+}
+END_TEST
+
+START_TEST(an_id_that_is_behind_waits_for_a_new_producer_id)
+{
+    struct txf *f = in_state(2, TXN_STATE_ONGOING);
+    ck_assert_int_eq(txf_end(f, (struct txf_who){100, 0}, true, true).error, ERR_NONE);
+    refuse_last_marker(f);
+    ck_assert(f->markers[1].marker.is_last);
+    f->next_id = -1;
+    refuse_last_marker(f);
+    txf_pass(f, 1000);
+    ck_assert_str_eq(txf_state(f), "PrepareCommit");
+    f->next_id = 200;
+    txf_pass(f, 1000);
+    ck_assert_str_eq(txf_state(f), "CompleteCommit");
+    ck_assert_int_eq(txf_add(f, (struct txf_who){100, 1}, 0, true), ERR_PRODUCER_FENCED);
+    txf_failover(f);
+    ck_assert_int_eq(txf_init(f, (struct txf_who){100, 1}).error, ERR_PRODUCER_FENCED);
+    ck_assert_int_eq(txf_init_new(f).producer_id, 200);
+    txf_free(f);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("txn");
@@ -649,5 +702,7 @@ int main(void)
     tcase_add_test(tc, ids_without_use_are_forgotten);
     tcase_add_test(tc, an_id_expires_later_by_the_error_of_the_clock);
     tcase_add_test(tc, an_id_whose_tombstone_failed_lives_on);
+    tcase_add_test(tc, a_refused_marker_changes_nothing_until_an_append_commits);
+    tcase_add_test(tc, an_id_that_is_behind_waits_for_a_new_producer_id);
     return txf_run(tc);
 }

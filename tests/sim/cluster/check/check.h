@@ -240,11 +240,4 @@ bool sim_check_is_txn_lost(struct sim_checks *checks, const char *id);
 /* The clocks of the brokers that have been its coordinator since then. */
 uint32_t sim_check_txn_clocks(struct sim_checks *checks, const char *id, int64_t since_us);
 
-/* The transactional id was given that producer id. */
-void sim_check_note_txn_producer(struct sim_checks *checks, const char *id, int64_t producer_id);
-
-/* The first offset of an open transaction whose id is lost, so that it may never end; INT64_MAX:
- * there is none. It does not grow during the last reads. */
-int64_t sim_check_hangs_from(const struct check_partition *p);
-
 #endif

@@ -258,18 +258,6 @@ int64_t sim_ledger_value_at(const struct sim_ledger *ledger, int log, int64_t of
     return value;
 }
 
-int64_t sim_ledger_acked_end(const struct sim_ledger *ledger, int log, int64_t below)
-{
-    int64_t end = min_i64(below, sim_ledger_end(ledger, log));
-    for (; end > 0; end--) {
-        enum sim_fate fate;
-        if (sim_ledger_value_at(ledger, log, end - 1, &fate) >= 0 && fate == SIM_FATE_ACKED) {
-            break;
-        }
-    }
-    return end;
-}
-
 void sim_ledger_read(struct sim_ledger *ledger, int log, const struct wire_record *record)
 {
     struct sim_record found;
@@ -313,7 +301,7 @@ enum sim_presence sim_ledger_presence(const struct sim_ledger *ledger, int64_t v
     }
     bool deleted = v->offset >= 0 && v->offset < sim_check_deleted_to(p);
     /* X-LOST-COORDINATOR. An outcome that a reader has seen is in the partition, and stays. */
-    bool hidden = v->offset >= sim_check_hangs_from(p) || (!v->seen && has_lost_outcome(ledger, v));
+    bool hidden = !v->seen && has_lost_outcome(ledger, v);
     return deleted || hidden || sim_check_need(p, v->offset) == CHECK_OBSOLETE ||
                    sim_check_is_lost(p)
                ? SIM_REMOVED
@@ -373,13 +361,14 @@ static bool has_next_transaction(const struct sim_ledger *ledger, const struct v
     return false;
 }
 
-/* X-UNCLEAN, X-ALL-LOSSY: if its marker is lost, a transaction hangs, or the marker of the
+/* X-UNCLEAN, X-ALL-LOSSY: if its marker is lost, a transaction is aborted, or the marker of the
  * producer's next one ends it. */
 static const char *judge_outcome(struct sim_ledger *ledger, struct value *v,
                                  const struct sim_remaining *found)
 {
     if (found->outcome == SIM_OUTCOME_NONE || has_lost_outcome(ledger, v) ||
-        (!found->ended_before_loss && has_next_transaction(ledger, v))) {
+        (!found->ended_before_loss &&
+         (found->outcome != SIM_OUTCOME_COMMITTED || has_next_transaction(ledger, v)))) {
         return NULL;
     }
     sim_tally(ledger->world->report, "outcomes checked after a loss", 1);

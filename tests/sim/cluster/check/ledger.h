@@ -84,10 +84,6 @@ bool sim_ledger_view(const struct sim_ledger *ledger, int64_t value, struct sim_
 int64_t sim_ledger_value_at(const struct sim_ledger *ledger, int log, int64_t offset,
                             enum sim_fate *fate);
 
-/* Behind the last acknowledged record below that offset. Readers need not get further, as
- * compaction may have left a gap there. */
-int64_t sim_ledger_acked_end(const struct sim_ledger *ledger, int log, int64_t below);
-
 /* X-FORGOTTEN-PRODUCER: may the partition have forgotten the value's batch, as it is deleted or its
  * producer has expired since? */
 bool sim_ledger_may_be_forgotten(const struct sim_ledger *ledger, int64_t value);

@@ -316,7 +316,6 @@ static void check_leader(const struct reading *r)
     known->high_watermark = state->high_watermark;
     if (p != NULL && p->leader_epoch == epoch) {
         check_isr(r, p);
-        check_note_hanging(r->checks, r->partition, r->view);
     }
 }
 

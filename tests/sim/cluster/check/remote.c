@@ -345,8 +345,7 @@ static const char *remote_work(const struct sim_checks *checks, const struct che
     if (check_needs_repair(checks, p)) {
         return "is not repaired";
     }
-    int64_t goal = min_i64(p->tiering.goal, p->hangs_from); /* X-LOST-COORDINATOR */
-    if (p->tiering.copies && max_i64(remote->end_offset, p->deleted_to) < goal) {
+    if (p->tiering.copies && max_i64(remote->end_offset, p->deleted_to) < p->tiering.goal) {
         return "is not copied";
     }
     return !p->tiering.is_on && metadata_remote_has_records(remote) ? "still has a remote part"

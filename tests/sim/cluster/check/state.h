@@ -146,7 +146,6 @@ struct check_partition {
     bool may_journal; /* it has had flush.ms or flush.messages, but does not sync every append */
     bool blacked_out; /* a blackout has left a candidate lossy, and some replica still is */
     int64_t loses_until_us; /* see sim_check_loses_until_us() */
-    int64_t hangs_from;     /* see sim_check_hangs_from() */
     int64_t retention_ms;   /* the topic's, or else a leader's; −1: no limit */
     int64_t retention_bytes;
     bool compacts;  /* by its cleanup.policy, now or earlier */
@@ -172,11 +171,6 @@ struct check_image {
     struct metadata_image *image;
 };
 
-struct check_txn_producer {
-    const char *id;
-    int64_t producer_id;
-};
-
 struct sim_checks {
     struct sim_world *world;
     struct check_node nodes[SIM_MACHINES_MAX];
@@ -191,9 +185,6 @@ struct sim_checks {
     const struct sim_object *backup; /* the one that was read last */
     struct metadata_image *backup_image;
     bool has_clone;
-
-    struct check_txn_producer *txn_producers;
-    int txn_producer_count;
 
     char lack[256]; /* what convergence waits for */
     struct check_partition **partitions;
@@ -306,12 +297,6 @@ const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
 /* The partition may lose records, by the exception with that label. */
 void check_give_up(struct sim_checks *checks, struct check_partition *p,
                    enum check_standing standing, const char *label);
-
-/* ---- coordinators.c ---- */
-
-/* In each sweep, with the replica that leads the newest epoch. */
-void check_note_hanging(struct sim_checks *checks, struct check_partition *p,
-                        const struct broker_server_partition *view);
 
 /* ---- synced.c ---- */
 

@@ -22,7 +22,6 @@ struct check_partition *check_partition_find(struct sim_checks *checks, struct u
     p->index = index;
     p->retention_ms = -1;
     p->retention_bytes = -1;
-    p->hangs_from = INT64_MAX;
     list_init(&p->watched_link);
     checks->partitions[checks->partition_count++] = p;
     return p;
