@@ -28,7 +28,6 @@ struct forwarded {
 };
 
 struct creation {
-    struct list node;
     struct broker_forward *forward;
     char *name; /* of the topic, or of the set of topics */
     /* Of a set: it is kept for a while after a failure, so that it is not tried again at once. */
@@ -39,8 +38,8 @@ struct creation {
 
 struct broker_forward {
     struct broker *broker;
-    struct list requests;  /* struct forwarded */
-    struct list creations; /* struct creation */
+    struct list requests; /* struct forwarded */
+    struct map creations; /* struct creation, by name */
 };
 
 /* ---- clients' requests ---- */
@@ -233,7 +232,7 @@ void broker_forward_part(struct broker_forward *forward, struct net_request *req
 
 static void creation_free(struct creation *creation)
 {
-    list_remove(&creation->node);
+    map_remove(&creation->forward->creations, slice_str(creation->name));
     mem_free(creation->name);
     mem_free(creation->failure);
     mem_free(creation);
@@ -405,20 +404,15 @@ static void create_as_client(struct creation *creation,
     }
 }
 
-/* Also forgets the failures whose time is over. */
-static const struct creation *creation_find(struct broker_forward *forward, struct slice name)
+static void forget_old_failures(struct broker_forward *forward)
 {
-    LIST_EACH(node, &forward->creations)
-    {
-        struct creation *creation = LIST_ENTRY(node, struct creation, node);
+    size_t at = 0;
+    for (struct creation *creation; (creation = map_next(&forward->creations, &at)) != NULL;) {
         if (creation->failure != NULL &&
             net_now_ms(forward->broker->loop) >= creation->kept_until_ms) {
             creation_free(creation);
-        } else if (slice_eq_str(name, creation->name)) {
-            return creation;
         }
     }
-    return NULL;
 }
 
 static struct creation *creation_new(struct broker_forward *forward, struct slice name)
@@ -426,7 +420,7 @@ static struct creation *creation_new(struct broker_forward *forward, struct slic
     struct creation *creation = MEM_NEW(struct creation);
     creation->forward = forward;
     creation->name = slice_dup_str(name);
-    list_add_tail(&forward->creations, &creation->node);
+    map_put(&forward->creations, slice_str(creation->name), creation);
     return creation;
 }
 
@@ -458,7 +452,8 @@ const char *broker_forward_create_topics(struct broker_forward *forward, const c
                                          struct wire_create_topics_request *request,
                                          const struct net_request *client, int64_t keep_ms)
 {
-    const struct creation *known = creation_find(forward, slice_str(set));
+    forget_old_failures(forward);
+    const struct creation *known = map_get(&forward->creations, slice_str(set));
     if (known != NULL) {
         return known->failure;
     }
@@ -471,7 +466,7 @@ const char *broker_forward_create_topics(struct broker_forward *forward, const c
 void broker_forward_create_topic(struct broker_forward *forward, struct slice name,
                                  const struct net_request *client)
 {
-    if (creation_find(forward, name) != NULL) {
+    if (map_get(&forward->creations, name) != NULL) {
         return;
     }
     struct creation *creation = creation_new(forward, name);
@@ -497,7 +492,6 @@ struct broker_forward *broker_forward_new(struct broker *broker)
     struct broker_forward *forward = MEM_NEW(struct broker_forward);
     forward->broker = broker;
     list_init(&forward->requests);
-    list_init(&forward->creations);
     return forward;
 }
 
@@ -513,11 +507,11 @@ void broker_forward_free(struct broker_forward *forward)
         net_request_close(f->req);
         forwarded_free(f);
     }
-    LIST_EACH(node, &forward->creations)
-    {
-        struct creation *creation = LIST_ENTRY(node, struct creation, node);
+    size_t at = 0;
+    for (struct creation *creation; (creation = map_next(&forward->creations, &at)) != NULL;) {
         broker_channel_cancel(forward->broker->channel, creation);
         creation_free(creation);
     }
+    map_fini(&forward->creations);
     mem_free(forward);
 }
