@@ -9,6 +9,7 @@ import time
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions
 
+from batches import batch
 from cli_lib import at
 from lib import (Error, case, committed_offsets, create_topic, main, new_topic, produce_all,
                  read_all, unique, wait_for)
@@ -95,7 +96,7 @@ def what_cannot_be_deleted(cluster):
 
 @case
 def a_silent_follower_is_waited_for_and_a_dead_one_is_not(cluster):
-    topic = new_topic(cluster, "silent")
+    topic = new_topic(cluster, "silent", flush_messages=1)
     produce(cluster, topic, 20)
     leader = cluster.leader_of(topic, 0)
     silent = followers(cluster, topic)[0]
@@ -103,6 +104,11 @@ def a_silent_follower_is_waited_for_and_a_dead_one_is_not(cluster):
     try:
         assert delete(cluster, leader, topic, 7, timeout_ms=300) == (Error.REQUEST_TIMED_OUT, 0)
         assert earliest(cluster, topic) == 7, "the leader's log begins there all the same"
+        with connect(cluster, leader) as connection:
+            response = connection.call("Produce", 9, Acks=-1, TimeoutMs=0, TopicData=[
+                {"Name": topic, "PartitionData": [{"Records": bytes(batch([1000]))}]}])
+        result, = response["Responses"][0]["PartitionResponses"]
+        assert result["ErrorCode"] == Error.REQUEST_TIMED_OUT
     finally:
         cluster.resume(silent)
     wait_for(lambda: delete(cluster, leader, topic, 7) == (Error.NONE, 7), 20, "the low watermark")
