@@ -1,4 +1,9 @@
-/* Regular expressions; see pattern.h. */
+/* Regular expressions; see pattern.h.
+ *
+ * PCRE2 has two matchers. Backtracking is the faster one for most expressions and exponential for
+ * some. The automaton (its "DFA") is linear in the name but quadratic in its active states. Neither
+ * reports what a match has cost, so they take turns with growing limits, and the limits are
+ * counted. The unit is a step of backtracking, which takes 20 to 50 ns. */
 #include "metadata/pattern.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
@@ -6,10 +11,35 @@
 
 #include "base/mem.h"
 
+enum {
+    ATTEMPT_STEPS_MAX = 400000,
+    TOTAL_STEPS =
+        8000000, /* with metadata_pattern_limit_total(), and so many more for each name: */
+    TOTAL_STEPS_PER_NAME = 5000,
+    HEAP_KIB_MAX = 32 << 10,
+    STATES_MAX = 1024,
+    INTS_PER_STATE = 6,  /* of the automaton's workspace */
+    LOOKAROUNDS_MAX = 8, /* that the automaton evaluates for one name */
+};
+
+/* Each has one limit, which also selects the matcher. */
+static const struct attempt {
+    uint32_t steps;
+    uint32_t states;
+} attempts[] = {
+    {.steps = 512},   {.states = 16},  {.states = 32},    {.steps = 2048},
+    {.states = 64},   {.steps = 8192}, {.states = 128},   {.states = 256},
+    {.steps = 32768}, {.states = 512}, {.steps = 100000}, {.states = STATES_MAX},
+};
+
 struct metadata_pattern {
     pcre2_code *code;
     pcre2_match_data *data;
-    pcre2_match_context *limits; /* NULL: PCRE2's own */
+    pcre2_match_context *limits;
+    uint32_t groups;
+    char *automaton_text;  /* until the automaton is first needed */
+    pcre2_code *automaton; /* after that; NULL: it cannot run the expression */
+    int64_t steps_left;
 };
 
 /* PCRE2 takes no NULL, not even for nothing. */
@@ -18,24 +48,119 @@ static const uint8_t *bytes_of(struct slice text)
     return text.len == 0 ? (const uint8_t *)"" : text.data;
 }
 
-struct metadata_pattern *metadata_pattern_new(struct slice text, struct buf *why)
+static pcre2_code *compile(struct slice text, uint32_t options, struct buf *why)
 {
     int error;
     PCRE2_SIZE at;
-    uint32_t options = PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_NEVER_BACKSLASH_C;
+    options |= PCRE2_ANCHORED | PCRE2_NEVER_BACKSLASH_C;
     pcre2_code *code = pcre2_compile(bytes_of(text), text.len, options, &error, &at, NULL);
-    if (code == NULL) {
+    if (code == NULL && why != NULL) {
         PCRE2_UCHAR said[256];
         pcre2_get_error_message(error, said, sizeof said);
-        if (why != NULL) {
-            buf_printf(why, "%s at %zu", (const char *)said, (size_t)at);
+        buf_printf(why, "%s at %zu", (const char *)said, (size_t)at);
+    }
+    return code;
+}
+
+/* ---- the expression for the automaton ---- */
+
+/* `rest` follows "(?". Is it a named or plain group, a lookaround, or one of RE2's flags? */
+static bool is_plain_group(const char *rest)
+{
+    char after_flags = rest[strspn(rest, "imsU-")];
+    return after_flags == ':' || after_flags == ')' || *rest == '=' || *rest == '!' ||
+           *rest == '<' || strncmp(rest, "P<", 2) == 0;
+}
+
+/* The automaton gives other results for atomic groups, possessive repeats, recursion and the like.
+ * Text that only looks like one of them, as in a character class, is left to backtracking too. */
+static bool suits_automaton(const char *text)
+{
+    bool suits =
+        strstr(text, "\\g") == NULL && strstr(text, "\\E+") == NULL && strstr(text, "(*") == NULL;
+    bool has_group = false; /* a possessive repeat of one character means the same to both */
+    for (const char *at = text; suits && *at != '\0'; at++) {
+        if (at[0] == '(' && at[1] == '?') {
+            suits = is_plain_group(at + 2);
+        } else if (at[1] == '+' && strchr("*+?}", at[0]) != NULL) {
+            suits = !has_group;
         }
+        has_group = at[0] == ')' || (has_group && strchr("{,0123456789\\QE", at[0]) != NULL);
+    }
+    return suits;
+}
+
+struct rewrite {
+    const char *text;
+    size_t done; /* bytes of `text` */
+    struct buf out;
+};
+
+/* Writes `X+` as `XX*`, where X is one character. The automaton keeps a state for each count of the
+ * first, and only one for the second. The items of a counted group come several times. */
+static int rewrite_item(pcre2_callout_enumerate_block *block, void *arg)
+{
+    struct rewrite *r = arg;
+    const char *item = r->text + block->pattern_position;
+    size_t len = block->next_item_length;
+    len -= len > 0 && item[len - 1] == '?'; /* lazy */
+    if (block->pattern_position < r->done || len < 2 || item[--len] != '+') {
+        return 0;
+    }
+    if (*item == '[' ? item[len - 1] == ']' : *item != ')' && len == (*item == '\\' ? 2U : 1U)) {
+        buf_put(&r->out, r->text + r->done, block->pattern_position + len - r->done);
+        buf_printf(&r->out, "%.*s*", (int)len, item);
+        r->done = block->pattern_position + len + 1;
+    }
+    return 0;
+}
+
+/* Automatic callouts make PCRE2 list the items of the expression. */
+static pcre2_code *compile_automaton(const char *text)
+{
+    struct rewrite r = {.text = text};
+    pcre2_code *items = compile(slice_str(text), PCRE2_AUTO_CALLOUT, NULL);
+    if (items != NULL) {
+        pcre2_callout_enumerate(items, rewrite_item, &r);
+        pcre2_code_free(items);
+    }
+    buf_put_str(&r.out, text + r.done);
+    pcre2_code *code = compile(buf_slice(&r.out), 0, NULL);
+    buf_fini(&r.out);
+    return code;
+}
+
+static bool has_automaton(struct metadata_pattern *pattern)
+{
+    char *text = pattern->automaton_text;
+    if (text != NULL) {
+        pattern->automaton = suits_automaton(text) ? compile_automaton(text) : NULL;
+        pattern->automaton_text = NULL;
+        mem_free(text);
+    }
+    return pattern->automaton != NULL;
+}
+
+/* ---- patterns ---- */
+
+struct metadata_pattern *metadata_pattern_new(struct slice text, struct buf *why)
+{
+    pcre2_code *code = compile(text, PCRE2_ENDANCHORED, why);
+    if (code == NULL) {
         return NULL;
     }
     struct metadata_pattern *pattern = MEM_NEW(struct metadata_pattern);
     pattern->code = code;
-    pattern->data = pcre2_match_data_create_from_pattern(code, NULL);
+    pattern->data = pcre2_match_data_create(1, NULL);
+    pattern->limits = pcre2_match_context_create(NULL);
     ASSERT(pattern->data != NULL);
+    ASSERT(pattern->limits != NULL);
+    pcre2_set_heap_limit(pattern->limits, HEAP_KIB_MAX);
+    pcre2_pattern_info(code, PCRE2_INFO_CAPTURECOUNT, &pattern->groups);
+    if (text.len > 0 && memchr(text.data, '\0', text.len) == NULL) {
+        pattern->automaton_text = slice_dup_str(text);
+    }
+    pattern->steps_left = INT64_MAX / 2;
     return pattern;
 }
 
@@ -45,22 +170,65 @@ void metadata_pattern_free(struct metadata_pattern *pattern)
         pcre2_match_context_free(pattern->limits);
         pcre2_match_data_free(pattern->data);
         pcre2_code_free(pattern->code);
+        pcre2_code_free(pattern->automaton);
+        mem_free(pattern->automaton_text);
         mem_free(pattern);
     }
 }
 
-void metadata_pattern_limit(struct metadata_pattern *pattern, uint32_t matches, uint32_t depth)
+void metadata_pattern_limit_total(struct metadata_pattern *pattern)
 {
-    if (pattern->limits == NULL) {
-        pattern->limits = pcre2_match_context_create(NULL);
-        ASSERT(pattern->limits != NULL);
-    }
-    pcre2_set_match_limit(pattern->limits, matches);
-    pcre2_set_depth_limit(pattern->limits, depth);
+    pattern->steps_left = TOTAL_STEPS;
 }
 
-bool metadata_pattern_matches(const struct metadata_pattern *pattern, struct slice name)
+/* ---- matching ---- */
+
+/* An estimate. A step may scan the name, and it copies the positions of all groups. */
+static int64_t cost_of(const struct metadata_pattern *pattern, struct attempt attempt, size_t len)
 {
-    return pattern == NULL || pcre2_match(pattern->code, bytes_of(name), name.len, 0, 0,
-                                          pattern->data, pattern->limits) >= 0;
+    size_t per_step = 1 + len / 256 + pattern->groups / 64;
+    size_t per_byte = attempt.states / 8 + attempt.states * attempt.states / 256;
+    return (int64_t)(attempt.steps * per_step + len * per_byte);
+}
+
+static int backtrack(const struct metadata_pattern *pattern, struct slice name, uint32_t steps)
+{
+    pcre2_set_match_limit(pattern->limits, steps);
+    return pcre2_match(pattern->code, bytes_of(name), name.len, 0, 0, pattern->data,
+                       pattern->limits);
+}
+
+/* It finds the longest match from the start of the name. */
+static int run_automaton(const struct metadata_pattern *pattern, struct slice name, size_t states)
+{
+    int workspace[STATES_MAX * INTS_PER_STATE];
+    pcre2_set_match_limit(pattern->limits, 1 + LOOKAROUNDS_MAX);
+    int result = pcre2_dfa_match(pattern->automaton, bytes_of(name), name.len, 0, 0, pattern->data,
+                                 pattern->limits, workspace, states * INTS_PER_STATE);
+    bool is_partial = result >= 0 && pcre2_get_ovector_pointer(pattern->data)[1] != name.len;
+    return is_partial ? PCRE2_ERROR_NOMATCH : result;
+}
+
+enum metadata_match metadata_pattern_match(struct metadata_pattern *pattern, struct slice name)
+{
+    if (pattern == NULL) {
+        return METADATA_MATCH_YES;
+    }
+    pattern->steps_left += TOTAL_STEPS_PER_NAME;
+    for (size_t i = 0; i < ARRAY_LEN(attempts); i++) {
+        struct attempt attempt = attempts[i];
+        int64_t cost = cost_of(pattern, attempt, name.len);
+        if (cost > min_i64(pattern->steps_left, ATTEMPT_STEPS_MAX) ||
+            (attempt.states > 0 && !has_automaton(pattern))) {
+            continue;
+        }
+        int result = attempt.states > 0 ? run_automaton(pattern, name, attempt.states)
+                                        : backtrack(pattern, name, attempt.steps);
+        if (result >= 0 || result == PCRE2_ERROR_NOMATCH) {
+            pattern->steps_left -= cost / 2; /* it has ended somewhere below its limit */
+            return result >= 0 ? METADATA_MATCH_YES : METADATA_MATCH_NO;
+        }
+        pattern->steps_left -= cost;
+    }
+    return METADATA_MATCH_TOO_COSTLY;
 }

@@ -1,5 +1,9 @@
 /* Names that match a regular expression, in the tools and in the brokers. It is one of PCRE2, which
- * has what Java's expressions have. */
+ * has what Java's expressions have.
+ *
+ * The work for each name is bounded. An expression that backtracks badly is run as an automaton,
+ * as Kafka's RE2 does, unless it has something that needs backtracking, such as a back reference.
+ */
 #ifndef METADATA_PATTERN_H
 #define METADATA_PATTERN_H
 
@@ -14,11 +18,16 @@ struct metadata_pattern *metadata_pattern_new(struct slice text, struct buf *why
 /* NULL is allowed. */
 void metadata_pattern_free(struct metadata_pattern *pattern);
 
-/* Bounds for what somebody else's expression may cost (PCRE2's match and depth limits). A name that
- * would take more does not match. */
-void metadata_pattern_limit(struct metadata_pattern *pattern, uint32_t matches, uint32_t depth);
+/* Also bounds the sum of the work for all names, for a client's expression that meets many. */
+void metadata_pattern_limit_total(struct metadata_pattern *pattern);
 
-/* NULL matches everything. */
-bool metadata_pattern_matches(const struct metadata_pattern *pattern, struct slice name);
+enum metadata_match {
+    METADATA_MATCH_NO,
+    METADATA_MATCH_YES,
+    METADATA_MATCH_TOO_COSTLY, /* it is not known; the caller must report an error */
+};
+
+/* NULL matches everything. A pattern is for one thread at a time. */
+enum metadata_match metadata_pattern_match(struct metadata_pattern *pattern, struct slice name);
 
 #endif

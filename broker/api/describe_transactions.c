@@ -4,9 +4,6 @@
 #include "metadata/pattern.h"
 #include "proto/kafka/wire.h"
 
-/* What an expression may cost for one id. */
-enum { REGEX_MATCH_LIMIT = 10000, REGEX_DEPTH_LIMIT = 1000 };
-
 #define STATE struct wire_describe_transactions_response_transaction_states
 #define TOPIC struct wire_describe_transactions_response_transaction_states_topics
 #define LISTED struct wire_list_transactions_response_transaction_states
@@ -116,8 +113,7 @@ static bool is_wanted(const struct listing *l, const struct txn_info *info)
 {
     int64_t duration = l->request->duration_filter;
     return has_state(l->request, info->state) && has_producer(l, info->producer_id) &&
-           (duration < 0 || l->now_ms - info->start_ms > duration) &&
-           (l->pattern == NULL || metadata_pattern_matches(l->pattern, info->id));
+           (duration < 0 || l->now_ms - info->start_ms > duration);
 }
 
 static void add(struct listing *l, const struct txn_info *info)
@@ -146,7 +142,14 @@ static enum err list_all(struct broker *broker, struct listing *l)
         size_t txn_at = 0;
         TRY(txn_shard_error(shard)); /* the list would lack some */
         while (txn_shard_next(shard, &txn_at, &info)) {
-            if (is_wanted(l, &info)) {
+            enum metadata_match match = is_wanted(l, &info)
+                                            ? metadata_pattern_match(l->pattern, info.id)
+                                            : METADATA_MATCH_NO;
+            if (match == METADATA_MATCH_TOO_COSTLY) {
+                l->response->transaction_states_count = 0;
+                return ERR_INVALID_REGULAR_EXPRESSION;
+            }
+            if (match == METADATA_MATCH_YES) {
                 add(l, &info);
             }
         }
@@ -169,7 +172,7 @@ void broker_api_list_transactions(void *broker, struct net_request *req)
         e = l.pattern == NULL ? ERR_INVALID_REGULAR_EXPRESSION : ERR_NONE;
     }
     if (l.pattern != NULL) {
-        metadata_pattern_limit(l.pattern, REGEX_MATCH_LIMIT, REGEX_DEPTH_LIMIT);
+        metadata_pattern_limit_total(l.pattern);
     }
     for (int32_t i = 0; i < request->producer_id_filters_count; i++) {
         map_put(&l.producer_ids, MAP_KEY(request->producer_id_filters[i]), &l);

@@ -42,6 +42,10 @@ void broker_api_get_telemetry_subscriptions(void *arg, struct net_request *req)
     bool is_new = uuid_is_zero(request->client_instance_id);
     response.client_instance_id = is_new ? uuid_random() : request->client_instance_id;
     struct client_subscription wanted = subscription_of(broker, req, response.client_instance_id);
+    if (wanted.undecided.len > 0) { /* an error code would end the client's other subscriptions */
+        log_warn(broker->log, "broker", "a client metrics subscription is too costly to match",
+                 "name=%.*s peer=%s", SLICE_ARG(wanted.undecided), net_conn_peer(req->conn));
+    }
     response.subscription_id = wanted.id;
     response.accepted_compression_types = (int8_t *)(uintptr_t)codecs;
     response.accepted_compression_types_count = ARRAY_LEN(codecs);

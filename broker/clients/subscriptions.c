@@ -8,6 +8,7 @@
 #include "metadata/settings/rows.h"
 
 struct stored_subscription {
+    struct slice name;
     struct client_match match;
     struct slice metrics; /* comma-separated */
     int64_t interval_ms;
@@ -24,7 +25,8 @@ static enum err add_stored(struct broker_subscriptions *all, const struct metada
                            struct slice name, struct buf *why)
 {
     struct arena *arena = &all->arena;
-    struct stored_subscription stored = {.metrics = value_of(image, name, "metrics", arena)};
+    struct stored_subscription stored = {.name = arena_dup(arena, name),
+                                         .metrics = value_of(image, name, "metrics", arena)};
     struct slice interval = settings_trim(value_of(image, name, "interval.ms", arena));
     TRY(settings_client_metrics_validate(slice_str("interval.ms"), interval, why));
     (void)settings_parse_long(interval, &stored.interval_ms);
@@ -60,16 +62,17 @@ void broker_subscriptions_fini(struct broker_subscriptions *all)
     arena_fini(&all->arena);
 }
 
-static bool matches(const struct client_match *match, const struct slice *attributes)
+static enum metadata_match match_all(const struct client_match *match,
+                                     const struct slice *attributes)
 {
-    for (int i = 0; i < CLIENT_SELECTORS; i++) {
-        if (match->patterns[i] != NULL &&
-            (slice_is_null(attributes[i]) ||
-             !metadata_pattern_matches(match->patterns[i], attributes[i]))) {
-            return false;
-        }
+    enum metadata_match all = METADATA_MATCH_YES;
+    for (int i = 0; i < CLIENT_SELECTORS && all != METADATA_MATCH_NO; i++) {
+        enum metadata_match one = match->patterns[i] != NULL && slice_is_null(attributes[i])
+                                      ? METADATA_MATCH_NO
+                                      : metadata_pattern_match(match->patterns[i], attributes[i]);
+        all = one == METADATA_MATCH_YES ? all : one;
     }
-    return true;
+    return all;
 }
 
 static void add_metrics(struct client_subscription *out, struct slice list, struct map *seen,
@@ -95,7 +98,11 @@ broker_subscriptions_match(const struct broker_subscriptions *all,
     }
     for (size_t i = 0; i < all->count; i++) {
         const struct stored_subscription *stored = &all->stored[i];
-        if (!matches(&stored->match, attributes)) {
+        enum metadata_match match = match_all(&stored->match, attributes);
+        if (match == METADATA_MATCH_TOO_COSTLY) {
+            out.undecided = stored->name;
+        }
+        if (match != METADATA_MATCH_YES) {
             continue;
         }
         add_metrics(&out, stored->metrics, &seen, arena);

@@ -28,6 +28,7 @@ struct client_subscription {
     int32_t interval_ms;
     struct slice *metrics; /* prefixes, or only "*" */
     int32_t metrics_count;
+    struct slice undecided; /* a subscription that is left out, as it is too costly to match */
 };
 
 /* A null attribute matches no pattern. The result is in `arena`. */

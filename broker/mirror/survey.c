@@ -5,7 +5,6 @@
 #include "metadata/topic_name.h"
 
 enum { TOPICS, EXCLUDED_TOPICS, GROUPS, EXCLUDED_GROUPS };
-enum { PATTERN_STEPS_MAX = 100000, PATTERN_DEPTH_MAX = 1000 };
 
 void *survey_call(struct mirror_survey *s, int32_t node, int16_t api, void *about)
 {
@@ -32,10 +31,33 @@ void *survey_call(struct mirror_survey *s, int32_t node, int16_t api, void *abou
 
 /* ---- what is selected ---- */
 
-static bool selects(const struct mirror_survey *s, int which, struct slice name)
+static enum metadata_match match(const struct mirror_survey *s, int which, struct slice name)
 {
-    return metadata_pattern_matches(s->patterns[which], name) &&
-           !metadata_pattern_matches(s->patterns[which + 1], name);
+    enum metadata_match included = metadata_pattern_match(s->patterns[which], name);
+    if (included == METADATA_MATCH_NO) {
+        return included;
+    }
+    enum metadata_match excluded = metadata_pattern_match(s->patterns[which + 1], name);
+    if (excluded == METADATA_MATCH_NO) {
+        return included;
+    }
+    return excluded == METADATA_MATCH_YES ? METADATA_MATCH_NO : METADATA_MATCH_TOO_COSTLY;
+}
+
+/* A name that cannot be matched is a flaw of the survey. */
+static bool selects(struct mirror_survey *s, int which, struct slice name)
+{
+    enum metadata_match result = match(s, which, name);
+    if (result == METADATA_MATCH_TOO_COSTLY) {
+        mirror_note(&s->flaw, "the mirror's regular expressions are too costly to match with %.*s",
+                    SLICE_ARG(name));
+    }
+    return result == METADATA_MATCH_YES;
+}
+
+bool survey_selects_group(struct mirror_survey *s, struct slice id)
+{
+    return id.len > 0 && !mirror_is_checkpoint_group(id) && selects(s, GROUPS, id);
 }
 
 bool survey_selects_topic(struct mirror_survey *s, struct slice name)
@@ -53,12 +75,13 @@ bool survey_selects_topic(struct mirror_survey *s, struct slice name)
 
 bool mirror_survey_matches_topic(const struct mirror_survey *survey, struct slice name)
 {
-    return selects(survey, TOPICS, name);
+    return match(survey, TOPICS, name) == METADATA_MATCH_YES;
 }
 
 bool mirror_survey_selects_group(const struct mirror_survey *survey, struct slice id)
 {
-    return id.len > 0 && !mirror_is_checkpoint_group(id) && selects(survey, GROUPS, id);
+    return id.len > 0 && !mirror_is_checkpoint_group(id) &&
+           match(survey, GROUPS, id) == METADATA_MATCH_YES;
 }
 
 const struct mirror_source_topic *mirror_survey_source_of(const struct mirror_survey *survey,
@@ -170,6 +193,9 @@ static void take_acls(struct mirror_survey *s, const struct mirror_call *call,
     for (int32_t r = 0; r < response->resources_count; r++) {
         const struct wire_describe_acls_response_resources *resource = &response->resources[r];
         struct slice name = arena_dup(&s->arena, resource->resource_name);
+        if (resource->resource_type == METADATA_RESOURCE_GROUP) {
+            (void)survey_selects_group(s, name); /* for the flaw: its ACLs would not be copied */
+        }
         for (int32_t i = 0; i < resource->acls_count; i++) {
             s->acls = GROW(&s->arena, s->acls, s->acl_count);
             s->acls[s->acl_count++] = (struct wire_mirror_acl){
@@ -239,7 +265,7 @@ static void expect_groups(struct mirror_survey *s, const struct mirror_groups *e
         size_t first = 0;
         const struct mirror_offset *offset = map_next(&g->offsets, &first);
         if (offset != NULL && (offset->is_mirrored || g->is_share) &&
-            mirror_survey_selects_group(s, g->id)) {
+            survey_selects_group(s, g->id)) {
             mirror_groups_add(&s->groups, g->id)->is_share = g->is_share;
         }
     }
@@ -261,7 +287,6 @@ struct mirror_survey *mirror_survey_new(const struct mirror_survey_options *opti
             s->is_done = true;
             return s;
         }
-        metadata_pattern_limit(s->patterns[i], PATTERN_STEPS_MAX, PATTERN_DEPTH_MAX);
     }
     if (options->expected != NULL) {
         expect_groups(s, options->expected);

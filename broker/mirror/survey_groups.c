@@ -37,7 +37,7 @@ static void take_list(struct mirror_survey *s, const struct mirror_call *call,
     }
     for (int32_t i = 0; i < response->groups_count; i++) {
         const struct wire_list_groups_response_groups *listed = &response->groups[i];
-        if (!mirror_survey_selects_group(s, listed->group_id)) {
+        if (!survey_selects_group(s, listed->group_id)) {
             continue;
         }
         struct mirror_group *group = mirror_groups_add(&s->groups, listed->group_id);

@@ -30,6 +30,7 @@ void *survey_call(struct mirror_survey *s, int32_t node, int16_t api, void *abou
 
 /* A topic that is mirrored stays selected, whatever the patterns say. */
 bool survey_selects_topic(struct mirror_survey *s, struct slice name);
+bool survey_selects_group(struct mirror_survey *s, struct slice id);
 
 static inline bool survey_is_promoting(const struct mirror_survey *s)
 {

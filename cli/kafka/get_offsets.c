@@ -4,6 +4,7 @@
 
 #include "cli/client/cluster.h"
 #include "cli/kafka/tool.h"
+#include "cli/frame/match.h"
 
 /* Kafka's special timestamps. */
 /* A rule of --topic-partitions, or what --topic and --partitions say. */
@@ -118,9 +119,10 @@ static struct rules read_rules(struct cli *cli)
     return rules;
 }
 
-static bool rule_allows(const struct rule *rule, struct slice topic, int32_t partition)
+static bool rule_allows(struct cli *cli, const struct rule *rule, struct slice topic,
+                        int32_t partition)
 {
-    if (!metadata_pattern_matches(rule->topics, topic)) {
+    if (!cli_matches(cli, rule->topics, topic)) {
         return false;
     }
     struct slice numbers = rule->list;
@@ -147,7 +149,7 @@ static struct parts choose(struct cli *cli, const struct rules *rules)
             int32_t partition = topic->partitions[k].partition_index;
             int rule = 0;
             while (rule < rules->count &&
-                   !rule_allows(&rules->items[rule], topic->name, partition)) {
+                   !rule_allows(cli, &rules->items[rule], topic->name, partition)) {
                 rule++;
             }
             if (rule < rules->count) {

@@ -18,9 +18,6 @@
 #define CLASSES "org.apache.kafka.common.config.provider."
 #define REFUSE(why, ...) (buf_printf(why, __VA_ARGS__), ERR_CONFIG)
 
-/* An expression for names of variables needs few steps; an admin client may have written it. */
-enum { PATTERN_STEPS_MAX = 10000, PATTERN_DEPTH_MAX = 1000 };
-
 struct resolver;
 struct provider;
 
@@ -194,11 +191,7 @@ static enum err limit_names(struct resolver *r, struct provider *p, const char *
 {
     (void)r;
     p->names = metadata_pattern_new(slice_str(param), why);
-    if (p->names == NULL) {
-        return ERR_CONFIG;
-    }
-    metadata_pattern_limit(p->names, PATTERN_STEPS_MAX, PATTERN_DEPTH_MAX);
-    return ERR_NONE;
+    return p->names == NULL ? ERR_CONFIG : ERR_NONE;
 }
 
 static enum err get_variable(struct resolver *r, const struct provider *p,
@@ -208,9 +201,10 @@ static enum err get_variable(struct resolver *r, const struct provider *p,
     if (at->path.len > 0 || memchr(at->key.data, '=', at->key.len) != NULL) {
         return REFUSE(why, "it must have the form ${%s:NAME}", p->alias);
     }
-    if (!metadata_pattern_matches(p->names, at->key)) {
-        return REFUSE(why,
-                      "the name does not match " SETTINGS_PROVIDERS ".%s.param.allowlist.pattern",
+    enum metadata_match match = metadata_pattern_match(p->names, at->key);
+    if (match != METADATA_MATCH_YES) {
+        return REFUSE(why, "the name %s " SETTINGS_PROVIDERS ".%s.param.allowlist.pattern",
+                      match == METADATA_MATCH_NO ? "does not match" : "is too costly to match with",
                       p->alias);
     }
     *out = slice_str(r->system->getenv(arena_str(r->arena, at->key)));

@@ -6,9 +6,6 @@
 
 enum {
     SOURCE_SUBSCRIPTION = 7, /* Kafka's ConfigSource */
-    /* Clients choose the text that is matched, on a broker's main loop. */
-    REGEX_MATCH_LIMIT = 10000,
-    REGEX_DEPTH_LIMIT = 1000
 };
 
 const struct setting settings_client_metrics_rows[] = {
@@ -61,7 +58,6 @@ static bool add_item(struct client_match *match, struct slice item, struct buf *
     if (pattern == NULL) {
         return false;
     }
-    metadata_pattern_limit(pattern, REGEX_MATCH_LIMIT, REGEX_DEPTH_LIMIT);
     metadata_pattern_free(match->patterns[selector]);
     match->patterns[selector] = pattern;
     return true;

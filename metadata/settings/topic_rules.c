@@ -7,39 +7,39 @@
 #include "metadata/topic_name.h"
 #include "metadata/way_back.h"
 
-/* A name has at most 249 characters, so only a pattern that backtracks badly needs more. */
-enum { MATCH_STEPS_MAX = 100000 };
-
 /* Of a rule in a message, which a response may have for each of its topics. */
 enum { QUOTED_BYTES_MAX = 500 };
 
 /* ---- the rules: each returns what is wrong, or NULL ---- */
 
-static bool matches(struct slice text, struct slice name)
+/* `fault` if the result is not `allowed`. A name that cannot be matched breaks the rule too. */
+static const char *check_pattern(struct slice rule, struct slice name, enum metadata_match allowed,
+                                 const char *fault)
 {
-    struct metadata_pattern *pattern = metadata_pattern_new(text, NULL);
+    struct metadata_pattern *pattern = metadata_pattern_new(rule, NULL);
     if (pattern == NULL) {
-        return false;
+        return fault;
     }
-    metadata_pattern_limit(pattern, MATCH_STEPS_MAX, MATCH_STEPS_MAX);
-    bool does = metadata_pattern_matches(pattern, name);
+    enum metadata_match match = metadata_pattern_match(pattern, name);
     metadata_pattern_free(pattern);
-    return does;
+    if (match == METADATA_MATCH_TOO_COSTLY) {
+        return "its name is too costly to match";
+    }
+    return match == allowed ? NULL : fault;
 }
 
 static const char *check_name(struct slice rule, const struct topic_change *change,
                               struct arena *arena)
 {
     (void)arena;
-    return matches(rule, change->name) ? NULL : "its name does not match";
+    return check_pattern(rule, change->name, METADATA_MATCH_YES, "its name does not match");
 }
 
-/* The pattern is negated, so that a match that runs into its limit protects the topic. */
 static const char *check_deletion(struct slice rule, const struct topic_change *change,
                                   struct arena *arena)
 {
-    const char *others = arena_printf(arena, "(?!(?:%.*s\\E)\\z).*", SLICE_ARG(rule));
-    return matches(slice_str(others), change->name) ? NULL : "it is protected from deletion";
+    (void)arena;
+    return check_pattern(rule, change->name, METADATA_MATCH_NO, "it is protected from deletion");
 }
 
 static const char *check_partitions(struct slice rule, const struct topic_change *change,

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Well-formed requests at their extremes: repeated names, batches that decompress to far more than
-their size, and timeouts of 0."""
+their size, costly patterns, and timeouts of 0."""
 import re
 import struct
 import zlib
@@ -13,7 +13,7 @@ from lib import Error, case, main, wait_for
 from probes import errors
 
 MIB = 1 << 20
-TOPIC, BROKER, LOGGER, GROUP = 2, 4, 8, 32
+TOPIC, BROKER, LOGGER, CLIENT_METRICS, GROUP = 2, 4, 8, 16, 32
 
 
 def peak_bytes(node: Guarded) -> int:
@@ -119,7 +119,7 @@ def what_is_refused_has_no_effect() -> None:
                     "Configs": [{"Name": key, "Value": value}]}
         return {"Resources": [resource] * 2}
 
-    with Guarded("refused") as node:
+    with Guarded("refused", settings={"log.retention.ms": -1}) as node:
         by_id = {"Name": None, "TopicId": node.create_topic("t")}
         controller = node.controller("admin")
 
@@ -171,6 +171,56 @@ def a_timeout_does_not_bound_the_leaders_own_sync() -> None:
         codes = [produce(node, "admin", 9, [bytes(batch([1000]))], acks) for acks in (1, -1) * 5]
         results = [delete_records(node, offset) for offset in range(1, 4)]
         assert (codes, results) == ([[0]] * 10, [[(0, 1)], [(0, 2)], [(0, 3)]]), (codes, results)
+
+
+@case
+def a_pattern_is_matched_correctly_or_refused() -> None:
+    name = "prod.eu-west-1.tenant-0001.payments.events.v1"
+    nested, backtracking = r"([a-z0-9]+[.-]?)+\.dlq|prod.*", r"(.+)+\1|prod.*"
+    node = Guarded("patterns", settings={"craft.client.telemetry.subscriptions": "true"})
+    node.settings["craft.http.listener"] = f"127.0.0.1:{node.http_port}"
+    with node:
+        admin = node.broker("admin")
+
+        def heartbeat(group: str, epoch: int, **fields: Any) -> Body:
+            return admin.call("ConsumerGroupHeartbeat", 1, GroupId=group, MemberId="m",
+                              MemberEpoch=epoch, **fields)
+
+        def join(group: str, pattern: str) -> Body:
+            return heartbeat(group, 0, RebalanceTimeoutMs=60000, TopicPartitions=[],
+                             SubscribedTopicRegex=pattern)
+
+        def assigned(response: Body) -> list[bytes]:
+            return [topic["TopicId"] for topic in response["Assignment"]["TopicPartitions"]]
+
+        def coordinators_serve() -> bool:
+            for kind in 0, 1:
+                admin.call("FindCoordinator", 3, Key=name, KeyType=kind)
+            return not (errors(admin.call("OffsetFetch", 5, GroupId=name)) or errors(
+                admin.call("InitProducerId", 2, TransactionalId=name, TransactionTimeoutMs=60000)))
+
+        wait_for(coordinators_serve, 60, "the coordinators serve")
+        short_id = node.create_topic("prod")
+        early = join("early", f"(?=prod)(?:{backtracking})")
+        assert assigned(early) == [short_id]
+        long_id = node.create_topic(name)
+        assert set(assigned(join("nested", nested))) == {short_id, long_id}
+        assert "too costly" in join("refused", backtracking)["ErrorMessage"]
+        assert {g["GroupId"] for g in admin.call("ListGroups", 4)["Groups"]} == {"early", "nested"}
+        wait_for(lambda: errors(heartbeat("early", early["MemberEpoch"])) ==
+                 {Error.INVALID_REGULAR_EXPRESSION}, 60, "the running member gets the error")
+        assert not errors(heartbeat("early", -1))
+
+        listed = admin.call("ListTransactions", 2, TransactionalIdPattern=nested)
+        assert [one["TransactionalId"] for one in listed["TransactionStates"]] == [name]
+        listed = admin.call("ListTransactions", 2, TransactionalIdPattern=backtracking)
+        assert listed["ErrorCode"] == Error.INVALID_REGULAR_EXPRESSION
+
+        assert not errors(admin.call("IncrementalAlterConfigs", 1, Resources=[
+            {"ResourceType": CLIENT_METRICS, "ResourceName": "costly",
+             "Configs": [{"Name": "match", "Value": f"client_id={backtracking}"}]}]))
+        wait_for(lambda: not errors(admin.call("GetTelemetrySubscriptions", 0, client_id=name))
+                 and "subscription is too costly" in node.log(), 60, "the warning")
 
 
 main(own_clusters=True)

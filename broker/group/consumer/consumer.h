@@ -64,6 +64,8 @@ struct consumer_regex {
     struct group_subscription topics;
     size_t members;         /* that have it */
     uint64_t metadata_seen; /* shard->metadata_serial it was resolved for; 0: never */
+    bool is_invalid;        /* Apache Kafka has stored it, and it does not compile here */
+    bool is_too_costly;     /* for that metadata; `topics` are those from before */
 };
 
 struct consumer_owner {
@@ -150,8 +152,11 @@ void consumer_change_maybe_downgrade(struct consumer_change *c);
 /* subscribe.c: resolves regular expressions; true if what the members subscribe to is not what the
  * present target epoch was computed for. Errors of expressions: consumer_regex_check(). */
 bool consumer_subscriptions_changed(struct consumer_group *cg);
-/* INVALID_REGULAR_EXPRESSION with a text made in `arena`. */
-enum err consumer_regex_check(struct slice regex, struct arena *arena, struct slice *why);
+/* Checks the expression that a heartbeat brings, or else the one that its member has.
+ * INVALID_REGULAR_EXPRESSION with a text made in `arena`: it is none, or too costly to match. */
+enum err consumer_regex_check(const struct group_shard *shard,
+                              const struct wire_consumer_group_heartbeat_request *body,
+                              struct arena *arena, struct slice *why);
 /* The topics of a member that exist, each once, sorted by id. */
 const struct group_known_topic *consumer_member_topics(const struct consumer_member *m,
                                                        struct arena *arena, size_t *count);

@@ -97,9 +97,10 @@ static bool is_empty_text(struct slice s)
     return !slice_is_null(s) && s.len == 0;
 }
 
-static enum err check_request(const struct group_config *config, const struct group_request *rq,
+static enum err check_request(const struct group_shard *shard, const struct group_request *rq,
                               struct arena *arena, struct slice *why)
 {
+    const struct group_config *config = &shard->config;
     const struct wire_consumer_group_heartbeat_request *body = rq->body;
     const char *empty = body->group_id.len == 0            ? "GroupId"
                         : is_empty_text(body->instance_id) ? "InstanceId"
@@ -121,10 +122,7 @@ static enum err check_request(const struct group_config *config, const struct gr
                          config->has_one_assignor ? config->consumer_assignor : "uniform, range"));
         return ERR_UNSUPPORTED_ASSIGNOR;
     }
-    if (body->subscribed_topic_regex.len > 0) {
-        return consumer_regex_check(body->subscribed_topic_regex, arena, why);
-    }
-    return ERR_NONE;
+    return consumer_regex_check(shard, body, arena, why);
 }
 
 /* ---- the group ---- */
@@ -328,7 +326,7 @@ void consumer_heartbeat_handle(struct step *s, const struct group_request *rq)
     struct group nobody = {.id = body->group_id};
     struct consumer_change c;
     consumer_change_begin(&c, s, &nobody);
-    enum err error = check_request(&s->shard->config, rq, &c.append->arena, &why);
+    enum err error = check_request(s->shard, rq, &c.append->arena, &why);
     if (error == ERR_NONE) {
         error = open_group(&c, body, &why);
     }

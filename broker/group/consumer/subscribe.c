@@ -1,15 +1,49 @@
 /* What members subscribe to: names and regular expressions become topics that exist. */
-#include "base/grow.h"
 #include "broker/group/consumer/consumer.h"
 #include "metadata/image/image.h"
 #include "metadata/pattern.h"
 
-/* Bounds for what somebody else's expression may cost us. */
-enum { REGEX_BYTES_MAX = 4096, REGEX_MATCH_LIMIT = 100000, REGEX_DEPTH_LIMIT = 1000 };
+enum { REGEX_BYTES_MAX = 4096 };
 
 /* ---- regular expressions ---- */
 
-enum err consumer_regex_check(struct slice regex, struct arena *arena, struct slice *why)
+/* Topics that the client may not know of are none for it, and for its group. */
+static bool is_known(const struct group_shard *shard, struct slice topic)
+{
+    const struct group_request *asker = shard->asker;
+    return !shard->config.guarded || asker->may_know(asker->may_know_arg, topic);
+}
+
+/* Appends the name of each matching topic, as a struct slice. False: that is too costly. */
+static bool match_topics(const struct group_shard *shard, struct metadata_pattern *pattern,
+                         struct buf *names)
+{
+    struct metadata_iter it = metadata_topics(shard->image);
+    for (const struct metadata_topic *t; (t = metadata_topic_next(&it)) != NULL;) {
+        enum metadata_match match =
+            is_known(shard, t->name) ? metadata_pattern_match(pattern, t->name) : METADATA_MATCH_NO;
+        if (match == METADATA_MATCH_TOO_COSTLY) {
+            return false;
+        }
+        if (match == METADATA_MATCH_YES) {
+            buf_put(names, &t->name, sizeof t->name);
+        }
+    }
+    return true;
+}
+
+static enum err refuse_cost(struct slice regex, struct arena *arena, struct slice *why)
+{
+    *why = slice_str(arena_printf(
+        arena, "SubscribedTopicRegex `%.*s` is too costly to match with the topics. Simplify it.",
+        SLICE_ARG(regex)));
+    return ERR_INVALID_REGULAR_EXPRESSION;
+}
+
+/* Only an expression that is new to its group has a limit for all topics together, so that a
+ * growing cluster does not end a running consumer. */
+static enum err check_new(const struct group_shard *shard, struct slice regex, struct arena *arena,
+                          struct slice *why)
 {
     if (regex.len > REGEX_BYTES_MAX) {
         *why = slice_str("SubscribedTopicRegex is longer than 4096 bytes.");
@@ -17,22 +51,42 @@ enum err consumer_regex_check(struct slice regex, struct arena *arena, struct sl
     }
     struct buf said = {0};
     struct metadata_pattern *pattern = metadata_pattern_new(regex, &said);
-    enum err e = pattern != NULL ? ERR_NONE : ERR_INVALID_REGULAR_EXPRESSION;
-    if (e != ERR_NONE) {
+    if (pattern == NULL) {
         *why = slice_str(arena_printf(
             arena, "SubscribedTopicRegex `%.*s` is not a valid regular expression: %.*s.",
             SLICE_ARG(regex), SLICE_ARG(buf_slice(&said))));
+        buf_fini(&said);
+        return ERR_INVALID_REGULAR_EXPRESSION;
     }
+    struct buf names = {0};
+    metadata_pattern_limit_total(pattern);
+    bool is_too_costly = shard->image != NULL && !match_topics(shard, pattern, &names);
     metadata_pattern_free(pattern);
-    buf_fini(&said);
-    return e;
+    buf_fini(&names);
+    return is_too_costly ? refuse_cost(regex, arena, why) : ERR_NONE;
 }
 
-/* Topics that the client may not know of are none for it, and for its group. */
-static bool is_known(const struct group_shard *shard, struct slice topic)
+enum err consumer_regex_check(const struct group_shard *shard,
+                              const struct wire_consumer_group_heartbeat_request *body,
+                              struct arena *arena, struct slice *why)
 {
-    const struct group_request *asker = shard->asker;
-    return !shard->config.guarded || asker->may_know(asker->may_know_arg, topic);
+    const struct group *g = group_find(shard, body->group_id);
+    const struct consumer_group *cg = g == NULL ? NULL : g->consumer;
+    struct slice regex = body->subscribed_topic_regex;
+    if (slice_is_null(regex) && cg != NULL && cg->regexes.count > 0) {
+        const struct consumer_member *m = consumer_member_find(cg, body->member_id);
+        regex = m == NULL ? SLICE_NULL : m->regex;
+    }
+    if (regex.len == 0 || body->member_epoch < 0) { /* a member may always leave */
+        return ERR_NONE;
+    }
+    const struct consumer_regex *r = cg == NULL ? NULL : map_get(&cg->regexes, regex);
+    if (r == NULL || r->is_invalid) {
+        return check_new(shard, regex, arena, why);
+    }
+    return r->is_too_costly && r->metadata_seen == shard->metadata_serial
+               ? refuse_cost(regex, arena, why)
+               : ERR_NONE;
 }
 
 static void resolve(struct consumer_group *cg, struct consumer_regex *r)
@@ -43,22 +97,14 @@ static void resolve(struct consumer_group *cg, struct consumer_regex *r)
     }
     r->metadata_seen = shard->metadata_serial;
     struct metadata_pattern *pattern = metadata_pattern_new(r->text, NULL);
-    if (pattern == NULL) {
-        return; /* of a record that somebody else wrote */
+    struct buf names = {0};
+    r->is_invalid = pattern == NULL;
+    r->is_too_costly = pattern != NULL && !match_topics(shard, pattern, &names);
+    if (!r->is_too_costly) {
+        group_subscription_set(&cg->subscribed, &r->topics, (const void *)names.data,
+                               names.len / sizeof(struct slice));
     }
-    metadata_pattern_limit(pattern, REGEX_MATCH_LIMIT, REGEX_DEPTH_LIMIT);
-    struct arena arena = {0};
-    struct slice *names = NULL;
-    size_t count = 0;
-    struct metadata_iter it = metadata_topics(shard->image);
-    for (const struct metadata_topic *t; (t = metadata_topic_next(&it)) != NULL;) {
-        if (metadata_pattern_matches(pattern, t->name) && is_known(shard, t->name)) {
-            names = GROW(&arena, names, count);
-            names[count++] = t->name;
-        }
-    }
-    group_subscription_set(&cg->subscribed, &r->topics, names, count);
-    arena_fini(&arena);
+    buf_fini(&names);
     metadata_pattern_free(pattern);
 }
 

@@ -27,7 +27,7 @@ struct member_options {
     const struct slice *topics;
     int32_t topic_count;
     /* In place of topics: all that match, but for internal ones. */
-    const struct metadata_pattern *pattern;
+    struct metadata_pattern *pattern;
     int64_t session_timeout_ms;
     int64_t heartbeat_ms;
     int64_t rebalance_timeout_ms; /* others wait so long for a member that does not join again */

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "cli/client/admin/groups.h"
+#include "cli/frame/match.h"
 
 enum {
     JOIN_VERSION = 7,
@@ -141,7 +142,7 @@ static enum err take_join(struct member *m, const void *answer)
 bool member_subscribes(const struct member *m, struct slice topic)
 {
     return !slice_is_null(topic) && !cluster_is_internal(topic) &&
-           metadata_pattern_matches(m->options.pattern, topic);
+           cli_matches(m->options.cli, m->options.pattern, topic);
 }
 
 /* A sum that changes when a topic comes or goes, or gets partitions; the order does not count. */

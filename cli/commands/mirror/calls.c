@@ -1,7 +1,7 @@
 /* The requests of `craft mirror`; see mirror.h. */
 #include "cli/client/admin/configs.h"
 #include "cli/commands/mirror/mirror.h"
-#include "metadata/pattern.h"
+#include "cli/frame/match.h"
 
 enum { POLL_MIN_MS = 100, POLL_MAX_MS = 2000, WAIT_S = 300, SAY_MS = 3000 };
 
@@ -131,7 +131,7 @@ bool mirror_matches(struct cli *cli, struct slice regex, struct slice name)
 {
     struct metadata_pattern *pattern = metadata_pattern_new(regex, NULL);
     cli_require(cli, pattern != NULL, "%.*s is no regular expression", SLICE_ARG(regex));
-    bool matches = metadata_pattern_matches(pattern, name);
+    bool matches = cli_matches(cli, pattern, name);
     metadata_pattern_free(pattern);
     return matches;
 }

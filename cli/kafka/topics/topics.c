@@ -3,6 +3,7 @@
 
 #include "cli/kafka/topics/describe.h"
 #include "cli/client/admin/topics.h"
+#include "cli/frame/match.h"
 #include "metadata/settings/settings.h"
 
 /* ---- the topics that are meant ---- */
@@ -33,8 +34,7 @@ static struct names find_topics(struct cli *cli)
     for (const struct wire_metadata_response_topics **at = cluster_topics(cli); *at != NULL; at++) {
         struct slice name = (*at)->name;
         bool is_out = cli_has(cli, "exclude-internal") && cluster_is_internal(name);
-        if (by_id ? uuid_eq((*at)->topic_id, id)
-                  : !is_out && metadata_pattern_matches(pattern, name)) {
+        if (by_id ? uuid_eq((*at)->topic_id, id) : !is_out && cli_matches(cli, pattern, name)) {
             names.items[names.count++] = name;
         }
     }

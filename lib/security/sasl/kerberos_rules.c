@@ -189,13 +189,17 @@ static void put_format(const struct rule *rule, const struct parts *parts, struc
     }
 }
 
-static bool matches(const struct kerberos_rules *rules, const struct rule *rule, struct slice text)
+enum fit { FITS_NOT, FITS, FITS_BADLY };
+
+/* A match that is not decided must not leave the name to a later rule. */
+static enum fit match(const struct kerberos_rules *rules, const struct rule *rule,
+                      struct slice text)
 {
     pcre2_match_data *data = pcre2_match_data_create(1, NULL);
     int found = pcre2_match(rule->match, text.data, text.len, 0, PCRE2_ANCHORED | PCRE2_ENDANCHORED,
                             data, rules->limits);
     pcre2_match_data_free(data);
-    return found >= 0;
+    return found >= 0 ? FITS : found == PCRE2_ERROR_NOMATCH ? FITS_NOT : FITS_BADLY;
 }
 
 /* In place. False: it cannot be done, or would be longer than a name. */
@@ -220,8 +224,6 @@ static void set_case(struct buf *text, enum letter_case letters)
     }
 }
 
-enum fit { FITS_NOT, FITS, FITS_BADLY };
-
 static enum fit apply(const struct kerberos_rules *rules, const struct rule *rule,
                       const struct parts *parts, struct buf *out)
 {
@@ -234,8 +236,9 @@ static enum fit apply(const struct kerberos_rules *rules, const struct rule *rul
         return FITS_NOT;
     }
     put_format(rule, parts, out);
-    if (rule->match != NULL && !matches(rules, rule, buf_slice(out))) {
-        return FITS_NOT;
+    enum fit fit = rule->match == NULL ? FITS : match(rules, rule, buf_slice(out));
+    if (fit != FITS) {
+        return fit;
     }
     if (rule->from != NULL && !change(rules, rule, out)) {
         return FITS_BADLY;

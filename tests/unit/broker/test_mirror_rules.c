@@ -4,6 +4,7 @@
 #include "broker/mirror/acls.h"
 #include "broker/mirror/offsets.h"
 #include "broker/mirror/rules.h"
+#include "broker/mirror/survey_steps.h"
 #include "metadata/features/supported.h"
 #include "metadata/image/delta.h"
 
@@ -243,7 +244,25 @@ START_TEST(copied_acls_allow_no_more_than_the_source_and_spare_local_topics)
 }
 END_TEST
 
-UNIT_MAIN("mirror_rules", each_obstacle_holds_back_a_checkpoint_or_a_promotion,
+START_TEST(an_exclusion_that_is_too_costly_selects_nothing_and_is_a_flaw)
+{
+    set_up(METADATA_MIRROR_PROMOTING);
+    struct metadata_mirror mirror = *view->mirror;
+    mirror.topics = slice_str(".*");
+    mirror.excluded_topics = slice_str("(.+)+\\1|secret.*");
+    struct mirror_survey *s =
+        mirror_survey_new(&(struct mirror_survey_options){.image = image, .mirror = &mirror});
+    ck_assert(survey_selects_topic(s, slice_str("public")));
+    ck_assert(!survey_selects_topic(s, slice_str("secret")));
+    ck_assert(!mirror_has_problem(&s->flaw));
+    ck_assert(!survey_selects_topic(s, slice_str("secret.eu-west-1.payments.events.v1")));
+    ck_assert(mirror_has_problem(&s->flaw));
+    mirror_survey_free(s);
+}
+END_TEST
+
+UNIT_MAIN("mirror_rules", an_exclusion_that_is_too_costly_selects_nothing_and_is_a_flaw,
+          each_obstacle_holds_back_a_checkpoint_or_a_promotion,
           a_survey_from_before_a_skip_does_not_cover_the_topic,
           an_offset_advances_only_with_a_checkpoint,
           copied_acls_allow_no_more_than_the_source_and_spare_local_topics)

@@ -7,7 +7,7 @@ static bool topics(const char *text, const char *name)
 {
     struct metadata_pattern *pattern = tool_pattern(slice_str(text));
     ck_assert_ptr_nonnull(pattern);
-    bool result = metadata_pattern_matches(pattern, slice_str(name));
+    bool result = metadata_pattern_match(pattern, slice_str(name)) == METADATA_MATCH_YES;
     metadata_pattern_free(pattern);
     return result;
 }

@@ -289,6 +289,9 @@ START_TEST(a_pattern_that_takes_too_long_protects)
     world_broker(&w, 1, NULL);
     world_topic(&w, name, "1");
     world_set(&w, RULE "protected.pattern=(a|aa)+|a+\\.");
+    delete (name, UUID_ZERO, "it is protected");
+    world_set(&w, RULE "protected.pattern=(a|aa)+\\1");
+    delete (name, UUID_ZERO, "too costly");
     delete (name, UUID_ZERO, RULE "protected.pattern");
     world_fini(&w);
 }

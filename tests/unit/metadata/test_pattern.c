@@ -1,15 +1,26 @@
 /* Names and regular expressions. */
 #include "metadata/pattern.h"
 
+#include "base/arena.h"
+#include "base/prng.h"
 #include "tests/unit/unit.h"
 
-static bool matches(const char *text, const char *name)
+static const char topic[] = "prod.eu-west-1.tenant-0001.payments.events.v1";
+
+static enum metadata_match match(const char *text, const char *name)
 {
     struct metadata_pattern *pattern = metadata_pattern_new(slice_str(text), NULL);
     ck_assert_ptr_nonnull(pattern);
-    bool result = metadata_pattern_matches(pattern, slice_str(name));
+    enum metadata_match result = metadata_pattern_match(pattern, slice_str(name));
     metadata_pattern_free(pattern);
     return result;
+}
+
+static bool matches(const char *text, const char *name)
+{
+    enum metadata_match result = match(text, name);
+    ck_assert_int_ne(result, METADATA_MATCH_TOO_COSTLY);
+    return result == METADATA_MATCH_YES;
 }
 
 START_TEST(refuses_what_is_no_expression)
@@ -34,7 +45,7 @@ START_TEST(whole_names)
     ck_assert(matches("", ""));
     ck_assert(!matches("a\\.c", "abc"));
     ck_assert(matches("a\\.c", "a.c"));
-    ck_assert(metadata_pattern_matches(NULL, slice_str("anything")));
+    ck_assert_int_eq(metadata_pattern_match(NULL, slice_str("anything")), METADATA_MATCH_YES);
 }
 END_TEST
 
@@ -54,18 +65,78 @@ START_TEST(what_java_writes_in_its_own_way)
 }
 END_TEST
 
-/* The first way leads nowhere, after every way to share out the letters. */
-START_TEST(a_limit_ends_the_search)
+START_TEST(what_needs_backtracking_works_or_says_that_it_cannot)
 {
-    struct slice name = slice_str("aaaaaaaaaaaaaaaaaaaab");
-    struct metadata_pattern *pattern = metadata_pattern_new(slice_str("(a|aa)+c|a+b"), NULL);
-    ck_assert(metadata_pattern_matches(pattern, name));
-    metadata_pattern_limit(pattern, 100, 1000);
-    ck_assert(!metadata_pattern_matches(pattern, name));
-    ck_assert(metadata_pattern_matches(pattern, slice_str("ab")));
+    ck_assert(matches("(\\w+)-\\1", "ab-ab"));
+    ck_assert(!matches("(\\w+)-\\1", "ab-ac"));
+    ck_assert(matches("(a)?(?(1)b|c)\\Kd", "abd"));
+    ck_assert(!matches("(?>a|ab)c", "abc"));
+    ck_assert_int_eq(match("(.+)+\\1x|prod.*", topic), METADATA_MATCH_TOO_COSTLY);
+}
+END_TEST
+
+/* How many of 3,000 matches have that result before another one comes. */
+static int count_within_total(const char *text, enum metadata_match result)
+{
+    struct metadata_pattern *pattern = metadata_pattern_new(slice_str(text), NULL);
+    int count = 0;
+    metadata_pattern_limit_total(pattern);
+    while (count < 3000 && metadata_pattern_match(pattern, slice_str(topic)) == result) {
+        count++;
+    }
     metadata_pattern_free(pattern);
+    return count;
+}
+
+START_TEST(nested_repeats_are_cheap_and_right)
+{
+    ck_assert_int_eq(count_within_total("([a-z0-9]+[.-]?)+\\.retry", METADATA_MATCH_NO), 3000);
+    ck_assert_int_eq(count_within_total("(?!__)([\\w.-]+)+\\.dlq|prod.*", METADATA_MATCH_YES),
+                     3000);
+}
+END_TEST
+
+START_TEST(the_total_is_limited)
+{
+    int count = count_within_total("(.*)(.*)(.*)\\1x|y", METADATA_MATCH_NO);
+    ck_assert_int_gt(count, 100);
+    ck_assert_int_lt(count, 1000);
+}
+END_TEST
+
+/* A first alternative that fails after 2^20 steps leaves the second one to the automaton. */
+START_TEST(both_matchers_agree)
+{
+    static const char *const pieces[] = {
+        "a",      "b", ".", "[ab]", "\\w", "\\+", "(a|ab)", "(?>a|ab)", "(?!b)", "(?=a+b)",
+        "(?<=a)", "|", "*", "+",    "+",   "?",   "{1,2}",  "$",        "\\b",   "\\Qa+\\E"};
+    struct prng prng;
+    struct arena arena = {0};
+    int decided = 0;
+    prng_init(&prng, 1);
+    for (int i = 0; i < 1000; i++) {
+        const char *text = "";
+        const char *name = "";
+        for (int64_t n = prng_range(&prng, 1, 4); n > 0; n--) {
+            text = arena_printf(&arena, "%s%s", text, pieces[prng_next(&prng) % ARRAY_LEN(pieces)]);
+            name = arena_printf(&arena, "%s%.1s", name, &"aab+"[prng_next(&prng) % 5]);
+        }
+        struct metadata_pattern *plain = metadata_pattern_new(slice_str(text), NULL);
+        enum metadata_match result = plain == NULL
+                                         ? METADATA_MATCH_TOO_COSTLY
+                                         : match(arena_printf(&arena, "(?:|){20}x|%s", text), name);
+        if (result != METADATA_MATCH_TOO_COSTLY) {
+            ck_assert_msg(result == metadata_pattern_match(plain, slice_str(name)), "%s: %s", text,
+                          name);
+            decided++;
+        }
+        metadata_pattern_free(plain);
+    }
+    ck_assert_int_gt(decided, 400);
+    arena_fini(&arena);
 }
 END_TEST
 
 UNIT_MAIN("pattern", refuses_what_is_no_expression, whole_names, what_java_writes_in_its_own_way,
-          a_limit_ends_the_search)
+          what_needs_backtracking_works_or_says_that_it_cannot, nested_repeats_are_cheap_and_right,
+          the_total_is_limited, both_matchers_agree)

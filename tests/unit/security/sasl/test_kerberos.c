@@ -37,6 +37,9 @@ START_TEST(the_first_rule_that_fits_counts)
         {"RULE:[1:$1]s/([ab])/<$1>/g/L", NULL, "Baba@ACME", "b<a><b><a>"},
         {"RULE:[1:$1]s/a/x/", NULL, "baba@ACME", "bxba"},
         {"RULE:[1:$1@$0]", "DEFAULT", "bob@ACME", NULL}, /* it would not be simple */
+        /* The first rule is too costly to match. */
+        {"RULE:[1:$1](a*a*a*a*a*a*a*a*a*[bc]|a*)s/a/x/", "DEFAULT",
+         "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa@ACME", NULL},
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct kerberos_rules *rules = rules_of(cases[i].first, cases[i].second);
