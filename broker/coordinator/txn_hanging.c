@@ -8,6 +8,7 @@
 #include "broker/coordinator/txns.h"
 #include "broker/link/peers.h"
 #include "broker/replica/log/append.h"
+#include "broker/replica/log/damage.h"
 #include "broker/replica/replicas.h"
 #include "proto/kafka/mirror.h"
 #include "proto/kafka/wire.h"
@@ -248,7 +249,8 @@ static void begin_round(void *arg)
     for (const struct replica *r;
          log != NULL && (r = broker_replicas_next(h->broker, &at)) != NULL;) {
         /* A repair may bring a marker back. */
-        if (replica_is_online(r) && replica_check_leader(r, -1) == ERR_NONE && r->damage == NULL) {
+        if (replica_is_online(r) && replica_check_leader(r, -1) == ERR_NONE &&
+            !replica_is_damaged(r)) {
             add_suspects(h, r, idle_before_ms);
         }
     }
