@@ -67,6 +67,8 @@ STEPS = [
          1000),
     Step("mirror-stops", ["build/opt/tests/unit/sim/house/test_mirror_stops"], 1,
          {"CRAFT_SEED": "SEED", "CRAFT_EVERY": "1", "CK_DEFAULT_TIMEOUT": "1800"}),
+    Step("mirror-history", ["build/opt/tests/unit/sim/house/test_mirror_history"], 1,
+         {"CRAFT_SEED": "SEED"}),
     Step("partitions", [ASAN + "unit/broker/test_partition_sim", "--seeds", "COUNT", "SEED"],
          20000),
     Step("groups", [ASAN + "unit/broker/test_group_random"], 100, RANDOM),

@@ -109,6 +109,7 @@ static struct group_request request_of(struct group_token *token, const void *bo
         .api_key = header_of(token)->api_key,
         .version = header_of(token)->api_version,
         .is_mirrored = token->is_mirrored,
+        .keeps_local = token->keeps_local,
         .client_id = req->header.client_id,
         .client_host = slice_str(arena_printf(&req->arena, "/%s", net_conn_peer_host(req->conn))),
         .body = body};

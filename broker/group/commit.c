@@ -148,9 +148,24 @@ static enum err validate_commit(struct step *s, struct group_committer *who,
     return ERR_NONE;
 }
 
-static enum err validate_mirrored(struct step *s, struct group_committer *who,
-                                  const struct wire_offset_commit_request *body)
+/* An offset that is still undecided may be a client's. */
+static bool has_local_offset(const struct group *g,
+                             const struct wire_offset_commit_request_topics *topic)
 {
+    for (int32_t i = 0; g != NULL && i < topic->partitions_count; i++) {
+        const struct group_offset *o =
+            group_offset_find(g, topic->name, topic->partitions[i].partition_index);
+        if (o != NULL && (o->pending > 0 || o->expire_ms != GROUP_MIRRORED_EXPIRY)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err validate_mirrored(struct step *s, struct group_committer *who,
+                                  const struct group_request *rq)
+{
+    const struct wire_offset_commit_request *body = rq->body;
     const struct group *g = group_find(s->shard, who->group_id);
     if (g != NULL && (g->state == GROUP_STATE_DEAD || !group_type_of(g)->has_offsets)) {
         return validate_in_group(g, who);
@@ -158,6 +173,9 @@ static enum err validate_mirrored(struct step *s, struct group_committer *who,
     for (int32_t t = 0; t < body->topics_count; t++) {
         if (group_shard_subscribes(s->shard, who->group_id, body->topics[t].name)) {
             return ERR_GROUP_SUBSCRIBED_TO_TOPIC;
+        }
+        if (rq->keeps_local && has_local_offset(g, &body->topics[t])) {
+            return ERR_UNSTABLE_OFFSET_COMMIT;
         }
     }
     who->expire_ms = GROUP_MIRRORED_EXPIRY;
@@ -174,7 +192,7 @@ void group_offset_commit_handle(struct step *s, const struct group_request *rq)
                                   .version = rq->version,
                                   .expire_ms = expiry_ms(s, body->retention_time_ms)};
     enum err error =
-        rq->is_mirrored ? validate_mirrored(s, &who, body) : validate_commit(s, &who, body);
+        rq->is_mirrored ? validate_mirrored(s, &who, rq) : validate_commit(s, &who, body);
     if (error != ERR_NONE) {
         group_reply_now(s, rq, group_refusal_body(rq, error, &s->out->arena));
         return;

@@ -1,6 +1,7 @@
 /* Retention of offsets (KIP-211): what nobody needs any more is forgotten, then its group. */
 #include "broker/group/type.h"
 #include "broker/group/records.h"
+#include "metadata/mirror.h"
 
 void group_expire_schedule(struct step *s)
 {
@@ -24,9 +25,28 @@ static bool can_expire(const struct group *g, int64_t *since_ms)
     return g->state == GROUP_STATE_STABLE && group_is_consumer(g) && g->subscribed_known;
 }
 
-static bool is_expired(const struct step *s, const struct group_offset *o, int64_t since_ms)
+/* When the topic's mirror has stopped. INT64_MAX: it has not. -1: it was deleted; for that case a
+ * mirror commits its offsets once more when it stops. */
+static int64_t mirror_stopped_ms(const struct metadata_image *image, struct slice name)
+{
+    const struct metadata_topic *topic = image == NULL ? NULL : metadata_topic_by_name(image, name);
+    if (topic == NULL || metadata_mirror_of_topic(image, topic->id) != NULL) {
+        return INT64_MAX;
+    }
+    const struct metadata_mirror *mirror =
+        metadata_mirror(image, metadata_mirrored_topic(image, topic->id).mirror_id);
+    return mirror == NULL ? -1 : mirror->since_ms;
+}
+
+static bool is_expired(const struct step *s, struct slice topic, const struct group_offset *o,
+                       int64_t since_ms)
 {
     int64_t now_ms = s->now.wall_ms - s->now.wall_error_ms;
+    if (o->expire_ms == GROUP_MIRRORED_EXPIRY) {
+        int64_t last_ms =
+            max_i64(max_i64(since_ms, o->commit_ms), mirror_stopped_ms(s->shard->image, topic));
+        return now_ms > last_ms && now_ms - last_ms >= s->shard->config.offsets_retention_ms;
+    }
     if (o->expire_ms >= 0) {
         return now_ms >= o->expire_ms;
     }
@@ -45,7 +65,7 @@ static bool expire_offsets(struct tombstones *t, const struct group *g)
         bool kept = !possible || group_type_of(g)->subscribes(g, topic->name);
         size_t o_at = 0;
         for (const struct group_offset *o; (o = map_next(&topic->offsets, &o_at)) != NULL;) {
-            if (kept || o->pending > 0 || !is_expired(t->s, o, since_ms)) {
+            if (kept || o->pending > 0 || !is_expired(t->s, topic->name, o, since_ms)) {
                 nothing_left = false;
                 continue;
             }

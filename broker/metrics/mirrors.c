@@ -31,7 +31,7 @@ static const struct metric metrics[] = {
     [UNCOMPARED] = {NAME("uncompared_checks_total"), METRIC_COUNTER,
                     "Comparisons in which the source no longer had the last copied batch."},
     [LAG] = {NAME("lag_offsets"), METRIC_GAUGE,
-             "Offsets that are not copied yet. Absent while that of any partition is unknown."},
+             "Offsets that are not copied yet. Absent while that of a healthy topic is unknown."},
     [TOPICS] = {NAME("topics"), METRIC_GAUGE, "Topics of the mirror in this cluster."},
     [UNCOVERED] = {NAME("uncovered_topics"), METRIC_GAUGE,
                    "Topics outside the checkpoint: failed, or in their first copy."},

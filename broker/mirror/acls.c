@@ -18,7 +18,6 @@ struct plan {
     size_t topic_count;
     struct wire_mirror_acl *denials;
     size_t denial_count;
-    struct map principals;
     struct map kept;   /* ids */
     struct map wanted; /* by their content */
     struct wire_commit_mirror_request *out;
@@ -163,16 +162,12 @@ static void plan_topic_acl(struct plan *plan, const struct wire_mirror_acl *acl)
 
 static void plan_acl(struct plan *plan, const struct wire_mirror_acl *acl)
 {
-    bool is_user = slice_eq_str(acl->principal, METADATA_ACL_EVERYBODY) ||
-                   map_get(&plan->principals, acl->principal) != NULL ||
-                   map_get(&plan->principals, slice_str(METADATA_ACL_EVERYBODY)) != NULL;
     bool is_of_groups = acl->resource_type == METADATA_RESOURCE_GROUP &&
                         (acl->pattern_type != METADATA_PATTERN_LITERAL || is_wildcard(acl) ||
                          mirror_survey_selects_group(plan->survey, acl->resource_name));
     if (acl->resource_type == METADATA_RESOURCE_TOPIC) {
         plan_topic_acl(plan, acl);
-    } else if ((is_user || acl->permission == METADATA_PERMISSION_DENY) &&
-               (is_of_groups || acl->resource_type == METADATA_RESOURCE_TRANSACTIONAL_ID)) {
+    } else if (is_of_groups || acl->resource_type == METADATA_RESOURCE_TRANSACTIONAL_ID) {
         want_with_denials(plan, acl);
     }
 }
@@ -208,10 +203,6 @@ size_t mirror_acls_plan(const struct mirror_survey *survey, const struct metadat
             plan.denials = GROW(arena, plan.denials, plan.denial_count);
             plan.denials[plan.denial_count++] = *acl;
         }
-        if (acl->resource_type == METADATA_RESOURCE_TOPIC &&
-            first_covered(&plan, acl) < plan.topic_count) {
-            map_put(&plan.principals, acl->principal, &plan);
-        }
     }
     for (int permission = METADATA_PERMISSION_DENY; permission <= METADATA_PERMISSION_ALLOW;
          permission++) {
@@ -223,14 +214,57 @@ size_t mirror_acls_plan(const struct mirror_survey *survey, const struct metadat
     }
     plan_removals(&plan, METADATA_PERMISSION_ALLOW);
     plan_removals(&plan, METADATA_PERMISSION_DENY);
-    map_fini(&plan.principals);
     map_fini(&plan.kept);
     size_t count = plan.wanted.count;
     map_fini(&plan.wanted);
     return count;
 }
 
+bool mirror_acls_guard_topics(const struct mirror_survey *survey, struct arena *arena)
+{
+    struct plan plan = {.survey = survey, .image = survey->image, .arena = arena};
+    list_topics(&plan);
+    for (size_t i = 0; i < survey->acl_count; i++) {
+        if (survey->acls[i].resource_type == METADATA_RESOURCE_TOPIC &&
+            first_covered(&plan, &survey->acls[i]) < plan.topic_count) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- for an operator ---- */
+
+void mirror_acls_compare(struct mirror_survey *survey)
+{
+    bool is_open = survey->defaults.allows_everyone;
+    if (!survey->mirror->copies_acls || survey->acl_state == MIRROR_ACLS_UNREAD ||
+        (survey->acl_state == MIRROR_ACLS_NONE && is_open)) {
+        return;
+    }
+    if (!survey->defaults.has_authorizer && survey->acl_count > 0) {
+        mirror_survey_add_difference(survey, slice_str("ACLs"), "this cluster has no authorizer");
+    }
+    struct plan plan = {.survey = survey, .image = survey->image, .arena = &survey->arena};
+    list_topics(&plan);
+    bool *has_acl = ARENA_ARRAY(plan.arena, plan.topic_count + 1, bool);
+    for (size_t a = 0; a < survey->acl_count; a++) {
+        const struct wire_mirror_acl *acl = &survey->acls[a];
+        size_t i = acl->resource_type == METADATA_RESOURCE_TOPIC ? first_covered(&plan, acl)
+                                                                 : plan.topic_count;
+        for (; i < plan.topic_count && covers(acl, plan.topics[i]); i++) {
+            has_acl[i] = true;
+        }
+    }
+    for (size_t i = 0; i < plan.topic_count; i++) {
+        if (!has_acl[i]) {
+            mirror_survey_add_difference(
+                survey, plan.topics[i],
+                is_open ? "no ACL at the source; without one, everyone may use it here"
+                        : "no ACL at the source; without one, only super users may use it here");
+        }
+    }
+}
 
 static bool lacks_user(const struct metadata_image *image, struct slice principal)
 {
@@ -265,7 +299,10 @@ void mirror_acls_describe(const struct metadata_image *image, const struct metad
             out->denials = GROW(arena, out->denials, out->denials_count);
             out->denials[out->denials_count++] = mirror_problem_dup(&text, arena);
         }
-        if (map_put(&seen, acl->principal, out) == NULL && lacks_user(image, acl->principal)) {
+        bool only_watches = acl->resource_type != METADATA_RESOURCE_TOPIC &&
+                            acl->operation == METADATA_OPERATION_DESCRIBE;
+        if (!only_watches && map_put(&seen, acl->principal, out) == NULL &&
+            lacks_user(image, acl->principal)) {
             out->principals_without_user =
                 GROW(arena, out->principals_without_user, out->principals_without_user_count);
             out->principals_without_user[out->principals_without_user_count++] = acl->principal;

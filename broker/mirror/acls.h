@@ -2,7 +2,8 @@
  *
  * - Those of topics that are mirrored. A prefix or wildcard that also covers another topic of this
  *   cluster becomes one literal ACL for each mirrored topic.
- * - Those of selected groups and of transactional ids, for the principals that these name.
+ * - Those of selected groups and of transactional ids, whatever their principal: where
+ *   allow.everyone.if.no.acl.found is set, any ACL is what keeps the others out.
  * - With a prefix or wildcard that allows, all denials within it.
  *
  * A mirror removes only ACLs that it has added, and only after it has read all of the source's. */
@@ -17,6 +18,13 @@
 /* Fills in AddedAcls, denials first, and RemovedAcls. Returns how many the mirror should have. */
 size_t mirror_acls_plan(const struct mirror_survey *survey, const struct metadata_image *image,
                         struct arena *arena, struct wire_commit_mirror_request *out);
+
+/* Does an ACL of the source cover one of the mirror's topics? */
+bool mirror_acls_guard_topics(const struct mirror_survey *survey, struct arena *arena);
+
+/* Adds a difference for each topic that has no ACL at the source, unless both clusters are known to
+ * let everyone use it. Other means than ACLs may guard it there, or none. */
+void mirror_acls_compare(struct mirror_survey *survey);
 
 /* Fills in Denials and PrincipalsWithoutUser. */
 void mirror_acls_describe(const struct metadata_image *image, const struct metadata_mirror *mirror,

@@ -82,6 +82,7 @@ static void maybe_begin_survey(struct mirror_coordinator *c, const struct metada
             &(struct mirror_survey_options){.image = now->image,
                                             .mirror = mirror,
                                             .now_ms = now->wall_ms,
+                                            .defaults = now->defaults,
                                             .expected = is_promoting ? &c->groups : NULL});
         note_floors(c->running, c->view);
     }
@@ -94,7 +95,11 @@ static void end_survey(struct mirror_coordinator *c, const struct mirror_now *no
         c->digest = digest;
         c->quiet_since_ms = now->mono_ms;
     }
+    bool was_readable = c->latest != NULL && !mirror_has_problem(&c->latest->flaw) &&
+                        !mirror_has_problem(&c->running->flaw);
+    c->readable_ms = was_readable ? c->survey_began_ms - c->quiet_until_ms : 0;
     c->quiet_until_ms = c->survey_began_ms;
+    mirror_acls_compare(c->running);
     set_survey(c, &c->latest, c->running);
     c->running = NULL;
     if (!mirror_has_problem(&c->latest->flaw) && (c->pending == NULL || is_pending_worse(c))) {
@@ -125,9 +130,17 @@ void mirror_coordinator_judge_promotion(const struct mirror_coordinator *c,
     const struct mirror_groups *groups = view == c->view ? &c->groups : &view->groups;
     size_t at = 0;
     for (const struct mirror_group *g; (g = map_next(&groups->by_id, &at)) != NULL;) {
-        if (mirror_group_is_subscribed(g) && mirror_group_is_contested(view, g, c->latest) &&
-            !mirror_group_is_among(view->mirror->kept_groups, g->id)) {
+        if (!mirror_group_is_contested(view, g, c->latest) ||
+            mirror_group_is_among(view->mirror->kept_groups, g->id)) {
+            continue;
+        }
+        if (mirror_group_is_subscribed(g)) {
             mirror_note(why_not, "group %.*s has members here", SLICE_ARG(g->id));
+        } else if (!mirror_group_is_among(view->mirror->reset_groups, g->id)) {
+            mirror_note(
+                why_not,
+                "group %.*s has consumed here: promote again with --keep-groups or --reset-groups",
+                SLICE_ARG(g->id));
         }
     }
 }
@@ -226,9 +239,11 @@ static void copy_acls(struct mirror_coordinator *c)
     if (!is_copying(c) || c->has_acls || c->latest->acl_state == MIRROR_ACLS_UNREAD) {
         return;
     }
-    if (mirror_acls_plan(c->latest, round->view->image, &round->arena, &request) > 0 &&
-        !round->now.has_authorizer) {
-        mirror_note(&round->problem, MIRROR_NO_AUTHORIZER);
+    size_t count = mirror_acls_plan(c->latest, round->view->image, &round->arena, &request);
+    if (count > 0 && !round->now.defaults.has_authorizer) {
+        /* Those of groups alone may be another team's. They are reported as a difference. */
+        c->has_acls = !mirror_acls_guard_topics(c->latest, &round->arena);
+        mirror_note(&round->problem, "%s", c->has_acls ? "" : MIRROR_NO_AUTHORIZER);
     } else if (request.added_acls_count + request.removed_acls_count > 0) {
         commit(c, WIRE_MIRROR_ACLS, request);
     } else {
@@ -287,6 +302,9 @@ static struct mirror_survey *find_reached(struct mirror_coordinator *c,
     if (c->pending == NULL || (!c->has_acls && c->latest->acl_state != MIRROR_ACLS_UNREAD)) {
         return NULL;
     }
+    if (c->round.has_survey && c->readable_ms > 0) {
+        mirror_count_waits(view, c->pending, c->readable_ms);
+    }
     mirror_judge_checkpoint(view, c->latest, c->latest, awaits_all, &of_latest);
     if (!mirror_has_problem(&of_latest)) {
         return c->latest;
@@ -312,7 +330,8 @@ static void send_group(struct mirror_coordinator *c, const struct mirror_group *
             .topic_id = metadata_topic_by_name(round->view->image, o->topic)->id,
             .partition = o->partition,
             .offset = o->offset,
-            .metadata = o->metadata};
+            .metadata = o->metadata,
+            .is_mirrored = o->is_mirrored};
     }
     request->commits = GROW(&round->arena, request->commits, request->commits_count);
     request->commits[request->commits_count++] = group;
@@ -323,7 +342,8 @@ static void copy_offsets(struct mirror_coordinator *c)
     struct mirror_round *round = &c->round;
     if (round->view->mirror->state == METADATA_MIRROR_STOPPING) {
         mirror_judge_stop(round->view, &round->problem);
-        mirror_offsets_plan_stop(round->view, c->checkpoint, &round->commits);
+        mirror_offsets_plan_stop(round->view, c->checkpoint, !mirror_has_problem(&round->problem),
+                                 &round->commits);
     } else if (is_copying(c)) {
         struct mirror_survey *reached = find_reached(c, &round->problem);
         if (reached == NULL && mirror_has_problem(&c->latest->flaw)) {
@@ -491,6 +511,7 @@ static void maybe_begin_round(struct mirror_coordinator *c, const struct metadat
                                      .now = *now,
                                      .has_survey = has_survey,
                                      .has_groups = c->wants_groups || is_stopping};
+    mirror_view_inherit(c->round.view, c->view);
     c->wants_groups = false;
     advance(c);
 }

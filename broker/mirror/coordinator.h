@@ -20,7 +20,7 @@ struct mirror_now {
     int64_t wall_ms;
     int32_t broker_id;
     int64_t broker_epoch;
-    bool has_authorizer;
+    struct mirror_defaults defaults;
 };
 
 struct mirror_coordinator {
@@ -39,6 +39,7 @@ struct mirror_coordinator {
     int64_t round_due_ms;
     int64_t quiet_since_ms; /* surveys have had `digest` from then until `quiet_until_ms` */
     int64_t quiet_until_ms;
+    int64_t readable_ms; /* between the last two surveys if neither had a flaw, else 0 */
     uint64_t digest;
     bool wants_survey;
     bool wants_groups;

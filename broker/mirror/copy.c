@@ -1,6 +1,7 @@
 /* See copy.h. */
 #include "broker/mirror/copy.h"
 
+#include "metadata/mirror_reverse.h"
 #include "proto/kafka/legacy.h"
 
 #define RESPONSE struct wire_fetch_response_responses_partitions
@@ -71,18 +72,33 @@ static struct wire_batch header_of(const struct wire_batch *batch)
 
 /* ---- until the copy is known to agree ---- */
 
+/* Fails a reversed log that cannot go on, and returns whether it has. */
+static bool fail_reverse(struct mirror_copy *c, int64_t source_start)
+{
+    const struct mirror_facts *f = &c->facts;
+    struct metadata_reversed_log log = {.start = f->log_start,
+                                        .end = c->end,
+                                        .fork_offset = f->partition.fork_offset,
+                                        .join_offset = f->partition.join_offset,
+                                        .source_start = source_start,
+                                        .is_compacted = f->is_compacted,
+                                        .has_own_retention = f->has_own_retention};
+    enum metadata_mirror_failure failure = metadata_reverse_failure(&log);
+    if (!mirror_is_adopting(&f->partition) || failure == METADATA_MIRROR_NO_FAILURE ||
+        (failure == METADATA_MIRROR_OVERTAKEN && is_loss_accepted(c))) {
+        return false;
+    }
+    fail(c, failure);
+    return true;
+}
+
 void mirror_copy_load(struct mirror_copy *copy, int64_t end, const struct wire_batch *last)
 {
-    const struct metadata_mirrored_partition *p = &copy->facts.partition;
     copy->end = end;
     copy->last = last == NULL ? (struct wire_batch){0} : header_of(last);
     copy->last.leader_epoch = -1; /* the source's is not stored */
     copy->phase = MIRROR_LOCATE;
-    /* In a compacted tail, values that the source never had have replaced its own. */
-    if (mirror_is_adopting(p) && end > p->fork_offset &&
-        (copy->facts.is_compacted || end > p->join_offset)) {
-        fail(copy, METADATA_MIRROR_TAIL_IN_THE_WAY);
-    }
+    (void)fail_reverse(copy, -1);
 }
 
 void mirror_copy_locate(struct mirror_copy *copy, const struct mirror_location *location)
@@ -137,6 +153,9 @@ static void skip_to(struct mirror_copy *c, int64_t start)
 {
     bool is_loss = start > c->end && (c->end > 0 || complete_ms(c) >= 0);
     c->doubts = 0;
+    if (fail_reverse(c, start)) {
+        return;
+    }
     if (position(c) < c->end && !is_empty(c)) {
         fail(c, METADATA_MIRROR_TAIL_IN_THE_WAY);
     } else if (!may_skip(c)) {
@@ -316,7 +335,7 @@ static void note_source(struct mirror_copy *c, const RESPONSE *response)
     }
     if (is_empty(c) || !c->facts.has_own_retention) {
         c->seen_start = min_i64(response->log_start_offset, mirror_copy_fetch_offset(c));
-        c->wanted_start = is_empty(c) ? c->seen_start : c->wanted_start;
+        c->wanted_start = is_empty(c) || c->facts.lacks_space ? c->seen_start : c->wanted_start;
     }
     if (position(c) >= c->source.end) {
         c->doubts = 0;
@@ -343,6 +362,10 @@ struct slice mirror_copy_take(struct mirror_copy *copy, const RESPONSE *response
         return SLICE_NULL;
     }
     copy->source.end = response->high_watermark;
+    if (copy->phase == MIRROR_COPY && copy->facts.lacks_space) {
+        note_source(copy, response);
+        return SLICE_NULL;
+    }
     struct slice rest = response->records;
     struct wire_batch batch = {0};
     enum err e = mirror_batch_take(&rest, copy->facts.leader_epoch, built, &batch);
@@ -369,13 +392,17 @@ struct slice mirror_copy_take(struct mirror_copy *copy, const RESPONSE *response
 void mirror_copy_follow_start(struct mirror_copy *copy)
 {
     const struct mirror_facts *f = &copy->facts;
+    bool responds = copy->phase == MIRROR_COPY && copy->source.has_responded;
+    copy->waited_ms += responds ? f->now_ms - copy->counted_ms : 0;
+    copy->counted_ms = f->now_ms;
     if (complete_ms(copy) < 0 || (f->topic.is_covered && f->checkpoint_ms > copy->next_start_ms) ||
-        f->now_ms - copy->next_start_ms > MIRROR_DELETION_WAIT_MAX_MS) {
+        copy->waited_ms > MIRROR_DELETION_WAIT_MAX_MS) {
         copy->wanted_start = max_i64(copy->wanted_start, copy->next_start);
     }
     if (copy->next_start <= copy->wanted_start) {
         copy->next_start = copy->seen_start;
         copy->next_start_ms = f->now_ms;
+        copy->waited_ms = 0;
     }
 }
 

@@ -40,6 +40,7 @@ struct mirror_facts {
     bool is_compacted;
     bool has_own_retention;
     bool has_open_txn;
+    bool lacks_space;
 };
 
 struct mirror_copy {
@@ -68,6 +69,8 @@ struct mirror_copy {
     int64_t seen_start; /* the source's, last; and an earlier one that waits for a checkpoint */
     int64_t next_start;
     int64_t next_start_ms;
+    int64_t waited_ms; /* for how much of that wait the source has responded, up to `counted_ms` */
+    int64_t counted_ms;
     bool has_crossed_gap; /* since the last failure */
 
     enum metadata_mirror_failure doubt;
@@ -121,7 +124,7 @@ struct slice mirror_copy_take(struct mirror_copy *copy,
 
 /* Raises `wanted_start`. Kafka Streams deletes what it has processed, and after a failover it may
  * have to process that again. So a deletion waits for a checkpoint from after it; or, since disks
- * are finite, for an hour in which the output was being copied. */
+ * are finite, for an hour in which the source responds. On a full disk it does not wait. */
 enum { MIRROR_DELETION_WAIT_MAX_MS = 3600 * 1000 };
 void mirror_copy_follow_start(struct mirror_copy *copy);
 

@@ -4,6 +4,7 @@
 #include "base/grow.h"
 #include "broker/mirror/copy.h"
 #include "broker/mirror/offsets.h"
+#include "broker/mirror/rules.h"
 
 #include <stdlib.h>
 
@@ -37,6 +38,7 @@ static struct wire_mirror_topic topic_of(const struct metadata_image *image,
         .topic_id = topic->id,
         .source_topic_id = record->source_topic_id,
         .is_covered = record->is_covered,
+        .complete_ms = record->is_covered ? -1 : record->complete_ms,
         .is_first_copy = record->complete_ms < 0,
         .partitions = wire_new_array(&wire_msg_describe_mirror_response_topics_partitions, arena,
                                      topic->partition_count),
@@ -97,10 +99,30 @@ static void add_metadata(const struct metadata_image *image, const struct metada
 
 /* ---- the progress ---- */
 
+/* NULL: the source could not be read. */
+static const struct mirror_survey *complete_survey(const struct mirror_coordinator *c)
+{
+    return c->latest != NULL && !mirror_has_problem(&c->latest->flaw) ? c->latest : NULL;
+}
+
+/* Of a topic that the checkpoint no longer waits for, or that the source has stopped showing. */
+static struct slice problem_of(const struct mirror_coordinator *c, const struct mirror_topic *t,
+                               struct arena *arena)
+{
+    const struct mirror_survey *survey = complete_survey(c);
+    struct mirror_problem why = {0};
+    if (survey != NULL && t->failed < 0 && c->view->mirror->state < METADATA_MIRROR_STOPPING &&
+        ((t->wait.is_overdue && !t->record->is_covered) ||
+         mirror_survey_source_of(survey, c->view->image, t->topic) == NULL)) {
+        (void)mirror_judge_topic(c->view, t, survey, &why);
+    }
+    return mirror_problem_dup(&why, arena);
+}
+
 /* The lag is known while fetches see the source's end. The last survey may be old, so it can only
  * show that there is a lag. */
 static void add_progress(const struct mirror_coordinator *c, struct slice group,
-                         struct wire_mirror_topic *out)
+                         struct arena *arena, struct wire_mirror_topic *out)
 {
     const struct mirror_topic *t = map_get(&c->view->topics, out->name);
     if (t == NULL || !uuid_eq(t->topic->id, out->topic_id)) {
@@ -108,6 +130,7 @@ static void add_progress(const struct mirror_coordinator *c, struct slice group,
     }
     const struct mirror_source_topic *theirs =
         c->latest == NULL ? NULL : mirror_survey_source_of(c->latest, c->view->image, t->topic);
+    out->problem = problem_of(c, t, arena);
     out->is_at_source = c->latest != NULL && map_get(&c->latest->topics, out->name) != NULL;
     for (int32_t i = 0; i < out->partitions_count; i++) {
         struct wire_mirror_partition *p = &out->partitions[i];
@@ -128,6 +151,24 @@ static void add_progress(const struct mirror_coordinator *c, struct slice group,
             p->lag = is_known ? max_i64(p->source_end_offset - from->high_watermark, 0) : -1;
         }
     }
+}
+
+/* A topic that is reported as failed or left out does not hide the lag of the others. */
+static int64_t total_lag(const RESPONSE *status)
+{
+    int64_t sum = -1;
+    for (int32_t t = 0; t < status->topics_count; t++) {
+        const struct wire_mirror_topic *topic = &status->topics[t];
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            const struct wire_mirror_partition *p = &topic->partitions[i];
+            if (p->lag >= 0) {
+                sum = min_i64(max_i64(sum, 0) + p->lag, MIRROR_OFFSET_MAX);
+            } else if (p->failure == METADATA_MIRROR_NO_FAILURE && topic->problem.len == 0) {
+                return -1;
+            }
+        }
+    }
+    return sum;
 }
 
 static void add_source(const struct mirror_coordinator *c, struct arena *arena, RESPONSE *out)
@@ -151,14 +192,58 @@ static void add_source(const struct mirror_coordinator *c, struct arena *arena, 
     }
 }
 
+/* Names the group in each topic that it reads and that is outside of the checkpoint. */
+static void add_reader(const struct mirror_group *g, struct arena *arena, RESPONSE *out)
+{
+    size_t at = 0;
+    for (const struct mirror_offset *o; (o = map_next(&g->offsets, &at)) != NULL;) {
+        struct wire_mirror_topic key = {.name = o->topic};
+        struct wire_mirror_topic *t =
+            bsearch(&key, out->topics, (size_t)out->topics_count, sizeof key, compare_topics);
+        if (t != NULL && !t->is_covered && (o->is_mirrored || g->is_share) &&
+            (t->groups_count == 0 || !slice_eq(t->groups[t->groups_count - 1], g->id))) {
+            t->groups = GROW(arena, t->groups, t->groups_count);
+            t->groups[t->groups_count++] = g->id;
+        }
+    }
+}
+
+/* Without a survey, the offsets that were copied stand for the source's. */
+static void add_skips(const struct mirror_coordinator *c, const struct mirror_survey *survey,
+                      struct arena *arena, RESPONSE *out)
+{
+    const struct mirror_groups *groups = survey != NULL ? &survey->groups : &c->groups;
+    size_t at = 0;
+    for (const struct mirror_group *g; (g = map_next(&groups->by_id, &at)) != NULL;) {
+        struct wire_mirror_skip skip = {.group_id = g->id};
+        size_t i = 0;
+        for (const struct mirror_offset *o; (o = map_next(&g->offsets, &i)) != NULL;) {
+            if ((survey != NULL || o->is_mirrored) &&
+                mirror_offset_skips(c->view, survey, o, &skip)) {
+                out->skips = GROW(arena, out->skips, out->skips_count);
+                out->skips[out->skips_count++] = skip;
+            }
+        }
+    }
+}
+
 static void add_stop(const struct mirror_coordinator *c, struct arena *arena, RESPONSE *out)
 {
+    const struct mirror_survey *survey = c->checkpoint != NULL ? c->checkpoint : complete_survey(c);
     struct mirror_problem awaited = {0};
     size_t at = 0;
     mirror_coordinator_judge_promotion(c, c->view, &awaited);
     out->promotion_awaits = mirror_problem_dup(&awaited, arena);
+    add_skips(c, survey, arena, out);
+    if (survey != NULL) {
+        out->differences = survey->differences;
+        out->differences_count = survey->difference_count;
+    }
     for (const struct mirror_group *g; (g = map_next(&c->groups.by_id, &at)) != NULL;) {
-        if (mirror_group_is_contested(c->view, g, c->checkpoint)) {
+        if (out->topics_count > 0) {
+            add_reader(g, arena, out);
+        }
+        if (mirror_group_is_contested(c->view, g, survey)) {
             out->contested_groups = GROW(arena, out->contested_groups, out->contested_groups_count);
             out->contested_groups[out->contested_groups_count++] =
                 (struct wire_describe_mirror_response_contested_groups){
@@ -180,15 +265,12 @@ void mirror_describe(const struct metadata_image *image, const struct metadata_m
     out->rounds = c->rounds;
     out->surveys = c->surveys;
     out->late_records = c->late_records;
-    out->lag = out->topics_count > 0 || (c->latest != NULL && c->latest->has_topics) ? 0 : -1;
     struct slice group = mirror_checkpoint_group(mirror, arena);
     for (int32_t t = 0; t < out->topics_count; t++) {
-        add_progress(c, group, &out->topics[t]);
-        for (int32_t i = 0; i < out->topics[t].partitions_count; i++) {
-            int64_t lag = out->topics[t].partitions[i].lag;
-            out->lag = lag < 0 || out->lag < 0 ? -1 : min_i64(out->lag + lag, MIRROR_OFFSET_MAX);
-        }
+        add_progress(c, group, arena, &out->topics[t]);
     }
+    bool is_empty = out->topics_count == 0 && c->latest != NULL && c->latest->has_topics;
+    out->lag = is_empty ? 0 : total_lag(out);
     /* A survey of a source that hangs ends long after its first timeout. */
     const struct mirror_problem *hold = c->running != NULL && !mirror_has_problem(&c->held_back_by)
                                             ? &c->running->flaw

@@ -31,18 +31,50 @@ static const struct mirror_offset *in_survey(const struct mirror_survey *survey,
                           : mirror_groups_get(&survey->groups, g->id, o->topic, o->partition);
 }
 
-static void commit(const struct mirror_view *view, const struct mirror_group *g,
-                   struct mirror_offset wanted, struct mirror_groups *out)
+/* Until its first checkpoint, a reversed topic has the offsets from before the other cluster took
+ * over. The group has moved on here since if it has read what that cluster wrote, or if it is ahead
+ * although a promotion had left both offsets equal. */
+static bool is_left_over(const struct mirror_view *view, const struct mirror_topic *t,
+                         const struct mirror_offset *ours, const struct mirror_offset *theirs)
+{
+    struct metadata_mirrored_partition p = mirror_view_partition(view, t, ours->partition);
+    bool is_new_reverse = p.fork_offset >= 0 && !t->record->is_covered &&
+                          t->record->complete_ms <= view->mirror->since_ms;
+    bool was_promotion = p.fork_offset == p.join_offset;
+    return is_new_reverse && ours->offset <= p.join_offset &&
+           !(was_promotion && theirs != NULL && ours->offset > theirs->offset);
+}
+
+/* Is it the position of a group that consumes here? `theirs` is the source's, or NULL. */
+static bool is_local(const struct mirror_view *view, const struct mirror_offset *ours,
+                     const struct mirror_offset *theirs)
+{
+    const struct mirror_topic *t = map_get(&view->topics, ours->topic);
+    return t != NULL && !ours->is_mirrored && ours->offset >= 0 &&
+           !is_left_over(view, t, ours, theirs);
+}
+
+struct plan {
+    const struct mirror_view *view;
+    const struct mirror_survey *reached;
+    const struct mirror_survey *latest;
+    struct mirror_groups *out;
+    bool commits_unchanged;
+};
+
+static void commit(const struct plan *plan, const struct mirror_group *g,
+                   struct mirror_offset wanted)
 {
     const struct mirror_offset *ours =
-        mirror_groups_get(&view->groups, g->id, wanted.topic, wanted.partition);
+        mirror_groups_get(&plan->view->groups, g->id, wanted.topic, wanted.partition);
     if (ours == NULL ||
-        (!ours->is_subscribed &&
-         (ours->offset != wanted.offset || !slice_eq(ours->metadata, wanted.metadata) ||
-          (!ours->is_mirrored && !mirror_is_checkpoint_group(g->id))))) {
-        struct mirror_group *group = mirror_groups_add(out, g->id);
+        (!ours->is_subscribed && (plan->commits_unchanged || ours->offset != wanted.offset ||
+                                  !slice_eq(ours->metadata, wanted.metadata) ||
+                                  (!ours->is_mirrored && !mirror_is_checkpoint_group(g->id))))) {
+        struct mirror_group *group = mirror_groups_add(plan->out, g->id);
         group->is_share = g->is_share;
-        mirror_groups_put(out, group, wanted);
+        wanted.is_mirrored = ours == NULL || ours->is_mirrored; /* a client may commit first */
+        mirror_groups_put(plan->out, group, wanted);
     }
 }
 
@@ -53,13 +85,6 @@ static struct mirror_offset at_offset(const struct mirror_topic *t, int32_t inde
 }
 
 /* ---- while it mirrors ---- */
-
-struct plan {
-    const struct mirror_view *view;
-    const struct mirror_survey *reached;
-    const struct mirror_survey *latest;
-    struct mirror_groups *out;
-};
 
 /* `o` is the newest offset that is known of the source. */
 static void plan_offset(const struct plan *plan, const struct mirror_group *g,
@@ -77,13 +102,17 @@ static void plan_offset(const struct plan *plan, const struct mirror_group *g,
     if (safe == NULL && ours != NULL && (!ours->is_mirrored || o->offset >= ours->offset)) {
         return;
     }
+    if (ours != NULL && is_local(view, ours, o) &&
+        !mirror_group_is_among(view->mirror->reset_groups, g->id)) {
+        return;
+    }
     struct mirror_offset wanted = at_offset(t, o->partition, p->log_start_offset);
     if (safe != NULL || ours != NULL) {
         wanted = safe != NULL ? *safe : *ours;
     }
     wanted = o->offset <= wanted.offset ? *o : wanted;
     wanted.offset = min_i64(wanted.offset, p->high_watermark);
-    commit(view, g, wanted, plan->out);
+    commit(plan, g, wanted);
 }
 
 static void plan_survey(const struct plan *plan, const struct mirror_survey *survey)
@@ -111,7 +140,7 @@ static void plan_floors(const struct plan *plan)
         for (int32_t i = 0; t->is_reached && i < t->topic->partition_count; i++) {
             int64_t floor = mirror_floor(plan->reached, t->topic->id, i);
             if (floor >= 0) {
-                commit(plan->view, &group, at_offset(t, i, floor), plan->out);
+                commit(plan, &group, at_offset(t, i, floor));
             }
         }
     }
@@ -120,7 +149,7 @@ static void plan_floors(const struct plan *plan)
 void mirror_offsets_plan(const struct mirror_view *view, const struct mirror_survey *reached,
                          const struct mirror_survey *latest, struct mirror_groups *out)
 {
-    struct plan plan = {view, reached, latest, out};
+    struct plan plan = {.view = view, .reached = reached, .latest = latest, .out = out};
     plan_survey(&plan, latest);
     if (reached != NULL && reached != latest) {
         plan_survey(&plan, reached);
@@ -154,7 +183,7 @@ static void plan_stop_partition(const struct plan *plan, const struct mirror_gro
     }
     wanted = known != NULL ? *known : wanted;
     wanted.offset = max_i64(min_i64(wanted.offset, end), p->log_start_offset);
-    commit(view, g, wanted, plan->out);
+    commit(plan, g, wanted);
 }
 
 static void plan_stop_group(const struct plan *plan, const struct mirror_group *g)
@@ -175,13 +204,40 @@ static void plan_stop_group(const struct plan *plan, const struct mirror_group *
 }
 
 void mirror_offsets_plan_stop(const struct mirror_view *view,
-                              const struct mirror_survey *checkpoint, struct mirror_groups *out)
+                              const struct mirror_survey *checkpoint, bool is_last,
+                              struct mirror_groups *out)
 {
-    struct plan plan = {.view = view, .reached = checkpoint, .out = out};
+    struct plan plan = {
+        .view = view, .reached = checkpoint, .out = out, .commits_unchanged = is_last};
     size_t at = 0;
     for (const struct mirror_group *g; (g = map_next(&view->groups.by_id, &at)) != NULL;) {
         plan_stop_group(&plan, g);
     }
+}
+
+bool mirror_offset_skips(const struct mirror_view *view, const struct mirror_survey *survey,
+                         const struct mirror_offset *offset, struct wire_mirror_skip *out)
+{
+    const struct mirror_topic *t = map_get(&view->topics, offset->topic);
+    const struct wire_mirror_progress *p = mirror_progress_of(t, offset->partition);
+    if (p == NULL || offset->offset >= p->log_start_offset) {
+        return false;
+    }
+    const struct mirror_source_topic *theirs =
+        survey == NULL ? NULL : mirror_survey_source_of(survey, view->image, t->topic);
+    struct metadata_mirrored_partition record = mirror_view_partition(view, t, offset->partition);
+    int64_t first = offset->offset;
+    if (theirs != NULL && offset->partition < theirs->partition_count) {
+        first = max_i64(first, theirs->partitions[offset->partition].log_start);
+    }
+    if (first >= record.fork_offset) { /* the source has left those offsets unused */
+        first = max_i64(first, record.join_offset);
+    }
+    out->topic = offset->topic;
+    out->partition = offset->partition;
+    out->first_offset = first;
+    out->last_offset = p->log_start_offset - 1;
+    return first < p->log_start_offset;
 }
 
 bool mirror_group_is_contested(const struct mirror_view *view, const struct mirror_group *group,
@@ -189,12 +245,9 @@ bool mirror_group_is_contested(const struct mirror_view *view, const struct mirr
 {
     size_t at = 0;
     for (const struct mirror_offset *o; (o = map_next(&group->offsets, &at)) != NULL;) {
-        /* Until its first checkpoint, a reversed topic has the offsets from before the failover. */
-        const struct mirror_topic *t = map_get(&view->topics, o->topic);
-        bool is_used_here = o->is_subscribed || (!o->is_mirrored && !group->is_share && t != NULL &&
-                                                 t->record->is_covered);
-        if (is_used_here &&
-            (o->is_mirrored || checkpoint == NULL || in_survey(checkpoint, group, o) != NULL)) {
+        const struct mirror_offset *theirs = in_survey(checkpoint, group, o);
+        if ((o->is_subscribed || is_local(view, o, theirs)) &&
+            (o->is_mirrored || checkpoint == NULL || theirs != NULL)) {
             return !mirror_is_checkpoint_group(group->id);
         }
     }

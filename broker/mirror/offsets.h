@@ -1,8 +1,9 @@
 /* Which offsets a mirror commits in its own cluster. Pure.
  *
  * The rule: a group's offset here is never beyond its offset in a checkpoint. So it moves forward
- * only with a checkpoint, moves back at once, and begins at the log start. The offsets of a topic
- * that a member here subscribes to are left alone. */
+ * only with a checkpoint, moves back at once, and begins at the log start. An offset that a client
+ * has committed here stays until the operator resets its group, and so do the offsets of a topic
+ * that a member here subscribes to. */
 #ifndef BROKER_MIRROR_OFFSETS_H
 #define BROKER_MIRROR_OFFSETS_H
 
@@ -27,9 +28,16 @@ void mirror_offsets_plan(const struct mirror_view *view, const struct mirror_sur
                          const struct mirror_survey *latest, struct mirror_groups *out);
 
 /* The same for a mirror that stops, after which no group of the source would reset its position.
- * `checkpoint` is NULL if another coordinator has taken it. */
+ * `checkpoint` is NULL if another coordinator has taken it. `is_last`: unchanged offsets are
+ * committed too, because their retention begins. */
 void mirror_offsets_plan_stop(const struct mirror_view *view,
-                              const struct mirror_survey *checkpoint, struct mirror_groups *out);
+                              const struct mirror_survey *checkpoint, bool is_last,
+                              struct mirror_groups *out);
+
+/* Would a stop raise that offset of the source to our log start, past records that the source had
+ * in that survey? Without a survey it may have had all. Fills in `out` except for the group. */
+bool mirror_offset_skips(const struct mirror_view *view, const struct mirror_survey *survey,
+                         const struct mirror_offset *offset, struct wire_mirror_skip *out);
 
 /* Has this group of our cluster a position of its own, where the source may have one too? */
 bool mirror_group_is_contested(const struct mirror_view *view, const struct mirror_group *group,

@@ -5,6 +5,12 @@
 #include "broker/mirror/acls.h"
 #include "broker/mirror/describe.h"
 
+/* A string of a response has at most 32 KiB. */
+enum { REFUSALS_BYTES_MAX = 30000 };
+
+/* The controller's default, if the cluster's is not higher. */
+enum { REPLICATION_FACTOR = 3 };
+
 static void inherit(struct wire_mirror_options *o, const struct wire_mirror_options *from,
                     struct arena *arena)
 {
@@ -19,6 +25,25 @@ static void inherit(struct wire_mirror_options *o, const struct wire_mirror_opti
     }
     if (o->checkpoint_interval_ms < 0) {
         o->checkpoint_interval_ms = from->checkpoint_interval_ms;
+    }
+}
+
+/* `ours` is the stopped mirror that the reverse replaces, or NULL. If one site has had its own
+ * retention, each keeps its own. */
+static void inherit_limits(struct mirror_probe *probe, const struct metadata_mirror *ours,
+                           const struct wire_mirror_options *theirs)
+{
+    struct wire_mirror_options *o = &probe->response.options;
+    if (o->own_retention < 0) {
+        o->own_retention =
+            (int8_t)(theirs->own_retention > 0 || (ours != NULL && ours->own_retention));
+    }
+    if (o->rate_bytes < 0) {
+        o->rate_bytes = ours != NULL ? ours->rate_bytes : theirs->rate_bytes;
+    }
+    if (o->replication_factor < 0 && ours != NULL) {
+        o->replication_factor = (int32_t)min_i64(ours->replication_factor,
+                                                 (int64_t)metadata_broker_count(probe->image));
     }
 }
 
@@ -82,44 +107,62 @@ void mirror_probe_begin(struct mirror_probe *probe, const struct wire_probe_mirr
     o->client_settings = slice_str("");
     if (reversed != NULL) {
         reverse(probe, request->name, reversed);
+        inherit_limits(probe, existing, &reversed->options);
     } else if (existing != NULL) {
         struct wire_describe_mirror_response described = {0};
         mirror_describe(probe->image, existing, NULL, probe->arena, &described);
         inherit(o, &described.options, probe->arena);
     }
     inherit(o, &defaults, probe->arena);
-    probe->mirror = (struct metadata_mirror){.id = existing != NULL && reversed == NULL
-                                                       ? existing->id
-                                                       : UUID_METADATA_TOPIC /* of no mirror */,
-                                             .topics = o->topics,
-                                             .excluded_topics = o->excluded_topics,
-                                             .groups = o->groups,
-                                             .excluded_groups = o->excluded_groups,
-                                             .copies_acls = o->copies_acls != 0};
+    int64_t factor = min_i64(max_i64(REPLICATION_FACTOR, probe->defaults.replication_factor),
+                             (int64_t)metadata_broker_count(probe->image));
+    probe->is_change = existing != NULL && reversed == NULL;
+    probe->mirror = (struct metadata_mirror){
+        .id = probe->is_change ? existing->id : UUID_METADATA_TOPIC /* of no mirror */,
+        .topics = o->topics,
+        .excluded_topics = o->excluded_topics,
+        .groups = o->groups,
+        .excluded_groups = o->excluded_groups,
+        .replication_factor = o->replication_factor < 0 ? (int32_t)factor : o->replication_factor,
+        .own_retention = o->own_retention > 0,
+        .copies_acls = o->copies_acls != 0};
 }
 
-static void add_topic(struct mirror_probe *probe, const struct mirror_source_topic *topic,
-                      const struct map *adopted)
+static void check_topic(const struct mirror_probe *probe, const struct mirror_source_topic *topic,
+                        const struct map *adopted, struct buf *refusals)
+{
+    const char *separator = refusals->len > 0 ? "; " : "";
+    if (topic->flaw != NULL) {
+        buf_printf(refusals, "%s%s", separator, topic->flaw);
+    } else if (metadata_topic_by_name(probe->image, topic->name) != NULL &&
+               map_get(adopted, topic->name) == NULL) {
+        buf_printf(refusals, "%stopic %.*s exists here already: exclude it, or delete it",
+                   separator, SLICE_ARG(topic->name));
+    }
+}
+
+static void add_topic(struct mirror_probe *probe, const struct mirror_source_topic *topic)
 {
     struct wire_probe_mirror_response *r = &probe->response;
-    const struct metadata_topic *ours = metadata_topic_by_name(probe->image, topic->name);
-    if (topic->flaw != NULL) {
-        mirror_note(&probe->refusal, "%s", topic->flaw);
-    }
-    if (ours != NULL && map_get(adopted, ours->name) == NULL &&
-        !uuid_eq(metadata_mirrored_topic(probe->image, ours->id).mirror_id, probe->mirror.id)) {
-        mirror_note(&probe->refusal, "topic %.*s exists here already: exclude it, or delete it",
-                    SLICE_ARG(ours->name));
+    int64_t *starts = ARENA_ARRAY(probe->arena, (size_t)topic->partition_count, int64_t);
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        starts[i] = topic->partitions[i].log_start;
     }
     r->topics = GROW(probe->arena, r->topics, r->topics_count);
-    r->topics[r->topics_count++] = (struct wire_mirror_probed_topic){
-        .name = topic->name, .partitions = topic->partition_count};
+    r->topics[r->topics_count++] =
+        (struct wire_mirror_probed_topic){.name = topic->name,
+                                          .partitions = topic->partition_count,
+                                          .settings = topic->settings,
+                                          .settings_count = topic->setting_count,
+                                          .log_start_offsets = starts,
+                                          .log_start_offsets_count = topic->partition_count};
 }
 
-void mirror_probe_end(struct mirror_probe *probe, const struct mirror_survey *survey)
+void mirror_probe_end(struct mirror_probe *probe, struct mirror_survey *survey)
 {
     struct wire_probe_mirror_response *r = &probe->response;
     struct map adopted = {0};
+    struct buf refusals = {0};
     int32_t count = r->adopted_count;
     mirror_note(&probe->refusal, "%s", survey->flaw.text);
     r->source_cluster_id = survey->cluster_id;
@@ -134,8 +177,15 @@ void mirror_probe_end(struct mirror_probe *probe, const struct mirror_survey *su
     }
     size_t at = 0;
     for (const struct mirror_source_topic *t; (t = map_next(&survey->topics, &at)) != NULL;) {
-        add_topic(probe, t, &adopted);
+        add_topic(probe, t);
+        /* One topic must not keep the others from getting a new address or password. */
+        if (!probe->is_change && refusals.len < REFUSALS_BYTES_MAX) {
+            check_topic(probe, t, &adopted, &refusals);
+        }
     }
+    r->error_message =
+        refusals.len > 0 ? arena_dup(probe->arena, buf_slice(&refusals)) : SLICE_NULL;
+    buf_fini(&refusals);
     map_fini(&adopted);
     at = 0;
     for (const struct mirror_group *g; (g = map_next(&survey->groups.by_id, &at)) != NULL;) {
@@ -147,7 +197,10 @@ void mirror_probe_end(struct mirror_probe *probe, const struct mirror_survey *su
     r->acls = (int32_t)min_size(mirror_acls_plan(survey, probe->image, probe->arena,
                                                  &(struct wire_commit_mirror_request){0}),
                                 INT32_MAX);
-    if (r->acls > 0 && !probe->has_authorizer) {
+    mirror_acls_compare(survey);
+    r->differences = survey->differences;
+    r->differences_count = survey->difference_count;
+    if (r->acls > 0 && !probe->defaults.has_authorizer) {
         mirror_note(&probe->refusal, MIRROR_NO_AUTHORIZER);
     }
 }

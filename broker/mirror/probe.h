@@ -7,10 +7,11 @@
 struct mirror_probe {
     const struct metadata_image *image; /* the owner keeps a reference */
     struct arena *arena;
-    bool has_authorizer;
+    struct mirror_defaults defaults;
+    bool is_change;                /* of a mirror that exists */
     struct metadata_mirror mirror; /* to be surveyed */
     struct wire_probe_mirror_response response;
-    struct mirror_problem refusal;
+    struct mirror_problem refusal; /* of the source as a whole */
 };
 
 /* Sets `mirror` and the response's options: those that are given, then those of the mirror that is
@@ -18,7 +19,7 @@ struct mirror_probe {
 void mirror_probe_begin(struct mirror_probe *probe, const struct wire_probe_mirror_request *request,
                         const struct wire_describe_mirror_response *reversed);
 
-/* The response borrows from the survey. */
-void mirror_probe_end(struct mirror_probe *probe, const struct mirror_survey *survey);
+/* The response borrows from the survey. Its error message names the topics that are refused. */
+void mirror_probe_end(struct mirror_probe *probe, struct mirror_survey *survey);
 
 #endif

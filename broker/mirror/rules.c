@@ -2,6 +2,7 @@
 #include "broker/mirror/rules.h"
 
 #include "broker/mirror/copy.h"
+#include "broker/mirror/offsets.h"
 
 #include <inttypes.h>
 
@@ -23,9 +24,9 @@ bool mirror_topic_is_current(const struct metadata_image *image, const struct me
 
 /* ---- checkpoints ---- */
 
-static void judge_partition(const struct mirror_topic *t, int32_t i,
-                            const struct mirror_source_partition *theirs,
-                            struct mirror_problem *why)
+static enum mirror_delay judge_partition(const struct mirror_topic *t, int32_t i,
+                                         const struct mirror_source_partition *theirs,
+                                         struct mirror_problem *why)
 {
     const struct wire_mirror_progress *p = mirror_progress_of(t, i);
     if (p == NULL) {
@@ -34,25 +35,25 @@ static void judge_partition(const struct mirror_topic *t, int32_t i,
         NOTE_PARTITION(why, t, i, "has no known end at the source");
     } else if (p->is_valid && p->source_epoch >= theirs->epoch &&
                p->last_stable_offset >= theirs->high_watermark) {
-        return;
+        return MIRROR_NO_DELAY;
     } else if (p->problem.len > 0) {
         NOTE_PARTITION(why, t, i, "is not being copied: %.*s", SLICE_ARG(p->problem));
     } else if (p->high_watermark < theirs->high_watermark) {
         NOTE_PARTITION(why, t, i, "has %" PRId64 " offsets to go",
                        theirs->high_watermark - p->high_watermark);
+        return MIRROR_LAGS;
     } else if (p->last_stable_offset < theirs->high_watermark) {
         NOTE_PARTITION(why, t, i, "has an open transaction from offset %" PRId64,
                        p->last_stable_offset);
+        return MIRROR_OPEN_TXN;
     } else {
         NOTE_PARTITION(why, t, i, "is being compared with the source");
     }
+    return MIRROR_UNREADABLE;
 }
 
-/* Returns the source's topic, unless there is a reason. */
-static const struct mirror_source_topic *judge_topic(const struct mirror_view *view,
-                                                     const struct mirror_topic *t,
-                                                     const struct mirror_survey *survey,
-                                                     struct mirror_problem *why)
+enum mirror_delay mirror_judge_topic(const struct mirror_view *view, const struct mirror_topic *t,
+                                     const struct mirror_survey *survey, struct mirror_problem *why)
 {
     const struct mirror_source_topic *theirs =
         mirror_survey_source_of(survey, view->image, t->topic);
@@ -65,11 +66,32 @@ static const struct mirror_source_topic *judge_topic(const struct mirror_view *v
     } else if (theirs == NULL || theirs->settings == NULL) {
         mirror_note(why, "the source does not show topic %.*s", SLICE_ARG(t->topic->name));
     } else {
-        for (int32_t i = 0; i < theirs->partition_count && !mirror_has_problem(why); i++) {
-            judge_partition(t, i, &theirs->partitions[i], why);
+        enum mirror_delay worst = MIRROR_NO_DELAY;
+        for (int32_t i = 0; i < theirs->partition_count; i++) {
+            enum mirror_delay delay = judge_partition(t, i, &theirs->partitions[i], why);
+            worst = delay > worst ? delay : worst;
         }
+        return worst;
     }
-    return mirror_has_problem(why) ? NULL : theirs;
+    return MIRROR_UNREADABLE;
+}
+
+void mirror_count_waits(struct mirror_view *view, const struct mirror_survey *pending,
+                        int64_t elapsed_ms)
+{
+    static const int64_t limits_ms[] = {[MIRROR_NO_DELAY] = INT64_MAX,
+                                        [MIRROR_LAGS] = INT64_MAX,
+                                        [MIRROR_OPEN_TXN] = MIRROR_OPEN_TXN_WAIT_MS,
+                                        [MIRROR_UNREADABLE] = MIRROR_UNREADABLE_WAIT_MS};
+    struct mirror_problem ignored = {0};
+    size_t at = 0;
+    for (struct mirror_topic *t; (t = map_next(&view->topics, &at)) != NULL;) {
+        enum mirror_delay delay = mirror_judge_topic(view, t, pending, &ignored);
+        t->wait.ms = delay == t->wait.delay ? t->wait.ms + elapsed_ms : 0;
+        t->wait.delay = delay;
+        t->wait.is_overdue |=
+            t->wait.ms >= limits_ms[delay] || !mirror_survey_matches_topic(pending, t->topic->name);
+    }
 }
 
 static bool has_caught_up(const struct mirror_topic *t)
@@ -128,13 +150,17 @@ void mirror_judge_checkpoint(struct mirror_view *view, const struct mirror_surve
             mirror_note(&why, "the source has just deleted records of %.*s that were not copied",
                         SLICE_ARG(t->topic->name));
         }
-        t->is_reached = judge_topic(view, t, survey, &why) != NULL;
+        enum mirror_delay delay = mirror_judge_topic(view, t, survey, &why);
+        t->is_reached = !mirror_has_problem(&why);
+        t->wait = t->is_reached ? (struct mirror_wait){0} : t->wait;
         covers_any |= t->is_reached;
         bool is_surveyed = map_get(&survey->topics, t->topic->name) != NULL;
         bool is_hopeless = t->failed >= 0 || has_skipped || (now != NULL && now->refusal != NULL);
-        bool is_awaited = !is_hopeless && (t->record->is_covered ||
-                                           (is_surveyed && (awaits_all || has_caught_up(t))));
-        mirror_note(is_awaited ? why_not : &left_out, "%s", why.text);
+        bool is_awaited =
+            t->wait.is_overdue
+                ? awaits_all && delay != MIRROR_UNREADABLE
+                : t->record->is_covered || (is_surveyed && (awaits_all || has_caught_up(t)));
+        mirror_note(is_awaited && !is_hopeless ? why_not : &left_out, "%s", why.text);
     }
     if (!covers_any) {
         mirror_note(why_not, "%s", left_out.text);
@@ -162,6 +188,22 @@ static void judge_end(const struct mirror_view *view, const struct mirror_topic 
     }
 }
 
+static void judge_skips(const struct mirror_view *view, const struct mirror_survey *survey,
+                        const struct mirror_group *g, struct mirror_problem *why)
+{
+    struct wire_mirror_skip skip;
+    size_t at = 0;
+    for (const struct mirror_offset *o; (o = map_next(&g->offsets, &at)) != NULL;) {
+        if (mirror_offset_skips(view, survey, o, &skip)) {
+            mirror_note(why,
+                        "group %.*s has yet to read offsets %" PRId64 " to %" PRId64
+                        " of %.*s-%d, which only the source has",
+                        SLICE_ARG(g->id), skip.first_offset, skip.last_offset,
+                        SLICE_ARG(skip.topic), skip.partition);
+        }
+    }
+}
+
 void mirror_judge_promotion(const struct mirror_view *view, const struct mirror_survey *survey,
                             struct mirror_problem *why_not)
 {
@@ -174,8 +216,10 @@ void mirror_judge_promotion(const struct mirror_view *view, const struct mirror_
     mirror_note(why_not, "%s", survey->flaw.text);
     judge_missing(view, survey, why_not);
     for (const struct mirror_topic *t; (t = map_next(&view->topics, &at)) != NULL;) {
-        const struct mirror_source_topic *theirs = judge_topic(view, t, survey, why_not);
-        for (int32_t i = 0; theirs != NULL && i < theirs->partition_count; i++) {
+        const struct mirror_source_topic *theirs =
+            mirror_survey_source_of(survey, view->image, t->topic);
+        bool is_reached = mirror_judge_topic(view, t, survey, why_not) == MIRROR_NO_DELAY;
+        for (int32_t i = 0; is_reached && i < theirs->partition_count; i++) {
             judge_end(view, t, i, theirs->partitions[i].log_end, why_not);
             if (theirs->partitions[i].writers == WIRE_WRITERS_MIRROR) {
                 NOTE_PARTITION(why_not, t, i, "is itself a mirror at the source");
@@ -188,6 +232,10 @@ void mirror_judge_promotion(const struct mirror_view *view, const struct mirror_
     for (const struct mirror_group *g; (g = map_next(&survey->groups.by_id, &at)) != NULL;) {
         if (g->has_members && g->offsets.count > 0 && !view->mirror->allows_active_groups) {
             mirror_note(why_not, "group %.*s has members at the source", SLICE_ARG(g->id));
+        }
+        if (!mirror_group_is_among(view->mirror->kept_groups, g->id) &&
+            !mirror_group_is_among(view->mirror->reset_groups, g->id)) {
+            judge_skips(view, survey, g, why_not);
         }
     }
 }

@@ -29,6 +29,14 @@ void *survey_call(struct mirror_survey *s, int32_t node, int16_t api, void *abou
     return mirror_calls_add(&s->calls, call, &s->arena);
 }
 
+void mirror_survey_add_difference(struct mirror_survey *survey, struct slice topic,
+                                  const char *what)
+{
+    survey->differences = GROW(&survey->arena, survey->differences, survey->difference_count);
+    survey->differences[survey->difference_count++] =
+        slice_str(arena_printf(&survey->arena, "%.*s: %s", SLICE_ARG(topic), what));
+}
+
 /* ---- what is selected ---- */
 
 static enum metadata_match match(const struct mirror_survey *s, int which, struct slice name)
@@ -224,6 +232,7 @@ static const struct survey_step *const steps[] = {
     &survey_describe_groups,
     &survey_offsets,
     &survey_topics,
+    &survey_log_starts,
     &survey_high_watermarks,
     &survey_log_ends,
     &survey_log_ends_without_epochs,
@@ -279,6 +288,7 @@ struct mirror_survey *mirror_survey_new(const struct mirror_survey_options *opti
     s->time_ms = options->now_ms;
     s->image = metadata_image_ref(options->image);
     s->mirror = m;
+    s->defaults = options->defaults;
     s->is_probe = options->is_probe;
     for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
         s->patterns[i] = metadata_pattern_new(texts[i], NULL);

@@ -10,6 +10,7 @@
 
 #include "broker/mirror/calls.h"
 #include "broker/mirror/groups.h"
+#include "broker/mirror/settings.h"
 #include "metadata/mirror.h"
 #include "metadata/pattern.h"
 #include "proto/kafka/mirror.h"
@@ -22,6 +23,7 @@ struct mirror_source_partition {
     int64_t high_watermark; /* these two: -1 if not known */
     int64_t log_end;
     enum wire_writers writers;
+    int64_t log_start; /* -1: not known */
 };
 
 struct mirror_source_topic {
@@ -40,6 +42,7 @@ struct mirror_survey_options {
     const struct metadata_image *image;   /* is referenced */
     const struct metadata_mirror *mirror; /* of that image, or else outlives the survey */
     int64_t now_ms;
+    struct mirror_defaults defaults;
     bool is_probe;                        /* also tries to fetch from each topic */
     const struct mirror_groups *expected; /* are read even if no broker lists them; may be NULL */
 };
@@ -50,6 +53,7 @@ struct mirror_survey {
     int64_t time_ms; /* when it began */
     const struct metadata_image *image;
     const struct metadata_mirror *mirror;
+    struct mirror_defaults defaults;
 
     struct mirror_problem flaw; /* besides those of topics: a partial survey is no checkpoint */
     struct slice cluster_id;    /* null: no broker has responded */
@@ -62,6 +66,9 @@ struct mirror_survey {
     struct wire_mirror_acl *acls;
     size_t acl_count;
     enum { MIRROR_ACLS_UNREAD, MIRROR_ACLS_NONE /* or not wanted */, MIRROR_ACLS_READ } acl_state;
+    struct slice
+        *differences; /* for an operator: what is less durable, or guarded otherwise, here */
+    int32_t difference_count;
     /* Of the FREEZE of a promotion, or the THAW after one that was given up. */
     bool can_freeze;
     bool has_thawed;
@@ -81,6 +88,9 @@ struct mirror_survey *mirror_survey_new(const struct mirror_survey_options *opti
 void mirror_survey_free(struct mirror_survey *survey); /* NULL is allowed */
 void mirror_survey_take(struct mirror_survey *survey, const struct mirror_call *call,
                         const struct mirror_result *result);
+
+void mirror_survey_add_difference(struct mirror_survey *survey, struct slice topic,
+                                  const char *what);
 
 bool mirror_survey_selects_group(const struct mirror_survey *survey, struct slice id);
 

@@ -19,6 +19,7 @@ extern const struct survey_step survey_offsets;
 
 /* survey_topics.c */
 extern const struct survey_step survey_topics;
+extern const struct survey_step survey_log_starts;
 extern const struct survey_step survey_high_watermarks;
 extern const struct survey_step survey_log_ends;
 extern const struct survey_step survey_log_ends_without_epochs;

@@ -4,13 +4,10 @@
 #include "broker/mirror/survey_steps.h"
 #include "proto/kafka/list_offsets.h"
 
-#include <stdlib.h>
-
 enum {
     METADATA_BROKERS = 2,      /* one may have old metadata; a promotion queries all */
     REPLICA_ID_DEBUGGING = -2, /* is told the log end instead of the high watermark */
     SETTINGS_TOPICS_MAX = 500, /* of one request */
-    SEGMENT_BYTES_MIN = 1 << 20,
 };
 
 static void spoil(struct mirror_survey *s, struct mirror_source_topic *topic, const char *what,
@@ -48,10 +45,12 @@ static void grow_topic(struct mirror_survey *s, struct mirror_source_topic *topi
 {
     struct mirror_source_partition *all = arena_array(&s->arena, (size_t)count, sizeof *all);
     for (int32_t i = 0; i < count; i++) {
-        all[i] = i < topic->partition_count
-                     ? topic->partitions[i]
-                     : (struct mirror_source_partition){
-                           .leader = -1, .epoch = -1, .high_watermark = -1, .log_end = -1};
+        all[i] = i < topic->partition_count ? topic->partitions[i]
+                                            : (struct mirror_source_partition){.leader = -1,
+                                                                               .epoch = -1,
+                                                                               .high_watermark = -1,
+                                                                               .log_end = -1,
+                                                                               .log_start = -1};
     }
     topic->partitions = all;
     topic->partition_count = count;
@@ -163,12 +162,13 @@ static void ask_high_watermarks(struct mirror_survey *s)
     ask_leaders(s, (struct question){WIRE_API_LIST_OFFSETS, NULL, add_latest});
 }
 
-static void take_latest(struct mirror_survey *s, const struct mirror_call *call,
-                        const struct mirror_result *result)
+static void take_offsets(struct mirror_survey *s, const struct mirror_call *call,
+                         const struct mirror_result *result)
 {
     const struct wire_list_offsets_response *response = result->response;
-    bool is_log_end = ((const struct wire_list_offsets_request *)call->request)->replica_id ==
-                      REPLICA_ID_DEBUGGING;
+    const struct wire_list_offsets_request *request = call->request;
+    bool is_log_end = request->replica_id == REPLICA_ID_DEBUGGING;
+    bool is_start = request->topics[0].partitions[0].timestamp == WIRE_OFFSETS_EARLIEST;
     for (int32_t t = 0; t < response->topics_count; t++) {
         struct mirror_source_topic *topic = map_get(&s->topics, response->topics[t].name);
         for (int32_t i = 0; i < response->topics[t].partitions_count; i++) {
@@ -176,7 +176,8 @@ static void take_latest(struct mirror_survey *s, const struct mirror_call *call,
                 &response->topics[t].partitions[i];
             struct mirror_source_partition *p = partition_of(topic, from->partition_index);
             if (p != NULL && from->error_code == ERR_NONE) {
-                *(is_log_end ? &p->log_end : &p->high_watermark) = valid_offset(from->offset);
+                int64_t *end = is_log_end ? &p->log_end : &p->high_watermark;
+                *(is_start ? &p->log_start : end) = valid_offset(from->offset);
             } else if (p != NULL && !is_log_end) {
                 spoil(s, topic, "an end", (enum err)from->error_code);
             }
@@ -184,7 +185,19 @@ static void take_latest(struct mirror_survey *s, const struct mirror_call *call,
     }
 }
 
-const struct survey_step survey_high_watermarks = {ask_high_watermarks, take_latest, true};
+const struct survey_step survey_high_watermarks = {ask_high_watermarks, take_offsets, true};
+
+static void add_earliest(void *request, const struct mirror_asked *asked, struct arena *arena)
+{
+    mirror_ask_offset(request, asked, WIRE_OFFSETS_EARLIEST, arena);
+}
+
+static void ask_log_starts(struct mirror_survey *s)
+{
+    ask_leaders(s, (struct question){WIRE_API_LIST_OFFSETS, NULL, add_earliest});
+}
+
+const struct survey_step survey_log_starts = {ask_log_starts, take_offsets, false};
 
 static bool lacks_log_end(const struct mirror_source_partition *p, int32_t index)
 {
@@ -240,8 +253,8 @@ static void ask_log_ends_without_epochs(struct mirror_survey *s)
     }
 }
 
-const struct survey_step survey_log_ends_without_epochs = {ask_log_ends_without_epochs, take_latest,
-                                                           true};
+const struct survey_step survey_log_ends_without_epochs = {ask_log_ends_without_epochs,
+                                                           take_offsets, true};
 
 /* ---- a probe finds out whether it may read ---- */
 
@@ -282,24 +295,6 @@ const struct survey_step survey_fetches = {ask_fetches, take_fetches, false};
 
 /* ---- settings ---- */
 
-/* Their effective values are copied, since this cluster has other defaults. */
-static const char *const copied[] = {
-    "cleanup.policy",
-    "compression.type",
-    "delete.retention.ms",
-    "max.compaction.lag.ms",
-    "max.message.bytes",
-    "message.timestamp.after.max.ms",
-    "message.timestamp.before.max.ms",
-    "message.timestamp.type",
-    "min.cleanable.dirty.ratio",
-    "min.compaction.lag.ms",
-    "retention.bytes",
-    "retention.ms",
-    "segment.bytes",
-    "segment.ms",
-};
-
 static void ask_settings(struct mirror_survey *s)
 {
     struct wire_describe_configs_request *request = NULL;
@@ -322,42 +317,6 @@ static void ask_settings(struct mirror_survey *s)
     }
 }
 
-/* NULL: the source lacks it. */
-static const char *value_of(const struct wire_describe_configs_response_results *from,
-                            const char *name, struct arena *arena)
-{
-    for (int32_t i = 0; i < from->configs_count; i++) {
-        if (slice_eq_str(from->configs[i].name, name)) {
-            return arena_str(arena, from->configs[i].value);
-        }
-    }
-    return NULL;
-}
-
-/* Before 4.0 segments may be smaller, and one setting limits timestamps in both directions. */
-static const char *current_value(const struct wire_describe_configs_response_results *from,
-                                 const char *name, struct arena *arena)
-{
-    const char *value = value_of(from, name, arena);
-    int64_t number = value == NULL ? INT64_MAX : strtoll(value, NULL, 10);
-    if (strcmp(name, "segment.bytes") == 0 && number < SEGMENT_BYTES_MIN) {
-        return arena_printf(arena, "%d", SEGMENT_BYTES_MIN);
-    }
-    if (strstr(name, "message.timestamp.") == name && number == INT64_MAX) {
-        const char *both = value_of(from, "message.timestamp.difference.max.ms", arena);
-        return both != NULL ? both : value;
-    }
-    return strstr(name, "retention.") == name && number < -1 ? "-1" : value;
-}
-
-/* With own retention, a topic only begins with the source's limits. */
-static bool is_own(const struct mirror_survey *s, const struct mirror_source_topic *topic,
-                   const char *name)
-{
-    return s->mirror->own_retention && strstr(name, "retention.") == name &&
-           metadata_topic_by_name(s->image, topic->name) != NULL;
-}
-
 static void take_settings(struct mirror_survey *s, const struct mirror_call *call,
                           const struct mirror_result *result)
 {
@@ -373,13 +332,16 @@ static void take_settings(struct mirror_survey *s, const struct mirror_call *cal
             spoil(s, topic, "the settings (DESCRIBE_CONFIGS)", (enum err)from->error_code);
             continue;
         }
-        topic->settings = arena_array(&s->arena, ARRAY_LEN(copied), sizeof *topic->settings);
-        for (size_t i = 0; i < ARRAY_LEN(copied); i++) {
-            const char *value = current_value(from, copied[i], &s->arena);
-            if (value != NULL && !is_own(s, topic, copied[i])) {
-                topic->settings[topic->setting_count++] = (struct wire_mirror_setting){
-                    .name = slice_str(copied[i]), .value = slice_str(value)};
-            }
+        struct mirror_settings plan = {.image = s->image,
+                                       .mirror = s->mirror,
+                                       .defaults = &s->defaults,
+                                       .theirs = from,
+                                       .arena = &s->arena};
+        mirror_settings_plan(&plan);
+        topic->settings = plan.items;
+        topic->setting_count = plan.count;
+        for (size_t i = 0; i < plan.difference_count; i++) {
+            mirror_survey_add_difference(s, topic->name, plan.differences[i]);
         }
     }
 }

@@ -55,6 +55,17 @@ void mirror_view_free(struct mirror_view *view)
     }
 }
 
+void mirror_view_inherit(struct mirror_view *view, const struct mirror_view *last)
+{
+    size_t at = 0;
+    for (struct mirror_topic *t; last != NULL && (t = map_next(&view->topics, &at)) != NULL;) {
+        const struct mirror_topic *before = map_get(&last->topics, t->topic->name);
+        if (before != NULL && uuid_eq(before->topic->id, t->topic->id)) {
+            t->wait = before->wait;
+        }
+    }
+}
+
 static struct mirror_topic *topic_with(const struct mirror_view *view, struct uuid id,
                                        int32_t index)
 {

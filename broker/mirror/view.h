@@ -7,6 +7,15 @@
 #include "metadata/mirror.h"
 #include "proto/kafka/wire.h"
 
+/* What keeps a topic from reaching a survey, from the least to the most serious. */
+enum mirror_delay { MIRROR_NO_DELAY, MIRROR_LAGS, MIRROR_OPEN_TXN, MIRROR_UNREADABLE };
+
+struct mirror_wait {
+    enum mirror_delay delay;
+    int64_t ms;      /* for how long it has had that delay */
+    bool is_overdue; /* until it reaches a survey again */
+};
+
 struct mirror_topic {
     const struct metadata_topic *topic;
     const struct metadata_mirrored_topic *record;
@@ -14,6 +23,7 @@ struct mirror_topic {
     bool is_interrupted;                   /* one has METADATA_MIRROR_COPY_INTERRUPTED */
     bool is_reached;                       /* it has all of the survey that was judged last */
     struct wire_mirror_progress *progress; /* by partition; leader_epoch -1: none has reported */
+    struct mirror_wait wait;               /* passes from view to view */
 };
 
 struct mirror_view {
@@ -29,6 +39,9 @@ struct mirror_view {
 struct mirror_view *mirror_view_new(const struct metadata_image *image,
                                     const struct metadata_mirror *mirror);
 void mirror_view_free(struct mirror_view *view); /* NULL is allowed */
+
+/* Takes over the waits of the last view, which may be NULL. */
+void mirror_view_inherit(struct mirror_view *view, const struct mirror_view *last);
 
 /* Takes what that broker leads by the view's image. */
 void mirror_view_take(struct mirror_view *view, int32_t broker,

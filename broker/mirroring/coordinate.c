@@ -14,6 +14,7 @@ struct coordination {
     struct mirror_host *host;
     struct mirror_coordinator *machine;
     int32_t version;
+    struct mirror_defaults defaults;
     struct mirror_source *source; /* NULL: not needed yet */
     struct broker_peers *peers;
     struct list calls;
@@ -84,9 +85,12 @@ static void step(void *arg)
 {
     struct coordination *c = arg;
     struct broker *broker = c->host->broker;
-    struct mirror_now now = {
-        broker->image, net_now_ms(broker->loop),         net_wall_ms(broker->loop), broker->id,
-        broker->epoch, broker->guard->authorizer != NULL};
+    struct mirror_now now = {broker->image,
+                             net_now_ms(broker->loop),
+                             net_wall_ms(broker->loop),
+                             broker->id,
+                             broker->epoch,
+                             c->defaults};
     net_loop_set_cause(broker->loop, "task", "mirror checkpoint");
     net_timer_set(&c->timer, MIRROR_TICK_MS);
     mirror_coordinator_tick(c->machine, &now);
@@ -131,6 +135,12 @@ void mirror_coordination_end(struct mirror_host *host)
     }
 }
 
+struct mirror_defaults mirror_broker_defaults(const struct broker *broker)
+{
+    struct settings_view view = {broker->given, broker->image, broker->id};
+    return mirror_defaults_of(&view, broker->guard->authorizer != NULL);
+}
+
 void mirror_coordination_update(struct mirror_host *host, const struct metadata_mirror *mirror)
 {
     struct broker *broker = host->broker;
@@ -154,6 +164,7 @@ void mirror_coordination_update(struct mirror_host *host, const struct metadata_
         c->machine->epoch = home->leader_epoch;
     }
     c->version = mirror->version;
+    c->defaults = mirror_broker_defaults(broker);
     net_timer_set(&c->timer, 0);
 }
 

@@ -6,6 +6,7 @@
 #include "broker/mirroring/private.h"
 #include "broker/replica/log/append.h"
 #include "broker/replica/log/flush.h"
+#include "broker/replica/log/mirrored.h"
 #include "broker/replica/log/txn.h"
 #include "proto/kafka/fetch_session.h"
 #include "proto/kafka/list_offsets.h"
@@ -86,6 +87,7 @@ struct mirror_copy *mirrored_partition_copy(struct mirrored_partition *p)
     facts->is_compacted = r->config.compact;
     facts->has_own_retention = r->mirror.has_own_retention;
     facts->has_open_txn = producers_next_open(&r->producers, NULL) != NULL;
+    facts->lacks_space = replica_mirror_is_full(r);
     return &p->copy;
 }
 
@@ -374,6 +376,10 @@ static void take_partition(struct mirrored_partition *p,
     const char *obstacle = mirrored_partition_obstacle(p);
     struct buf built = {0};
     if (obstacle != NULL) {
+        if (replica_mirror_is_full(p->replica)) { /* it takes only the log start */
+            (void)mirror_copy_take(mirrored_partition_copy(p), from, is_first, &built);
+            buf_fini(&built);
+        }
         leave_for(p, obstacle);
         return;
     }

@@ -311,6 +311,9 @@ static void maybe_resume(struct mirrored_partition *p)
     const char *obstacle = mirrored_partition_obstacle(p);
     if (obstacle != NULL) {
         mirrored_partition_set_problem(p, obstacle);
+    }
+    /* On a full disk it must still learn what the source has deleted. */
+    if (obstacle != NULL && !replica_mirror_is_full(p->replica)) {
         return;
     }
     if (p->copy.phase == MIRROR_LOAD) {

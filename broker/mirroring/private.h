@@ -116,6 +116,8 @@ bool mirrored_partition_progress(struct mirrored_partition *p, struct wire_mirro
 
 /* ---- coordinate.c ---- */
 
+struct mirror_defaults mirror_broker_defaults(const struct broker *broker);
+
 /* Begins, restarts or ends the coordinator by the newest image. */
 void mirror_coordination_update(struct mirror_host *host, const struct metadata_mirror *mirror);
 void mirror_coordination_end(struct mirror_host *host);

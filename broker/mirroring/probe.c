@@ -2,7 +2,6 @@
 #include "broker/mirror/probe.h"
 #include "base/mem.h"
 #include "broker/mirroring/private.h"
-#include "security/acl/guard.h"
 
 enum { PROBES_MAX = 4, PROBE_MS = 60000 };
 
@@ -26,9 +25,11 @@ static void respond(void *arg)
         mirror_note(&state->refusal, "%s", probe->survey == NULL ? "" : probe->survey->flaw.text);
         mirror_note(&state->refusal, "the source was not read in time");
     }
+    if (mirror_has_problem(&state->refusal)) {
+        state->response.error_message = mirror_problem_dup(&state->refusal, state->arena);
+    }
     state->response.error_code =
-        mirror_has_problem(&state->refusal) ? ERR_INVALID_REQUEST : ERR_NONE;
-    state->response.error_message = mirror_problem_dup(&state->refusal, state->arena);
+        state->response.error_message.len > 0 ? ERR_INVALID_REQUEST : ERR_NONE;
     mirror_source_free(probe->source);
     net_reply(probe->req, &state->response);
     probe->broker->mirrors->probe_count--;
@@ -64,8 +65,11 @@ static void go_on(struct probe *probe)
 static void begin(struct probe *probe, const struct wire_describe_mirror_response *reversed)
 {
     mirror_probe_begin(&probe->state, probe->req->body, reversed);
-    probe->survey = mirror_survey_new(&(struct mirror_survey_options){
-        .image = probe->state.image, .mirror = &probe->state.mirror, .is_probe = true});
+    probe->survey =
+        mirror_survey_new(&(struct mirror_survey_options){.image = probe->state.image,
+                                                          .mirror = &probe->state.mirror,
+                                                          .defaults = probe->state.defaults,
+                                                          .is_probe = true});
     go_on(probe);
 }
 
@@ -102,7 +106,7 @@ void broker_mirrors_probe(void *broker, struct net_request *req)
     *probe = (struct probe){.broker = b, .req = req, .source = mirror_source_new(b, &target)};
     probe->state = (struct mirror_probe){.image = metadata_image_ref(b->image),
                                          .arena = &req->arena,
-                                         .has_authorizer = b->guard->authorizer != NULL};
+                                         .defaults = mirror_broker_defaults(b)};
     b->mirrors->probe_count++;
     list_add_tail(&b->mirrors->probes, &probe->node);
     net_timer_init(&probe->timer, b->loop, respond, probe);

@@ -193,14 +193,16 @@ static void on_committed(struct group_token *token, const void *body)
     finish_one(s);
 }
 
-static void submit(struct sync *s, struct slice group, struct wire_header header, const void *body)
+static void submit(struct sync *s, struct slice group, struct wire_header header, const void *body,
+                   bool keeps_local)
 {
     struct commit *commit = ARENA_NEW(&s->req->arena, struct commit);
-    *commit = (struct commit){
-        {s->req, on_committed, &commit->header, !mirror_is_checkpoint_group(group), false},
-        header,
-        s,
-        group};
+    *commit = (struct commit){.header = header, .sync = s, .group = group};
+    commit->token = (struct group_token){.req = s->req,
+                                         .reply = on_committed,
+                                         .part = &commit->header,
+                                         .is_mirrored = !mirror_is_checkpoint_group(group),
+                                         .keeps_local = keeps_local};
     s->waiting++;
     if (header.api_key != WIRE_API_OFFSET_COMMIT &&
         metadata_feature_level(s->broker->image, slice_str(METADATA_SHARE_FEATURE)) == 0) {
@@ -234,7 +236,7 @@ static void commit_share_group(struct sync *s, const struct wire_mirror_group *g
         topic->partitions[topic->partitions_count++].start_offset = group->offsets[i].offset;
     }
     submit(s, group->group_id, (struct wire_header){.api_key = WIRE_API_ALTER_SHARE_GROUP_OFFSETS},
-           request);
+           request, false);
 }
 
 /* Commits one batch of one topic, from that offset of the group on. Returns how many it had. */
@@ -251,7 +253,7 @@ static int32_t commit_some(struct sync *s, const struct wire_mirror_group *group
     topic->name = topic_name(s, first);
     for (const struct wire_mirror_offset *o = first;
          o < group->offsets + group->offsets_count && uuid_eq(o->topic_id, first->topic_id) &&
-         bytes < COMMIT_BYTES_MAX;
+         o->is_mirrored == first->is_mirrored && bytes < COMMIT_BYTES_MAX;
          o++) {
         /* The source's leader epoch would stall a consumer. */
         topic->partitions = GROW(arena, topic->partitions, topic->partitions_count);
@@ -266,7 +268,7 @@ static int32_t commit_some(struct sync *s, const struct wire_mirror_group *group
     }
     submit(s, group->group_id,
            (struct wire_header){.api_key = WIRE_API_OFFSET_COMMIT, .api_version = COMMIT_VERSION},
-           request);
+           request, first->is_mirrored);
     return topic->partitions_count;
 }
 

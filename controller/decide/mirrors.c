@@ -1,6 +1,7 @@
 /* AlterMirror; see mirrors.h. */
 #include "controller/decide/mirrors.h"
 
+#include "base/grow.h"
 #include "controller/decide/topics.h"
 #include "metadata/pattern.h"
 #include "metadata/topic_name.h"
@@ -9,6 +10,7 @@
 #include <inttypes.h>
 
 #define REFUSE(a, e, ...) ((a)->why = decide_text((a)->in->arena, __VA_ARGS__), (e))
+#define ADD_REASON(a, ...) add_reason(a, decide_text((a)->in->arena, __VA_ARGS__))
 
 enum {
     INTERVAL_MS = 10000,
@@ -27,7 +29,21 @@ struct alter {
     int64_t now_ms;
     struct decision *out;
     struct slice why;
+    struct slice *reasons;
+    int32_t reason_count;
 };
+
+static void add_reason(struct alter *a, struct slice reason)
+{
+    a->reasons = GROW(a->in->arena, a->reasons, a->reason_count);
+    a->reasons[a->reason_count++] = reason;
+    a->why = a->reasons[0];
+}
+
+static enum err check_reasons(const struct alter *a)
+{
+    return a->reason_count > 0 ? ERR_POLICY_VIOLATION : ERR_NONE;
+}
 
 struct metadata_mirror *decide_mirror_version(const struct metadata_mirror *mirror, int32_t state,
                                               int64_t now_ms, struct decision *out)
@@ -166,7 +182,7 @@ static enum err adopt(struct alter *a, const struct wire_mirror_adopted *from)
     struct metadata_mirrored_topic record = metadata_mirrored_topic(image, topic->id);
     record.mirror_id = a->request->mirror_id;
     record.source_topic_id = from->source_topic_id;
-    record.complete_ms = max_i64(from->complete_ms, 0);
+    record.complete_ms = min_i64(max_i64(from->complete_ms, 0), a->now_ms);
     record.is_covered = false;
     record.is_frozen = false;
     record.frozen_version = INT32_MAX; /* a delayed FREEZE of the old mirror changes nothing */
@@ -224,6 +240,14 @@ static enum err create(struct alter *a)
                                            factor, (int64_t)metadata_broker_count(a->in->image)),
                                        .copies_acls = true};
     TRY(set_options(a, mirror));
+    for (int32_t i = 0; i < request->probed_topics_count; i++) {
+        struct slice why = SLICE_NULL;
+        if (decide_mirror_try_topic(a->in, mirror, &request->probed_topics[i], &why) != ERR_NONE) {
+            ADD_REASON(a, "Topic %.*s cannot be copied: %.*s",
+                       SLICE_ARG(request->probed_topics[i].name), SLICE_ARG(why));
+        }
+    }
+    TRY(check_reasons(a));
     for (int32_t i = 0; i < request->adopted_count; i++) {
         TRY(adopt(a, &request->adopted[i]));
     }
@@ -305,12 +329,39 @@ static struct metadata_mirror *begin_stop(struct alter *a, int32_t state)
     return mirror;
 }
 
+/* Adds a reason, and returns true, if the topic copies nothing until an operator acts. */
+static bool report_failure(struct alter *a, struct uuid topic_id)
+{
+    const struct metadata_topic *topic = metadata_topic_by_id(a->in->image, topic_id);
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        int32_t failure = metadata_mirrored_partition(a->in->image, topic_id, i).failure;
+        if (failure != METADATA_MIRROR_NO_FAILURE && failure != METADATA_MIRROR_COPY_INTERRUPTED) {
+            ADD_REASON(a, "Partition %.*s-%d has failed: %s.", SLICE_ARG(topic->name), i,
+                       metadata_mirror_failure_text(failure));
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A promotion that cannot end would leave both clusters read-only. */
+static enum err check_no_failure(struct alter *a)
+{
+    struct metadata_iter it = metadata_mirrored_topics(a->in->image);
+    for (const struct metadata_mirrored_topic *t;
+         (t = metadata_mirrored_topic_next(&it, a->mirror->id)) != NULL;) {
+        (void)report_failure(a, t->topic_id);
+    }
+    return check_reasons(a);
+}
+
 static enum err promote(struct alter *a)
 {
     if (a->mirror->is_failover) {
         return REFUSE(a, ERR_INVALID_REQUEST, "The mirror has failed over.");
     }
     if (a->mirror->state < METADATA_MIRROR_STOPPING) {
+        TRY(check_no_failure(a));
         struct metadata_mirror *mirror = begin_stop(a, METADATA_MIRROR_PROMOTING);
         mirror->allows_active_groups = a->request->allow_active_groups;
         mirror->may_have_frozen = true;
@@ -326,24 +377,20 @@ static enum err check_complete(struct alter *a)
     struct metadata_iter it = metadata_mirrored_topics(image);
     int32_t missing = checkpoint.topic_count;
     if (checkpoint.time_ms < 0) {
-        return REFUSE(a, ERR_POLICY_VIOLATION, "The mirror has no checkpoint.");
+        ADD_REASON(a, "The mirror has no checkpoint.");
     }
     for (const struct metadata_mirrored_topic *t;
          (t = metadata_mirrored_topic_next(&it, a->mirror->id)) != NULL; missing--) {
         struct slice name = metadata_topic_by_id(image, t->topic_id)->name;
-        int32_t failed = decide_mirror_first_failed(image, t->topic_id);
-        if (failed >= 0) {
-            return REFUSE(a, ERR_POLICY_VIOLATION, "Partition %.*s-%d has failed.", SLICE_ARG(name),
-                          failed);
-        }
-        if (!t->is_covered) {
-            return REFUSE(a, ERR_POLICY_VIOLATION, "The copy of topic %.*s is incomplete.",
-                          SLICE_ARG(name));
+        bool is_whole = t->is_covered && decide_mirror_first_failed(image, t->topic_id) < 0;
+        if (!is_whole && !report_failure(a, t->topic_id)) {
+            ADD_REASON(a, "The copy of topic %.*s is incomplete.", SLICE_ARG(name));
         }
     }
-    return missing > 0 ? REFUSE(a, ERR_POLICY_VIOLATION,
-                                "%d of the source's topics are missing here.", missing)
-                       : ERR_NONE;
+    if (missing > 0) {
+        ADD_REASON(a, "%d of the source's topics are missing here.", missing);
+    }
+    return check_reasons(a);
 }
 
 static enum err fail_over(struct alter *a)
@@ -477,7 +524,10 @@ void decide_alter_mirror(const struct decide_input *in, const struct decide_quor
     }
     struct wire_alter_mirror_response *response =
         ARENA_NEW(in->arena, struct wire_alter_mirror_response);
-    *response = (struct wire_alter_mirror_response){
-        .error_code = err_wire(e), .error_message = e == ERR_NONE ? SLICE_NULL : a.why};
+    *response =
+        (struct wire_alter_mirror_response){.error_code = err_wire(e),
+                                            .error_message = e == ERR_NONE ? SLICE_NULL : a.why,
+                                            .reasons = a.reasons,
+                                            .reasons_count = a.reason_count};
     out->response = response;
 }

@@ -10,7 +10,8 @@
 /* AlterMirror: all of it or nothing. Repeating a request is harmless. The first mirror raises
  * METADATA_MIRROR_FEATURE; of `quorum` only the voters are read.
  * Errors: RESOURCE_NOT_FOUND, DUPLICATE_RESOURCE, INVALID_REQUEST (an option, or the mirror's
- * state), POLICY_VIOLATION (a loss was not accepted), INVALID_UPDATE_VERSION. */
+ * state), POLICY_VIOLATION (a loss was not accepted, or topics are in the way: see Reasons),
+ * INVALID_UPDATE_VERSION. */
 void decide_alter_mirror(const struct decide_input *in, const struct decide_quorum *quorum,
                          int64_t now_ms, const struct wire_alter_mirror_request *request,
                          struct decision *out);
@@ -20,6 +21,12 @@ void decide_alter_mirror(const struct decide_input *in, const struct decide_quor
  * mirror has changed since), INVALID_REQUEST, and those of CreateAcls. */
 void decide_commit_mirror(const struct decide_input *in, int64_t now_ms,
                           const struct wire_commit_mirror_request *request, struct decision *out);
+
+/* Would CommitMirror create that topic for the mirror, or give an adopted one those settings? */
+enum err decide_mirror_try_topic(const struct decide_input *in,
+                                 const struct metadata_mirror *mirror,
+                                 const struct wire_mirror_probed_topic *topic,
+                                 struct slice *why) MUST_USE;
 
 /* Adds the next version of the mirror, in that state; valid until the next record is added. */
 struct metadata_mirror *decide_mirror_version(const struct metadata_mirror *mirror, int32_t state,

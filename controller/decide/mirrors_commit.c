@@ -166,6 +166,29 @@ static enum err commit_topic(struct commit *c, const TOPIC *from, struct slice *
                : ERR_NONE;
 }
 
+enum err decide_mirror_try_topic(const struct decide_input *in,
+                                 const struct metadata_mirror *mirror,
+                                 const struct wire_mirror_probed_topic *topic, struct slice *why)
+{
+    struct arena scratch = {0};
+    struct decide_input trial = *in;
+    struct decision dropped;
+    trial.arena = &scratch;
+    decision_init(&dropped, &scratch);
+    struct commit c = {.in = &trial, .mirror = mirror, .out = &dropped};
+    TOPIC from = {.name = topic->name,
+                  .partitions = topic->partitions,
+                  .settings = topic->settings,
+                  .settings_count = topic->settings_count};
+    enum err e = metadata_topic_by_name(in->image, from.name) == NULL
+                     ? commit_topic(&c, &from, why)
+                     : update_settings(&c, &from, why);
+    *why = e != ERR_NONE && why->len > 0 ? arena_dup(in->arena, *why) : slice_str(err_text(e));
+    map_fini(&c.seen);
+    arena_fini(&scratch);
+    return e;
+}
+
 /* What does not fit into one decision is left for the coordinator's next request. */
 static enum err commit_topics(struct commit *c)
 {

@@ -1,4 +1,5 @@
 /* Findings about disks that have failed, hang or run full, and about damaged replicas. */
+#include "health/mirrors.h"
 #include "health/private.h"
 #include "metadata/topic_name.h"
 
@@ -22,8 +23,12 @@ static const char *advise_retention(const struct evaluation *e,
     }
     return arena_printf(
         e->arena,
-        "craft config set topic %.*s retention.ms=MS, which deletes its older records for good",
-        SLICE_ARG(largest));
+        "craft config set topic %.*s retention.ms=MS, which deletes its older records for good%s",
+        SLICE_ARG(largest),
+        health_topic_follows_source(e->facts, largest)
+            ? " (at its mirror's source, which deletes them in both clusters; or here, after craft "
+              "mirror alter --own-retention)"
+            : "");
 }
 
 static void check_dir(const struct evaluation *e, int32_t id,

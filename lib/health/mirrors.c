@@ -65,17 +65,28 @@ static int compare_topic(const void *name, const void *topic)
     return slice_cmp(*(const struct slice *)name, ((const struct wire_mirror_topic *)topic)->name);
 }
 
-bool health_topic_is_mirrored(const struct health_facts *facts, struct slice topic)
+static const STATUS *mirror_of(const struct health_facts *facts, struct slice topic)
 {
     for (size_t i = 0; i < facts->mirror_count; i++) {
         const STATUS *s = facts->mirrors[i].status; /* its topics are sorted */
         if (s != NULL && s->state != METADATA_MIRROR_STOPPED && s->topics_count > 0 &&
             bsearch(&topic, s->topics, (size_t)s->topics_count, sizeof *s->topics, compare_topic) !=
                 NULL) {
-            return true;
+            return s;
         }
     }
-    return false;
+    return NULL;
+}
+
+bool health_topic_is_mirrored(const struct health_facts *facts, struct slice topic)
+{
+    return mirror_of(facts, topic) != NULL;
+}
+
+bool health_topic_follows_source(const struct health_facts *facts, struct slice topic)
+{
+    const STATUS *s = mirror_of(facts, topic);
+    return s != NULL && s->options.own_retention <= 0;
 }
 
 /* ---- findings ---- */
@@ -117,8 +128,9 @@ static void check_progress(const struct evaluation *e, const char *name, const S
         f->problem = "mirror_stuck";
     } else if (s->state == METADATA_MIRROR_PROMOTING && is_stuck) {
         health_fail(f, HEALTH_NOBODY,
-                    "neither cluster may be taking writes: remove the cause, give up with craft "
-                    "mirror resume, or go on without the source with craft mirror failover");
+                    "neither cluster may be taking writes: remove the cause, or give up with craft "
+                    "mirror resume. If the source is lost, craft mirror failover --dry-run shows "
+                    "what going on without it costs");
         f->problem = "mirror_stuck";
     } else if (s->state < METADATA_MIRROR_PROMOTING && is_old) {
         health_warn(f, HEALTH_NOBODY,
@@ -141,21 +153,23 @@ static void check_partitions(const struct evaluation *e, const char *name,
                        SLICE_ARG(t->topic->name), t->partition,
                        metadata_mirror_failure_text(t->topic->partitions[t->partition].failure)),
             HEALTH_NOBODY,
-            "they copy nothing until craft mirror recopy or craft mirror resume; craft "
-            "mirror status says which one helps each");
+            "craft mirror status says what helps each. craft mirror recopy and craft topic delete "
+            "discard "
+            "this copy, and with it the records that the source no longer has: export those first");
         health_name_problem(e->report, "mirror_failed");
     }
     t = &sums->skipped;
     if (t->topic != NULL) {
-        health_warn(
-            health_add(e->report, HEALTH_MIRROR, name,
-                       "the source has deleted records of %" PRId64
-                       " partitions before they were copied, such as %.*s-%" PRId32
-                       " below offset %" PRId64,
-                       t->count, SLICE_ARG(t->topic->name), t->partition,
-                       t->topic->partitions[t->partition].skipped_to),
-            HEALTH_NOBODY,
-            "raise the source's retention or the throttle; craft mirror resume clears this");
+        health_warn(health_add(e->report, HEALTH_MIRROR, name,
+                               "the source has deleted records of %" PRId64
+                               " partitions before they were copied, such as %.*s-%" PRId32
+                               " below offset %" PRId64,
+                               t->count, SLICE_ARG(t->topic->name), t->partition,
+                               t->topic->partitions[t->partition].skipped_to),
+                    HEALTH_NOBODY,
+                    "that is harmless where an application purges what it has processed, as Kafka "
+                    "Streams does. Otherwise raise the source's retention or the throttle; craft "
+                    "mirror resume clears this");
         health_name_problem(e->report, "mirror_skipped");
     }
 }
@@ -174,9 +188,12 @@ static void check_topics(const struct evaluation *e, const char *name, const STA
         health_name_problem(e->report, "mirror_incomplete");
     }
     if (copying->topic != NULL && s->checkpoint_ms >= 0) {
+        struct slice problem = copying->topic->problem;
         health_warn(health_add(e->report, HEALTH_MIRROR, name,
-                               "%" PRId64 " topics are not in the checkpoint yet, such as %.*s",
-                               copying->count, SLICE_ARG(copying->topic->name)),
+                               "%" PRId64 " topics are not in the checkpoint%s, such as %.*s%s%s",
+                               copying->count, problem.len > 0 ? "" : " yet",
+                               SLICE_ARG(copying->topic->name), problem.len > 0 ? ": " : "",
+                               problem.len > 0 ? printable(e, problem) : ""),
                     HEALTH_NOBODY,
                     "a failover would leave them incomplete; craft mirror status shows whether "
                     "their copy advances");
@@ -194,8 +211,12 @@ static void check_stopped(const struct evaluation *e, const char *name, const ST
                            "stopped, but the source has %" PRId64 " offsets that were never copied",
                            s->late_records),
                 HEALTH_NOBODY,
-                "move the producers that still write there, and save those records; then run craft "
-                "mirror reverse there, or craft mirror delete here");
+                "if this cluster has taken over, move the producers that still write there, save "
+                "those records, and see "
+                "craft mirror reverse --dry-run there. After a mere trial do not reverse, which "
+                "makes the source read-only: "
+                "delete the mirror and its topics here, with what was written to them, and create "
+                "it again");
     health_name_problem(e->report, "mirror_late_writes");
 }
 

@@ -27,7 +27,7 @@ const char *metadata_mirror_failure_text(int32_t failure)
                                       "(recopy, or resume --accept-loss)",
         [METADATA_MIRROR_MISSED_COMPACTION] =
             "the copy is more than delete.retention.ms behind, and may miss tombstones or abort "
-            "markers (recopy, or resume --accept-loss)",
+            "markers (raise that setting at the source; then recopy, or resume --accept-loss)",
         [METADATA_MIRROR_COPY_INTERRUPTED] = "a leader changed during the first copy of a "
                                              "compacted topic, which starts over",
         [METADATA_MIRROR_TAIL_IN_THE_WAY] = "the records that were never mirrored cannot be kept "

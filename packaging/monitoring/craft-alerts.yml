@@ -303,7 +303,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "partitions of mirror {{ $labels.target }} have stopped copying"
-          action: "craft mirror status {{ $labels.target }} has the cause of each, and whether recopy or resume helps"
+          action: "craft mirror status {{ $labels.target }} has the cause of each, and whether resume helps, or recopy, which deletes this copy"
       - alert: CraftMirrorSkippedRecords
         expr: max by (cluster, target) (craft_health_finding{problem="mirror_skipped"}) > 0
         for: 1m
@@ -316,7 +316,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "mirror {{ $labels.target }} lacks topics of its source, or has not finished their first copy"
+          summary: "mirror {{ $labels.target }} lacks topics of its source, or has left them out of its checkpoint"
           action: "craft mirror status {{ $labels.target }} names them and the cause"
       - alert: CraftMirrorStopStuck
         expr: max by (cluster, target) (craft_health_finding{problem="mirror_stuck"}) > 0
@@ -331,7 +331,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the source of the stopped mirror {{ $labels.target }} has records that were never copied"
-          action: "move its producers and save those records; then craft mirror reverse there, or craft mirror delete here"
+          action: "move its producers and save those records; craft doctor says how to go on after a takeover, and after a trial"
       - alert: CraftDiskHangs
         expr: max by (cluster, target) (craft_health_finding{problem="disk_hangs"}) > 0
         for: 30s

@@ -27,7 +27,7 @@ night: ## for HOURS, every test outside CI and long searches; prints where each 
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=asan all test-programs
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/sim/sim_cluster \
-	    build/opt/tests/unit/sim/house/test_mirror_stops
+	    $(addprefix build/opt/tests/unit/sim/house/test_mirror_,stops history)
 	@$(MAKE) --no-print-directory V=fuzz fuzz-programs
 	@$(MAKE) --no-print-directory jepsen-ready
 	@$(PYTHON) tests/night.py --hours $(HOURS) $(ONLY)
@@ -110,7 +110,7 @@ sim: ## simulate clusters for SECONDS on all cores (tests/sim/cluster); a failur
 
 sim-mutants: ## injects known bugs; the cluster simulator must find each (tests/sim/mutants.py)
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/sim/sim_cluster \
-	    $(addprefix build/opt/tests/unit/sim/house/test_mirror_,stops faults)
+	    $(addprefix build/opt/tests/unit/sim/house/test_mirror_,stops faults history)
 	@$(PYTHON) tests/sim/mutants.py $(PLANT)
 
 .PHONY: test test-all test-races test-prometheus test-browser

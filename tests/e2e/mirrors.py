@@ -222,14 +222,15 @@ class Mirror:
         return self.name in self.here.call("DescribeMirror", 0)["Names"]
 
     def await_checkpoint(self, without: str = "") -> None:
-        """One that has all that the source has now, except for that topic."""
+        """One that has all that the source has now, except for those topics (with spaces)."""
         since_ms = now_ms()
         wanted = {name for name in self.source.topics() if name.startswith(f"{self.name}-")}
+        wanted -= set(without.split())
 
         def is_reached() -> bool:
             status = self.describe()
             covered = {topic["Name"] for topic in status["Topics"] if topic["IsCovered"]}
-            if status["CheckpointMs"] <= since_ms or covered != wanted - {without}:
+            if status["CheckpointMs"] <= since_ms or covered != wanted:
                 raise LookupError(status)  # shown after the deadline
             return True
         wait_for(is_reached, DEADLINE_S, "a checkpoint")

@@ -36,6 +36,7 @@ NOT_RUN = [
     ("tiered-storage#Quick start", 1, "needs an S3 server: make e2e-s3 has such settings"),
     ("security#A secured cluster", 2, "starts a cluster of its own: the_secured_demo"),
     ("mirroring#A drill", 7, "starts clusters of its own: the_mirroring_drill"),
+    ("mirroring#Moving teams one at a time", 4, "starts clusters of its own: the_move_by_teams"),
     ("security#OAuth", 2, "needs an issuer of tokens: logins.py has such settings"),
     ("security#SCRAM between controllers", 1,
      "replaces mutual TLS: test_site_files.py has such settings"),
@@ -145,19 +146,29 @@ def the_secured_demo() -> None:
             page.type("craft cluster kill --dir demo")
 
 
-@case
-def the_mirroring_drill() -> None:
+def consumed_in(section: str) -> list[int]:
+    """Runs a section of the page on mirroring."""
     consumed = []
     with tutorial("operators/mirroring.md") as page:
         try:
-            for block in blocks_in("mirroring#A drill"):
+            for block in blocks_in(f"mirroring#{section}"):
                 output = page.shell(block.text, 0)
                 assert not missing_lines(block.sample, output), output
                 consumed += [int(line) for line in output.splitlines() if line.isdigit()]
         finally:
             page.shell("for dir in east west; do craft cluster kill --dir $dir || true; done", 0)
         check_logs(page, "??st")
-    assert consumed == list(range(1, 103))
+    return consumed
+
+
+@case
+def the_mirroring_drill() -> None:
+    assert consumed_in("A drill") == list(range(1, 103))
+
+
+@case
+def the_move_by_teams() -> None:
+    assert consumed_in("Moving teams one at a time") == list(range(1, 102))
 
 
 @case

@@ -8,7 +8,7 @@ from txn import producer_of, write
 
 HOUR_MS = 3_600_000
 OLD = Site("old", {"message.max.bytes": 2_000_000})
-NEW = Site("new", {"authorizer.class.name": None})
+NEW = Site("new", {"authorizer.class.name": None, "craft.topic.rule.max.partitions": 2})
 
 
 @case
@@ -24,7 +24,8 @@ def create_is_refused_with_the_cause() -> None:
         NEW.delete_topics(topic)
         OLD.allow("shop", ("READ", "TOPIC", topic))
         assert "no authorizer" in mirror.create(status=1)
-        assert topic in mirror.create("--no-acls", "--dry-run")
+        report = mirror.create("--no-acls", "--dry-run")
+        assert topic in report and "groups none" in " ".join(report.split())
         assert "no mirror" in mirror.run("status", status=1)
 
 
@@ -113,6 +114,7 @@ def an_overtaken_partition_fails_until_it_is_copied_again() -> None:
         mirror.run("resume")
         assert "deleted records that were not copied" in mirror.await_failure(topic)
         assert "--accept-loss" in mirror.run("failover", status=1)
+        assert "has failed" in mirror.run("promote", status=1) and not OLD.is_read_only(topic)
         mirror.run("recopy", topic, "--dry-run")
         assert list(NEW.read(topic)) == list(range(10))
         mirror.run("recopy", topic)
@@ -154,14 +156,45 @@ def a_group_that_has_consumed_on_both_sides_needs_a_choice() -> None:
             trial.commit(trial.poll(DEADLINE_S), asynchronous=False)
             OLD.commit("running", topic, 7)
             mirror.await_checkpoint()
-            mirror.run("pause")
             NEW.commit("ended", topic, 9)
+            mirror.await_checkpoint()
+            assert NEW.committed("ended") == {0: 9}
+            mirror.await_checkpoint()
+            assert mirror.report("status")["contestedGroups"] == ["ended", "running"]
             refusal = mirror.run("failover", "--reset-groups", "running", status=1)
             assert "running has members" in refusal and "ended has consumed" in refusal
             mirror.run("failover", "--keep-groups", "running", "--reset-groups", "ended")
         finally:
             trial.close()
         assert (NEW.committed("running"), NEW.committed("ended")) == ({0: 3}, {0: 4})
+
+
+@case
+def a_commit_here_wins_over_one_that_the_mirror_has_planned() -> None:
+    with Mirror(OLD, NEW) as mirror:
+        topic = mirror.topic()
+        mirror.start()
+        NEW.commit("racing", topic, 9)
+        status = mirror.describe()
+        planned = {"TopicId": status["Topics"][0]["TopicId"], "Offset": 1, "IsMirrored": True}
+        response = NEW.call("SyncMirror", 0, MirrorId=status["MirrorId"], Version=status["Version"],
+                            CoordinatorEpoch=2**31 - 1,
+                            Commits=[{"GroupId": "racing", "Offsets": [planned]}])
+        assert response["ErrorCode"] == Error.UNSTABLE_OFFSET_COMMIT, response
+        assert NEW.committed("racing") == {0: 9}
+
+
+@case
+def without_an_authorizer_only_acls_on_its_topics_stop_a_mirror() -> None:
+    with Mirror(OLD, NEW) as mirror:
+        topic = mirror.topic()
+        mirror.start()
+        OLD.allow("team", ("READ", "GROUP", "theirs"))
+        mirror.await_checkpoint()
+        assert "has no authorizer" in mirror.run("failover", "--dry-run")
+        OLD.craft("acl", "remove", "allow", "User:team", "read", "group", "theirs")
+        OLD.allow("team", ("READ", "TOPIC", topic))
+        mirror.await_text("HeldBackBy", "no authorizer")
 
 
 @case
@@ -212,7 +245,7 @@ def the_lost_tail_is_noticed_not_reused_and_kept_by_a_reverse() -> None:
         tails = back.report("reverse", "--source", NEW.bootstrap)["tails"]
         assert columns(tails, "firstOffset", "lastOffset") == [(10, 14)]
         assert OLD.is_read_only(topic)
-        back.run("promote")
+        assert back.report("promote")["tails"] == tails
         OLD.append(topic)
         assert list(OLD.read(topic)) == [*range(15), 10 + MARGIN, 11 + MARGIN]
 
@@ -221,14 +254,18 @@ def the_lost_tail_is_noticed_not_reused_and_kept_by_a_reverse() -> None:
 def a_reverse_is_refused_if_it_cannot_keep_the_tail() -> None:
     with Mirror(OLD, NEW) as mirror, Mirror(NEW, OLD, mirror.name) as back:
         long, compacted = mirror.topic("long"), mirror.topic("keys", cleanup_policy="compact")
+        purged = mirror.topic("purged")
         mirror.start()
         mirror.run("failover", "--margin", "2")
         OLD.append(long, 3)
         OLD.append(compacted)
+        OLD.append(purged)
+        assert NEW.delete_records(purged, NEW.append(purged)) == Error.NONE
         refusal = back.run("reverse", "--source", NEW.bootstrap, status=1)
         assert "offsets 10 to 12" in refusal and "is compacted" in refusal
+        assert "log now begins after them" in refusal
         assert not back.exists() and OLD.append(long) == 13
-        OLD.delete_topics(long, compacted)
+        OLD.delete_topics(long, compacted, purged)
         NEW.append(long)
         back.run("reverse", "--source", NEW.bootstrap)
         back.await_checkpoint()
@@ -252,6 +289,67 @@ def a_promotion_freezes_the_source_until_it_is_thawed() -> None:
         mirror.run("delete")
         OLD.craft("mirror", "thaw", topic)
         assert NEW.append(topic) == OLD.append(topic) == 12
+
+
+@case
+def a_change_of_direction_deletes_and_skips_only_what_is_accepted() -> None:
+    with Mirror(OLD, NEW) as mirror, Mirror(NEW, OLD, mirror.name) as back:
+        topic, source = mirror.topic(retention_ms=-1), ("--source", NEW.bootstrap)
+        OLD.commit("slow", topic, 2)
+        mirror.start("--own-retention", "--throttle", "5000000")
+        NEW.configure(topic, retention_ms=1)
+        NEW.await_offset(topic, EARLIEST, 10)
+        for verb in "promote", "failover":
+            assert "slow would skip" in mirror.run(verb, status=1)
+        assert topic not in OLD.call("DescribeMirror", 0)["FrozenTopics"]
+        skips = mirror.report("promote", "--accept-loss")["skips"]
+        assert columns(skips, "group", "firstOffset", "lastOffset") == [("slow", 2, 9)]
+
+        assert "older records" in back.run("reverse", *source, "--source-retention", status=1)
+        plan = back.report("reverse", *source, "--source-retention", "--accept-loss", "--dry-run")
+        assert columns(plan["deleted"], "firstOffset", "lastOffset") == [(0, 9)]
+        assert plan["lessRetention"] == [f"{topic}: retention.ms from -1 to 1"]
+        back.run("reverse", *source)
+        for _ in range(3):
+            back.await_checkpoint()
+        assert len(OLD.read(topic)) == 10 and OLD.settings_of(topic)["retention.ms"] == "-1"
+        assert back.report("status")["throttle"] == 5000000
+
+
+@case
+def expired_records_refuse_no_reverse_and_the_gap_is_not_counted_as_old() -> None:
+    with Mirror(OLD, NEW) as mirror, Mirror(NEW, OLD, mirror.name) as back:
+        topic = mirror.topic(records=0, retention_ms=-1)
+        OLD.append(topic, 10, age_ms=2 * HOUR_MS)
+        OLD.append(topic)  # keeps the segment
+        OLD.configure(topic, retention_ms=HOUR_MS)
+        mirror.start()
+        mirror.run("failover")
+        NEW.append(topic)
+        assert NEW.delete_records(topic, 10) == Error.NONE
+        assert back.report("reverse", "--source", NEW.bootstrap)["deleted"] == []
+        back.await_checkpoint()
+        assert NEW.delete_records(topic, 11) == Error.NONE
+        OLD.await_offset(topic, EARLIEST, 11)
+        assert back.report("failover", "--dry-run")["retention"] == []
+
+
+@case
+def create_tries_each_topic_and_says_what_is_less_durable() -> None:
+    with Mirror(OLD, NEW) as mirror:
+        durable = mirror.topic("durable", 0, flush_messages=1, min_insync_replicas=2)
+        wide = [mirror.topic(f"wide{number}", 0) for number in range(2)]
+        for topic in wide:
+            assert OLD.grow(topic, 3) == Error.NONE
+        for words in [["--dry-run"], []]:
+            refusal = mirror.create(*words, status=1)
+            assert all(f"{topic} cannot be copied" in refusal for topic in wide), refusal
+        OLD.delete_topics(*wide)
+        difference = f"{durable}: min.insync.replicas is 2 at the source, and 1 here"
+        assert difference in mirror.create()
+        mirror.await_checkpoint()
+        assert NEW.settings_of(durable)["flush.messages"] == "1"
+        assert difference in mirror.report("promote", "--dry-run")["differences"]
 
 
 with OLD, NEW:

@@ -366,7 +366,25 @@ def a_tiered_copy_is_read_across_the_gap() -> None:
 
 
 @case
-def mirrored_offsets_do_not_expire() -> None:
+def tiers_are_taken_over_and_values_out_of_range_are_repaired() -> None:
+    theirs = {"remote.storage.enable": "true", "local.retention.ms": "7200000",
+              "delete.retention.ms": "-1"}  # Redpanda's default
+
+    def report_settings(response: Any) -> None:
+        for setting in response["Results"][0]["Configs"]:
+            setting["Value"] = theirs.get(setting["Name"], setting["Value"])
+    with Mirror(OLD, NEW) as mirror, PROXY.editing(DescribeConfigs=report_settings):
+        topic = mirror.topic()
+        mirror.start(address=PROXY.address)
+        expected = theirs | {"delete.retention.ms": str(2**63 - 1)}
+        assert NEW.settings_of(topic).items() >= expected.items()
+        OLD.configure(topic, retention_ms=3600000)
+        mirror.await_checkpoint()
+        assert NEW.settings_of(topic)["local.retention.ms"] == "3600000"
+
+
+@case
+def mirrored_offsets_expire_only_from_the_stop_on() -> None:
     with Mirror(OLD, NEW) as mirror:
         topic, local = mirror.topic(), unique("local")
         OLD.commit("idle", topic, 4)
@@ -377,8 +395,12 @@ def mirrored_offsets_do_not_expire() -> None:
         NEW.restart({})
         wait_for(lambda: not NEW.committed(local), 60 + DEADLINE_S, "a younger offset expires")
         assert NEW.committed("idle") == {0: 4}
+        began = time.monotonic()
         mirror.run("failover")
+        mirror.run("delete")
         assert NEW.committed("idle") == {0: 4}
+        wait_for(lambda: not NEW.committed("idle"), 60 + DEADLINE_S, "the copied offset expires")
+        assert time.monotonic() - began >= 60
 
 
 with OLD, NEW:

@@ -10,7 +10,7 @@ import issuer
 from certificates import install, issue
 from guarded import MODULES
 from lib import BIN, Error, case, check_end, fresh_dir, main, unique
-from mirrors import Mirror, Site
+from mirrors import Mirror, Site, columns
 
 KEYS = fresh_dir("keys")
 PASSWORD = "a pass-phrase=of#the:mirror"
@@ -77,6 +77,9 @@ def wrong_credentials_are_refused_with_the_cause() -> None:
         for mechanism in "GSSAPI", "AWS_MSK_IAM":
             text = right.replace("SCRAM-SHA-512", mechanism)
             assert "SCRAM" in mirror.create(*config(text), address=SCRAM, status=1)
+        iam = (right.replace("SCRAM-SHA-512", "OAUTHBEARER") + "sasl.login.callback.handler.class="
+               "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler")
+        assert "MSK's IAM" in mirror.create(*config(iam), address=SCRAM, status=1)
         assert not mirror.exists()
 
 
@@ -100,6 +103,32 @@ def each_missing_permission_is_named() -> None:
         OLD.allow("limited", ("ALTER", "CLUSTER", "kafka-cluster"))
         mirror.run("promote")
         assert mirror.is_equal(topic)
+
+
+@case
+def denied_topics_are_all_named_and_hold_nothing_back_once_excluded() -> None:
+    options = config(new_user("revoked"))
+    with Mirror(OLD, NEW) as mirror:
+        kept, *denied = (mirror.topic(suffix) for suffix in ("kept", "d1", "d2"))
+        assert f"{kept}: no ACL at the source" in mirror.create("--dry-run")
+        permit("revoked", kept)
+        for topic in denied:
+            OLD.allow("revoked", ("READ", "TOPIC", topic), ("DESCRIBE_CONFIGS", "TOPIC", topic))
+        OLD.commit("stuck", denied[0], 1)
+        assert "no ACL" not in mirror.create(*options, address=SCRAM)
+        mirror.await_checkpoint()
+        for topic in denied:
+            OLD.deny("revoked", ("READ", "TOPIC", topic))
+            OLD.append(topic)
+        mirror.run("alter", "--source", SCRAM, *options, "--exclude-topics", "|".join(denied))
+        OLD.commit("moving", kept, 7)
+        mirror.await_checkpoint(without=" ".join(denied))
+        assert NEW.committed("moving") == {0: 7}
+        for verb in "promote", "failover":
+            refusal = mirror.run(verb, status=1)
+            assert all(topic in refusal for topic in denied), refusal
+        uncovered = mirror.report("failover", "--accept-loss")["uncovered"]
+        assert columns(uncovered, "topic", "groups") == [(denied[0], "stuck"), (denied[1], "")]
 
 
 @case
@@ -227,11 +256,13 @@ def acls_are_copied_for_the_mirrors_resources_only() -> None:
         OLD.allow("shop", ("WRITE", "TOPIC", topic), ("READ", "GROUP", "carts"),
                   ("WRITE", "TRANSACTIONAL_ID", "till"), ("READ", "TOPIC", "unmirrored"),
                   ("ALTER", "CLUSTER", "kafka-cluster"))
+        OLD.allow("reader", ("READ", "GROUP", "reports"))  # its topic may be open to everyone
         OLD.allow("auditor", ("READ", "TOPIC", "*"))
         for site, user in (OLD, "leaver"), (OLD, "both"), (NEW, "both"):
             site.allow(user, ("READ", "TOPIC", topic))
         mirror.start()
         assert resources_of("shop") == {topic, "carts", "till"}
+        assert resources_of("reader") == {"reports"}
         assert resources_of("auditor") == resources_of("leaver") == {topic}
         for user in "leaver", "both":
             OLD.craft("acl", "remove", "allow", f"User:{user}", "read", "topic", topic)
@@ -240,7 +271,7 @@ def acls_are_copied_for_the_mirrors_resources_only() -> None:
         assert not resources_of("leaver") and resources_of("both") == {topic}
         [denial] = report["denials"]
         assert "User:shop" in denial and topic in denial
-        assert report["principalsWithoutUser"] == ["User:auditor"]
+        assert report["principalsWithoutUser"] == ["User:auditor", "User:reader"]
 
 
 with OLD, NEW:

@@ -519,6 +519,7 @@ def a_mirror_goes_wrong(cluster: Watched, watch: Prometheus) -> None:
     producer.commit_transaction(30)
     source.stop("broker-1")
     with watch.raises("CraftMirrorStopStuck"), cluster.dial(1) as broker:
+        broker.call("DeleteTopics", 5, TimeoutMs=30000, TopicNames=["doomed"])  # it has failed
         assert broker.call("AlterMirror", 0, Action=PROMOTE, Name="dr")["ErrorCode"] == 0
         set_clocks_ahead(2)
     with watch.raises("CraftMirrorLateWrites"):

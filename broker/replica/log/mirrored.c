@@ -13,6 +13,19 @@ bool replica_is_settled(const struct replica *r)
            r->part.high_watermark == store_log_end_offset(r->log);
 }
 
+bool replica_mirror_is_full(const struct replica *r)
+{
+    if (!r->mirror.is_mirrored || r->part.role != PARTITION_ROLE_LEADER) {
+        return false;
+    }
+    bool has_full_follower = false;
+    for (int i = 0; i < r->part.remotes_count; i++) {
+        has_full_follower |= r->part.remotes[i].disk_full;
+    }
+    return replica_lacks_space(r) ||
+           (has_full_follower && partition_check_min_isr(&r->part) != ERR_NONE);
+}
+
 enum wire_writers replica_writers(const struct replica *r)
 {
     if (r->mirror.is_mirrored) {

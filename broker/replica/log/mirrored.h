@@ -23,6 +23,10 @@ static inline bool replica_applies_retention(const struct replica *r)
     return r->config.delete &&(!r->mirror.is_mirrored || r->mirror.has_own_retention);
 }
 
+/* Of a leader: has a full disk, its own or a follower's, stopped its mirror? The copied retention
+ * then applies, and the source's deletions wait for no checkpoint. */
+bool replica_mirror_is_full(const struct replica *r);
+
 /* Compaction may have been switched off at the source before any later record was written. */
 static inline int64_t replica_compactable_end(const struct replica *r)
 {

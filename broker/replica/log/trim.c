@@ -197,7 +197,8 @@ static struct store_retention retention_of(struct replica *r)
     if (replica_is_tiered(r)) {
         return local_retention(r);
     }
-    if (!replica_applies_retention(r) || !replica_has_authority(r)) {
+    bool applies = replica_applies_retention(r) || (replica_mirror_is_full(r) && r->config.delete);
+    if (!applies || !replica_has_authority(r)) {
         return only_deleted(r);
     }
     if (replica_local_start(r) == store_log_end_offset(r->log)) { /* after DeleteRecords */

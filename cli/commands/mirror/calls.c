@@ -2,6 +2,7 @@
 #include "cli/client/admin/configs.h"
 #include "cli/commands/mirror/mirror.h"
 #include "cli/frame/match.h"
+#include "metadata/settings/rows.h"
 
 enum { POLL_MIN_MS = 100, POLL_MAX_MS = 2000, WAIT_S = 300, SAY_MS = 3000 };
 
@@ -49,7 +50,7 @@ const MIRROR_STATUS *mirror_fresh_status(struct cli *cli, bool with_source)
             now->rounds < first->rounds) {
             first = now;
         } else if (now->rounds >= first->rounds + 2 &&
-                   (!with_source || now->state == METADATA_MIRROR_STOPPING ||
+                   (!with_source || now->state >= METADATA_MIRROR_STOPPING ||
                     now->surveys >= first->surveys + 2)) {
             return now;
         }
@@ -119,12 +120,36 @@ void mirror_send(struct cli *cli, const struct wire_alter_mirror_request *reques
 {
     const void *body = NULL;
     client_restart_clock(cli);
-    enum err e = ask_try(cli, NULL, CLIENT_CALL(ASK_ACTIVE, ALTER_MIRROR, 0, request), &body);
-    if (e == ERR_POLICY_VIOLATION && request->action == WIRE_MIRROR_FAILOVER) {
-        cli_fail(cli, "%.*s To fail over with what is here, add --accept-loss.",
-                 SLICE_ARG(cli->message));
+    mirror_need(cli, ask_try(cli, NULL, CLIENT_CALL(ASK_ACTIVE, ALTER_MIRROR, 0, request), &body));
+}
+
+static void complain_escaped(struct cli *cli, struct slice text)
+{
+    buf_reset(&cli->why);
+    table_put_escaped(&cli->why, text);
+    cli_complain(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
+}
+
+bool mirror_try(struct cli *cli, const struct wire_alter_mirror_request *request)
+{
+    struct wire_alter_mirror_request sent = *request;
+    const void *body = NULL;
+    sent.validate_only |= cli->has_failed;
+    client_restart_clock(cli);
+    enum err e = ask_try(cli, NULL, CLIENT_CALL(ASK_ACTIVE, ALTER_MIRROR, 0, &sent), &body);
+    if (e != ERR_POLICY_VIOLATION) {
+        mirror_need(cli, e);
+        return !cli->has_failed;
     }
-    mirror_need(cli, e);
+    const struct wire_alter_mirror_response *response = body;
+    complain_escaped(cli, response->error_message); /* the first reason, also from release 0.4.0 */
+    for (int32_t i = 1; i < response->reasons_count; i++) {
+        complain_escaped(cli, response->reasons[i]);
+    }
+    if (request->action == WIRE_MIRROR_FAILOVER) {
+        cli_say(cli, "To fail over with what is here, add --accept-loss.");
+    }
+    return false;
 }
 
 bool mirror_matches(struct cli *cli, struct slice regex, struct slice name)
@@ -148,4 +173,14 @@ struct slice mirror_topic_setting(struct cli *cli, struct slice topic, const cha
     bool has = configs_describe(cli, NULL, &question, &response) == ERR_NONE &&
                response->results_count == 1 && response->results[0].configs_count == 1;
     return has ? response->results[0].configs[0].value : SLICE_NULL;
+}
+
+int64_t mirror_retention(struct cli *cli, struct slice topic, const char *name)
+{
+    struct slice policy = mirror_topic_setting(cli, topic, "cleanup.policy");
+    int64_t limit = -1;
+    if (settings_list_has(policy, "delete")) {
+        (void)args_parse_number(mirror_topic_setting(cli, topic, name), &limit);
+    }
+    return limit;
 }

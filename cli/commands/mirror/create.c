@@ -1,8 +1,6 @@
 /* craft mirror create, alter and reverse: a broker tries the source before anything is stored. */
 #include "cli/commands/mirror/mirror.h"
 
-#include <inttypes.h>
-
 #define PROBED struct wire_probe_mirror_response
 
 enum { PROBE_MS = 65000 };
@@ -55,6 +53,8 @@ static const PROBED *probe(struct cli *cli, struct wire_alter_mirror_request *al
     alter->source_cluster_id = probed->source_cluster_id;
     alter->adopted = probed->adopted;
     alter->adopted_count = probed->adopted_count;
+    alter->probed_topics = probed->topics;
+    alter->probed_topics_count = alter->action == WIRE_MIRROR_CREATE ? probed->topics_count : 0;
     return probed;
 }
 
@@ -67,15 +67,20 @@ static struct wire_alter_mirror_request *request_of(struct cli *cli, enum wire_m
     return request;
 }
 
-static struct mirror_report report_source(struct cli *cli, const PROBED *probed)
+static struct mirror_report report_source(struct cli *cli, const PROBED *probed, bool is_accepted)
 {
     struct mirror_report report = mirror_report_new(cli);
     MIRROR_FIELD(&report, "mirror", "name", cli->args.words[0]);
-    MIRROR_FIELD(&report, "created", "created", (bool)!cli_has(cli, "dry-run"));
+    MIRROR_FIELD(&report, "created", "created", (bool)(is_accepted && !cli_has(cli, "dry-run")));
     MIRROR_FIELD(&report, "source cluster", "sourceClusterId", probed->source_cluster_id);
     MIRROR_FIELD(&report, "brokers", "brokers", probed->brokers);
     MIRROR_FIELD(&report, "ACLs", "acls", probed->acls);
     MIRROR_FIELD(&report, "groups", "groups", mirror_texts(probed->groups, probed->groups_count));
+    if (probed->groups_count == 0 && cli->format == TABLE_FOR_PEOPLE) {
+        MIRROR_FIELD(&report, "groups", "groups", slice_str("none"));
+    }
+    MIRROR_FIELD(&report, "differs here", "differences",
+                 mirror_texts(probed->differences, probed->differences_count));
     return report;
 }
 
@@ -97,8 +102,10 @@ static void create(struct cli *cli)
                  "the source shows no topic that matches %.*s; it hides those without DESCRIBE",
                  SLICE_ARG(request->options.topics));
     }
-    mirror_send(cli, request);
-    struct mirror_report report = report_source(cli, probed);
+    if (!mirror_try(cli, request)) {
+        cli_fail(cli, "nothing was changed. Remove the cause, or use --exclude-topics");
+    }
+    struct mirror_report report = report_source(cli, probed, true);
     struct table table;
     table_init(&table, columns, ARRAY_LEN(columns));
     for (int32_t i = 0; i < probed->topics_count; i++) {
@@ -166,39 +173,6 @@ const struct cli_verb cli_mirror_alter = {
 
 /* ---- reverse ---- */
 
-/* The leaders decide by the same rule; this refuses before the topics become read-only. */
-static void foresee_tails(struct cli *cli, const struct wire_mirror_adopted *topic,
-                          struct table *tails)
-{
-    struct slice policy = mirror_topic_setting(cli, topic->name, "cleanup.policy");
-    bool is_compacted =
-        policy.len > 0 && memmem(policy.data, policy.len, "compact", strlen("compact")) != NULL;
-    int32_t count = cluster_need(cli, topic->name, -1)->partitions_count;
-    struct parts ends = {0};
-    if (count > topic->fork_offsets_count) {
-        cli_complain(cli, "%.*s has more partitions here than at the source",
-                     SLICE_ARG(topic->name));
-        return;
-    }
-    for (int32_t i = 0; i < count; i++) {
-        (void)parts_add(&ends, &cli->arena, topic->name, i);
-    }
-    cluster_need_offsets(cli, &ends, CLUSTER_LATEST);
-    for (int32_t i = 0; i < ends.count; i++) {
-        const struct part *end = &ends.items[i];
-        int64_t fork = topic->fork_offsets[end->partition];
-        if (end->offset > fork &&
-            (is_compacted || end->offset > topic->join_offsets[end->partition])) {
-            cli_complain(cli, "%s: offsets %" PRId64 " to %" PRId64 " were never mirrored, and %s",
-                         part_name(end, &cli->arena), fork, end->offset - 1,
-                         is_compacted ? "the topic is compacted"
-                                      : "the source has used some of them");
-        } else if (end->offset > fork) {
-            TABLE_ROW(tails, end->topic, end->partition, fork, end->offset - 1);
-        }
-    }
-}
-
 static struct slice unchecked(struct cli *cli, const MIRROR_STATUS *status)
 {
     const struct wire_alter_mirror_request *request = cli->state;
@@ -229,6 +203,7 @@ static void await_tails(struct cli *cli, struct table *tails)
         return;
     }
     table_clear(tails);
+    mirror_add_tails(tails, status);
     for (int32_t t = 0; t < status->topics_count; t++) {
         for (int32_t i = 0; i < status->topics[t].partitions_count; i++) {
             const struct wire_mirror_partition *p = &status->topics[t].partitions[i];
@@ -236,35 +211,48 @@ static void await_tails(struct cli *cli, struct table *tails)
                 cli_complain(cli, "%.*s-%d has failed, and keeps its records: %s",
                              SLICE_ARG(status->topics[t].name), i,
                              metadata_mirror_failure_text(p->failure));
-            } else if (p->tail_end_offset > p->fork_offset) {
-                TABLE_ROW(tails, status->topics[t].name, i, p->fork_offset, p->tail_end_offset - 1);
             }
         }
     }
 }
 
+static void check_reverse(struct cli *cli)
+{
+    need_source(cli);
+    cli_allow_one(cli, (const char *const[]){"own-retention", "source-retention", NULL});
+}
+
 static void reverse(struct cli *cli)
 {
     struct wire_alter_mirror_request *request = request_of(cli, WIRE_MIRROR_CREATE);
+    if (cli_has(cli, "source-retention")) {
+        request->options.own_retention = 0;
+    }
     const PROBED *probed = probe(cli, request, true);
     mirror_inherit_acls(cli, request);
-    struct table *tails = ARENA_NEW(&cli->arena, struct table);
-    mirror_tails_init(tails);
-    for (int32_t i = 0; i < probed->adopted_count; i++) {
-        foresee_tails(cli, &probed->adopted[i], tails);
-    }
-    if (cli->has_failed) {
-        cli_fail(cli, "nothing was changed. Save those records and delete their topics here, which "
-                      "are then copied whole; or use --exclude-topics");
-    }
-    mirror_send(cli, request);
-    if (!request->validate_only) {
+    struct mirror_reverse_check *check = ARENA_NEW(&cli->arena, struct mirror_reverse_check);
+    mirror_check_reverse(cli, probed, check);
+    bool is_accepted = mirror_try(cli, request);
+    if (is_accepted && !request->validate_only) {
         cli->state = request;
-        await_tails(cli, tails);
+        await_tails(cli, &check->tails);
     }
-    struct mirror_report report = report_source(cli, probed);
-    mirror_report_tails(&report, tails);
+    struct mirror_report report = report_source(cli, probed, is_accepted);
+    MIRROR_FIELD(&report, "own retention", "ownRetention",
+                 (bool)(probed->options.own_retention > 0));
+    MIRROR_FIELD(&report, "less retention", "lessRetention", check->shortened);
+    MIRROR_FIELD(&report, "copied whole", "copiedWhole", check->copied_whole);
+    mirror_report_tails(&report, &check->tails);
+    mirror_report_table(&report,
+                        "Records that the source no longer has, and that a reverse deletes here",
+                        "deleted", &check->deleted);
     mirror_report_print(&report);
+    if (!is_accepted) {
+        cli_fail(cli, "nothing was changed%s",
+                 check->has_obstacle ? ". Save those records and delete their topics here, which "
+                                       "are then copied whole; or use --exclude-topics"
+                                     : "");
+    }
 }
 
 const struct cli_verb cli_mirror_reverse = {
@@ -274,10 +262,16 @@ const struct cli_verb cli_mirror_reverse = {
     .about = "Makes a former source the mirror of the craft cluster that took over from it",
     .more =
         "Run it on the old cluster; --source is the new one, whose mirror NAME has stopped and\n"
-        "gives the default patterns. The topics become read-only here, and nothing is truncated.\n"
+        "gives the default options. The topics become read-only here, and nothing is truncated.\n"
         "craft mirror promote then completes the way back.",
     .examples = "craft mirror reverse dr --source standby-1:9092 --dry-run {B}",
-    .options = (const struct args_option[]){MIRROR_OPTIONS, MIRROR_WAIT, {0}},
-    .check = need_source,
+    .options =
+        (const struct args_option[]){
+            MIRROR_OPTIONS,
+            ARGS_FLAG("source-retention", "do not inherit --own-retention"),
+            ARGS_FLAG("accept-loss", "also if that deletes records that the source no longer has"),
+            MIRROR_WAIT,
+            {0}},
+    .check = check_reverse,
     .ask = reverse,
 };

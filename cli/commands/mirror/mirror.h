@@ -28,6 +28,11 @@ mirror_wait(struct cli *cli, struct slice (*awaited)(struct cli *cli, const MIRR
 struct wire_alter_mirror_request *mirror_request(struct cli *cli, enum wire_mirror_action action);
 void mirror_send(struct cli *cli, const struct wire_alter_mirror_request *request);
 
+/* The same, but topics that are in the way are only complained about. After an earlier complaint
+ * the request is only validated, so that a refusal lists all its reasons. False: there was a
+ * complaint. */
+bool mirror_try(struct cli *cli, const struct wire_alter_mirror_request *request);
+
 /* A new mirror that replaces a stopped one takes over the ACLs that this one has copied. */
 void mirror_inherit_acls(struct cli *cli, struct wire_alter_mirror_request *request);
 
@@ -38,6 +43,9 @@ bool mirror_matches(struct cli *cli, struct slice regex, struct slice name);
 
 /* The effective value; null if it cannot be read. */
 struct slice mirror_topic_setting(struct cli *cli, struct slice topic, const char *name);
+
+/* Its retention.ms or retention.bytes; -1: no limit applies, or it cannot be read. */
+int64_t mirror_retention(struct cli *cli, struct slice topic, const char *name);
 
 /* ---- report.c: fields and tables, for people or as one JSON object; TSV has the first table ----
  */
@@ -70,9 +78,32 @@ void mirror_report_print(struct mirror_report *report);
 void mirror_report_head(struct mirror_report *report, const MIRROR_STATUS *status);
 void mirror_report_access(struct mirror_report *report, const MIRROR_STATUS *status);
 
-/* The tails that a reverse keeps: rows of a topic, a partition, the first and the last offset. */
-void mirror_tails_init(struct table *tails);
+/* Rows of a topic, a partition, the first and the last offset. */
+void mirror_ranges_init(struct table *ranges);
+
+/* The tails that a reverse keeps, as such ranges. */
+void mirror_add_tails(struct table *tails, const MIRROR_STATUS *status);
 void mirror_report_tails(struct mirror_report *report, struct table *tails);
+
+/* The topics outside of the checkpoint; and the groups that a stop would move past records. */
+void mirror_report_uncovered(struct mirror_report *report, const MIRROR_STATUS *status);
+void mirror_report_skips(struct mirror_report *report, const struct wire_mirror_skip *skips,
+                         int32_t count);
+
+/* ---- reverse_check.c ---- */
+
+struct mirror_reverse_check {
+    struct table tails;
+    struct table deleted; /* ranges that the source lacks, and that following it deletes here */
+    json_t *copied_whole; /* names of topics */
+    json_t *shortened;    /* texts about limits of retention that become lower */
+    bool has_obstacle;    /* that no option overcomes */
+};
+
+/* Compares this cluster's logs with the source's, and complains about all that stops the reverse.
+ */
+void mirror_check_reverse(struct cli *cli, const struct wire_probe_mirror_response *probed,
+                          struct mirror_reverse_check *out);
 
 /* ---- source_config.c ---- */
 

@@ -106,13 +106,25 @@ void mirror_report_access(struct mirror_report *report, const MIRROR_STATUS *sta
         mirror_texts(status->principals_without_user, status->principals_without_user_count));
 }
 
-void mirror_tails_init(struct table *tails)
+void mirror_ranges_init(struct table *ranges)
 {
     static const struct table_column columns[] = {{"TOPIC", "topic", TABLE_TEXT},
                                                   {"PARTITION", "partition", TABLE_NUMBER},
                                                   {"FIRST", "firstOffset", TABLE_NUMBER},
                                                   {"LAST", "lastOffset", TABLE_NUMBER}};
-    table_init(tails, columns, ARRAY_LEN(columns));
+    table_init(ranges, columns, ARRAY_LEN(columns));
+}
+
+void mirror_add_tails(struct table *tails, const MIRROR_STATUS *status)
+{
+    for (int32_t t = 0; t < status->topics_count; t++) {
+        for (int32_t i = 0; i < status->topics[t].partitions_count; i++) {
+            const struct wire_mirror_partition *p = &status->topics[t].partitions[i];
+            if (p->tail_end_offset > p->fork_offset) {
+                TABLE_ROW(tails, status->topics[t].name, i, p->fork_offset, p->tail_end_offset - 1);
+            }
+        }
+    }
 }
 
 void mirror_report_tails(struct mirror_report *report, struct table *tails)
@@ -120,4 +132,55 @@ void mirror_report_tails(struct mirror_report *report, struct table *tails)
     mirror_report_table(report,
                         "Records that only this cluster has, and that groups may have to replay",
                         "tails", tails);
+}
+
+void mirror_report_uncovered(struct mirror_report *report, const MIRROR_STATUS *status)
+{
+    static const struct table_column columns[] = {{"TOPIC", "topic", TABLE_TEXT},
+                                                  {"LAST-CHECKPOINT", "lastCheckpoint", TABLE_TEXT},
+                                                  {"READ-BY", "groups", TABLE_TEXT},
+                                                  {"PROBLEM", "problem", TABLE_TEXT}};
+    struct table table;
+    table_init(&table, columns, ARRAY_LEN(columns));
+    for (int32_t t = 0; t < status->topics_count; t++) {
+        const struct wire_mirror_topic *topic = &status->topics[t];
+        char date[TIMES_DATE_BYTES] = "none";
+        if (topic->complete_ms > 0) {
+            times_put_date(topic->complete_ms, date);
+        }
+        if (!topic->is_covered) {
+            struct buf groups = {0};
+            for (int32_t i = 0; i < topic->groups_count; i++) {
+                buf_printf(&groups, "%s%.*s", i == 0 ? "" : ",", SLICE_ARG(topic->groups[i]));
+            }
+            TABLE_ROW(&table, topic->name, slice_str(date), buf_slice(&groups), topic->problem);
+            buf_fini(&groups);
+        }
+    }
+    mirror_report_table(
+        report,
+        "Topics outside the checkpoint. After a failover, their readers repeat all work since\n"
+        "the topic's last checkpoint, and their writers do not repeat what is missing here",
+        "uncovered", &table);
+}
+
+void mirror_report_skips(struct mirror_report *report, const struct wire_mirror_skip *skips,
+                         int32_t count)
+{
+    static const struct table_column columns[] = {{"GROUP", "group", TABLE_TEXT},
+                                                  {"TOPIC", "topic", TABLE_TEXT},
+                                                  {"PARTITION", "partition", TABLE_NUMBER},
+                                                  {"FIRST", "firstOffset", TABLE_NUMBER},
+                                                  {"LAST", "lastOffset", TABLE_NUMBER}};
+    struct table table;
+    table_init(&table, columns, ARRAY_LEN(columns));
+    for (int32_t i = 0; i < count; i++) {
+        TABLE_ROW(&table, skips[i].group_id, skips[i].topic, skips[i].partition,
+                  skips[i].first_offset, skips[i].last_offset);
+    }
+    table_sort(&table);
+    mirror_report_table(
+        report,
+        "Unread records that this cluster lacks, and that groups skip when the mirror stops",
+        "skips", &table);
 }

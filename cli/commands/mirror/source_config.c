@@ -63,6 +63,11 @@ static void check_mechanism(struct cli *cli, const struct client_properties *fil
             "sasl.mechanism=%s: a mirror takes PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER",
             name);
     }
+    const char *handler =
+        name == NULL ? NULL : file->get(file->arg, "sasl.login.callback.handler.class");
+    if (handler != NULL && strstr(handler, "software.amazon.msk.") != NULL) {
+        cli_fail(cli, "a mirror cannot use Amazon MSK's IAM: enable SCRAM or mutual TLS there");
+    }
 }
 
 struct slice mirror_client_settings(struct cli *cli)

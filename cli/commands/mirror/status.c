@@ -108,7 +108,8 @@ static void add_partitions(struct mirror_report *report, const MIRROR_STATUS *st
     struct table table;
     struct table tails;
     table_init(&table, columns, ARRAY_LEN(columns));
-    mirror_tails_init(&tails);
+    mirror_ranges_init(&tails);
+    mirror_add_tails(&tails, status);
     for (int32_t t = 0; t < status->topics_count; t++) {
         for (int32_t i = 0; i < status->topics[t].partitions_count; i++) {
             const struct wire_mirror_partition *p = &status->topics[t].partitions[i];
@@ -118,10 +119,6 @@ static void add_partitions(struct mirror_report *report, const MIRROR_STATUS *st
                           table_cell_known(p->end_offset >= 0 ? p->end_offset : p->high_watermark),
                           table_cell_known(p->source_end_offset), lag_cell(status, p->lag),
                           problem);
-            }
-            if (p->tail_end_offset > p->fork_offset) {
-                TABLE_ROW(&tails, status->topics[t].name, i, p->fork_offset,
-                          p->tail_end_offset - 1);
             }
         }
     }
@@ -138,6 +135,16 @@ static void add_omitted(struct mirror_report *report, const MIRROR_STATUS *statu
         TABLE_ROW(&table, status->omitted[i].name, status->omitted[i].reason);
     }
     mirror_report_table(report, "Topics that cannot be created or changed here", "omitted", &table);
+}
+
+static json_t *contested_groups(struct cli *cli, const MIRROR_STATUS *status)
+{
+    struct slice *ids =
+        ARENA_ARRAY(&cli->arena, (size_t)status->contested_groups_count, struct slice);
+    for (int32_t i = 0; i < status->contested_groups_count; i++) {
+        ids[i] = status->contested_groups[i].group_id;
+    }
+    return mirror_texts(ids, status->contested_groups_count);
 }
 
 /* cli->state is the time of the first status, by the coordinator's clock. */
@@ -207,6 +214,7 @@ static void show(struct cli *cli)
     MIRROR_FIELD(&report, "late at source", "lateRecords",
                  table_cell_known(is_stopped && s->has_progress ? s->late_records : -1));
     MIRROR_FIELD(&report, is_stopped ? NULL : "groups", "groups", s->groups);
+    MIRROR_FIELD(&report, "consuming here", "contestedGroups", contested_groups(cli, s));
     MIRROR_FIELD(&report, "coordinator", "coordinator", table_cell_known(s->coordinator_id));
     MIRROR_FIELD(&report, "topic pattern", "topicPattern", s->options.topics);
     MIRROR_FIELD(&report, "  without", "excludedTopics",
@@ -224,6 +232,8 @@ static void show(struct cli *cli)
     add_topics(&report, s);
     add_partitions(&report, s);
     add_omitted(&report, s);
+    mirror_report_uncovered(&report, s);
+    mirror_report_skips(&report, s->skips, s->skips_count);
     mirror_report_print(&report);
 }
 

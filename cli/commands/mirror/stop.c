@@ -39,8 +39,58 @@ static void choose_sides(struct cli *cli, const MIRROR_STATUS *status,
             r->reset_groups[r->reset_groups_count++] = id;
         }
     }
-    if (cli->has_failed && !r->validate_only) {
-        cli_fail(cli, "nothing was changed");
+}
+
+/* ---- what else refuses a stop ---- */
+
+static bool is_among(const struct slice *ids, int32_t count, struct slice id)
+{
+    while (count > 0 && !slice_eq(ids[count - 1], id)) {
+        count--;
+    }
+    return count > 0;
+}
+
+/* Drops the skips of groups that keep their offsets here, and returns how many are left. A
+ * promotion lets a group skip records only if it is to be reset. */
+static int32_t check_skips(struct cli *cli, const MIRROR_STATUS *status,
+                           struct wire_alter_mirror_request *r)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < status->skips_count; i++) {
+        struct wire_mirror_skip skip = status->skips[i];
+        if (is_among(r->kept_groups, r->kept_groups_count, skip.group_id)) {
+            continue;
+        }
+        status->skips[count++] = skip;
+        if (!is_among(r->reset_groups, r->reset_groups_count, skip.group_id)) {
+            r->reset_groups = GROW(&cli->arena, r->reset_groups, r->reset_groups_count);
+            r->reset_groups[r->reset_groups_count++] = skip.group_id;
+        }
+    }
+    if (count > 0 && !r->accept_loss) {
+        cli_complain(
+            cli,
+            "groups such as %.*s would skip records of %.*s that this cluster lacks: let them "
+            "catch up at the source, or add --accept-loss",
+            SLICE_ARG(status->skips[0].group_id), SLICE_ARG(status->skips[0].topic));
+    }
+    return count;
+}
+
+/* A promotion that cannot end would leave both clusters read-only. */
+static void check_topics(struct cli *cli, const MIRROR_STATUS *status)
+{
+    for (int32_t i = 0; i < status->omitted_count; i++) {
+        cli_complain(cli, "topic %.*s cannot be created or changed here: see craft mirror status",
+                     SLICE_ARG(status->omitted[i].name));
+    }
+    for (int32_t i = 0; i < status->topics_count; i++) {
+        if (status->topics[i].problem.len > 0) {
+            cli_complain(cli,
+                         "topic %.*s is not being copied up to its end: see craft mirror status",
+                         SLICE_ARG(status->topics[i].name));
+        }
     }
 }
 
@@ -72,28 +122,39 @@ static void add_ends(struct mirror_report *report, const MIRROR_STATUS *status, 
     mirror_report_table(report, "", "partitions", &table);
 }
 
+/* The offsets from `first` to `end`, without those that the last failover has left unused. */
+static int64_t used_offsets(const struct wire_mirror_partition *p, int64_t first, int64_t end)
+{
+    int64_t gap_start = max_i64(first, max_i64(p->fork_offset, p->tail_end_offset));
+    return max_i64(end - first - max_i64(min_i64(end, p->join_offset) - gap_start, 0), 0);
+}
+
 /* The offsets from before that time, by the status before the stop; -1: not known. */
 static int64_t offsets_before(struct cli *cli, const struct wire_mirror_topic *topic,
                               int64_t time_ms)
 {
     struct parts parts = {0};
+    struct parts firsts = {0}; /* a log may begin with a gap */
     int64_t count = 0;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         if (topic->partitions[i].high_watermark > topic->partitions[i].log_start_offset) {
             (void)parts_add(&parts, &cli->arena, topic->name, i);
+            (void)parts_add(&firsts, &cli->arena, topic->name, i);
         }
     }
     if (parts.count > 0 && (cluster_refresh(cli, &topic->name, 1) != ERR_NONE ||
+                            cluster_offsets(cli, &firsts, 0) != ERR_NONE ||
                             cluster_offsets(cli, &parts, time_ms) != ERR_NONE)) {
         return -1;
     }
     for (int32_t i = 0; i < parts.count; i++) {
         const struct wire_mirror_partition *p = &topic->partitions[parts.items[i].partition];
         int64_t offset = parts.items[i].offset < 0 ? INT64_MAX : parts.items[i].offset;
-        if (parts.items[i].error != ERR_NONE) {
+        if (parts.items[i].error != ERR_NONE || firsts.items[i].error != ERR_NONE) {
             return -1;
         }
-        count += max_i64(min_i64(offset, p->high_watermark) - p->log_start_offset, 0);
+        count += used_offsets(p, max_i64(firsts.items[i].offset, p->log_start_offset),
+                              min_i64(offset, p->high_watermark));
     }
     return count;
 }
@@ -110,13 +171,8 @@ static void add_retention(struct mirror_report *report, const MIRROR_STATUS *sta
     table_init(&table, columns, ARRAY_LEN(columns));
     for (int32_t t = 0; t < status->topics_count; t++) {
         const struct wire_mirror_topic *topic = &status->topics[t];
-        int64_t ms = -1;
-        int64_t bytes = -1;
-        if (!slice_eq_str(mirror_topic_setting(cli, topic->name, "cleanup.policy"), "compact")) {
-            (void)args_parse_number(mirror_topic_setting(cli, topic->name, "retention.ms"), &ms);
-            (void)args_parse_number(mirror_topic_setting(cli, topic->name, "retention.bytes"),
-                                    &bytes);
-        }
+        int64_t ms = mirror_retention(cli, topic->name, "retention.ms");
+        int64_t bytes = mirror_retention(cli, topic->name, "retention.bytes");
         int64_t older =
             ms >= 0 && ms < status->now_ms ? offsets_before(cli, topic, status->now_ms - ms) : 0;
         if (older != 0 || bytes >= 0) {
@@ -171,17 +227,22 @@ static void stop(struct cli *cli, struct wire_alter_mirror_request *request)
 {
     bool is_failover = request->action == WIRE_MIRROR_FAILOVER;
     request->validate_only = cli_has(cli, "dry-run");
-    const MIRROR_STATUS *before = mirror_fresh_status(cli, request->validate_only && !is_failover);
-    if (before == NULL && !request->accept_loss) {
+    request->accept_loss = cli_has(cli, "accept-loss");
+    const MIRROR_STATUS *before = mirror_fresh_status(cli, !is_failover);
+    if (before == NULL && !(is_failover && request->accept_loss)) {
         cli_fail(cli,
                  "the mirror's coordinator has not reported in time, and nothing was changed%s",
                  is_failover ? "; --accept-loss goes on without a check of the groups" : "");
     }
     before = before != NULL ? before : mirror_status(cli, request->name);
     choose_sides(cli, before, request);
-    mirror_send(cli, request);
+    int32_t skip_count = check_skips(cli, before, request);
+    if (!is_failover && before->state < METADATA_MIRROR_PROMOTING) {
+        check_topics(cli, before);
+    }
+    bool is_refused = !mirror_try(cli, request);
     const MIRROR_STATUS *status =
-        request->validate_only ? before : await_stop(cli, before, is_failover);
+        request->validate_only || is_refused ? before : await_stop(cli, before, is_failover);
     struct mirror_report report = mirror_report_new(cli);
     mirror_report_head(&report, status);
     MIRROR_FIELD(&report, request->validate_only ? "dry run" : NULL, "dryRun",
@@ -189,12 +250,25 @@ static void stop(struct cli *cli, struct wire_alter_mirror_request *request)
     MIRROR_FIELD(&report, "would wait", "promotionAwaits",
                  is_failover ? SLICE_NULL : status->promotion_awaits);
     mirror_report_access(&report, status);
+    MIRROR_FIELD(&report, "differs here", "differences",
+                 mirror_texts(before->differences, before->differences_count));
     add_ends(&report, status, request->margin);
+    mirror_report_skips(&report, before->skips, skip_count);
+    struct table tails;
+    mirror_ranges_init(&tails);
+    mirror_add_tails(&tails, status);
+    mirror_report_tails(&report, &tails);
     add_retention(&report, before);
     if (is_failover) {
+        mirror_report_uncovered(&report, before);
+    }
+    if (is_failover && (request->validate_only || !is_refused)) { /* it reads the logs */
         mirror_report_transactions(&report, status);
     }
     mirror_report_print(&report);
+    if (is_refused) {
+        cli_fail(cli, "nothing was changed");
+    }
 }
 
 static void promote(struct cli *cli)
@@ -216,6 +290,7 @@ const struct cli_verb cli_mirror_promote = {
         (const struct args_option[]){
             ARGS_FLAG("allow-active-groups",
                       "do not wait for the source's groups, which may then repeat work"),
+            ARGS_FLAG("accept-loss", "also if groups then skip records that only the source has"),
             STOP_OPTIONS,
             {0}},
     .ask = promote,
@@ -224,7 +299,6 @@ const struct cli_verb cli_mirror_promote = {
 static void fail_over(struct cli *cli)
 {
     struct wire_alter_mirror_request *request = mirror_request(cli, WIRE_MIRROR_FAILOVER);
-    request->accept_loss = cli_has(cli, "accept-loss");
     request->margin = cli_number(cli, "margin", MARGIN);
     stop(cli, request);
 }
@@ -243,7 +317,8 @@ const struct cli_verb cli_mirror_failover = {
         (const struct args_option[]){
             ARGS_NUMBER("margin", "N", 0, 1000000000,
                         "offsets left unused beyond the known lag; default: 1000000"),
-            ARGS_FLAG("accept-loss", "also if a topic is failed, incomplete or missing"),
+            ARGS_FLAG("accept-loss",
+                      "also if a topic is failed, incomplete or missing, or a group skips records"),
             STOP_OPTIONS,
             {0}},
     .ask = fail_over,

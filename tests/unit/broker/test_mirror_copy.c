@@ -290,6 +290,22 @@ START_TEST(a_deletion_waits_for_a_later_checkpoint_or_an_hour)
 }
 END_TEST
 
+START_TEST(that_hour_does_not_pass_while_the_source_is_away)
+{
+    begin(20);
+    copy.facts.topic.is_covered = true;
+    source_start = 10;
+    respond(20);
+    mirror_copy_follow_start(&copy);
+    copy.phase = MIRROR_LOCATE;
+    copy.facts.now_ms += 2 * (int64_t)MIRROR_DELETION_WAIT_MAX_MS;
+    mirror_copy_follow_start(&copy);
+    agree_again(20);
+    mirror_copy_follow_start(&copy);
+    ck_assert_int_eq(copy.wanted_start, 0);
+}
+END_TEST
+
 START_TEST(a_gap_is_passed_only_if_it_can_hide_no_tombstone_or_marker)
 {
     for (int inputs = 0; inputs < 32; inputs++) {
@@ -370,5 +386,6 @@ UNIT_MAIN("mirror_copy", a_source_that_has_truncated_and_grown_again_fails,
           a_batch_gets_our_epoch_and_a_mirrored_producer,
           an_overtaken_copy_goes_on_with_a_topic_id_or_in_a_first_copy,
           a_deletion_waits_for_a_later_checkpoint_or_an_hour,
+          that_hour_does_not_pass_while_the_source_is_away,
           a_gap_is_passed_only_if_it_can_hide_no_tombstone_or_marker,
           a_reverse_keeps_a_tail_or_fails)

@@ -59,9 +59,11 @@ static void set_up(int32_t state)
     image = metadata_image_new(slice_str("here"));
     replay((struct metadata_record){METADATA_RECORD_FEATURE_LEVEL,
                                     .feature_level = {slice_str(METADATA_MIRROR_FEATURE), 1}});
-    replay((struct metadata_record){
-        METADATA_RECORD_MIRROR,
-        .mirror = {.id = mirror_id, .state = state, .groups = slice_str("g.*")}});
+    replay(
+        (struct metadata_record){METADATA_RECORD_MIRROR, .mirror = {.id = mirror_id,
+                                                                    .state = state,
+                                                                    .topics = slice_str("orders"),
+                                                                    .groups = slice_str("g.*")}});
     add_topic("__consumer_offsets", (struct uuid){2, 2});
     add_topic("orders", topic_id);
     set_covered(true);
@@ -88,7 +90,7 @@ static struct mirror_survey *survey_with(int64_t group_offset)
         .partitions = ARENA_NEW(&s->arena, struct mirror_source_partition),
         .partition_count = 1,
         .settings = ARENA_NEW(&s->arena, struct wire_mirror_setting)};
-    *topic->partitions = (struct mirror_source_partition){1, 0, END, END, WIRE_WRITERS_NONE};
+    *topic->partitions = (struct mirror_source_partition){1, 0, END, END, WIRE_WRITERS_NONE, START};
     map_put(&s->topics, topic->name, topic);
     s->can_freeze = true;
     put_offset(&s->groups, group_offset, false, false);
@@ -178,7 +180,8 @@ START_TEST(an_offset_advances_only_with_a_checkpoint)
         {50, 50, 80, .committed = NONE},      {20, 50, NONE, .committed = 50},
         {20, NONE, NONE, .committed = NONE},  {20, NONE, 10, .committed = 10},
         {20, 50, 10, .committed = 10},        {20, 500, 500, .committed = END},
-        {90, 50, 80, 50, .is_local = true},   {90, 50, 80, NONE, true, true},
+        {90, 50, 80, NONE, .is_local = true}, {20, 50, 80, NONE, .is_local = true},
+        {90, 50, 80, NONE, true, true},
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         set_up(METADATA_MIRROR_MIRRORING);
@@ -195,6 +198,115 @@ START_TEST(an_offset_advances_only_with_a_checkpoint)
         mirror_survey_free(reached);
         mirror_survey_free(latest);
     }
+}
+END_TEST
+
+START_TEST(a_reverse_replaces_only_offsets_from_before_the_move)
+{
+    enum { FORK = 60, AFTER_FAILOVER = 70, THEIRS = 30 };
+    static const struct {
+        int64_t join;
+        int64_t ours;
+        bool is_covered;
+        bool is_kept;
+    } cases[] = {{FORK, 20, false, false},
+                 {FORK, THEIRS, false, false},
+                 {FORK, 40, false, true},
+                 {FORK, 20, true, true},
+                 {AFTER_FAILOVER, 65, false, false},
+                 {AFTER_FAILOVER, 71, false, true}};
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct metadata_mirrored_partition p = metadata_mirrored_partition_new(topic_id, 0);
+        struct mirror_groups out = {0};
+        p.fork_offset = FORK;
+        p.join_offset = cases[i].join;
+        set_up(METADATA_MIRROR_MIRRORING);
+        replay(
+            (struct metadata_record){METADATA_RECORD_MIRRORED_PARTITION, .mirrored_partition = p});
+        set_covered(cases[i].is_covered);
+        look();
+        struct mirror_survey *s = survey_with(THEIRS);
+        put_offset(&view->groups, cases[i].ours, false, false);
+        const struct mirror_group *group = mirror_groups_add(&view->groups, slice_str("g"));
+        ck_assert(is_reached(s));
+        mirror_offsets_plan(view, s, s, &out);
+        ck_assert_msg((out.by_id.count == 0) == cases[i].is_kept, "case %zu", i);
+        ck_assert_msg(mirror_group_is_contested(view, group, s) == cases[i].is_kept, "case %zu", i);
+        mirror_groups_fini(&out);
+        mirror_survey_free(s);
+    }
+}
+END_TEST
+
+START_TEST(each_delay_but_a_lag_has_a_limit)
+{
+    for (enum mirror_delay delay = MIRROR_LAGS; delay <= MIRROR_UNREADABLE; delay++) {
+        set_up(METADATA_MIRROR_MIRRORING);
+        struct mirror_survey *s = survey_with(NONE);
+        const struct mirror_topic *t = map_get(&view->topics, slice_str("orders"));
+        int64_t limit_ms =
+            delay == MIRROR_UNREADABLE ? MIRROR_UNREADABLE_WAIT_MS : MIRROR_OPEN_TXN_WAIT_MS;
+        progress->last_stable_offset--;
+        progress->high_watermark -= delay == MIRROR_LAGS;
+        progress->problem = slice_str(delay == MIRROR_UNREADABLE ? "denied" : NULL);
+        mirror_count_waits(view, s, limit_ms); /* the delay may just have begun */
+        mirror_count_waits(view, s, limit_ms - 1);
+        ck_assert(!t->wait.is_overdue);
+        mirror_count_waits(view, s, 1);
+        ck_assert(t->wait.is_overdue == (delay != MIRROR_LAGS));
+        progress->last_stable_offset = END;
+        ck_assert(is_reached(s) && !t->wait.is_overdue);
+        mirror_survey_free(s);
+    }
+}
+END_TEST
+
+START_TEST(a_setting_is_brought_into_range_and_is_never_weaker_without_a_word)
+{
+    static const struct {
+        const char *topic;
+        const char *name;
+        const char *theirs;
+        const char *ours; /* NULL: it is not set */
+        size_t differences;
+    } cases[] = {
+        {"new", "delete.retention.ms", "-1", "9223372036854775807", 0},
+        {"new", "max.compaction.lag.ms", "18446744073709551615", "9223372036854775807", 0},
+        {"new", "segment.bytes", "100", "1048576", 0},
+        {"new", "segment.bytes", "4294967296", "2147483647", 0},
+        {"new", "retention.ms", "-3600000", "-1", 0},
+        {"new", "retention.bytes", "0", "0", 0},
+        {"new", "min.cleanable.dirty.ratio", "0.2", "0.2", 0},
+        {"new", "min.cleanable.dirty.ratio", "-1", "0.5", 0},
+        {"new", "min.insync.replicas", "1", NULL, 0},
+        {"new", "min.insync.replicas", "2", "2", 0},
+        {"new", "min.insync.replicas", "3", "2", 1},
+        {"new", "flush.messages", "1", "1", 0},
+        {"new", "flush.ms", "9223372036854775807", NULL, 0},
+        {"new", "unclean.leader.election.enable", "true", NULL, 0},
+        {"new", "remote.storage.enable", "true", NULL, 1},
+        {"orders", "flush.messages", "1", NULL, 1},
+    };
+    struct settings *given = settings_new();
+    set_up(METADATA_MIRROR_MIRRORING);
+    struct mirror_defaults defaults =
+        mirror_defaults_of(&(struct settings_view){given, image, 1}, false);
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct wire_describe_configs_response_results_configs config = {
+            .name = slice_str(cases[i].name), .value = slice_str(cases[i].theirs)};
+        struct wire_describe_configs_response_results theirs = {
+            .resource_name = slice_str(cases[i].topic), .configs = &config, .configs_count = 1};
+        struct mirror_settings plan = {.image = image,
+                                       .mirror = &(struct metadata_mirror){.replication_factor = 3},
+                                       .defaults = &defaults,
+                                       .theirs = &theirs,
+                                       .arena = &view->arena};
+        mirror_settings_plan(&plan);
+        ck_assert_pstr_eq(plan.count == 0 ? NULL : arena_str(plan.arena, plan.items->value),
+                          cases[i].ours);
+        ck_assert_msg(plan.difference_count == cases[i].differences, "case %zu", i);
+    }
+    settings_free(given);
 }
 END_TEST
 
@@ -265,4 +377,6 @@ UNIT_MAIN("mirror_rules", an_exclusion_that_is_too_costly_selects_nothing_and_is
           each_obstacle_holds_back_a_checkpoint_or_a_promotion,
           a_survey_from_before_a_skip_does_not_cover_the_topic,
           an_offset_advances_only_with_a_checkpoint,
+          a_reverse_replaces_only_offsets_from_before_the_move, each_delay_but_a_lag_has_a_limit,
+          a_setting_is_brought_into_range_and_is_never_weaker_without_a_word,
           copied_acls_allow_no_more_than_the_source_and_spare_local_topics)

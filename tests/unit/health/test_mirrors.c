@@ -86,7 +86,10 @@ START_TEST(what_a_new_checkpoint_leaves_out_is_named)
     topics[1].is_covered = false;
     partitions[1][0].failure = METADATA_MIRROR_COPY_INTERRUPTED;
     expect(HEALTH_WARNING, "mirror_incomplete", "not in the checkpoint yet, such as b");
+    topics[1].problem = slice_str("denied");
+    expect(HEALTH_WARNING, "mirror_incomplete", "not in the checkpoint, such as b: denied");
     partitions[1][1].failure = METADATA_MIRROR_DIVERGED;
+    expect(HEALTH_ERROR, "mirror_failed", "export those first");
     expect(HEALTH_ERROR, "mirror_failed", "b-1: the source has other records");
     ck_assert_int_eq(health_mirror_sums(&status).uncovered_topics, 1);
 
@@ -125,6 +128,9 @@ START_TEST(only_late_writes_count_once_it_has_stopped)
     init(METADATA_MIRROR_PAUSED);
     ck_assert(health_topic_is_mirrored(&s.facts, slice_str("b")));
     ck_assert(!health_topic_is_mirrored(&s.facts, slice_str("orders")));
+    ck_assert(health_topic_follows_source(&s.facts, slice_str("b")));
+    status.options.own_retention = 1;
+    ck_assert(!health_topic_follows_source(&s.facts, slice_str("b")));
     status.state = METADATA_MIRROR_STOPPED;
     ck_assert(!health_topic_is_mirrored(&s.facts, slice_str("b")));
     status.checkpoint_ms = 0;

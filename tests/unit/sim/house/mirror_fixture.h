@@ -98,20 +98,31 @@ static inline void command(enum site site, enum wire_mirror_action action)
     call(site, WIRE_API_ALTER_MIRROR, 0, &request);
 }
 
-/* At the primary site it is a reverse. */
-static inline void create_mirror(enum site site, int64_t rate_bytes)
+/* It is a reverse if the other site has a mirror. -1: that option is not given. */
+static inline const struct wire_probe_mirror_response *
+probe_source(enum site site, int64_t rate_bytes, int8_t own_retention)
 {
-    struct wire_alter_mirror_request request = request_for(WIRE_MIRROR_CREATE);
-    struct wire_probe_mirror_request probe = {
-        .name = request.name, .is_reverse = site == PRIMARY, .options = request.options};
+    struct wire_probe_mirror_request probe = {.name = slice_str(MIRROR),
+                                              .is_reverse = mirror_at(other(site)) != NULL,
+                                              .options = request_for(WIRE_MIRROR_CREATE).options};
     probe.options.servers =
         slice_str(site == PRIMARY ? "xb1:9092,xb2:9092,xb3:9092" : "b1:9092,b2:9092,b3:9092");
     probe.options.checkpoint_interval_ms = CHECKPOINT_MS;
     probe.options.rate_bytes = rate_bytes;
-    const struct wire_probe_mirror_response *probed = call(site, WIRE_API_PROBE_MIRROR, 0, &probe);
+    probe.options.own_retention = own_retention;
+    return call(site, WIRE_API_PROBE_MIRROR, 0, &probe);
+}
+
+/* `probed` is the last response. */
+static inline void create_probed(enum site site, const struct wire_probe_mirror_response *probed)
+{
+    struct wire_alter_mirror_request request = request_for(WIRE_MIRROR_CREATE);
     struct net_kept *kept = world.kept;
     world.kept = NULL;
-    request.mirror_id = (struct uuid){site + 1, 1};
+    request.mirror_id =
+        (struct uuid){site + 1, mirror_at(site) == NULL ? 1 : mirror_at(site)->id.lo + 1};
+    request.probed_topics = probed->topics;
+    request.probed_topics_count = probed->topics_count;
     request.options = probed->options;
     request.source_cluster_id = probed->source_cluster_id;
     request.adopted = probed->adopted;
@@ -120,13 +131,22 @@ static inline void create_mirror(enum site site, int64_t rate_bytes)
     net_kept_free(kept);
 }
 
+static inline void create_mirror(enum site site, int64_t rate_bytes)
+{
+    create_probed(site, probe_source(site, rate_bytes, -1));
+}
+
 /* ---- promises ---- */
+
+/* A mirror promises nothing for earlier entries, which are from before the last change of
+ * direction. */
+static const struct entry *first_copied = ledger;
 
 static inline void owe_all(enum site site)
 {
     EACH_ENTRY(e)
     {
-        e->is_owed[site] |= e->is_owed[other(site)];
+        e->is_owed[site] |= e >= first_copied && e->is_owed[other(site)];
     }
 }
 

@@ -19,6 +19,7 @@ static struct house sites[SITES];
 
 static struct {
     uint64_t seed;
+    int64_t jumped_ms; /* of all wall clocks */
     struct net_client *clients[SITES][BROKERS];
     struct net_kept *kept;
     const void *response; /* valid until the next call */
@@ -36,7 +37,7 @@ static struct outage {
 
 static inline int64_t now_ms(void)
 {
-    return sim_net_now_us(sites[PRIMARY].net) / 1000;
+    return sim_net_now_us(sites[PRIMARY].net) / 1000 + world.jumped_ms;
 }
 
 /* Unlike ck_assert(), it makes no system call if it holds. tests/sim/mutants.py reads the line. */
@@ -150,6 +151,13 @@ static inline void set_sites_cut(bool is_cut)
     }
 }
 
+static inline void set_free_space(enum site site, uint64_t bytes)
+{
+    for (int32_t id = 1; id <= BROKERS; id++) {
+        sim_disk_set_free(broker(site, id)->disk, bytes);
+    }
+}
+
 /* ---- time ---- */
 
 static inline void run_event(void)
@@ -175,6 +183,15 @@ static inline void run_ms(int64_t ms)
     }
 }
 
+/* Hours that cost no events. */
+static inline void jump_wall_clocks(int64_t ms)
+{
+    for (int i = 0; i < SITES * NODES; i++) {
+        sim_host_jump_wall(sites[i / NODES].nodes[i % NODES].host, ms);
+    }
+    world.jumped_ms += ms;
+}
+
 /* ---- the client ---- */
 
 static inline void on_response(void *arg, enum err e, const void *response,
@@ -187,31 +204,37 @@ static inline void on_response(void *arg, enum err e, const void *response,
     world.kept = e == ERR_NONE ? net_response_take(raw) : NULL;
 }
 
+static inline enum err call_one(enum site site, int32_t id, struct net_call_args args)
+{
+    args.timeout_ms = args.api == WIRE_API_PROBE_MIRROR ? DEADLINE_MS / 3 : CALL_MS;
+    args.done = on_response;
+    sim_host_enter(sites[site].client_host);
+    net_kept_free(world.kept);
+    world.is_calling = true;
+    net_call(world.clients[site][id - 1], &args);
+    sim_host_leave();
+    while (world.is_calling) {
+        run_event();
+    }
+    struct slice message = slice_str("");
+    enum err e = world.error != ERR_NONE
+                     ? world.error
+                     : wire_error(wire_response(args.api), world.response, true, &message);
+    sim_net_trace(sites[site].net, "%s to %s: %s %.*s", wire_api(args.api)->name,
+                  sim_host_name(broker(site, id)->host), err_name(e), SLICE_ARG(message));
+    return e;
+}
+
 /* Tries each broker that serves. Returns ERR_NONE, ERR_POLICY_VIOLATION, or else the last error. */
 static inline enum err call_each(enum site site, struct net_call_args args)
 {
     enum err e = ERR_CLOSED;
-    args.timeout_ms = args.api == WIRE_API_PROBE_MIRROR ? DEADLINE_MS / 3 : CALL_MS;
-    args.done = on_response;
     for (int32_t id = 1; id <= BROKERS && e != ERR_NONE && e != ERR_POLICY_VIOLATION; id++) {
         if (broker(site, id)->broker == NULL ||
             !broker_server_is_serving(broker(site, id)->broker)) {
             continue;
         }
-        sim_host_enter(sites[site].client_host);
-        net_kept_free(world.kept);
-        world.is_calling = true;
-        net_call(world.clients[site][id - 1], &args);
-        sim_host_leave();
-        while (world.is_calling) {
-            run_event();
-        }
-        struct slice message = slice_str("");
-        e = world.error != ERR_NONE
-                ? world.error
-                : wire_error(wire_response(args.api), world.response, true, &message);
-        sim_net_trace(sites[site].net, "%s to %s: %s %.*s", wire_api(args.api)->name,
-                      sim_host_name(broker(site, id)->host), err_name(e), SLICE_ARG(message));
+        e = call_one(site, id, args);
     }
     return e;
 }
@@ -244,6 +267,8 @@ static inline void sites_init(void)
     static const char settings[] = "broker.session.timeout.ms=3000\n"
                                    "broker.heartbeat.interval.ms=500\n"
                                    "min.insync.replicas=2\n"
+                                   "log.initial.task.delay.ms=0\n"
+                                   "log.retention.check.interval.ms=5000\n"
                                    "offsets.topic.num.partitions=2\n"
                                    "transaction.state.log.num.partitions=1\n"
                                    "log.cleaner.backoff.ms=1000\n"

@@ -72,6 +72,20 @@ static inline void create_topic(enum part last)
                                       .configs_count = last == TABLE ? ARRAY_LEN(compacted) : 0});
 }
 
+static inline void configure(enum site site, enum part part, const char *name, const char *value)
+{
+    struct wire_incremental_alter_configs_request_resources_configs config = {
+        .name = slice_str(name), .value = slice_str(value)};
+    struct wire_incremental_alter_configs_request_resources resource = {
+        .resource_type = METADATA_CONFIG_TOPIC,
+        .resource_name = slice_str(parts[part].topic),
+        .configs = &config,
+        .configs_count = 1};
+    call(site, WIRE_API_INCREMENTAL_ALTER_CONFIGS, 1,
+         &(struct wire_incremental_alter_configs_request){.resources = &resource,
+                                                          .resources_count = 1});
+}
+
 /* ---- writing ---- */
 
 static inline struct writer writer_new(enum site site, const char *txn_id)
@@ -173,18 +187,56 @@ static inline void end_txn(struct writer *w, bool commits)
     }
 }
 
+/* ---- deleting ---- */
+
+/* The site may lose these offsets. */
+static inline void waive(enum site site, enum part part, int64_t from, int64_t to)
+{
+    EACH_ENTRY(e)
+    {
+        e->is_owed[site] &= e->part != part || e->offset < from || e->offset >= to;
+    }
+}
+
+static inline void delete_records(enum site site, enum part part, int64_t below)
+{
+    struct wire_delete_records_request_topics_partitions partition = {
+        .partition_index = parts[part].index, .offset = below};
+    struct wire_delete_records_request_topics topic = {slice_str(parts[part].topic), &partition, 1};
+    call(site, WIRE_API_DELETE_RECORDS, 2,
+         &(struct wire_delete_records_request){
+             .topics = &topic, .topics_count = 1, .timeout_ms = CALL_MS});
+    waive(site, part, 0, below);
+}
+
+static inline void delete_topic(enum site site, const char *topic)
+{
+    struct slice name = slice_str(topic);
+    call(site, WIRE_API_DELETE_TOPICS, 5,
+         &(struct wire_delete_topics_request){
+             .topic_names = &name, .topic_names_count = 1, .timeout_ms = CALL_MS});
+    for (enum part part = IN; part < PARTS; part++) {
+        waive(site, part, 0, strcmp(parts[part].topic, topic) == 0 ? INT64_MAX : 0);
+    }
+}
+
 /* ---- the group ---- */
+
+static inline int64_t committed_offset(enum site site, const char *group, enum part part)
+{
+    int32_t index = parts[part].index;
+    struct wire_offset_fetch_request_topics topic = {slice_str(parts[part].topic), &index, 1};
+    struct wire_offset_fetch_request request = {
+        .group_id = slice_str(group), .topics = &topic, .topics_count = 1, .require_stable = true};
+    call(site, WIRE_API_FIND_COORDINATOR, 3,
+         &(struct wire_find_coordinator_request){.key = slice_str(group)});
+    const struct wire_offset_fetch_response *r = call(site, WIRE_API_OFFSET_FETCH, 7, &request);
+    return r->topics[0].partitions[0].committed_offset;
+}
 
 static inline int64_t group_offset(enum site site)
 {
-    int32_t index = 0;
-    struct wire_offset_fetch_request_topics topic = {slice_str(parts[IN].topic), &index, 1};
-    struct wire_offset_fetch_request request = {
-        .group_id = slice_str(GROUP), .topics = &topic, .topics_count = 1, .require_stable = true};
-    call(site, WIRE_API_FIND_COORDINATOR, 3,
-         &(struct wire_find_coordinator_request){.key = slice_str(GROUP)});
-    const struct wire_offset_fetch_response *r = call(site, WIRE_API_OFFSET_FETCH, 7, &request);
-    return r->topics[0].partitions[0].committed_offset;
+    return committed_offset(site, GROUP, IN);
 }
 
 static inline void commit_input(const struct writer *w)
@@ -311,6 +363,11 @@ static inline struct store_log *log_of(enum site site, enum part part, int32_t i
         topic != NULL && broker(site, id)->broker != NULL &&
         broker_server_partition_find(broker(site, id)->broker, topic->id, parts[part].index, &p);
     return is_there ? p.log : NULL;
+}
+
+static inline int64_t start_of(enum site site, enum part part)
+{
+    return store_log_start_offset(log_of(site, part, state_of(site, part)->leader));
 }
 
 static inline int64_t end_of(enum site site, enum part part, int32_t id)

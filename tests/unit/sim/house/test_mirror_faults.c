@@ -1,6 +1,7 @@
 /* A mirror between two simulated clusters, when its source or its own cluster loses records, falls
  * behind or hangs. */
 #include "broker/mirror/copy.h"
+#include "broker/mirror/rules.h"
 #include "tests/unit/sim/house/mirror_fixture.h"
 
 enum { UNCLEAN = 1, SLOW_BYTES = 200, DOUBTS_MS = MIRROR_DOUBTS_MAX * MIRROR_DOUBT_BACKOFF_MS };
@@ -29,15 +30,6 @@ static void start_all_but(enum site site, int32_t spared)
 {
     for (int32_t id = next_broker(spared); id != spared; id = next_broker(id)) {
         start(broker(site, id));
-    }
-}
-
-/* The site may lose these offsets. */
-static void waive(enum site site, enum part part, int64_t from, int64_t to)
-{
-    EACH_ENTRY(e)
-    {
-        e->is_owed[site] &= e->part != part || e->offset < from || e->offset >= to;
     }
 }
 
@@ -146,12 +138,8 @@ END_TEST
 
 START_TEST(a_topic_that_is_created_again_fails)
 {
-    struct slice name = slice_str(parts[IN].topic);
     begin_mirror();
-    call(PRIMARY, WIRE_API_DELETE_TOPICS, 5,
-         &(struct wire_delete_topics_request){
-             .topic_names = &name, .topic_names_count = 1, .timeout_ms = CALL_MS});
-    waive(PRIMARY, IN, 0, INT64_MAX);
+    delete_topic(PRIMARY, parts[IN].topic);
     create_topic(IN);
     regrow_input();
     expect_failure(STANDBY, IN, METADATA_MIRROR_TOPIC_GONE);
@@ -170,17 +158,12 @@ START_TEST(an_overtaken_copy_commits_no_aborted_record)
     command(STANDBY, WIRE_MIRROR_PAUSE);
     run_ms(ROUND_MS);
     end_txn(&transformer, false);
-    struct wire_delete_records_request_topics_partitions below = {
-        .offset = write_one(&transformer, OUT_0, 0)->offset};
-    struct wire_delete_records_request_topics topic = {slice_str(parts[OUT_0].topic), &below, 1};
+    int64_t below = write_one(&transformer, OUT_0, 0)->offset;
     end_txn(&transformer, true);
-    call(PRIMARY, WIRE_API_DELETE_RECORDS, 2,
-         &(struct wire_delete_records_request){
-             .topics = &topic, .topics_count = 1, .timeout_ms = CALL_MS});
-    waive(PRIMARY, OUT_0, 0, below.offset);
-    waive(STANDBY, OUT_0, 0, below.offset);
+    delete_records(PRIMARY, OUT_0, below);
+    waive(STANDBY, OUT_0, 0, below);
     command(STANDBY, WIRE_MIRROR_RESUME);
-    UNTIL(record_of(STANDBY, OUT_0).skipped_to == below.offset)
+    UNTIL(record_of(STANDBY, OUT_0).skipped_to == below)
     end_with_promotion();
 }
 END_TEST
@@ -241,6 +224,33 @@ START_TEST(a_source_that_hangs_fails_nothing_and_delays_no_failover)
     ck_assert_int_lt(now_ms() - began_ms, 2 * CHECKPOINT_MS);
     expect_failed_over();
     for_each_source_host(sim_host_resume);
+    sites_fini();
+}
+END_TEST
+
+START_TEST(only_a_full_disk_applies_the_copied_retention)
+{
+    begin_mirror();
+    command(STANDBY, WIRE_MIRROR_PAUSE);
+    configure(STANDBY, IN, "retention.ms", "1");
+    run_ms(DOUBTS_MS);
+    ck_assert_int_eq(start_of(STANDBY, IN), 0);
+    set_free_space(STANDBY, 0);
+    UNTIL(start_of(STANDBY, IN) > 0)
+    sites_fini();
+}
+END_TEST
+
+START_TEST(a_leader_whose_followers_are_full_follows_the_source_start)
+{
+    begin_mirror();
+    int32_t leader = state_of(STANDBY, IN)->leader;
+    set_free_space(STANDBY, 0);
+    sim_disk_set_free(broker(STANDBY, leader)->disk, UINT32_MAX);
+    UNTIL(write_one(&producer, IN, 0) != NULL && state_of(STANDBY, IN)->isr_count == 1)
+    run_load(3, false);
+    delete_records(PRIMARY, IN, BACKLOG);
+    UNTIL(store_log_start_offset(log_of(STANDBY, IN, next_broker(leader))) == BACKLOG)
     sites_fini();
 }
 END_TEST
@@ -313,6 +323,23 @@ START_TEST(below_min_isr_nothing_is_copied_and_a_failover_waits)
 }
 END_TEST
 
+/* The input has reached the next checkpoint, and the output never will. */
+START_TEST(the_loss_of_the_source_takes_no_topic_out_of_the_checkpoint)
+{
+    begin_mirror();
+    struct writer slow = writer_new(PRIMARY, "slow");
+    write_one(&slow, OUT_0, 0);
+    run_load(12, false);
+    set_sites_cut(true);
+    write_one(&producer, IN, 0);
+    run_ms(3 * (int64_t)MIRROR_UNREADABLE_WAIT_MS);
+    ck_assert(covers_all(STANDBY));
+    fail_over();
+    expect_failed_over();
+    sites_fini();
+}
+END_TEST
+
 START_TEST(an_old_leader_drops_its_records_in_the_gap)
 {
     begin_mirror();
@@ -371,9 +398,12 @@ UNIT_MAIN("mirror_faults", a_source_that_regrows_is_found_by_its_epochs,
           a_pause_beyond_delete_retention_needs_accept_loss,
           a_compacted_first_copy_starts_over_with_a_new_source_leader,
           a_source_that_hangs_fails_nothing_and_delays_no_failover,
+          only_a_full_disk_applies_the_copied_retention,
+          a_leader_whose_followers_are_full_follows_the_source_start,
           resume_gives_up_a_promotion_and_thaws_the_source,
           a_promotion_waits_for_a_leader_that_has_missed_the_freeze,
           below_min_isr_nothing_is_copied_and_a_failover_waits,
+          the_loss_of_the_source_takes_no_topic_out_of_the_checkpoint,
           an_old_leader_drops_its_records_in_the_gap,
           an_unclean_leader_after_the_stop_aborts_and_reuses_no_offset_of_the_source,
           a_reverse_keeps_a_compacted_tail_and_fails)
