@@ -2,9 +2,10 @@
 
 The requests are those of tests/e2e/probes.py. Each is sent as it stands there, which must cost the
 same at any size unless it is in CONCERN_ALL. An API with a list is also sent for every topic and
-group, and for every partition of a large topic. The node is broker and controller in one, so a
-change of metadata includes its decision and its application. It has no followers, no other voters
-and no object store. Requests that need those are refused, and their rows show the error code.
+group, for every partition of a large topic, and with that topic's or a group's name repeated. The
+node is broker and controller in one, so a change of metadata includes its decision and its
+application. It has no followers, no other voters and no object store. Requests that need those are
+refused, and their rows show the error code.
 """
 from __future__ import annotations
 
@@ -27,6 +28,7 @@ FLAT, LINEAR = 2, 12  # as in tests/bench/growth/growth.h
 OFFSETS_PER_GROUP = 100
 TOPIC_PARTITIONS = 7  # of each small topic; the large one has the remaining three tenths
 TOPICS_PER_REQUEST = 100
+REPEATS_PER_GROUP = 20
 SETUP = "setup"  # the name of operations that get no row
 IDLE = "periodic/all"
 IDLE_S = 10  # the longest period that no setting shortens
@@ -40,6 +42,8 @@ CONCERN_ALL = {
 }
 # These come last, as they dismantle the site.
 DELETIONS = ("OffsetDelete", "DeleteGroups", "DeleteTopics")
+# The first would delete its group. The others have a limit that lies between the two sizes.
+NOT_REPEATED = ("DeleteGroups", "AlterUserScramCredentials", "CreateDelegationToken")
 
 # Under callgrind, one iteration of the main loop may outlast the usual timeouts.
 TIMEOUT_S = 600
@@ -120,6 +124,12 @@ def with_partitions(value: Any, count: int) -> Any:
     for field in {"Index", "Partition", "PartitionIndex"} & value[0].keys():
         return [{**value[0], field: index} for index in range(count)]
     return [with_partitions(inner, count) for inner in value]
+
+
+def repeated(body: Body, times: int) -> Body:
+    """Each outermost list has its entries so many times."""
+    return {field: value * times if isinstance(value, list) else value
+            for field, value in body.items()}
 
 
 class Site:
@@ -226,6 +236,15 @@ class Site:
             if (wide := merge(bodies)) != bodies[0]:
                 yield from self.request("all names", LINEAR, probe, wide)
 
+    def repeating_requests(self, probes: list[Probe]) -> Iterator[Operation]:
+        """The repeats grow with the topic, so a product of the two shows. At both sizes there are
+        more of them than a request may have."""
+        for probe in probes:
+            body = probe.body(self.names("large", self.groups[0]))
+            if body != probe.body(self.names(self.small[0], self.groups[1])):
+                if (many := repeated(body, REPEATS_PER_GROUP * len(self.groups))) != body:
+                    yield from self.request("repeated names", LINEAR, probe, many)
+
     def http(self, path: str, body: Body | None = None) -> bytes:
         connection = http.client.HTTPConnection("127.0.0.1", self.node.http_port, timeout=120)
         connection.request("GET" if body is None else "POST", path,
@@ -266,6 +285,7 @@ class Site:
         yield from self.small_requests(sorted(PROBES, key=lambda probe: str(probe) == "ScrubLogs"))
         yield Operation(SETUP, LINEAR, self.scene.add_transactions)
         yield from self.large_requests([p for p in PROBES if p.api not in DELETIONS])
+        yield from self.repeating_requests([p for p in PROBES if p.api not in NOT_REPEATED])
         yield Operation("site/stop", LINEAR, self.node.stop)
         self.node.settings.update(TELEMETRY)
         self.node.settings["craft.http.listener"] = f"127.0.0.1:{self.node.http_port}"
