@@ -29,7 +29,7 @@ static void commit(struct replica_fixture *f, int64_t n, int64_t groups)
     struct group_key key = {.group =
                                 slice_of(name, (size_t)snprintf(name, sizeof name, "group-%lld",
                                                                 (long long)(n % groups))),
-                            .topic = slice_str("orders")};
+                            .topic = slice_str("t")};
     struct group_offset_value value = {
         .offset = n, .leader_epoch = -1, .metadata = slice_str(""), .expire_ms = -1};
     struct shard_record made = group_records_offset(&key, &value, &arena);

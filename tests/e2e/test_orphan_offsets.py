@@ -1,10 +1,19 @@
 #!/usr/bin/python3
 """Topics are deleted while the coordinator of their offsets is down."""
-from lib import Cluster, case, create_topic, main
+import glob
+import subprocess
+
+from lib import BIN, Cluster, case, create_topic, main
 from probes import errors
 from streams_session import coordinator
 
 TOPICS = ["kept", "created-again-at-once", "created-again-later"]
+
+
+def dumped_offsets(cluster: Cluster) -> str:
+    segment, = glob.glob(f"{cluster.dir}/broker-*/__consumer_offsets-0/*.log")
+    return subprocess.run([f"{BIN}/kafka-dump-log", "--offsets-decoder", "--files", segment],
+                          check=True, capture_output=True, text=True).stdout
 
 
 @case
@@ -17,6 +26,7 @@ def a_new_topic_does_not_inherit_offsets(cluster: Cluster) -> None:
     down = cluster.leader_of("__consumer_offsets", 0)
     other, = set(cluster.brokers) - {down}
     cluster.stop(down)
+    assert dumped_offsets(cluster).count('"version":"3","data":{"offset":500') == len(TOPICS)
     with cluster.connect(cluster.port(other)) as broker:
         assert not errors(broker.call("DeleteTopics", 5, TopicNames=TOPICS[1:], TimeoutMs=20000))
         assert not errors(broker.call("CreateTopics", 5, Topics=[
