@@ -5,8 +5,7 @@
 #include <check.h>
 
 #include "broker/replica/log/append.h"
-
-enum { APPENDING_TURNS_MAX = 1000, APPENDING_TURN_MS = 10 };
+#include "tests/lib/wait.h"
 
 struct appending {
     struct replica_append append;
@@ -27,12 +26,7 @@ static inline enum err append_and_wait(struct replica *r, struct replica_append 
     struct appending a = {.append = *append};
     a.append.done = appending_done;
     TRY(replica_append(r, &a.append));
-    for (int turns = 0; !a.done && turns < APPENDING_TURNS_MAX; turns++) {
-        net_loop_step(r->broker->loop, APPENDING_TURN_MS);
-    }
-    if (!a.done) {
-        ck_abort_msg("the append does not end");
-    }
+    WAIT_UNTIL(r->broker->loop, a.done);
     *append = a.append;
     return a.result;
 }
@@ -50,10 +44,7 @@ static inline enum err append_marker_and_wait(struct replica *r,
 /* Until the replica's queue is empty, or a job runs. */
 static inline void wait_for_writes(struct replica *r)
 {
-    for (int turns = 0; replica_queue_first(r) != NULL && r->job == NULL; turns++) {
-        ck_assert_int_lt(turns, APPENDING_TURNS_MAX);
-        net_loop_step(r->broker->loop, APPENDING_TURN_MS);
-    }
+    WAIT_UNTIL(r->broker->loop, replica_queue_first(r) == NULL || r->job != NULL);
 }
 
 #endif

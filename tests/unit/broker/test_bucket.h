@@ -8,6 +8,7 @@
 #include "broker/broker.h"
 #include "objects/backend.h"
 #include "remote/remote.h"
+#include "tests/lib/wait.h"
 
 enum { BUCKET_SEGMENTS_MAX = 64, BUCKET_ATTEMPTS_MAX = 256, BUCKET_TURNS_MAX = 30000 };
 
@@ -73,11 +74,7 @@ static inline void bucket_turn(struct bucket *b, struct net_loop *loop)
     net_loop_step(loop, 1);
 }
 
-#define BUCKET_UNTIL(b, loop, condition) \
-    for (int turns = 0; !(condition); turns++) { \
-        ck_assert_msg(turns < BUCKET_TURNS_MAX, "never: %s", #condition); \
-        bucket_turn(b, loop); \
-    }
+#define BUCKET_UNTIL(b, loop, condition) WAIT_STEPPING(loop, condition, bucket_turn(b, loop))
 
 static inline const struct objects_backend *bucket_backend(struct bucket *b)
 {

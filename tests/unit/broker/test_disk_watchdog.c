@@ -10,11 +10,6 @@
 #include "tests/unit/unit.h"
 
 #define SYNCED "log.flush.interval.messages=1"
-#define UNTIL(condition) \
-    for (int steps = 0; !(condition); steps++) { \
-        ck_assert_msg(steps < 10000, "never: " #condition); \
-        net_loop_step(f.broker.loop, 1); \
-    }
 
 enum { SLOW_S = 6, HUNG_S = 11, LONG_S = 120 };
 
@@ -103,13 +98,13 @@ static void start(int32_t leader, const char *setting, bool journaled)
     for (int i = 0; journaled && i < 2; i++) {
         append();
         fixture_settle(&f);
-        UNTIL(broker_journal_stats(f.r->dir, &stats) && stats.file_bytes > 0);
+        FIXTURE_UNTIL(&f, broker_journal_stats(f.r->dir, &stats) && stats.file_bytes > 0);
     }
 }
 
 static void until_held(void)
 {
-    UNTIL(sem_trywait(&gate.entered) == 0);
+    FIXTURE_UNTIL(&f, sem_trywait(&gate.entered) == 0);
 }
 
 static struct disk_status after_s(int seconds)
@@ -123,7 +118,7 @@ static struct disk_status after_s(int seconds)
 static void release_and_stop(void)
 {
     sem_post(&gate.released);
-    UNTIL(!after_s(1).is_stalled);
+    FIXTURE_UNTIL(&f, !after_s(1).is_stalled);
     fixture_stop(&f);
 }
 
@@ -350,7 +345,7 @@ START_TEST(one_call_hangs_while_others_of_its_queue_end)
     for (int tick = 1; tick <= 2 * HUNG_S; tick++) {
         struct disk_op_type type = {"other", sync_often, count_done, NULL};
         disk_watchdog_run(f.r->dir, f.r->dir->log_queue, type, &done);
-        UNTIL(done == tick);
+        FIXTURE_UNTIL(&f, done == tick);
         disk_watchdog_tick(&f.broker);
     }
     ck_assert(after_s(0).is_hung);

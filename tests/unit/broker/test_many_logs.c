@@ -12,11 +12,6 @@
 #include "tests/unit/unit.h"
 
 #define OK(call) ck_assert_int_eq(call, ERR_NONE)
-#define UNTIL(condition) \
-    for (int steps = 0; !(condition); steps++) { \
-        ck_assert_msg(steps < 100000, "never: " #condition); \
-        net_loop_step(f.broker.loop, 1); \
-    }
 
 enum { LOGS = 40, THREADS = 5 };
 
@@ -150,7 +145,7 @@ static void start(const char *setting)
 {
     fixture_make(&f, FIXTURE_ME, setting);
     begin();
-    UNTIL(broker_replicas_are_open(&f.broker));
+    FIXTURE_UNTIL(&f, broker_replicas_are_open(&f.broker));
 }
 
 static void restart(enum sim_disk_crash how)
@@ -160,7 +155,7 @@ static void restart(enum sim_disk_crash how)
     gate.bytes_read = 0;
     fixture_make_on(&f, f.disk, FIXTURE_ME, NULL);
     begin();
-    UNTIL(broker_replicas_are_open(&f.broker));
+    FIXTURE_UNTIL(&f, broker_replicas_are_open(&f.broker));
 }
 
 static struct replica *replica(int32_t index)
@@ -207,7 +202,7 @@ static void start_held(int32_t leader)
     set_gate(SIM_OP_MKDIR, 0);
     begin();
     broker_replicas_when_open(&f.broker, (struct replicas_open_wait){on_open, on_progress, NULL});
-    UNTIL(gate.held == THREADS);
+    FIXTURE_UNTIL(&f, gate.held == THREADS);
 }
 
 static void tick(int seconds)
@@ -223,7 +218,7 @@ static void release_and_stop(void)
 {
     ck_assert_int_eq(gate.held, THREADS);
     set_gate(0, 0);
-    UNTIL(broker_replicas_are_open(&f.broker));
+    FIXTURE_UNTIL(&f, broker_replicas_are_open(&f.broker));
     ck_assert(may_serve);
     tick(1);
     ck_assert(!f.r->dir->load_hangs);
@@ -260,7 +255,7 @@ START_TEST(an_election_ends_the_wait_and_new_logs_overtake_the_recovery)
     tick(1);
     ck_assert(may_serve);
     put_topic("new", other, 1);
-    UNTIL(broker_replica(&f.broker, other, 0)->part.role == PARTITION_ROLE_LEADER);
+    FIXTURE_UNTIL(&f, broker_replica(&f.broker, other, 0)->part.role == PARTITION_ROLE_LEADER);
     release_and_stop();
 }
 END_TEST
@@ -278,9 +273,9 @@ START_TEST(after_a_kill_the_synced_part_is_not_read)
             broker_replicas_close(&f.broker);
             restart(SIM_DISK_KILL);
         } else {
-            UNTIL(f.r->flush.running == NULL);
+            FIXTURE_UNTIL(&f, f.r->flush.running == NULL);
             replica_flush_directly(f.r);
-            UNTIL(f.r->flush.running == NULL);
+            FIXTURE_UNTIL(&f, f.r->flush.running == NULL);
             OK(replicas_checkpoints_write(f.r->dir));
         }
         produce(0, RECORDS);
@@ -388,16 +383,16 @@ START_TEST(deleting_records_visits_no_other_log_and_writes_one_file)
     for (int32_t i = 0; i < LOGS; i++) {
         trim(i, 1);
     }
-    UNTIL(replica(LOGS - 1)->hosted.start.synced == 1);
+    FIXTURE_UNTIL(&f, replica(LOGS - 1)->hosted.start.synced == 1);
     produce_to_all(10);
     real_owner = replica(0)->hosted.owner;
     struct hosted_owner counting = {counted_entry, real_owner->start_synced};
     replica(0)->hosted.owner = &counting;
     uint64_t renames = sim_disk_calls(f.disk, SIM_OP_RENAME);
     trim(1, 5);
-    UNTIL(replica(1)->hosted.start.writing == 5);
+    FIXTURE_UNTIL(&f, replica(1)->hosted.start.writing == 5);
     trim(1, 7); /* while the first is being written */
-    UNTIL(replica(1)->hosted.start.synced == 7);
+    FIXTURE_UNTIL(&f, replica(1)->hosted.start.synced == 7);
     ck_assert_int_eq(visits, 0);
     ck_assert_uint_eq(sim_disk_calls(f.disk, SIM_OP_RENAME) - renames, 2);
     restart(SIM_DISK_KILL);
@@ -420,9 +415,9 @@ START_TEST(one_scan_serves_all_rounds_that_are_due)
     set("log.cleaner.backoff.ms=1");
     broker_replicas_configure(&f.broker, SLICE_NULL);
     broker_cleaner_start(&f.broker);
-    UNTIL(replica(1)->compaction.done_to > 0);
+    FIXTURE_UNTIL(&f, replica(1)->compaction.done_to > 0);
     OK(store_log_roll(replica(0)->log, 1000));
-    UNTIL(replica(0)->compaction.done_to > 0);
+    FIXTURE_UNTIL(&f, replica(0)->compaction.done_to > 0);
     for (int32_t i = 1; i < LOGS; i++) {
         ck_assert_int_eq(replica(i)->compaction.done_to, 10);
     }

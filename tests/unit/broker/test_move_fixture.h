@@ -107,9 +107,7 @@ static inline void turn(void)
 
 static inline void turn_until_in(int to)
 {
-    for (int turns = 0; turns < TURNS_MAX && f.r->move != NULL; turns++) {
-        turn();
-    }
+    WAIT_STEPPING(f.broker.loop, f.r->move == NULL, turn());
     ck_assert_str_eq(f.r->dir->path, dir(to)->path);
 }
 
@@ -122,9 +120,7 @@ static inline bool wants(int i)
 static inline void copy_to(int to)
 {
     ck_assert_int_eq(replica_move_to(f.r, dir(to), NULL), ERR_NONE);
-    for (int turns = 0; turns < TURNS_MAX && !wants(to); turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, wants(to));
     ck_assert(wants(to));
 }
 
@@ -206,11 +202,8 @@ static inline struct found_dirs find_dirs(enum store_dir_kind kind)
 /* Until no log waits to be renamed. */
 static inline void turn_until_discarded(void)
 {
-    for (int turns = 0; f.r->copies != NULL || !list_empty(&f.broker.replicas->jobs_left);
-         turns++) {
-        ck_assert_int_lt(turns, TURNS_MAX);
-        turn();
-    }
+    WAIT_STEPPING(f.broker.loop, f.r->copies == NULL && list_empty(&f.broker.replicas->jobs_left),
+                  turn());
 }
 
 #define FUTURE "/t-0.0123456789abcdef0123456789abcdef-future"

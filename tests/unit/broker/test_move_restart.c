@@ -175,9 +175,7 @@ static void cancel_and_restart(struct hold *second_disk)
     sem_wait(&second_disk->reached);
     ck_assert_int_eq(replica_move_to(f.r, dir(FIRST), &wait), ERR_NONE);
     ck_assert_int_eq(wait.pending, 1);
-    for (int turns = 0; turns < TURNS_MAX && wait.pending > 0; turns++) {
-        turn();
-    }
+    WAIT_STEPPING(f.broker.loop, wait.pending == 0, turn());
     sim_disk_halt(f.disk);
     sem_post(&second_disk->released);
     kill_broker();

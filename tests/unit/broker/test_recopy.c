@@ -57,9 +57,7 @@ START_TEST(the_old_records_stay_until_the_new_copy_has_them)
     replicate(&f, 0, false);
     ck_assert(has_set_aside(&f));
     replicate(&f, 1, false);
-    for (int turns = 0; turns < 1000 && has_set_aside(&f); turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, !has_set_aside(&f));
     ck_assert(store_log_end_offset(f.r->log) == 2 && !has_set_aside(&f));
     fixture_stop(&f);
 }

@@ -368,9 +368,7 @@ START_TEST(a_follower_asks_for_a_marker_again_that_it_has_no_room_for)
     ck_assert_int_eq(store_log_end_offset(f.r->log), 1);
     sim_disk_heal(f.disk);
     struct fetch_partition *p = f.r->fetcher_state;
-    for (int turns = 0; turns < 1000 && !fetch_partition_may_ask(p); turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, fetch_partition_may_ask(p));
     replicate_txn(&f, 1);
     ck_assert_int_eq(f.r->part.log_end_offset, 2);
     ck_assert_int_eq(aborted(&f), 1);

@@ -11,6 +11,7 @@
 #include "broker/news.h"
 #include "broker/replica/replicas.h"
 #include "broker/replica/replicas_private.h"
+#include "tests/lib/wait.h"
 #include "tests/sim/fs/sim_fs.h"
 #include "proto/kafka/batch.h"
 #include "tests/unit/broker/test_appending.h"
@@ -63,15 +64,7 @@ static const struct metadata_image *fixture_image(int32_t leader)
 
 /* Runs the loop. The deadline is a time, because a short timer makes any number of iterations
  * pass before a thread has run. */
-enum { FIXTURE_DEADLINE_MS = 20000 };
-#define FIXTURE_UNTIL(f, condition) \
-    do { \
-        int64_t until_ms_ = net_now_ms((f)->broker.loop) + FIXTURE_DEADLINE_MS; \
-        while (!(condition)) { \
-            ck_assert_msg(net_now_ms((f)->broker.loop) < until_ms_, "never: %s", #condition); \
-            net_loop_step((f)->broker.loop, 10); \
-        } \
-    } while (0)
+#define FIXTURE_UNTIL(f, condition) WAIT_UNTIL((f)->broker.loop, condition)
 
 /* Overwrites bytes of a file behind the log's back. */
 static inline void fixture_damage(struct replica_fixture *f, const char *path, uint64_t position,

@@ -6,12 +6,6 @@
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
-#define STEP_UNTIL(condition) \
-    for (int steps = 0; !(condition); steps++) { \
-        ck_assert_msg(steps < APPENDING_TURNS_MAX, "never: " #condition); \
-        net_loop_step(f.broker.loop, APPENDING_TURN_MS); \
-    }
-
 struct queued {
     struct appending appending;
     struct buf bytes;
@@ -28,7 +22,7 @@ static void queue(struct queued *q, enum replica_append_kind kind)
 
 static void expect(struct queued *q, enum err e, int64_t base_offset)
 {
-    STEP_UNTIL(q->appending.done);
+    FIXTURE_UNTIL(&f, q->appending.done);
     ck_assert_int_eq(q->appending.result, e);
     ck_assert(e != ERR_NONE || q->appending.append.base_offset == base_offset);
     buf_fini(&q->bytes);
@@ -108,7 +102,7 @@ START_TEST(flush_ms_holds_for_a_record_that_came_during_a_sync)
     ck_assert_int_eq(fixture_produce(&f, 0, 3, &offset), ERR_NONE);
     ck_assert_int_eq(fixture_produce(&f, 3, 1, &offset), ERR_NONE);
     sem_post(&released);
-    STEP_UNTIL(store_log_durable_offset(f.r->log) == 4);
+    FIXTURE_UNTIL(&f, store_log_durable_offset(f.r->log) == 4);
     fixture_stop(&f);
 }
 END_TEST

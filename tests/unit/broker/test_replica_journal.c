@@ -10,11 +10,6 @@
 
 #define JOURNAL "/data/" STORE_JOURNAL_FILE
 #define SEGMENT "/t-0/00000000000000000000.log"
-#define STEP_UNTIL(condition) \
-    for (int steps = 0; !(condition); steps++) { \
-        ck_assert_msg(steps < 3000, "never: " #condition); \
-        net_loop_step(f.broker.loop, 10); \
-    }
 
 static struct replica_fixture f;
 
@@ -70,7 +65,7 @@ static void start(int32_t leader, const char *setting)
 static void start_journaled(int32_t leader)
 {
     start(leader, "log.flush.interval.messages=1");
-    STEP_UNTIL(stats().file_bytes > 0);
+    FIXTURE_UNTIL(&f, stats().file_bytes > 0);
     append();
     fixture_settle(&f);
     ck_assert(store_log_is_journaled(f.r->log));
@@ -109,7 +104,7 @@ START_TEST(a_directory_without_such_topics_has_no_journal)
     start(FIXTURE_ME, NULL);
     ck_assert_int_eq(store_log_roll(f.r->log, 1000), ERR_NONE);
     append();
-    STEP_UNTIL(store_log_recovery_point(f.r->log) > 0);
+    FIXTURE_UNTIL(&f, store_log_recovery_point(f.r->log) > 0);
     ck_assert_ptr_null(f.r->dir->journal);
     ck_assert(!exists(JOURNAL));
     stop();
@@ -119,10 +114,10 @@ END_TEST
 START_TEST(flush_ms_uses_the_journal)
 {
     start(FIXTURE_ME, "log.flush.interval.ms=1");
-    STEP_UNTIL(stats().file_bytes > 0 && store_log_recovery_point(f.r->log) == 1);
+    FIXTURE_UNTIL(&f, stats().file_bytes > 0 && store_log_recovery_point(f.r->log) == 1);
     append();
     ck_assert(!replica_has_uncounted(f.r));
-    STEP_UNTIL(store_log_durable_offset(f.r->log) == 2);
+    FIXTURE_UNTIL(&f, store_log_durable_offset(f.r->log) == 2);
     ck_assert_uint_eq(stats().entries, 1);
     stop();
 }
@@ -163,11 +158,11 @@ START_TEST(a_moved_log_is_as_durable_as_the_journal_made_the_old_one)
     struct broker_dir *second = f.broker.dirs->items[1];
     uint64_t size = size_of("/data" SEGMENT);
     ck_assert_int_eq(replica_move_to(f.r, second, NULL), ERR_NONE);
-    STEP_UNTIL(uuid_eq(replica_move_wanted_dir(f.r), second->id));
+    FIXTURE_UNTIL(&f, uuid_eq(replica_move_wanted_dir(f.r), second->id));
     apply(fixture_image_in(FIXTURE_ME, second->id));
-    STEP_UNTIL(f.r->dir == second);
+    FIXTURE_UNTIL(&f, f.r->dir == second);
     ck_assert_int_eq(store_log_recovery_point(f.r->log), 2);
-    STEP_UNTIL(!exists("/data/t-0"));
+    FIXTURE_UNTIL(&f, !exists("/data/t-0"));
     ck_assert_uint_eq(stats().checkpoints, 1);
     ck_assert_uint_eq(size_of("/second" SEGMENT), size);
     stop();
@@ -204,7 +199,7 @@ START_TEST(a_failed_commit_takes_the_directory_offline)
     start_journaled(FIXTURE_ME);
     sim_disk_set_rule(f.disk, SIM_OP_SYNC, 0, ERR_IO, 1);
     append();
-    STEP_UNTIL(f.r->log == NULL);
+    FIXTURE_UNTIL(&f, f.r->log == NULL);
     ck_assert(!f.r->dir->online);
     ck_assert_int_eq(f.r->part.log_end_offset, 2);
     broker_replicas_close(&f.broker);
@@ -219,7 +214,7 @@ START_TEST(a_failed_checkpoint_leaves_a_deleted_log_to_the_next_start)
     start_journaled(FIXTURE_ME);
     sim_disk_set_rule(f.disk, SIM_OP_SYNC, 0, ERR_IO, 1);
     apply(metadata_image_new(slice_str("cluster")));
-    STEP_UNTIL(list_empty(&f.broker.replicas->jobs_left));
+    FIXTURE_UNTIL(&f, list_empty(&f.broker.replicas->jobs_left));
     ck_assert(!f.broker.dirs->items[0]->online);
     ck_assert(exists("/data/t-0"));
     stop();

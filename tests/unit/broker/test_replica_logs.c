@@ -4,7 +4,7 @@
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
-enum { TURNS_MAX = 1000, NO_REPORT = -2 };
+enum { NO_REPORT = -2 };
 
 static struct replica_fixture f;
 
@@ -36,9 +36,7 @@ static void begin_without_space(void)
     broker_replicas_apply(&f.broker, before, f.broker.image);
     metadata_image_unref(before);
     f.r = broker_replica(&f.broker, fixture_topic, 0);
-    for (int turns = 0; turns < TURNS_MAX && !f.r->failing.open; turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, f.r->failing.open);
     ck_assert(f.r->failing.open);
 }
 
@@ -92,10 +90,7 @@ static void delete_unopened(struct uuid on_disk)
     f.broker.image = metadata_delta_finish(delta);
     broker_replicas_apply(&f.broker, before, f.broker.image);
     metadata_image_unref(before);
-    for (int turns = 0; replica_job_is_left(f.broker.dirs->items[0], "t-0"); turns++) {
-        ck_assert_int_lt(turns, TURNS_MAX);
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, !replica_job_is_left(f.broker.dirs->items[0], "t-0"));
 }
 
 START_TEST(a_log_that_lacks_the_space_to_open_is_deleted_with_its_topic)

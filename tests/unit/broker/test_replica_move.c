@@ -27,10 +27,7 @@ static void moves_on_when_it_is_gone(int to)
     start(NULL);
     move_and_leave_the_old_log();
     ck_assert_int_eq(replica_move_to(f.r, dir(to), NULL), ERR_NONE);
-    for (int turns = 0; to != FIRST && turns < TURNS_MAX && f.r->future->end_offset < RECORDS;
-         turns++) {
-        turn();
-    }
+    WAIT_STEPPING(f.broker.loop, to == FIRST || f.r->future->end_offset >= RECORDS, turn());
     for (int turns = 0; turns < IDLE_TURNS; turns++) {
         turn();
         ck_assert(wants(SECOND));
@@ -69,9 +66,7 @@ START_TEST(the_copy_does_not_inherit_the_checkpoints_of_the_old_log)
     ck_assert(line_of(path).is_there);
     ck_assert(wait.pending == 1 && f.r->future->end_offset == 0);
     sem_post(&first_disk.released);
-    for (int turns = 0; turns < TURNS_MAX && wait.pending > 0; turns++) {
-        turn();
-    }
+    WAIT_STEPPING(f.broker.loop, wait.pending == 0, turn());
     ck_assert(wait.pending == 0 && !line_of(path).is_there);
     turn_until_in(FIRST);
     stop();
@@ -101,17 +96,13 @@ START_TEST(checkpoints_that_are_wanted_while_others_are_written_follow_at_once)
     hold_disk(FIRST, &first_disk);
     f.r->part.high_watermark = RECORDS;
     replicas_checkpoints_hurry(&f.broker);
-    for (int turns = 0; turns < TURNS_MAX && dir(FIRST)->checkpoint_job == NULL; turns++) {
-        turn();
-    }
+    WAIT_STEPPING(f.broker.loop, dir(FIRST)->checkpoint_job != NULL, turn());
     ck_assert_ptr_nonnull(dir(FIRST)->checkpoint_job);
     ck_assert_int_eq(store_fs_unlink(f.broker.fs, path), ERR_NONE);
     replicas_checkpoints_rewrite(dir(FIRST));
     turn();
     sem_post(&first_disk.released);
-    for (int turns = 0; turns < TURNS_MAX && !exists(path); turns++) {
-        turn();
-    }
+    WAIT_STEPPING(f.broker.loop, exists(path), turn());
     ck_assert(exists(path));
     stop();
 }
@@ -119,9 +110,7 @@ END_TEST
 
 static void turn_until_written(int i)
 {
-    for (int turns = 0; turns < TURNS_MAX && dir(i)->checkpoint_job != NULL; turns++) {
-        turn();
-    }
+    WAIT_STEPPING(f.broker.loop, dir(i)->checkpoint_job == NULL, turn());
     ck_assert_ptr_null(dir(i)->checkpoint_job);
     for (int turns = 0; turns < IDLE_TURNS; turns++) {
         turn();
@@ -132,9 +121,7 @@ static void begin_checkpoints(int i, struct hold *hold)
 {
     hold_disk(i, hold);
     replicas_checkpoints_rewrite(dir(i));
-    for (int turns = 0; turns < TURNS_MAX && dir(i)->checkpoint_job == NULL; turns++) {
-        turn();
-    }
+    WAIT_STEPPING(f.broker.loop, dir(i)->checkpoint_job != NULL, turn());
     ck_assert_ptr_nonnull(dir(i)->checkpoint_job);
 }
 
@@ -483,25 +470,17 @@ START_TEST(a_truncation_under_a_read_does_not_end_the_move)
     sem_init(&mover.reached, 0, 0);
     sem_init(&mover.released, 0, 0);
     net_work_on(f.broker.replicas->move_queue, stand_still, NULL, &mover);
-    for (int turns = 0; turns < TURNS_MAX && !f.r->move->busy; turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, f.r->move->busy);
     /* The truncation cuts the file, then lacks a descriptor and waits to be repeated. */
     sim_disk_set_rule(f.disk, SIM_OP_LIST, 0, ERR_BUSY, SIM_FOR_EVER);
     ck_assert(replica_cut(f.r, RECORDS));
-    for (int turns = 0; turns < TURNS_MAX && !sim_disk_struck(f.disk); turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, sim_disk_struck(f.disk));
     sem_post(&mover.released);
-    for (int turns = 0; turns < TURNS_MAX && f.r->move != NULL && f.r->move->busy; turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, f.r->move == NULL || !f.r->move->busy);
     ck_assert_ptr_nonnull(f.r->move);
     ck_assert_int_eq(f.r->move->result, ERR_CORRUPT);
     sim_disk_heal(f.disk);
-    for (int turns = 0; turns < TURNS_MAX && !wants(SECOND); turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, wants(SECOND));
     ck_assert(wants(SECOND));
     ck_assert_int_eq(f.r->future->end_offset, RECORDS);
     stop();

@@ -52,10 +52,7 @@ static void check_suspended(void)
 static void rebuild_with(const struct remote_state *state)
 {
     check_suspended();
-    for (int turns = 0; !replica_rebuild(f.r, state); turns++) {
-        ck_assert_int_lt(turns, TURNS_MAX);
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, replica_rebuild(f.r, state));
     fixture_settle(&f);
     ck_assert(!f.r->part.suspended);
     ck_assert(replica_matches_pointer(f.r));
@@ -332,10 +329,7 @@ static void copy_to_second(void)
 {
     struct broker_dir *to = f.broker.dirs->items[1];
     ck_assert_int_eq(replica_move_to(f.r, to, NULL), ERR_NONE);
-    for (int turns = 0; !uuid_eq(replica_move_wanted_dir(f.r), to->id); turns++) {
-        ck_assert_int_lt(turns, TURNS_MAX);
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, uuid_eq(replica_move_wanted_dir(f.r), to->id));
 }
 
 static void finish_move(void)
@@ -343,10 +337,7 @@ static void finish_move(void)
     cluster.dir = f.broker.dirs->items[1]->id;
     cluster.epoch++;
     publish();
-    for (int turns = 0; f.r->move != NULL; turns++) {
-        ck_assert_int_lt(turns, TURNS_MAX);
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, f.r->move == NULL);
     ck_assert_str_eq(f.r->dir->path, "/second");
 }
 

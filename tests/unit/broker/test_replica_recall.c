@@ -16,8 +16,6 @@
  * and is aborted in the second. */
 enum { END = 30, GAP = 17, NEXT_EPOCH_AT = 14, PRODUCER = 8, FIRST = 8, MARKER = 12 };
 
-enum { DEADLINE_MS = 60000 };
-
 static struct bucket bucket;
 static struct buf records;
 
@@ -66,12 +64,7 @@ static void tier(void)
     publish();
 }
 
-/* By the clock: hurry() makes turns take no time. */
-#define UNTIL(condition) \
-    for (int64_t until_ms = net_now_ms(f.broker.loop) + DEADLINE_MS; !(condition);) { \
-        ck_assert_msg(net_now_ms(f.broker.loop) < until_ms, "never: %s", #condition); \
-        bucket_turn(&bucket, f.broker.loop); \
-    }
+#define UNTIL(condition) BUCKET_UNTIL(&bucket, f.broker.loop, condition)
 
 /* With an empty log at the end. */
 static void start_rebuilt(void)

@@ -8,13 +8,7 @@
 #include "tests/unit/broker/test_tiered_replica.h"
 #include "tests/unit/unit.h"
 
-enum { END = 10, TURNS_MAX = 6000 };
-
-#define UNTIL(condition) \
-    for (int turns = 0; !(condition); turns++) { \
-        ck_assert_int_lt(turns, TURNS_MAX); \
-        net_loop_step(f.broker.loop, 10); \
-    }
+enum { END = 10 };
 
 static struct bucket bucket;
 
@@ -30,7 +24,7 @@ static struct tiered_leader *lead(void)
 {
     follow();
     elect(FIXTURE_ME);
-    UNTIL(f.r->remote->committing)
+    FIXTURE_UNTIL(&f, f.r->remote->committing);
     return f.r->remote->leader;
 }
 
@@ -51,7 +45,7 @@ static void run_operation(void)
 static void run_check(struct tiered_leader *leader)
 {
     tiered_leader_wake(leader);
-    UNTIL(list_empty(&leader->in_awake))
+    FIXTURE_UNTIL(&f, list_empty(&leader->in_awake));
 #ifndef CRAFT_VERIFY
     tiered_leader_verify(leader);
 #endif
@@ -122,7 +116,7 @@ static void truncate_halfway(enum err e)
     follow();
     sim_disk_set_rule(f.disk, SIM_OP_LIST, 1, e, SIM_FOR_EVER);
     ck_assert(replica_cut(f.r, 2));
-    UNTIL(f.r->job == NULL || !f.r->job->running)
+    FIXTURE_UNTIL(&f, f.r->job == NULL || !f.r->job->running);
     ck_assert(sim_disk_struck(f.disk));
     sim_disk_heal(f.disk);
 }

@@ -178,9 +178,7 @@ START_TEST(the_broker_looks_again_and_again)
     replicas_retention_start(&f.broker);
     for (int64_t end = 0; end < SEGMENTS * RECORDS; end += RECORDS) {
         fixture_replicate(&f, end, RECORDS, end + RECORDS);
-        for (int turns = 0; turns < 300 && store_log_size(f.r->log) > 0; turns++) {
-            net_loop_step(f.broker.loop, 10);
-        }
+        FIXTURE_UNTIL(&f, store_log_size(f.r->log) == 0);
         ck_assert_int_eq(store_log_base_offset(f.r->log), end + RECORDS);
     }
     fixture_stop(&f);

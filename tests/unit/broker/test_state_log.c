@@ -11,8 +11,6 @@
 #include "broker/repair/repair.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 
-enum { TURNS_MAX = 1000 };
-
 static enum err ignore_record(void *arg, const struct wire_batch *batch,
                               const struct wire_record *record)
 {
@@ -75,9 +73,7 @@ START_TEST(a_coordinator_that_cannot_read_gives_its_disk_up)
     f.broker.metadata_dir = "/data";
     broker_repairs_start(&f.broker);
     sim_disk_set_rule(f.disk, SIM_OP_READ, 0, ERR_IO, SIM_FOR_EVER);
-    for (int turns = 0; turns < TURNS_MAX && !failed; turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, failed);
     ck_assert(sim_disk_struck(f.disk));
     ck_assert(failed);
     ck_assert(!loaded);
@@ -193,9 +189,7 @@ START_TEST(groups_are_not_served_without_a_batch_of_their_log)
     struct broker_groups *groups = broker_groups_new(&f.broker);
     broker_groups_elected(groups, f.r);
     ck_assert_int_eq(broker_groups_count(groups), 1);
-    for (int turns = 0; turns < TURNS_MAX && broker_groups_count(groups) > 0; turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, broker_groups_count(groups) == 0);
     ck_assert_int_eq(broker_groups_count(groups), 0);
     ck_assert(replica_is_online(f.r));
     broker_groups_free(groups);
@@ -261,9 +255,7 @@ START_TEST(transactions_are_not_served_without_a_batch_of_their_log)
     struct broker_txns *txns = f.broker.txns = broker_txns_new(&f.broker);
     broker_txns_elected(txns, f.r);
     ck_assert_int_eq(init_producer_id(txns), ERR_COORDINATOR_LOAD_IN_PROGRESS);
-    for (int turns = 0; turns < TURNS_MAX && has_txns(txns); turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, !has_txns(txns));
     ck_assert(!has_txns(txns));
     ck_assert_int_eq(init_producer_id(txns), ERR_NOT_COORDINATOR);
     ck_assert(replica_is_online(f.r));

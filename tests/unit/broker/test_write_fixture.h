@@ -16,7 +16,7 @@
 #include "broker/replica/log/cut.h"
 #include "broker/replica/logdir/io.h"
 
-enum { RECORDS = 3, TURNS_MAX = 1000, SENT_MAX = 100 };
+enum { RECORDS = 3, SENT_MAX = 100 };
 
 struct sent {
     struct replica_append append;
@@ -147,9 +147,7 @@ static struct sent *submit_marker(void)
 
 static void expect(const struct sent *s, enum err e, int64_t base_offset)
 {
-    for (int turns = 0; turns < TURNS_MAX && s->told == 0; turns++) {
-        net_loop_step(f.broker.loop, 10);
-    }
+    FIXTURE_UNTIL(&f, s->told != 0);
     ck_assert_int_eq(s->told, 1);
     ck_assert_int_eq(s->e, e);
     ck_assert(e != ERR_NONE || s->append.base_offset == base_offset);
@@ -183,18 +181,11 @@ static void change_leader(int32_t leader)
 }
 
 /* Turns the loop until the condition holds. */
-#define UNTIL(condition) \
-    for (int turns_ = 0; !(condition); turns_++) { \
-        ck_assert_int_lt(turns_, TURNS_MAX); \
-        net_loop_step(f.broker.loop, 100); \
-    }
+#define UNTIL(condition) FIXTURE_UNTIL(&f, condition)
 
 static void until_held(void)
 {
-    for (int turns = 0; sem_trywait(&gate.entered) != 0; turns++) {
-        ck_assert_int_lt(turns, 10 * TURNS_MAX);
-        net_loop_step(f.broker.loop, 1);
-    }
+    FIXTURE_UNTIL(&f, sem_trywait(&gate.entered) == 0);
 }
 
 /* A thread is in the middle of it until the gate is released. */

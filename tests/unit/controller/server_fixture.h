@@ -2,6 +2,7 @@
 #ifndef TESTS_UNIT_CONTROLLER_SERVER_FIXTURE_H
 #define TESTS_UNIT_CONTROLLER_SERVER_FIXTURE_H
 
+#include "tests/lib/wait.h"
 #include "tests/unit/controller/world.h"
 
 #include <ftw.h>
@@ -156,14 +157,7 @@ static inline void forget(struct answer *a)
     net_kept_free(a->kept);
 }
 
-#define WAIT_FOR(f, condition) \
-    do { \
-        int64_t end_ = net_now_ms((f)->loop) + DEADLINE_MS; \
-        while (!(condition) && net_now_ms((f)->loop) < end_) { \
-            net_loop_step((f)->loop, 10); \
-        } \
-        ck_assert_msg(condition, "%s", #condition); \
-    } while (0)
+#define WAIT_FOR(f, condition) WAIT_UNTIL((f)->loop, condition)
 
 static inline int64_t register_broker(struct fixture *f, int32_t id)
 {

@@ -9,9 +9,10 @@
 #include "net/net.h"
 #include "objects/backend.h"
 #include "remote/remote.h"
+#include "tests/lib/wait.h"
 #include "tests/unit/controller/fake_log.h"
 
-enum { OBJECTS_MAX = 64, DEADLINE_MS = 60000 };
+enum { OBJECTS_MAX = 64 };
 
 static const struct uuid OLD_ARCHIVE = {1, 1000};
 static const struct uuid NEW_ARCHIVE = {2, 2000};
@@ -177,10 +178,7 @@ static void step(struct cluster *c)
     commit_all(c);
 }
 
-#define RUN_UNTIL(c, condition) \
-    for (int64_t began_us = net_now_us((c)->loop); !(condition); step(c)) { \
-        ck_assert_msg(net_now_us((c)->loop) - began_us < DEADLINE_MS * INT64_C(1000), #condition); \
-    }
+#define RUN_UNTIL(c, condition) WAIT_STEPPING((c)->loop, condition, step(c))
 
 /* Until the backups have caught up with the log as it is now. */
 static void settle(struct cluster *c)

@@ -1,10 +1,11 @@
 /* Sessions of brokers: what is recorded of them. test_failover.c has what follows from it. */
+#include "tests/lib/wait.h"
 #include "tests/unit/controller/world.h"
 
 #include "controller/liveness/heartbeats.h"
 #include "net/net.h"
 
-enum { SESSION_MS = 150, GRACE_MS = 30, LONG_MS = 60 * 1000, DEADLINE_MS = 5000 };
+enum { SESSION_MS = 150, GRACE_MS = 30, LONG_MS = 60 * 1000 };
 
 struct fixture {
     struct net_loop *loop;
@@ -187,14 +188,7 @@ static void ignore(void *arg, enum err e, const void *response, struct net_respo
     (void)raw;
 }
 
-#define WAIT_FOR(f, condition) \
-    do { \
-        int64_t end_ = net_now_ms((f)->loop) + DEADLINE_MS; \
-        while (!(condition) && net_now_ms((f)->loop) < end_) { \
-            net_loop_step((f)->loop, 20); \
-        } \
-        ck_assert(condition); \
-    } while (0)
+#define WAIT_FOR(f, condition) WAIT_UNTIL((f)->loop, condition)
 
 /* Returns the server's side of a new connection. */
 static struct net_conn *connect_broker(struct fixture *f, struct net_client **client)

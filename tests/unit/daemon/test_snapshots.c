@@ -12,9 +12,8 @@
 #include "raft/node/node.h"
 #include "raft/node/snapshot.h"
 #include "store/store.h"
+#include "tests/lib/wait.h"
 #include "tests/unit/unit.h"
-
-enum { WAIT_MS = 10000 };
 
 struct fixture {
     char dir[64];
@@ -78,14 +77,7 @@ static void on_claim(void *arg, int32_t epoch, int64_t next_offset)
 
 /* ---- life ---- */
 
-#define UNTIL(f, cond) \
-    do { \
-        int64_t until_ms_ = net_now_ms((f)->loop) + WAIT_MS; \
-        while (!(cond)) { \
-            ck_assert_msg(net_now_ms((f)->loop) < until_ms_, "never: %s", #cond); \
-            net_loop_step((f)->loop, 5); \
-        } \
-    } while (0)
+#define UNTIL(f, cond) WAIT_UNTIL((f)->loop, cond)
 
 static void set(struct fixture *f, const char *pair)
 {

@@ -18,6 +18,7 @@
 #include "net/net.h"
 #include "proto/kafka/one_way.h"
 #include "net/os/os.h"
+#include "tests/lib/wait.h"
 
 enum {
     FIX_DEADLINE_MS = 20000,
@@ -228,14 +229,7 @@ static inline void fix_fini(struct fix *f)
 }
 
 /* Steps the loop until `cond` holds. */
-#define FIX_UNTIL(f, cond) \
-    do { \
-        int64_t end_ms_ = net_wall_ms((f)->loop) + FIX_DEADLINE_MS; \
-        while (!(cond)) { \
-            ck_assert_msg(net_wall_ms((f)->loop) < end_ms_, "never: %s", #cond); \
-            net_loop_step((f)->loop, 10); \
-        } \
-    } while (0)
+#define FIX_UNTIL(f, cond) WAIT_UNTIL((f)->loop, cond)
 
 /* Steps the loop while it has something to do. */
 static inline void fix_settle(struct fix *f)

@@ -14,6 +14,7 @@
 #include "metadata/metadata.h"
 #include "net/net.h"
 #include "store/store.h"
+#include "tests/lib/wait.h"
 #include "tests/unit/unit.h"
 
 #define CLUSTER_ID "startstartstartstartsA"
@@ -50,11 +51,7 @@ struct attempt {
     int request_count;
 };
 
-/* A condition that never holds meets Check's timeout. */
-#define RUN_UNTIL(condition) \
-    while (!(condition)) { \
-        net_loop_step(site.loop, 10); \
-    }
+#define RUN_UNTIL(condition) WAIT_UNTIL(site.loop, condition)
 
 /* ---- HTTP ---- */
 

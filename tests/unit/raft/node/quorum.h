@@ -14,6 +14,7 @@
 #include "raft/node/change.h"
 #include "raft/node/node.h"
 #include "store/store.h"
+#include "tests/lib/wait.h"
 
 enum { MEMBERS_MAX = 5, WAIT_MS = 20000 };
 
@@ -379,15 +380,8 @@ static inline void quorum_close(struct quorum *q)
 
 /* ---- waiting ---- */
 
-/* Runs the loop until `cond`, at most WAIT_MS. */
-#define UNTIL(q, cond) \
-    do { \
-        int64_t until_ms_ = net_now_ms((q)->loop) + WAIT_MS; \
-        while (!(cond)) { \
-            ck_assert_msg(net_now_ms((q)->loop) < until_ms_, "never: %s", #cond); \
-            net_loop_step((q)->loop, 10); \
-        } \
-    } while (0)
+/* Runs the loop until `cond`. */
+#define UNTIL(q, cond) WAIT_UNTIL((q)->loop, cond)
 
 /* The member that has claimed leadership, or NULL. */
 static inline struct member *leader(struct quorum *q)
