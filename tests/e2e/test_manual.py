@@ -33,6 +33,7 @@ NOT_RUN = [
     ("kubernetes", 13, "needs Kubernetes: make test-kubernetes"),
     ("containers", 2, "needs a container engine; the page says that none was tried"),
     ("capacity#Consumers", 1, "settings of an application, not of the cluster"),
+    ("troubleshooting#A node crashes", 2, "needs a crash: test_crash.py resolves stacks so"),
     ("tiered-storage#Quick start", 1, "needs an S3 server: make e2e-s3 has such settings"),
     ("security#A secured cluster", 2, "starts a cluster of its own: the_secured_demo"),
     ("mirroring#A drill", 7, "starts clusters of its own: the_mirroring_drill"),
