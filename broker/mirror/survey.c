@@ -2,6 +2,7 @@
 #include "base/grow.h"
 #include "base/mem.h"
 #include "broker/mirror/survey_steps.h"
+#include "metadata/pattern_list.h"
 #include "metadata/topic_name.h"
 
 enum { TOPICS, EXCLUDED_TOPICS, GROUPS, EXCLUDED_GROUPS };
@@ -291,7 +292,7 @@ struct mirror_survey *mirror_survey_new(const struct mirror_survey_options *opti
     s->defaults = options->defaults;
     s->is_probe = options->is_probe;
     for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
-        s->patterns[i] = metadata_pattern_new(texts[i], NULL);
+        s->patterns[i] = metadata_pattern_list_new(texts[i]);
         if (s->patterns[i] == NULL) {
             mirror_note(&s->flaw, "%.*s is no regular expression", SLICE_ARG(texts[i]));
             s->is_done = true;

@@ -9,6 +9,7 @@
 #include "controller/decide/lags.h"
 #include "controller/decide/names.h"
 #include "controller/decide/tiers.h"
+#include "metadata/pattern_list.h"
 #include "metadata/settings/client_metrics.h"
 #include "metadata/settings/group.h"
 #include "metadata/settings/rows.h"
@@ -296,6 +297,20 @@ static enum err check_subscription(const struct decide_input *in, struct slice n
     return e;
 }
 
+/* This is stricter than what a node takes from its file, which must not stop it from starting. */
+static enum err check_pattern(const struct decide_input *in, const struct setting *row,
+                              struct slice value, struct slice *why)
+{
+    bool is_pattern = row != NULL && row->range != NULL && strcmp(row->range, "@pattern") == 0;
+    const char *fault =
+        is_pattern ? metadata_pattern_list_fault(value, METADATA_TOPIC_NAMES) : NULL;
+    if (fault == NULL) {
+        return ERR_NONE;
+    }
+    *why = decide_text(in->arena, "Invalid value for configuration %s: %s.", row->name, fault);
+    return ERR_INVALID_CONFIG;
+}
+
 static enum err check_value(const struct decide_input *in, const struct resource *resource,
                             struct slice name, struct slice value, struct slice *why)
 {
@@ -304,6 +319,7 @@ static enum err check_value(const struct decide_input *in, const struct resource
     }
     TRY(check_level(in, resource, name, why));
     TRY(decide_config_check(in, resource->scope, name, value, why));
+    TRY(check_pattern(in, row_of(resource, name), value, why));
     return resource->scope == SETTINGS_GROUP ? check_group_bounds(in, name, value, why) : ERR_NONE;
 }
 

@@ -3,7 +3,7 @@
 
 #include "base/grow.h"
 #include "controller/decide/topics.h"
-#include "metadata/pattern.h"
+#include "metadata/pattern_list.h"
 #include "metadata/topic_name.h"
 #include "metadata/way_back.h"
 
@@ -90,16 +90,17 @@ static enum err enable_feature(struct alter *a)
 
 /* ---- options ---- */
 
-static enum err set_pattern(struct alter *a, struct slice given, struct slice *pattern)
+static enum err set_pattern(struct alter *a, struct slice given, enum metadata_names names,
+                            struct slice *pattern)
 {
-    if (slice_is_null(given)) {
+    if (slice_is_null(given) || slice_eq(given, *pattern)) {
         return ERR_NONE;
     }
-    struct metadata_pattern *compiled = metadata_pattern_new(given, NULL);
-    if (compiled == NULL) {
-        return REFUSE(a, ERR_INVALID_REQUEST, "%.*s is no regular expression.", SLICE_ARG(given));
+    const char *fault = metadata_pattern_list_fault(given, names);
+    if (fault != NULL) {
+        return REFUSE(a, ERR_INVALID_REQUEST, "The pattern %.*s is refused: %s.", SLICE_ARG(given),
+                      fault);
     }
-    metadata_pattern_free(compiled);
     *pattern = given;
     return ERR_NONE;
 }
@@ -136,10 +137,10 @@ static enum err set_options(struct alter *a, struct metadata_mirror *m)
     if (!slice_is_null(o->servers) || m->servers.len == 0) {
         TRY(set_source(a, m));
     }
-    TRY(set_pattern(a, o->topics, &m->topics));
-    TRY(set_pattern(a, o->excluded_topics, &m->excluded_topics));
-    TRY(set_pattern(a, o->groups, &m->groups));
-    TRY(set_pattern(a, o->excluded_groups, &m->excluded_groups));
+    TRY(set_pattern(a, o->topics, METADATA_TOPIC_NAMES, &m->topics));
+    TRY(set_pattern(a, o->excluded_topics, METADATA_TOPIC_NAMES, &m->excluded_topics));
+    TRY(set_pattern(a, o->groups, METADATA_GROUP_NAMES, &m->groups));
+    TRY(set_pattern(a, o->excluded_groups, METADATA_GROUP_NAMES, &m->excluded_groups));
     m->rate_bytes = given_or(o->rate_bytes, m->rate_bytes);
     m->checkpoint_interval_ms =
         (int32_t)given_or(o->checkpoint_interval_ms, m->checkpoint_interval_ms);

@@ -1,7 +1,7 @@
 /* Rules for creating, changing and deleting topics; see topic_rules.h. */
 #include "metadata/settings/topic_rules.h"
 
-#include "metadata/pattern.h"
+#include "metadata/pattern_list.h"
 #include "metadata/record/format.h"
 #include "metadata/settings/rows.h"
 #include "metadata/topic_name.h"
@@ -16,7 +16,7 @@ enum { QUOTED_BYTES_MAX = 500 };
 static const char *check_pattern(struct slice rule, struct slice name, enum metadata_match allowed,
                                  const char *fault)
 {
-    struct metadata_pattern *pattern = metadata_pattern_new(rule, NULL);
+    struct metadata_pattern *pattern = metadata_pattern_list_new(rule);
     if (pattern == NULL) {
         return fault;
     }
@@ -35,10 +35,14 @@ static const char *check_name(struct slice rule, const struct topic_change *chan
     return check_pattern(rule, change->name, METADATA_MATCH_YES, "its name does not match");
 }
 
+/* A mistyped rule in a file, or one that an older release has stored, protects every topic. */
 static const char *check_deletion(struct slice rule, const struct topic_change *change,
                                   struct arena *arena)
 {
-    (void)arena;
+    const char *fault = metadata_pattern_list_fault(rule, METADATA_TOPIC_NAMES);
+    if (fault != NULL) {
+        return arena_printf(arena, "the rule is invalid: %s", fault);
+    }
     return check_pattern(rule, change->name, METADATA_MATCH_NO, "it is protected from deletion");
 }
 

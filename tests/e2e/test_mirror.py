@@ -40,6 +40,21 @@ def create_lists_the_groups_in_order() -> None:
 
 
 @case
+def patterns_are_lists_and_slips_are_refused() -> None:
+    with Mirror(OLD, NEW) as mirror:
+        pii, pay, rest = (mirror.topic(name) for name in ("pii", "pay", "rest"))
+        for group in "g1", "g2", "g3":
+            OLD.commit(group, rest, 1)
+        assert "quotes" in mirror.create("--exclude-topics", f"'{pii}'", "--dry-run", status=1)
+        assert "spaces" in mirror.create("--groups", "g1 | g2", status=1)
+        mirror.create("--exclude-topics", f"{pii}, {pay}", "--groups", "g1,g2")
+        status = mirror.report("status", "--wait", str(DEADLINE_S))
+        assert columns(status["topics"], "topic") == [(rest,)]
+        assert [NEW.committed(group) for group in ("g1", "g2", "g3")] == [{0: 1}, {0: 1}, {}]
+        assert "no topic's name" in mirror.run("alter", "--exclude-topics", "a;b", status=1)
+
+
+@case
 def topics_partitions_settings_and_deletions_follow() -> None:
     with Mirror(OLD, NEW) as mirror:
         first = mirror.topic(unclean_leader_election_enable="true")

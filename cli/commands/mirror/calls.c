@@ -2,6 +2,7 @@
 #include "cli/client/admin/configs.h"
 #include "cli/commands/mirror/mirror.h"
 #include "cli/frame/match.h"
+#include "metadata/pattern_list.h"
 #include "metadata/settings/rows.h"
 
 enum { POLL_MIN_MS = 100, POLL_MAX_MS = 2000, WAIT_S = 300, SAY_MS = 3000 };
@@ -154,7 +155,7 @@ bool mirror_try(struct cli *cli, const struct wire_alter_mirror_request *request
 
 bool mirror_matches(struct cli *cli, struct slice regex, struct slice name)
 {
-    struct metadata_pattern *pattern = metadata_pattern_new(regex, NULL);
+    struct metadata_pattern *pattern = metadata_pattern_list_new(regex);
     cli_require(cli, pattern != NULL, "%.*s is no regular expression", SLICE_ARG(regex));
     bool matches = cli_matches(cli, pattern, name);
     metadata_pattern_free(pattern);

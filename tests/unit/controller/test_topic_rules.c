@@ -259,6 +259,20 @@ START_TEST(a_protected_topic_stays_until_the_rule_is_lifted)
 }
 END_TEST
 
+START_TEST(a_list_protects_each_item_and_a_mistyped_one_everything)
+{
+    set_up();
+    world_set(&w, RULE "protected.pattern=billing.*, old");
+    delete ("old", UUID_ZERO, "it is protected");
+    delete ("app.t", UUID_ZERO, NULL);
+    struct metadata_config_change quoted = set(RULE "protected.pattern", "\"old\"");
+    ck_assert_int_eq(alter(METADATA_CONFIG_BROKER, "", quoted)->error_code, ERR_INVALID_CONFIG);
+    world_set(&w, RULE "protected.pattern=\"old\"");
+    delete ("old", UUID_ZERO, "quotes");
+    world_fini(&w);
+}
+END_TEST
+
 /* Apache Kafka would store them. */
 START_TEST(an_invalid_rule_is_refused_and_never_ignored)
 {
@@ -322,5 +336,6 @@ END_TEST
 UNIT_MAIN("topic_rules", a_new_topic_obeys_them, partitions_are_added_up_to_the_limit,
           a_reassignment_does_not_lower_the_replicas_below_the_limit, settings_stay_in_their_ranges,
           a_protected_topic_stays_until_the_rule_is_lifted,
+          a_list_protects_each_item_and_a_mistyped_one_everything,
           an_invalid_rule_is_refused_and_never_ignored, a_pattern_that_takes_too_long_protects,
           only_a_cluster_with_kafka_bypasses_them)
