@@ -442,6 +442,9 @@ def a_dead_broker_gets_nothing_and_can_be_drained(cluster: Cluster) -> None:
     for name, known in cluster.metadata().topics.items():
         if len(known.partitions[0].replicas) in (1, 4):  # nothing to copy from, or nowhere to go
             client.delete_topics([name])[name].result(30)
+    lost = unique("lost")
+    at(cluster, "topic", "create", lost, "--assignment", "3,1")
+    at(cluster, "topic", "create", unique("saved"), "--assignment", "3:1")
     cluster.kill("broker-3")
     wait_for(lambda: 3 not in cluster.unfenced(), 30, "broker 3 is fenced")
     held = shares(cluster)[0][3]
@@ -449,6 +452,11 @@ def a_dead_broker_gets_nothing_and_can_be_drained(cluster: Cluster) -> None:
     place(cluster, topic, {p: [1] for p in range(6)})
     at(cluster, "rebalance", "apply")
     assert shares(cluster)[0][3] == held, "what it has stays, and nothing is added"
+    for words in ["3"], ["3", "--wait"]:
+        _, err = at(cluster, "broker", "drain", *words, status=FAILED)
+        assert err.count("has no leader") == 1 and f"{lost}-0 has no leader" in err, err
+    assert shares(cluster)[0][3] == 1 < held
+    at(cluster, "topic", "delete", lost)
     at(cluster, "broker", "drain", "3", "--wait")
     assert shares(cluster)[0][3] == 0
     cluster.start("broker-3")

@@ -23,15 +23,39 @@ static void check_partitions(struct cli *cli, const struct survey *survey)
                          SLICE_ARG(part->topic), part->partition, part->replica_count, brokers,
                          brokers == 1 ? "broker is" : "brokers are");
             stuck++;
-        } else if (!part->is_fixed && survey->now[i]->leader_id < 0) {
-            cli_complain(cli, "%.*s-%" PRId32 " has no leader to copy from", SLICE_ARG(part->topic),
-                         part->partition);
-            stuck++;
         }
     }
     if (stuck > 0) {
         cli_fail(cli, "%" PRId32 " partitions can't leave broker %" PRId32 "; nothing was moved",
                  stuck, survey->drained);
+    }
+}
+
+/* A partition without a leader cannot be copied. It stays, and must not keep the others from
+ * getting their redundancy back. Returns those partitions. */
+static struct parts keep_leaderless(struct cli *cli, struct survey *survey)
+{
+    struct parts kept = {0};
+    struct parts moving = {0};
+    for (int32_t i = 0; i < survey->plan.partition_count; i++) {
+        struct move_partition *part = &survey->plan.partitions[i];
+        if (!part->is_fixed && survey->now[i]->leader_id < 0) {
+            part->is_fixed = true;
+            (void)parts_add(&kept, &cli->arena, part->topic, part->partition);
+        } else if (parts_find(&survey->moving, part->topic, part->partition) != NULL) {
+            (void)parts_add(&moving, &cli->arena, part->topic, part->partition);
+        }
+    }
+    survey->moving = moving; /* those that are waited for */
+    return kept;
+}
+
+static void report_leaderless(struct cli *cli, const struct parts *kept, int32_t id)
+{
+    for (int32_t i = 0; i < kept->count; i++) {
+        cli_complain(cli,
+                     "%.*s-%" PRId32 " has no leader to copy from, and stays on broker %" PRId32,
+                     SLICE_ARG(kept->items[i].topic), kept->items[i].partition, id);
     }
 }
 
@@ -102,12 +126,15 @@ static void undo(struct cli *cli, int32_t id)
 
 /* ---- the command ---- */
 
-static void survey_broker(struct cli *cli, int32_t id, struct survey *out)
+/* Returns the partitions that stay. */
+static struct parts survey_broker(struct cli *cli, int32_t id, struct survey *out)
 {
     client_restart_clock(cli);
     survey_take(cli, &(struct survey_choice){.drained = id}, out);
     check_partitions(cli, out);
+    struct parts kept = keep_leaderless(cli, out);
     survey_plan(cli, out);
+    return kept;
 }
 
 static bool is_registered(struct cli *cli, int32_t id)
@@ -177,23 +204,25 @@ static void drain(struct cli *cli)
         return;
     }
     struct survey survey;
-    survey_broker(cli, id, &survey);
+    struct parts kept = survey_broker(cli, id, &survey);
     if (close_broker(cli, id)) {
-        survey_broker(cli, id, &survey); /* with what was created until now */
+        kept = survey_broker(cli, id, &survey); /* with what was created until now */
     }
     struct parts moves = survey_moves(cli, &survey);
     move_leaders(cli, &survey);
     if (!cli_has(cli, "wait") && moves.count > 0) {
         begin(cli, &moves, id);
+        report_leaderless(cli, &kept, id);
         return;
     }
     carry_mind_signals(cli);
     throttle_release(cli, SLICE_NULL);            /* of an interrupted run */
     while (moves.count > 0 && !cli->has_failed) { /* new topics may come to it meanwhile */
         carry_out(cli, &moves, REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
-        survey_broker(cli, id, &survey);
+        kept = survey_broker(cli, id, &survey);
         moves = survey_moves(cli, &survey);
     }
+    report_leaderless(cli, &kept, id);
     if (!cli->has_failed) {
         wait_until_empty(cli, id);
         printf("broker %" PRId32 " holds nothing: it can be shut down for good\n", id);
@@ -215,7 +244,8 @@ const struct cli_verb cli_broker_drain = {
             "It gets\n"
             "no new partitions from now on. When it is empty, stop it and run `craft broker "
             "unregister`,\n"
-            "or undo the drain with --undo or `craft rebalance apply`.",
+            "or undo the drain with --undo or `craft rebalance apply`.\n\n"
+            "Partitions without a leader stay and are listed; the exit code is then 1.",
     .examples = "craft broker drain 3 --wait --throttle 50000000 {B}",
     .options = options,
     .check = check,
