@@ -255,7 +255,10 @@ static void disconnect(struct migrate_zookeeper *z)
 {
     zookeeper_link_close(z->link);
     z->link = NULL;
-    z->server = (z->server + 1) % z->server_count;
+    if (++z->address >= z->addresses.count) {
+        z->address = 0;
+        z->server = (z->server + 1) % z->server_count;
+    }
 }
 
 static bool is_connection_error(enum err e)
@@ -263,14 +266,24 @@ static bool is_connection_error(enum err e)
     return e == ERR_CLOSED || e == ERR_TIMED_OUT || e == ERR_MALFORMED;
 }
 
-/* Each server gets its share of the timeout, so that a silent one does not use it up. The sync
- * makes a follower catch up with its leader before it is read. */
+/* Each address gets its share of the timeout, so that a silent one does not use it up. */
+static enum err open_link(struct migrate_zookeeper *z, struct buf *why)
+{
+    const struct metadata_address *server = &z->servers[z->server];
+    if (z->address == 0) {
+        TRY(tcp_resolve(server->host, server->port, &z->addresses, why));
+    }
+    struct zookeeper_peer peer = {server->host, &z->addresses.items[z->address]};
+    int timeout_ms = z->options.timeout_ms / (int)(z->server_count * z->addresses.count) + 1;
+    return zookeeper_link_open(&peer, z->options.tls, timeout_ms, &z->link, why);
+}
+
+/* The sync makes a follower catch up with its leader before it is read. */
 static enum err open_session(struct migrate_zookeeper *z, struct buf *why)
 {
     struct buf request = {0};
     struct slice frame;
-    TRY(zookeeper_link_open(&z->servers[z->server], z->options.tls,
-                            z->options.timeout_ms / (int)z->server_count + 1, &z->link, why));
+    TRY(open_link(z, why));
     if (z->options.session_ms == 0 || z->session.id == 0) {
         z->session = (struct zookeeper_session){
             .timeout_ms = z->options.session_ms == 0 ? SESSION_MS : z->options.session_ms};
@@ -291,11 +304,12 @@ static enum err open_session(struct migrate_zookeeper *z, struct buf *why)
     return call(z, ZOOKEEPER_SYNC, &request, &body, why);
 }
 
-/* Tries the servers in turn, each at least once, until the deadline. */
+/* Tries the servers and their addresses in turn, each at least once, until the deadline. */
 static enum err reconnect(struct migrate_zookeeper *z, int64_t deadline_ms, struct buf *why)
 {
     size_t start = why->len;
-    for (size_t attempt = 1;; attempt++) {
+    size_t servers_min = z->server_count + (z->address > 0); /* it begins in the middle of one */
+    for (size_t servers_tried = 0;;) {
         const struct metadata_address *server = &z->servers[z->server];
         struct buf cause = {0};
         enum err e = open_session(z, &cause);
@@ -314,10 +328,13 @@ static enum err reconnect(struct migrate_zookeeper *z, int64_t deadline_ms, stru
         if (!is_connection_error(e)) {
             return e;
         }
-        if (attempt >= z->server_count && system_now_ms() >= deadline_ms) {
+        if (z->address > 0) {
+            continue;
+        }
+        if (++servers_tried >= servers_min && system_now_ms() >= deadline_ms) {
             return ERR_TIMED_OUT;
         }
-        if (attempt % z->server_count == 0) {
+        if (servers_tried % z->server_count == 0) {
             (void)poll(NULL, 0, RETRY_PAUSE_MS);
         }
     }

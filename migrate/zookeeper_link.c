@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "migrate/dial.h"
 #include "security/sasl/secret.h"
 #include "security/tls/tls.h"
 
@@ -174,14 +173,14 @@ static enum err handshake(struct zookeeper_link *link, struct tls *tls, const ch
     }
 }
 
-enum err zookeeper_link_open(const struct metadata_address *address, struct tls *tls,
-                             int timeout_ms, struct zookeeper_link **out, struct buf *why)
+enum err zookeeper_link_open(const struct zookeeper_peer *peer, struct tls *tls, int timeout_ms,
+                             struct zookeeper_link **out, struct buf *why)
 {
     struct zookeeper_link *link = MEM_NEW(struct zookeeper_link);
     link->timeout_ms = timeout_ms;
-    enum err e = migrate_dial(address, timeout_ms, &link->fd, why);
+    enum err e = tcp_connect(peer->address, timeout_ms, &link->fd, why);
     if (e == ERR_NONE && tls != NULL) {
-        e = handshake(link, tls, address->host, why);
+        e = handshake(link, tls, peer->host, why);
     }
     if (e != ERR_NONE) {
         zookeeper_link_close(link);

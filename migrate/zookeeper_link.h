@@ -7,14 +7,19 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "metadata/settings/addresses.h"
+#include "base/tcp.h"
 
 struct tls;
 struct zookeeper_link;
 
+struct zookeeper_peer {
+    const char *host; /* that its certificate must name */
+    const struct tcp_address *address;
+};
+
 /* `tls` may be NULL. */
-enum err zookeeper_link_open(const struct metadata_address *address, struct tls *tls,
-                             int timeout_ms, struct zookeeper_link **out, struct buf *why) MUST_USE;
+enum err zookeeper_link_open(const struct zookeeper_peer *peer, struct tls *tls, int timeout_ms,
+                             struct zookeeper_link **out, struct buf *why) MUST_USE;
 void zookeeper_link_close(struct zookeeper_link *link); /* NULL is allowed */
 
 void zookeeper_link_set_timeout(struct zookeeper_link *link, int timeout_ms);

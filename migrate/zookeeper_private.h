@@ -2,6 +2,7 @@
 #ifndef MIGRATE_ZOOKEEPER_PRIVATE_H
 #define MIGRATE_ZOOKEEPER_PRIVATE_H
 
+#include "base/tcp.h"
 #include "metadata/settings/addresses.h"
 #include "migrate/zookeeper.h"
 #include "migrate/zookeeper_wire.h"
@@ -11,9 +12,11 @@ struct migrate_zookeeper {
     struct arena arena;
     struct metadata_address *servers;
     size_t server_count;
-    size_t server;               /* the one that is connected, or is tried next */
-    const char *chroot;          /* "" or "/path" */
-    struct zookeeper_link *link; /* NULL: not connected */
+    size_t server;                  /* the one that is connected, or is tried next */
+    struct tcp_addresses addresses; /* of that server */
+    size_t address;                 /* the same among those; at 0 its name is resolved again */
+    const char *chroot;             /* "" or "/path" */
+    struct zookeeper_link *link;    /* NULL: not connected */
     int64_t last_zxid;
     struct zookeeper_session session;
     struct buf fired; /* as in struct migrate_calls */

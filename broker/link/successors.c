@@ -21,8 +21,10 @@ enum {
 struct query {
     struct broker_successors *owner;
     int32_t peer_id;
-    struct net_call *call; /* NULL: none is running */
-    int64_t own_offset;    /* of the image that the peer was found to be ahead of */
+    struct net_call *call;     /* NULL: none is running */
+    int64_t own_offset;        /* of the image that the peer was found to be ahead of */
+    int64_t peer_offset;       /* its last, once that is ahead; else 0 */
+    int64_t advances_since_ms; /* 0: that has not changed yet */
 };
 
 struct broker_successors {
@@ -30,6 +32,7 @@ struct broker_successors {
     struct broker_peers *peers;
     struct map queries; /* by peer id; empty while the controller responds */
     bool superseded;
+    bool quorum_works;
     int64_t disconnect_at_ms;
     int64_t disconnect_interval_ms; /* 0: clients were not disconnected yet */
     struct net_timer timer;
@@ -43,6 +46,12 @@ bool broker_has_lost_controller(const struct broker *broker)
 bool broker_is_superseded(const struct broker *broker)
 {
     return broker->successors != NULL && broker->successors->superseded &&
+           broker_has_lost_controller(broker);
+}
+
+bool broker_is_cut_off_from_quorum(const struct broker *broker)
+{
+    return broker->successors != NULL && broker->successors->quorum_works &&
            broker_has_lost_controller(broker);
 }
 
@@ -164,6 +173,20 @@ static void on_brokers(void *arg, enum err e, const void *body, struct net_respo
 
 /* ---- has the peer newer metadata? ---- */
 
+static void note_peer_offset(struct query *query, int64_t offset)
+{
+    const struct broker *broker = query->owner->broker;
+    int64_t now_ms = net_now_ms(broker->loop);
+    if (query->peer_offset > 0 && offset > query->peer_offset) {
+        if (query->advances_since_ms == 0) {
+            query->advances_since_ms = now_ms;
+        }
+        query->owner->quorum_works |= now_ms - query->advances_since_ms >=
+                                      settings_int(broker->settings, "broker.session.timeout.ms");
+    }
+    query->peer_offset = offset;
+}
+
 static void on_probe(void *arg, enum err e, const void *body, struct net_response *raw)
 {
     (void)raw;
@@ -174,6 +197,7 @@ static void on_probe(void *arg, enum err e, const void *body, struct net_respons
             WIRE_FAILURE_OTHER_NODE) {
         return;
     }
+    note_peer_offset(query, response->finalized_features_epoch);
     struct wire_describe_cluster_request request;
     wire_init(&wire_msg_describe_cluster_request, &request);
     struct net_call_args args = {.api = WIRE_API_DESCRIBE_CLUSTER,
@@ -218,6 +242,7 @@ static void reset(struct broker_successors *s)
         mem_free(query);
     }
     s->superseded = false;
+    s->quorum_works = false;
     s->disconnect_at_ms = 0;
     s->disconnect_interval_ms = 0;
 }

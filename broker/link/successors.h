@@ -23,6 +23,11 @@ void broker_successors_stop(struct broker *broker);
 /* The active controller has been silent for longer than a poll of the metadata log takes. */
 bool broker_has_lost_controller(const struct broker *broker);
 
+/* Is the quorum working, and only out of this broker's reach? That is so once a peer's metadata
+ * have kept advancing for a session. Being ahead is no proof: a peer may have got the last record
+ * of a quorum that is down, or the first of one that returns. */
+bool broker_is_cut_off_from_quorum(const struct broker *broker);
+
 /* Has a peer shown that this broker's metadata name wrong leaders? True until the broker follows
  * the metadata log again. Clients must not be routed by them meanwhile. */
 bool broker_is_superseded(const struct broker *broker);

@@ -10,9 +10,13 @@
  * its epoch and tells only the others, before it writes the new assignment. It holds for one
  * session, since release 2.1 can miss a quick restart and then tells the broker nothing.
  *
- * If the quorum has been silent for a session, and Kafka's brokers could serve the stalled
- * partitions alone, the broker ends its session at ZooKeeper. A log that is only slow is no reason:
- * it is slow for all brokers at once. */
+ * A broker that has had no quorum for a session ends its session at ZooKeeper, if others can serve
+ * in its place:
+ *
+ *     another craft broker has the quorum   always, as the quorum itself would fence it
+ *     none is known to have it              if Kafka's brokers could serve what stalls alone
+ *
+ * A log that is only slow is no reason: it is slow for all brokers at once. */
 #include "base/mem.h"
 #include "broker/link/successors.h"
 #include "broker/replica/replicas.h"
@@ -213,6 +217,9 @@ static int64_t gain_of_leaving(struct broker_zookeeper *z)
 
 static bool must_leave(struct broker_zookeeper *z)
 {
+    if (broker_is_cut_off_from_quorum(z->broker)) {
+        return true;
+    }
     return node_leader_silence_ms(node_source(z->broker->node)) > session_ms(z->broker) &&
            !(list_empty(&z->pending) && list_empty(&z->deletions)) && gain_of_leaving(z) > 0;
 }

@@ -83,9 +83,10 @@ def pump(source: socket.socket, sink: socket.socket, left: float) -> None:
 class ByteRelay:
     """For any protocol. Each connection ends after the server on `port` has sent `limit` bytes."""
 
-    def __init__(self, port: int, limit: float = float("inf")) -> None:
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
+    def __init__(self, port: int, limit: float = float("inf"),
+                 at: tuple[str, int] = ("127.0.0.1", 0)) -> None:
+        self.listener = socket.create_server(at)
+        self.address = f"{at[0]}:{self.listener.getsockname()[1]}"
         self.sockets = [self.listener]
         threading.Thread(target=self.accept, args=(port, limit), daemon=True).start()
 

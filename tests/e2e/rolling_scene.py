@@ -6,11 +6,13 @@ import contextlib
 import functools
 import json
 import os
-from collections.abc import Iterator
+import shutil
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from batches import batch
-from lib import DIR, unique
+from cli_lib import craft
+from lib import DIR, unique, wait_for
 from ports import free_port
 from wire import Connection
 from zookeeper import ZooKeeper
@@ -28,6 +30,34 @@ def state(leader: int, epoch: int, isr: list[int]) -> bytes:
 def records(topic: str) -> dict[str, Any]:
     return {"Acks": 1, "TimeoutMs": 30000, "TopicData": [
         {"Name": topic, "PartitionData": [{"Index": 0, "Records": bytes(batch([-1]))}]}]}
+
+
+def make_replica_hold(leader: Node, holder: Node, address: str, dirs: list[str],
+                      start: Callable[[Node], None]) -> None:
+    """Broker 1 returns alone with an old image of `dirs` and takes a write, so broker 2 holds the
+    committed records of the topic `held`."""
+    def produce() -> None:
+        craft("produce", "held", "-b", address, text="record\n")
+    craft("topic", "create", "held", "--assignment", "1:2", "-b", address)
+    produce()
+    leader.pause()
+    for path in dirs:
+        shutil.copytree(path, f"{path}.image")
+    leader.resume()
+    for _ in range(2):  # the second brings the high watermark of the first
+        produce()
+    holder.stop()
+    leader.stop()
+    for path in dirs:
+        shutil.rmtree(path)
+        os.rename(f"{path}.image", path)
+    start(leader)
+    leader.wait_for_line("unfenced")
+    produce()
+    start(holder)
+    holder.wait_for_line("unfenced")
+    wait_for(lambda: "held" in craft("partition", "recover", "--all", "--dry-run", "-b",
+                                     address)[0].split(), 30, "the hold")
 
 
 class Scene:
@@ -81,6 +111,25 @@ class Scene:
         self.broker.format()
         self.broker.start()
         self.broker.wait_for_line("unfenced")
+
+    def start_other_broker(self, number: int) -> Node:
+        path = f"{self.broker.path}{number}"
+        other = Node(path, {**self.broker.settings, "node.id": number, "log.dirs": path,
+                            "listeners": f"PLAINTEXT://127.0.0.1:{free_port()}"})
+        other.format()
+        other.start()
+        other.wait_for_line("unfenced")
+        return other
+
+    def machine_words(self, broker: Node) -> list[str]:
+        """For `replace` and `revert` of a running broker, on a machine where Kafka cannot start."""
+        old = f"{broker.path}.old"
+        with open(old, "w", encoding="utf-8") as file:
+            file.write(f"broker.id={broker.id}\nlog.dirs={broker.path}\n"
+                       f"zookeeper.connect={self.words[1]}\n")
+        return ["--broker", old, "--config", broker.properties, "--start-craft", "true",
+                "--stop-craft", f"kill {broker.pid}", "--stop-kafka", "true",
+                "--start-kafka", "false"]
 
     def call(self, api: str, version: int, **fields: Any) -> Any:
         with Connection("127.0.0.1", self.port) as connection:

@@ -4,12 +4,15 @@ the quorum, and what it does in that controller's place. The test plays Kafka's 
 from __future__ import annotations
 
 import json
+import socket
 import struct
+import subprocess
 import time
+from pathlib import Path
 from typing import Any
 
 from cli_lib import craft
-from lib import case, enter_own_network, main, wait_for
+from lib import Skip, case, enter_own_network, main, wait_for
 from ports import free_port
 from recorded import serve
 from relay import ByteRelay
@@ -111,6 +114,98 @@ def a_broker_obeys_kafkas_controller_without_the_quorum() -> None:
         scene.controller.resume()
         wait_for(scene.is_registered, 30, "a new session")
         wait_for(lambda: scene.produce("other") == 0, 30, "the leadership that nobody took")
+
+
+def set_hosts(node: Node, text: str) -> None:
+    """The node gets an /etc/hosts of its own."""
+    if subprocess.run(["unshare", "--mount", "true"]).returncode != 0:
+        raise Skip("this machine does not allow namespaces")
+    Path(f"{node.path}.hosts").write_text(text)
+    node.command = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"',
+                    f"{node.path}.hosts", "env", "RESOLV_MULTI=on", *node.usual_command()]
+
+
+def link_to_quorum(scene: Scene) -> ByteRelay:
+    port = int(scene.controller.address.split(":")[1])
+    return ByteRelay(port, at=("127.0.0.4", port))
+
+
+def lead_with_peer(scene: Scene) -> tuple[Node, ByteRelay]:
+    """Broker 1 leads t, whose ISR has no Kafka broker. Returns its follower, which has a longer
+    session, and broker 1's only link to the quorum."""
+    address = scene.controller.address.replace("127.0.0.1", "localhost")
+    set_hosts(scene.broker, "127.0.0.4 localhost\n")
+    scene.controller.settings["advertised.listeners"] = f"CONTROLLER://{address}"
+    for node in scene.controller, scene.broker:
+        node.settings["controller.quorum.voters"] = f"3001@{address}"
+    scene.broker.settings |= {"broker.session.timeout.ms": SESSION_MS * 3 // 2,
+                              "broker.heartbeat.interval.ms": 500}
+    scene.start_controller()
+    other, link = scene.start_other_broker(3), link_to_quorum(scene)
+    scene.broker.settings["broker.session.timeout.ms"] = SESSION_MS
+    scene.start_broker()
+    scene.add_topic("t", 1, 3)
+    wait_for(lambda: scene.produce("t") == 0, 30, "its leader")
+    return other, link
+
+
+@case
+def a_broker_leaves_if_the_quorum_is_only_out_of_its_own_reach() -> None:
+    with new_scene() as scene:
+        other, link = lead_with_peer(scene)
+        link.cut()
+        wait_for(lambda: not scene.is_registered(), 30, "the end of the session")
+        assert scene.produce("t") == NOT_LEADER and scene.client.exists("/brokers/ids/3")
+        link = link_to_quorum(scene)
+        wait_for(scene.is_registered, 30, "a new session")
+        wait_for(lambda: scene.produce("t") == 0, 30, "the leadership that nobody took")
+
+        for path in "/controller", "/brokers/ids/2":  # the quorum elects
+            scene.client.delete(path)
+        link.cut()
+        wait_for(lambda: json.loads(scene.client.get(STATE.format("t", 0))[0])["leader"] == 3, 30,
+                 "its successor")
+        for node in scene.broker, other:
+            node.kill()
+
+
+@case
+def a_broker_stays_if_a_peer_only_has_the_last_records_of_the_quorum() -> None:
+    with new_scene() as scene:
+        other, link = lead_with_peer(scene)
+        link.cut()
+        scene.add_topic("last", 3, 2)
+        wait_for(Path(other.path, "last-0").exists, 30, "the peer to be ahead")
+        scene.controller.kill()
+        # The peer leaves for a partition that Kafka can serve, after its longer session.
+        with Connection(*other.address.split(":")) as connection:
+            connection.call("LeaderAndIsr", 1, ControllerEpoch=2, UngroupedPartitionStates=[
+                {"TopicName": "last", "PartitionIndex": index, "Leader": 2, "LeaderEpoch": 1,
+                 "Isr": [3, 2]} for index in range(2)])
+        other.wait_for_line("ending the session")
+        assert scene.is_registered() and scene.produce("t") == 0 and scene.leader("last") is None
+        for node in scene.broker, other:
+            node.kill()
+
+
+@case
+def each_address_of_zookeepers_name_is_tried() -> None:
+    """The first accepts and closes, as a server outside its ensemble does, and the second hangs."""
+    port = free_port()
+    with new_scene() as scene, socket.create_server(("127.0.0.5", port)) as hung:
+        relays = [ByteRelay(server().port, limit, (f"127.0.0.{n}", port))
+                  for n, limit in ((4, 0), (6, float("inf")), (7, float("inf")))]
+        set_hosts(scene.broker, "".join(f"127.0.0.{n} ensemble.test\n" for n in range(4, 8)))
+        scene.broker.settings["zookeeper.connect"] = f"ensemble.test:{port}{scene.client.chroot}"
+        scene.start_controller()
+        scene.start_broker()
+        hung.settimeout(0)
+        hung.accept()[0].close()  # it was tried
+        session = scene.client.exists("/brokers/ids/1").ephemeralOwner
+        relays[1].cut()
+        scene.client.delete("/brokers/ids/1")
+        wait_for(scene.is_registered, 30, "the registration through the last address")
+        assert scene.client.exists("/brokers/ids/1").ephemeralOwner == session
 
 
 @case
