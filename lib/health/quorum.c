@@ -62,7 +62,7 @@ void health_check_quorum(const struct evaluation *e)
                                "replaced"),
                     HEALTH_NOBODY,
                     "craft feature upgrade kraft.version=1, while all controllers run; in a "
-                    "migration off ZooKeeper, craft migrate finalize does that");
+                    "migration off ZooKeeper, with --bootstrap-controller");
     }
     for (size_t i = 0; i < e->blame.node_count; i++) {
         if (e->blame.nodes[i]->is_controller) {

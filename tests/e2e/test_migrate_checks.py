@@ -17,6 +17,7 @@ from machines import Machines
 from migration import AUTHORIZER
 from released.builds import bin_of
 from released.cases import case_with
+from rolling_scene import make_replica_hold
 from wire import Connection
 from zookeeper import ZooKeeper, read_all
 
@@ -350,30 +351,38 @@ def access_that_is_revoked_in_zookeeper_is_reported() -> None:
 
 
 @case
-def after_finalize_a_controller_is_replaced_with_its_file() -> None:
+def a_controller_is_replaced_with_its_file_before_and_after_finalize() -> None:
     with Machines(server(), 31) as site:
+        def replace_disk() -> None:
+            unit = "craft-controller@3003"
+            site.stop(unit)
+            shutil.rmtree(f"{site.dir}/controller-3003")
+            craft("format", "--config", f"{site.settings_dir}/controller-3003.properties",
+                  f"--cluster-id={site.znode('/cluster/id')['id']}", "--no-initial-controllers")
+            site.start(unit)
+            craft("quorum", "replace", "3003", "-b", site.address(1), "--timeout", "60",
+                  timeout=120)
         site.prepare(controllers=3)
         site.everywhere("run")
-        unit, at = "craft-controller@3003", ("--bootstrap-server", site.address(1))
-        assert "the voters are static" in craft("doctor", *at)[0]
-        site.stop(unit)
-        site.stop("craft-controller@3002")  # the next leader has not heard from 3003
-        site.stop("craft-controller@3001")
-        for node in 3001, 3002:
-            site.start(f"craft-controller@{node}")
-        craft("topic", "create", "led", *at, "--timeout", "50")
-        said = site.migrate(1, "finalize").end()
-        assert "voter 3003" in said and "craft feature upgrade kraft.version=1" in said, said
-        site.start(unit)
-        wait_for(lambda: "The voters are dynamic" in site.migrate(1, "finalize").end(), 60, "that")
+        replace_disk()
+        site.everywhere("rollback")
+        site.everywhere("run")
+        assert "The voters are dynamic" in site.migrate(1, "finalize").end()
+        replace_disk()
 
-        site.stop(unit)
-        shutil.rmtree(f"{site.dir}/controller-3003")
-        cluster = site.znode("/cluster/id")["id"]
-        craft("format", "--config", f"{site.settings_dir}/controller-3003.properties",
-              f"--cluster-id={cluster}", "--no-initial-controllers")
-        site.start(unit)
-        craft("quorum", "replace", "3003", *at, "--timeout", "60", timeout=120)
+
+@case
+def rollback_refuses_while_a_replica_holds_records() -> None:
+    with Machines(server(), 33) as site:
+        site.write_settings()
+        with open(f"{site.settings_dir}/controller-3001.properties", "a", encoding="utf-8") as file:
+            file.write("craft.unclean.recovery.wait.ms=0\n")
+        site.start_controllers([3001])
+        site.everywhere("run")
+        leader, holder = (site.nodes[f"craft-broker@{n}"] for n in (1, 2))
+        make_replica_hold(leader, holder, site.address(1), site.log_dirs(1),
+                          lambda node: site.start(node.name))
+        refused(site, "rollback", "broker 2 holds", "craft partition recover")
 
 
 @case

@@ -18,7 +18,7 @@ from batches import batch
 from cli_lib import FAILED, craft
 from lib import BIN, ROOT, Skip, case, enter_own_network, http_get, main, metric, wait_for
 from ports import free_port
-from rolling_scene import STATE, Scene, new_scene, records, state
+from rolling_scene import STATE, Scene, make_replica_hold, new_scene, records, state
 from wire import Connection
 from zookeeper import read_all
 
@@ -162,12 +162,23 @@ def a_log_without_an_id_is_not_given_to_a_namesake() -> None:
         other.stop()
 
 
+def run_as_container(node: Node) -> None:
+    variables = {f"KAFKA_{name.upper().replace('.', '_')}": str(value)
+                 for name, value in node.settings.items() if name != "controller.listener.names"}
+    node.command = ["env", *map("=".join, variables.items()), f"{BIN}/craft", "run"]
+
+
+def has_static_voters(scene: Scene) -> bool:
+    with Connection(*scene.controller.address.split(":")) as connection:
+        features = connection.call("ApiVersions", 4, ClientSoftwareName="test",
+                                   ClientSoftwareVersion="1")["FinalizedFeatures"]
+    return not any(one["Name"] == "kraft.version" and one["MaxVersionLevel"] for one in features)
+
+
 def check_first_start(scene: Scene) -> None:
     """In a container, on a volume that Apache Kafka has left with a very old record."""
     broker = scene.broker
-    variables = {f"KAFKA_{name.upper().replace('.', '_')}": str(value)
-                 for name, value in broker.settings.items() if name != "controller.listener.names"}
-    broker.command = ["env", *map("=".join, variables.items()), f"{BIN}/craft", "run"]
+    run_as_container(broker)
     assert "log directories are empty" in broker.refuses()
     assert "needs zookeeper.connect" in broker.refuses("KAFKA_CONTROLLER_QUORUM_VOTERS=")
     assert "no limit" in broker.refuses("KAFKA_QUOTA_PRODUCER_DEFAULT=1")
@@ -182,7 +193,7 @@ def check_first_start(scene: Scene) -> None:
     assert "/proc/" not in broker.log(since_start=False)
     broker.launch("KAFKA_LOG_RETENTION_MS=-1")
     broker.wait_for_line("unfenced")
-    assert "version=1" in meta.read_text()
+    assert "version=1" in meta.read_text() and not has_static_voters(scene)
 
 
 def check_next_broker(scene: Scene) -> None:
@@ -284,6 +295,23 @@ def a_broker_that_is_dead_for_good_is_taken_out() -> None:
 
 
 @case
+def a_new_broker_serves_the_lost_partitions_of_a_dead_one_empty() -> None:
+    for has_taken_over in False, True:
+        with new_scene() as scene:
+            scene.add_topic("lost", 1)
+            for path in "/controller", "/brokers/ids/2":
+                scene.client.delete(path)
+            scene.start_controller()
+            if has_taken_over:
+                craft("migrate", "take-over", *scene.words)
+            scene.broker.format()
+            assert "create the empty directory" in scene.broker.refuses()
+            os.mkdir(f"{scene.broker.path}/lost-0")
+            scene.broker.start()
+            wait_for(lambda: scene.produce("lost") == 0, 30, "its leader")
+
+
+@case
 def without_the_quorum_revert_refuses_only_unknown_logs_and_before_the_stop() -> None:
     """The znode lacks the id of the log, as that of a topic that the quorum has created."""
     with new_scene() as scene:
@@ -296,17 +324,73 @@ def without_the_quorum_revert_refuses_only_unknown_logs_and_before_the_stop() ->
         scene.controller.stop()
         scene.client.set(path, b'{"version":1,"partitions":{"0":[1]}}')
         shutil.copytree(f"{broker.path}/t-0", f"{broker.path}/other-0")
-        old = Path(f"{broker.path}.old")
-        old.write_text(f"broker.id=1\nlog.dirs={broker.path}\n"
-                       f"zookeeper.connect={scene.words[1]}\n")
-        words = ("migrate", "revert", "--force", "--broker", str(old), "--config",
-                 broker.properties, "--stop-craft", f"kill {broker.pid}", "--start-craft", "true",
-                 "--stop-kafka", "true", "--start-kafka", "false")
+        words = "migrate", "revert", "--force", *scene.machine_words(broker)
         said = craft(*words, status=FAILED)[1]
         assert "/other-0" in said and "/t-0" not in said and broker.runs(), said
         shutil.rmtree(f"{broker.path}/other-0")
         assert "`false` failed" in craft(*words, status=FAILED)[1]
         broker.exits(0)
+
+
+@case
+def a_controller_that_loses_its_volume_is_replaced_before_the_takeover() -> None:
+    with new_scene() as scene:
+        addresses = {3001: scene.controller.address,
+                     **{number: f"127.0.0.1:{free_port()}" for number in (3002, 3003)}}
+        servers = ",".join(addresses.values())
+        for node in scene.controller, scene.broker:
+            node.settings["controller.quorum.voters"] = ",".join(
+                f"{number}@{address}" for number, address in addresses.items())
+        second, third = (Node(f"{scene.controller.path}{number}", {
+            **scene.broker.settings, "process.roles": "controller", "node.id": number,
+            "log.dirs": f"{scene.controller.path}{number}"}) for number in (3002, 3003))
+        for node in second, third:
+            run_as_container(node)
+        scene.controller.start()
+        second.start()
+        scene.start_broker()
+        said = craft("migrate", "replace", *scene.machine_words(scene.broker))[1]
+        assert "voter 3003" in said and f"=1 --bootstrap-controller {servers}" in said, said
+        assert has_static_voters(scene)
+        third.start()
+        wait_for(lambda: "dynamic" not in craft("migrate", "may-stop", "2", "--wait", "30",
+                                                *scene.words)[1], 60, "dynamic voters")
+
+        third.kill()
+        third.wipe()
+        subprocess.check_call([*third.command, "--write", f"{third.path}.converted"])
+        craft("format", "--config", f"{third.path}.converted", "--no-initial-controllers",
+              f"--cluster-id={scene.broker.cluster_id}")
+        third.start()
+        craft("quorum", "replace", "3003", "--bootstrap-controller", servers, "--timeout", "50")
+        scene.controller.stop()
+        scene.add_topic("t", 1)
+        wait_for(lambda: scene.produce("t") == 0, 60, "a quorum with the new voter")
+        for node in scene.broker, second, third:
+            node.stop()
+
+
+@case
+def no_broker_goes_back_while_a_replica_holds_records() -> None:
+    with new_scene() as scene:
+        scene.controller.settings["craft.unclean.recovery.wait.ms"] = 0
+        for path in "/controller", "/brokers/ids/2":
+            scene.client.delete(path)
+        scene.start_controller()
+        scene.start_broker()
+        craft("migrate", "take-over", *scene.words)
+        leader, holder = scene.broker, scene.start_other_broker(2)
+        make_replica_hold(leader, holder, leader.address, [leader.path], Node.start)
+        assert "broker 2 holds" in craft("migrate", "status", *scene.words)[0]
+        for words in (["may-stop", "2", *scene.words], ["revert", *scene.machine_words(holder)],
+                      ["revert", "--force", *scene.machine_words(holder)],
+                      ["revert", "--force", *scene.machine_words(leader)]):
+            assert "craft partition recover" in craft("migrate", *words, status=FAILED)[1], words
+        craft("partition", "recover", "held:0", "--accept-loss", "-b", leader.address)
+        craft("migrate", "may-stop", "2", "--wait", "30", *scene.words)
+        said = craft("migrate", "revert", *scene.machine_words(holder), status=FAILED)[1]
+        assert "`false` failed" in said, said
+        holder.exits(0)
 
 
 @case

@@ -158,6 +158,9 @@ static void finish(struct drive *d)
     enum migrate_problem problem = d->member.problem;
     bool is_with_craft = d->member.track == MIGRATE_TRACK_SERVE;
     const char *advice = "";
+    if (problem == MIGRATE_PROBLEM_NONE && is_with_craft) {
+        remote_prepare_voters(&machine->remote);
+    }
     if (problem == MIGRATE_PROBLEM_NONE || problem == MIGRATE_PROBLEM_ABORTED) {
         machine_say(machine, "done", "broker %" PRId32 " %s", machine->id,
                     is_with_craft ? "serves with craft. Next: craft migrate finalize, or rollback"

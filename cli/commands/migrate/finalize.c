@@ -1,7 +1,6 @@
 /* craft migrate finalize: the way back is given up. */
 #include <stdio.h>
 
-#include "cli/client/client.h"
 #include "cli/commands/migrate/access.h"
 #include "cli/commands/migrate/controllers.h"
 #include "cli/commands/migrate/give_back.h"
@@ -58,17 +57,9 @@ static void mark_guard(struct migration *m)
     } while (!migration_update_guard(m));
 }
 
-static bool is_secured(const struct remote *remote)
-{
-    const struct net_security *security = remote->security.net;
-    return security != NULL && (security->tls != NULL || security->login != NULL);
-}
-
 /* The migration has ended whether or not this succeeds. `remote` may be NULL. */
 static void conclude(struct migration *m, struct remote *remote)
 {
-    struct cli *cli = m->cli;
-    const struct metadata_address *controllers;
     puts("There is no way back any more. ZooKeeper can be switched off, and no file needs a "
          "change.\n"
          "For the features that were kept back: craft feature upgrade --latest");
@@ -78,13 +69,7 @@ static void conclude(struct migration *m, struct remote *remote)
     } else if (remote_make_voters_dynamic(remote) == ERR_NONE) {
         puts("The voters are dynamic, so a controller's disk can be replaced.");
     } else {
-        (void)client_servers(cli, &controllers);
-        printf("The voters could not be made dynamic: %.*s\n"
-               "A controller's disk cannot be replaced until you run, while all of them are up,\n"
-               "  craft feature upgrade kraft.version=1 --bootstrap-controller %s%s\n",
-               SLICE_ARG(buf_slice(&cli->why)),
-               client_address(&cli->arena, slice_str(controllers->host), controllers->port),
-               is_secured(remote) ? " --command-config FILE" : "");
+        printf("%.*s\n", SLICE_ARG(buf_slice(&m->cli->why)));
     }
 }
 

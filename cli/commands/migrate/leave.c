@@ -5,6 +5,7 @@
 
 #include "base/system.h"
 #include "cli/commands/migrate/give_back.h"
+#include "cli/commands/migrate/survey.h"
 
 enum { QUORUM_MS = 10000 }; /* for an election */
 
@@ -70,6 +71,12 @@ enum err leave_try(struct machine *machine)
     TRY(fetch_image(machine, &image));
     if (!metadata_way_back_is_open(image)) {
         cli_fail(machine->cli, GIVE_BACK_RAISED);
+    }
+    const char *held = migration_survey(&machine->remote, image).held;
+    if (held != NULL) {
+        buf_put_str(&machine->cli->why, held);
+        metadata_image_unref(image);
+        return ERR_INVALID_REQUEST;
     }
     struct migrate_ids running = brokers_of(image, false, &machine->cli->arena);
     machine->view.wanted = machine_wanted(machine, image, &running);

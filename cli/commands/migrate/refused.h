@@ -9,7 +9,8 @@
 /* Appends a section with the findings of health_find_refused_clients(), if there are any. */
 void refused_print(const struct health_report *report, struct buf *out);
 
-/* Queries the unfenced brokers of `image`, the quorum's, and appends that section. */
+/* Queries the unfenced brokers of `image`, the quorum's, and appends that section. The same survey
+ * shows held records (survey.h), which get a section too. */
 void refused_query(struct remote *remote, const struct metadata_image *image, struct buf *out);
 
 #endif

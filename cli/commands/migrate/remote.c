@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "base/system.h"
 #include "cli/client/admin/features.h"
 #include "cli/client/client.h"
 #include "cli/commands/metadata/metadata.h"
@@ -301,8 +302,24 @@ enum err remote_decide(struct remote *remote, enum daemon_migrate_action action)
     return action == DAEMON_MIGRATE_RESUME && is_open ? ERR_NONE : e;
 }
 
+/* It names all controllers, since any of them may be the one that is down. */
+static void put_upgrade_command(const struct remote *remote, struct buf *out)
+{
+    const struct net_security *security = remote->security.net;
+    buf_put_str(out, "craft feature upgrade kraft.version=1 --bootstrap-controller ");
+    for (int i = 0; i < remote->count; i++) {
+        const struct metadata_address *at = &remote->controllers[i].address;
+        buf_printf(out, "%s%s", i == 0 ? "" : ",",
+                   client_address(&remote->m->cli->arena, slice_str(at->host), at->port));
+    }
+    if (security != NULL && (security->tls != NULL || security->login != NULL)) {
+        buf_put_str(out, " --command-config FILE");
+    }
+}
+
 enum err remote_make_voters_dynamic(struct remote *remote)
 {
+    enum { REPORT_MS = 3000, RETRY_MS = 100 }; /* a new leader must first hear from each voter */
     struct cli *cli = remote->m->cli;
     struct wire_update_features_request request;
     struct wire_update_features_request_feature_updates update;
@@ -313,14 +330,36 @@ enum err remote_make_voters_dynamic(struct remote *remote)
     update.upgrade_type = FEATURES_UPGRADE;
     request.feature_updates = &update;
     request.feature_updates_count = 1;
-    begin_call(cli);
-    enum err e = features_update(cli, &request);
+    int64_t until_ms = system_now_ms() + REPORT_MS;
+    enum err e;
+    for (;; client_pause(cli, RETRY_MS)) {
+        begin_call(cli);
+        e = features_update(cli, &request);
+        if (e != ERR_INVALID_UPDATE_VERSION || system_now_ms() >= until_ms) {
+            break;
+        }
+    }
     if (e != ERR_NONE) {
-        buf_put_slice(&cli->why, client_why(cli)[0] != '\0' ? slice_str(client_why(cli))
-                                 : cli->message.len > 0     ? cli->message
-                                                            : slice_str(err_text(e)));
+        struct slice cause = client_why(cli)[0] != '\0' ? slice_str(client_why(cli))
+                             : cli->message.len > 0     ? cli->message
+                                                        : slice_str(err_text(e));
+        buf_printf(
+            &cli->why,
+            "The voters could not be made dynamic: %.*s\n"
+            "A controller's disk cannot be replaced until you run, while all of them are up,\n  ",
+            SLICE_ARG(cause));
+        put_upgrade_command(remote, &cli->why);
     }
     return e;
+}
+
+void remote_prepare_voters(struct remote *remote)
+{
+    struct cli *cli = remote->m->cli;
+    if (remote_make_voters_dynamic(remote) != ERR_NONE) {
+        cli_say(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
+    }
+    buf_reset(&cli->why);
 }
 
 bool remote_serves(struct remote *remote, int32_t broker_id)

@@ -77,8 +77,12 @@ enum err remote_decide(struct remote *remote, enum daemon_migrate_action action)
 enum err remote_order(struct remote *remote, enum daemon_migrate_action action, int32_t broker_id,
                       const struct wire_migrate_response **out) MUST_USE;
 
-/* Raises kraft.version to 1, which needs all voters. It may be at 1 already. */
+/* Raises kraft.version to 1, so that a controller that loses its disk can be replaced. It may be at
+ * 1 already. That needs all voters; after a failure cli->why has lines that say what to do. */
 enum err remote_make_voters_dynamic(struct remote *remote) MUST_USE;
+
+/* The same for each command that gives a broker to craft. A failure is only a warning. */
+void remote_prepare_voters(struct remote *remote);
 
 /* If not, cli->why says what is missing. */
 bool remote_serves(struct remote *remote, int32_t broker_id);

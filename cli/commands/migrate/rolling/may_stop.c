@@ -9,6 +9,7 @@
 #include "cli/client/admin/health.h"
 #include "cli/commands/migrate/rolling/rolling.h"
 #include "cli/commands/migrate/running.h"
+#include "cli/commands/migrate/survey.h"
 #include "migrate/rolling/progress.h"
 
 static struct health_stop not_now(const char *reason)
@@ -64,8 +65,11 @@ static struct health_stop judge(struct cli *cli, struct observer *of_brokers,
     stop.reason = slice_is_null(facts.cluster_id) && facts.bootstrap_count > 0
                       ? arena_str(&cli->arena, slice_str(facts.bootstrap[0].failure))
                       : observer_explain(cli, stop);
+    const struct wire_migrate_response_brokers *own = migrate_progress_of(progress, id);
+    const char *held =
+        own != NULL && !own->is_kafka ? migration_held_records(&facts, &cli->arena) : NULL;
     observer_close(of_quorum);
-    return stop;
+    return held != NULL ? not_now(held) : stop;
 }
 
 /* It connects as one broker does to another. */
@@ -153,6 +157,7 @@ static void run(struct cli *cli)
         }
         (void)poll(NULL, 0, ROLLING_POLL_MS);
     }
+    remote_prepare_voters(remote);
     printf("broker %" PRId32 " may stop%s%s\n", id, stop.reason == NULL ? "" : ", although ",
            stop.reason == NULL ? "" : stop.reason);
     migration_end(m);

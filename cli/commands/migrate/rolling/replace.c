@@ -13,6 +13,7 @@
 #include "cli/commands/migrate/preflight.h"
 #include "cli/commands/migrate/rolling/rolling.h"
 #include "cli/commands/migrate/running.h"
+#include "cli/commands/migrate/survey.h"
 #include "migrate/rolling/claim.h"
 #include "migrate/rolling/progress.h"
 #include "store/store.h"
@@ -149,6 +150,7 @@ static void replace(struct machine *machine)
     }
     need(machine, machine_enable_craft(machine));
     int8_t stage = insist(machine, DAEMON_MIGRATE_PROGRESS)->stage;
+    remote_prepare_voters(&machine->remote);
     if (stage == METADATA_STAGE_HANDING_BACK || stage == METADATA_STAGE_HANDED_BACK) {
         cli_say(machine->cli,
                 "a `revert` is unfinished. To give it up, run `craft migrate take-over`");
@@ -190,11 +192,24 @@ static void fence_proposals(struct machine *machine)
     need(machine, e);
 }
 
+/* Also with --force, which accepts an outage but no loss. */
+static void need_no_held_records(struct machine *machine)
+{
+    struct local_controller quorum;
+    need(machine, remote_fetch(&machine->remote, &quorum));
+    const char *held = migration_survey(&machine->remote, quorum.image).held;
+    metadata_image_unref(quorum.image);
+    if (held != NULL) {
+        cli_fail(machine->cli, "%s", held);
+    }
+}
+
 static void stop_for_kafka(struct machine *machine)
 {
     bool runs_craft = handover_holder(machine->dirs) == HANDOVER_CRAFT;
     if (has_taken_over(machine)) {
         (void)insist(machine, DAEMON_MIGRATE_SYNC); /* it ends the command after `finalize` */
+        need_no_held_records(machine);
         if (runs_craft && cli_has(machine->cli, "force")) {
             (void)rolling_need(&machine->remote, DAEMON_MIGRATE_RESERVE);
         }
@@ -271,6 +286,7 @@ static void replace_volume(struct machine *machine)
     rolling_check_retention(machine);
     migration_need_clear(machine->m);
     (void)rolling_need(&machine->remote, DAEMON_MIGRATE_PROGRESS);
+    remote_prepare_voters(&machine->remote);
     rolling_take_dirs(machine);
     machine_say(machine, "done", "the volume is craft's, until `craft migrate revert --container`");
 }
