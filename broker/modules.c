@@ -98,6 +98,15 @@ static const struct metadata_image *newest_image(void *arg)
     return ((struct broker *)arg)->image;
 }
 
+/* A subscription by expression has the topics that its member may describe. */
+static void on_acl_groups_reloaded(void *arg)
+{
+    struct broker *broker = arg;
+    if (broker->groups != NULL) {
+        broker_groups_publish(broker->groups, true);
+    }
+}
+
 static enum err open_front(struct broker *broker, struct buf *why)
 {
     struct broker_server *server = server_of(broker);
@@ -115,7 +124,8 @@ static enum err open_front(struct broker *broker, struct buf *why)
                    .loop_count = server->options.socket_loop_count,
                    .offload = broker->offload},
         .door = {.elsewhere = broker_api_is_forwarded, .image = newest_image},
-        .users = newest_image};
+        .users = newest_image,
+        .acl_groups_reloaded = on_acl_groups_reloaded};
     broker->codecs = server->options.socket_loop_count > 0 ? broker_codecs_new() : NULL;
     broker->front = &server->front;
     broker->door = &server->front.door;

@@ -120,7 +120,8 @@ static const char *reason_to_stop(const struct settings_line *line)
     if (slice_eq_str(name, "authorizer.class.name") && line->value[0] != '\0' &&
         !migrate_is_kafka_authorizer(line->value)) {
         return "craft runs no Java classes. Only ACLs that are in ZooKeeper are migrated; the "
-               "rules and role bindings of this authorizer are not";
+               "rules and role bindings of this authorizer are not. For ACLs with groups, set "
+               "craft.authorizer.groups.file";
     }
     return settings_unsupported_reason(SETTINGS_SERVER, name, slice_str(line->value));
 }

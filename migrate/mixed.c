@@ -115,7 +115,8 @@ static const struct {
     const char *text;
 } special[] = {
     {"authorizer.class.name", STANDARD_AUTHORIZER, MIGRATE_STOP,
-     "craft has " STANDARD_AUTHORIZER " alone: the rules must be ACLs of the cluster first"},
+     "craft has " STANDARD_AUTHORIZER " alone: the rules must be ACLs of the cluster first. "
+     "For ACLs with groups, set craft.authorizer.groups.file"},
     {"remote.log.storage.system.enable", "false", MIGRATE_STOP,
      "craft cannot read Kafka's remote tier: bring the records back into the log directories "
      "first"},

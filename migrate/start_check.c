@@ -1,6 +1,7 @@
 /* See start_check.h. */
 #include "migrate/start_check.h"
 
+#include "daemon/groups_file.h"
 #include "daemon/logins.h"
 #include "daemon/providers.h"
 #include "daemon/secure.h"
@@ -178,6 +179,11 @@ static void check_security(struct checking *c, const struct metadata_listener *l
     if (c->check->checks_principal && needs_super_user(c) && dialed[0] != NULL) {
         check_principal(c, secure, dialed[0]);
     }
+    struct daemon_groups_file *groups;
+    struct daemon_groups_file_options of_groups = {
+        .loop = loop, .log = &log, .settings = c->settings, .authorizer = c->authorizer};
+    (void)passes(c, daemon_groups_file_new(&of_groups, &groups, &c->why));
+    daemon_groups_file_free(groups);
     daemon_logins_free(logins);
     daemon_secure_free(secure);
     net_loop_free(loop);

@@ -25,16 +25,16 @@ set -euo pipefail
 # The programs: compilers, the generators of metadata records and messages, the libraries.
 libraries=(libc6-dev libprotobuf-c-dev libevent-dev libjansson-dev libpcre2-dev libssl-dev
            libkrb5-dev zlib1g-dev liblz4-dev libzstd-dev libisal-dev libsnappy-dev libxxhash-dev
-           libcurl4-openssl-dev libexpat1-dev libavro-dev libprotobuf-dev libprotoc-dev)
+           libcurl4-openssl-dev libldap-dev libexpat1-dev libavro-dev libprotobuf-dev libprotoc-dev)
 build=(gcc g++ binutils diffutils findutils python3 protobuf-c-compiler "${libraries[@]}")
 unit=(check libsubunit-dev librdkafka-dev)
 # The clients of end-to-end tests, the codecs of kafka-python, and ZooKeeper.
 clients=(kcat python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard
          openssl procps python3-kazoo python3-yaml libzookeeper-java)
-# clang with its runtime: the fuzzer. A Kerberos KDC. Small disks that fill up.
+# clang with its runtime: the fuzzer. A Kerberos KDC. An LDAP server. Small disks that fill up.
 # Release cf807b4, which `make night` builds, links ZooKeeper's C client.
 test=("${unit[@]}" "${clients[@]}" libzookeeper-mt-dev clang libclang-rt-14-dev patch mold krb5-kdc
-      krb5-admin-server krb5-user libsasl2-modules-gssapi-mit e2fsprogs xfsprogs mount curl)
+      krb5-admin-server krb5-user libsasl2-modules-gssapi-mit e2fsprogs xfsprogs mount curl slapd)
 # The second compiler, the formatter, the linters. Tests are compiled, too.
 check=("${unit[@]}" git patch ccache clang clang-format clang-tidy mold flake8 mypy shellcheck
        eslint)

@@ -101,9 +101,9 @@ PUBLIC = {
     "lib/health/survey": "survey.h",
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
                   "history.h", "scrub.h", "space.h"],
-    "lib/daemon": "daemon.h format_state.h front.h isr_log.h jvm_options.h migration.h "
-                  "node_login.h providers.h quorum_report.h settings_load.h",
-    "migrate": "migrate.h",
+    "lib/daemon": "daemon.h format_state.h front.h groups_file.h isr_log.h jvm_options.h "
+                  "migration.h node_login.h providers.h quorum_report.h settings_load.h",
+    "migrate": "migrate.h principals.h",
     "migrate/tree": "*",
     "migrate/protocol": "agreement.h member.h",
     "migrate/rolling": ["bridge.h", "progress.h", "registration.h", "claim.h"],
@@ -165,6 +165,7 @@ LIBRARIES = {
                     "broker/", "cli/", "jepsen/check/", "lib/objects/s3/renewal", "decode/"],
     r"avro\.h": ["decode/avro"],
     r"curl/": ["lib/objects/s3/libcurl"],
+    r"(open)?ldap\.h": ["lib/security/sasl/ldap_bind"],
     r"expat\.h": ["lib/objects/s3/xml"],
     r"(lz4\w*|zstd|snappy-c)\.h": ["proto/kafka/compress"],
     r"zlib\.h": ["proto/kafka/compress", "proto/kafka/legacy", "lib/store/"],

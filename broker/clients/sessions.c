@@ -4,6 +4,8 @@
 #include "base/mem.h"
 #include "base/prng.h"
 #include "metadata/metadata.h"
+#include "security/acl/groups.h"
+#include "security/acl/guard.h"
 
 enum { SESSION_UNUSED_MS = 120000, FETCH_VERSION_IDS = 13, FETCH_VERSION_REPLICA_STATE = 15 };
 /* Fewer entries are cheap to create, and not worth the memory of each connection. */
@@ -354,6 +356,7 @@ void broker_session_done(struct broker_sessions *sessions, struct fetch_session 
 /* What the results of idle entries depend on, apart from their replicas. */
 struct kept_terms {
     int64_t acls_offset;
+    int64_t groups_version;
     uint64_t who;
     uint64_t rack_hash;
     int64_t isolation_level;
@@ -395,9 +398,12 @@ static struct kept_session *kept_new(struct broker_sessions *sessions,
 
 static void update_terms(struct kept_session *kept, const struct wire_fetch_request *request)
 {
-    struct kept_terms terms = {metadata_acls_offset(kept->sessions->broker->image),
-                               net_conn_who(kept->conn), map_hash(request->rack_id),
-                               request->isolation_level};
+    const struct broker *broker = kept->sessions->broker;
+    const struct acl_authorizer *authorizer =
+        broker->guard == NULL ? NULL : broker->guard->authorizer;
+    struct kept_terms terms = {metadata_acls_offset(broker->image),
+                               acl_authorizer_groups_version(authorizer), net_conn_who(kept->conn),
+                               map_hash(request->rack_id), request->isolation_level};
     if (memcmp(&terms, &kept->terms, sizeof terms) == 0) {
         return;
     }

@@ -38,6 +38,8 @@ struct login {
     struct way ways[WAYS_MAX];
     int way_count;
     bool lacks_users; /* those of SCRAM, when the login began */
+    bool is_local;    /* a way has a credential of this user, so its password is not sent to LDAP */
+    bool awaits_ldap; /* then it is not counted, so that a slow directory locks nobody else out */
     int way;          /* the one that is tried */
     struct sasl_server *server;
     struct sasl_client *client;
@@ -68,7 +70,7 @@ static void end_login(struct login *login)
     secret_free(login->who.user);
     secret_free(login->who.password);
     list_remove(&login->node);
-    login->console->login_count--;
+    login->console->login_count -= !login->awaits_ldap;
     mem_free(login);
 }
 
@@ -86,6 +88,7 @@ static void add_way(struct login *login, const char *listener, enum sasl_mechani
         struct way *way = &login->ways[login->way_count++];
         *way = (struct way){.mechanism = mechanism, .rules = rules};
         console_proof_init(&way->proof, listener, rules, mechanism, login->who.user);
+        login->is_local |= way->proof.credential.len > 0;
         /* The first image that a broker publishes has its own registration. */
         const struct broker *broker = login->console->broker;
         login->lacks_users |= sasl_mechanism_is_scram(mechanism) &&
@@ -148,6 +151,21 @@ static void welcome(struct login *login)
     end_login(login);
 }
 
+static void on_checked(void *arg, enum err result)
+{
+    struct login *login = arg;
+    login->awaits_ldap = false;
+    login->console->login_count++;
+    if (result == ERR_NONE) {
+        welcome(login);
+    } else if (result == ERR_BUSY) {
+        console_refuse(login->req, NET_HTTP_UNAVAILABLE, "LDAP is unavailable. Try again.");
+        end_login(login);
+    } else {
+        try_next(login);
+    }
+}
+
 static void step_client(void *arg)
 {
     struct login *login = arg;
@@ -162,6 +180,13 @@ static void step_server(void *arg)
     struct broker_console *console = login->console;
     if (console->ends_all) {
         end_login(login);
+        return;
+    }
+    if (!login->is_local && !login->lacks_users &&
+        sasl_server_needs_check(login->server, buf_slice(&login->to_server))) {
+        login->awaits_ldap = true;
+        console->login_count--;
+        sasl_server_check(login->server, buf_slice(&login->to_server), on_checked, login);
         return;
     }
     enum sasl_status status = SASL_REFUSED;
@@ -242,7 +267,7 @@ void console_log_in(void *arg, struct net_http_request *req)
     if (!console_is_own_post(req)) {
         return;
     }
-    if (console->login_count == LOGINS_MAX) {
+    if (console->login_count >= LOGINS_MAX) {
         console_refuse(req, NET_HTTP_UNAVAILABLE, "Too many logins are pending. Try again.");
         return;
     }
@@ -267,7 +292,7 @@ void console_end_logins(struct broker_console *console)
     LIST_EACH(at, &console->logins)
     {
         struct login *login = LIST_ENTRY(at, struct login, node);
-        if (net_timer_is_set(&login->delay)) {
+        if (net_timer_is_set(&login->delay) || login->awaits_ldap) {
             end_login(login);
         }
     }

@@ -70,7 +70,7 @@ const struct net_login *console_way_listener(const struct broker *broker, const 
 
 /* ---- proofs ---- */
 
-/* Empty for an unknown user. */
+/* Empty for an unknown user, and for one of LDAP. */
 static struct scram_key credential_of(const struct sasl_rules *rules, enum sasl_mechanism mechanism,
                                       const char *user)
 {
@@ -124,6 +124,7 @@ bool console_proof_holds(const struct console_proof *proof, const struct broker 
     }
     int64_t reauth_ms = login->rules->reauth_ms[proof->mechanism];
     struct scram_key now = credential_of(login->rules, proof->mechanism, proof->user);
-    return (reauth_ms <= 0 || age_ms < reauth_ms) && now.len > 0 &&
+    bool has_ldap = proof->mechanism == SASL_PLAIN && login->rules->directory.begin_check != NULL;
+    return (reauth_ms <= 0 || age_ms < reauth_ms) && (now.len > 0 || has_ldap) &&
            secret_eq(scram_key_slice(&now), scram_key_slice(&proof->credential));
 }

@@ -5,6 +5,7 @@
 #include "cli/client/admin/configs.h"
 #include "metadata/image/delta.h"
 #include "security/acl/authorizer.h"
+#include "security/acl/groups.h"
 
 /* "User:alice read topic clicks", and for ACLs "allow" or "deny" in front of it. */
 struct sentence {
@@ -14,9 +15,10 @@ struct sentence {
 };
 
 #define ABOUT_WORDS \
-    "PRINCIPAL is `User:alice`, or `User:*` for all. OPERATION is a comma-separated list of " \
-    "all,\n" \
-    "read, write, create, delete, alter, describe, describe-configs, alter-configs,\n" \
+    "PRINCIPAL is `User:alice`, `Group:NAME`, or `User:*` for all. OPERATION is a " \
+    "comma-separated\n" \
+    "list of all, read, write, create, delete, alter, describe, describe-configs, " \
+    "alter-configs,\n" \
     "idempotent-write, …. RESOURCE is `topic NAME`, `group NAME`, `transactional-id NAME`,\n" \
     "`delegation-token ID`, `user User:NAME` or `cluster`. A name that ends in a star is a\n" \
     "prefix, and a star alone matches all; --literal turns that off."
@@ -298,6 +300,28 @@ static struct acl_authorizer *ask_rules(struct cli *cli)
     return acl_authorizer_of(super_users, allows_everyone);
 }
 
+/* The user's groups that have some of these ACLs; NULL: no ACL is for a group. */
+static struct acl_groups *query_groups(struct cli *cli, struct metadata_acl_filter filter,
+                                       const struct acls *all, struct slice user)
+{
+    bool has_groups = false;
+    for (int32_t i = 0; i < all->count; i++) {
+        has_groups |= !slice_is_null(acl_principal_name(all->items[i].principal, ACL_GROUP_PREFIX));
+    }
+    if (!has_groups) {
+        return NULL;
+    }
+    struct acls acls;
+    filter.principal =
+        slice_str(arena_printf(&cli->arena, ACL_GROUPS_OF_PREFIX "%.*s", SLICE_ARG(user)));
+    ask_need(cli, NULL, acls_list(cli, &filter, &acls));
+    struct acl_groups *groups = acl_groups_new();
+    for (int32_t i = 0; i < acls.count; i++) {
+        acl_groups_add(groups, acls.items[i].principal, user);
+    }
+    return groups;
+}
+
 static const char *why(struct cli *cli, const struct acl_answer *answer)
 {
     const struct metadata_acl *acl = answer->acl == NULL ? NULL : &answer->acl->acl;
@@ -333,6 +357,7 @@ static void check(struct cli *cli)
     filter.resource_type = s->acl.resource_type;
     ask_need(cli, NULL, acls_list(cli, &filter, &acls));
     struct acl_authorizer *rules = ask_rules(cli);
+    acl_authorizer_take_groups(rules, query_groups(cli, filter, &acls, s->acl.principal));
     struct metadata_image *image = image_of(&acls);
     struct acl_client client = {s->acl.principal, s->acl.host};
     struct acl_question question = {s->acl.operation, s->acl.resource_type, s->acl.resource_name};
@@ -358,7 +383,7 @@ const struct cli_verb cli_acl_check = {
     .words_max = CHECK_WORDS_MAX,
     .uses = CLI_HAS_ONE_ROW,
     .about = "Checks a permission and shows the deciding ACL; exit code 1 if denied",
-    .more = "It uses the cluster's ACLs and the super.users of one broker.",
+    .more = "It uses the cluster's ACLs, and the super.users and groups of one broker.",
     .examples = "craft acl check User:alice read topic clicks {B}\n"
                 "craft acl check 'may User:alice read topic clicks, and why?' {B}",
     .options = check_options,

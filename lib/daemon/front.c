@@ -32,6 +32,13 @@ enum err daemon_front_init(struct daemon_front *front, const struct daemon_front
         options->loop, server.log, settings, options->users, server.arg});
     daemon_door_init(&front->door, options->loop, server.log);
     TRY(daemon_door_guard(&front->door, settings, &door, why));
+    struct daemon_groups_file_options groups = {.loop = options->loop,
+                                                .log = server.log,
+                                                .settings = settings,
+                                                .authorizer = front->door.guard.authorizer,
+                                                .reloaded = options->acl_groups_reloaded,
+                                                .arg = server.arg};
+    TRY(daemon_groups_file_new(&groups, &front->groups_file, why));
 
     ASSERT(server.api_count <= WIRE_API_SLOTS);
     for (int i = 0; i < server.api_count; i++) {
@@ -59,6 +66,7 @@ void daemon_front_fini(struct daemon_front *front)
     }
     mem_free(front->listeners);
     net_server_free(front->server);
+    daemon_groups_file_free(front->groups_file);
     daemon_door_fini(&front->door);
     net_budget_free(front->client_pool);
     net_budget_free(front->node_pool);

@@ -8,6 +8,7 @@
 #define DAEMON_FRONT_H
 
 #include "daemon/door.h"
+#include "daemon/groups_file.h"
 #include "daemon/logins.h"
 #include "daemon/secure.h"
 
@@ -21,6 +22,7 @@ struct daemon_front_options {
     struct net_server_options server;
     struct daemon_door_options door;
     const struct metadata_image *(*users)(void *arg); /* `image` of struct daemon_logins_options */
+    net_fn *acl_groups_reloaded;                      /* may be NULL */
 };
 
 /* Embedded in its owner. */
@@ -28,6 +30,7 @@ struct daemon_front {
     struct daemon_secure *secure;
     struct daemon_logins *logins;
     struct daemon_door door;
+    struct daemon_groups_file *groups_file;
     struct net_server *server;
     struct net_listener **listeners; /* of daemon_front_listen(), NULL-terminated */
     struct net_budget *client_pool;

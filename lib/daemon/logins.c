@@ -8,6 +8,7 @@
 #include "base/system.h"
 #include "daemon/login_issuer.h"
 #include "daemon/login_kerberos.h"
+#include "daemon/login_ldap.h"
 #include "daemon/login_scram.h"
 #include "metadata/metadata.h"
 #include "net/net.h"
@@ -28,6 +29,7 @@ struct listener_login {
     struct login_scram own_scram; /* if it has users, those of the metadata do not count */
     struct login_issuer issuer;
     struct kerberos *kerberos; /* NULL: there is no GSSAPI */
+    struct login_ldap *ldap;   /* may be NULL; its settings are static, so a renewal keeps it */
 };
 
 struct daemon_logins {
@@ -60,6 +62,12 @@ static struct slice password(void *arg, struct slice user)
 {
     const struct listener_login *l = arg;
     return jaas_option_of(&l->plain, "user_", user);
+}
+
+static void begin_check(void *arg, struct sasl_check *check)
+{
+    const struct listener_login *l = arg;
+    login_ldap_check(l->ldap, check);
 }
 
 static int8_t stored_mechanism(enum sasl_mechanism mechanism)
@@ -163,6 +171,9 @@ static enum err add_mechanism(struct listener_login *l, const char *name, struct
     }
     if (at.mechanism == SASL_PLAIN) {
         TRY(login_jaas(&at, &l->arena, &l->plain, why));
+        if (l->ldap == NULL) {
+            TRY(login_ldap_new(&at, options->loop, options->log, &l->ldap, why));
+        }
     } else if (at.mechanism == SASL_OAUTHBEARER) {
         struct login_issuer_options issuer = {options->loop, options->log, !l->all->running};
         TRY(login_issuer_read(&l->issuer, &issuer, &at, &l->arena, why));
@@ -187,14 +198,16 @@ static enum err read_listener(struct listener_login *l, struct buf *why)
     for (; *names != NULL; names++) {
         TRY(add_mechanism(l, *names, why));
     }
-    l->rules.directory = (struct sasl_directory){.arg = l,
-                                                 .is_loaded = is_loaded,
-                                                 .password = password,
-                                                 .scram = scram,
-                                                 .decoy_key = decoy_key,
-                                                 .token = token,
-                                                 .kerberos = kerberos,
-                                                 .bearer = bearer};
+    l->rules.directory =
+        (struct sasl_directory){.arg = l,
+                                .is_loaded = is_loaded,
+                                .password = password,
+                                .begin_check = l->ldap == NULL ? NULL : begin_check,
+                                .scram = scram,
+                                .decoy_key = decoy_key,
+                                .token = token,
+                                .kerberos = kerberos,
+                                .bearer = bearer};
     l->net = (struct net_login){
         .rules = &l->rules,
         .delay_ms = settings_int(settings, "connection.failed.authentication.delay.ms"),
@@ -205,6 +218,7 @@ static enum err read_listener(struct listener_login *l, struct buf *why)
 
 static void listener_free(struct listener_login *l)
 {
+    login_ldap_free(l->ldap);
     login_issuer_fini(&l->issuer);
     kerberos_unref(l->kerberos);
     arena_fini(&l->arena);
@@ -257,11 +271,15 @@ enum err daemon_logins_listener(struct daemon_logins *logins, const char *listen
 /* What connections point to stays where it is, and gets other contents. */
 static enum err renew(struct listener_login *l, struct buf *why)
 {
-    struct listener_login next = {.all = l->all, .name = l->name, .issuer = l->issuer};
+    struct listener_login next = {
+        .all = l->all, .name = l->name, .issuer = l->issuer, .ldap = l->ldap};
     enum err e = read_listener(&next, why);
     if (e != ERR_NONE) {
         if (next.issuer.keys != l->issuer.keys) {
             login_issuer_fini(&next.issuer);
+        }
+        if (next.ldap != l->ldap) {
+            login_ldap_free(next.ldap);
         }
         arena_fini(&next.arena);
         kerberos_unref(next.kerberos);

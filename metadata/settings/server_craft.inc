@@ -1,4 +1,7 @@
 /* The rows craft.… of server.c's table: the settings that Apache Kafka does not have. */
+    ACTS("craft.authorizer.groups.file", STRING, "", NULL, READ_ONLY, NULL,
+         "A JSON file with the members of the groups that ACLs name as Group:NAME. It is reloaded "
+         "when it changes. All brokers and controllers need it."),
     ACTS("craft.balancer.dead.broker.ms", LONG, "1800000", "-1..", CLUSTER_WIDE, NULL,
          "The balancer replaces the replicas of a broker that has been down this long, "
          "and those of a failed disk at once; -1: neither."),
@@ -183,6 +186,13 @@
     ACTS("craft.remote.timeout.ms", INT, "30000", "100..", READ_ONLY, NULL,
          "A request to the object store is retried for this long, and fails after this long "
          "without progress."),
+    ACTS("craft.sasl.ldap.ca.file", STRING, "", NULL, READ_ONLY, NULL,
+         "A PEM file with the CAs of the LDAP servers."),
+    ACTS("craft.sasl.ldap.urls", LIST, "", NULL, READ_ONLY, NULL,
+         "Only with a listener's prefix: the ldaps:// servers that check the PLAIN passwords of "
+         "users who are not in its JAAS configuration."),
+    ACTS("craft.sasl.ldap.user.dn", STRING, "", NULL, READ_ONLY, NULL,
+         "The DN of an LDAP bind, in which {0} stands for the user's name."),
     ACTS("craft.sasl.oauthbearer.unsecured", BOOLEAN, "false", NULL, READ_ONLY, NULL,
          "OAUTHBEARER accepts only unsigned tokens, so any client can claim any identity. For "
          "development only."),

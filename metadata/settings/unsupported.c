@@ -52,7 +52,8 @@ static const struct settings_unsupported rows[] = {
     {"message.timestamp.difference.max.ms", NULL, NO_TIME_DIFFERENCE},
     {"principal.builder.class", SECURITY "authenticator.DefaultKafkaPrincipalBuilder",
      NO_JAVA "clients would have other names, which ACLs and quotas would miss. Use "
-             "ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules"},
+             "ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules, and for "
+             "groups craft.authorizer.groups.file"},
     {"replica.selector.class",
      "org.apache.kafka.common.replica.RackAwareReplicaSelector,"
      "org.apache.kafka.common.replica.LeaderSelector",
@@ -87,7 +88,8 @@ static const struct settings_unsupported rows[] = {
               "secured.OAuthBearerValidatorCallbackHandler," OAUTH
               "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
      NO_JAVA "the built-in check would admit users that the handler refuses. Review the user_… "
-             "options and the SCRAM users"},
+             "options and the SCRAM users. For LDAP, set craft.sasl.ldap.urls, "
+             "craft.sasl.ldap.user.dn and craft.sasl.ldap.ca.file on the listener"},
     {"security.providers", NULL, OTHER_TLS},
     {"ssl.engine.factory.class", SECURITY "ssl.DefaultSslEngineFactory",
      NO_JAVA "its trust and revocation checks would not be made. Set ssl.keystore.… and "

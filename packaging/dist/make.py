@@ -22,7 +22,7 @@ HERE = Path(__file__).resolve().parent
 GLIBC = (2, 17)
 GLIBC_LIBRARY = re.compile(r"(lib(c|m|dl|rt|pthread|resolv)|ld-linux-x86-64)\.so")
 LIBRARIES = "lib/craft/lib"
-LOADED_AT_RUN_TIME = ["libcurl.so.4"]
+LOADED_AT_RUN_TIME = ["libcurl.so.4", "libldap.so.2"]
 HEADER_ONLY = ["xxhash"]
 STATIC_FROM_DEBIAN = {"libavro-dev": "Apache-2.0", "libprotobuf-c-dev": "BSD-2-Clause"}
 

@@ -7,7 +7,7 @@ set -euo pipefail
 root=$(realpath -m "${1:?the directory to install into}")
 # decode/protobuf.cc uses the API of libprotobuf 3.
 packages=(gxx_impl_linux-64=13 sysroot_linux-64=2.17 patchelf openssl=3 libprotobuf=3.21 libevent
-          jansson pcre2 krb5 zlib lz4-c zstd snappy isa-l xxhash expat libcurl)
+          jansson pcre2 krb5 zlib lz4-c zstd snappy isa-l xxhash expat libcurl openldap=2.6)
 
 grep -sqxF "${packages[*]}" "$root/installed" && exit
 if [ "$(uname -m)" != x86_64 ] || ! command -v micromamba > /dev/null; then

@@ -35,8 +35,8 @@ TOOLS = ["bash", "busybox", "nc.openbsd"]
 APPLETS = """awk basename cat chmod chown cp cut date df dirname du echo env expr false find grep
     head hostname id kill ln ls mkdir mktemp mv netstat printf ps readlink rm sed seq sleep sort
     stat tail tar tee test timeout touch tr true uname wc wget which whoami xargs""".split()
-# Loaded at run time: by OpenSSL for the PKCS #12 files of older Java, and by the S3 store.
-MODULES = ["ossl-modules/legacy.so", "libcurl.so.4"]
+# Loaded at run time: by OpenSSL for the PKCS #12 files of older Java, by the S3 store, for LDAP.
+MODULES = ["ossl-modules/legacy.so", "libcurl.so.4", "libldap-2.5.so.0"]
 USER = 1000
 CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
 # The group root may write too: that is the group of a container that is given an arbitrary user.

@@ -103,7 +103,7 @@ def checksums_versions_and_licenses_come_along() -> None:
     rows = [line.split("\t") for line in (docs / "bundled.tsv").read_text().splitlines()[1:]]
     assert all(all(row) and (docs / "licenses" / row[0]).stat().st_size for row in rows), rows
     versions = {row[0]: row[1] for row in rows}
-    assert {"libcurl", "libstdcxx", "libavro", "xxhash"} <= set(versions), versions
+    assert {"libcurl", "openldap", "libstdcxx", "libavro", "xxhash"} <= set(versions), versions
     assert f"OpenSSL {versions['openssl']} ".encode() in \
         Path(unpacked(), "lib/craft/lib/libcrypto.so.3").read_bytes()
 

@@ -216,7 +216,8 @@ class Guarded(Node):
         before = count()
         response = self.broker("admin").call("CreateAcls", 3, Creations=[
             {"ResourceType": RESOURCES[kind], "ResourceName": name, "ResourcePatternType": LITERAL,
-             "Principal": f"User:{user}", "Host": "*", "Operation": OPERATIONS[operation],
+             "Principal": user if user.startswith("Group:") else f"User:{user}",
+             "Host": "*", "Operation": OPERATIONS[operation],
              "PermissionType": permission} for user, (operation, kind, name) in acls])
         assert all(result["ErrorCode"] == 0 for result in response["Results"]), response
         wait_for(lambda: count() == before + len(acls), 60, "the broker knows the ACLs")

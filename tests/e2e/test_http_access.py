@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """Who gets in at craft.http.listener: the console admits nobody whom the listeners would refuse,
 its users have the permissions of clients, and /metrics can be closed."""
-import http.client
 import json
 import os
 import shutil
@@ -13,6 +12,7 @@ from typing import Any
 
 import registry
 from batches import batch
+from console_client import Browser, craft, with_pages
 from guarded import Guarded, Session, password_of
 from lib import BIN, DIR, case, main, scrape, wait_for
 from queues import Queue
@@ -20,60 +20,6 @@ from queues import Queue
 OK, BAD_REQUEST, UNAUTHORIZED, FORBIDDEN, UNAVAILABLE = 200, 400, 401, 403, 503
 TOPIC, BROKER = 2, 4
 FREEZE = 8
-
-
-class Browser:
-    def __init__(self, node: Guarded, context: ssl.SSLContext | None = None) -> None:
-        self.port = node.http_port
-        self.context = context
-        self.cookie = ""
-
-    def send(self, path: str, body: str | None = None, **headers: str) -> int:
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
-        if self.context:
-            connection = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=60,
-                                                     context=self.context)
-        try:
-            connection.request("GET" if body is None else "POST", path, body, {
-                "Content-Type": "application/json", "Cookie": self.cookie, **headers})
-            response = connection.getresponse()
-            self.text = response.read().decode()
-            self.cookie = response.getheader("Set-Cookie", self.cookie).split(";")[0]
-            return response.status
-        finally:
-            connection.close()
-
-    def log_in(self, user: str, password: str | None = None) -> int:
-        return self.send("/console/login",
-                         json.dumps({"user": user, "password": password or password_of(user)}))
-
-    def is_in(self) -> bool:
-        return self.send("/console/topics") == OK
-
-    def request(self, api: str, body: Any, **headers: str) -> int:
-        return self.send("/console/request", json.dumps({"api": api, "body": body}), **headers)
-
-    def error_of(self, api: str, body: Any) -> str:
-        """The name of the first error in the Kafka response; empty if there is none."""
-        assert self.request(api, body) == OK, (api, self.text)
-        return str(json.loads(self.text).get("error", {}).get("name", ""))
-
-
-def with_pages(name: str, scheme: str = "http", **settings: object) -> Guarded:
-    node = Guarded(name, ["alice", "bob"], {k.replace("_", "."): v for k, v in settings.items()})
-    node.settings["craft.http.listener"] = f"{scheme}://127.0.0.1:{node.http_port}"
-    return node
-
-
-def craft(node: Guarded, *words: str, typed: str = "") -> None:
-    config = os.path.join(node.dir, "admin.properties")
-    with open(config, "w", encoding="utf-8") as file:
-        file.write("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="
-                   "org.apache.kafka.common.security.plain.PlainLoginModule required "
-                   f'username="admin" password="{password_of("admin")}";\n')
-    subprocess.run([f"{BIN}/craft", *words, "--bootstrap-server", f"127.0.0.1:{node.port}",
-                    "--command-config", config], input=typed, text=True, check=True,
-                   stdout=subprocess.DEVNULL, timeout=60)
 
 
 @case

@@ -61,6 +61,35 @@ def what_would_lose_data_or_open_a_door_stops_it() -> None:
 
 
 @case
+def plug_ins_for_groups_and_ldap_have_replacements() -> None:
+    site = Site("ldap", None, {"/kafka-acl/Topic/payroll": {"version": 1, "acls": [
+        {"principal": principal, "permissionType": "Deny", "operation": "Read", "host": "*"}
+        for principal in ("Group:interns", "User:Eve", "User:eve", "User:CN=Eve", "User:*")]}})
+    groups, prefix = "craft.authorizer.groups.file", "listener.name.sasl_plaintext."
+    for line, name in ((FOREIGN, groups), ("principal.builder.class=B", groups),
+                       (f"{prefix}plain.sasl.server.callback.handler.class=L", "sasl.ldap.urls")):
+        says(plan(site, line, status=FAILED), "stop", name)
+    says(plan(site, ""), "note", "Group:interns", groups)
+    make_stores(f"{site.dir}/stores")
+    lines = (f"{SASL}{FOREIGN}\nsuper.users=User:a\n{groups}={site.dir}/groups.json\n"
+             f"{prefix}plain.sasl.jaas.config=org.apache.kafka.common.security.plain."
+             'PlainLoginModule required username="a" password="p" user_a="p";\n'
+             f"{prefix}craft.sasl.ldap.urls=ldaps://127.0.0.1:1\n"
+             "craft.sasl.ldap.user.dn={0}@site\n"
+             f"craft.sasl.ldap.ca.file={site.dir}/stores/ca.pem")
+    words = "--ignore", "authorizer.class.name", "--write", f"{site.dir}/new", "--controllers", "a"
+    found = plan(site, lines, *words, status=FAILED)
+    says(found, "stop", "User:Eve (1)", "--ignore ldap-names")
+    says(found, "stop", "groups.json: No such file")
+    write(f"{site.dir}/groups.json", "{}")
+    assert "Group:interns" not in str(plan(site, lines, *words, "--ignore", "ldap-names"))
+    broker, controller = (properties(f"{site.dir}/new/{node}.properties")
+                          for node in ("broker-1", "controller-3001"))
+    assert broker[groups] == controller[groups]
+    assert "ldaps:" in str(broker) and "ldaps:" not in str(controller)
+
+
+@case
 def the_controllers_must_be_super_users() -> None:
     site = Site("super", None)
     words = "--write", f"{site.dir}/new", "--controllers", "a,b,c"

@@ -8,6 +8,7 @@
 #include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/running.h"
 #include "metadata/metadata.h"
+#include "migrate/principals.h"
 #include "store/store.h"
 #include "cli/commands/migrate/rolling/rolling.h"
 
@@ -197,6 +198,9 @@ static void check_stopped(struct plan *plan)
     }
     if (cli_has(m->cli, "config") && m->broker_count > 0) {
         running_compare(m, cli_text(m->cli, "config"), NULL);
+    }
+    if (m->broker_count > 0) {
+        migrate_check_principals(m->image, &m->brokers[0], migration_ignored(m), &m->findings);
     }
     if (m->is_rolling) {
         rolling_check(m);

@@ -12,6 +12,17 @@
 
 enum { THREADS = 2 }; /* for steps that may wait, which nothing else waits for */
 
+/* Responds to the request that had the client's token, with or without a header. */
+typedef void respond_fn(struct conn_login *login, struct net_request *req,
+                        const struct sasl_gate_answer *answer, struct slice token);
+
+/* While an external service checks the password. */
+struct login_check {
+    struct net_request *req;
+    respond_fn *send;
+    struct sasl_server *server;
+};
+
 struct conn_login {
     struct net_conn *conn;
     const struct net_login *options;
@@ -20,6 +31,7 @@ struct conn_login {
     const void *refusal;         /* that response, in its arena; NULL: none */
     struct net_timer late;
     struct login_step *step; /* that a thread takes, or NULL */
+    struct login_check check;
 };
 
 static void on_late(void *arg);
@@ -89,10 +101,6 @@ static struct sasl_moment moment(const struct conn_login *login)
     struct net_loop *loop = login->conn->main_loop;
     return (struct sasl_moment){.now_ms = net_now_ms(loop), .wall_ms = net_wall_ms(loop)};
 }
-
-/* Responds to the request that had the client's token, with or without a header. */
-typedef void respond_fn(struct conn_login *login, struct net_request *req,
-                        const struct sasl_gate_answer *answer, struct slice token);
 
 static void end_step(struct conn_login *login, struct net_request *req,
                      const struct sasl_gate_answer *answer, struct slice token, respond_fn *send)
@@ -167,10 +175,37 @@ static void on_left(void *arg)
     net_reply_none(step->req);
 }
 
+static void on_checked(void *arg, enum err result)
+{
+    struct conn_login *login = arg;
+    struct login_check check = login->check;
+    net_request_on_close(check.req, NULL, NULL);
+    struct sasl_gate_answer answer = sasl_gate_take_back(
+        &login->gate, check.server, result == ERR_NONE ? SASL_DONE : SASL_REFUSED, moment(login));
+    if (result == ERR_BUSY) {
+        net_request_close(check.req); /* Java clients would not retry after an error */
+    } else {
+        end_step(login, check.req, &answer, slice_str(""), check.send);
+    }
+}
+
+static void on_left_check(void *arg)
+{
+    struct conn_login *login = arg;
+    sasl_server_free(login->check.server);
+    net_reply_none(login->check.req);
+}
+
 static void take_token(struct conn_login *login, struct net_request *req, struct slice from_client,
                        respond_fn *send)
 {
     struct buf token = {0};
+    if (sasl_server_needs_check(login->gate.server, from_client)) {
+        login->check = (struct login_check){req, send, sasl_gate_lend(&login->gate)};
+        net_request_on_close(req, on_left_check, login);
+        sasl_server_check(login->check.server, from_client, on_checked, login);
+        return;
+    }
     if (!sasl_mechanism_may_wait(login->gate.mechanism)) {
         struct sasl_gate_answer answer =
             sasl_gate_authenticate(&login->gate, from_client, moment(login), &token);

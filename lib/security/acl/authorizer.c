@@ -37,6 +37,7 @@ struct acl_authorizer {
     char *super_users; /* the bytes of rules.super_users */
     struct remembered *memory[REMEMBERED];
     struct acl_recall *recall;
+    int64_t groups_version;
 };
 
 /* ---- settings ---- */
@@ -120,6 +121,7 @@ void acl_authorizer_free(struct acl_authorizer *a)
         mem_free(a->memory[i]);
     }
     acl_recall_free(a->recall);
+    acl_groups_free(a->rules.groups);
     mem_free(a->rules.super_users);
     mem_free(a->super_users);
     mem_free(a);
@@ -139,6 +141,31 @@ struct acl_answer acl_decide(const struct acl_authorizer *a, const struct metada
                              const struct acl_client *client, const struct acl_question *question)
 {
     return acl_rules_decide(&a->rules, image, client, question);
+}
+
+/* ---- groups ---- */
+
+void acl_authorizer_take_groups(struct acl_authorizer *a, struct acl_groups *groups)
+{
+    acl_groups_free(a->rules.groups);
+    a->rules.groups = groups;
+    a->groups_version++;
+    for (size_t i = 0; i < REMEMBERED; i++) {
+        mem_free(a->memory[i]);
+        a->memory[i] = NULL;
+    }
+    acl_recall_free(a->recall);
+    a->recall = acl_recall_new();
+}
+
+const struct acl_groups *acl_authorizer_groups(const struct acl_authorizer *a)
+{
+    return a->rules.groups;
+}
+
+int64_t acl_authorizer_groups_version(const struct acl_authorizer *a)
+{
+    return a == NULL ? 0 : a->groups_version;
 }
 
 /* ---- memory ---- */

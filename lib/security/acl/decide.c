@@ -1,9 +1,20 @@
 /* The rules; see authorizer.h, which numbers them. */
 #include "security/acl/decide.h"
 
-static struct slice everybody(void)
+/* Rule 3: the principals whose ACLs count for a client. The list begins at `own`. */
+struct subject {
+    struct acl_principals own;
+    struct acl_principals everybody;
+    struct metadata_ip from;
+};
+
+static void subject_init(struct subject *who, const struct acl_rules *rules,
+                         const struct acl_client *client)
 {
-    return slice_str(METADATA_ACL_EVERYBODY);
+    *who = (struct subject){.own = {client->principal, &who->everybody},
+                            .everybody = {slice_str(METADATA_ACL_EVERYBODY),
+                                          acl_groups_of(rules->groups, client->principal)},
+                            .from = metadata_ip_parse(client->host)};
 }
 
 bool acl_rules_super_user(const struct acl_rules *rules, struct slice principal)
@@ -89,11 +100,11 @@ struct acl_answer acl_rules_decide(const struct acl_rules *rules,
     if (!is_loaded(image)) {
         return (struct acl_answer){false, ACL_NOT_LOADED, NULL};
     }
-    struct search s = {
-        .image = image, .question = question, .from = metadata_ip_parse(client->host)};
-    search_principal(&s, client->principal);
-    if (!slice_eq(client->principal, everybody())) {
-        search_principal(&s, everybody());
+    struct subject who;
+    subject_init(&who, rules, client);
+    struct search s = {.image = image, .question = question, .from = who.from};
+    for (const struct acl_principals *at = &who.own; at != NULL; at = at->next) {
+        search_principal(&s, at->principal);
     }
     if (s.denies != NULL) {
         return (struct acl_answer){false, ACL_DENIED, s.denies};
@@ -127,19 +138,17 @@ static bool covers_all_of(const struct metadata_acl *deny, const struct metadata
 }
 
 /* Does a DENY for the client cover every name that the pattern of `allow` covers? */
-static bool is_denied_again(const struct metadata_image *image, const struct acl_client *client,
+static bool is_denied_again(const struct metadata_image *image, const struct subject *who,
                             const struct metadata_acl *allow, int8_t operation)
 {
-    struct slice principals[] = {client->principal, everybody()};
-    struct metadata_ip from = metadata_ip_parse(client->host);
-    for (size_t i = 0; i < ARRAY_LEN(principals); i++) {
+    for (const struct acl_principals *at = &who->own; at != NULL; at = at->next) {
         struct metadata_acl_cover it = metadata_acls_covering(
-            image, principals[i], allow->resource_type, allow->resource_name);
+            image, at->principal, allow->resource_type, allow->resource_name);
         const struct metadata_stored_acl *stored;
         while ((stored = metadata_acl_cover_next(&it)) != NULL) {
             if (covers_all_of(&stored->acl, allow) &&
                 stored->acl.permission == METADATA_PERMISSION_DENY &&
-                is_of(&stored->acl, operation) && metadata_network_has(&stored->from, &from)) {
+                is_of(&stored->acl, operation) && metadata_network_has(&stored->from, &who->from)) {
                 return true;
             }
         }
@@ -147,18 +156,17 @@ static bool is_denied_again(const struct metadata_image *image, const struct acl
     return false;
 }
 
-static bool some_allow(const struct metadata_image *image, const struct acl_client *client,
+static bool some_allow(const struct metadata_image *image, const struct subject *who,
                        struct slice principal, const struct acl_question *question)
 {
     struct metadata_iter it = metadata_acls_of(image, principal);
-    struct metadata_ip from = metadata_ip_parse(client->host);
     const struct metadata_stored_acl *stored;
     while ((stored = metadata_acl_next(&it)) != NULL &&
            slice_eq(stored->acl.principal, principal)) {
         const struct metadata_acl *acl = &stored->acl;
         if (acl->resource_type == question->type && acl->permission == METADATA_PERMISSION_ALLOW &&
-            is_of(acl, question->operation) && metadata_network_has(&stored->from, &from) &&
-            !is_denied_again(image, client, acl, question->operation)) {
+            is_of(acl, question->operation) && metadata_network_has(&stored->from, &who->from) &&
+            !is_denied_again(image, who, acl, question->operation)) {
             return true;
         }
     }
@@ -176,6 +184,12 @@ bool acl_rules_any(const struct acl_rules *rules, const struct metadata_image *i
     if (answer.allowed || answer.reason == ACL_NOT_LOADED) {
         return answer.allowed;
     }
-    return some_allow(image, client, client->principal, &question) ||
-           some_allow(image, client, everybody(), &question);
+    struct subject who;
+    subject_init(&who, rules, client);
+    for (const struct acl_principals *at = &who.own; at != NULL; at = at->next) {
+        if (some_allow(image, &who, at->principal, &question)) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -3,11 +3,13 @@
 #define SECURITY_ACL_DECIDE_H
 
 #include "security/acl/authorizer.h"
+#include "security/acl/groups.h"
 
 struct acl_rules {
     struct slice *super_users;
     size_t super_user_count;
     bool allow_everyone;
+    struct acl_groups *groups; /* may be NULL */
 };
 
 bool acl_rules_super_user(const struct acl_rules *rules, struct slice principal);

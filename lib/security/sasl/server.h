@@ -10,6 +10,8 @@
 #define SECURITY_SASL_SERVER_H
 
 #include "base/arena.h"
+#include "base/err.h"
+#include "base/list.h"
 #include "security/sasl/scram.h"
 
 /* Who has logged in. */
@@ -33,6 +35,16 @@ struct sasl_bearer {
     struct slice unknown_key; /* it names a key that is not known, or not yet; else null */
 };
 
+/* A password of PLAIN that an external service checks. */
+struct sasl_check {
+    struct slice user; /* both are borrowed until the check has begun, and are not empty */
+    struct slice password;
+    struct list node; /* in a list of the directory; a check that is cancelled leaves it */
+};
+
+/* `result`: NONE, SASL_AUTHENTICATION_FAILED, or BUSY if the service has not decided. */
+void sasl_check_complete(struct sasl_check *check, enum err result, struct slice cause);
+
 struct kerberos;
 
 /* What a listener knows of its users. A member may be NULL: nobody is known that way. */
@@ -45,6 +57,9 @@ struct sasl_directory {
 
     /* The password of that user of PLAIN; null: there is no such user. */
     struct slice (*password)(void *arg, struct slice user);
+
+    /* For the other users of PLAIN. It calls sasl_check_complete(), at once or later. */
+    void (*begin_check)(void *arg, struct sasl_check *check);
 
     bool (*scram)(void *arg, enum sasl_mechanism mechanism, struct slice user,
                   struct scram_credential *out);
@@ -78,6 +93,14 @@ void sasl_server_free(struct sasl_server *server);
 /* Takes what the client has sent and appends what it is to get. `now_ms` is since 1970. */
 enum sasl_status sasl_server_step(struct sasl_server *server, struct slice token, int64_t now_ms,
                                   struct buf *answer) MUST_USE;
+
+/* Whether this token is for sasl_server_check() in place of sasl_server_step(). */
+bool sasl_server_needs_check(const struct sasl_server *server, struct slice token);
+
+/* Calls `done` with the result of sasl_check_complete(), perhaps before it returns. NONE stands for
+ * SASL_DONE, and a failure for SASL_REFUSED. Freeing the server cancels it. */
+void sasl_server_check(struct sasl_server *server, struct slice token,
+                       void (*done)(void *arg, enum err result), void *arg);
 
 /* After SASL_DONE. Borrowed from the server. */
 const struct sasl_identity *sasl_server_identity(const struct sasl_server *server);

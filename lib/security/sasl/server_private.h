@@ -26,7 +26,7 @@ struct sasl_server {
     const char *cause;
     bool told; /* OAUTHBEARER: the client has been told that its token is not good */
     struct scram_server scram;
-    void *held; /* by GSSAPI; given to `release` at the end */
+    void *held; /* by GSSAPI and by a check; given to `release` at the end */
     void (*release)(void *held);
 };
 

@@ -1,0 +1,53 @@
+/* Groups of users. An ACL for "Group:NAME" counts for each member as if it named that user, so a
+ * DENY for the user or for any of its groups wins. Names are compared exactly, and groups do not
+ * nest. An authorizer without groups matches such an ACL to no user. */
+#ifndef SECURITY_ACL_GROUPS_H
+#define SECURITY_ACL_GROUPS_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+#define ACL_GROUPS_SETTING "craft.authorizer.groups.file"
+#define ACL_USER_PREFIX "User:"
+#define ACL_GROUP_PREFIX "Group:"
+
+/* The principal filter "GroupsOf:User:alice" of DescribeAcls selects the ACLs of that user's
+ * groups. A broker that knows no groups finds none, which is also how it decides. */
+#define ACL_GROUPS_OF_PREFIX "GroupsOf:"
+
+/* What follows the prefix; null if the principal has another. */
+struct slice acl_principal_name(struct slice principal, const char *prefix);
+
+struct acl_groups;
+
+struct acl_groups *acl_groups_new(void);
+void acl_groups_free(struct acl_groups *groups); /* NULL is allowed */
+
+/* Both are principals. `user` is copied, and `group` is borrowed. */
+void acl_groups_add(struct acl_groups *groups, struct slice group, struct slice user);
+
+/* Reads {"NAME": ["User:alice", ...], ...}. It is JSON because names can have any characters, and
+ * a half-written file must not look complete. Errors: CONFIG, with the cause in `why`. */
+enum err acl_groups_parse(struct slice text, struct acl_groups **out, struct buf *why) MUST_USE;
+
+struct acl_principals {
+    struct slice principal;
+    const struct acl_principals *next;
+};
+
+/* The groups of a user; NULL if it has none, or `groups` is NULL. */
+const struct acl_principals *acl_groups_of(const struct acl_groups *groups, struct slice user);
+
+/* ---- the groups of an authorizer (authorizer.c) ---- */
+
+struct acl_authorizer;
+
+/* Replaces them, and forgets all cached decisions. */
+void acl_authorizer_take_groups(struct acl_authorizer *authorizer, struct acl_groups *groups);
+
+const struct acl_groups *acl_authorizer_groups(const struct acl_authorizer *authorizer);
+
+/* Changes whenever they are replaced. NULL is allowed. */
+int64_t acl_authorizer_groups_version(const struct acl_authorizer *authorizer);
+
+#endif

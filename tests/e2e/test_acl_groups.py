@@ -1,0 +1,143 @@
+#!/usr/bin/python3
+"""ACLs for Group:NAME, whose members come from a file that is reloaded."""
+from __future__ import annotations
+
+import base64
+import json
+from pathlib import Path
+
+from batches import batch
+from console_client import Browser, craft, with_pages
+from guarded import Guarded
+from lib import DIR, Error, case, main, wait_for
+from wire import Connection
+
+SETTING = "craft.authorizer.groups.file"
+FILE = Path(DIR, "groups.json")
+STAFF, BANNED = "Group:CN=All Staff,O=Süd", "Group:banned"
+DENIED = Error.TOPIC_AUTHORIZATION_FAILED
+ROLES = 2  # of the node, each with its own authorizer
+
+
+def groups(*banned: str) -> str:
+    return json.dumps({STAFF.removeprefix("Group:"): ["User:alice", "User:bob"],
+                       "banned": [f"User:{user}" for user in banned]}, indent=1, ensure_ascii=False)
+
+
+def with_groups(name: str, *banned: str) -> Guarded:
+    FILE.write_text(groups(*banned), encoding="utf-8")
+    return with_pages(name, "http", **{SETTING: FILE})
+
+
+def replace_file(node: Guarded, data: bytes, logged: str = "groups loaded") -> None:
+    before = node.log().count(logged)
+    FILE.with_suffix(".new").write_bytes(data)
+    FILE.with_suffix(".new").rename(FILE)
+    wait_for(lambda: node.log().count(logged) == before + ROLES, 30, logged)
+
+
+def add_topic(node: Guarded) -> None:
+    node.create_topic("t")
+    node.allow(STAFF, ("ALL", "TOPIC", "*"), ("READ", "GROUP", "g"))
+    node.deny(BANNED, ("ALL", "TOPIC", "*"))
+
+
+def produce(connection: Connection) -> int:
+    response = connection.call("Produce", 7, Acks=1, TimeoutMs=30000, TopicData=[
+        {"Name": "t", "PartitionData": [{"Index": 0, "Records": bytes(batch([-1]))}]}])
+    return int(response["Responses"][0]["PartitionResponses"][0]["ErrorCode"])
+
+
+def check(node: Guarded, user: str, status: int) -> str:
+    return craft(node, "acl", "check", f"User:{user}", "write", "topic", "t", status=status)
+
+
+@case
+def a_groups_deny_wins_on_every_path() -> None:
+    with with_groups("paths", "bob", "admin") as node:
+        add_topic(node)
+        node.allow("bob", ("ALL", "TOPIC", "*"))
+        for user, expected in ("alice", 0), ("bob", DENIED), ("admin", 0):
+            assert produce(node.broker(user)) == expected
+            for number, path in enumerate(node.paths(user)):
+                [topic] = path.call("CreateTopics", 7, timeoutMs=60000, Topics=[
+                    {"Name": f"{user}-{number}", "NumPartitions": 1,
+                     "ReplicationFactor": 1}])["Topics"]
+                assert topic["ErrorCode"] == expected, (user, topic)
+            error = node.broker(user).call("InitProducerId", 1, TransactionalId=None)["ErrorCode"]
+            assert (error == Error.CLUSTER_AUTHORIZATION_FAILED) == bool(expected), (user, error)
+            token = node.broker(user).call("CreateDelegationToken", 2, MaxLifetimeMs=-1)
+            password = base64.b64encode(token["Hmac"]).decode()
+            with wait_for(lambda: node.scram(token["TokenId"], password, True), 30, "it") as holder:
+                assert produce(holder) == expected
+            browser = Browser(node)
+            browser.log_in(user)
+            assert browser.is_in() and ('"t"' in browser.text) == (expected == 0), browser.text
+        assert f"allow {STAFF}" in check(node, "alice", 0)
+        assert f"deny {BANNED}" in check(node, "bob", 1)
+        assert "none allows it" in check(node, "Alice", 1)
+        assert node.broker("bob").call("DescribeAcls", 3, PrincipalFilter="GroupsOf:User:bob")[
+            "ErrorCode"] == Error.CLUSTER_AUTHORIZATION_FAILED
+
+        node.restart({SETTING: None})
+        assert produce(node.broker("alice")) == DENIED != produce(node.broker("bob"))
+        assert "none allows it" in check(node, "alice", 1)
+
+
+@case
+def a_reload_reaches_open_connections_fetches_and_subscriptions() -> None:
+    with with_groups("reload") as node:
+        add_topic(node)
+        craft(node, "topic", "create", "idle", "--partitions", "20")
+        alice = node.broker("alice")
+        alice.call("FindCoordinator", 1, Key="g")
+        member = {"MemberEpoch": 0, "TopicPartitions": []}
+
+        def is_assigned() -> bool:
+            response = alice.call("ConsumerGroupHeartbeat", 1, GroupId="g", MemberId="m",
+                                  RebalanceTimeoutMs=60000, SubscribedTopicRegex="t", **member)
+            if response["ErrorCode"] == 0:
+                member.update(response["Assignment"] or {}, MemberEpoch=response["MemberEpoch"])
+            return bool(member["TopicPartitions"])
+
+        def fetch_errors() -> set[int]:
+            [topic] = alice.call("Fetch", 11, ReplicaId=-1, SessionEpoch=-1, Topics=[
+                {"Topic": "idle",
+                 "Partitions": [{"Partition": n} for n in range(20)]}])["Responses"]
+            return {partition["ErrorCode"] for partition in topic["Partitions"]}
+        wait_for(lambda: is_assigned() and fetch_errors() == {0}, 30, "the consumers")
+        assert produce(alice) == 0 and fetch_errors() == {0}
+        replace_file(node, groups("alice").replace("\n", "\r\n").encode("utf-8-sig"))
+        assert produce(alice) == DENIED and fetch_errors() == {DENIED}
+        wait_for(lambda: not is_assigned(), 30, "the revocation")
+        replace_file(node, groups().encode("utf-16"))
+        assert produce(alice) == 0 and fetch_errors() == {0}
+        wait_for(is_assigned, 30, "the assignment")
+
+
+@case
+def a_bad_file_keeps_the_last_good_one_and_stops_a_start() -> None:
+    with with_groups("bad", "bob") as node:
+        add_topic(node)
+        replace_file(node, groups().encode()[:-5], "invalid JSON in line")
+        FILE.unlink()
+        node.wait_for_line("No such file")
+        assert (produce(node.broker("alice")), produce(node.broker("bob"))) == (0, DENIED)
+        replace_file(node, groups().encode())
+        assert produce(node.broker("bob")) == 0
+        node.stop()
+        for text, cause in (
+                ("", "invalid JSON"), ("[]", "not a JSON object"), ('{"a":[],"a":[]}', "duplicate"),
+                ('{"a":"User:b"}', "not a list"), ('{"Group:a":[]}', "without Group:"),
+                ('{"*":[]}', "wildcards"), (" " * (17 << 20), "16 MiB"),
+                *((json.dumps({"a": ["User:a", member]}), "member 2")
+                  for member in ("b", "User:b ", "User:*", "Group:b", 7))):
+            FILE.write_text(text)
+            assert cause in node.refuses(), cause
+        FILE.unlink()
+        assert "No such file" in node.refuses()
+        node.settings["authorizer.class.name"] = None
+        assert "needs authorizer.class.name" in node.refuses()
+
+
+main(own_clusters=True)
