@@ -38,13 +38,20 @@ def make_replica_hold(leader: Node, holder: Node, address: str, dirs: list[str],
     committed records of the topic `held`."""
     def produce() -> None:
         craft("produce", "held", "-b", address, text="record\n")
+
+    def is_whole() -> bool:
+        with Connection(*address.split(":")) as connection:
+            [topic] = connection.call("Metadata", 7, Topics=[{"Name": "held"}])["Topics"]
+        return len(topic["Partitions"][0]["IsrNodes"]) == 2
     craft("topic", "create", "held", "--assignment", "1:2", "-b", address)
     produce()
-    leader.pause()
+    leader.stop()
     for path in dirs:
         shutil.copytree(path, f"{path}.image")
-    leader.resume()
-    for _ in range(2):  # the second brings the high watermark of the first
+    start(leader)
+    leader.wait_for_line("unfenced")
+    wait_for(is_whole, 30, "both replicas in the ISR")
+    for _ in range(2):  # so that a follower has the high watermark of the first
         produce()
     holder.stop()
     leader.stop()

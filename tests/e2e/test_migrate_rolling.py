@@ -18,6 +18,8 @@ from batches import batch
 from cli_lib import FAILED, craft
 from lib import BIN, ROOT, Skip, case, enter_own_network, http_get, main, metric, wait_for
 from ports import free_port
+from released.builds import bin_of
+from released.cases import case_with
 from rolling_scene import STATE, Scene, make_replica_hold, new_scene, records, state
 from wire import Connection
 from zookeeper import read_all
@@ -391,6 +393,36 @@ def no_broker_goes_back_while_a_replica_holds_records() -> None:
         said = craft("migrate", "revert", *scene.machine_words(holder), status=FAILED)[1]
         assert "`false` failed" in said, said
         holder.exits(0)
+
+
+@case_with("efee0bc8")
+def a_migration_of_an_older_release_is_reverted_and_finished(commit: str) -> None:
+    with new_scene() as scene:
+        broker, controller = scene.broker, scene.controller
+        for node in broker, controller:
+            node.command = [word.replace(BIN, bin_of(commit)) for word in node.usual_command()]
+        scene.start_controller()
+        scene.start_broker()
+        scene.add_topic("t", 1)
+        wait_for(lambda: scene.produce("t") == 0, 30, "its leader")
+        for path in "/controller", "/brokers/ids/2":
+            scene.client.delete(path)
+        craft("migrate", "take-over", *scene.words)
+        controller.stop()
+        controller.command = []
+        controller.start()
+        said = craft("migrate", "revert", *scene.machine_words(broker), status=FAILED)[1]
+        assert "`false` failed" in said and not scene.client.exists("/controller"), said
+        broker.exits(0)
+        craft("migrate", "take-over", *scene.words)
+        assert has_static_voters(scene)
+        broker.command = []
+        broker.start()
+        broker.wait_for_line("unfenced")
+        craft("migrate", "replace", *scene.machine_words(broker))
+        assert not has_static_voters(scene)
+        craft("migrate", "finalize", *scene.words)
+        assert read_all(broker.address, [("t", 0)], "read_committed")["t", 0]["records"] == 1
 
 
 @case
