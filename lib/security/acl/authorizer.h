@@ -7,6 +7,7 @@
  *  3. Of the ACLs of an image those count whose resource type is the one asked for, whose pattern
  *     covers its name (LITERAL: the same or "*"; PREFIXED: what it begins with), whose principal is
  *     the client's or "User:*", and whose host is "*", the client's address or a network around it.
+ *     The principal may also be one of the client's groups (groups.h).
  *  4. A DENY of the operation, or of ALL, among them: no.
  *  5. An ALLOW of it, or of ALL: yes. ALLOW of READ, WRITE, DELETE or ALTER is one of DESCRIBE,
  * too, and ALLOW of ALTER_CONFIGS one of DESCRIBE_CONFIGS; a DENY is of nothing but itself.
@@ -14,7 +15,7 @@
  *  7. No.
  *
  * A decision reads one image, which never changes. What is asked again and again is remembered as
- * long as the ACLs are the same. An authorizer belongs to one thread. */
+ * long as the ACLs and groups are the same. An authorizer belongs to one thread. */
 #ifndef SECURITY_ACL_AUTHORIZER_H
 #define SECURITY_ACL_AUTHORIZER_H
 
