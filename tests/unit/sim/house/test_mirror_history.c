@@ -135,16 +135,23 @@ static void choose_for(struct stop *stop, size_t reader)
     const struct wire_describe_mirror_response *s = status();
     bool is_contested = false;
     bool skips = false;
+    int64_t accepted = -1; /* it may skip the records below */
     for (int32_t i = 0; i < s->contested_groups_count; i++) {
         is_contested |= slice_eq_str(s->contested_groups[i].group_id, id);
     }
     for (int32_t i = 0; i < s->skips_count; i++) {
-        skips |= slice_eq_str(s->skips[i].group_id, id);
+        if (!slice_eq_str(s->skips[i].group_id, id)) {
+            continue;
+        }
+        /* A failover has given the group an offset in each partition of its topic. */
+        enum part skipped = (enum part)((int32_t)part + s->skips[i].partition);
+        EXPECT(start_of(standby, skipped) > start_of(active, skipped),
+               "a group is said to skip what both sites lack (%s)", id);
+        accepted = skipped == part ? s->skips[i].last_offset + 1 : accepted;
+        skips = true;
     }
     EXPECT(is_contested == (reader == BOTH_READER && local_offset >= 0),
            "the status is wrong about who consumes here (%s)", id);
-    EXPECT(!skips || start_of(standby, part) > start_of(active, part),
-           "a group is said to skip what both sites lack (%s)", id);
     bool keeps = is_contested && draw();
     stop->offsets[reader] = keeps || (is_failover && !is_contested) ? ours : theirs;
     if (keeps) {
@@ -152,10 +159,8 @@ static void choose_for(struct stop *stop, size_t reader)
     } else if (is_contested || skips) {
         stop->reset[stop->request.reset_groups_count++] = slice_str(id);
     }
-    if (skips) {
-        stop->offsets[reader] = start_of(standby, part);
-        stop->has_skips = true;
-    }
+    stop->offsets[reader] = max_i64(stop->offsets[reader], accepted);
+    stop->has_skips |= skips;
 }
 
 static void expect_positions(const struct stop *stop)
