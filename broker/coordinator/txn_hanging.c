@@ -81,6 +81,19 @@ static void on_appended(struct replica_append *append, struct replica *r, enum e
     }
 }
 
+/* In protocol 2 the next write would begin the transaction again, and a commit would succeed
+ * without the aborted part. A higher epoch makes the producer abort instead. In protocol 1 that is
+ * fatal, so the epoch stays if the sequence numbers show that it has had an earlier transaction. */
+static int16_t closing_epoch(const struct producer *p)
+{
+    if (p->batches_count == 0 || p->epoch == INT16_MAX) {
+        return p->epoch;
+    }
+    const struct producer_batch *last = &p->batches[p->batches_count - 1];
+    bool had_earlier = last->last_sequence > last->last_offset - p->txn->first_offset;
+    return (int16_t)(had_earlier ? p->epoch : p->epoch + 1);
+}
+
 /* A batch that came after the queries may belong to a transaction that a coordinator knows. */
 static void maybe_abort(struct broker *broker, const struct suspect *s)
 {
@@ -107,7 +120,7 @@ static void maybe_abort(struct broker *broker, const struct suspect *s)
                    .marker = &a->marker},
         .ack.done = on_acked,
         .marker = {.producer_id = p->id,
-                   .producer_epoch = p->epoch,
+                   .producer_epoch = closing_epoch(p),
                    .coordinator_epoch = p->coordinator_epoch < 0 ? 0 : p->coordinator_epoch},
         .broker = broker,
         .offsets_partition = offsets_partition};

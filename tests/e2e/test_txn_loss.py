@@ -143,8 +143,11 @@ class Producer:
     def commit(self, value: str) -> None:
         assert self.write(value) == 0
         assert self.end() == 0
+        self.wait_for_state("CompleteCommit")
+
+    def wait_for_state(self, state: str) -> None:
         wait_for(lambda: call(self.cluster, "DescribeTransactions", 0, "TransactionStates",
-                              TransactionalIds=[self.name])["TransactionState"] == "CompleteCommit",
+                              TransactionalIds=[self.name])["TransactionState"] == state,
                  DEADLINE_S, "the end of the transaction")
 
     def mark(self, epoch: int, coordinator_epoch: int) -> None:
@@ -249,6 +252,29 @@ def only_a_transaction_that_all_coordinators_disown_is_aborted() -> None:
         assert committed(cluster, producer.name) == ["open", "more"]
         has_crashed = producer.coordinator_port() == cluster.port("broker-1")
         assert (producer.successor().id != producer.id) == has_crashed
+
+
+@case
+def a_running_producer_cannot_continue_what_the_leader_has_aborted() -> None:
+    """One of protocol 1 has only lost a marker, and keeps its epoch."""
+    cluster = start("running", "1")
+    forgotten, unmarked = Producer(cluster, True), Producer(cluster, False)
+    for producer in forgotten, unmarked:
+        producer.commit("early")
+    assert unmarked.write("open") == 0
+    sizes = segment_sizes(cluster, unmarked.name)
+    assert unmarked.end(commit=False) == 0
+    unmarked.wait_for_state("CompleteAbort")
+    sizes |= segment_sizes(cluster, TXN_LOG)
+    assert forgotten.write("first half") == 0
+    crash_and_truncate(cluster, sizes)
+    for producer in forgotten, unmarked:
+        assert committed(cluster, producer.name) == ["early"]
+    assert forgotten.write("second half") == Error.INVALID_PRODUCER_EPOCH
+    assert forgotten.end(commit=False) == 0
+    for producer in forgotten, unmarked:
+        producer.commit("next")
+        assert committed(cluster, producer.name) == ["early", "next"]
 
 
 @case
