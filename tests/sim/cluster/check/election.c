@@ -334,6 +334,23 @@ static void check_waited(struct sim_checks *checks, const struct check_partition
     }
 }
 
+/* The controller still uses the report of such a replica, but its log cannot be read here. */
+static bool has_holder_died_unnoticed(const struct sim_checks *checks,
+                                      const struct metadata_partition *state)
+{
+    struct metadata_ids replicas = metadata_replicas(state);
+    for (size_t i = 0; i < replicas.count; i++) {
+        int32_t id = replicas.items[i];
+        const struct metadata_broker *broker = metadata_broker(checks->image, id);
+        const struct sim_machine *m = sim_machine_of_node(checks->world, id);
+        if (is_holder(state, id) && broker != NULL && metadata_broker_is_active(broker) &&
+            (m->broker == NULL || broker_server_epoch(m->broker) != broker->epoch)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* G-ELECTION: has the new leader won a comparison with a replica that had every committed record?
  */
 static bool has_as_much_as_a_holder(const struct sim_checks *checks,
@@ -341,9 +358,14 @@ static bool has_as_much_as_a_holder(const struct sim_checks *checks,
 {
     struct log_end leader;
     struct log_end trusted;
-    return find_end(checks, d->after->leader, d, &leader) && find_trusted(checks, d, 0, &trusted) &&
-           (leader.epoch > trusted.epoch || leader.offset > trusted.offset ||
-            (leader.epoch == trusted.epoch && leader.offset == trusted.offset));
+    if (!find_end(checks, d->after->leader, d, &leader)) {
+        return false;
+    }
+    if (!find_trusted(checks, d, 0, &trusted)) {
+        return has_holder_died_unnoticed(checks, d->before);
+    }
+    return leader.epoch > trusted.epoch || leader.offset > trusted.offset ||
+           (leader.epoch == trusted.epoch && leader.offset == trusted.offset);
 }
 
 /* G-ELECTION: a replica that is elected as intact has every committed record, even if all others
