@@ -178,7 +178,7 @@ static void append_some(struct offsets_restore *r)
                                 .topic = topic->name,
                                 .partition = entry.partition},
             &(struct group_offset_value){entry.offset, -1, entry.metadata,
-                                         broker_clock_latest_ms(r->broker), -1, topic->id},
+                                         broker_clock_latest_ms(r->broker), -1},
             &out.arena);
         bytes += add_record(r, record, &out.arena, &append);
     }

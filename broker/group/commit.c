@@ -1,5 +1,4 @@
 /* OffsetCommit and TxnOffsetCommit: checked against the group, written, answered at commit. */
-#include "broker/group/orphans.h"
 #include "broker/group/records.h"
 #include "broker/group/type.h"
 
@@ -111,7 +110,6 @@ static void commit_topic(struct step *s, struct group_pending_append *p,
     size_t count = (size_t)max_i64(from->partitions_count, 0);
     to->name = arena_dup(&p->arena, from->name);
     to->topic_id = from->topic_id;
-    struct uuid topic_id = group_current_topic(s->shard, from->name).id;
     to->partitions =
         ARENA_ARRAY(&p->arena, count, struct wire_offset_commit_response_topics_partitions);
     for (size_t i = 0; i < count; i++) {
@@ -126,7 +124,6 @@ static void commit_topic(struct step *s, struct group_pending_append *p,
             .metadata = one->committed_metadata,
             .commit_ms = one->commit_timestamp < 0 ? s->now.wall_ms : one->commit_timestamp,
             .expire_ms = who->expire_ms,
-            .topic_id = topic_id,
         };
         struct wire_offset_commit_response_topics_partitions *answer =
             &to->partitions[to->partitions_count++];
@@ -220,7 +217,6 @@ static void txn_commit_topic(struct step *s, struct group_pending_append *p,
     size_t count = (size_t)max_i64(from->partitions_count, 0);
     to->name = arena_dup(&p->arena, from->name);
     to->topic_id = from->topic_id;
-    struct uuid topic_id = group_current_topic(s->shard, from->name).id;
     to->partitions =
         ARENA_ARRAY(&p->arena, count, struct wire_txn_offset_commit_response_topics_partitions);
     for (size_t i = 0; i < count; i++) {
@@ -233,8 +229,7 @@ static void txn_commit_topic(struct step *s, struct group_pending_append *p,
                                            .leader_epoch = one->committed_leader_epoch,
                                            .metadata = one->committed_metadata,
                                            .commit_ms = s->now.wall_ms,
-                                           .expire_ms = who->expire_ms,
-                                           .topic_id = topic_id};
+                                           .expire_ms = who->expire_ms};
         struct wire_txn_offset_commit_response_topics_partitions *answer =
             &to->partitions[to->partitions_count++];
         answer->partition_index = one->partition_index;

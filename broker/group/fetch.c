@@ -14,12 +14,12 @@ static void answer_none(struct wire_offset_fetch_response_groups_topics_partitio
 }
 
 static void answer_offset(struct wire_offset_fetch_response_groups_topics_partitions *to,
-                          const struct group_offset *o, struct group_current_topic current,
-                          bool require_stable, struct arena *arena)
+                          const struct group_offset *o, bool is_gone, bool require_stable,
+                          struct arena *arena)
 {
     if (o != NULL && require_stable && o->pending > 0) {
         answer_none(to, ERR_UNSTABLE_OFFSET_COMMIT);
-    } else if (o == NULL || !o->committed || group_offset_is_orphan(o, current)) {
+    } else if (o == NULL || !group_offset_is_visible(o, is_gone)) {
         answer_none(to, ERR_NONE);
     } else {
         to->committed_offset = o->offset;
@@ -40,8 +40,7 @@ static void fetch_asked(const struct group *g,
         size_t count = (size_t)max_i64(from->partition_indexes_count, 0);
         to->name = arena_dup(arena, from->name);
         to->topic_id = from->topic_id;
-        struct group_current_topic current =
-            g == NULL ? (struct group_current_topic){0} : group_current_topic(g->shard, from->name);
+        bool is_gone = g != NULL && group_topic_is_gone(g->shard, from->name);
         to->partitions =
             ARENA_ARRAY(arena, count, struct wire_offset_fetch_response_groups_topics_partitions);
         for (size_t i = 0; i < count; i++) {
@@ -50,34 +49,31 @@ static void fetch_asked(const struct group *g,
                 &to->partitions[to->partitions_count++];
             answer->partition_index = partition;
             answer_offset(answer, g == NULL ? NULL : group_offset_find(g, from->name, partition),
-                          current, require_stable, arena);
+                          is_gone, require_stable, arena);
         }
     }
 }
 
 /* Of the offsets that were never committed only those that may be soon are told of, and only to
  * who wants to be told. */
-static bool shown(const struct group_offset *o, struct group_current_topic current,
-                  bool require_stable)
+static bool shown(const struct group_offset *o, bool is_gone, bool require_stable)
 {
-    return (o->committed && !group_offset_is_orphan(o, current)) ||
-           (require_stable && o->pending > 0);
+    return group_offset_is_visible(o, is_gone) || (require_stable && o->pending > 0);
 }
 
-static void fetch_topic(const struct group_topic *topic, struct group_current_topic current,
-                        bool require_stable, struct arena *arena,
-                        struct wire_offset_fetch_response_groups_topics *to)
+static void fetch_topic(const struct group_topic *topic, bool is_gone, bool require_stable,
+                        struct arena *arena, struct wire_offset_fetch_response_groups_topics *to)
 {
     to->name = arena_dup(arena, topic->name);
     to->partitions = ARENA_ARRAY(arena, topic->offsets.count,
                                  struct wire_offset_fetch_response_groups_topics_partitions);
     size_t at = 0;
     for (const struct group_offset *o; (o = map_next(&topic->offsets, &at)) != NULL;) {
-        if (shown(o, current, require_stable)) {
+        if (shown(o, is_gone, require_stable)) {
             struct wire_offset_fetch_response_groups_topics_partitions *answer =
                 &to->partitions[to->partitions_count++];
             answer->partition_index = o->partition;
-            answer_offset(answer, o, current, require_stable, arena);
+            answer_offset(answer, o, is_gone, require_stable, arena);
         }
     }
 }
@@ -90,7 +86,7 @@ static void fetch_all(const struct group *g, bool require_stable, struct arena *
     size_t at = 0;
     for (const struct group_topic *topic; (topic = map_next(&g->topics, &at)) != NULL;) {
         struct wire_offset_fetch_response_groups_topics *to = &out->topics[out->topics_count];
-        fetch_topic(topic, group_current_topic(g->shard, topic->name), require_stable, arena, to);
+        fetch_topic(topic, group_topic_is_gone(g->shard, topic->name), require_stable, arena, to);
         if (to->partitions_count > 0) {
             out->topics_count++;
         }

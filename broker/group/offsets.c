@@ -90,7 +90,6 @@ enum err group_offset_replay(struct group *g, const struct group_key *key, uint6
             o->sequence = sequence;
             o->committed = !tombstone;
             o->was_orphan = false;
-            o->topic_id = value.topic_id;
             o->offset = value.offset;
             o->leader_epoch = value.leader_epoch;
             o->commit_ms = value.commit_ms;

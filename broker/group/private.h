@@ -110,7 +110,6 @@ struct group_offset {
     bool committed;   /* the fields below are valid */
     bool was_orphan;  /* it stays one if its tombstone fails and the name is used again */
     int32_t leader_epoch;
-    struct uuid topic_id; /* zero: the record has none */
     int64_t offset;
     int64_t commit_ms;
     int64_t expire_ms; /* -1: by the group's retention */

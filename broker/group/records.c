@@ -110,22 +110,12 @@ enum err group_records_offset_value(struct slice value, struct arena *arena,
                                     struct group_offset_value *out)
 {
     struct wire_offset_commit_value v;
-    struct reader r = reader_of(value);
-    int16_t version = reader_i16(&r);
-    if (r.bad ||
-        wire_decode_prefix(&wire_msg_offset_commit_value, version, &r, arena, &v) != ERR_NONE) {
-        return ERR_CORRUPT;
-    }
-    if (version <= VALUE_OFFSET && reader_left(&r) == sizeof v.topic_id) {
-        v.topic_id.hi = (uint64_t)reader_i64(&r);
-        v.topic_id.lo = (uint64_t)reader_i64(&r);
-    }
+    TRY(group_records_decode(&wire_msg_offset_commit_value, value, arena, &v));
     *out = (struct group_offset_value){.offset = v.offset,
                                        .leader_epoch = v.leader_epoch,
                                        .metadata = v.metadata,
                                        .commit_ms = v.commit_timestamp,
-                                       .expire_ms = v.expire_timestamp,
-                                       .topic_id = v.topic_id};
+                                       .expire_ms = v.expire_timestamp};
     return ERR_NONE;
 }
 
@@ -139,15 +129,9 @@ struct shard_record group_records_offset(const struct group_key *key,
                                          .commit_timestamp = value->commit_ms,
                                          .expire_timestamp = value->expire_ms};
     int16_t version = value->expire_ms >= 0 ? VALUE_OFFSET_EXPIRES : VALUE_OFFSET;
-    struct slice bytes = group_records_encode(&wire_msg_offset_commit_value, version, &v, arena);
-    if (!uuid_is_zero(value->topic_id)) {
-        uint8_t *longer = arena_alloc(arena, bytes.len + sizeof value->topic_id);
-        memcpy(longer, bytes.data, bytes.len);
-        store_u64(longer + bytes.len, value->topic_id.hi);
-        store_u64(longer + bytes.len + sizeof value->topic_id.hi, value->topic_id.lo);
-        bytes = slice_of(longer, bytes.len + sizeof value->topic_id);
-    }
-    return (struct shard_record){encode_offset_key(key, arena), bytes};
+    return (struct shard_record){
+        encode_offset_key(key, arena),
+        group_records_encode(&wire_msg_offset_commit_value, version, &v, arena)};
 }
 
 struct shard_record group_records_offset_tombstone(const struct group_key *key, struct arena *arena)

@@ -1,11 +1,7 @@
 /* The records of `__consumer_offsets` in Kafka's own bytes: a big-endian i16 version, then the
  * fields. Written: OffsetCommit key 1 / value 3 (value 1 with an explicit expiry), GroupMetadata
  * key 2 / value 3, as Apache Kafka 2.3 and later read them; value 2 while the log may go back to an
- * older release. Read: every version of those.
- *
- * An offset's value is followed by the 16 bytes of its topic's id, which other readers ignore.
- * Value 4 has a field for that, but Kafka before 3.5 and the monitors that parse this topic reject
- * a version that they do not know. */
+ * older release. Read: every version of those. */
 #ifndef BROKER_GROUP_RECORDS_H
 #define BROKER_GROUP_RECORDS_H
 
@@ -46,8 +42,7 @@ struct group_offset_value {
     int32_t leader_epoch; /* -1: unknown */
     struct slice metadata;
     int64_t commit_ms;
-    int64_t expire_ms;    /* -1: by the group's retention */
-    struct uuid topic_id; /* zero: unknown */
+    int64_t expire_ms; /* -1: by the group's retention */
 };
 
 /* Errors: CORRUPT. */

@@ -15,10 +15,10 @@ static void visit_offsets(const struct group *g, const struct group_visitor *vis
 {
     size_t at = 0;
     for (const struct group_topic *t; (t = map_next(&g->topics, &at)) != NULL;) {
-        struct group_current_topic current = group_current_topic(g->shard, t->name);
+        bool is_gone = group_topic_is_gone(g->shard, t->name);
         size_t o_at = 0;
         for (const struct group_offset *o; (o = map_next(&t->offsets, &o_at)) != NULL;) {
-            if (o->committed && !group_offset_is_orphan(o, current)) {
+            if (group_offset_is_visible(o, is_gone)) {
                 visitor->offset(visitor->arg,
                                 &(struct group_committed){.group = g->id,
                                                           .topic = t->name,

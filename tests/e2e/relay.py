@@ -71,9 +71,10 @@ class OlderRelease:
             api["MaxVersion"] = self.highest.get(self.names[api["ApiKey"]], api["MaxVersion"])
 
 
-def pump(source: socket.socket, sink: socket.socket, left: float) -> None:
+def pump(source: socket.socket, sink: socket.socket, left: float, flows: threading.Event) -> None:
     with contextlib.suppress(OSError):
         while left > 0 and (data := source.recv(64)):
+            flows.wait()
             sink.sendall(data)
             left -= len(data)
     with contextlib.suppress(OSError):
@@ -88,6 +89,8 @@ class ByteRelay:
         self.listener = socket.create_server(at)
         self.address = f"{at[0]}:{self.listener.getsockname()[1]}"
         self.sockets = [self.listener]
+        self.flows = threading.Event()  # bytes are held back while it is cleared
+        self.flows.set()
         threading.Thread(target=self.accept, args=(port, limit), daemon=True).start()
 
     def accept(self, port: int, limit: float) -> None:
@@ -97,7 +100,7 @@ class ByteRelay:
                 self.sockets.append(front)
                 back = socket.create_connection(("127.0.0.1", port))
                 for args in ((front, back, float("inf")), (back, front, limit)):
-                    threading.Thread(target=pump, args=args, daemon=True).start()
+                    threading.Thread(target=pump, args=(*args, self.flows), daemon=True).start()
 
     def cut(self) -> None:
         """Ends all connections, and refuses new ones."""

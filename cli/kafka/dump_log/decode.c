@@ -56,9 +56,7 @@ static void *read_message(const struct wire_message *m, int16_t version, struct 
     struct reader r = reader_of(bytes);
     bool is_good = version >= wire_version_min(m) && version <= wire_version_max(m) &&
                    wire_decode_prefix(m, version, &r, arena, message) == ERR_NONE;
-    bool has_topic_id = m == &wire_msg_offset_commit_value && /* see broker/group/records.h */
-                        reader_left(&r) == sizeof(struct uuid);
-    return is_good && (reader_left(&r) == 0 || has_topic_id) ? message : NULL;
+    return is_good && reader_left(&r) == 0 ? message : NULL;
 }
 
 /* A message behind its version; `*version` −1: there is none. */

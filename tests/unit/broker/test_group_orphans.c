@@ -12,12 +12,10 @@ static size_t commit(struct fix *f, const char *topic, int64_t offset)
         f, (struct fix_commit){.who.generation = -1, .topic = topic, .offset = offset});
 }
 
-static struct fix *start(bool stores_ids)
+static struct fix *start(void)
 {
     struct fix *f = fix_new();
-    if (stores_ids) {
-        fix_topics(f, BEFORE, 2);
-    }
+    fix_topics(f, BEFORE, 2);
     commit(f, "kept", 1);
     commit(f, "t", 500);
     return f;
@@ -67,7 +65,7 @@ static void fail_to_remove(struct fix *f)
 
 START_TEST(they_are_removed_after_loading)
 {
-    struct fix *f = start(_i);
+    struct fix *f = start();
     fail_over(f, BEFORE, METADATA_STAGE_NONE);
     ck_assert_int_eq(fetched(f), 500);
     fail_over(f, DELETED, METADATA_STAGE_NONE);
@@ -76,18 +74,38 @@ START_TEST(they_are_removed_after_loading)
 }
 END_TEST
 
-START_TEST(only_a_stored_id_tells_a_topic_from_its_successor)
+START_TEST(another_topic_id_proves_no_deletion)
 {
-    struct fix *f = start(_i);
+    struct fix *f = start();
     fail_over(f, CREATED_AGAIN, METADATA_STAGE_NONE);
-    ck_assert_int_eq(stored(f), _i ? -1 : 500);
+    ck_assert_int_eq(stored(f), 500);
+    fix_free(f);
+}
+END_TEST
+
+/* One image brings the deletion, the successor and the election. The offset is the successor's. */
+START_TEST(a_coordinator_that_catches_up_ignores_earlier_deletions)
+{
+    struct fix *f = start();
+    struct slice name = slice_str("t");
+    group_shard_free(f->shard);
+    f->shard = group_shard_new(&f->config, NULL);
+    fix_topics(f, CREATED_AGAIN, 2);
+    for (size_t i = 0; i < f->written_count; i++) {
+        ck_assert_int_eq(group_shard_replay(f->shard, -1, f->written[i].key, f->written[i].value),
+                         ERR_NONE);
+    }
+    group_shard_topics_deleted(f->shard, &name, 1, f->now, &f->out);
+    group_shard_loaded(f->shard, f->now, &f->out);
+    fix_absorb(f);
+    ck_assert_int_eq(fetched(f), 500);
     fix_free(f);
 }
 END_TEST
 
 START_TEST(nothing_is_removed_until_a_migration_is_finalized)
 {
-    struct fix *f = start(_i);
+    struct fix *f = start();
     for (enum metadata_stage stage = METADATA_STAGE_COPIED; stage <= METADATA_STAGE_HANDED_BACK;
          stage++) {
         if (stage != METADATA_STAGE_FINALIZED && stage != METADATA_STAGE_WAITING) {
@@ -102,20 +120,9 @@ START_TEST(nothing_is_removed_until_a_migration_is_finalized)
 }
 END_TEST
 
-START_TEST(a_second_migration_may_give_the_topic_another_id)
-{
-    struct fix *f = start(false);
-    fail_over(f, BEFORE, _i ? METADATA_STAGE_FOLLOWING : METADATA_STAGE_COPIED);
-    commit(f, "t", 600);
-    fail_over(f, CREATED_AGAIN, METADATA_STAGE_FINALIZED);
-    ck_assert_int_eq(fetched(f), 600);
-    fix_free(f);
-}
-END_TEST
-
 START_TEST(they_are_hidden_until_a_failed_removal_is_repeated)
 {
-    struct fix *f = start(_i);
+    struct fix *f = start();
     fail_to_remove(f);
     ck_assert_int_eq(fetched(f), -1);
     fix_pass(f, f->config.offsets_retention_check_ms);
@@ -126,7 +133,7 @@ END_TEST
 
 START_TEST(a_pending_commit_for_the_successor_is_kept)
 {
-    struct fix *f = start(_i);
+    struct fix *f = start();
     fail_to_remove(f);
     fix_pass(f, f->config.offsets_retention_check_ms - 1);
     f->hold = true;
@@ -143,11 +150,11 @@ END_TEST
 int main(void)
 {
     TCase *tc = tcase_create("orphans");
-    tcase_add_loop_test(tc, they_are_removed_after_loading, 0, 2);
-    tcase_add_loop_test(tc, only_a_stored_id_tells_a_topic_from_its_successor, 0, 2);
-    tcase_add_loop_test(tc, nothing_is_removed_until_a_migration_is_finalized, 0, 2);
-    tcase_add_loop_test(tc, a_second_migration_may_give_the_topic_another_id, 0, 2);
-    tcase_add_loop_test(tc, they_are_hidden_until_a_failed_removal_is_repeated, 0, 2);
-    tcase_add_loop_test(tc, a_pending_commit_for_the_successor_is_kept, 0, 2);
+    tcase_add_test(tc, they_are_removed_after_loading);
+    tcase_add_test(tc, another_topic_id_proves_no_deletion);
+    tcase_add_test(tc, a_coordinator_that_catches_up_ignores_earlier_deletions);
+    tcase_add_test(tc, nothing_is_removed_until_a_migration_is_finalized);
+    tcase_add_test(tc, they_are_hidden_until_a_failed_removal_is_repeated);
+    tcase_add_test(tc, a_pending_commit_for_the_successor_is_kept);
     return fix_run(tc);
 }
