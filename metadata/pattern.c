@@ -40,6 +40,7 @@ struct metadata_pattern {
     char *automaton_text;  /* until the automaton is first needed */
     pcre2_code *automaton; /* after that; NULL: it cannot run the expression */
     int64_t steps_left;
+    size_t first_attempt; /* the last cheap one that has decided a name; names are often alike */
 };
 
 /* PCRE2 takes no NULL, not even for nothing. */
@@ -216,7 +217,9 @@ enum metadata_match metadata_pattern_match(struct metadata_pattern *pattern, str
     }
     pattern->steps_left += TOTAL_STEPS_PER_NAME;
     for (size_t i = 0; i < ARRAY_LEN(attempts); i++) {
-        struct attempt attempt = attempts[i];
+        /* After the first attempt, the others follow in their order. */
+        size_t at = i == 0 ? pattern->first_attempt : i - (i <= pattern->first_attempt);
+        struct attempt attempt = attempts[at];
         int64_t cost = cost_of(pattern, attempt, name.len);
         if (cost > min_i64(pattern->steps_left, ATTEMPT_STEPS_MAX) ||
             (attempt.states > 0 && !has_automaton(pattern))) {
@@ -226,6 +229,7 @@ enum metadata_match metadata_pattern_match(struct metadata_pattern *pattern, str
                                         : backtrack(pattern, name, attempt.steps);
         if (result >= 0 || result == PCRE2_ERROR_NOMATCH) {
             pattern->steps_left -= cost / 2; /* it has ended somewhere below its limit */
+            pattern->first_attempt = cost / 2 <= TOTAL_STEPS_PER_NAME ? at : 0;
             return result >= 0 ? METADATA_MATCH_YES : METADATA_MATCH_NO;
         }
         pattern->steps_left -= cost;

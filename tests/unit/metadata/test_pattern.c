@@ -96,6 +96,18 @@ START_TEST(nested_repeats_are_cheap_and_right)
 }
 END_TEST
 
+START_TEST(a_long_list_of_alternatives_meets_many_names)
+{
+    struct arena arena = {0};
+    const char *text = "audit";
+    for (int i = 0; i < 100; i++) {
+        text = arena_printf(&arena, "%s|.*\\.service-%d", text, i);
+    }
+    ck_assert_int_eq(count_within_total(text, METADATA_MATCH_NO), 3000);
+    arena_fini(&arena);
+}
+END_TEST
+
 START_TEST(the_total_is_limited)
 {
     int count = count_within_total("(.*)(.*)(.*)\\1x|y", METADATA_MATCH_NO);
@@ -139,4 +151,4 @@ END_TEST
 
 UNIT_MAIN("pattern", refuses_what_is_no_expression, whole_names, what_java_writes_in_its_own_way,
           what_needs_backtracking_works_or_says_that_it_cannot, nested_repeats_are_cheap_and_right,
-          the_total_is_limited, both_matchers_agree)
+          a_long_list_of_alternatives_meets_many_names, the_total_is_limited, both_matchers_agree)
