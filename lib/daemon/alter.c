@@ -599,6 +599,20 @@ static void refuse_repeated(struct daemon_alter *alter, int8_t type)
     map_fini(&seen);
 }
 
+/* A trial takes time in the square of its changes. A broker has a few hundred settings. */
+static void refuse_oversized(struct daemon_alter *alter)
+{
+    enum { CHANGES_MAX = 2000 };
+    for (size_t i = 0; i < alter->count; i++) {
+        struct resource *r = &alter->resources[i];
+        if (r->type == METADATA_CONFIG_BROKER && r->count > CHANGES_MAX) {
+            const char *text = arena_printf(
+                alter->arena, "A request may change at most %d settings of a broker.", CHANGES_MAX);
+            answer(alter, r, ERR_INVALID_REQUEST, slice_str(text));
+        }
+    }
+}
+
 void daemon_alter_begin(struct daemon_alterer *alterer, const struct daemon_alter_call *call)
 {
     struct arena *arena = &call->request->arena;
@@ -616,6 +630,7 @@ void daemon_alter_begin(struct daemon_alterer *alterer, const struct daemon_alte
         alter->validate_only && slice_eq_str(call->request->header.client_id, relay_client_id);
     refuse_repeated(alter, METADATA_CONFIG_BROKER);
     refuse_repeated(alter, METADATA_CONFIG_BROKER_LOGGER);
+    refuse_oversized(alter);
     proceed(alter);
 }
 

@@ -1,7 +1,8 @@
 /* The rule for each list of each request; see lists.h.
  *
  * FIRST and LAST are for lists that Apache Kafka reads into a set or a map, and for ElectLeaders.
- * LIMITED is for entries whose cost depends on what is stored. */
+ * LIMITED is for entries whose cost depends on what is stored. MERGED is for offsets:
+ * applications list one for each record of a batch, and librdkafka sends that list as it is. */
 #include "proto/kafka/lists.h"
 
 /* For lists whose entries are compared with each other, or with everything that is stored. */
@@ -28,10 +29,10 @@ const struct wire_list_rule wire_list_rules[] = {
     LEFT_TO_HANDLER(LEADER_AND_ISR),
     LEFT_TO_HANDLER(STOP_REPLICA),
     LEFT_TO_HANDLER(UPDATE_METADATA),
-    RULE(OFFSET_COMMIT, LIMITED, BY("Topics", "TopicId", "Name"),
+    RULE(OFFSET_COMMIT, MERGED, BY("Topics", "TopicId", "Name"),
          BY("Partitions", "PartitionIndex")),
-    RULE(OFFSET_FETCH, LIMITED, BY("Topics", "Name"), EACH("PartitionIndexes")),
-    RULE(OFFSET_FETCH, LIMITED, BY("Groups", "GroupId"), BY("Topics", "TopicId", "Name"),
+    RULE(OFFSET_FETCH, MERGED, BY("Topics", "Name"), EACH("PartitionIndexes")),
+    RULE(OFFSET_FETCH, MERGED, BY("Groups", "GroupId"), BY("Topics", "TopicId", "Name"),
          EACH("PartitionIndexes")),
     RULE(FIND_COORDINATOR, PASS, EACH("CoordinatorKeys")),
     RULE(JOIN_GROUP, PASS, EACH("Protocols")),
@@ -50,7 +51,7 @@ const struct wire_list_rule wire_list_rules[] = {
          EACH("Partitions")),
     RULE(ADD_PARTITIONS_TO_TXN, PASS, BY("V3AndBelowTopics", "Name"), EACH("Partitions")),
     RULE(WRITE_TXN_MARKERS, PASS, EACH("Markers"), BY("Topics", "Name"), EACH("PartitionIndexes")),
-    RULE(TXN_OFFSET_COMMIT, LIMITED, BY("Topics", "TopicId", "Name"),
+    RULE(TXN_OFFSET_COMMIT, MERGED, BY("Topics", "TopicId", "Name"),
          BY("Partitions", "PartitionIndex")),
     RULE(CREATE_ACLS, PASS, EACH("Creations")),
     RULE(DELETE_ACLS, PASS, EACH("Filters")),
@@ -113,7 +114,8 @@ const struct wire_list_rule wire_list_rules[] = {
     RULE(INITIALIZE_SHARE_GROUP_STATE, LIMITED, BY("Topics", "TopicId"),
          BY("Partitions", "Partition")),
     RULE(READ_SHARE_GROUP_STATE, LIMITED, BY("Topics", "TopicId"), BY("Partitions", "Partition")),
-    RULE(WRITE_SHARE_GROUP_STATE, LIMITED, BY("Topics", "TopicId"), BY("Partitions", "Partition")),
+    /* Apache Kafka sends all waiting writes of a partition together, each with its own records. */
+    RULE(WRITE_SHARE_GROUP_STATE, PASS, EACH("Topics"), EACH("Partitions")),
     RULE(DELETE_SHARE_GROUP_STATE, LIMITED, BY("Topics", "TopicId"), BY("Partitions", "Partition")),
     RULE(READ_SHARE_GROUP_STATE_SUMMARY, PASS, EACH("Topics"), EACH("Partitions")),
     /* The coordinator limits the topology, the tasks and the tags. */

@@ -126,7 +126,7 @@ static bool count_mention(struct walk *w, struct name *name)
 /* After all mentions were counted. */
 static bool is_chosen_mention(struct walk *w, struct name *name)
 {
-    if (w->rule->repeats == WIRE_REPEATS_LAST) {
+    if (w->rule->repeats == WIRE_REPEATS_LAST || w->rule->repeats == WIRE_REPEATS_MERGED) {
         return --name->mentions == 0;
     }
     bool is_first = name->mentions > 0;
@@ -155,21 +155,22 @@ static bool filter(struct walk *w, const struct entries *list, size_t above,
 /* False: there are too many. They are removed then too, so that the refusal is short. */
 static bool check_repeats(struct walk *w, const struct entries *list)
 {
-    bool is_limited = w->rule->repeats == WIRE_REPEATS_LIMITED;
+    bool refuses = w->rule->repeats == WIRE_REPEATS_LIMITED;
+    bool is_limited = refuses || w->rule->repeats == WIRE_REPEATS_MERGED;
     if (w->rule->repeats == WIRE_REPEATS_PASS ||
         w->entries <= (is_limited ? WIRE_LIST_REPEATS_MAX : 1)) {
         return true;
     }
     (void)filter(w, list, 0, count_mention);
-    bool is_refused = is_limited && w->excess > WIRE_LIST_REPEATS_MAX;
-    if (is_limited ? is_refused : w->repeats > 0) {
+    bool has_too_many = is_limited ? w->excess > WIRE_LIST_REPEATS_MAX : w->repeats > 0;
+    if (has_too_many) {
         (void)filter(w, list, 0, is_chosen_mention);
         w->entries -= w->repeats;
     }
     map_fini(&w->names);
     arena_fini(&w->arena);
     buf_fini(&w->key);
-    return !is_refused;
+    return !(refuses && has_too_many);
 }
 
 /* ---- the request ---- */

@@ -26,6 +26,7 @@ enum wire_repeats {
     WIRE_REPEATS_FIRST,   /* all but the first are removed */
     WIRE_REPEATS_LAST,    /* all but the last are removed */
     WIRE_REPEATS_LIMITED, /* beyond the free mentions, WIRE_LIST_REPEATS_MAX in all are allowed */
+    WIRE_REPEATS_MERGED,  /* as LIMITED, but beyond the limit as LAST instead of a refusal */
 };
 
 struct wire_list_level {

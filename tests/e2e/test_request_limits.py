@@ -4,11 +4,13 @@ their size, costly patterns, and timeouts of 0."""
 import re
 import struct
 import zlib
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 from batches import GZIP, ZSTD, batch
-from guarded import Body, Guarded
+from confluent_kafka import Consumer, Producer, TopicPartition
+from guarded import Body, Guarded, password_of
 from lib import Error, case, main, wait_for
 from probes import errors
 
@@ -97,6 +99,29 @@ def a_repeated_name_gets_one_result_or_a_refusal() -> None:
 
 
 @case
+def an_application_may_commit_an_offset_for_each_record() -> None:
+    def offsets(end: int) -> list[TopicPartition]:
+        return [TopicPartition("t", 0, offset + 1) for offset in range(end - 500, end)]
+
+    with Guarded("offsets") as node:
+        node.create_topic("t")
+        config = {"bootstrap.servers": node.address, "security.protocol": "SASL_PLAINTEXT",
+                  "sasl.mechanism": "PLAIN", "sasl.username": "admin",
+                  "sasl.password": password_of("admin")}
+        with closing(Consumer({**config, "group.id": "g"})) as consumer:
+            wait_for(lambda: consumer.committed([TopicPartition("t", 0)], 60), 60, "a coordinator")
+            consumer.commit(offsets=offsets(500), asynchronous=False)
+            assert consumer.committed([TopicPartition("t", 0)] * 500, 60)[0].offset == 500
+            producer = Producer({**config, "transactional.id": "x"})
+            producer.init_transactions(60)
+            producer.begin_transaction()
+            producer.send_offsets_to_transaction(offsets(1000), consumer.consumer_group_metadata(),
+                                                 60)
+            producer.commit_transaction(60)
+            assert consumer.committed([TopicPartition("t", 0)], 60)[0].offset == 1000
+
+
+@case
 def denied_names_take_memory_in_proportion() -> None:
     topics = [{"Name": f"t{n}"} for n in range(3000)]
     with Guarded("denied", ["reader"]) as node:
@@ -138,6 +163,9 @@ def what_is_refused_has_no_effect() -> None:
             ("IncrementalAlterConfigs", 1, setting(TOPIC, "t", "retention.ms", "6")),
             ("IncrementalAlterConfigs", 1, setting(BROKER, "", "log.retention.ms", "7")),
             ("IncrementalAlterConfigs", 1, setting(LOGGER, str(node.id), "root", "WARN")),
+            ("IncrementalAlterConfigs", 1, {"Resources": [
+                {"ResourceType": BROKER, "ResourceName": "",
+                 "Configs": [{"Name": f"plugin.{n}", "Value": "1"} for n in range(2001)]}]}),
             ("AlterClientQuotas", 1, {"Entries": [
                 {"Entity": [{"EntityType": "user", "EntityName": "u"}],
                  "Ops": [{"Key": "producer_byte_rate", "Value": rate}]} for rate in (1, -1)]}),

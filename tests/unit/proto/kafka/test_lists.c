@@ -109,6 +109,7 @@ static void check_level(const struct wire_list_rule *rule, int depth, int16_t ve
     r.times = is_capped ? rule->entries_max : MENTIONS_MAX;
     ck_assert_int_eq(entries_left(r, version), merges ? 1 : r.times);
     r.times++;
+    merges |= rule->repeats == WIRE_REPEATS_MERGED;
     bool refuses = is_capped || rule->repeats == WIRE_REPEATS_LIMITED;
     ck_assert_int_eq(entries_left(r, version), merges ? 1 : refuses ? -1 : r.times);
 }
@@ -149,6 +150,20 @@ START_TEST(overlapping_lists_and_interleaved_topics_pass)
 }
 END_TEST
 
+/* As when the locks of many records expire together on a broker of Apache Kafka. */
+START_TEST(all_writes_of_one_share_partition_pass)
+{
+    enum { WRITES = 500 };
+    struct arena arena = {0};
+    struct wire_write_share_group_state_request_topics topic = {.partitions_count = WRITES};
+    struct wire_write_share_group_state_request request = {.topics = &topic, .topics_count = 1};
+    topic.partitions = arena_array(&arena, WRITES, sizeof *topic.partitions);
+    ck_assert(!is_refused(WIRE_API_WRITE_SHARE_GROUP_STATE, 0, &request, &arena));
+    ck_assert_int_eq(topic.partitions_count, WRITES);
+    arena_fini(&arena);
+}
+END_TEST
+
 START_TEST(a_list_and_its_long_names_are_limited)
 {
     enum { NAME_BYTES = 1024, FITTING = WIRE_LIST_IMPLIED_BYTES_MAX / NAME_BYTES };
@@ -172,4 +187,4 @@ END_TEST
 
 UNIT_MAIN("lists", every_list_of_every_request_has_a_rule,
           every_rule_holds_at_each_level_and_version, overlapping_lists_and_interleaved_topics_pass,
-          a_list_and_its_long_names_are_limited)
+          all_writes_of_one_share_partition_pass, a_list_and_its_long_names_are_limited)
