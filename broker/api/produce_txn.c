@@ -89,8 +89,9 @@ static void look_at_partition(struct produce_txn *txn, struct guarded *out,
         !wire_batch_has(&batch, WIRE_BATCH_TRANSACTIONAL)) {
         return;
     }
-    if (txn->ask.count > 0 && txn->ask.producer_id != batch.producer_id) {
-        txn->error = ERR_INVALID_PRODUCER_ID_MAPPING; /* a request is of one producer */
+    if (txn->ask.count > 0 && (txn->ask.producer_id != batch.producer_id ||
+                               txn->ask.producer_epoch != batch.producer_epoch)) {
+        txn->error = ERR_INVALID_PRODUCER_ID_MAPPING; /* the coordinator verifies only one */
         return;
     }
     out->error = produce_find_replica(txn->broker, txn->req, topic, data->index, &r);

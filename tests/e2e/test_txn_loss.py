@@ -240,6 +240,7 @@ def only_a_transaction_that_all_coordinators_disown_is_aborted() -> None:
         os.truncate(path, size)
     cluster.start("broker-1")
     assert has_open_transaction(cluster, lost.name)
+    assert read_to_end(cluster, lost.name, "read_uncommitted") == ["open"]
     [log] = (path for path in segment_sizes(cluster, TXN_LOG) if path.parent.name.endswith("-0"))
     for _ in range(2):  # each query appends a record
         size = log.stat().st_size

@@ -5,6 +5,7 @@ from typing import Any
 from confluent_kafka.admin import NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
+from batches import batch
 from lib import Cluster, Error, admin, case, main, unique, wait_for
 from wire import Connection, request
 
@@ -110,6 +111,19 @@ def a_broker_that_becomes_leader_meanwhile_gives_a_retriable_error(cluster: Clus
     # On a slow machine the request may come after the move, or the coordinator too late.
     assert set(errors) <= {0, Error.NOT_LEADER_OR_FOLLOWER, Error.NOT_ENOUGH_REPLICAS}, errors
     wait_for(lambda: producer.first_batch(cluster, 1, led, moving) == [0, 0], 60, "the retry")
+
+
+@case
+def one_verification_does_not_admit_a_batch_of_another_epoch(cluster: Cluster) -> None:
+    """Its partition would refuse the marker, and the transaction would hang there."""
+    topics, producer = [topic_on(cluster, 1), topic_on(cluster, 1)], Producer(cluster, 1)
+    data = [{"Name": topic, "PartitionData": [{"Records": bytes(batch(
+        [0], producer=(producer.fields["ProducerId"], epoch, 0), transactional=True))}]}
+        for topic, epoch in zip(topics, (5, 0))]
+    with connect(cluster, 1) as connection:
+        connection.send("Produce", 12, Acks=1, TransactionalId=producer.name, TimeoutMs=60000,
+                        TopicData=data)
+        assert produce_errors(connection) == [Error.INVALID_PRODUCER_ID_MAPPING] * 2
 
 
 @case
