@@ -73,6 +73,8 @@ STEPS = [
          20000),
     Step("groups", [ASAN + "unit/broker/test_group_random"], 100, RANDOM),
     Step("transactions", [ASAN + "unit/broker/test_txn_random"], 100, RANDOM),
+    Step("histories", ["/usr/bin/python3", "tests/e2e/test_histories.py"], 1000,
+         {**RANDOM, "CRAFT_BIN": "build/asan/bin"}),
     *fuzzers(),
     Step("jepsen-matrix", ["tests/night_jepsen.py", "SEED"], 1),
     Step("java-jepsen", ["tests/night_jepsen.py", "SEED", "--java"], 1, needs=f"root {JAVA}"),
