@@ -25,12 +25,14 @@ struct query {
     int64_t own_offset;        /* of the image that the peer was found to be ahead of */
     int64_t peer_offset;       /* its last, once that is ahead; else 0 */
     int64_t advances_since_ms; /* 0: that has not changed yet */
+    int64_t silent_from_ms;    /* unless it shows newer metadata again by then */
 };
 
 struct broker_successors {
     struct broker *broker;
     struct broker_peers *peers;
-    struct map queries; /* by peer id; empty while the controller responds */
+    struct map queries;     /* by peer id; empty while the controller responds */
+    int64_t leaders_offset; /* of the newest peer that was sent a Metadata request */
     bool superseded;
     bool quorum_works;
     int64_t disconnect_at_ms;
@@ -79,6 +81,82 @@ static const struct metadata_partition *led_partition(const struct replica *r)
     return p != NULL && p->leader == r->broker->id ? p : NULL;
 }
 
+/* ---- does the peer know of a successor that this broker cannot query? ---- */
+
+static void on_leaders(void *arg, enum err e, const void *body, struct net_response *raw)
+{
+    (void)raw;
+    struct query *query = arg;
+    struct broker *broker = query->owner->broker;
+    const struct wire_metadata_response *response = body;
+    if (!end_call(query, e)) {
+        query->owner->leaders_offset = 0;
+        return;
+    }
+    for (int32_t t = 0; t < response->topics_count; t++) {
+        const struct wire_metadata_response_topics *topic = &response->topics[t];
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            const struct wire_metadata_response_topics_partitions *newer = &topic->partitions[i];
+            struct replica *r = broker_replica(broker, topic->topic_id, newer->partition_index);
+            const struct metadata_partition *own = r == NULL ? NULL : led_partition(r);
+            if (own != NULL && newer->leader_epoch > own->leader_epoch && newer->leader_id >= 0 &&
+                newer->leader_id != broker->id) {
+                supersede(query, "it names another leader of a later epoch");
+                replica_depose(r);
+            }
+        }
+    }
+}
+
+static bool has_silent_replica(const struct broker_successors *s,
+                               const struct metadata_partition *p)
+{
+    struct metadata_ids replicas = metadata_replicas(p);
+    for (size_t i = 0; i < replicas.count; i++) {
+        int32_t id = replicas.items[i];
+        const struct query *query = map_get(&s->queries, MAP_KEY(id));
+        if (query != NULL && net_now_ms(s->broker->loop) >= query->silent_from_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The response has whole topics, so only one of the peers with the same metadata is queried. */
+static void query_leaders(struct query *query)
+{
+    struct broker_successors *s = query->owner;
+    if (query->peer_offset <= s->leaders_offset) {
+        return;
+    }
+    struct map listed = {0};
+    struct buf topics = {0};
+    size_t at = 0;
+    for (struct replica *r; (r = broker_replicas_next(s->broker, &at)) != NULL;) {
+        const struct metadata_partition *p = led_partition(r);
+        if (p != NULL && has_silent_replica(s, p) &&
+            map_get(&listed, MAP_KEY(r->topic_id)) == NULL) {
+            struct wire_metadata_request_topics topic = {.name = slice_str(r->topic)};
+            buf_put(&topics, &topic, sizeof topic);
+            map_put(&listed, MAP_KEY(r->topic_id), r);
+        }
+    }
+    struct wire_metadata_request request = {.topics = (void *)topics.data,
+                                            .topics_count = (int32_t)listed.count};
+    struct net_call_args args = {.api = WIRE_API_METADATA,
+                                 .version = 10, /* the first with topic ids */
+                                 .request = &request,
+                                 .timeout_ms = TIMEOUT_MS,
+                                 .done = on_leaders,
+                                 .arg = query};
+    if (request.topics_count > 0) {
+        s->leaders_offset = query->peer_offset;
+        query->call = broker_peers_call(s->peers, query->peer_id, &args);
+    }
+    buf_fini(&topics);
+    map_fini(&listed);
+}
+
 /* ---- does the peer lead a later epoch? ---- */
 
 static void on_epochs(void *arg, enum err e, const void *body, struct net_response *raw)
@@ -101,6 +179,7 @@ static void on_epochs(void *arg, enum err e, const void *body, struct net_respon
             }
         }
     }
+    query_leaders(query);
 }
 
 /* Only a leader responds, and only one of the epoch after ours, or a later one, has its end. */
@@ -132,6 +211,8 @@ static void query_epochs(struct query *query)
                                  .arg = query};
     if (request.topics_count > 0) {
         query->call = broker_peers_call(query->owner->peers, query->peer_id, &args);
+    } else {
+        query_leaders(query);
     }
     buf_fini(&topics);
     arena_fini(&arena);
@@ -198,6 +279,7 @@ static void on_probe(void *arg, enum err e, const void *body, struct net_respons
         return;
     }
     note_peer_offset(query, response->finalized_features_epoch);
+    query->silent_from_ms = net_now_ms(query->owner->broker->loop) + SILENCE_MS;
     struct wire_describe_cluster_request request;
     wire_init(&wire_msg_describe_cluster_request, &request);
     struct net_call_args args = {.api = WIRE_API_DESCRIBE_CLUSTER,

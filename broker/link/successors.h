@@ -6,9 +6,10 @@
  *     ApiVersions            the peer's metadata offset; if that is ahead of ours:
  *     DescribeCluster        without this broker: it is fenced, and leads nothing; otherwise
  *     OffsetForLeaderEpoch   for which of our partitions the peer leads a later epoch
+ *     Metadata               who leads those with a replica that does not respond
  *
  * Apache Kafka and all releases of craft respond to these. A broker on ZooKeeper has no metadata
- * offset, and gets only the last.
+ * offset, and gets only OffsetForLeaderEpoch.
  *
  * A broker that may be partitioned away from its successors cannot know. It goes on serving, but
  * closes its clients' connections, at doubling intervals, so that they refresh their metadata. */
