@@ -13,13 +13,16 @@ enum {
     VERSION = 1,
     CRC_BYTES = 4,
     FILE_BYTES_MAX = 1 << 30,
-    INTERVAL_MS = 50000,          /* just below that of a broker's background flushes */
-    GROWTH_BYTES_MIN = 256 << 10, /* one read of a scan */
     GROWTH_DIVISOR =
         256, /* the indexes, which each point reads, are about this part of a segment */
 };
 
 static const char *const file_names[] = {STORE_RESUME_FILE, STORE_RESUME_OLD_FILE};
+
+__attribute__((weak)) struct store_resume_limits store_resume_limits(void)
+{
+    return STORE_RESUME_LIMITS_DEFAULT;
+}
 
 static void path_of(char out[STORE_PATH_MAX], const char *dir, const char *name)
 {
@@ -211,8 +214,9 @@ static bool is_worthwhile(const struct store_log *log)
 {
     const struct segment *seg = &log->segments[log->segment_count - 1];
     int64_t growth = (int64_t)seg->size - last_point(log).position;
-    return growth >= max_i64(GROWTH_BYTES_MIN, seg->size / GROWTH_DIVISOR) && seg->loaded &&
-           seg->damage_count == 0 && !log->has_skipped && !log->writing && !log->offline;
+    return growth >= max_i64(store_resume_limits().growth_bytes, seg->size / GROWTH_DIVISOR) &&
+           seg->loaded && seg->damage_count == 0 && !log->has_skipped && !log->writing &&
+           !log->offline;
 }
 
 bool store_log_resume_is_due(const struct store_log *log, int64_t now_ms)
@@ -244,7 +248,7 @@ struct store_resume *store_log_resume_begin(struct store_log *log, struct store_
                                             const struct store_snapshot *producers, int64_t now_ms)
 {
     const struct segment *seg = log_active(log);
-    log->resume_due_ms = now_ms + INTERVAL_MS;
+    log->resume_due_ms = now_ms + store_resume_limits().interval_ms;
     if (producers == NULL || producers->offset != log->end || !is_worthwhile(log)) {
         return NULL;
     }
@@ -318,7 +322,8 @@ void resume_assume(struct store_log *log)
 {
     char path[STORE_PATH_MAX];
     path_of(path, log->dir, STORE_RESUME_FILE);
-    if (log_active(log)->size >= GROWTH_BYTES_MIN && store_fs_exists(log->fs, path)) {
+    if (log_active(log)->size >= store_resume_limits().growth_bytes &&
+        store_fs_exists(log->fs, path)) {
         log->resume = log_end_position(log);
     }
 }
@@ -365,7 +370,7 @@ void resume_point_load(struct store_log *log, struct resume_point *out)
 {
     const struct segment *seg = log_active(log);
     *out = (struct resume_point){0};
-    if (seg->size < GROWTH_BYTES_MIN || store_log_damage(log, 0).count > 0) {
+    if (seg->size < store_resume_limits().growth_bytes || store_log_damage(log, 0).count > 0) {
         return;
     }
     for (size_t i = 0; i < ARRAY_LEN(file_names) && out->position == 0; i++) {

@@ -8,6 +8,11 @@ static void rest(struct sim_worker *w)
     net_timer_set(&w->timer, sim_load_draw_ms(w, "every", "500ms..4s"));
 }
 
+static bool waits_for_healing(const struct sim_worker *w)
+{
+    return sim_load_int(w->load, "healed", 0) != 0;
+}
+
 static void on_altered(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     (void)raw;
@@ -18,9 +23,11 @@ static void on_altered(void *arg, enum err e, const void *response, struct net_r
         sim_fail(w->client->world, "Scenario: a setting is refused", "%.*s",
                  SLICE_ARG(r->responses[0].error_message));
     }
-    sim_tally(w->client->world->report, "load settings changed",
-              e == ERR_NONE && r->responses[0].error_code == ERR_NONE);
-    rest(w);
+    bool is_changed = e == ERR_NONE && r->responses[0].error_code == ERR_NONE;
+    sim_tally(w->client->world->report, "load settings changed", is_changed);
+    if (!is_changed || !waits_for_healing(w)) {
+        rest(w);
+    }
 }
 
 /* One of A|B|…, each as likely as the others. */
@@ -39,7 +46,12 @@ static void tick(void *arg)
 {
     struct sim_worker *w = arg;
     const struct sim_world *world = w->client->world;
-    if (world->quiet || sim_now_us(world) / SIM_MS > sim_load_int(w->load, "until", INT64_MAX)) {
+    if (waits_for_healing(w) && !world->quiet) {
+        rest(w);
+        return;
+    }
+    if ((world->quiet && !waits_for_healing(w)) ||
+        sim_now_us(world) / SIM_MS > sim_load_int(w->load, "until", INT64_MAX)) {
         return;
     }
     const char *topic = sim_load_str(w->load, "topic", "");
@@ -58,7 +70,7 @@ static void tick(void *arg)
         &(struct sim_ask){WIRE_API_INCREMENTAL_ALTER_CONFIGS, VERSION, &request, on_altered, w});
 }
 
-static const char *const options[] = {"topic", "name", "values", "every", "until", NULL};
+static const char *const options[] = {"topic", "name", "values", "every", "until", "healed", NULL};
 
 const struct sim_load_kind sim_load_config = {
     .name = "config",

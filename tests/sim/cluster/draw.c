@@ -8,6 +8,7 @@
 enum { S_MS = 1000, QUEUE_EVERY = 5, TIERED_EVERY = 5, TIERED_FIRST = 2 };
 enum { BALANCER_EVERY = 7, BALANCER_FIRST = 3, AIMED_FIRST = 4 };
 enum { CLEANUP_EVERY = 20, CLEANUP_FIRST = 11, LASTING_EVERY = 20, LASTING_FIRST = 8 };
+enum { THROTTLED_EVERY = 9, THROTTLED_FIRST = 1, LATE_JOBS_EVERY = 11, LATE_JOBS_FIRST = 5 };
 
 static void draw_settings(struct draw *d)
 {
@@ -185,6 +186,12 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     }
     if (chance(&d, 75)) { /* few segments grow large enough for the default */
         sim_scenario_set(s, "brokers", "craft.journal.defer.bytes=%d", 512 << between(&d, 0, 3));
+    }
+    if (is_mixed && seed % THROTTLED_EVERY == THROTTLED_FIRST) {
+        draw_throttles(&d, seed % TIERED_EVERY == TIERED_FIRST);
+    }
+    if (is_mixed && seed % LATE_JOBS_EVERY == LATE_JOBS_FIRST) {
+        draw_late_jobs(&d);
     }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

@@ -125,6 +125,12 @@ void draw_lasting(struct draw *d);
  * with three replicas and min.insync.replicas=2, or with two and 1. */
 void draw_probed_cluster(struct draw *d, bool has_two_replicas, int64_t within_ms);
 
+/* draw_slow.c: low throttles, and more moves between log directories than may run at once; */
+void draw_throttles(struct draw *d, bool is_tiered);
+
+/* some jobs of threads start very late, and resume points are frequent. */
+void draw_late_jobs(struct draw *d);
+
 /* draw_changes.c: settings that change under load, or differ between brokers. */
 void draw_changes(struct draw *d);
 

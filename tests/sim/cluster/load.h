@@ -27,10 +27,12 @@
  *              the last write to the end; late: an EndTxn comes again; id: shared with other
  *              loads, which fence each other; offsets: of a group; within: the time that a
  *              Produce may take unless its broker or coordinator is paused
- *     logdirs  [every=TIMES]               replicas move between the log directories of a broker
+ *     logdirs  [topic=NAME] [every=TIMES]   replicas move between the log directories of a broker:
+ *              any one, or all of that topic at once
  *     admin    prefix=NAME [every=TIMES]       topics come, grow, change their settings and go
  *     config   [topic=NAME] name=SETTING values=A|B|… [every=TIMES]   changes a setting of the
- *              topic, or of the cluster. With until=MS it ends at that time
+ *              topic, or of the cluster. With until=MS it ends at that time; with healed=1 it acts
+ *              once, when the faults have ended
  *     operator helps a broker that does not start, and a partition whose last leader was emptied
  *     trim     topic=NAME [every=TIMES]    deletes records from the beginning of partitions
  *     clone    a second controller from a copy of the metadata, with the same bucket

@@ -2,7 +2,7 @@
  * replica is cancels the one under way. In the end no broker may have a future log. */
 #include "tests/sim/cluster/load.h"
 
-enum { ALTER_VERSION = 2, DESCRIBE_VERSION = 4, DIRS_MAX = 3, AGAIN_MS = 500 };
+enum { ALTER_VERSION = 2, DESCRIBE_VERSION = 4, DIRS_MAX = 3, PARTITIONS_MAX = 64, AGAIN_MS = 500 };
 
 struct mover {
     struct sim_worker worker;
@@ -28,20 +28,32 @@ static void on_asked(void *arg, enum err e, const void *response, struct net_res
     rest(m);
 }
 
+static const struct wire_metadata_response_topics *any_topic(struct sim_client *c)
+{
+    return c->metadata == NULL || c->metadata->topics_count == 0
+               ? NULL
+               : &c->metadata->topics[prng_below(&c->prng, (uint64_t)c->metadata->topics_count)];
+}
+
 static void move(struct mover *m)
 {
     static const char *const paths[DIRS_MAX] = {"/data", "/data-2", "/data-3"};
     struct sim_client *c = m->worker.client;
+    const char *whole_topic = sim_load_str(m->worker.load, "topic", NULL);
     const struct wire_metadata_response_topics *t =
-        c->metadata == NULL || c->metadata->topics_count == 0
-            ? NULL
-            : &c->metadata->topics[prng_below(&c->prng, (uint64_t)c->metadata->topics_count)];
+        whole_topic != NULL ? sim_client_topic(c, whole_topic) : any_topic(c);
     if (t == NULL || t->partitions_count == 0) {
         rest(m);
         return;
     }
-    int32_t index = (int32_t)prng_below(&c->prng, (uint64_t)t->partitions_count);
-    struct wire_alter_replica_log_dirs_request_dirs_topics topic = {t->name, &index, 1};
+    int32_t first = (int32_t)prng_below(&c->prng, (uint64_t)t->partitions_count);
+    int32_t count = whole_topic != NULL ? t->partitions_count : 1;
+    int32_t indexes[PARTITIONS_MAX];
+    ASSERT(count <= PARTITIONS_MAX);
+    for (int32_t i = 0; i < count; i++) {
+        indexes[i] = (first + i) % t->partitions_count;
+    }
+    struct wire_alter_replica_log_dirs_request_dirs_topics topic = {t->name, indexes, count};
     struct wire_alter_replica_log_dirs_request_dirs dir = {
         slice_str(paths[prng_below(&c->prng, DIRS_MAX)]), &topic, 1};
     struct wire_alter_replica_log_dirs_request request = {&dir, 1};
@@ -113,7 +125,7 @@ static void start(struct sim_worker *w)
     rest((struct mover *)w);
 }
 
-static const char *const options[] = {"every", NULL};
+static const char *const options[] = {"topic", "every", NULL};
 
 const struct sim_load_kind sim_load_logdirs = {
     .name = "logdirs",

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/resume.h"
 #include "tests/sim/cluster/aim.h"
 #include "tests/sim/cluster/bucket.h"
 #include "tests/sim/cluster/check/check.h"
@@ -148,8 +149,34 @@ static void work(struct sim_world *world, const struct sim_order *order)
 {
     struct sim_machine *m = sim_word_machine(world, order->argv[1]);
     struct sim_delay delay = {0};
+    if (order->argc == 5 && sim_parse_time(order->argv[4], &delay.tail_us)) {
+        delay.tail_ppm = (uint32_t)strtoul(order->argv[3], NULL, 10) * 10000;
+    }
     if (m != NULL && sim_parse_times(order->argv[2], &delay.min_us, &delay.max_us)) {
         sim_host_set_work(m->host, delay);
+    }
+}
+
+/* A process runs one world at a time. */
+static struct store_resume_limits resume_limits;
+
+void sim_reset_resume_limits(void)
+{
+    resume_limits = STORE_RESUME_LIMITS_DEFAULT;
+}
+
+struct store_resume_limits store_resume_limits(void)
+{
+    return resume_limits;
+}
+
+static void resume_points(struct sim_world *world, const struct sim_order *order)
+{
+    (void)world;
+    int64_t interval_us;
+    if (sim_parse_time(order->argv[2], &interval_us)) {
+        resume_limits.growth_bytes = strtoll(order->argv[1], NULL, 10);
+        resume_limits.interval_ms = interval_us / SIM_MS;
     }
 }
 
@@ -318,7 +345,8 @@ static const struct sim_order_kind kinds[] = {
     {"advertise", 4, 4, advertise},
     {"accept", 4, 4, accept_order},
     {"slow", 3, 3, slow},
-    {"work", 3, 3, work},
+    {"work", 3, 5, work},
+    {"resume-points", 3, 3, resume_points},
     {"clock", 4, 4, clock_order},
     {"disk", 3, 10, sim_order_disk},
     {"exhaust", 2, 2, sim_order_exhaust},
@@ -356,7 +384,8 @@ static enum err check_order(struct sim_world *world, const struct sim_order *ord
     bool two = kind->obey == sim_order_cut || kind->obey == sim_order_mend ||
                kind->obey == sim_order_link || kind->obey == sim_order_reset ||
                kind->obey == sim_order_stall;
-    if (kind->obey != note && kind->obey != sim_order_progress && order->argc > 1 &&
+    if (kind->obey != note && kind->obey != sim_order_progress && kind->obey != resume_points &&
+        order->argc > 1 &&
         (!sim_word_may_name(world, order->argv[1]) ||
          (two && !sim_word_may_name(world, order->argv[3])))) {
         buf_printf(why, "line %d: there is no machine %s", order->line, order->argv[1]);

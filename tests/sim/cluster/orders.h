@@ -18,7 +18,8 @@
  *     advertise M M|nowhere PORT        a broker is killed, and starts with that advertised address
  *     accept M fail N                   N connections are not accepted, for want of descriptors
  *     slow M TIME                       what a turn of its loop takes
- *     work M TIMES                      what a job of its threads takes
+ *     work M TIMES [PERCENT TIME]       what a job of its threads takes; some take up to TIME
+ *     resume-points BYTES TIME          the least growth and time between two (store/resume.h)
  *     clock M jump MS · clock M drift PPM
  *     disk M fail OPS ERROR TIMES [after N] [path TEXT]     OPS: write+sync+…; ERROR: io, full,
  *                                       busy (no descriptor is left)
@@ -110,5 +111,8 @@ void sim_order_files(struct sim_world *world, const struct sim_order *order);
 
 /* orders_store.c */
 void sim_order_store(struct sim_world *world, const struct sim_order *order);
+
+/* For a new world: undoes the order `resume-points` of the last one. */
+void sim_reset_resume_limits(void);
 
 #endif

@@ -10,6 +10,7 @@
 #include "tests/sim/cluster/check/ledger.h"
 #include "tests/sim/cluster/check/progress.h"
 #include "tests/sim/cluster/load.h"
+#include "tests/sim/cluster/orders.h"
 
 enum { SWEEP_MS = 100, CONVERGE_LOOK_MS = 250, NOT_HEALED = -1, DEFAULT_EXPIRATION_MS = 86400000 };
 
@@ -264,6 +265,7 @@ static void run(struct sim_world *world)
 
 static enum err format(struct sim_world *world, struct buf *why)
 {
+    sim_reset_resume_limits();
     if (world->scenario->combined && world->scenario->controllers > world->scenario->brokers) {
         buf_printf(why, "combined nodes need as many brokers as controllers");
         return ERR_CONFIG;
