@@ -9,7 +9,8 @@
 
 static void install(void)
 {
-    signal(SIGSEGV, SIG_DFL); /* in place of a sanitizer's handler */
+    /* In place of a sanitizer's handler. */
+    sigaction(SIGSEGV, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     crash_report_install("1.2.3");
 }
 
