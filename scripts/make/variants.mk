@@ -29,7 +29,8 @@ DEPS := build/.deps-build $(DEPS_$(V))
 # Only `make check` and CI set WERROR=-Werror: a newer compiler's warnings must not stop a build.
 WARN := -Wall -Wextra -Wconversion -Wno-sign-conversion -Wshadow -Wstrict-prototypes -Wswitch-enum \
         -Wmissing-prototypes -Wpointer-arith -Wvla -Wformat-security $(WERROR)
-SANITIZE := -g -fno-omit-frame-pointer -fno-sanitize-recover=all -DCRAFT_VERIFY
+# Reports need only line tables, which compile faster. For a debugger, add CFLAGS=-g.
+SANITIZE := -g1 -fno-omit-frame-pointer -fno-sanitize-recover=all -DCRAFT_VERIFY
 # Debian's hardening (dpkg-buildflags with hardening=+all), and stack clash protection.
 FORTIFY := $(if $(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
 FLAGS_opt := -O2 -g -fPIE -fstack-protector-strong -fstack-clash-protection $(FORTIFY)
