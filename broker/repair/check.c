@@ -34,9 +34,8 @@ static bool is_missing_beginning(const struct replica *r,
            replica_intact_from(r, store_log_start_offset(r->log)) >= damage->end;
 }
 
-void repair_report(struct replica *r, const struct store_damaged_segment *damage)
+static void log_ranges(const struct replica *r, const struct store_damaged_segment *damage)
 {
-    struct broker_repairs *repairs = r->broker->repairs;
     for (size_t i = 0; i < min_size(damage->count, LOGGED_RANGES_MAX); i++) {
         const struct store_damage *range = &damage->ranges[i];
         log_error(r->broker->log, "replica", "log is damaged",
@@ -45,12 +44,24 @@ void repair_report(struct replica *r, const struct store_damaged_segment *damage
                   r->topic, r->index, range->from, store_log_dir(r->log), range->to, damage->base,
                   range->position, range->reason);
     }
+}
+
+void repair_report(struct replica *r, const struct store_damaged_segment *damage)
+{
+    struct broker_repairs *repairs = r->broker->repairs;
+    if (is_missing_beginning(r, damage)) {
+        log_warn(r->broker->log, "replica", "the first segments of the log are missing",
+                 "partition=%s-%d offset=%" PRId64 " dir=%s end_offset=%" PRId64, r->topic,
+                 r->index, damage->ranges[0].from, store_log_dir(r->log), damage->end);
+    } else {
+        log_ranges(r, damage);
+        repairs->stats.found_segments++;
+    }
     struct replica_damage *d = replica_damage_enlist(r);
     d->damaged = true;
     d->unrepairable = false;
     d->found_ms = net_now_ms(r->broker->loop);
     d->retry.at_ms = 0;
-    repairs->stats.found_segments += !is_missing_beginning(r, damage);
     repairs->damage_changed = true;
     net_timer_set(&repairs->timer, 0);
     r->broker->tell(r->broker, BROKER_NEWS_HEARTBEAT, NULL);

@@ -283,6 +283,8 @@ def segments_that_one_replica_lacks_are_fetched_and_those_that_all_lack_are_gone
     wait_for(lambda: "log is intact again partition=one-0" in cluster.log_text(preferred), 60,
              "the repair")
     assert metric(cluster.node(preferred), "craft_log_damaged_segments_total") == 0
+    assert "log is damaged" not in cluster.log_text(preferred)
+    assert "first segments of the log are missing partition=one-0" in cluster.log_text(preferred)
 
     def leads_again() -> bool:
         cluster.craft("partition", "elect", "--all", "--bootstrap-server", cluster.bootstrap)
