@@ -34,10 +34,12 @@ def records(verdict: Verdict) -> str:
         return f"{counts['acks']:,} writes and {counts['polls']:,} reads: {outcome[check.status]}."
     lost = most([one for one in verdict.findings if one.status == INVALID], LOST)
     duplicated = most(verdict.findings, DUPLICATED)
+    unsynced = counts.get("unsynced-lost")
     is_unread = check.status == UNKNOWN or not verdict.has_passed("final reads")
     return f"{counts['records']:,} records written, " + \
         ("not all read back" if is_unread and not lost else f"{lost:,} lost") + \
-        f", {duplicated:,} duplicated."
+        f", {duplicated:,} duplicated." + \
+        (f" Power cuts also took {unsynced:,} unsynced records, as is allowed." if unsynced else "")
 
 
 def outage(progress: Progress) -> str:
@@ -76,6 +78,8 @@ def failed_checks(verdict: Verdict) -> list[str]:
 
 def targets(fault: Fault) -> str:
     value = fault.value
+    if value.get("power_cut"):
+        return f"{value['nodes'][0]}; {', '.join(value['power_cut'])} lost power too"
     if "pairs" not in value:
         hit = value.get("nodes") or value.get("clients") or [value.get("controller", "the cluster")]
         return ", ".join(hit) if len(hit) <= NAMES_MAX else f"{len(hit)} nodes"

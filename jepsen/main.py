@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any, NoReturn
 
+import combinations
 import disk
 import failure
 import features
@@ -18,7 +19,7 @@ from drivers import load
 from drivers.driver import CRAFT, Driver
 from features import FEATURES
 from lasting import kinds
-from nemesis import FAMILIES, MILD, OF_RECORDS, OF_TIERS, preload, rot
+from nemesis import FAMILIES, MILD, NAMED_ONLY, OF_RECORDS, OF_TIERS, preload, rot
 from nemesis.schedule import PROFILES
 from paths import BIN, COMMAND, INSTALLED, RESULTS, ROOT
 from sites.site import Site
@@ -27,13 +28,15 @@ from verdict import CHECKER, INVALID, UNKNOWN, VALID, WORDS, Floors
 from workloads import WORKLOADS
 
 
-def names_of(known: Iterable[str]) -> Callable[[str], list[str]]:
-    """Reads a list of names, or "all"."""
+def names_of(known: Iterable[str], named_only: Iterable[str] = ()) -> Callable[[str], list[str]]:
+    """Reads a list of names, or "all" for the known ones."""
+    valid = [*known, *named_only]
+
     def read(text: str) -> list[str]:
         names = list(known) if text == "all" else [name for name in text.split(",") if name]
         for name in names:
-            if name not in known:
-                raise argparse.ArgumentTypeError(f"{name}: there are {', '.join(known)}, and all")
+            if name not in valid:
+                raise argparse.ArgumentTypeError(f"{name}: there are {', '.join(valid)}, and all")
         return names
     return read
 
@@ -62,8 +65,9 @@ def parse() -> tuple[argparse.Namespace, Site]:
     add = parser.add_argument
     add("--workload", type=names_of(WORKLOADS), default=["append"], metavar="NAME,…",
         help="one test for each: " + ", ".join(WORKLOADS) + " (append)")
-    add("--nemesis", type=names_of(FAMILIES), default=["partition", "kill"], metavar="NAME,…",
-        help="faults: " + ", ".join(FAMILIES) + ' (partition,kill); "": none')
+    add("--nemesis", type=names_of(FAMILIES, NAMED_ONLY), default=["partition", "kill"],
+        metavar="NAME,…", help=f"faults: {', '.join(FAMILIES)} (partition,kill); "
+        f"not part of all: {', '.join(NAMED_ONLY)}; " '"": none')
     add("--profile", choices=[*PROFILES, kinds.PROFILE], default="jepsen",
         help="how often they come (jepsen); lasting: each kind once, with checks of progress and "
         "of craft doctor")
@@ -114,6 +118,8 @@ def parse() -> tuple[argparse.Namespace, Site]:
         arguments.nemesis = ["partition"]
     if "xfs" in arguments.file_system and arguments.disk_mb < disk.XFS_MIN_MB:
         parser.error(f"--file-system xfs needs a --disk-mb of at least {disk.XFS_MIN_MB}")
+    if reason := combinations.conflict(arguments, arguments.features):
+        parser.error(reason)
     check_programs()
     if arguments.profile == kinds.PROFILE:
         plan_lasting(parser, arguments)
@@ -145,7 +151,8 @@ def floors(arguments: argparse.Namespace) -> Floors:
     or, where they come in turn, each of them."""
     seconds = arguments.time_limit
     faults = max(1, seconds // 60) if arguments.nemesis else 0
-    if arguments.profile == kinds.PROFILE or PROFILES[arguments.profile].in_turn:
+    if arguments.profile == kinds.PROFILE or PROFILES[arguments.profile].in_turn or \
+            NAMED_ONLY.keys() >= set(arguments.nemesis):
         faults = len(arguments.nemesis)
     changes = 0 if MILD.issuperset(arguments.nemesis) else (faults + 1) // 2
     polls = seconds * min(arguments.rate or 200, 200) // 200
@@ -170,7 +177,8 @@ def features_of(arguments: argparse.Namespace, site: Site, workload: str, seed: 
         for name in names if arguments.profile == kinds.PROFILE else []:
             if name in kinds.REFUSED_FEATURES:
                 return f"{name}: not with --profile lasting: {kinds.REFUSED_FEATURES[name]}"
-        return features.conflict(names, workload, site.control, arguments.driver)
+        return features.conflict(names, workload, site.control, arguments.driver) or \
+            combinations.conflict(arguments, names)
     named = features.complete(arguments.features)
     if reason := conflict(named):
         refuse(f"--with {reason}")

@@ -41,6 +41,7 @@ DRAWN = ("--profile brief --time-limit 40 --final-time-limit 60 --rate 500 "
 # A test with --draw has a --seed of its own, for all tries: one that draws the features it needs.
 APPEND = "--workload append --nemesis kill,partition,pause"
 QUEUE = "--workload queue --nemesis= --rate 100 --time-limit 20"
+BLACKOUT = "--nemesis blackout --rate 40 --time-limit 70 --set craft.unclean.recovery.wait.ms=5000"
 MISTAKES = {
     "partition_plants/07-acknowledges-before-the-isr": APPEND,
     "partition_plants/16-cuts-too-little": "quick-elections",
@@ -120,6 +121,9 @@ MISTAKES = {
     "jepsen/19-leader-denies-a-committed-offset":
         "--workload append --nemesis= --with groups,crashes --rate 40 --time-limit 30",
     "jepsen/20-redirected-consumer-stays": "isolated-twice",
+    "jepsen/21-delete-records-takes-one-more": "--workload append --nemesis admin --rate 40",
+    "jepsen/22-recovery-ends-at-the-recovery-point": f"--workload append {BLACKOUT}",
+    "jepsen/23-recovery-forgets-aborts": f"--workload txn {BLACKOUT}",
 }
 # Those that count as found only by this anomaly, a regular expression.
 ANOMALIES = {
@@ -137,6 +141,9 @@ ANOMALIES = {
     "jepsen/18-new-leader-forgets-finished-records": "redelivered",
     "jepsen/19-leader-denies-a-committed-offset": "wrong-resume",
     "jepsen/20-redirected-consumer-stays": "had no read",
+    "jepsen/21-delete-records-takes-one-more": "not-retained|poll-skip",
+    "jepsen/22-recovery-ends-at-the-recovery-point": "not-retained",
+    "jepsen/23-recovery-forgets-aborts": "G1a",
 }
 # Schedules that once raised a false alarm. They run with the tests that have no bug.
 SOUND = ["old-copy-then-power"]

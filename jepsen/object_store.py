@@ -72,6 +72,10 @@ def flaw_of(partition: str) -> str | None:
     return f"nothing refers to {paths[orphans[0]]}" if orphans else None
 
 
+def manifests() -> list[str]:
+    return sorted(glob.glob(f"{root()}/*/topics/*/*/*.manifest"))
+
+
 def flaws() -> list[str]:
     found = []
     for partition in sorted(glob.glob(f"{root()}/*/topics/*/*")):

@@ -12,8 +12,10 @@ from typing import NamedTuple
 
 from nemesis.fault import Fault
 from series import ABORTED, Write, writes
+from workloads import partition_of_key
 
 OUTAGE_MIN_S = 1  # a shorter wait is only latency
+UNTRIED_MAX_S = 5  # if nobody tries a partition for longer, nothing shows that it is still down
 
 
 @dataclass
@@ -64,13 +66,15 @@ class Span(NamedTuple):
     from_s: float
     to_s: float
     is_open: bool = False  # no acknowledgement ended it
+    partition: str = ""  # none: all
 
     @property
     def length_s(self) -> float:
         return self.to_s - self.from_s
 
     def __str__(self) -> str:
-        return f"{self.length_s:.1f} s, from {self.from_s:.0f} s" + " to the end" * self.is_open
+        return f"{self.length_s:.1f} s, from {self.from_s:.0f} s" + " to the end" * self.is_open + \
+            f" ({self.partition})" * bool(self.partition)
 
 
 def stalls(found: list[Write]) -> list[Span]:
@@ -83,6 +87,21 @@ def stalls(found: list[Write]) -> list[Span]:
         is_open = at == len(acked_s)
         spans.setdefault(at, Span(write.invoked_s, last_s if is_open else acked_s[at], is_open))
     return [span for span in spans.values() if span.length_s >= OUTAGE_MIN_S]
+
+
+def partition_stalls(key: str, found: list[Write], last_s: float) -> list[Span]:
+    """Likewise, but only while somebody tries: some partitions get a write every few minutes.
+    last_s: the end of all writes."""
+    runs: list[list[Write]] = []
+    tried_s = -math.inf
+    for write in found:
+        if write.invoked_s > tried_s + UNTRIED_MAX_S:
+            runs.append([])
+        runs[-1].append(write)
+        tried_s = max(tried_s, write.ended_s)
+    name = partition_of_key(int(key)) if key.isdecimal() else ""
+    return [Span(span.from_s, span.to_s, span.is_open and span.to_s + UNTRIED_MAX_S >= last_s, name)
+            for run in runs for span in stalls(run)]
 
 
 class Progress:
@@ -98,9 +117,11 @@ class Progress:
                 of_key.setdefault(key, []).append(write)
         self.has_writes = bool(meant)
         self.of_cluster = stalls(meant)
+        last_s = max((write.ended_s for write in meant), default=0)
+        self.of_key = {key: partition_stalls(key, some, last_s) for key, some in of_key.items()}
         # No partition is written while the cluster stands still, whether clients tried it or not.
-        self.of_partitions = self.of_cluster + [span for some in of_key.values()
-                                                for span in stalls(some)]
+        self.of_partitions = self.of_cluster + [span for spans in self.of_key.values()
+                                                for span in spans]
 
 
 def longest(spans: list[Span], during: Span, until_s: float) -> str:

@@ -1,7 +1,6 @@
 """The page of a result: one file of HTML that needs nothing else."""
 import math
 import os
-from bisect import bisect_left
 from collections.abc import Iterable
 from dataclasses import dataclass
 from html import escape
@@ -10,7 +9,7 @@ from typing import Any
 
 import headline
 from nemesis.fault import Fault
-from outages import OUTAGE_MIN_S, Progress, by_key
+from outages import OUTAGE_MIN_S, UNTRIED_MAX_S, Progress
 from refusals import AFTERMATH_S
 from series import ABORTED, ENDS, Write, operations, writes
 from verdict import INVALID, UNKNOWN, VALID, WORDS, Verdict
@@ -34,7 +33,8 @@ END_COLORS = {"acknowledged": "#178a3a", "outcome unknown": "#e08a00", "failed":
 QUANTILES = {"median": (0.5, "#3b6fb6"), "99th percentile": (0.99, "#5a1a7a")}
 FAULT_COLOR, NO_LEADER_COLOR = "#c9ced6", "#eee"
 FAULTS_NOTE = ("An outage lasts from a write until the next acknowledgement, if that takes "
-               f"{OUTAGE_MIN_S} s or more; the clients' own timeouts are part of it. A row "
+               f"{OUTAGE_MIN_S} s or more; the clients' own timeouts are part of it. That of "
+               f"one partition also ends if nobody tries it for {UNTRIED_MAX_S} s. A row "
                f"includes up to {AFTERMATH_S} s after its fault, and overlapping faults share "
                "their outages. +: it went on into the next fault, or to the end.")
 NODE_COLORS = ["#3b6fb6", "#e08a00", "#178a3a", "#a03fa0", "#c01818", "#5a5a5a", "#19a0a8"]
@@ -135,14 +135,15 @@ def rates(found: list[Write], progress: Progress, length_s: int) -> str:
 
 def waits_ms(found: list[Write], length_s: int) -> list[list[float]]:
     """By second, in order: how long each write took that was waiting then. One that did not
-    succeed waits on until its partitions take writes again, so a quick error is no low latency."""
-    partitions = by_key(found)
+    succeed waits on until its partitions' outages end, so a quick error is no low latency."""
+    progress = Progress(found)
     seconds: list[list[float]] = [[] for _ in range(length_s)]
     for one in (one for one in found if one.end != ABORTED):
         ended_s = one.ended_s
         for key in one.keys if one.end != "ok" else ():
-            at = bisect_left(partitions[key].acked_s, one.invoked_s)
-            ended_s = max([ended_s, *partitions[key].acked_s[at:at + 1]])
+            spans = progress.of_cluster + progress.of_key[key]
+            ended_s = max([ended_s, *(span.to_s for span in spans
+                                      if span.from_s <= one.invoked_s < span.to_s)])
         wait_ms = 1000 * (ended_s - one.invoked_s)
         for second in seconds[int(one.invoked_s):int(ended_s) + 1]:
             second.append(wait_ms)

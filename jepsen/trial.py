@@ -84,7 +84,7 @@ def make_node(options: Options, network: Network, name: str, number: int,
     node.address = f"{host}:{network.port(BROKER_PORT if node.is_broker else CONTROLLER_PORT)}"
     if node.is_broker and node.is_controller:
         node.quorum_address = f"{host}:{network.port(CONTROLLER_PORT)}"
-    if node.is_broker and "log-dirs" in options.nemesis:
+    if node.is_broker and {"log-dirs", "admin"} & {*options.nemesis}:
         node.dir_count = 2
     if NEED_SHIM & {*options.nemesis, *options.features}:
         preload.load_into(node)
@@ -268,15 +268,18 @@ class Trial:
                    if preload.is_loaded(node) and self.driver.is_craft(node)]
         judge.check_disk_use(self.verdict, watched, nemesis.past, self.options.load.time_limit_s)
 
-    def check_disks(self) -> None:
-        members = [node for node in self.driver.nodes if node.member]
+    def replica_flags(self) -> list[str]:
         # Tiered logs are not compacted locally, and each may begin anywhere in what is copied
         # (G-TIER-LOCAL). That the store has the rest is shown by the last reads. Those may
         # have come from the store, so the local records are also compared with the history.
-        flags = ["--retention-ms", "0", "--history", self.path("history.edn")] \
+        return ["--retention-ms", "0", "--history", self.path("history.edn")] \
             if "tiered" in self.options.features else self.workload.removal_flags()
+
+    def check_disks(self) -> None:
+        members = [node for node in self.driver.nodes if node.member]
         brokers = [node for node in members if node.is_broker]
-        replicas.check_logs(self.verdict, brokers, self.options.directory, self.assigned, flags,
+        replicas.check_logs(self.verdict, brokers, self.options.directory, self.assigned,
+                            self.replica_flags(),
                             self.options.load.workload in RECORDS and len(brokers) > 1)
         self.check_metadata(members)
 
@@ -287,8 +290,9 @@ class Trial:
     def leader_flags(self, watcher: Watcher) -> list[str]:
         return judge.leader_flags(watcher, GROUP)
 
-    def start_flags(self, stopped_s: float) -> list[str]:
-        """A tiered replica may begin anywhere in what is copied (G-TIER-LOCAL)."""
+    def removal_flags(self, nemesis: Nemesis, stopped_s: float) -> list[str]:
+        """Tells jepsen-check what was removed, and what the faults allow to be.
+        A tiered replica may begin anywhere in what is copied (G-TIER-LOCAL)."""
         if not self.workload.deletes or "tiered" in self.options.features:
             return []
         return replicas.start_flags([one for one in self.driver.brokers if one.member], stopped_s)
@@ -305,7 +309,7 @@ class Trial:
     def keep_disks(self) -> None:
         for node in self.driver.nodes:
             must("cp", "-a", "--sparse=always", node.disk.path, self.path(node.name))
-        if "tiered" in self.options.features:
+        if os.path.exists(object_store.root()):
             must("cp", "-a", object_store.root(), self.path("bucket"))
 
     def judge(self, nemesis: Nemesis, watcher: Watcher) -> None:
@@ -321,7 +325,8 @@ class Trial:
         judge.check_probes(self.verdict, history, self.fault_may_last)
         counts = judge.check_history(self.verdict, self.workload, history, [
             *judge.clock_flags(nemesis.past, self.driver, watcher.holders),
-            *self.leader_flags(watcher), *self.start_flags(stopped_s)], self.has_partial_reads())
+            *self.leader_flags(watcher), *self.removal_flags(nemesis, stopped_s)],
+            self.has_partial_reads())
         judge.check_damage(self.verdict, history, nemesis.past, self.driver.nodes)
         if all(map(self.driver.is_craft, self.driver.nodes)):
             judge.check_refusals(self.verdict, history, nemesis.past, options.load.flags)

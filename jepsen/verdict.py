@@ -22,7 +22,8 @@ A check is INVALID if:
                        local record is not the one that was acknowledged or read at its offset
   damage               a consumer got a batch that fails its CRC, and not from a replica that
                        rot had damaged (without rot, librdkafka's consumers report it as
-                       no-writer-of-value)
+                       no-writer-of-value); with admin: a node reported damage
+  admin                60 s after the recovery a move between disks or a recall has not finished
   bucket               with tiered: 60 s after the last reads a record is not copied, or the
                        store has an orphan or lacks an object that a manifest lists
   metadata             two nodes have different metadata at the same offset
@@ -193,6 +194,8 @@ def check_history(verdict: Verdict, workload: Workload, history: str,
         text = summary(found)
         if "retained" in found["counts"]:
             text += "; the last reads have {retained} of {records} records".format(**counts)
+        if "unsynced-lost" in found["counts"]:
+            text += f"; {counts['unsynced-lost']} unsynced records were lost, as is allowed"
         kinds = {kind for kind, one in found["types"].items() if not one["allowed"]}
         verdict.add(name, UNKNOWN if partial_reads and kinds <= UNREAD else run.returncode, text,
                     found)
@@ -256,12 +259,18 @@ def check_floors(verdict: Verdict, floors: Floors, found: Floors) -> None:
                           for name, have in asdict(found).items()))
 
 
-def check_nodes(verdict: Verdict, deaths: list[Death], logs: dict[str, str]) -> None:
-    """Nodes end only as they are told to, and report no error in their code (G-NO-CRASH)."""
-    wrong = [str(death) for death in deaths]
+def logged(pattern: re.Pattern[str], logs: dict[str, str]) -> list[str]:
+    """The first few matching lines of each node."""
+    found = []
     for name, path in logs.items():
         with open(path, encoding="utf-8", errors="replace") as log:
-            wrong += [f"{name}: {line.strip()}" for line in log if FATAL_LINES.search(line)][:3]
+            found += [f"{name}: {line.strip()}" for line in log if pattern.search(line)][:3]
+    return found
+
+
+def check_nodes(verdict: Verdict, deaths: list[Death], logs: dict[str, str]) -> None:
+    """Nodes end only as they are told to, and report no error in their code (G-NO-CRASH)."""
+    wrong = [str(death) for death in deaths] + logged(FATAL_LINES, logs)
     verdict.add("nodes", INVALID if wrong else VALID,
                 "; ".join(wrong) or "none ended by itself, and all stopped when told to")
 

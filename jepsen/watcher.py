@@ -58,6 +58,7 @@ class Watcher:
         while not self.stopping.wait(PERIOD_S):
             turn += 1
             self.note_down()
+            self.note_dead_leaders()
             for nodes, look in ((self.driver.brokers, self.look_at_topics),
                                 (self.driver.controllers, self.look_at_quorum)):
                 up = [node for node in nodes if node.process is not None and node.member]
@@ -71,6 +72,14 @@ class Watcher:
         for broker in (node for node in self.driver.brokers if node.process is None):
             for epochs in self.epochs.values():
                 epochs.note_down(broker.id, self.now_s())
+
+    def note_dead_leaders(self) -> None:
+        """A node that does not run leads nothing, though nobody may be left to report that."""
+        down = {node.id for node in self.driver.nodes if node.process is None}
+        for name, leader in self.now.items():
+            node = -1 if leader.node in down else leader.node
+            if node != self.past[name][-1].node:
+                self.past[name].append(Leader(node, leader.epoch, self.now_s()))
 
     def look_at_topics(self, broker: Node) -> None:
         asked_s = self.now_s()

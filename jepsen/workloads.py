@@ -1,6 +1,6 @@
 """The workloads: what jepsen-client is told for each, and how its history is checked."""
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 GROUP = "jepsen-group"  # of the consumers, behind the prefix
 OFFSETS_TOPIC = "__consumer_offsets"
@@ -21,6 +21,10 @@ def key_of(partition: str) -> int | None:
     return 2 * int(found[1]) + int(found[2]) if found else None
 
 
+def partition_of_key(key: int) -> str:
+    return f"t{key // 2}-{key % 2}"
+
+
 def partition_of_group(group: str, partitions: int) -> str:
     """By Java's String.hashCode(), for a name in ASCII."""
     code = 0
@@ -38,6 +42,10 @@ class Workload:
     deletes: bool = False
     compacts: bool = False
     needs_features: bool = False  # of the newest release, from the start
+
+    def with_removals(self) -> "Workload":
+        """For faults that may remove records, which Jepsen's rules do not allow."""
+        return replace(self, checks=tuple(one for one in self.checks if one not in KAFKA))
 
     def removal_flags(self) -> list[str]:
         """Tells jepsen-check what the topics may remove (X-DELETED, X-COMPACTED)."""

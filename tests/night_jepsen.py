@@ -2,6 +2,7 @@
 """One step of the night: a partition test with the next row of a matrix of jepsen/run's switches.
 
     tests/night_jepsen.py SEED [OPTION…]     the options are added to those of jepsen/run
+    tests/night_jepsen.py SEED --only OPTION…     these options in place of a row
 
 Consecutive seeds go through all rows. The fault profile, the site and the drawn features change
 with the seed, too. A valid result is deleted; "unknown" counts as a finding, as nothing was shown.
@@ -51,11 +52,13 @@ def options(seed: int) -> list[str]:
 def main() -> int:
     if len(sys.argv) < 2 or not sys.argv[1].isdecimal():
         sys.exit(__doc__)
-    if "--java" in sys.argv and \
+    if {"--java", "java"} & {*sys.argv} and \
             subprocess.run([f"{ROOT}/scripts/kafka-tool.sh", "--fetch"]).returncode == SKIPPED:
         return SKIPPED
     out = os.path.join(os.environ.get("CRAFT_TEST_DIR", f"{ROOT}/build/night/jepsen"), sys.argv[1])
-    command = ["jepsen/run", *options(int(sys.argv[1])), "--out", out, *sys.argv[2:]]
+    words = ["--seed", sys.argv[1], "--time-limit", str(TIME_LIMIT_S), *sys.argv[3:]] \
+        if sys.argv[2:3] == ["--only"] else [*options(int(sys.argv[1])), *sys.argv[2:]]
+    command = ["jepsen/run", "--out", out, *words]
     if TIERED in command and os.geteuid() != 0:
         command.remove(TIERED)
     print(shlex.join(command), flush=True)

@@ -47,6 +47,11 @@ def end_to_end(name: str, needs: str = "", **env: str) -> Step:
                 needs=needs, env={"CRAFT_BIN": "build/opt/bin", **env})
 
 
+def partition_test(name: str, options: str, needs: str = "") -> Step:
+    return Step("jepsen-" + name, ["tests/night_jepsen.py", "SEED", "--only", "--rate", "40",
+                                   *options.split()], 1, needs=f"root {needs}")
+
+
 def fuzzers() -> list[Step]:
     names = [file.removesuffix(".c") for file in sorted(os.listdir(f"{ROOT}/tests/fuzz"))
              if file.startswith("fuzz_") and file.endswith(".c")]
@@ -78,6 +83,10 @@ STEPS = [
     *fuzzers(),
     Step("jepsen-matrix", ["tests/night_jepsen.py", "SEED"], 1),
     Step("java-jepsen", ["tests/night_jepsen.py", "SEED", "--java"], 1, needs=f"root {JAVA}"),
+    partition_test("admin", "--nemesis admin --workload append,txn --draw --bin build/asan/bin"),
+    partition_test("admin-kills", "--nemesis admin,kill,term --workload append,txn,compact,queue "
+                   "--draw --bin build/asan/bin"),
+    partition_test("blackout", "--nemesis blackout --workload append,txn --with java", JAVA),
 
     Step("older-releases", ["sh", "-c", "tests/e2e/released/builds.py && tests/run.py "
                             "e2e/test_released_nodes e2e/test_journal e2e/test_migrate_checks "

@@ -29,6 +29,33 @@ struct replica_start {
     int64_t time_ms;
 };
 
+/* At that time of the history DeleteRecords was sent for what is below the offset. */
+struct deletion {
+    int64_t key;
+    int64_t offset;
+    int64_t time_ms;
+};
+
+/* Between these times of the history a broker may have applied this retention.ms to the key. */
+struct retention {
+    int64_t key;
+    int64_t from_ms;
+    int64_t to_ms;
+    int64_t retention_ms;
+};
+
+/* The key's log start offset after the last reads. */
+struct log_start {
+    int64_t key;
+    int64_t offset;
+};
+
+/* All brokers lost power at `cut_ms` of the history. They had synced all up to `synced_ms`. */
+struct blackout {
+    int64_t synced_ms;
+    int64_t cut_ms;
+};
+
 /* What the command line said. */
 struct check_options {
     const char *const *paths; /* ends with NULL */
@@ -51,6 +78,14 @@ struct check_options {
     uint32_t one_leader_count;
     struct replica_start *starts;
     uint32_t start_count;
+    struct deletion *deletions;
+    uint32_t deletion_count;
+    struct retention *retentions;
+    uint32_t retention_count;
+    struct log_start *log_starts;
+    uint32_t log_start_count;
+    struct blackout *blackouts;
+    uint32_t blackout_count;
     const char *compacted[16]; /* topics */
     uint32_t compacted_count;
     int64_t min_acks; /* -1: no floor */

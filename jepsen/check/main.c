@@ -44,6 +44,10 @@ enum {
     OPTION_PARTIAL_READS,
     OPTION_UNKNOWN_FAULTS,
     OPTION_REPLICA_START,
+    OPTION_DELETED,
+    OPTION_KEY_RETENTION,
+    OPTION_LOG_START,
+    OPTION_BLACKOUT,
     OPTION_ACKS,
     OPTION_POLLS,
     OPTION_OPERATIONS
@@ -65,6 +69,10 @@ static const struct option long_options[] = {
     {"partial-reads", no_argument, NULL, OPTION_PARTIAL_READS},
     {"unknown-faults", no_argument, NULL, OPTION_UNKNOWN_FAULTS},
     {"replica-start", required_argument, NULL, OPTION_REPLICA_START},
+    {"deleted", required_argument, NULL, OPTION_DELETED},
+    {"retention", required_argument, NULL, OPTION_KEY_RETENTION},
+    {"log-start", required_argument, NULL, OPTION_LOG_START},
+    {"blackout", required_argument, NULL, OPTION_BLACKOUT},
     {"min-acks", required_argument, NULL, OPTION_ACKS},
     {"min-polls", required_argument, NULL, OPTION_POLLS},
     {"min-operations", required_argument, NULL, OPTION_OPERATIONS},
@@ -97,6 +105,14 @@ static void usage(FILE *out)
           "  --unknown-faults    retained: there may have been faults that the history lacks\n"
           "  --replica-start KEY,OFFSET,TIME\n"
           "                      retained: by then a replica of the key began at this offset\n"
+          "  --deleted KEY,OFFSET,TIME\n"
+          "                      retained: then DeleteRecords was sent for this offset\n"
+          "  --retention KEY,FROM,TO,MS\n"
+          "                      retained: then the key may have had this retention.ms\n"
+          "  --log-start KEY,OFFSET\n"
+          "                      retained: neither of these two has removed anything from here on\n"
+          "  --blackout SYNCED,CUT\n"
+          "                      retained: a power cut may have lost what was written in between\n"
           "  --min-acks N        fewer acknowledged values prove nothing: the run is \"empty\"\n"
           "  --min-polls N       likewise polls that returned something\n"
           "  --min-operations N  likewise operations\n\n"
@@ -161,6 +177,74 @@ static void add_start(struct check_options *options, const char *text)
         (struct replica_start){numbers[0], numbers[1], numbers[2]};
 }
 
+static void add_deletion(struct check_options *options, const char *text)
+{
+    int64_t numbers[3];
+    read_numbers(text, numbers, ARRAY_LEN(numbers), "--deleted takes KEY,OFFSET,TIME, not ");
+    options->deletions =
+        array_room(options->deletions, options->deletion_count, sizeof *options->deletions);
+    options->deletions[options->deletion_count++] =
+        (struct deletion){numbers[0], numbers[1], numbers[2]};
+}
+
+static void add_retention(struct check_options *options, const char *text)
+{
+    int64_t numbers[4];
+    read_numbers(text, numbers, ARRAY_LEN(numbers), "--retention takes KEY,FROM,TO,MS, not ");
+    options->retentions =
+        array_room(options->retentions, options->retention_count, sizeof *options->retentions);
+    options->retentions[options->retention_count++] =
+        (struct retention){numbers[0], numbers[1], numbers[2], numbers[3]};
+}
+
+static void add_log_start(struct check_options *options, const char *text)
+{
+    int64_t numbers[2];
+    read_numbers(text, numbers, ARRAY_LEN(numbers), "--log-start takes KEY,OFFSET, not ");
+    options->log_starts =
+        array_room(options->log_starts, options->log_start_count, sizeof *options->log_starts);
+    options->log_starts[options->log_start_count++] = (struct log_start){numbers[0], numbers[1]};
+}
+
+static void add_blackout(struct check_options *options, const char *text)
+{
+    int64_t numbers[2];
+    read_numbers(text, numbers, ARRAY_LEN(numbers), "--blackout takes SYNCED,CUT, not ");
+    options->blackouts =
+        array_room(options->blackouts, options->blackout_count, sizeof *options->blackouts);
+    options->blackouts[options->blackout_count++] = (struct blackout){numbers[0], numbers[1]};
+}
+
+/* The options that tell what the harness did or saw. Each may be repeated. */
+static void take_observation(struct check_options *options, int option)
+{
+    switch (option) {
+    case OPTION_CLOCK:
+        add_clock(options, optarg);
+        break;
+    case OPTION_ONE_LEADER:
+        add_one_leader(options, optarg);
+        break;
+    case OPTION_REPLICA_START:
+        add_start(options, optarg);
+        break;
+    case OPTION_DELETED:
+        add_deletion(options, optarg);
+        break;
+    case OPTION_KEY_RETENTION:
+        add_retention(options, optarg);
+        break;
+    case OPTION_LOG_START:
+        add_log_start(options, optarg);
+        break;
+    case OPTION_BLACKOUT:
+        add_blackout(options, optarg);
+        break;
+    default:
+        exit(VERDICT_UNKNOWN); /* getopt has said why */
+    }
+}
+
 static void take_option(struct check_options *options, int option)
 {
     switch (option) {
@@ -202,20 +286,11 @@ static void take_option(struct check_options *options, int option)
         options->compacts = true;
         options->delete_retention_ms = number_of(optarg);
         break;
-    case OPTION_CLOCK:
-        add_clock(options, optarg);
-        break;
-    case OPTION_ONE_LEADER:
-        add_one_leader(options, optarg);
-        break;
     case OPTION_PARTIAL_READS:
         options->partial_reads = true;
         break;
     case OPTION_UNKNOWN_FAULTS:
         options->unknown_faults = true;
-        break;
-    case OPTION_REPLICA_START:
-        add_start(options, optarg);
         break;
     case OPTION_ACKS:
         options->min_acks = number_of(optarg);
@@ -227,7 +302,7 @@ static void take_option(struct check_options *options, int option)
         options->min_operations = number_of(optarg);
         break;
     default:
-        exit(VERDICT_UNKNOWN); /* getopt has said why */
+        take_observation(options, option);
     }
 }
 
@@ -254,6 +329,10 @@ int main(int argc, char **argv)
             mem_free(options.clocks);
             mem_free(options.starts);
             mem_free(options.one_leaders);
+            mem_free(options.deletions);
+            mem_free(options.retentions);
+            mem_free(options.log_starts);
+            mem_free(options.blackouts);
             return (int)verdict;
         }
     }

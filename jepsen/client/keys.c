@@ -95,6 +95,16 @@ void keys_saw(struct keys *keys, int key, int64_t offset, bool sent)
     pthread_mutex_unlock(&keys->lock);
 }
 
+int64_t keys_forget(struct keys *keys, int key)
+{
+    pthread_mutex_lock(&keys->lock);
+    struct key_state *state = &keys->states[key];
+    int64_t highest = max_i64(state->sent, state->polled);
+    state->sent = state->polled = -1;
+    pthread_mutex_unlock(&keys->lock);
+    return highest;
+}
+
 int keys_unread(struct keys *keys, int *out, int max)
 {
     int found = 0;

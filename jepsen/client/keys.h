@@ -58,6 +58,9 @@ void keys_renew(struct keys *keys, int old, int next);
 /* Offsets of operations that are done. */
 void keys_saw(struct keys *keys, int key, int64_t offset, bool sent);
 
+/* Forgets the key's offsets, and returns the highest. */
+int64_t keys_forget(struct keys *keys, int key);
+
 /* Keys of which something was acknowledged that nobody has read; returns how many. */
 int keys_unread(struct keys *keys, int *out, int max);
 

@@ -5,14 +5,19 @@
 #include "jepsen/client/admin.h"
 #include "jepsen/client/queue_draw.h"
 
-/* An ordinary operation, so its record has to be in the last reads. */
+/* An ordinary operation, so its record has to be in the last reads. Its offset replaces the known
+ * end of the log, which a power cut may have shortened. */
 static bool write_key(struct process *process, int key)
 {
     struct queue *queue = process->clients;
+    int64_t highest = keys_forget(&process->program->keys, key);
     queue->steps[0] = queue_draw_send(process, key);
     queue->count = 1;
     bool may_go_on = queue_operate(process);
     bool written = queue->ended == OP_OK;
+    if (!written || queue->steps[0].offset < 0) {
+        keys_saw(&process->program->keys, key, highest, true);
+    }
     if (!may_go_on) {
         process_crash(process);
     }

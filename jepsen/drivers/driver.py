@@ -4,6 +4,7 @@ Whatever speaks the Kafka protocol can be asked by `craft`, and whatever is a pr
 and paused: so a driver has to say how a node is formatted and started, and no more. What its
 cluster does in another way it overrides.
 """
+import contextlib
 import json
 import os
 import signal
@@ -352,6 +353,14 @@ class Driver(ABC):
         run = self.run_tool(list(words), timeout_s)
         if run.returncode != 0:
             raise Refused(run.stderr.strip() or run.stdout.strip())
+
+    def interrupt_after(self, seconds: int, *words: str) -> None:
+        """Like tell(), for a command whose work goes on without it."""
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            run = subprocess.run([CRAFT, *words, *self.access], capture_output=True, text=True,
+                                 timeout=seconds)
+            if run.returncode != 0:
+                raise Refused(run.stderr.strip() or run.stdout.strip())
 
     def topics(self, broker: Node) -> Any:
         """The topics as a broker knows them, with leaders, epochs and ISRs of their partitions."""

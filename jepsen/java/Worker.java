@@ -224,10 +224,17 @@ final class Worker extends Thread {
             key -> session.consumer.position(JepsenClient.partition(key)) >= program.ends.get(key));
     }
 
-    private boolean commitAs(String id) {
+    /** Each partition remembers the id's epoch, so each must accept it. Nobody reads these. */
+    private boolean commitAs(String id) throws Exception {
         var producer = Session.newProducer(options, id);
         try {
             producer.initTransactions();
+            producer.beginTransaction();
+            for (TopicPartition to : partitions(IntStream.range(0, KEYS).boxed().toList())) {
+                producer.send(
+                    new ProducerRecord<>(to.topic(), to.partition(), null, new byte[1])).get();
+            }
+            producer.abortTransaction();
             producer.beginTransaction();
             producer.send(new ProducerRecord<>(
                 JepsenClient.partition(JepsenClient.PROBE_KEY).topic(), new byte[1]));
@@ -244,11 +251,22 @@ final class Worker extends Thread {
         return true;
     }
 
+    /** Its offset replaces the known end of the log, which a power cut may have shortened. */
+    private boolean writeLast(int key) throws InterruptedException {
+        long end = program.ends.getAndSet(key, 0);
+        Operation.Step step = send(key);
+        boolean written = perform(operation(List.of(step)));
+        if (!written || step.offset < 0) {
+            program.saw(key, end - 1);
+        }
+        return written;
+    }
+
     private void finish() throws InterruptedException {
         program.finalNs.join();
         for (int i = index; i < KEYS; i += options.number("concurrency")) {
             int key = i;
-            boolean written = persist(() -> perform(operation(List.of(send(key)))));
+            boolean written = persist(() -> writeLast(key));
             probe("partition", JepsenClient.partition(key).toString(), written);
         }
         program.barrier.arriveAndAwaitAdvance();

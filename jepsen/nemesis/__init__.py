@@ -1,4 +1,6 @@
 """The faults: a file for each family, and schedule.py, which says when they come."""
+from nemesis.admin import Administration
+from nemesis.blackout import BLACKOUT
 from nemesis.clock import CLOCK
 from nemesis.damage import DAMAGE
 from nemesis.disk import DISK
@@ -22,8 +24,10 @@ FAMILIES: dict[str, Family] = {family.name: family for family in (
     PARTITION, LOSS, DELAYS, KILL, TERM, PAUSE, RESTART, STARVE, POWER, CLOCK, DISK,
     DAMAGE, MEMBERSHIP, AWAY, FREEZE, LOG_DIRS, ROT, STORE, UNCLEAN, POWER_ROLL, PARTIAL,
     BLIP, SHARED, DNS, RESTORE)}
+# These change what a test must show, so `--nemesis all` leaves them out.
+NAMED_ONLY = {family.name: family for family in (Administration().family(), BLACKOUT)}
 # During these the leaders may stay.
 MILD = {"loss", "delay", "starve", "clock", "disk", "membership", "freeze", "log-dirs", "rot",
-        "store", "partial", "blip", "shared", "dns"}
+        "store", "partial", "blip", "shared", "dns", "blackout"}
 OF_TIERS = {"store", "unclean"}  # they need the feature `tiered`
 OF_RECORDS = {*OF_TIERS, "power-roll"}  # they need a workload that writes records

@@ -150,3 +150,4 @@ class Family:
     missing: Callable[[], str | None] = lambda: None
     lasts_min_s: float = 0  # whatever the profile says: it has to outlast a timeout
     lasts_max_s: float = math.inf  # likewise: it has to end before a timeout
+    is_background: bool = False  # one fault lasts for the whole test, beside all others

@@ -11,7 +11,7 @@ from random import Random
 import disk
 from drivers.driver import Node, Refused
 from nemesis.fault import Family, Scene, Value
-from nemesis.process import hold, let_go, whom
+from nemesis.process import hold, start, whom
 from network import both_ways
 
 MISSED_DEADLINE_S = 30
@@ -71,7 +71,7 @@ def lose(scene: Scene, value: Value) -> None:
     nodes = scene.nodes(value)
     everybody = list(scene.network.machines)
     # The cable first: a dead machine does not say that its connections are closed.
-    scene.network.disturb("cut", "power " + str(value), both_ways(value["nodes"], everybody))
+    scene.network.disturb("cut", f"power {value['nodes']}", both_ways(value["nodes"], everybody))
     for node in nodes:
         scene.driver.pause(node)
     for node in nodes:
@@ -80,14 +80,17 @@ def lose(scene: Scene, value: Value) -> None:
     note_loss(scene, value)
 
 
-def regain(scene: Scene, value: Value) -> None:
-    wait_until_missed(scene, value)
+def reconnect(scene: Scene, value: Value) -> None:
+    """The machines are back, but their servers do not run yet."""
     for node in scene.nodes(value):
         node.disk.restart()
-    scene.network.restore("cut", "power " + str(value))
-    for node in scene.nodes(value):
-        scene.driver.start(node)
-    let_go(scene, value)
+    scene.network.restore("cut", f"power {value['nodes']}")
+
+
+def regain(scene: Scene, value: Value) -> None:
+    wait_until_missed(scene, value)
+    reconnect(scene, value)
+    start(scene, value)
 
 
 POWER = Family("power", {role: those(role) for role in (

@@ -1,7 +1,7 @@
 """An operator restores an old copy of one broker's disk. The others must keep their records.
 
 The copy is taken when the fault begins, and restored when it ends. With --durable all brokers lose
-power just before that, so the restored one may be the first to come back.
+power just before that, and the restored one comes back first.
 """
 from random import Random
 
@@ -10,7 +10,8 @@ from isolate import must
 from nemesis import power
 from nemesis.damage import put_back, take_copy
 from nemesis.fault import Family, Scene, Value
-from nemesis.process import hold, let_go, whom
+from nemesis.process import hold, start, whom
+from nemesis.store import wait_until
 
 
 def of_kind(is_stopped: bool, scene: Scene, rng: Random) -> Value | None:
@@ -37,13 +38,17 @@ def begin(scene: Scene, value: Value) -> None:
 def end(scene: Scene, value: Value) -> None:
     node, = scene.nodes(value)
     others = [one for one in scene.free() if one.is_broker] if scene.durable else []
-    outage = {"nodes": [one.name for one in (node, *others)], "quick": True}
+    outage = {"nodes": [one.name for one in (node, *others)]}
+    value["power_cut"] = [one.name for one in others]
     power.lose(scene, outage)
     node.disk.restart()
     put_back(node)
     must("sync", "--file-system", node.disk.path)
-    power.regain(scene, outage)
-    let_go(scene, value)
+    power.reconnect(scene, outage)
+    if others:
+        scene.driver.start(node)
+        wait_until(lambda: node.has_served)
+    start(scene, outage)
 
 
 RESTORE = Family("restore", {"snapshot": lambda scene, rng: of_kind(False, scene, rng),

@@ -63,20 +63,24 @@ class Nemesis:
         self.families = families
         self.history = scene.history
         self.active = scene.active
+        self.background: list[Fault] = []  # no schedule waits for these, or ends them
         self.past: list[Fault] = []
         self.deaths: list[Death] = []
+
+    def list_of(self, fault: Fault) -> list[Fault]:
+        return self.background if self.families[fault.family].is_background else self.active
 
     def begin(self, fault: Fault) -> None:
         fault.from_s = self.history.now_s()
         self.history.nemesis(f"start-{fault.family}", [fault.kind, fault.value])
         self.families[fault.family].begin(self.scene, fault.value)
-        self.active.append(fault)
+        self.list_of(fault).append(fault)
 
     def end(self, fault: Fault) -> None:
         self.families[fault.family].end(self.scene, fault.value)
         fault.to_s = self.history.now_s()
         self.history.nemesis(f"stop-{fault.family}", [fault.kind, fault.value])
-        self.active.remove(fault)
+        self.list_of(fault).remove(fault)
         self.past.append(fault)
 
     def end_due(self, now_s: float) -> None:
@@ -113,6 +117,8 @@ class Drawn:
 
     def __init__(self, profile: Profile, families: list[Family], seed: int,
                  lacks_leader_changes: Callable[[], bool] = lambda: False) -> None:
+        self.background = [family for family in families if family.is_background]
+        families = [family for family in families if not family.is_background]
         self.profile = profile
         self.lacks_leader_changes = lacks_leader_changes
         self.families = families
@@ -203,6 +209,9 @@ class Drawn:
 
     def due(self, nemesis: Nemesis, now_s: float) -> None:
         """Begins what is due."""
+        while self.background:
+            family = self.background.pop()
+            self.begin(nemesis, family, self.next_kind(family), now_s)
         if now_s < self.overdue_s:
             return
         if overdue := self.overdue(nemesis, now_s):
@@ -301,3 +310,5 @@ def trouble(nemesis: Nemesis, plan: Drawn | Swizzled | Replayed, until_s: float)
         plan.due(nemesis, now_s)
         time.sleep(0.02)
     nemesis.heal()
+    for fault in list(nemesis.background):
+        nemesis.end(fault)

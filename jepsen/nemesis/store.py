@@ -103,8 +103,8 @@ def elect(driver: Driver, broker: Node) -> bool:
     return bool(leaders) and not wanted
 
 
-def wait_until(condition: Callable[[], bool]) -> bool:
-    deadline = time.monotonic() + STEP_DEADLINE_S
+def wait_until(condition: Callable[[], bool], deadline_s: float = STEP_DEADLINE_S) -> bool:
+    deadline = time.monotonic() + deadline_s
     while time.monotonic() < deadline:
         try:
             if condition():

@@ -193,7 +193,7 @@ class RunningTrial(Trial):
     def leader_flags(self, watcher: Watcher) -> list[str]:
         return ["--unknown-faults", *leader_flags(watcher, self.cluster.prefix + GROUP)]
 
-    def start_flags(self, stopped_s: float) -> list[str]:
+    def removal_flags(self, nemesis: Nemesis, stopped_s: float) -> list[str]:
         return []
 
     def keep_disks(self) -> None:

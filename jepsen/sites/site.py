@@ -3,17 +3,19 @@ import argparse
 from collections.abc import Callable
 
 import isolate
+from admin_trial import AdminTrial
+from blackout_trial import BlackoutTrial
 from features import Control
 from lasting import kinds
 from lasting.trial import LastingTrial
-from nemesis import FAMILIES
+from nemesis import FAMILIES, NAMED_ONLY
 from trial import Options, Trial
 
 
 class Site:
     where = "in local namespaces"  # for messages
     without_nemesis = "no faults"  # likewise
-    families = FAMILIES  # the faults that it has
+    families = FAMILIES | NAMED_ONLY  # the faults that it has
     control = Control.MACHINES  # says which features a test can have
     own_options: tuple[str, ...] = ()  # refused on all other sites
     refused_options: tuple[str, ...] = ()
@@ -27,4 +29,8 @@ class Site:
 
     def trial(self, options: Options) -> Trial:
         """Called within run()."""
+        if "admin" in options.nemesis:
+            return AdminTrial(options)
+        if "blackout" in options.nemesis:
+            return BlackoutTrial(options)
         return LastingTrial(options) if options.profile == kinds.PROFILE else Trial(options)

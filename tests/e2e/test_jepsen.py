@@ -9,7 +9,7 @@ from types import SimpleNamespace
 from typing import Any
 from unittest.mock import MagicMock, patch
 
-from lib import DIR, ROOT, SKIPPED, Skip, case, main
+from lib import BIN, DIR, ROOT, SKIPPED, Skip, case, main
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
 import disk as disks  # noqa: E402
@@ -20,11 +20,12 @@ import page  # noqa: E402
 import series  # noqa: E402
 from drivers.driver import Driver, Node  # noqa: E402
 from failure import Unusable  # noqa: E402
-from nemesis import damage, power_roll, preload  # noqa: E402
+from nemesis import damage, power_roll, preload, restore  # noqa: E402
 from nemesis.fault import Fault  # noqa: E402
 from nemesis.link import DELAYS  # noqa: E402
 from nemesis.schedule import PROFILES, Drawn  # noqa: E402
 from network import Network  # noqa: E402
+from watcher import Watcher  # noqa: E402
 
 
 class Told(Driver):
@@ -197,6 +198,20 @@ def who_stops_a_run_stops_all_its_tests() -> None:
     assert run.returncode == 143, run.returncode
 
 
+@case
+def a_short_test_with_administration_passes_its_checks() -> None:
+    """The one case with a whole test. It is too short for `floors`, which may be unknown."""
+    if reason := isolate.why_not():
+        raise Skip(reason)
+    run = subprocess.run(
+        [os.path.join(ROOT, "jepsen/run"), "--bin", BIN, "--out", os.path.join(DIR, "admin"),
+         *"--nemesis admin --controllers 1 --clients 1 --rate 30 --time-limit 12 --seed 1".split()],
+        text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    assert "INVALID" not in run.stdout, run.stdout
+    for check in "admin", "nodes", "replicas", "retained", "faults":
+        assert f"valid    {check}:" in run.stdout, run.stdout
+
+
 def history(*sends: tuple[str, int, float]) -> str:
     """A file with operations: type, partition, when."""
     path = os.path.join(DIR, "history.edn")
@@ -229,7 +244,7 @@ def quick_errors_and_silence_are_an_outage_on_the_page() -> None:
         ("invoke", 2, 2.25), ("ok", 2, 2.5), ("invoke", 2, 3.0), ("invoke", 1, 5.75),
         ("ok", 1, 6.0), ("ok", 2, 6.5), ("invoke", 3, 8.0), ("info", 3, 9.5)))
     progress = outages.Progress(found)
-    assert headline.outage(progress) == "Longest outage of a partition: 4.0 s, from 2 s. " \
+    assert headline.outage(progress) == "Longest outage of a partition: 4.0 s, from 2 s (t0-1). " \
         "Longest time without any write: 3.0 s, from 3 s."
     assert [max(second, default=0) for second in page.waits_ms(found, 10)] == \
         [0, 250, 4000, 4000, 4000, 4000, 4000, 0, 1500, 1500]
@@ -237,6 +252,63 @@ def quick_errors_and_silence_are_an_outage_on_the_page() -> None:
               Fault("clock", "jump", {}, 7, 8)]
     assert [row[5:] for row in headline.fault_rows(faults, progress, {})] == [
         ["3.0", "4.0", "0", "2"], ["2.0", "2.5", "0", "1"], ["1.5+", "1.5+", "0", ""]]
+
+
+@case
+def a_partition_that_nobody_tries_has_no_outage() -> None:
+    """One write to partition 2 times out, and the next is tried a minute later."""
+    steady = [(kind, 1, second + delay_s) for second in range(70)
+              for kind, delay_s in (("invoke", 0.0), ("ok", 0.25))]
+    found = series.writes(history(*steady, ("invoke", 2, 2.0), ("info", 2, 7.0),
+                                  ("invoke", 2, 67.0), ("ok", 2, 67.25)))
+    assert headline.outage(outages.Progress(found)) == "Longest outage of a partition: " \
+        "5.0 s, from 2 s (t1-0). The cluster as a whole never stopped."
+    assert [max(second) for second in page.waits_ms(found, 70)[7:9]] == [5000, 250]
+
+
+@case
+def a_node_that_does_not_run_is_not_shown_as_a_leader() -> None:
+    driver = Told([])
+    watcher = Watcher(driver, 0)
+    watcher.note("t0-0", 1, 5, [1, 2, 3])
+    for process in MagicMock(), None, None, MagicMock():
+        driver.brokers[0].process = process
+        watcher.note_dead_leaders()
+    assert [leader.node for leader in watcher.past["t0-0"]] == [1, -1, 1]
+    assert watcher.changes() == 0
+
+
+@case
+def a_restored_broker_serves_before_the_others_start() -> None:
+    nodes = {f"broker-{i}": MagicMock() for i in (1, 2, 3)}
+    for name, node in nodes.items():
+        node.name = name
+    events = []
+    scene = MagicMock(durable=True, nodes=lambda value: [nodes[name] for name in value["nodes"]],
+                      free=lambda: [nodes["broker-1"], nodes["broker-3"]])
+    scene.driver.start = lambda node: events.append(node.name)
+
+    def has_served(node: Node) -> bool:
+        events.append("served")
+        return True
+    type(nodes["broker-2"]).has_served = property(has_served)
+    fault = Fault("restore", "snapshot", {"nodes": ["broker-2"]}, 0, 1)
+    with patch.object(restore, "put_back"), patch.object(restore, "must"):
+        restore.end(scene, fault.value)
+    assert list(dict.fromkeys(events)) == ["broker-2", "served", "broker-1", "broker-3"]
+    assert headline.targets(fault) == "broker-2; broker-1, broker-3 lost power too"
+
+
+@case
+def what_the_checks_of_a_fault_cannot_judge_is_refused() -> None:
+    for words, reason in (("admin,power", "not with --nemesis power"),
+                          ("admin --workload eos", "not with --workload eos"),
+                          ("admin --brokers 2", "at least 3 brokers"),
+                          ("blackout --durable", "not with --durable"),
+                          ("blackout --with combined", "not with --with combined")):
+        run = subprocess.run([os.path.join(ROOT, "jepsen/run"), "--nemesis", *words.split()],
+                             text=True, capture_output=True)
+        assert run.returncode == 2 and reason in run.stderr, run.stderr
 
 
 @case

@@ -27,6 +27,7 @@ struct model_record {
     bool committed;         /* it was acknowledged or polled */
     bool failed;            /* its operation did not happen */
     bool replaced_for_good; /* by a committed record, or by a tombstone that may be */
+    bool unsynced;          /* it was acknowledged or polled just before a blackout */
     bool reported;
 };
 
@@ -88,6 +89,7 @@ struct model_log {
 };
 
 struct model_process {
+    int64_t first_ns; /* of its first operation */
     int64_t invoked_ns;
     int64_t rewound_ns; /* of a last reader: when it began */
     int64_t polled_ns;

@@ -60,7 +60,7 @@ static struct model_process *process_of(struct model *model, int64_t number)
     uint32_t at = index_of(&model->processes_by_number, number, &model->process_count, &is_new);
     if (is_new) {
         model->processes = array_room(model->processes, at, sizeof *model->processes);
-        model->processes[at] = (struct model_process){0};
+        model->processes[at] = (struct model_process){.first_ns = MODEL_NEVER};
     }
     return &model->processes[at];
 }
@@ -83,7 +83,8 @@ static struct model_record *record_of(struct model_log *log, int64_t value)
 /* Where records are removed, consumers begin at the start of each log that they are assigned. */
 static bool removes(const struct model *model)
 {
-    return model->options->deletes || model->options->compacts;
+    return model->options->deletes || model->options->compacts ||
+           model->options->deletion_count > 0 || model->options->retention_count > 0;
 }
 
 static struct model_position *position_of(struct model *model, struct model_process *process,
@@ -137,6 +138,27 @@ static struct model_record *commit(struct model *model, struct model_log *log,
     return record;
 }
 
+/* Whether the operation may tell of a part of a log that a blackout has removed (X-ALL-LOSSY): it
+ * ended after the last sync, and both its process and `since_ns` are from before the cut. */
+static bool spans_blackout(struct model *model, const struct op *op, int64_t since_ns)
+{
+    int64_t since_ms = max_i64(since_ns, process_of(model, op->process)->first_ns) / NS_PER_MS;
+    for (uint32_t i = 0; i < model->options->blackout_count; i++) {
+        const struct blackout *blackout = &model->options->blackouts[i];
+        if (since_ms < blackout->cut_ms && op->time / NS_PER_MS >= blackout->synced_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The operation does not prove that the record exists. A consumer that starts later does. */
+static bool is_unsynced(struct model *model, const struct op *op, const struct model_record *record)
+{
+    return !record->committed && record->sent_line != MODEL_NONE &&
+           spans_blackout(model, op, record->sent_ns);
+}
+
 static void take_send(struct model *model, const struct op *op, const struct part *part)
 {
     struct model_log *log = log_of(model, part->key);
@@ -145,7 +167,12 @@ static void take_send(struct model *model, const struct op *op, const struct par
     record->sent_line = (uint32_t)op->index;
     record->sent_ns = process_of(model, op->process)->invoked_ns;
     record->failed = op->type == OP_FAIL;
-    if (op->type == OP_OK || (has_offset && model->options->no_transactions)) {
+    bool is_acked = op->type == OP_OK || (has_offset && model->options->no_transactions);
+    if (is_unsynced(model, op, record)) {
+        record->unsynced = record->unsynced || is_acked;
+        /* Its transaction may end either way (X-LOST-COORDINATOR). */
+        record->failed = record->failed && model->options->no_transactions;
+    } else if (is_acked) {
         model->acks++;
         commit(model, log, record, part->offset, MODEL_NONE);
     } else if (has_offset && !record->committed) {
@@ -170,13 +197,18 @@ static void take_polled(struct model *model, const struct op *op, const struct p
     struct model_process *process = process_of(model, op->process);
     struct model_log *log = log_of(model, part->key);
     uint32_t line = (uint32_t)op->index;
-    struct model_record *record =
-        commit(model, log, record_of(log, part->value), part->offset, line);
+    struct model_record *record = record_of(log, part->value);
+    if (is_unsynced(model, op, record)) {
+        record->unsynced = true;
+    } else {
+        record = commit(model, log, record, part->offset, line);
+    }
     record->polled_line = record->polled_line == MODEL_NONE ? line : record->polled_line;
     if (process->is_last_reader) {
         record->last_reader = (uint32_t)(process - model->processes);
     }
-    if (part->offset == PART_NO_OFFSET) {
+    /* A consumer that lives through a blackout may be beyond the end of a log. */
+    if (part->offset == PART_NO_OFFSET || spans_blackout(model, op, 0)) {
         return;
     }
     bool is_first = log->polled_line != line;
@@ -302,7 +334,9 @@ void model_read(struct model *model)
     model->last_read_ns = -1;
     while (op_next(&model->edn, &op)) {
         if (op.type == OP_INVOKE) {
-            process_of(model, op.process)->invoked_ns = op.time;
+            struct model_process *process = process_of(model, op.process);
+            process->invoked_ns = op.time;
+            process->first_ns = min_i64(process->first_ns, op.time);
         }
         if (op.f == NAME_SEND || op.f == NAME_POLL || op.f == NAME_TXN) {
             take_parts(model, &op);

@@ -69,13 +69,53 @@ static int64_t clock_error_ms(const struct check_options *options, const struct 
     return ahead_ms + (options->compacts ? behind_ms : 0);
 }
 
+/* Whether an administrator had asked for the record's removal by then (X-DELETED). */
+static bool may_be_deleted(const struct check_options *options, const struct model_log *log,
+                           const struct model_record *record, int64_t time_ns)
+{
+    int64_t time_ms = time_ns / NS_PER_MS;
+    for (uint32_t i = 0; i < options->deletion_count; i++) {
+        const struct deletion *deletion = &options->deletions[i];
+        /* The response to a retry may have no offset. */
+        bool is_below = record->offset == MODEL_NEVER
+                            ? record->sent_ns / NS_PER_MS < deletion->time_ms
+                            : record->offset < deletion->offset;
+        if (deletion->key == log->name && deletion->time_ms <= time_ms && is_below) {
+            return true;
+        }
+    }
+    for (uint32_t i = 0; i < options->retention_count; i++) {
+        const struct retention *period = &options->retentions[i];
+        int64_t age_ms = min_i64(time_ms, period->to_ms) - record->sent_ns / NS_PER_MS;
+        if (period->key == log->name && period->from_ms <= time_ms &&
+            age_ms >= period->retention_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Deletion moves the log start. So it explains no hole, whatever it was allowed to remove. */
+static bool is_hole(const struct check_options *options, const struct model_log *log,
+                    const struct model_record *record)
+{
+    for (uint32_t i = 0; i < options->log_start_count; i++) {
+        if (options->log_starts[i].key == log->name) {
+            return !options->compacts && record->offset != MODEL_NEVER &&
+                   record->offset >= options->log_starts[i].offset;
+        }
+    }
+    return false;
+}
+
 static bool may_be_gone(const struct model *model, const struct model_log *log,
                         const struct model_record *record, int64_t time_ns, bool is_replaced)
 {
     const struct check_options *options = model->options;
     int64_t age_ms =
         (time_ns - record->sent_ns) / NS_PER_MS + clock_error_ms(options, log, record, time_ns);
-    if (options->deletes && age_ms >= options->retention_ms) {
+    if ((options->deletes && age_ms >= options->retention_ms) ||
+        may_be_deleted(options, log, record, time_ns)) {
         return true; /* X-DELETED */
     }
     bool has_expired = model_is_tombstone(record) && age_ms >= options->delete_retention_ms;
@@ -107,7 +147,8 @@ static void check_last_reads(struct model *model, struct model_log *log)
     for (uint32_t i = 0, passed = count_passed(model, log); i < passed; i++) {
         struct model_record *record = &log->records[i];
         if (record->committed && record->last_reader == MODEL_NONE &&
-            !may_be_gone(model, log, record, model->last_read_ns, record->replaced_for_good)) {
+            (is_hole(model->options, log, record) ||
+             !may_be_gone(model, log, record, model->last_read_ns, record->replaced_for_good))) {
             model_report(model, log, record, missing, MODEL_NONE);
             record->reported = true;
         }
@@ -189,7 +230,8 @@ static void check_resume(struct model *model, const struct model_log *log,
 static void check_log(struct model *model, struct model_log *log)
 {
     const struct check_options *options = model->options;
-    bool is_only_check = options->deletes || options->compacts || options->no_idempotent;
+    bool is_only_check = options->deletes || options->compacts || options->no_idempotent ||
+                         options->log_start_count > 0 || options->blackout_count > 0;
     qsort(log->records, log->record_count, sizeof *log->records, by_offset);
     find_replacements(log);
     for (uint32_t i = 0; is_only_check && i < log->record_count; i++) {
@@ -221,11 +263,13 @@ static void count(struct model *model)
     int64_t records = 0;
     int64_t retained = 0;
     int64_t resumes = 0;
+    int64_t unsynced_lost = 0;
     for (uint32_t at = 0; at < model->log_count; at++) {
         const struct model_log *log = &model->logs[at];
         resumes += log->resume_count;
         for (uint32_t i = 0; i < log->record_count; i++) {
             records += log->records[i].committed;
+            unsynced_lost += log->records[i].unsynced && !log->records[i].committed;
             retained += log->records[i].last_reader != MODEL_NONE;
         }
     }
@@ -234,6 +278,9 @@ static void count(struct model *model)
     report_count(model->report, "records", records);
     report_count(model->report, "retained", retained);
     report_count(model->report, "resumes", resumes);
+    if (model->options->blackout_count > 0) {
+        report_count(model->report, "unsynced-lost", unsynced_lost);
+    }
 }
 
 enum verdict check_retained(const struct check_options *options)

@@ -369,10 +369,80 @@ START_TEST(a_wrong_clock_excuses_only_the_records_of_its_time)
 }
 END_TEST
 
+START_TEST(delete_records_removes_only_what_it_named)
+{
+    static const struct history histories[] = {
+        {THREE LAST(6, "[1 21] [2 31]"), NULL},
+        {THREE LAST(6, "[2 31]"), "not-retained"},
+        {THREE POLL(5, "[1 21]") LAST(6, "[1 21] [2 31]"), NULL},
+        {THREE POLL(4, "[1 21]") LAST(6, "[1 21] [2 31]"), "poll-skip"},
+    };
+    struct deletion deletions[] = {{0, 1, 5000}, {1, 3, 0}};
+    expect((struct check_options){.deletions = deletions, .deletion_count = 2}, histories,
+           ARRAY_LEN(histories));
+}
+END_TEST
+
+START_TEST(a_short_retention_removes_only_while_it_is_set)
+{
+    static const struct history histories[] = {
+        {THREE LAST(60, "[2 31]"), NULL},
+        {THREE LAST(60, ""), "not-retained"},
+        {THREE POLL(11, "[1 21]") LAST(60, "[2 31]"), "poll-skip"},
+        {THREE POLL(12, "[2 31]") LAST(60, "[2 31]"), NULL},
+    };
+    struct retention periods[] = {{0, 11500, 12999, 10000}, {1, 0, 60000, 1}};
+    expect((struct check_options){.retentions = periods, .retention_count = 2}, histories,
+           ARRAY_LEN(histories));
+}
+END_TEST
+
+START_TEST(a_deletion_excuses_nothing_above_the_log_start)
+{
+    static const struct history histories[] = {
+        {THREE LAST(6, "[1 21] [2 31]"), NULL},
+        {THREE LAST(6, "[2 31]"), "not-retained"},
+        {THREE ENDS("fail", 4, 3, 41) LAST(6, ALL " [3 41]"), "G1a"},
+    };
+    struct check_options options = {.deletions = &(struct deletion){0, 3, 5000},
+                                    .deletion_count = 1,
+                                    .log_starts = &(struct log_start){0, 1},
+                                    .log_start_count = 1};
+    expect(options, histories, ARRAY_LEN(histories));
+}
+END_TEST
+
+/* X-ALL-LOSSY. 21 is acknowledged just before the sync, and 41 is sent just after the cut. */
+START_TEST(a_blackout_takes_only_the_unsynced_tail)
+{
+#define STARTS(s) OP(1, "invoke", "poll", s, "[[:poll]]")
+#define SYNCED "[0 11] [1 21]"
+    static const struct history histories[] = {
+        {THREE LAST(9, ALL), NULL},
+        {THREE LAST(9, SYNCED), NULL},
+        {THREE LAST(9, "[0 11]"), "not-retained"},
+        {THREE SENT(4, 2, 41) LAST(9, SYNCED " [2 41]"), NULL},
+        {THREE SENT(4, 2, 41) LAST(9, SYNCED), "not-retained"},
+        {THREE STARTS(3) POLL(5, ALL) POLL(6, "[0 11]") LAST(9, SYNCED), NULL},
+        {THREE STARTS(4) POLL(5, ALL) LAST(9, SYNCED), "not-retained"},
+        {THREE STARTS(4) POLL(5, ALL) POLL(6, "[0 11]") LAST(9, ALL), "nonmonotonic-poll"},
+        {THREE STARTS(3) ENDS("info", 4, 2, 41) POLL(5, "[2 41]") LAST(9, SYNCED), "not-retained"},
+        {THREE ENDS("fail", 3, 3, 41) LAST(9, ALL " [3 41]"), NULL},
+        {ENDS("fail", 2, 0, 11) LAST(9, "[0 11]"), "G1a"},
+        {THREE LAST(9, ALL " [3 31]"), "duplicate"},
+        {THREE ENDS("fail", 4, 3, 41) LAST(9, ALL " [3 41]"), "G1a"},
+    };
+    expect((struct check_options){.blackouts = &(struct blackout){2001, 4000}, .blackout_count = 1},
+           histories, ARRAY_LEN(histories));
+}
+END_TEST
+
 UNIT_MAIN("jepsen-check retained", everything_is_in_the_last_reads,
           each_copy_of_a_record_has_to_stay, a_send_without_an_outcome_may_be_missing,
           a_consumer_continues_at_the_committed_offset, only_a_deposed_leader_is_out_of_date,
           a_consumer_jumps_only_where_its_partition_moved, retention_removes_only_what_is_old,
           a_replica_begins_only_behind_old_records, compaction_keeps_the_last_record_of_each_key,
           a_wrong_clock_excuses_only_the_records_of_its_time, a_failed_operation_skips_nothing,
-          a_failed_operation_repeats_nothing, an_assigned_consumer_begins_at_its_start_offset)
+          a_failed_operation_repeats_nothing, an_assigned_consumer_begins_at_its_start_offset,
+          delete_records_removes_only_what_it_named, a_short_retention_removes_only_while_it_is_set,
+          a_deletion_excuses_nothing_above_the_log_start, a_blackout_takes_only_the_unsynced_tail)
