@@ -123,7 +123,7 @@ static enum err read_settings(struct daemon *d, const struct arguments *argument
                                             .jvm_options = arguments->jvm_options};
     TRY(daemon_settings_load(&source, d->settings, why));
     TRY(daemon_settings_check(d->settings, why));
-    jvm_options_apply(source.jvm_options);
+    jvm_options_apply(settings_str(d->settings, JVM_OPTIONS_SETTING));
     return ERR_NONE;
 }
 

@@ -51,7 +51,10 @@ static enum err keep_jvm_options(const char *options, struct settings *settings,
                                  struct arena *arena, struct buf *why)
 {
     if (options != NULL) {
-        TRY(settings_set(settings, slice_str(JVM_OPTIONS_SETTING), slice_str(options),
+        const char *of_file = settings_str(settings, JVM_OPTIONS_SETTING);
+        const char *all =
+            of_file == NULL ? options : arena_printf(arena, "%s %s", of_file, options);
+        TRY(settings_set(settings, slice_str(JVM_OPTIONS_SETTING), slice_str(all),
                          "the JVM's options", why));
     }
     const char *path = jvm_jaas_path_of(settings, arena);

@@ -86,7 +86,7 @@
          "With flush.messages=1, small appends are durable in the journal and reach their segment "
          "later, in blocks of this size. Only on ext4. 0: each is written at once."),
     ACTS_INTERNAL("craft.jvm.options", PASSWORD, NULL, NULL, READ_ONLY, NULL,
-                  "Set by the node: the JVM options of its environment."),
+                  "System properties as in KAFKA_OPTS. The node appends those of its environment."),
     ACTS("craft.log.clock.skew.max.ms", LONG, "60000", "-1..", CLUSTER_WIDE, NULL,
          "A broker whose clock is further than this from those of the other nodes does not "
          "rely on it to delete by age. -1: it trusts its clock."),

@@ -102,6 +102,18 @@ def digest_md5_and_tls() -> None:
         tls(site, stores, port)
 
 
+def controller_needs_no_kafka_opts(site: Site, krb5: str, entry: str) -> None:
+    """Its unit has none, so `plan` must write them into its file."""
+    jaas, node = write(f"{site.dir}/named.conf", f"Named {{ {entry}; }};"), CONTROLLERS[0]
+    with kafka_opts(f"-Djava.security.krb5.conf={krb5} -Dzookeeper.sasl.clientconfig=Named"):
+        plan(site, "--rolling", "--jaas", jaas, "--write", f"{site.dir}/new",
+             "--controllers", site.address(node), "--controller-dir", site.dir,
+             lines="inter.broker.protocol.version=2.1\n")
+    os.replace(f"{site.dir}/new/controller-{node}.properties", site.settings(node))
+    site.nodes[node].start()
+    site.nodes[node].wait_for_line("caught up")
+
+
 @case
 def kerberos() -> None:
     service, broker = f"zookeeper/127.0.0.1@{kdc.REALM}", f"kafka/broker@{kdc.REALM}"
@@ -114,15 +126,17 @@ def kerberos() -> None:
         krb5 = kdc.ENV["KRB5_CONFIG"]
         with with_sasl(os.path.join(DIR, "with-kerberos"), jaas,
                        "kerberos.removeHostFromPrincipal=true",
-                       "kerberos.removeRealmFromPrincipal=true", krb5=krb5) as server, \
-                Site("gssapi", server) as site, kafka_opts(f"-Djava.security.krb5.conf={krb5}"):
-            for client, cause in ((entry("eve", f"eve@{kdc.REALM}"), "denies access"),
-                                  (entry("eve", broker), "there is no ticket")):
-                write(site.jaas, f"Client {{ {client}; }};")
-                said = plan(site, "--jaas", site.jaas, status=FAILED)
-                assert cause in said, said
-            write(site.jaas, f"Client {{ {entry('kafka', broker)} serviceName=kafka; }};")
-            there_and_back(site, "--jaas", site.jaas, "--zookeeper", site.connect)
+                       "kerberos.removeRealmFromPrincipal=true", krb5=krb5) as server:
+            with Site("gssapi", server) as site, kafka_opts(f"-Djava.security.krb5.conf={krb5}"):
+                for client, cause in ((entry("eve", f"eve@{kdc.REALM}"), "denies access"),
+                                      (entry("eve", broker), "there is no ticket")):
+                    write(site.jaas, f"Client {{ {client}; }};")
+                    said = plan(site, "--jaas", site.jaas, status=FAILED)
+                    assert cause in said, said
+                write(site.jaas, f"Client {{ {entry('kafka', broker)} serviceName=kafka; }};")
+                there_and_back(site, "--jaas", site.jaas, "--zookeeper", site.connect)
+            with Site("rolling", server) as site:
+                controller_needs_no_kafka_opts(site, krb5, entry("kafka", broker))
     finally:
         centre.terminate()
         centre.wait(30)

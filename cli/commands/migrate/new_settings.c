@@ -138,6 +138,38 @@ static void check_ports(struct migration *m, const struct migrate_broker *broker
     }
 }
 
+/* ---- the JVM's options ---- */
+
+/* craft's units do not have the brokers' KAFKA_OPTS, so the file gets what nodes authenticate by.
+ */
+static void add_jvm_options(struct migration *m, struct node_file *file)
+{
+    static const struct {
+        const char *name;
+        bool is_for_zookeeper;
+    } needed[] = {
+        {"java.security.krb5.conf", false},
+        {"zookeeper.sasl.client", true},
+        {"zookeeper.sasl.client.username", true},
+        {"zookeeper.sasl.clientconfig", true},
+    };
+    struct arena *arena = &m->cli->arena;
+    const char *options = jvm_options_of_environment(JVM_OF_NODE, arena);
+    const char *kept = "";
+    for (size_t i = 0; i < ARRAY_LEN(needed); i++) {
+        const char *value = jvm_property(options, needed[i].name, arena);
+        if (value != NULL && (m->is_rolling || !needed[i].is_for_zookeeper)) {
+            kept = arena_printf(arena, "%s%s-D%s=%s", kept, kept[0] == '\0' ? "" : " ",
+                                needed[i].name, value);
+        }
+    }
+    if (kept[0] != '\0') {
+        (void)settings_lines_add(&file->lines, slice_str(JVM_OPTIONS_SETTING), slice_str(kept));
+        migrate_find(&m->findings, MIGRATE_CHANGE, slice_str(file->name),
+                     "craft's units do not have KAFKA_OPTS: add " JVM_OPTIONS_SETTING "=%s", kept);
+    }
+}
+
 /* ---- monitoring ---- */
 
 /* Each file gets another port, because the nodes may share a machine. */
@@ -301,6 +333,7 @@ static struct new_settings make(struct migration *m, bool writes)
         }
         files[i] = (struct node_file){arena_printf(&cli->arena, "broker-%" PRId32, broker->id),
                                       migrate_convert_broker(&conversion, broker)};
+        add_jvm_options(m, &files[i]);
         size_t stops = m->findings.stops;
         check_start(m, broker->file, &files[i].lines, writes);
         do_brokers_start &= stops == m->findings.stops;

@@ -31,7 +31,8 @@ static bool have_same_dirs(char *const *a, char *const *b)
 }
 
 /* The broker will register with its own credentials, which need not be this command's. */
-static enum err try_zookeeper(struct machine *machine, struct buf *why)
+static enum err try_zookeeper(struct machine *machine, const struct settings *of_file,
+                              struct buf *why)
 {
     struct migrate_credentials credentials = {.kerberos = NULL};
     struct migrate_zookeeper *z = NULL;
@@ -41,7 +42,10 @@ static enum err try_zookeeper(struct machine *machine, struct buf *why)
     const struct migrate_change probe[] = {{MIGRATE_MAKE, path, slice_str("")},
                                            {MIGRATE_REMOVE, path, SLICE_NULL}};
     if (machine->craft.unit != NULL) {
-        TRY(settings_set(settings, slice_str(JVM_OPTIONS_SETTING), slice_str(""), "the unit", why));
+        const char *options = settings_str(of_file, JVM_OPTIONS_SETTING);
+        TRY(settings_set(settings, slice_str(JVM_OPTIONS_SETTING),
+                         slice_str(options == NULL ? "" : options), "the unit", why));
+        jvm_options_apply(options);
     }
     enum err e = migrate_credentials_of_node(&credentials, settings, why);
     e = e == ERR_NONE ? migrate_zookeeper_open(&credentials.options, &z, why) : e;
@@ -83,7 +87,7 @@ static void check_start(struct machine *machine, struct migrate_findings *findin
                            ? NULL
                            : jvm_options_of_environment(JVM_OF_NODE, &cli->arena)};
     migrate_check_start(&check, findings);
-    if (machine->m->is_rolling && try_zookeeper(machine, &cli->why) != ERR_NONE) {
+    if (machine->m->is_rolling && try_zookeeper(machine, fresh.settings, &cli->why) != ERR_NONE) {
         migrate_find(findings, MIGRATE_STOP, slice_str(file),
                      "the broker could not register in ZooKeeper: %.*s",
                      SLICE_ARG(buf_slice(&cli->why)));

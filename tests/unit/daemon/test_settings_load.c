@@ -415,6 +415,19 @@ START_TEST(a_jvm_option_that_restricts_is_refused)
 }
 END_TEST
 
+START_TEST(jvm_options_of_the_environment_add_to_those_of_the_file)
+{
+    struct site s;
+    site_init(&s);
+    s.jvm_options = "-Dboth=environment";
+    ck_assert_int_eq(load(&s, "craft.jvm.options=-Donly=file -Dboth=file"), ERR_NONE);
+    const char *options = settings_str(s.settings, JVM_OPTIONS_SETTING);
+    ck_assert_pstr_eq(jvm_property(options, "only", &s.arena), "file");
+    ck_assert_pstr_eq(jvm_property(options, "both", &s.arena), "environment");
+    site_fini(&s);
+}
+END_TEST
+
 START_TEST(every_variable_that_reaches_the_jvm_counts)
 {
     static const char *const names[] = {
@@ -473,4 +486,5 @@ UNIT_MAIN("settings_load", a_placeholder_of_a_named_provider_is_never_the_value,
           a_jaas_file_that_does_not_fit_is_refused,
           the_setting_counts_before_the_listeners_section_before_that_of_all,
           a_jvm_option_that_restricts_is_refused, every_variable_that_reaches_the_jvm_counts,
+          jvm_options_of_the_environment_add_to_those_of_the_file,
           a_tool_needs_only_the_providers_that_it_uses, a_listener_has_one_spelling)
