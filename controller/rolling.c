@@ -45,6 +45,11 @@ static void schedule(struct controller_rolling *r)
     net_timer_set(&r->timer, 0);
 }
 
+static bool is_calling(const struct controller_rolling *r)
+{
+    return r->activity == CALLING || r->activity == WRITING_FOR_JOB;
+}
+
 /* ---- jobs ---- */
 
 static struct rolling_job *pop(struct list *jobs)
@@ -115,7 +120,7 @@ static void drop_bridge(struct controller_rolling *r, enum err e)
     migrate_bridge_free(r->bridge);
     r->bridge = NULL;
     r->has_caught_up = false;
-    r->activity = r->activity == CALLING || r->activity == WRITING_FOR_JOB ? IDLE : r->activity;
+    r->activity = is_calling(r) ? IDLE : r->activity;
     fail_jobs(r, e);
 }
 
@@ -138,6 +143,11 @@ static void on_called(void *arg, const struct migrate_calls *calls)
     r->resign_at_ms = net_now_ms(r->options.loop) + RESIGN_MS;
     if (r->bridge == NULL) {
         return; /* watches of an earlier bridge */
+    }
+    /* A wait that our next calls have interrupted is no idle time. The bridge would read denied
+     * znodes again, which interrupts the next wait, and so on without end. */
+    if (calls->count == 0 && calls->fired.len == 0 && is_calling(r)) {
+        return;
     }
     if (!migrate_bridge_apply(r->bridge, calls) && r->activity == WRITING_FOR_JOB) {
         list_add_head(&r->ready, &r->current->node);

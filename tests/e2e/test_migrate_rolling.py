@@ -14,6 +14,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl
+
 from batches import batch
 from cli_lib import FAILED, craft
 from lib import BIN, ROOT, Skip, case, enter_own_network, http_get, main, metric, wait_for
@@ -473,6 +475,22 @@ def a_leader_with_a_hung_or_full_disk_gives_way() -> None:
         assert 'reason="a disk hangs"' in broker.log() and 'reason="a disk is full"' in broker.log()
         scene.client.set(STATE.format("t", 0), state(2, 1, [2]))
         wait_for(scene.is_registered, 30, "a new session, as a follower")
+
+
+@case
+def a_denied_znode_is_reported_and_the_rest_is_followed() -> None:
+    def is_reported() -> bool:
+        return "/config/users: its ACL" in craft("migrate", "status", *scene.words)[0]
+
+    with new_scene() as scene:
+        scene.client.create("/config/users", acl=[make_acl("world", "anyone", admin=True)])
+        scene.start_controller()
+        scene.start_broker()
+        scene.add_topic("t", 1)
+        wait_for(lambda: scene.produce("t") == 0, 30, "its leader")
+        assert is_reported()
+        scene.client.set_acls("/config/users", OPEN_ACL_UNSAFE)
+        wait_for(lambda: not is_reported(), 30, "the repaired ACL to be noticed")
 
 
 enter_own_network()
