@@ -8,7 +8,6 @@ what you type.
 import os
 import subprocess
 import sys
-from itertools import groupby
 
 from tree import ROOT, tracked
 
@@ -80,7 +79,8 @@ def main() -> None:
             not linted or passes([*ESLINT, *linted]),
             not shell or passes(["shellcheck", "--severity=warning", *shell])]
     # A folder at a time: programs of two folders may have the same name.
-    for _, paths in groupby(typed, lambda path: os.path.dirname(path)):
+    for folder in sorted({os.path.dirname(path) for path in typed}):
+        paths = [path for path in typed if os.path.dirname(path) == folder]
         good.append(passes([*MYPY, *paths]))
     if not all(good):
         raise SystemExit(1)

@@ -356,8 +356,7 @@ def create_tries_each_topic_and_says_what_is_less_durable() -> None:
         wide = [mirror.topic(f"wide{number}", 0) for number in range(2)]
         for topic in wide:
             assert OLD.grow(topic, 3) == Error.NONE
-        for words in [["--dry-run"], []]:
-            refusal = mirror.create(*words, status=1)
+        for refusal in mirror.create("--dry-run", status=1), mirror.create(status=1):
             assert all(f"{topic} cannot be copied" in refusal for topic in wide), refusal
         OLD.delete_topics(*wide)
         difference = f"{durable}: min.insync.replicas is 2 at the source, and 1 here"
