@@ -1,5 +1,6 @@
 """Histories in Jepsen's form: EDN, one operation a line."""
 import json
+import threading
 import time
 from typing import Any
 
@@ -19,11 +20,13 @@ class Writer:
     def __init__(self, path: str, start_ns: int) -> None:
         self.file = open(path, "w", encoding="utf-8", buffering=1)
         self.start_ns = start_ns
+        self.lock = threading.Lock()  # faults have threads, and the lines must be in time order
 
     def now_s(self) -> float:
         return (time.monotonic_ns() - self.start_ns) / 1e9
 
     def nemesis(self, what: str, value: Any) -> None:
-        time_ns = time.monotonic_ns() - self.start_ns
-        self.file.write(f"{{:process :nemesis, :type :info, :f :{what}, :value {edn(value)}, "
-                        f":time {time_ns}}}\n")
+        with self.lock:
+            time_ns = time.monotonic_ns() - self.start_ns
+            self.file.write(f"{{:process :nemesis, :type :info, :f :{what}, :value {edn(value)}, "
+                            f":time {time_ns}}}\n")

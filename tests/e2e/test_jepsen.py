@@ -4,6 +4,7 @@ import struct
 import subprocess
 import sys
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -20,6 +21,7 @@ import page  # noqa: E402
 import series  # noqa: E402
 from drivers.driver import Driver, Node  # noqa: E402
 from failure import Unusable  # noqa: E402
+from history import Writer  # noqa: E402
 from nemesis import damage, power_roll, preload, restore  # noqa: E402
 from nemesis.fault import Fault  # noqa: E402
 from nemesis.link import DELAYS  # noqa: E402
@@ -210,6 +212,16 @@ def a_short_test_with_administration_passes_its_checks() -> None:
     assert "INVALID" not in run.stdout, run.stdout
     for check in "admin", "nodes", "replicas", "retained", "faults":
         assert f"valid    {check}:" in run.stdout, run.stdout
+
+
+@case
+def threads_write_the_history_in_time_order() -> None:
+    writer = Writer(os.path.join(DIR, "threads.edn"), 0)
+    with ThreadPoolExecutor(4) as pool, writer.file:
+        list(pool.map(lambda size: writer.nemesis("admin", [0] * size), [100_000, 1] * 4))
+    times = [int(line.rpartition(" ")[2].rstrip("}"))
+             for line in Path(writer.file.name).read_text().splitlines()]
+    assert len(times) == 8 and times == sorted(times), times
 
 
 def history(*sends: tuple[str, int, float]) -> str:
