@@ -179,15 +179,30 @@ void broker_zookeeper_obey(struct broker_zookeeper *z, const struct broker_order
 
 /* ---- without the quorum ---- */
 
+static int64_t count_kafka(const struct broker *broker, struct metadata_ids ids)
+{
+    int64_t count = 0;
+    for (size_t i = 0; i < ids.count; i++) {
+        count += metadata_broker_is_on_zookeeper(broker->image, ids.items[i]);
+    }
+    return count;
+}
+
 /* The other brokers of craft are taken to be behind too. */
-static bool kafka_suffices(const struct broker *broker, struct slice topic, struct metadata_ids isr)
+static bool kafka_suffices(const struct broker *broker, struct slice topic, struct metadata_ids ids)
 {
     struct settings_view view = broker_settings_view(broker);
-    int64_t count = 0;
-    for (size_t i = 0; i < isr.count; i++) {
-        count += metadata_broker_is_on_zookeeper(broker->image, isr.items[i]);
-    }
-    return count >= settings_topic_long(&view, topic, "min.insync.replicas");
+    return count_kafka(broker, ids) >= settings_topic_long(&view, topic, "min.insync.replicas");
+}
+
+/* Replicas outside the ISR count too: they can rejoin under a leader of Kafka, but never under one
+ * that does not take its role. */
+static bool kafka_can_resume(const struct broker *broker, const struct broker_order *order)
+{
+    const struct metadata_partition *p = in_image(broker, order);
+    return kafka_suffices(broker, order->topic, order->isr) ||
+           (p != NULL && count_kafka(broker, order->isr) > 0 &&
+            kafka_suffices(broker, order->topic, metadata_replicas(p)));
 }
 
 /* How many more replicated partitions would take writes without this broker. Kafka's controller
@@ -199,8 +214,7 @@ static int64_t gain_of_leaving(struct broker_zookeeper *z)
     LIST_EACH(node, &z->pending)
     {
         const struct broker_order *order = &LIST_ENTRY(node, struct kept_order, node)->order;
-        gain += metadata_ids_contain(order->isr, broker->id) &&
-                kafka_suffices(broker, order->topic, order->isr);
+        gain += metadata_ids_contain(order->isr, broker->id) && kafka_can_resume(broker, order);
     }
     struct metadata_partition_iter it =
         metadata_partition_set(broker->image, METADATA_SET_BROKER(broker->id));

@@ -116,6 +116,21 @@ def a_broker_obeys_kafkas_controller_without_the_quorum() -> None:
         wait_for(lambda: scene.produce("other") == 0, 30, "the leadership that nobody took")
 
 
+@case
+def a_canary_leaves_for_a_kafka_replica_that_must_rejoin_the_isr() -> None:
+    """Broker 4 has restarted, and the canary cannot take the leadership that it got."""
+    with new_scene() as scene:
+        scene.client.create("/brokers/ids/4", scene.client.get("/brokers/ids/2")[0], ephemeral=True)
+        scene.broker.settings["min.insync.replicas"] = 2
+        lead_topics(scene)
+        scene.add_topic("t", 4, 1, 2)
+        wait_for(Path(scene.broker.path, "t-0").exists, 30, "its replica")
+        scene.controller.kill()
+        tell(scene, "t", 1, 1)
+        wait_for(lambda: not scene.is_registered(), 30, "the end of the session")
+        scene.broker.kill()
+
+
 def set_hosts(node: Node, text: str) -> None:
     """The node gets an /etc/hosts of its own."""
     if subprocess.run(["unshare", "--mount", "true"]).returncode != 0:
