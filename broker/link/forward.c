@@ -10,6 +10,7 @@
 #include "daemon/door.h"
 #include "proto/kafka/refusal.h"
 #include "proto/kafka/wire.h"
+#include "security/acl/groups.h"
 
 enum {
     ENVELOPE_VERSION = 0,
@@ -100,6 +101,11 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
         /* The controller is Apache Kafka's, or older. A closed connection would mean "retry". */
         struct wire_echo_saying saying = {header->api_version, e, SLICE_NULL, &f->req->arena};
         net_reply(f->req, wire_refusal(header->api_key, NULL, &saying, false));
+    } else if (e == ERR_PRINCIPAL_DESERIALIZATION_FAILURE) {
+        log_warn(f->forward->broker->log, "forward", "the controller cannot apply a group's DENY",
+                 "client=%s hint=\"set " ACL_GROUPS_SETTING " on all controllers\"",
+                 net_conn_peer(f->req->conn));
+        net_request_close(f->req);
     } else if (e != ERR_NONE) {
         const struct wire_api_info *api = wire_api(f->req->header.api_key);
         log_warn(f->forward->broker->log, "forward", "the controller did not respond",
@@ -111,13 +117,16 @@ static void on_answer(void *arg, enum err e, const void *response, struct net_re
 
 /* Who the client has proved to be, as Kafka's brokers tell it. Fails for a name longer than any
  * message holds: an issuer of tokens may let people choose theirs. */
-static enum err put_principal(const struct broker_forward_call *call, struct buf *out)
+static enum err put_principal(const struct broker *broker, const struct broker_forward_call *call,
+                              struct buf *out)
 {
+    bool needs_groups = broker->guard != NULL && acl_has_group_deny(broker->guard->authorizer,
+                                                                    broker->image, call->principal);
     struct wire_default_principal_data principal;
     wire_init(&wire_msg_default_principal_data, &principal);
     metadata_principal_split(call->principal, &principal.type, &principal.name);
     principal.token_authenticated = call->by_token;
-    buf_put_i16(out, PRINCIPAL_VERSION);
+    buf_put_i16(out, needs_groups ? ACL_GROUPS_PRINCIPAL_VERSION : PRINCIPAL_VERSION);
     return wire_encode(&wire_msg_default_principal_data, PRINCIPAL_VERSION, &principal, out);
 }
 
@@ -140,7 +149,7 @@ static bool send_enveloped(const struct broker *broker, const struct broker_forw
     struct wire_envelope_request envelope;
     struct buf principal = {0};
     uint8_t address[16];
-    if (put_principal(call, &principal) != ERR_NONE) {
+    if (put_principal(broker, call, &principal) != ERR_NONE) {
         log_warn(broker->log, "forward", "the client's principal is too long", "client=%s",
                  call->host);
         buf_fini(&principal);

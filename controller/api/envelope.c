@@ -7,10 +7,11 @@
 #include "controller/api/handlers.h"
 #include "controller/server_struct.h"
 #include "proto/kafka/lists.h"
+#include "security/acl/groups.h"
 
 /* The principal as "type:name", null for the one that everybody is without authentication. */
-static enum err read_principal(struct slice bytes, struct arena *arena, struct slice *out,
-                               bool *by_token)
+static enum err read_principal(struct slice bytes, bool has_groups, struct arena *arena,
+                               struct slice *out, bool *by_token)
 {
     struct wire_default_principal_data principal;
     struct reader r = reader_of(bytes);
@@ -18,6 +19,9 @@ static enum err read_principal(struct slice bytes, struct arena *arena, struct s
     *out = SLICE_NULL;
     if (slice_is_null(bytes)) {
         return ERR_NONE;
+    }
+    if (version == ACL_GROUPS_PRINCIPAL_VERSION && has_groups) {
+        version = 0;
     }
     if (r.bad || wire_decode(&wire_msg_default_principal_data, version,
                              slice_of(r.p, reader_left(&r)), arena, &principal) != ERR_NONE) {
@@ -50,8 +54,8 @@ static enum err read_origin(const struct rpc *outer, struct rpc *inner)
     inner->origin = daemon_header_cause(&inner->header);
     inner->origin.via = outer->header.client_id;
     inner->origin.host = read_address(envelope->client_host_address, arena);
-    return read_principal(envelope->request_principal, arena, &inner->origin.principal,
-                          &inner->by_token);
+    return read_principal(envelope->request_principal, outer->server->front.groups_file != NULL,
+                          arena, &inner->origin.principal, &inner->by_token);
 }
 
 static enum err open_envelope(struct rpc *outer, struct rpc *inner)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import json
 from pathlib import Path
 
@@ -82,6 +83,26 @@ def a_groups_deny_wins_on_every_path() -> None:
         node.restart({SETTING: None})
         assert produce(node.broker("alice")) == DENIED != produce(node.broker("bob"))
         assert "none allows it" in check(node, "alice", 1)
+
+
+@case
+def a_controller_without_groups_does_not_miss_a_deny() -> None:
+    FILE.write_text(groups("bob", "admin"), encoding="utf-8")
+    with Guarded("without", ["alice", "bob"]) as controller:
+        add_topic(controller)
+        controller.allow("*", ("CREATE", "TOPIC", "*"))
+        node = Guarded("with", ["alice", "bob"], {
+            SETTING: FILE, "process.roles": "broker", "node.id": 2,
+            "controller.quorum.voters": controller.settings["controller.quorum.voters"]})
+        node.settings["listeners"] = node.settings["listeners"].partition(",CONTROLLER")[0]
+        with node:
+            for user in "bob", "alice", "admin":
+                with contextlib.suppress(ConnectionError):
+                    node.broker(user).call("CreateTopics", 7, timeoutMs=60000, Topics=[
+                        {"Name": user, "NumPartitions": 1, "ReplicationFactor": 1}])
+            wait_for(lambda: "admin" in node.topics(), 30, "the last topic")
+            assert set(node.topics()) == {"t", "alice", "admin"}, list(node.topics())
+            node.wait_for_line("cannot apply a group's DENY")
 
 
 @case

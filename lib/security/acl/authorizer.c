@@ -163,6 +163,26 @@ const struct acl_groups *acl_authorizer_groups(const struct acl_authorizer *a)
     return a->rules.groups;
 }
 
+bool acl_has_group_deny(const struct acl_authorizer *a, const struct metadata_image *image,
+                        struct slice user)
+{
+    if (a == NULL || acl_rules_super_user(&a->rules, user)) {
+        return false;
+    }
+    for (const struct acl_principals *at = acl_groups_of(a->rules.groups, user); at != NULL;
+         at = at->next) {
+        struct metadata_iter it = metadata_acls_of(image, at->principal);
+        const struct metadata_stored_acl *stored;
+        while ((stored = metadata_acl_next(&it)) != NULL &&
+               slice_eq(stored->acl.principal, at->principal)) {
+            if (stored->acl.permission == METADATA_PERMISSION_DENY) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 int64_t acl_authorizer_groups_version(const struct acl_authorizer *a)
 {
     return a == NULL ? 0 : a->groups_version;

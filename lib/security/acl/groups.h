@@ -15,6 +15,11 @@
  * groups. A broker that knows no groups finds none, which is also how it decides. */
 #define ACL_GROUPS_OF_PREFIX "GroupsOf:"
 
+/* The version of an Envelope's principal if one of its groups has a DENY; the fields are those of
+ * version 0. A controller without groups would miss the DENY, so it refuses this version, as older
+ * releases and Apache Kafka do. */
+enum { ACL_GROUPS_PRINCIPAL_VERSION = 10000 };
+
 /* What follows the prefix; null if the principal has another. */
 struct slice acl_principal_name(struct slice principal, const char *prefix);
 
@@ -41,11 +46,16 @@ const struct acl_principals *acl_groups_of(const struct acl_groups *groups, stru
 /* ---- the groups of an authorizer (authorizer.c) ---- */
 
 struct acl_authorizer;
+struct metadata_image;
 
 /* Replaces them, and forgets all cached decisions. */
 void acl_authorizer_take_groups(struct acl_authorizer *authorizer, struct acl_groups *groups);
 
 const struct acl_groups *acl_authorizer_groups(const struct acl_authorizer *authorizer);
+
+/* Does any DENY apply to that user through a group? NULL is allowed. */
+bool acl_has_group_deny(const struct acl_authorizer *authorizer, const struct metadata_image *image,
+                        struct slice user);
 
 /* Changes whenever they are replaced. NULL is allowed. */
 int64_t acl_authorizer_groups_version(const struct acl_authorizer *authorizer);
