@@ -129,14 +129,14 @@ class Scene:
         return other
 
     def machine_words(self, broker: Node) -> list[str]:
-        """For `replace` and `revert` of a running broker, on a machine where Kafka cannot start."""
+        """For `replace` and `revert` of a broker, on a machine where Kafka cannot start."""
         old = f"{broker.path}.old"
         with open(old, "w", encoding="utf-8") as file:
             file.write(f"broker.id={broker.id}\nlog.dirs={broker.path}\n"
                        f"zookeeper.connect={self.words[1]}\n")
         return ["--broker", old, "--config", broker.properties, "--start-craft", "true",
-                "--stop-craft", f"kill {broker.pid}", "--stop-kafka", "true",
-                "--start-kafka", "false"]
+                "--stop-craft", f"kill {broker.pid}" if broker.runs() else "true",
+                "--stop-kafka", "true", "--start-kafka", "false"]
 
     def call(self, api: str, version: int, **fields: Any) -> Any:
         with Connection("127.0.0.1", self.port) as connection:

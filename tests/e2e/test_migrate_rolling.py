@@ -390,11 +390,23 @@ def no_broker_goes_back_while_a_replica_holds_records() -> None:
                       ["revert", "--force", *scene.machine_words(holder)],
                       ["revert", "--force", *scene.machine_words(leader)]):
             assert "craft partition recover" in craft("migrate", *words, status=FAILED)[1], words
+        holder.stop()
+        stopped = "migrate", "revert", *scene.machine_words(holder)
+        assert f"{holder.path}/held-0" in craft(*stopped, status=FAILED)[1]
+        run_as_container(holder)
+        run = subprocess.run([*holder.command[:-1], "migrate", "revert", "--container"],
+                             capture_output=True, text=True)
+        assert run.returncode == FAILED and "/held-0" in run.stderr, run
+        holder.command = []
+        holder.start()
+        wait_for(lambda: "broker 2 holds" in craft("migrate", "status", *scene.words)[0], 30,
+                 "the hold")
         craft("partition", "recover", "held:0", "--accept-loss", "-b", leader.address)
         craft("migrate", "may-stop", "2", "--wait", "30", *scene.words)
-        said = craft("migrate", "revert", *scene.machine_words(holder), status=FAILED)[1]
+        holder.stop()
+        craft("produce", "held", "-b", leader.address, text="it is only behind\n")
+        said = craft(*stopped, status=FAILED)[1]
         assert "`false` failed" in said, said
-        holder.exits(0)
 
 
 @case_with("efee0bc8")

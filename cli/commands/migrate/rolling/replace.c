@@ -14,6 +14,7 @@
 #include "cli/commands/migrate/rolling/rolling.h"
 #include "cli/commands/migrate/running.h"
 #include "cli/commands/migrate/survey.h"
+#include "metadata/settings/unsupported.h"
 #include "migrate/rolling/claim.h"
 #include "migrate/rolling/progress.h"
 #include "store/store.h"
@@ -196,8 +197,13 @@ static void fence_proposals(struct machine *machine)
 static void need_no_held_records(struct machine *machine)
 {
     struct local_controller quorum;
+    (void)insist(machine, DAEMON_MIGRATE_SYNC); /* it ends the command after `finalize` */
     need(machine, remote_fetch(&machine->remote, &quorum));
     const char *held = migration_survey(&machine->remote, quorum.image).held;
+    if (handover_holder(machine->dirs) == HANDOVER_NOBODY &&
+        !settings_is_ignored(migration_ignored(machine->m), slice_str("held-records"))) {
+        rolling_need_records_on_leaders(machine, quorum.image);
+    }
     metadata_image_unref(quorum.image);
     if (held != NULL) {
         cli_fail(machine->cli, "%s", held);
@@ -208,7 +214,6 @@ static void stop_for_kafka(struct machine *machine)
 {
     bool runs_craft = handover_holder(machine->dirs) == HANDOVER_CRAFT;
     if (has_taken_over(machine)) {
-        (void)insist(machine, DAEMON_MIGRATE_SYNC); /* it ends the command after `finalize` */
         need_no_held_records(machine);
         if (runs_craft && cli_has(machine->cli, "force")) {
             (void)rolling_need(&machine->remote, DAEMON_MIGRATE_RESERVE);
@@ -294,6 +299,9 @@ static void replace_volume(struct machine *machine)
 static void revert_volume(struct machine *machine)
 {
     need_stopped(machine);
+    if (has_taken_over(machine)) {
+        need_no_held_records(machine);
+    }
     hand_back(machine);
     machine_read_tree(machine);
     for (char *const *dir = machine->dirs; *dir != NULL; dir++) {

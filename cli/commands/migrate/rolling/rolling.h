@@ -60,6 +60,9 @@ void rolling_take_dirs(struct machine *machine);
 /* The command ends if they have the log of a deleted topic. */
 void rolling_need_current_logs(struct machine *machine);
 
+/* For a stopped broker. The command ends if they have committed records that a leader lacks. */
+void rolling_need_records_on_leaders(struct machine *machine, const struct metadata_image *image);
+
 /* ---- parts of other commands ---- */
 
 void rolling_status(struct migration *m);
