@@ -31,6 +31,16 @@ static const struct mirror_offset *in_survey(const struct mirror_survey *survey,
                           : mirror_groups_get(&survey->groups, g->id, o->topic, o->partition);
 }
 
+/* -1: not known. */
+static int64_t source_log_start(const struct mirror_view *view, const struct mirror_survey *survey,
+                                const struct mirror_topic *t, int32_t index)
+{
+    const struct mirror_source_topic *theirs =
+        survey == NULL ? NULL : mirror_survey_source_of(survey, view->image, t->topic);
+    bool is_known = theirs != NULL && index < theirs->partition_count;
+    return is_known ? theirs->partitions[index].log_start : -1;
+}
+
 /* Until its first checkpoint, a reversed topic has the offsets from before the other cluster took
  * over. The group has moved on here since if it has read what that cluster wrote, or if it is ahead
  * although a promotion had left both offsets equal. */
@@ -112,6 +122,10 @@ static void plan_offset(const struct plan *plan, const struct mirror_group *g,
     }
     wanted = o->offset <= wanted.offset ? *o : wanted;
     wanted.offset = min_i64(wanted.offset, p->high_watermark);
+    /* A coordinator without a survey could not tell that both sites have deleted those records. */
+    int64_t their_start =
+        source_log_start(view, safe != NULL ? plan->reached : plan->latest, t, o->partition);
+    wanted.offset = max_i64(wanted.offset, min_i64(their_start, p->log_start_offset));
     commit(plan, g, wanted);
 }
 
@@ -223,13 +237,8 @@ bool mirror_offset_skips(const struct mirror_view *view, const struct mirror_sur
     if (p == NULL || offset->offset >= p->log_start_offset) {
         return false;
     }
-    const struct mirror_source_topic *theirs =
-        survey == NULL ? NULL : mirror_survey_source_of(survey, view->image, t->topic);
     struct metadata_mirrored_partition record = mirror_view_partition(view, t, offset->partition);
-    int64_t first = offset->offset;
-    if (theirs != NULL && offset->partition < theirs->partition_count) {
-        first = max_i64(first, theirs->partitions[offset->partition].log_start);
-    }
+    int64_t first = max_i64(offset->offset, source_log_start(view, survey, t, offset->partition));
     if (first >= record.fork_offset) { /* the source has left those offsets unused */
         first = max_i64(first, record.join_offset);
     }

@@ -3,7 +3,8 @@
  * The rule: a group's offset here is never beyond its offset in a checkpoint. So it moves forward
  * only with a checkpoint, moves back at once, and begins at the log start. An offset that a client
  * has committed here stays until the operator resets its group, and so do the offsets of a topic
- * that a member here subscribes to. */
+ * that a member here subscribes to. An offset below both sites' log starts is raised to the lower
+ * of them, which passes no record. */
 #ifndef BROKER_MIRROR_OFFSETS_H
 #define BROKER_MIRROR_OFFSETS_H
 

@@ -200,7 +200,8 @@ void mirror_probe_end(struct mirror_probe *probe, struct mirror_survey *survey)
     mirror_acls_compare(survey);
     r->differences = survey->differences;
     r->differences_count = survey->difference_count;
-    if (r->acls > 0 && !probe->defaults.has_authorizer) {
+    if (r->acls > 0 && !probe->defaults.has_authorizer &&
+        mirror_acls_guard_topics(survey, probe->arena)) {
         mirror_note(&probe->refusal, MIRROR_NO_AUTHORIZER);
     }
 }

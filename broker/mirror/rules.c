@@ -76,18 +76,32 @@ enum mirror_delay mirror_judge_topic(const struct mirror_view *view, const struc
     return MIRROR_UNREADABLE;
 }
 
+/* Of a topic whose delay is MIRROR_LAGS, so that all its ends are known. */
+static int64_t lag_behind(const struct mirror_topic *t, const struct mirror_survey *survey)
+{
+    const struct mirror_source_topic *theirs = map_get(&survey->topics, t->topic->name);
+    int64_t sum = 0;
+    for (int32_t i = 0; i < theirs->partition_count; i++) {
+        int64_t lag = theirs->partitions[i].high_watermark - t->progress[i].high_watermark;
+        sum = min_i64(sum + max_i64(lag, 0), MIRROR_OFFSET_MAX);
+    }
+    return sum;
+}
+
 void mirror_count_waits(struct mirror_view *view, const struct mirror_survey *pending,
                         int64_t elapsed_ms)
 {
     static const int64_t limits_ms[] = {[MIRROR_NO_DELAY] = INT64_MAX,
-                                        [MIRROR_LAGS] = INT64_MAX,
+                                        [MIRROR_LAGS] = MIRROR_STALLED_WAIT_MS,
                                         [MIRROR_OPEN_TXN] = MIRROR_OPEN_TXN_WAIT_MS,
                                         [MIRROR_UNREADABLE] = MIRROR_UNREADABLE_WAIT_MS};
     struct mirror_problem ignored = {0};
     size_t at = 0;
     for (struct mirror_topic *t; (t = map_next(&view->topics, &at)) != NULL;) {
         enum mirror_delay delay = mirror_judge_topic(view, t, pending, &ignored);
-        t->wait.ms = delay == t->wait.delay ? t->wait.ms + elapsed_ms : 0;
+        int64_t lag = delay == MIRROR_LAGS ? lag_behind(t, pending) : 0;
+        t->wait.ms = delay == t->wait.delay && lag == t->wait.lag ? t->wait.ms + elapsed_ms : 0;
+        t->wait.lag = lag;
         t->wait.delay = delay;
         t->wait.is_overdue |=
             t->wait.ms >= limits_ms[delay] || !mirror_survey_matches_topic(pending, t->topic->name);

@@ -16,9 +16,13 @@ enum mirror_delay mirror_judge_topic(const struct mirror_view *view, const struc
                                      struct mirror_problem *why);
 
 /* For so long one topic holds back the checkpoint of the others. The second is Kafka's default for
- * transaction.max.timeout.ms. A lag has no limit, since it is the ordinary state after an outage.
- */
-enum { MIRROR_UNREADABLE_WAIT_MS = 60 * 1000, MIRROR_OPEN_TXN_WAIT_MS = 15 * 60 * 1000 };
+ * transaction.max.timeout.ms. A lag that shrinks needs no limit: the awaited survey stays the same,
+ * so the copy reaches it. */
+enum {
+    MIRROR_UNREADABLE_WAIT_MS = 60 * 1000,
+    MIRROR_OPEN_TXN_WAIT_MS = 15 * 60 * 1000,
+    MIRROR_STALLED_WAIT_MS = 15 * 60 * 1000,
+};
 
 /* Updates each topic's `wait` for the survey that is `pending`. An excluded topic is overdue at
  * once.

@@ -12,7 +12,8 @@ enum mirror_delay { MIRROR_NO_DELAY, MIRROR_LAGS, MIRROR_OPEN_TXN, MIRROR_UNREAD
 
 struct mirror_wait {
     enum mirror_delay delay;
-    int64_t ms;      /* for how long it has had that delay */
+    int64_t lag;     /* behind the awaited survey, if that is the delay; else 0 */
+    int64_t ms;      /* for how long both have stayed the same */
     bool is_overdue; /* until it reaches a survey again */
 };
 

@@ -1,9 +1,13 @@
 #!/usr/bin/python3
 """What a mirror copies, and how it stops and is reversed."""
+from pathlib import Path
+
 from confluent_kafka import Consumer
 
 from lib import Error, case, free_port, main, unique, wait_for
 from mirrors import DEADLINE_S, EARLIEST, LATEST, MARGIN, Mirror, Site, columns
+from released.builds import bin_of
+from released.cases import case_with
 from txn import producer_of, write
 
 HOUR_MS = 3_600_000
@@ -207,6 +211,7 @@ def without_an_authorizer_only_acls_on_its_topics_stop_a_mirror() -> None:
         OLD.allow("team", ("READ", "GROUP", "theirs"))
         mirror.await_checkpoint()
         assert "has no authorizer" in mirror.run("failover", "--dry-run")
+        mirror.run("alter", "--source", OLD.bootstrap)
         OLD.craft("acl", "remove", "allow", "User:team", "read", "group", "theirs")
         OLD.allow("team", ("READ", "TOPIC", topic))
         mirror.await_text("HeldBackBy", "no authorizer")
@@ -269,16 +274,18 @@ def the_lost_tail_is_noticed_not_reused_and_kept_by_a_reverse() -> None:
 def a_reverse_is_refused_if_it_cannot_keep_the_tail() -> None:
     with Mirror(OLD, NEW) as mirror, Mirror(NEW, OLD, mirror.name) as back:
         long, compacted = mirror.topic("long"), mirror.topic("keys", cleanup_policy="compact")
-        purged = mirror.topic("purged")
+        purged, short = mirror.topic("purged"), mirror.topic("short")
         mirror.start()
         mirror.run("failover", "--margin", "2")
         OLD.append(long, 3)
         OLD.append(compacted)
         OLD.append(purged)
+        OLD.append(short)
         assert NEW.delete_records(purged, NEW.append(purged)) == Error.NONE
         refusal = back.run("reverse", "--source", NEW.bootstrap, status=1)
         assert "offsets 10 to 12" in refusal and "is compacted" in refusal
         assert "log now begins after them" in refusal
+        assert "deleted as soon as the source's log start passes them" in refusal
         assert not back.exists() and OLD.append(long) == 13
         OLD.delete_topics(long, compacted, purged)
         NEW.append(long)
@@ -329,6 +336,44 @@ def a_change_of_direction_deletes_and_skips_only_what_is_accepted() -> None:
             back.await_checkpoint()
         assert len(OLD.read(topic)) == 10 and OLD.settings_of(topic)["retention.ms"] == "-1"
         assert back.report("status")["throttle"] == 5000000
+
+
+@case
+def an_idle_group_below_both_log_starts_refuses_no_change_of_direction() -> None:
+    with Mirror(OLD, NEW) as mirror, Mirror(NEW, OLD, mirror.name) as back:
+        topic = mirror.topic()
+        OLD.commit("dormant", topic, 2)
+        mirror.start()
+        assert OLD.delete_records(topic, 6) == Error.NONE
+        NEW.await_offset(topic, EARLIEST, 6)
+        mirror.await_checkpoint()
+        OLD.stop()
+        try:
+            NEW.restart({})  # the new coordinator has never read the source
+            mirror.run("failover")
+        finally:
+            OLD.start()
+        assert len(OLD.read(topic)) == 4 and OLD.committed("dormant") == {0: 2}
+        back.run("reverse", "--source", NEW.bootstrap)
+        back.run("promote")
+        assert NEW.committed("dormant") == OLD.committed("dormant") == {0: 6}
+
+
+@case_with("efee0bc8")
+def a_drill_says_what_is_not_checked_on_a_primary_of(commit: str) -> None:
+    old = Site("released")
+    old.command = [f"{bin_of(commit)}/craft-broker", "--config", old.properties]
+    with old, Mirror(old, NEW) as mirror, Mirror(NEW, old, mirror.name) as back:
+        topic = mirror.topic()
+        mirror.start()
+        mirror.run("promote")
+        NEW.append(topic)
+        back.run("reverse", "--source", NEW.bootstrap)
+        back.run("promote")
+        mirror.run("reverse", "--source", old.bootstrap)
+        assert mirror.is_equal(topic)
+        assert ["cannot compare" in Path(site.dir, "transcript.txt").read_text()
+                for site in (old, NEW)] == [True, False]
 
 
 @case

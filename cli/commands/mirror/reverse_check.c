@@ -137,6 +137,18 @@ void mirror_check_reverse(struct cli *cli, const struct wire_probe_mirror_respon
     }
     table_sort(&out->tails);
     table_sort(&out->deleted);
+    bool lacks_starts = probed->topics_count > 0 && probed->topics[0].log_start_offsets_count == 0;
+    if (lacks_starts && !c.has_own_retention) {
+        cli_say(cli, "this cluster's release cannot compare the logs' starts: without "
+                     "--own-retention, it deletes whatever the source no longer has");
+    }
+    if (out->tails.count > 0) {
+        cli_say(cli,
+                "export the records that only this cluster has: they are never copied, and are "
+                "deleted %s",
+                c.has_own_retention ? "by its retention"
+                                    : "as soon as the source's log start passes them");
+    }
     if (out->deleted.count > 0 && !cli_has(cli, "accept-loss")) {
         cli_complain(cli, "this cluster has older records than the source, which following its log "
                           "start deletes: keep them with --own-retention, or add --accept-loss");

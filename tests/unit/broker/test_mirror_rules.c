@@ -238,14 +238,16 @@ START_TEST(a_reverse_replaces_only_offsets_from_before_the_move)
 }
 END_TEST
 
-START_TEST(each_delay_but_a_lag_has_a_limit)
+START_TEST(each_delay_has_a_limit)
 {
+    static const int64_t limits_ms[] = {[MIRROR_LAGS] = MIRROR_STALLED_WAIT_MS,
+                                        [MIRROR_OPEN_TXN] = MIRROR_OPEN_TXN_WAIT_MS,
+                                        [MIRROR_UNREADABLE] = MIRROR_UNREADABLE_WAIT_MS};
     for (enum mirror_delay delay = MIRROR_LAGS; delay <= MIRROR_UNREADABLE; delay++) {
         set_up(METADATA_MIRROR_MIRRORING);
         struct mirror_survey *s = survey_with(NONE);
         const struct mirror_topic *t = map_get(&view->topics, slice_str("orders"));
-        int64_t limit_ms =
-            delay == MIRROR_UNREADABLE ? MIRROR_UNREADABLE_WAIT_MS : MIRROR_OPEN_TXN_WAIT_MS;
+        int64_t limit_ms = limits_ms[delay];
         progress->last_stable_offset--;
         progress->high_watermark -= delay == MIRROR_LAGS;
         progress->problem = slice_str(delay == MIRROR_UNREADABLE ? "denied" : NULL);
@@ -253,9 +255,47 @@ START_TEST(each_delay_but_a_lag_has_a_limit)
         mirror_count_waits(view, s, limit_ms - 1);
         ck_assert(!t->wait.is_overdue);
         mirror_count_waits(view, s, 1);
-        ck_assert(t->wait.is_overdue == (delay != MIRROR_LAGS));
+        ck_assert(t->wait.is_overdue);
         progress->last_stable_offset = END;
         ck_assert(is_reached(s) && !t->wait.is_overdue);
+        mirror_survey_free(s);
+    }
+}
+END_TEST
+
+START_TEST(a_lag_that_shrinks_is_awaited)
+{
+    set_up(METADATA_MIRROR_MIRRORING);
+    struct mirror_survey *s = survey_with(NONE);
+    const struct mirror_topic *t = map_get(&view->topics, slice_str("orders"));
+    for (int64_t end = START; end < END; end++) {
+        progress->last_stable_offset = progress->high_watermark = end;
+        mirror_count_waits(view, s, MIRROR_STALLED_WAIT_MS);
+        ck_assert(!t->wait.is_overdue);
+    }
+    mirror_survey_free(s);
+}
+END_TEST
+
+START_TEST(an_offset_is_raised_only_past_what_both_sites_have_deleted)
+{
+    static const struct {
+        int64_t their_start;
+        int64_t committed;
+    } cases[] = {{NONE, 1}, {0, 1}, {START - 1, START - 1}, {START, START}, {END, START}};
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        set_up(METADATA_MIRROR_MIRRORING);
+        struct mirror_survey *s = survey_with(1);
+        struct mirror_source_topic *topic = map_get(&s->topics, slice_str("orders"));
+        struct mirror_groups out = {0};
+        struct wire_mirror_skip skip;
+        topic->partitions->log_start = cases[i].their_start;
+        ck_assert(is_reached(s));
+        mirror_offsets_plan(view, s, s, &out);
+        const struct mirror_offset *o = mirror_groups_get(&out, slice_str("g"), topic->name, 0);
+        ck_assert_int_eq(o->offset, cases[i].committed);
+        ck_assert(mirror_offset_skips(view, NULL, o, &skip) == (cases[i].their_start < START));
+        mirror_groups_fini(&out);
         mirror_survey_free(s);
     }
 }
@@ -377,6 +417,7 @@ UNIT_MAIN("mirror_rules", an_exclusion_that_is_too_costly_selects_nothing_and_is
           each_obstacle_holds_back_a_checkpoint_or_a_promotion,
           a_survey_from_before_a_skip_does_not_cover_the_topic,
           an_offset_advances_only_with_a_checkpoint,
-          a_reverse_replaces_only_offsets_from_before_the_move, each_delay_but_a_lag_has_a_limit,
+          a_reverse_replaces_only_offsets_from_before_the_move, each_delay_has_a_limit,
+          a_lag_that_shrinks_is_awaited, an_offset_is_raised_only_past_what_both_sites_have_deleted,
           a_setting_is_brought_into_range_and_is_never_weaker_without_a_word,
           copied_acls_allow_no_more_than_the_source_and_spare_local_topics)
