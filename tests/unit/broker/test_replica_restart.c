@@ -634,7 +634,7 @@ START_TEST(a_torn_topic_id_stays_an_error_where_there_is_doubt)
     begin(&f, _i == 0 ? make_image_of(2, dir_id) : make_image_of(1, topic_id));
     f.broker.failed = note_failure;
     f.broker.failed_arg = &failed;
-    FIXTURE_UNTIL(&f, failed);
+    WAIT_UNTIL(f.broker.loop, failed);
     ck_assert(failed);
     path_in(&f, "t-0", path);
     ck_assert_int_eq(store_partition_meta_read(store_fs_posix(), path, &found, &why), ERR_CORRUPT);
