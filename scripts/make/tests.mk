@@ -83,6 +83,10 @@ ifdef MATRIX
 	@tests/clients/rolling_matrix.py $(MATRIX)
 else
 	@tests/clients/kafka_rolling.py $(RELEASE)
+	@if command -v micromamba > /dev/null && [ "$$(uname -m)" = x86_64 ]; then \
+	    $(MAKE) --no-print-directory dist && \
+	    tests/clients/rolling_secured.py --tarball build/dist/packages/*.tar.gz; \
+	else tests/clients/rolling_secured.py; fi
 	@tests/clients/rolling_mistakes.py
 	@tests/clients/rolling_released.py
 	@tests/clients/rolling_containers.py

@@ -7,7 +7,7 @@ import os
 import re
 import shutil
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from confluent_kafka.admin import AdminClient
@@ -49,7 +49,7 @@ class Site:
         self.environment = {**os.environ, "KAFKA_RELEASE": release}
         self.machines = [Machine(self.dir, number) for number in (1, 2, 3)]
         self.ensemble = self.machines if secured else self.machines[:1]
-        self.bootstrap = ",".join(f"{machine.address}:9092" for machine in self.machines)
+        self.bootstrap = ",".join(map(self.endpoint, self.machines))
         self.connect = self.servers(2281 if secured else 2181) + CHROOT
         self.lasting: set[str] = set()  # topics; a broker listens before it knows any
         self.login: dict[str, str] = {}
@@ -74,6 +74,10 @@ class Site:
     def servers(self, port: int) -> str:
         return ",".join(f"{machine.address}:{port}" for machine in self.ensemble)
 
+    def endpoint(self, machine: Machine) -> str:
+        """Of its broker, for clients."""
+        return f"{machine.address}:9092"
+
     # ---- what is installed ----
     def secure(self) -> None:
         make_stores(f"{self.dir}/stores", [machine.address for machine in self.machines])
@@ -90,12 +94,12 @@ class Site:
             "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
             "sasl.jaas.config": f"{PLAIN_MODULE} {ADMIN};"}))]
 
-    def install_zookeeper(self, machine: Machine) -> None:
+    def install_zookeeper(self, machine: Machine, more: dict[str, Any] | None = None,
+                          options: Sequence[str] = ()) -> None:
         settings: dict[str, Any] = {
             "tickTime": 2000, "initLimit": 10, "syncLimit": 5, "dataDir": "/var/lib/zookeeper",
             "clientPort": 2181, "admin.enableServer": "false", "maxClientCnxns": 0,
-            "forceSync": "no"}
-        options = []
+            "forceSync": "no", **(more or {})}
         if self.secured:  # the plain port is for the test only
             settings |= {
                 **{f"server.{m.number}": f"{m.address}:2888:3888" for m in self.ensemble},
@@ -178,12 +182,15 @@ class Site:
 
     # ---- the brokers ----
     def start(self) -> None:
+        self.start_units()
+        self.wait_until_served()
+
+    def start_units(self) -> None:
         for machine in self.ensemble:
             machine.units["zookeeper"].start()
         with self.zookeeper():
             for machine in self.machines:
                 machine.shell("systemctl enable --now kafka")
-        self.wait_until_served()
 
     def runs_kafka(self) -> bool:
         """All machines must run and enable the same kind of broker, and only that kind."""
@@ -205,7 +212,7 @@ class Site:
     def wait_until_served(self) -> None:
         """Each broker reports all three, with all replicas in sync."""
         def is_whole(machine: Machine) -> bool:
-            view = AdminClient({"bootstrap.servers": f"{machine.address}:9092", "log_level": 0,
+            view = AdminClient({"bootstrap.servers": self.endpoint(machine), "log_level": 0,
                                 **self.login}).list_topics(timeout=5)
             return len(view.brokers) == 3 and self.lasting <= set(view.topics) and all(
                 len(p.isrs) == len(p.replicas) and p.leader > 0

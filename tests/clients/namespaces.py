@@ -162,6 +162,7 @@ class Machine:
                             "PATH": f"/var/lib/bin:/var/lib/programs:{os.environ['PATH']}"}
         for name in "etc", "work", "lib/programs", "tmp":
             os.makedirs(f"{self.dir}/{name}")
+        os.chmod(f"{self.dir}/tmp", 0o1777)
         self.holder = subprocess.Popen(
             ["unshare", "--net", "--mount", "sh", "-euc", FURNISH, "sh", self.dir,
              os.path.dirname(os.path.realpath(f"{BIN}/craft"))], stdout=subprocess.PIPE)

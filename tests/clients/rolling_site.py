@@ -3,7 +3,7 @@
 `make e2e-migrate` takes three brokers of Apache Kafka 2.1, 2.8 and 3.9 through a canary,
 back, all, a hand back, all and `finalize`, and counts every record. 2.8 has two log
 directories, a control plane listener, kills and a network cut. 3.9 has SASL, and three
-ZooKeepers with SASL and TLS. Other releases, Kerberos, and TLS between brokers are untried.
+ZooKeepers with SASL and TLS. secured_sites.py has Kerberos, and TLS between brokers.
 With 2.1 the commands also run in the wrong order, twice, killed, and without the quorum.
 
 A failed, hung or full disk and unusable znodes are tested without a real Kafka controller.
@@ -98,11 +98,11 @@ class RollingSite(Site):
         return machine.units[f"craft-broker@{machine.number}"]
 
     def through(self, machine: Machine, *words: str, typed: str = "") -> str:
-        return self.output([f"{BIN}/craft", *words, "--bootstrap-server", f"{machine.address}:9092",
+        return self.output([f"{BIN}/craft", *words, "--bootstrap-server", self.endpoint(machine),
                             "--timeout", "60", *self.client_words], typed)
 
     def topics(self, at: Machine | None = None) -> Any:
-        servers = self.bootstrap if at is None else f"{at.address}:9092"
+        servers = self.bootstrap if at is None else self.endpoint(at)
         return AdminClient({"bootstrap.servers": servers, "log_level": 0,
                             **self.login}).list_topics(timeout=10).topics
 

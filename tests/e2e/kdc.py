@@ -16,15 +16,16 @@ default_realm = {realm}
 dns_lookup_kdc = false
 dns_canonicalize_hostname = false
 rdns = false
+qualify_shortname = ""
 udp_preference_limit = 1
 [realms]
 {realm} = {{
-  kdc = 127.0.0.1:{port}
+  kdc = {host}:{port}
 }}
 """
 CENTRE = """[kdcdefaults]
-kdc_listen = 127.0.0.1:{port}
-kdc_tcp_listen = 127.0.0.1:{port}
+kdc_listen = {host}:{port}
+kdc_tcp_listen = {host}:{port}
 [realms]
 {realm} = {{
   database_name = {home}/principal
@@ -38,21 +39,21 @@ def command(*words: str) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def start(keytabs: dict[str, str]) -> subprocess.Popen[bytes]:
+def start(keytabs: dict[str, str], host: str = "127.0.0.1") -> subprocess.Popen[bytes]:
     """Each principal gets its keys in HOME/NAME.keytab. The caller ends the process."""
     shutil.rmtree(HOME, ignore_errors=True)
     os.makedirs(HOME)
     port = free_port()
     for name, text in (("krb5.conf", CLIENT), ("kdc.conf", CENTRE)):
         with open(f"{HOME}/{name}", "w") as file:
-            file.write(text.format(realm=REALM, port=port, home=HOME))
+            file.write(text.format(realm=REALM, host=host, port=port, home=HOME))
     command("/usr/sbin/kdb5_util", "create", "-s", "-r", REALM, "-P", "master")
     for principal, file_name in keytabs.items():
         command("/usr/sbin/kadmin.local", "addprinc", "-randkey", principal)
         command("/usr/sbin/kadmin.local", "ktadd", "-k", f"{HOME}/{file_name}.keytab", principal)
     centre = subprocess.Popen(["/usr/sbin/krb5kdc", "-n"], env=ENV, stdin=subprocess.DEVNULL,
                               stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    wait_for(lambda: socket.create_connection(("127.0.0.1", port), 5), 60, "the KDC").close()
+    wait_for(lambda: socket.create_connection((host, port), 5), 60, "the KDC").close()
     return centre
 
 

@@ -121,11 +121,11 @@ class Reader(threading.Thread):
 
 
 class Load:
-    def __init__(self, cluster: Cluster, partitions: int = 3) -> None:
+    def __init__(self, cluster: Cluster, partitions: int = 3, rate: int = RATE) -> None:
         self.cluster = cluster
         self.topic = new_topic(cluster, "load", partitions, min_insync_replicas=2)
         self.group = unique("load-group")
-        self.writer = Writer(cluster, self.topic, partitions)
+        self.writer = Writer(cluster, self.topic, partitions, rate)
         self.reader = Reader(cluster, self.topic, self.group)
 
     def __enter__(self) -> "Load":
