@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import json
 import re
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -41,8 +42,16 @@ REQUEST_TIMEOUT_S = 2
 PRODUCE_TIMEOUT_S = {-1: REQUEST_TIMEOUT_S, 1: 30}
 LOAD = "load"
 LOAD_REPLICAS = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
+ENSEMBLE = "ensemble.test"
+BAD_ADDRESS = "127.0.0.2"  # the resolver sorts a loopback address first
+BAD_SERVER = f"""import socket
+server = socket.create_server(("{BAD_ADDRESS}", 2181))
+print("listening", flush=True)
+while True:
+    server.accept()[0].close()
+"""
 SETTINGS = {"zookeeper.session.timeout.ms": SESSION_S * 1000, "auto.create.topics.enable": "false",
-            AUTO_BALANCE: "false"}
+            "zookeeper.connect": f"{ENSEMBLE}:2181{CHROOT}", AUTO_BALANCE: "false"}
 
 Assignment = list[list[int]]  # the replicas of each partition
 
@@ -112,6 +121,11 @@ class MatrixSite(RollingSite):
         self.durable: set[tuple[int, int, bytes]] = set()  # of LOAD, from earlier cells
 
     def start(self) -> None:
+        [server] = self.ensemble
+        server.shell(f"echo clientPortAddress={server.address} >> /etc/zookeeper/zoo.cfg")
+        for machine in self.machines:
+            machine.shell(f"echo {server.address} {ENSEMBLE} >> /etc/hosts\n"
+                          "echo multi on > /etc/host.conf")
         super().start()
         self.create(LOAD, LOAD_REPLICAS, 2)
         self.wait_until_whole()
@@ -457,6 +471,66 @@ def quorum_down(assignment: Assignment, site: MatrixSite) -> Action | None:
     return action
 
 
+def quorum_unreachable(site: MatrixSite) -> Action | None:
+    """Broker 3 cannot reach the quorum, and the restart of broker 2 makes it the next leader.
+    Writes must resume while the cut lasts, also if no topic can do with one replica."""
+    def set_min_isr(value: int) -> None:
+        site.request("IncrementalAlterConfigs", 0, Resources=[{
+            "ResourceType": 2, "ResourceName": "__consumer_offsets",
+            "Configs": [{"Name": "min.insync.replicas", "Value": str(value)}]}])
+    if not site.controllers():
+        return None
+    first, second, third = site.machines
+    set_min_isr(2)
+    site.move_active_controller([first, second])
+
+    def action() -> None:
+        with third.cut_from(9093):
+            restart(site.broker(second) if second in site.of_craft() else second.units["kafka"])
+            site.wait_for_writes()
+        set_min_isr(1)
+    return action
+
+
+def lost_controller_disk(site: MatrixSite) -> Action | None:
+    """The active controller is replaced by the manual's commands. Then a majority needs it."""
+    def action(lost: Unit) -> None:
+        machine, number = lost.machine, 3000 + lost.machine.number
+        servers = ",".join(f"{each.address}:9093" for each in site.machines)
+        lost.switch_off()
+        machine.shell(f"rm -r /var/lib/craft/controller-{number}\n"
+                      f"craft format --config /etc/craft/controller-{number}.properties "
+                      f"--no-initial-controllers --cluster-id={metadata(machine)['ClusterId']}\n"
+                      "chown -R craft: /var/lib/craft")
+        lost.start()
+        machine.shell(f"craft quorum replace {number} --bootstrap-controller {servers} "
+                      f"--timeout {RECOVERY_S}")
+        other = next(unit for unit in site.controllers() if unit is not lost)
+        other.stop()
+        site.create("later", LOAD_REPLICAS, 2)
+        site.wait_until_whole()
+        other.start()
+    return hit(action, craft_controller, site)
+
+
+def bad_zookeeper_address(site: MatrixSite) -> None:
+    """The first address of ZooKeeper's name accepts and closes, as a server outside its ensemble
+    does. All clients reconnect, and the site must be whole while that lasts."""
+    with contextlib.ExitStack() as undo:
+        for machine in site.machines:
+            server = Unit(machine, "bad-zookeeper", [sys.executable, "-c", BAD_SERVER])
+            server.start()
+            undo.callback(server.switch_off)
+            server.wait_for_line("listening")
+            machine.shell(f"sed -i '1i {BAD_ADDRESS} {ENSEMBLE}' /etc/hosts")
+            undo.callback(machine.shell, "sed -i 1d /etc/hosts")
+            assert machine.shell(f"getent ahosts {ENSEMBLE}").startswith(BAD_ADDRESS)
+        kill(zookeeper(site))
+        site.wait_until_whole()
+        site.create("later", LOAD_REPLICAS, 2)
+        site.wait_until_whole()
+
+
 def reboot(craft_first: bool, site: MatrixSite) -> Action:
     """The kind of broker that stops first also starts first. The outage counts from the start of
     ZooKeeper, since Kafka's last brokers take very different times to stop."""
@@ -506,6 +580,9 @@ EVENTS: dict[str, Callable[[MatrixSite], Action | None]] = {
     "quorum-down": partial(quorum_down, LOAD_REPLICAS),
     "quorum-down-elect-kafka": partial(quorum_down, [[1, 2, 3], [2, 3, 1], [1, 3, 2]]),
     "quorum-down-elect-craft": partial(quorum_down, [[3, 1, 2], [2, 3, 1], [3, 1, 2]]),
+    "quorum-unreachable": quorum_unreachable,
+    "lose-controller-disk": lost_controller_disk,
+    "bad-zookeeper-address": lambda site: partial(bad_zookeeper_address, site),
     "reboot-craft-first": partial(reboot, True),
     "reboot-kafka-first": partial(reboot, False),
     "crash-all": crash,
