@@ -7,6 +7,9 @@ import subprocess
 
 from harness.node import Node
 
+# The nodes inherit this, so that their crashes leave no core dumps.
+resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+
 
 def functions_in(log: str, program: str) -> list[str]:
     """The names in the stack of a crash report; `program` is the file that crashed."""
@@ -19,7 +22,6 @@ def functions_in(log: str, program: str) -> list[str]:
 
 def check_crash_report(node: Node, program: str) -> None:
     """Aborts a running program."""
-    resource.prlimit(node.pid, resource.RLIMIT_CORE, (0, 0))
     node.send_signal(signal.SIGABRT)
     names = functions_in(node.exits(-signal.SIGABRT), program)
     assert "on_fatal_signal" in names and {"main", "daemon_main"} & set(names), names

@@ -34,7 +34,7 @@ THEMES = {
                      DescribeClientQuotas=1, AlterUserScramCredentials=1,
                      DescribeUserScramCredentials=1),
 }
-CONFIGS = {
+CONFIGS: dict[int, list[tuple[str, str | None]]] = {
     TOPIC: [("cleanup.policy", "compact"), ("cleanup.policy", "delete"), ("retention.ms", "soon"),
             ("max.message.bytes", "80"), ("compression.type", "lz4"), ("segment.ms", "1"),
             ("flush.messages", "1"), ("min.insync.replicas", "2"), ("segment.ms", None)],
@@ -111,7 +111,7 @@ def acknowledgements(c: Client) -> list[Fields]:
 
 
 def topology(c: Client) -> Fields:
-    plain = {"SubtopologyId": "0", "SourceTopics": c.names.topics[:1]}
+    plain: Fields = {"SubtopologyId": "0", "SourceTopics": c.names.topics[:1]}
     joined = {**plain, "SourceTopics": c.names.topics[:2],
               "CopartitionGroups": [{"SourceTopics": [0, c.mostly(1, 5)]}]}
     internal = c.names.prefix + "internal"
