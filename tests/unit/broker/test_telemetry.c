@@ -130,7 +130,7 @@ static enum err push(struct shop *shop, uint64_t client, struct slice metrics, b
                                  .client_id = slice_str("app"),
                                  .metrics = metrics,
                                  .terminating = last,
-                                 .subscription = {0, INTERVAL_MS, &all, 1}});
+                                 .subscription = {0, INTERVAL_MS, &all, 1, SLICE_NULL}});
 }
 
 static void count(void *arg, struct uuid instance, struct slice client_id,
