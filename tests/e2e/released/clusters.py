@@ -3,8 +3,8 @@ import glob
 import os
 from typing import Any
 
-from lib import Cluster
-from released import PORT_BASE, contents, unpack
+from lib import Cluster, Error, produce_all
+from released import PORT_BASE, contents, expected, unpack
 
 NEW_GROUPS = "share.version=2", "streams.version=1"
 
@@ -31,4 +31,36 @@ def stored(commit: str, name: str) -> Cluster:
         # As after a power cut: only the journal has the last batch.
         for segment in glob.glob(f"{os.path.dirname(journal)}/{contents.JOURNALED}-0/*.log"):
             os.truncate(segment, max(os.path.getsize(segment) - 50, 0))
+    return cluster
+
+
+def everybody_goes_on(cluster: Cluster, wanted: dict[str, Any]) -> None:
+    """The producer's last batch is known, its next one is taken; groups read on."""
+    producer = wanted["producer: id"]
+    assert contents.produce_sequence(cluster, producer, 20, 10) == (0, 20), "it came before"
+    refused = contents.produce_sequence(cluster, producer, 40, 10)
+    assert refused[0] == Error.OUT_OF_ORDER_SEQUENCE_NUMBER, refused
+    assert contents.produce_sequence(cluster, producer, 30, 10) == (0, 30)
+    read = sum(wanted[f"classic: codec-zstd-{p}"][0] for p in (0, 1))
+    there = sum(wanted[f"codec-zstd-{p}: records"] for p in (0, 1))
+    produce_all(cluster, "codec-zstd", contents.records(500, 10))
+    contents.commit_as_classic_member(cluster, "classic", "codec-zstd", there + 10 - read)
+    ends = [wanted[f"codec-zstd-{p}: log end"] + 5 for p in (0, 1)]
+    found = contents.observe_groups(cluster)
+    assert [found[f"classic: codec-zstd-{p}"][0] for p in (0, 1)] == ends, found
+    contents.commit_as_consumer_member(cluster, "modern", "codec-gzip", {0: 90})
+    assert contents.observe_groups(cluster)["modern: codec-gzip-0"][0] == 90
+
+
+def opened(commit: str, name: str) -> Cluster:
+    wanted = expected(commit)[name]
+    cluster = stored(commit, name)
+    cluster.start()
+    cluster.wait_until_whole()
+    compare(contents.observe(cluster), wanted)
+    cluster.stop()
+    cluster.start()
+    cluster.wait_until_whole()
+    compare(contents.observe(cluster), wanted)
+    everybody_goes_on(cluster, wanted)
     return cluster

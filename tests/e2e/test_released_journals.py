@@ -1,0 +1,66 @@
+"""Like test_released.py, for the releases that also stored journals, buckets, moves and mirrors."""
+import tiers
+from lib import Cluster, case, enter_own_network, main, wait_for
+from released import contents, expected, sites, unpack
+from released.clusters import compare, opened
+
+
+@case
+def a_cluster_of_aac41f76_that_was_killed_with_journals_and_a_bucket() -> None:
+    cluster = opened("aac41f76", "killed")
+    assert all("journal: replayed" in cluster.log_text(node) for node in cluster.brokers)
+    assert tiers.offset(cluster, "tiered", 0, "earliest-local") == 10
+
+
+def its_move_between_log_directories_ends(cluster: Cluster) -> None:
+    assert all("journal: replayed" in cluster.log_text(node) for node in cluster.brokers)
+    assert tiers.offset(cluster, "tiered", 0, "earliest-local") == 10
+
+    def is_future() -> dict[str, bool]:
+        return {path: log["IsFutureKey"]
+                for path, logs in contents.copies_of_trimmed(cluster).items() for log in logs}
+    [target] = [path for path, future in is_future().items() if future]
+    before = contents.read_whole(cluster, "trimmed", 1)
+    contents.craft(cluster, "config", "unset", "broker", "1", contents.MOVE_RATE)
+    wait_for(lambda: is_future() == {target: False}, 60, "the move ends")
+    cluster.wait_until_whole()
+    for node in cluster.brokers[1:]:
+        cluster.stop(node)
+    cluster.settle()
+    compare(contents.read_whole(cluster, "trimmed", 1), before)
+
+
+@case
+def a_cluster_of_27660609_that_was_killed_during_a_move_between_log_directories() -> None:
+    its_move_between_log_directories_ends(opened("27660609", "killed"))
+
+
+@case
+def a_cluster_of_efee0bc8_that_was_killed_during_a_move_between_log_directories() -> None:
+    its_move_between_log_directories_ends(opened("efee0bc8", "killed"))
+
+
+@case
+def a_mirror_of_efee0bc8_goes_on_and_its_held_records_come_back() -> None:
+    clusters = sites.clusters()
+    for name, cluster in clusters.items():
+        unpack("efee0bc8-sites", f"stored-{name}", cluster.dir)
+    primary, standby = clusters.values()
+    standby.start()
+    assert sites.read(standby, "orders") == sites.MIRRORED
+    assert sites.read(standby, "own") == sites.OLD + sites.SINCE
+    wait_for(lambda: sites.conflicts(standby) == expected("efee0bc8-sites")["conflicts"], 60,
+             "broker 1 to hold again")
+    contents.craft(standby, "partition", "recover", "--all")
+    standby.wait_until_whole()
+    assert sites.read(standby, "own") == sites.OLD + sites.HELD
+    primary.start()
+    sites.produce(primary, "orders", sites.MIRRORED)
+    sites.commit_and_await_copy(primary, standby, 70)
+    contents.craft(standby, "mirror", "promote", "dr")
+    sites.produce(standby, "orders", [b"here"])
+    assert sites.read(standby, "orders") == sites.MIRRORED * 2 + [b"here"]
+
+
+enter_own_network()
+main(own_clusters=True)
