@@ -53,6 +53,7 @@ IMPURE_BASE = {"uuid_random", "log_to_stderr",
 # Writable data with a reason: (object, symbol).
 GLOBALS_ALLOWED = {
     ("tests/sim/net/events.o", "current"): "whose code runs: tests/sim/net/sim_net.h",
+    ("tests/sim/cluster/order_table.o", "resume_limits"): "of the one world that a process runs",
     ("lib/store/fs.o", "job_steps"): "thread-local, and set only during one job: store/progress.h",
     ("lib/base/system.o", "urandom_fd"): "opened once; a simulation replaces this file",
     ("lib/base/system.o", "once"): "the same",
