@@ -130,22 +130,6 @@ const struct group_known_topic *consumer_member_topics(const struct consumer_mem
     return topics;
 }
 
-bool consumer_subscribers_read_all(const struct consumer_subscriber *members, size_t count,
-                                   struct group_resolved topics)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (members[i].topics_count < topics.count) {
-            return false;
-        }
-    }
-    return count > 0;
-}
-
-bool consumer_subscriber_reads(const struct consumer_subscriber *m, struct uuid topic)
-{
-    return group_topics_have(m->topics, m->topics_count, topic);
-}
-
 bool consumer_subscriptions_changed(struct consumer_group *cg)
 {
     const struct group_shard *shard = cg->group->shard;
