@@ -142,7 +142,9 @@ struct replica {
     /* Of log/flush.c and log/journal.c. */
     struct {
         struct replica_flush *running; /* or NULL */
+        struct replica_flush *queued;  /* it has not begun; or NULL */
         struct net_timer timer;
+        bool is_urgent;  /* the next one is no background flush */
         bool names_only; /* what the timer is for */
         bool waits;      /* it was due while the log was busy */
     } flush;

@@ -89,6 +89,9 @@ struct replica *broker_replicas_next(const struct broker *broker, size_t *at);
 const struct traffic *broker_replicas_traffic(const struct broker *broker);
 const struct histogram *broker_replicas_flushes(const struct broker *broker);
 
+/* A clean stop has begun: background flushes are left to it, as it needs far fewer syncs. */
+void broker_replicas_expect_close(struct broker *broker);
+
 /* Flushes and closes all logs, writes checkpoints and the clean-shutdown markers. The loop may
  * finish its iteration afterwards, and call this again. */
 void broker_replicas_close(struct broker *broker);

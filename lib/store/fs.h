@@ -44,6 +44,7 @@ struct store_stat {
     int64_t modified_ms; /* since 1970 */
     bool is_dir;
     bool is_sparse; /* it has fewer blocks than its size needs */
+    uint64_t device;
 };
 
 struct store_space {
@@ -99,6 +100,10 @@ struct store_fs_ops {
     void *(*watch)(void *state, int fd);
     enum err (*watch_check)(void *state, void *watch);
     void (*unwatch)(void *state, void *watch);
+    /* Syncs the whole file system of `fd` (bulk_sync.h). Fails if any writeback on it has failed
+     * since `fd` was opened. ERR_WOULD_BLOCK: more than `bytes_max` may be dirty, or it takes too
+     * long. ERR_UNSUPPORTED, or NULL: this system cannot do it reliably. */
+    enum err (*sync_all)(void *state, int fd, uint64_t bytes_max);
 };
 
 /* How much of the disk reserve (disk_reserve.h) a write may use up. */

@@ -21,9 +21,7 @@
  * (store_meta.has_journal), so that neither starts without the journal's records.
  *
  * Threads: all calls are made on the thread that owns the logs, except the two _run() functions.
- * One commit and one step of a checkpoint may be under way at the same time. Checkpoints must run
- * and complete in order with the other flushes of the directory: a failed sync is reported only
- * once, and a checkpoint must not overtake that report.
+ * One commit may be under way, beside the flushes of a checkpoint (journal_checkpoint.h).
  *
  * Errors: after ERR_IO the journal does nothing more, and its file stays for the next start. After
  * ERR_NO_SPACE or ERR_BUSY nothing is lost; begin again later. */
@@ -80,18 +78,11 @@ bool store_journal_commit_begin(struct store_journal *journal);
 void store_journal_commit_run(struct store_journal *journal);
 enum err store_journal_commit_done(struct store_journal *journal) MUST_USE;
 
-/* ---- checkpoints ---- */
-
-/* One step flushes a few logs. False: there is nothing to do, or one is under way. */
-bool store_journal_checkpoint_begin(struct store_journal *journal);
-void store_journal_checkpoint_run(struct store_journal *journal);
-enum err store_journal_checkpoint_done(struct store_journal *journal) MUST_USE;
+/* ---- state ---- */
 
 /* Would a replay write to the log? To one of its closed segments? */
 bool store_log_is_journaled(const struct store_log *log);
 bool store_log_has_journaled_closed_segment(const struct store_log *log);
-
-/* ---- state ---- */
 
 struct store_journal_stats {
     uint64_t file_bytes; /* 0: there is no file */

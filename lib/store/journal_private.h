@@ -3,7 +3,7 @@
 #define STORE_JOURNAL_PRIVATE_H
 
 #include "base/list.h"
-#include "store/journal.h"
+#include "store/journal_checkpoint.h"
 #include "store/journal_file.h"
 #include "store/log_private.h"
 

@@ -13,6 +13,9 @@
 /* Flushes after `delay_ms` unless a flush is due earlier. */
 void replica_flush_soon(struct replica *r, int64_t delay_ms);
 
+/* The same if nobody waits for it. It does not use the journal. */
+void replica_flush_in_background(struct replica *r, int64_t delay_ms);
+
 /* Makes the names of a new partition durable, not its records: a client may have written a lot by
  * then, and all writes to the disk would wait for it. */
 void replica_flush_names_soon(struct replica *r);

@@ -6,6 +6,7 @@
 #include "broker/replica/log/flush.h"
 #include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replicas_private.h"
+#include "store/journal_checkpoint.h"
 
 enum {
     RETRY_MS = 1000, /* without space or descriptors */

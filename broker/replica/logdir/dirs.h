@@ -37,7 +37,8 @@ struct broker_dir {
     int64_t previous_epoch; /* that process's broker epoch, −1 unknown */
     int lock_fd;
     struct daemon_space *space;        /* NULL: not watched */
-    struct net_work_queue *queue;      /* flushes and checkpoints: one thread, in order */
+    struct net_work_queue *queue;      /* checkpoint files and deletions: one thread */
+    struct dir_scheduler *scheduler;   /* scheduler.h */
     struct net_work_queue *log_queue;  /* opening and cutting logs */
     struct net_work_queue *load_queue; /* loading.h; NULL before and after that */
     struct dir_io *io;                 /* appends: io.h */

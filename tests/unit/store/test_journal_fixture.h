@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/prng.h"
+#include "store/journal_checkpoint.h"
 #include "store/journal_file.h"
 #include "store/store.h"
 #include "tests/lib/batches.h"
