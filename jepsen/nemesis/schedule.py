@@ -26,7 +26,8 @@ from network import both_ways
 
 @dataclass(frozen=True)
 class Profile:
-    """Times are means in seconds, drawn between half and one and a half of them."""
+    """Times are means in seconds, drawn between half and one and a half of them. Faults that come
+    in turn take the means in their first round, so that its length is known."""
 
     lasts_s: float  # a fault
     pause_s: float  # until the next one of its family
@@ -130,6 +131,8 @@ class Drawn:
         self.next_s: dict[str, float] = {}
         self.ended_s = 0.0  # the last one, when they come in turn
         self.retry_s = 0.0
+        self.pause_s = profile.pause_s  # after the fault whose turn it was
+        self.turns_taken = 0
         self.turns = self.take_turns()
         self.turn: tuple[Family, str] | None = None
         self.decks: dict[str, list[str]] = {}  # by family: the kinds that are still to come
@@ -138,6 +141,8 @@ class Drawn:
         self.overdue_s = 0.0  # nothing begins before
 
     def around(self, mean_s: float) -> float:
+        if self.profile.in_turn and self.turns_taken < len(self.families):
+            return mean_s
         return mean_s * self.rng.uniform(0.5, 1.5)
 
     def take_turns(self) -> Iterator[tuple[Family, str]]:
@@ -238,7 +243,7 @@ class Drawn:
         """The next one, as soon as it can be had."""
         if nemesis.active:
             self.ended_s = now_s
-            self.next_s[""] = now_s + self.around(self.profile.pause_s)
+            self.next_s[""] = now_s + self.pause_s
         elif self.profile.alone and self.turn is None and \
                 now_s < self.ended_s + WELL_DEADLINE_S and nemesis.scene.driver.unready():
             self.next_s[""] = now_s + self.profile.pause_s
@@ -250,6 +255,8 @@ class Drawn:
             if self.turn and (self.begin(nemesis, *self.turn, now_s) or
                               now_s > since_s + PATIENCE_S):
                 self.turn = None
+                self.pause_s = self.around(self.profile.pause_s)
+                self.turns_taken += 1
                 self.next_s[""] = now_s
 
     def begin(self, nemesis: Nemesis, family: Family, kind: str, now_s: float) -> float:

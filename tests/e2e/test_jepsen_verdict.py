@@ -369,7 +369,8 @@ def a_slow_fault_does_not_use_up_the_turn_of_the_next() -> None:
 
 
 def faults_of_a_test(profile: str, seed: int, draws: dict[str, Callable[[Scene], bool]],
-                     changes_after_s: float = 0, time_s: int = 180) -> list[Fault]:
+                     changes_after_s: float = 0, time_s: int = 180,
+                     poll_s: float = 0.25) -> list[Fault]:
     """draws: by family, whether it is possible now. A pause that long moves a leader."""
     def family(name: str) -> Family:
         return Family(name, {"any": lambda scene, rng: {} if draws[name](scene) else None},
@@ -381,11 +382,23 @@ def faults_of_a_test(profile: str, seed: int, draws: dict[str, Callable[[Scene],
                      one.family == "pause" and one.to_s - one.from_s > changes_after_s
                      for one in nemesis.past))
     while shells.now_s < time_s:
-        shells.now_s += 0.25
+        shells.now_s += poll_s
         nemesis.end_due(shells.now_s)
         plan.due(nemesis, shells.now_s)
         assert len({fault.family for fault in nemesis.active}) == len(nemesis.active)
     return nemesis.past
+
+
+@case
+def faults_in_turn_follow_from_the_seed_and_the_first_round_has_a_known_length() -> None:
+    """`make jepsen-smoke` counts on four of them in 23 s."""
+    draws: dict[str, Callable[[Scene], bool]] = dict.fromkeys("abcd", lambda scene: True)
+    for seed in range(20):
+        quick, slow = (faults_of_a_test("brief", seed, draws, time_s=60, poll_s=poll_s)
+                       for poll_s in (0.02, 0.05))
+        assert slow[3].from_s < 18.5, seed
+        for one, other in zip(quick, slow):
+            assert abs(one.to_s - one.from_s - (other.to_s - other.from_s)) < 0.1, seed
 
 
 @case
