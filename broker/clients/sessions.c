@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/prng.h"
 #include "metadata/metadata.h"
+#include "proto/kafka/lists.h"
 #include "security/acl/groups.h"
 #include "security/acl/guard.h"
 
@@ -339,6 +340,12 @@ enum err broker_session_open(struct broker_sessions *sessions,
     }
     forget_entries(*out, request);
     update_entries(*out, request);
+    /* A session has no more partitions than one request may name. */
+    if ((*out)->count > WIRE_LIST_ENTRIES_MAX) {
+        session_free(sessions, *out);
+        *out = NULL;
+        return ERR_FETCH_SESSION_ID_NOT_FOUND;
+    }
     (*out)->last_used_ms = net_now_ms(sessions->broker->loop); /* of what is still at rest, too */
     return ERR_NONE;
 }

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "broker/clients/sessions.h"
 #include "metadata/settings/settings.h"
+#include "proto/kafka/lists.h"
 #include "proto/kafka/wire.h"
 
 enum { BY_NAME = 12, BY_ID = 17, TWO_MINUTES_MS = 120000, PARTITIONS_MAX = 64 };
@@ -526,6 +527,24 @@ START_TEST(a_parked_session_is_not_driven_out)
 }
 END_TEST
 
+START_TEST(a_session_that_grows_past_the_limit_of_a_request_ends)
+{
+    struct fixture *f = fixture_new("1");
+    struct fetch_session *session = begin(f, BY_ID, 1, false);
+    int32_t id = session->id;
+    session->count = WIRE_LIST_ENTRIES_MAX - 1; /* as after many requests */
+    struct request r;
+    name_topic(request_init(&r, id, 1), "b", id_b);
+    ask(&r, 0, 0);
+    broker_session_done(f->sessions, open_ok(f, &r, BY_ID));
+    r.fetch.session_epoch = 2;
+    ask(&r, 1, 0);
+    open_fails(f, &r, BY_ID, ERR_FETCH_SESSION_ID_NOT_FOUND);
+    ck_assert_int_ne(begin(f, BY_ID, 1, false)->id, 0); /* its slot is free */
+    fixture_free(f);
+}
+END_TEST
+
 UNIT_MAIN("sessions", a_session_begins_and_goes_on, who_is_named_again_is_told_everything,
           forgetting_comes_before_naming, wrong_sessions_are_refused, the_epoch_wraps_to_one,
           epoch_minus_one_ends_a_session, epoch_zero_begins_anew,
@@ -533,4 +552,4 @@ UNIT_MAIN("sessions", a_session_begins_and_goes_on, who_is_named_again_is_told_e
           a_partition_is_there_once, without_room_there_is_no_session, fresh_sessions_stay,
           unused_sessions_go_first, followers_go_before_consumers,
           large_sessions_replace_old_small_ones, a_second_request_hurries_the_first,
-          a_parked_session_is_not_driven_out)
+          a_parked_session_is_not_driven_out, a_session_that_grows_past_the_limit_of_a_request_ends)
