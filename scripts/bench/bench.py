@@ -89,19 +89,21 @@ class Craft(Cluster):
         began = time.monotonic()
         settings = SETTINGS | self.settings
         overrides = [x for kv in settings.items() for x in ("--override", "%s=%s" % kv)]
-        self.sh("start", *overrides, *(["--certificates"] if self.secure else []))
+        nodes = ["--controllers", str(self.size), "--brokers", str(self.size)]
+        self.sh("start", *nodes, *overrides, *(["--certificates"] if self.secure else []))
         return time.monotonic() - began
 
     def add_tls_listeners(self):
         self.make_certificates()
         admin = self.admin()
-        for number in 1, 2, 3:
+        for number in self.numbers:
             broker = ConfigResource("broker", str(number), self.tls_listener(number))
             admin.alter_configs([broker])[broker].result(30)
         secured = AdminClient({"bootstrap.servers": self.tls_address(1), "log_level": 0,
                                "security.protocol": "SSL",
                                "ssl.ca.location": f"{self.secured()}/ca.pem"})
-        wait_for(lambda: len(secured.list_topics(timeout=5).brokers) == 3, "the TLS listeners")
+        wait_for(lambda: len(secured.list_topics(timeout=5).brokers) == self.size,
+                 "the TLS listeners")
 
     def kill(self, node):
         self.sh("kill", node)

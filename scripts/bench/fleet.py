@@ -106,7 +106,8 @@ def pump_consume(cluster: Cluster, topic: str, *options: object) -> Client:
 
 def create_topic(cluster: Cluster, partitions: int, config: dict[str, str]) -> str:
     topic, admin = f"bench-{time.time_ns()}", cluster.admin()
-    wanted = NewTopic(topic, partitions, REPLICAS, config={"min.insync.replicas": "2", **config})
+    majority = {"min.insync.replicas": str(cluster.size // 2 + 1)}
+    wanted = NewTopic(topic, partitions, cluster.size, config=majority | config)
     admin.create_topics([wanted], request_timeout=60)[topic].result(60)
 
     def leaders_serve() -> bool:

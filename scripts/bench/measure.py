@@ -45,9 +45,10 @@ FETCH_PASSES = 4  # CPU is counted in steps of 10 ms; a pass takes but a few doz
 
 
 class Cluster:
-    """Three controllers and three brokers; NODE.pid files in `dir`, brokers at port_base + 1 …"""
+    """`size` controllers and `size` brokers; NODE.pid files in `dir`, brokers at port_base + 1 …"""
 
     name = ""
+    size = 3  # also the replication factor
     has_main_loop = False
     data = BENCH_DIR  # --data
     secure = False  # --secure: TLS everywhere, clients with a certificate
@@ -56,7 +57,8 @@ class Cluster:
         self.dir = os.path.join(self.data, self.name)
         self.craft = craft  # the command line, which talks to any cluster
         self.port_base = port_base
-        self.bootstrap = ",".join(f"127.0.0.1:{port_base + n}" for n in (1, 2, 3))
+        self.numbers = range(1, self.size + 1)
+        self.bootstrap = ",".join(f"127.0.0.1:{port_base + n}" for n in self.numbers)
 
     def pids(self, kind):
         return [int(open(f).read()) for f in sorted(glob.glob(f"{self.dir}/{kind}-*.pid"))]
@@ -114,7 +116,7 @@ class Cluster:
 
     def create(self, partitions=4):
         topic, admin = f"bench-{time.time_ns()}", self.admin()
-        admin.create_topics([NewTopic(topic, partitions, 3)])[topic].result(30)
+        admin.create_topics([NewTopic(topic, partitions, self.size)])[topic].result(30)
         self.wait_led(topic, partitions)
         return topic
 
@@ -167,7 +169,7 @@ class Cluster:
     def whole(self):
         """All brokers are there, and every replica is in sync."""
         found = self.admin().list_topics(timeout=10)
-        return len(found.brokers) == 3 and all(
+        return len(found.brokers) == self.size and all(
             len(p.isrs) == len(p.replicas)
             for t in found.topics.values()
             for p in t.partitions.values()

@@ -36,14 +36,13 @@ SKIPPED = 77
 STOP_DEADLINE_S = 900
 STOP_TOPIC_PARTITIONS = 500
 CLUSTER_ID = "bWFkZUJ5S2Fma2FDcmFmdA"
-HEAP = {"broker": "2g", "controller": "256m"}
+HEAP = "1g"  # the default of kafka-server-start.sh
 COMMON = {
     "controller.listener.names": "CONTROLLER",
-    "default.replication.factor": 3,
-    "offsets.topic.replication.factor": 3,
-    "transaction.state.log.replication.factor": 3,
     "group.initial.rebalance.delay.ms": 0,
 }
+FACTORS = ("default.replication.factor", "offsets.topic.replication.factor",
+           "transaction.state.log.replication.factor")
 
 
 class Kafka(Cluster):
@@ -53,7 +52,7 @@ class Kafka(Cluster):
         super().__init__(free_port_base(3, 3), craft)
         self.tool = os.path.join(ROOT, "scripts", "kafka-tool.sh")
         self.env = {**os.environ, "KAFKA_RELEASE": release}
-        self.nodes = [f"{kind}-{n}" for kind in ("controller", "broker") for n in (1, 2, 3)]
+        self.nodes = [f"{kind}-{n}" for kind in ("controller", "broker") for n in self.numbers]
         self.running = {}
 
     def jars(self):
@@ -68,7 +67,7 @@ class Kafka(Cluster):
     def write_properties(self, node):
         kind, number = node.split("-")
         number = int(number)
-        voters = [f"{3000 + n}@127.0.0.1:{self.port_base + 1000 + n}" for n in (1, 2, 3)]
+        voters = [f"{3000 + n}@127.0.0.1:{self.port_base + 1000 + n}" for n in self.numbers]
         if kind == "broker":
             address = f"://127.0.0.1:{self.port_base + number}"
             own = {"node.id": number}
@@ -84,7 +83,7 @@ class Kafka(Cluster):
         own["process.roles"] = kind
         own["log.dirs"] = os.path.join(self.dir, node)
         own["controller.quorum.voters"] = ",".join(voters)
-        settings = {**COMMON, **SETTINGS, **own}
+        settings = {**COMMON, **dict.fromkeys(FACTORS, self.size), **SETTINGS, **own}
         with open(self.file(node, "properties"), "w") as f:
             f.writelines(f"{key}={value}\n" for key, value in settings.items())
             if self.secure:
@@ -111,12 +110,12 @@ class Kafka(Cluster):
             )
         for node in self.nodes:
             self.start(node)
-        wait_for(lambda: len(self.admin().list_topics(timeout=5).brokers) == 3, "Apache Kafka")
+        wait_for(lambda: len(self.admin().list_topics(timeout=5).brokers) == self.size,
+                 "Apache Kafka")
 
     def command(self, node: str) -> list[str]:
-        heap = HEAP[node.split("-")[0]]
         settings = os.path.join(os.path.dirname(self.jars_dir), "log4j2.properties")
-        command = ["java", f"-Xmx{heap}", f"-Xms{heap}", "-XX:+UseG1GC"]
+        command = ["java", f"-Xmx{HEAP}", f"-Xms{HEAP}", "-XX:+UseG1GC"]
         command += ["-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
         command += ["-XX:-UseDynamicNumberOfCompilerThreads"]  # warmup.py watches them
         command += ["-Djava.awt.headless=true", f"-Dlog4j2.configurationFile={settings}"]

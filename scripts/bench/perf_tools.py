@@ -21,7 +21,7 @@ Pass = tuple[int, float]  # records and seconds of one call of a tool
 
 def call(jvm: Client, cluster: Cluster, tool: str, topic: str, records: int,
          *options: object) -> str:
-    servers = ",".join(cluster.tls_address(number) for number in (1, 2, 3))
+    servers = ",".join(cluster.tls_address(number) for number in cluster.numbers)
     words = [tool, "--bootstrap-server", servers, "--topic", topic, "--num-records", records,
              "--command-config", f"{cluster.secured()}/admin.properties", *options]
     jvm.send("\t".join(map(str, words)))

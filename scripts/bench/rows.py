@@ -28,13 +28,22 @@ def throughput(label: str, load: str) -> list[Row]:
 
 
 CURVE = {rate: Row(f"p99 at {rate:,} records/s, ms", f"curve-{rate}", "p99_ms")
-         for rate in (500, 1500, 5000, 15_000, 50_000)}
+         for rate in (200, 500, 1500, 5000, 15_000, 50_000)}
 SOAK = {"records/s": "records/s", "p99_ms": "p99 from producer to consumer, ms",
         "broker_MiB": "resident memory of the largest broker, MiB",
         "controller_MiB": "– of the largest controller, MiB",
         "descriptors": "file descriptors of all nodes",
         "retained_MB": "logs under retention, MB", "compacted_MB": "compacted logs, MB"}
 ROWS = [
+    Row("One broker"),
+    Row("small batches, records/s", "one-fleet", "records/s"),
+    Row("– server CPU per record, µs", "one-fleet", "cpu_us"),
+    *throughput("large batches", "one-flood1k"),
+    Row("`kafka-producer-perf-test`, records/s", "one-perf-producer", "records/s"),
+    Row("– server CPU per record, µs", "one-perf-producer", "cpu_us"),
+    Row("`kafka-consumer-perf-test`, records/s", "one-perf-consumer", "records/s"),
+    Row("– server CPU per record, µs", "one-perf-consumer", "cpu_us"),
+    Row("resident memory when idle, MiB", "one-idle", "broker_MiB"),
     Row("3,000 partitions with consumer groups"),
     Row("load, records/s", "site", "records/s"),
     *with_baseline(Row("– server CPU per record, µs", "site", "cpu_us")),
@@ -65,7 +74,9 @@ ROWS = [
     *percentiles("while a fourth reads from disk", "disk"),
     *percentiles("while retention deletes", "retention"),
     *percentiles("with Java's producer and consumers", "java"),
-    *CURVE.values(),
+    *(row for p99 in CURVE.values() for row in (
+        p99, Row("– p50, ms", p99.load, "p50_ms"),
+        Row("– server CPU per record, µs", p99.load, "cpu_us"))),
     Row("Kafka's perf tools, with idempotence, lz4 and TLS"),
     Row("`kafka-producer-perf-test`, records/s", "perf-producer", "records/s"),
     Row("– server CPU per record, µs", "perf-producer", "cpu_us"),
@@ -134,6 +145,15 @@ def value_of(results: Results, row: Row, cluster: str) -> float | None:
     return value / base if value is not None and base else None
 
 
+def range_of(results: Results, row: Row, cluster: str) -> str:
+    """The lowest and the highest of several runs, to follow their median. Quotients have none."""
+    runs = results.get(row.load, {}).get(cluster, [])
+    values = [figures[row.figure] for figures in runs if row.figure in figures]
+    if len(values) < 2 or row.relative_to or row.to_baseline:
+        return ""
+    return f" ({digits(min(values))} to {digits(max(values))})"
+
+
 def flaw_of(results: Results, row: Row, cluster: str) -> str:
     """Why a figure must not be compared, if there is a reason."""
     runs = [figures for load in (row.load, row.relative_to)
@@ -153,8 +173,8 @@ def markdown(results: Results, titles: dict[str, str]) -> str:
             heading = [f"| **{row.label}** |" + " |" * len(columns)]
         elif any(value is not None for value in values):
             flaws = [flaw_of(results, row, cluster) for cluster in titles]
-            cells = ["" if value is None else flaw or digits(value)
-                     for value, flaw in zip(values, flaws)]
+            cells = ["" if value is None else flaw or digits(value) + range_of(results, row, name)
+                     for name, value, flaw in zip(titles, values, flaws)]
             if len(titles) == 2:
                 (ours, theirs), comparable = values, not row.relative_to and not any(flaws)
                 cells.append(digits(ours / theirs) + " ×" if ours and theirs and comparable else "")

@@ -27,15 +27,17 @@ Parts, for --only:
   tail        from producer to consumer: fleet at a tenth of the slower system's rate (or --rate),
               with three consumers at the end of all logs
   disk        tail while another consumer reads 100 MB/s from the disk
-  retention   tail while retention deletes segments
   java        tail with Java's producer and three of its consumer groups
-  curve       tail at rising rates, until a system falls behind; draws build/bench/latency.svg
+  curve       tail at rising rates, up to --rate or until a system falls behind; Apache Kafka is
+              warmed up at 5,000 records a second; draws build/bench/latency.svg
   perf-tools  kafka-producer-perf-test and kafka-consumer-perf-test, with idempotence, lz4 and TLS
   queue       a share group of 50 consumers accepts a backlog in 3 partitions: records of 100 B in
               batches of 100, 500 to a fetch; queue-one: one record of 1 KiB to a batch and a fetch
   flood1k     batches of 1 MB with records of 1 KiB; flood100: of 100 B; drain100: fetches of 10 MiB
   restart     kill -9 of a broker after fleet at a fixed rate: from its start until it is in sync
   controller  kill -9 of the active controller; leader: of a partition's leader (see bench.py)
+  one-broker  idle, fleet, flood1k and perf-tools on new clusters of one broker and one controller
+  retention   tail while retention deletes segments, on new clusters that check it every second
   tls         flood1k and drain100 on new clusters with TLS; not on Apache Kafka
   bucket      a consumer reads from the object store, beside a bare download; not on Apache Kafka
   bucket-apart  the same with the store on cores of its own
@@ -49,6 +51,7 @@ Parts, for --only:
 """
 import argparse
 import contextlib
+import math
 import os
 import shutil
 import signal
@@ -84,6 +87,9 @@ BASELINE = builds.RELEASES[-1]
 XFS_BYTES = 40 << 30  # a sparse file
 FLOOD_BYTES_A_SECOND = 2e9  # an estimate for all replicas, to fit a run on the disk
 CURVE_WARM_RATE = 5000
+# For the parts that wait for retention or compaction. The others run with the default timers.
+SHORT_TIMERS = {"log.retention.check.interval.ms": 1000, "log.initial.task.delay.ms": 1000,
+                "log.cleaner.backoff.ms": 1000}
 
 
 class Plan(NamedTuple):
@@ -123,6 +129,16 @@ def idle(cluster: Cluster) -> Iterator[Run]:
 @contextlib.contextmanager
 def floor(cluster: Cluster) -> Iterator[Run]:
     yield lambda seconds: fleet.bare_appends(cluster.dir, seconds)
+
+
+@contextlib.contextmanager
+def short_timers() -> Iterator[None]:
+    measure.SETTINGS.update(SHORT_TIMERS)
+    try:
+        yield
+    finally:
+        for key in SHORT_TIMERS:
+            del measure.SETTINGS[key]
 
 
 @contextlib.contextmanager
@@ -299,7 +315,6 @@ class Bench:
             "quiet": lambda: (fleet.quiet, few._replace(warm_s=5)),
             "tail": lambda: (fleet.at_the_end(self.rate()), few),
             "disk": lambda: (fleet.beside_disk_reader(self.rate(), seconds), few),
-            "retention": lambda: (fleet.beside_retention(self.rate()), few),
             "java": lambda: (fleet.java_clients(self.rate(), self.jars()), few._replace(warm_s=20)),
             "queue": lambda: (workers.BATCHED, many),
             "queue-one": lambda: (workers.SINGLE, few),
@@ -309,8 +324,8 @@ class Bench:
         }
         kills: dict[str, Callable[[], tuple[Load, Plan]]] = {  # last: they leave cold JVMs
             "restart": lambda: (fleet.restarts, Plan(many.runs, min(seconds, 3), warm_s=0)),
-            "controller": lambda: (plain("controller"), once),
-            "leader": lambda: (plain("leader"), once),
+            "controller": lambda: (plain("controller"), once._replace(runs=few.runs)),
+            "leader": lambda: (plain("leader"), once._replace(runs=few.runs)),
         }
 
         def run(name: str) -> None:
@@ -318,21 +333,22 @@ class Bench:
                 self.compare(prefix + name, *(parts | kills)[name]())
 
         return {**{name: partial(run, name) for name in parts},
-                "perf-tools": partial(self.perf_tools, few), "curve": self.curve,
+                "perf-tools": partial(self.perf_tools, prefix, few), "curve": self.curve,
                 **{name: partial(run, name) for name in kills}}
 
     def jars(self) -> str:
         return Kafka("", self.options.release).jars()
 
-    def perf_tools(self, plan: Plan) -> None:
+    def perf_tools(self, prefix: str, plan: Plan) -> None:
         with self.surviving("perf-tools"), fleet.java_client(self.jars(), "PerfTools.java") as jvm:
             for cluster in self.clusters_of("perf-tools"):
                 if isinstance(cluster, Craft):
                     cluster.add_tls_listeners()
             if self.options.peer != "kafka":  # whose warm-up is also that of the tools
                 plan = plan._replace(warm_s=plan.seconds)
-            self.compare("perf-producer", partial(perf_tools.producer, jvm), plan)
-            self.compare("perf-consumer", partial(perf_tools.consumer, jvm, plan.seconds), plan)
+            self.compare(prefix + "perf-producer", partial(perf_tools.producer, jvm), plan)
+            self.compare(prefix + "perf-consumer",
+                         partial(perf_tools.consumer, jvm, plan.seconds), plan)
 
     def curve(self) -> None:
         seconds = self.options.seconds
@@ -343,12 +359,30 @@ class Bench:
                 if isinstance(cluster, Kafka):
                     outcome = self.warm_jvms("curve", cluster, warm, seconds)
                 for rate, row in CURVE.items():
-                    self.rest()
-                    figures = fleet.end_to_end(cluster, seconds, rate) | outcome
-                    self.record(row.load, cluster, figures)
-                    self.say(f"{row.load:12} {cluster.name:6} {line_of(figures)}")
-                    if figures["saturated"]:
+                    for _ in range(min(self.options.runs, 3)):
+                        self.rest()
+                        figures = fleet.end_to_end(cluster, seconds, rate) | outcome
+                        self.record(row.load, cluster, figures)
+                        self.say(f"{row.load:12} {cluster.name:6} {line_of(figures)}")
+                    if figures["saturated"] or rate >= (self.options.rate or math.inf):
                         break
+
+    def one_broker(self) -> None:
+        names = ["idle", "fleet", "flood1k"]
+        if self.options.peer == "kafka":
+            names.append("perf-tools")
+        size, Cluster.size = Cluster.size, 1
+        try:
+            with self.running(self.new_clusters(self.options.data)):
+                for name in names:
+                    self.shared_parts("one-")[name]()
+        finally:
+            Cluster.size = size
+
+    def retention(self) -> None:
+        with short_timers(), self.running(self.new_clusters(self.options.data)):
+            self.compare("retention", fleet.beside_retention(self.rate()),
+                         Plan(min(self.options.runs, 3), self.options.seconds))
 
     def tls(self) -> None:
         clusters = [c for c in self.new_clusters(self.options.data) if isinstance(c, Craft)]
@@ -365,7 +399,7 @@ class Bench:
             self.say(f"{name}: the store is {store.name}")
             cluster.settings = {"remote.log.storage.system.enable": "true", **part.settings,
                                 **store.settings}
-            with self.running([cluster]):
+            with short_timers(), self.running([cluster]):
                 self.compare(name, lambda _: contextlib.nullcontext(part.load(store, cluster)),
                              Plan(min(self.options.runs, part.runs_max), bucket.SECONDS, warm_s=0))
 
@@ -385,7 +419,7 @@ class Bench:
             return
         for name in "grow-local", "grow-tiered":
             cluster = fourth_broker.FourBrokers(self.options.bin)
-            with self.running([cluster]), self.surviving(name):
+            with short_timers(), self.running([cluster]), self.surviving(name):
                 figures = fourth_broker.measure(cluster, gb, tiered=name == "grow-tiered")
                 self.record(name, cluster, figures)
                 self.show(name)
@@ -394,7 +428,7 @@ class Bench:
         Cluster.data = self.options.data
         cluster = Craft(self.options.bin)
         cluster.settings = steady_load.SETTINGS
-        with self.running([cluster]), self.surviving("soak"):
+        with short_timers(), self.running([cluster]), self.surviving("soak"):
             for figures in steady_load.minutes(cluster, self.options.soak_minutes):
                 self.record("soak", cluster, figures)
                 self.say("soak " + line_of(figures))
@@ -417,7 +451,8 @@ class Bench:
                     if name in parts:
                         parts[name]()
         others: dict[str, Callable[[], None]] = {
-            "tls": self.tls, **{name: partial(self.bucket, name) for name in bucket.PARTS},
+            "one-broker": self.one_broker, "retention": self.retention, "tls": self.tls,
+            **{name: partial(self.bucket, name) for name in bucket.PARTS},
             "grow": self.grow, "xfs": self.xfs, "soak": self.soak}
         for name, part in others.items():
             if name in wanted:
@@ -467,11 +502,11 @@ def has_kafka(release: str) -> bool:
 def main() -> None:
     options = read_options()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    measure.SETTINGS["log.retention.check.interval.ms"] = 1000
-    measure.SETTINGS["log.initial.task.delay.ms"] = 1000
+    del measure.SETTINGS["log.cleaner.backoff.ms"]
     options.data = os.path.abspath(options.data)
     bench = Bench(options, FullPageCache(options.fill_gib))
-    known = [*bench.shared_parts(), "tls", *bucket.PARTS, "grow", "xfs", "soak"]
+    known = [*bench.shared_parts(), "one-broker", "retention", "tls", *bucket.PARTS, "grow", "xfs",
+             "soak"]
     wanted = options.only.split(",") if options.only else [n for n in known if n != "floor"]
     if not set(wanted) <= set(known):
         sys.exit(f"--only {options.only}: the parts are {', '.join(known)}")
