@@ -4,7 +4,8 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
-#include "planner/mover.h"
+#include "planner/counts.h"
+#include "planner/exchange.h"
 
 enum {
     EVEN_PART = 10,           /* brokers are even that differ by a tenth of what they have */
@@ -86,6 +87,33 @@ static void order_by_size(struct mover *m)
     }
 }
 
+static void group_by_topic(struct mover *m)
+{
+    const struct move_partition *parts = m->plan->partitions;
+    int32_t count = m->plan->partition_count;
+    int32_t *ranks = ARENA_ARRAY(m->arena, (size_t)count + 1, int32_t);
+    m->topic_of = ARENA_ARRAY(m->arena, (size_t)count + 1, int32_t);
+    m->topics = ARENA_ARRAY(m->arena, (size_t)count + 1, struct move_topic);
+    for (int32_t first = 0, end = 0; first < count; first = end) {
+        int64_t bytes = 0;
+        do {
+            bytes += parts[end].bytes;
+            m->topic_of[end++] = m->topic_count;
+        } while (end < count && slice_eq(parts[end].topic, parts[first].topic));
+        struct move_topic *topic = &m->topics[m->topic_count++];
+        topic->movable.ranks = ranks + first;
+        topic->mean_bytes = bytes / (end - first);
+        if (end - first > 1) {
+            topic->shares =
+                ARENA_ARRAY(m->arena, (size_t)m->plan->broker_count + 1, struct move_share);
+        }
+    }
+    for (int32_t rank = 0; rank < m->movable_count; rank++) {
+        struct move_shelf *movable = &mover_topic(m, mover_ranked(m, rank))->movable;
+        movable->ranks[movable->count++] = rank;
+    }
+}
+
 static int32_t wanted_count(const struct move_plan *plan, const struct move_partition *part)
 {
     return plan->replication_factor > 0 && !part->is_fixed ? plan->replication_factor
@@ -102,15 +130,10 @@ static void measure(struct mover *m)
         int32_t wanted = wanted_count(m->plan, part);
         sums[MOVE_REPLICAS] += wanted;
         sums[MOVE_BYTES] += wanted * part->bytes;
-        sums[MOVE_LEADER_BYTES] += part->bytes;
     }
     m->usual_replicas = sums[MOVE_REPLICAS] / open + 1;
     m->usual_bytes = sums[MOVE_BYTES] / open + 1;
-    for (int i = 0; i < MOVE_MEASURES; i++) {
-        bool is_size = i == MOVE_BYTES || i == MOVE_LEADER_BYTES;
-        m->tolerance[i] = is_size ? max_i64(sums[i] / open / EVEN_PART, EVEN_BYTES) : 1;
-        m->negligible[i] = is_size ? m->tolerance[i] / m->usual_replicas : 0;
-    }
+    m->even_bytes = max_i64(sums[MOVE_BYTES] / open / EVEN_PART, EVEN_BYTES);
 }
 
 /* ---- which replicas stay ---- */
@@ -165,8 +188,16 @@ static int64_t fullness(const struct mover *m, int32_t broker)
            load[MOVE_BYTES] % m->usual_bytes / (m->usual_bytes / SHARE + 1);
 }
 
+static bool has_less(const struct mover *m, const struct move_topic *topic, int32_t a, int32_t b)
+{
+    const struct move_share *shares = topic->shares;
+    int32_t gap =
+        shares == NULL ? 0 : shares[a].counts[MOVE_REPLICAS] - shares[b].counts[MOVE_REPLICAS];
+    return gap != 0 ? gap < 0 : fullness(m, a) < fullness(m, b);
+}
+
 /* The broker that may have the replica that is at `but`, or one more (−1): the one with the fewest
- * others in its rack, then the least full. */
+ * others in its rack, then with the least of the topic, then the least full. */
 static int32_t choose(const struct mover *m, const struct move_partition *part, int32_t but)
 {
     int32_t best = -1;
@@ -177,7 +208,7 @@ static int32_t choose(const struct mover *m, const struct move_partition *part, 
         }
         int32_t rack = mover_in_rack(m, part, i, but);
         if (best < 0 || rack < best_rack ||
-            (rack == best_rack && fullness(m, i) < fullness(m, best))) {
+            (rack == best_rack && has_less(m, mover_topic(m, part), i, best))) {
             best = i;
             best_rack = rack;
         }
@@ -199,20 +230,39 @@ static void fill(struct mover *m, struct move_partition *part)
 }
 
 /* Replicas leave racks that others of the partition are in, if there is a rack with fewer. */
-static void part_racks(struct mover *m, int32_t rank)
+static bool part_racks(struct mover *m, int32_t rank)
 {
+    bool has_changed = false;
     struct move_partition *part = mover_ranked(m, rank);
     for (int32_t at = part->target_count - 1; at >= 0; at--) {
         int32_t now = part->target[at];
         int32_t shared = mover_in_rack(m, part, now, at);
-        int32_t better = shared == 0 || now >= mover_open(m) || !mover_may_leave(m, part, at)
-                             ? -1
-                             : choose(m, part, at);
+        bool may_leave = !m->plan->only_needed || mover_is_new(m, part, now);
+        int32_t better = shared > 0 && now < mover_open(m) && may_leave ? choose(m, part, at) : -1;
         if (better >= 0 && mover_in_rack(m, part, better, at) < shared) {
             mover_move(m, rank, at, better);
             part->reasons |= MOVE_FOR_RACK;
+            has_changed = true;
         }
     }
+    return has_changed;
+}
+
+static bool is_once_in_every_rack(const struct mover *m)
+{
+    int32_t racks = 0;
+    for (int32_t i = 0; i < m->plan->broker_count; i++) {
+        racks += m->racks[i] == i;
+    }
+    for (int32_t rank = 0; rank < m->movable_count; rank++) {
+        const struct move_partition *part = mover_ranked(m, rank);
+        for (int32_t at = 0; at < part->target_count; at++) {
+            if (part->target_count != racks || mover_in_rack(m, part, part->target[at], at) > 0) {
+                return false;
+            }
+        }
+    }
+    return true;
 }
 
 /* ---- disks ---- */
@@ -312,15 +362,37 @@ void move_plan_add(struct move_plan *plan, const struct move_partition *partitio
     plan->partitions[plan->partition_count++] = *partition;
 }
 
+/* Each step makes one measure more even and no earlier one less so, so this ends. A step can
+ * enable one of an earlier measure, for example by freeing space. The last round changes nothing,
+ * and so neither does the next plan. */
+static void level(struct mover *m)
+{
+    struct move_counts *counts = move_counts_new(m);
+    bool *stuck = ARENA_ARRAY(m->arena, (size_t)mover_open(m) * (size_t)mover_open(m) + 1, bool);
+    for (bool has_changed = true; has_changed;) {
+        has_changed = false;
+        for (int32_t rank = m->movable_count - 1; rank >= 0; rank--) {
+            has_changed |= part_racks(m, rank);
+        }
+        m->keeps_racks = is_once_in_every_rack(m);
+        has_changed |= move_counts_level(counts);
+        has_changed |= move_exchange_level(m, MOVE_LEADERS, stuck);
+        has_changed |= move_exchange_level(m, MOVE_BYTES, stuck);
+    }
+}
+
 static void answer(const struct mover *m, struct move_partition *part)
 {
-    if (part->is_fixed) {
-        part->target_count = part->replica_count;
-        memcpy(part->target, part->replicas, (size_t)part->replica_count * sizeof *part->target);
-        return;
-    }
     for (int32_t i = 0; i < part->target_count; i++) {
         part->target[i] = m->plan->brokers[part->target[i]].id;
+    }
+    /* Steps that undo each other may have reordered the followers, which is not worth a move. */
+    bool is_same = part->target_count == part->replica_count && part->target_count > 0 &&
+                   part->target[0] == part->replicas[0] && move_plan_copies(part) == 0;
+    if (part->is_fixed || is_same) {
+        part->reasons = 0;
+        part->target_count = part->replica_count;
+        memcpy(part->target, part->replicas, (size_t)part->replica_count * sizeof *part->target);
     }
 }
 
@@ -335,6 +407,7 @@ enum err move_plan_make(struct move_plan *plan, struct arena *arena, struct buf 
                       .shelves = ARENA_ARRAY(arena, brokers, struct move_shelf)};
     number_racks(&m);
     order_by_size(&m);
+    group_by_topic(&m);
     measure(&m);
     for (int32_t i = 0; i < plan->partition_count; i++) {
         struct move_partition *part = &plan->partitions[i];
@@ -344,8 +417,10 @@ enum err move_plan_make(struct move_plan *plan, struct arena *arena, struct buf 
     }
     limit_bytes(&m);
     for (int32_t rank = m.movable_count - 1; rank >= 0; rank--) { /* the largest first */
-        struct move_partition *part = mover_ranked(&m, rank);
-        fill(&m, part);
+        fill(&m, mover_ranked(&m, rank));
+    }
+    for (int32_t rank = 0; rank < m.movable_count; rank++) {
+        const struct move_partition *part = mover_ranked(&m, rank);
         for (int32_t i = 0; i < part->target_count; i++) {
             mover_shelve(&m, part->target[i], rank);
         }
@@ -353,10 +428,7 @@ enum err move_plan_make(struct move_plan *plan, struct arena *arena, struct buf 
     for (int32_t i = 0; plan->spaces != NULL && i < plan->broker_count; i++) {
         relieve(&m, i);
     }
-    for (int32_t rank = m.movable_count - 1; rank >= 0; rank--) {
-        part_racks(&m, rank);
-    }
-    mover_level(&m);
+    level(&m);
     for (int32_t i = 0; i < plan->partition_count; i++) {
         answer(&m, &plan->partitions[i]);
     }
@@ -381,8 +453,7 @@ bool move_plan_changes(const struct move_partition *part)
 
 void move_plan_put_reasons(unsigned reasons, struct buf *out)
 {
-    static const char *const words[] = {"broker",  "rack",           "replicas", "bytes",
-                                        "leaders", "leaders' bytes", "space"};
+    static const char *const words[] = {"broker", "rack", "replicas", "bytes", "leaders", "space"};
     bool is_first = true;
     for (size_t i = 0; i < ARRAY_LEN(words); i++) {
         if ((reasons & (1U << i)) != 0) {

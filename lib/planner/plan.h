@@ -26,11 +26,10 @@ struct move_space {
 enum move_reason {
     MOVE_FOR_BROKER = 1,   /* its broker may have none, or another number of replicas is wanted */
     MOVE_FOR_RACK = 2,     /* two replicas shared a rack */
-    MOVE_FOR_REPLICAS = 4, /* a broker had more than its share of these */
+    MOVE_FOR_REPLICAS = 4, /* a broker had more than its share, of the topic or of all */
     MOVE_FOR_BYTES = 8,
     MOVE_FOR_LEADERS = 16,
-    MOVE_FOR_LEADER_BYTES = 32,
-    MOVE_FOR_SPACE = 64,
+    MOVE_FOR_SPACE = 32,
 };
 
 struct move_partition {
@@ -51,10 +50,11 @@ struct move_plan {
     const struct move_broker *brokers; /* where replicas may live; different ids */
     int32_t broker_count;
     int32_t closed_count; /* the last ones of the list keep what they have, and get nothing */
-    struct move_partition *partitions;
+    struct move_partition *partitions; /* those of a topic are adjacent */
     int32_t partition_count;
     int32_t replication_factor; /* 0: as many as each partition has now */
     bool only_needed;           /* what may stay where it is does, however uneven that is */
+    bool spreads_topics;        /* with `only_needed`: but for what makes a topic uneven */
     /* Beside each broker; NULL: disks are endless. With them, a target is short of the replicas
      * that no broker can take. */
     const struct move_space *spaces;
@@ -62,11 +62,18 @@ struct move_plan {
 };
 
 /* Replicas leave brokers that are not in the list, disks that are too full, and racks that they
- * share without need. Then brokers that have more than their share give some away: of replicas, of
- * bytes, of leaders and of the bytes that they lead. A move that makes one of these more even makes
- * none of them less so. Brokers whose bytes differ by a fifth are evened out, to a tenth. The same
- * input gives the same answer, and a cluster that is as planned gets a plan without moves. Errors:
- * INVALID_REQUEST with a sentence in `why`: fewer brokers than replicas, and no `spaces`. */
+ * share without need. Then these are evened out over the brokers, none at the cost of an earlier
+ * one:
+ *
+ *     1. each topic's replicas    to a difference of one, as far as racks and disks allow
+ *     2. all replicas             likewise
+ *     3. each topic's leaders     to a difference of one, as far as its replicas allow
+ *     4. all leaders              likewise; beyond that, two brokers exchange replicas
+ *     5. bytes                    from a difference of a fifth, towards a tenth
+ *
+ * The same input gives the same answer, and a cluster that is as planned gets a plan without moves.
+ * Errors: INVALID_REQUEST with a sentence in `why`: fewer brokers than replicas, and no `spaces`.
+ */
 enum err move_plan_make(struct move_plan *plan, struct arena *arena, struct buf *why) MUST_USE;
 
 /* Are there enough brokers for the replicas that it shall have? `*brokers` is how many. */

@@ -108,8 +108,10 @@ def what_is_uneven_is_made_even_under_load(cluster: Cluster) -> None:
         before = shares(cluster)[0]
         assert gap(before) > 1
         moved = sum(len(set(p["replicas"]) - set(p["current"])) for p in found["partitions"])
-        mean = sum(before.values()) / 4
-        assert moved <= sum(max(0, count - int(mean)) for count in before.values()), found
+        topics = [Counter(r for p in t.partitions.values() for r in p.replicas)
+                  for t in cluster.metadata().topics.values()]
+        assert moved <= sum(max(0, count - topic.total() // 4)
+                            for topic in topics for count in topic.values()), found
         at(cluster, "rebalance", "apply", write(found), "--batch", "4")
     assert all(gap(counts) <= 1 for counts in shares(cluster)), shares(cluster)
     assert plan(cluster)["partitions"] == []

@@ -174,13 +174,21 @@ static void wait_until_empty(struct cli *cli, int32_t id)
     }
 }
 
-static void begin(struct cli *cli, struct parts *moves, int32_t id)
+static void begin(struct cli *cli, struct parts *moves, const struct survey *survey)
 {
+    int32_t leaving = 0; /* other moves only spread a topic */
+    for (int32_t i = 0; i < survey->plan.partition_count; i++) {
+        const struct move_partition *part = &survey->plan.partitions[i];
+        const struct wire_metadata_response_topics_partitions *now = survey->now[i];
+        leaving +=
+            move_plan_contains(now->replica_nodes, now->replica_nodes_count, survey->drained) &&
+            !move_plan_contains(part->target, part->target_count, survey->drained);
+    }
     reassignments_alter(cli, moves, REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
     carry_complain(cli, moves, ERR_NONE);
     printf("%" PRId32 " partitions leave broker %" PRId32 "; the same with --wait says when it is "
            "empty\n",
-           moves->count, id);
+           leaving, survey->drained);
 }
 
 static void check(struct cli *cli)
@@ -211,7 +219,7 @@ static void drain(struct cli *cli)
     struct parts moves = survey_moves(cli, &survey);
     move_leaders(cli, &survey);
     if (!cli_has(cli, "wait") && moves.count > 0) {
-        begin(cli, &moves, id);
+        begin(cli, &moves, &survey);
         report_leaderless(cli, &kept, id);
         return;
     }

@@ -6,6 +6,9 @@
 #include "cli/client/admin/log_dirs.h"
 #include "cli/commands/rebalance/drained.h"
 
+/* Spreading a topic can add bytes to the fullest broker, which must still be able to write. */
+enum { KEPT_FREE_PERCENT = 5 };
+
 /* ---- brokers ---- */
 
 /* Kafka before 4.0 tells only of brokers that are not fenced. */
@@ -145,9 +148,6 @@ static bool must_stay(struct survey *survey, const struct survey_choice *choice,
                       const struct wire_describe_cluster_response *brokers,
                       const struct move_partition *part)
 {
-    if (choice->drained != SURVEY_NOBODY) {
-        return !move_plan_contains(part->replicas, part->replica_count, choice->drained);
-    }
     bool is_whole = true;
     for (int32_t i = 0; i < part->replica_count; i++) {
         const struct wire_describe_cluster_response_brokers *broker =
@@ -156,6 +156,30 @@ static bool must_stay(struct survey *survey, const struct survey_choice *choice,
     }
     return !is_whole || !is_named(choice->topics, part->topic) ||
            parts_find(&survey->moving, part->topic, part->partition) != NULL;
+}
+
+static bool must_leave(const struct survey *survey, const struct move_partition *part)
+{
+    return move_plan_contains(part->replicas, part->replica_count, survey->drained);
+}
+
+/* A drain moves the broker's replicas, and others only to spread the topics of those. */
+static void limit_to_drain(struct survey *survey)
+{
+    struct move_partition *parts = survey->plan.partitions;
+    int32_t count = survey->plan.partition_count;
+    for (int32_t first = 0, end = 0; first < count; first = end) {
+        bool topic_moves = false;
+        for (; end < count && slice_eq(parts[end].topic, parts[first].topic); end++) {
+            topic_moves |= must_leave(survey, &parts[end]) && survey->now[end]->leader_id >= 0;
+        }
+        for (int32_t i = first; i < end; i++) {
+            bool may_move = topic_moves && !parts[i].is_fixed && survey->now[i]->leader_id >= 0;
+            parts[i].is_fixed = !may_move && !must_leave(survey, &parts[i]);
+        }
+    }
+    survey->plan.only_needed = true;
+    survey->plan.spreads_topics = true;
 }
 
 static void add_partitions(struct cli *cli, const struct survey_choice *choice,
@@ -204,9 +228,44 @@ static void add_sizes(struct move_plan *plan, const struct log_dir *dir)
     }
 }
 
-static void read_sizes(struct cli *cli, const struct wire_describe_cluster_response *brokers,
-                       struct move_plan *plan)
+/* The broker chooses the directory of a new replica, so the fullest one counts for all. */
+static int64_t free_bytes(const struct log_dirs *dirs)
 {
+    int64_t least = INT64_MAX / 2; /* Kafka before 3.3 reports no capacity */
+    int64_t count = 0;
+    for (int32_t i = 0; i < dirs->count; i++) {
+        const struct log_dir *dir = &dirs->items[i];
+        if (dir->error == ERR_NONE && !dir->is_cordoned && dir->total_bytes > 0) {
+            least = min_i64(least, dir->usable_bytes - dir->total_bytes / 100 * KEPT_FREE_PERCENT);
+            count++;
+        }
+    }
+    return min_i64(least, INT64_MAX / 2 / max_i64(count, 1)) * max_i64(count, 1);
+}
+
+static void name_full(struct cli *cli, const struct move_plan *plan)
+{
+    int64_t largest = 0;
+    for (int32_t i = 0; i < plan->partition_count; i++) {
+        largest = max_i64(largest, plan->partitions[i].bytes);
+    }
+    for (int32_t i = 0; i < plan->broker_count - plan->closed_count; i++) {
+        if (plan->spaces[i].free_bytes < largest) {
+            cli_say(cli,
+                    "broker %" PRId32
+                    " may get less than its share: a plan leaves %d %% of its disks free",
+                    plan->brokers[i].id, KEPT_FREE_PERCENT);
+        }
+    }
+}
+
+/* Returns the free space of the plan's brokers. */
+static const struct move_space *read_sizes(struct cli *cli,
+                                           const struct wire_describe_cluster_response *brokers,
+                                           struct move_plan *plan)
+{
+    struct move_space *spaces =
+        ARENA_ARRAY(&cli->arena, (size_t)plan->broker_count + 1, struct move_space);
     for (int32_t i = 0; i < brokers->brokers_count && plan->partition_count > 0; i++) {
         struct log_dirs dirs = {0};
         if (brokers->brokers[i].is_fenced) {
@@ -219,7 +278,13 @@ static void read_sizes(struct cli *cli, const struct wire_describe_cluster_respo
         for (int32_t k = 0; k < dirs.count; k++) {
             add_sizes(plan, &dirs.items[k]);
         }
+        for (int32_t k = 0; k < plan->broker_count; k++) {
+            if (plan->brokers[k].id == brokers->brokers[i].broker_id) {
+                spaces[k].free_bytes = free_bytes(&dirs);
+            }
+        }
     }
+    return spaces;
 }
 
 /* ---- the survey ---- */
@@ -235,8 +300,7 @@ static void check_names(struct cli *cli, const struct survey_choice *choice)
 
 void survey_take(struct cli *cli, const struct survey_choice *choice, struct survey *out)
 {
-    *out = (struct survey){.drained = choice->drained,
-                           .plan.only_needed = choice->drained != SURVEY_NOBODY};
+    *out = (struct survey){.drained = choice->drained};
     const struct wire_describe_cluster_response *brokers = ask_brokers(cli);
     /* In this order: the metadata of a moving partition name the replicas of before and after
      * together, so its move must be in the list, even if it ends between the two questions. */
@@ -245,7 +309,13 @@ void survey_take(struct cli *cli, const struct survey_choice *choice, struct sur
     check_names(cli, choice);
     add_brokers(cli, choice, brokers, &out->plan);
     add_partitions(cli, choice, brokers, moves, out);
-    read_sizes(cli, brokers, &out->plan);
+    const struct move_space *spaces = read_sizes(cli, brokers, &out->plan);
+    if (choice->drained != SURVEY_NOBODY) {
+        limit_to_drain(out); /* without `spaces`, since every replica needs a broker */
+    } else {
+        out->plan.spaces = spaces;
+        name_full(cli, &out->plan);
+    }
 }
 
 void survey_plan(struct cli *cli, struct survey *survey)

@@ -103,7 +103,6 @@ static struct spread spread_of(const struct fixture *f, bool planned)
             load[MOVE_REPLICAS]++;
             load[MOVE_BYTES] += part->bytes;
             load[MOVE_LEADERS] += k == 0;
-            load[MOVE_LEADER_BYTES] += k == 0 ? part->bytes : 0;
         }
     }
     for (int m = 0; m < MOVE_MEASURES; m++) {
@@ -139,7 +138,7 @@ START_TEST(counts_are_even_and_nothing_gets_worse)
         struct spread after = spread_of(&f, true);
         for (int m = 0; m < MOVE_MEASURES; m++) {
             /* Sizes are even that differ by a tenth or a megabyte. */
-            bool is_size = m == MOVE_BYTES || m == MOVE_LEADER_BYTES;
+            bool is_size = m == MOVE_BYTES;
             int64_t even = is_size ? max_i64(before.mean[m] / 10, 1 << 20) : 0;
             ck_assert_msg(after.gap[m] <= max_i64(before.gap[m], 1) + even,
                           "seed %" PRIu64 ", measure %d: %" PRId64 ", was %" PRId64, seed, m,
