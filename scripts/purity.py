@@ -57,6 +57,7 @@ GLOBALS_ALLOWED = {
     ("lib/store/fs.o", "job_steps"): "thread-local, and set only during one job: store/progress.h",
     ("lib/base/system.o", "urandom_fd"): "opened once; a simulation replaces this file",
     ("lib/base/system.o", "once"): "the same",
+    ("lib/net/http/libcurl.o", "init_lock"): "it guards the globals of libcurl",
     ("lib/base/crash.o", "crash"): "a signal handler has no argument",
     # These programs never share a process with a node.
     ("cli/commands/migrate/drive.o", "is_interrupted"): "a signal handler has no argument",

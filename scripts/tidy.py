@@ -19,9 +19,6 @@ FILE_NOTE = 500
 FILE_MAX = 800
 PARAMS_MAX = 5
 
-# Functions with more parameters: each with its reason.
-PARAMS_ALLOWED = {("lib/net/http/http_client.c", "enforce_deadline"): "a callback of OpenSSL"}
-
 # What is not called, and what is instead. A path prefix in ALLOWED_IN may.
 BANNED = {
     "sprintf": "snprintf, buf_printf or arena_printf",
@@ -132,7 +129,7 @@ def check_function(report, path, lines, function):
     if last - first + 1 > FUNCTION_MAX:
         report.error(where, f"{name} has {last - first + 1} lines; at most {FUNCTION_MAX}")
     count = params(signature)
-    if count > PARAMS_MAX and (path, name) not in PARAMS_ALLOWED:
+    if count > PARAMS_MAX:
         report.error(where, f"{name} has {count} parameters; at most {PARAMS_MAX}")
     body = "\n".join(lines[first - 1:last])
     if re.search(r"\bTRY\(", body) and re.search(r"\bgoto out\b", body):

@@ -65,7 +65,7 @@ FUZZED_clients := $(addprefix broker/,clients/otlp console/headers console/reque
                                       group/consumer/protocol replica/ingest/inspect) \
                   decode/avro decode/output decode/protobuf
 FUZZED_servers := broker/console/registry lib/daemon/quorum_report lib/store/batch_header tests/lib/batches \
-                  $(addprefix lib/net/,client/negotiate http/http_response http/url) \
+                  $(addprefix lib/net/,client/negotiate http/url) \
                   $(addprefix lib/objects/,backend s3/call s3/profile s3/renewal s3/sign s3/xml) \
                   $(addprefix lib/remote/,archive_keys backup frame garbage keys manifest offsets segment) \
                   lib/security/passphrase lib/security/sasl/secret migrate/rolling/claim \

@@ -185,7 +185,7 @@ class ProxyHandler(socketserver.BaseRequestHandler):
         head = b""
         while not head.endswith(b"\r\n\r\n") and (byte := self.request.recv(1)):
             head += byte
-        self.server.requests.append(head.decode().splitlines()[0])
+        self.server.requests.append(head.decode())
         with socket.create_connection(("127.0.0.1", self.server.behind)) as behind:
             if head.startswith(b"CONNECT "):
                 self.request.sendall(b"HTTP/1.1 200 Connection established\r\n\r\n")
@@ -198,10 +198,10 @@ class ProxyHandler(socketserver.BaseRequestHandler):
 
 
 class Proxy(socketserver.ThreadingTCPServer):
-    """An HTTP proxy that leads only to the given registry."""
+    """An HTTP proxy that leads only to the given server."""
     daemon_threads = True
 
-    def __init__(self, behind: Registry) -> None:
+    def __init__(self, behind: http.server.HTTPServer) -> None:
         super().__init__(("127.0.0.1", 0), ProxyHandler)
         self.behind = behind.server_port
         self.requests: list[str] = []

@@ -33,6 +33,7 @@ class Peer(Node):
                                             for i in (*CONTROLLERS, BROKER))]
         env = {name: value for name, value in os.environ.items() if "SAN_OPTIONS" in name}
         env |= {f"KAFKA_{name}": value for name, value in settings.items()}
+        env["http_proxy"] = "unusable://127.0.0.1"  # peers are queried directly
         super().__init__(path, command=command, env=env)
 
     def probe(self, name: str) -> int | None:

@@ -14,7 +14,6 @@
 #include "migrate/tree/image.h"
 #include "migrate/tree/support.h"
 #include "net/client/negotiate.h"
-#include "net/http/http_response.h"
 #include "net/http/http_rest.h"
 #include "objects/s3/renewal.h"
 #include "remote/frame.h"
@@ -61,19 +60,6 @@ void s3_transport_send(struct s3_transport *transport, struct s3_call *call)
 }
 
 /* ---- HTTP services ---- */
-
-static bool read_http(struct slice input, struct arena *arena)
-{
-    (void)arena;
-    struct buf body = {0};
-    struct http_response response = {.body = &body, .body_bytes_max = 20};
-    (void)http_response_feed(&response, input);
-    ASSERT(!http_response_feed(&response, slice_str("")));
-    ASSERT(body.len <= response.body_bytes_max);
-    http_response_fini(&response);
-    buf_fini(&body);
-    return response.state == HTTP_RESPONSE_DONE;
-}
 
 static bool read_registry(struct slice input, struct arena *arena)
 {
@@ -385,8 +371,6 @@ static bool read_znodes(struct slice input, struct arena *arena)
 #define CREATE_TOPICS "\0\x13\0\7\0\0\0\1\0\1c\0" "\1\0\0\0\1\0\0"
 
 const struct fuzz_target fuzz_targets[] = {
-    {"http", read_http, FUZZ_BYTES("HTTP/1.1 200 OK\r\nLocation: /\r\nContent-Length: 2\r\n"
-                                   "Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n"), NULL},
     {"registry", read_registry, FUZZ_BYTES(
         LINE({"schema":"s","schemaType":"JSON","subject":":.c:t",
               "references":[{"name":"n","subject":"r","version":1}]})

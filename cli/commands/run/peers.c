@@ -6,7 +6,7 @@
 #include "cli/commands/run/environment.h"
 #include "daemon/pages.h"
 #include "daemon/secure.h"
-#include "net/http/http_client.h"
+#include "net/http/http_rest.h"
 
 enum { THREADS = 8, TIMEOUT_S = 2, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 2000, TEXT_BYTES_MAX = 4096 };
 
@@ -35,7 +35,7 @@ static void fetch_report(void *arg)
     struct query *query = arg;
     struct buf text = {0};
     query->error.len = 0;
-    bool is_good = net_http_get(&query->url, &text, &query->error) == ERR_NONE;
+    bool is_good = net_http_get_direct(&query->url, &text, &query->error) == ERR_NONE;
     buf_put_u8(&text, '\0');
     if (is_good && !daemon_quorum_report_parse((const char *)text.data, &query->peer->report)) {
         buf_printf(&query->error, "%s: the response is no report", query->url.url);

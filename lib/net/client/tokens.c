@@ -1,6 +1,7 @@
 /* See net/client/tokens.h. */
 #include "net/client/tokens.h"
 
+#include <jansson.h>
 #include <openssl/crypto.h>
 #include <stdio.h>
 
@@ -43,6 +44,23 @@ struct net_tokens {
 
 /* ---- asking: on a thread ---- */
 
+/* The fields of RFC 6749, 5.2, and Okta's. They stay escaped, so they cannot break a line. */
+static void put_refusal(struct slice response, struct buf *why)
+{
+    static const char *const fields[] = {"error", "error_description", "errorCode", "errorSummary"};
+    json_t *json = json_loadb((const char *)response.data, response.len, 0, NULL);
+    for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
+        const json_t *value = json_object_get(json, fields[i]);
+        if (json_is_string(value)) {
+            size_t flags = JSON_ENCODE_ANY | JSON_ENSURE_ASCII;
+            size_t len = json_dumpb(value, NULL, 0, flags);
+            buf_put_str(why, ", ");
+            (void)json_dumpb(value, (char *)buf_extend(why, len), len, flags);
+        }
+    }
+    json_decref(json);
+}
+
 static enum err ask_issuer(struct asking *a)
 {
     struct buf form = {0};
@@ -63,6 +81,8 @@ static enum err ask_issuer(struct asking *a)
     if (e == ERR_NONE) {
         buf_printf(&a->why, "%s: ", a->login->endpoint);
         e = bearer_answer_read(buf_slice(&answer), &a->arena, &a->grant, &a->why);
+    } else {
+        put_refusal(buf_slice(&answer), &a->why);
     }
     buf_fini(&form);
     secret_buf_fini(&answer);

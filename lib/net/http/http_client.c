@@ -1,312 +1,245 @@
-/* See http_client.h. */
+/* Blocking requests by libcurl; see http_client.h and http_rest.h. */
 #include "net/http/http_client.h"
 
-#include <openssl/err.h>
-#include <openssl/http.h>
-#include <openssl/httperr.h>
-#include <openssl/ssl.h>
+#include <stdlib.h>
 
-#include "base/text.h"
-#include "net/http/http_response.h"
+#include "base/mem.h"
 #include "net/http/http_rest.h"
+#include "net/http/libcurl.h"
 #include "security/sasl/issuer_tls.h"
-#include "security/sasl/secret.h"
-#include "security/tls/tls.h"
+#include "security/tls/context.h"
 
 enum {
-    NAP_MS = 100, /* where OpenSSL cannot wait for a socket */
+    HEADERS_BYTES_MAX = 1 << 20,
     REDIRECTS_MAX = 50,
     STATUS_OK = 200,
+    STATUS_CREATED = 201,
     STATUS_REDIRECT = 300,
     STATUS_CLIENT_ERROR = 400,
     STATUS_SERVER_ERROR = 500,
 };
 
-struct url_parts {
-    int is_tls;
-    char *host;
-    char *port;
-    char *path; /* with the query */
-};
-
 /* The caller fills in the first part. */
 struct transfer {
     struct net_url from;
-    const struct net_http_form *form; /* NULL: GET */
-    const char *user;                 /* NULL: no authentication */
+    struct slice form; /* null: GET */
+    const char *user;  /* NULL: no authentication */
     const char *password;
+    bool is_direct;
+    struct buf *body;
+    char **redirect; /* gets the next URL, on the heap; NULL: a redirect is an error */
 
-    struct url_parts server;
-    struct url_parts proxy; /* host == NULL: none */
-    struct tls *tls;        /* NULL: without TLS */
-    BIO *bio;
-    time_t deadline;
-    struct buf problem; /* empty: OpenSSL's error says it */
+    struct libcurl curl;
+    CURL *easy;
+    struct tls_settings tls; /* borrowed from `from` */
+    const char *proxy;       /* NULL: none */
+    size_t headers_bytes;
+    size_t body_bytes;
+    struct buf problem;
 };
 
-/* ---- URLs ---- */
+#define SET(option, value) (void)t->curl.easy_setopt(t->easy, CURLOPT_##option, value)
 
-/* A space or a control character would end the request line. */
-static bool url_parse(const char *url, struct url_parts *out)
+static bool starts_with(const char *text, const char *prefix)
 {
-    for (const char *at = url; *at != '\0'; at++) {
-        if ((uint8_t)*at <= ' ') {
-            ERR_raise(ERR_LIB_HTTP, HTTP_R_ERROR_PARSING_URL);
-            return false;
-        }
-    }
-    return OSSL_HTTP_parse_url(url, &out->is_tls, NULL, &out->host, &out->port, NULL, &out->path,
-                               NULL, NULL) == 1;
-}
-
-static void url_fini(struct url_parts *url)
-{
-    OPENSSL_free(url->host);
-    OPENSSL_free(url->port);
-    OPENSSL_free(url->path);
-}
-
-static void put_authority(struct buf *out, const struct url_parts *url)
-{
-    buf_put_str(out, url->host);
-    if (strcmp(url->port, url->is_tls ? OSSL_HTTPS_PORT : OSSL_HTTP_PORT) != 0) {
-        buf_printf(out, ":%s", url->port);
-    }
-}
-
-static void put_origin(struct buf *out, const struct url_parts *url)
-{
-    buf_put_str(out, url->is_tls ? OSSL_HTTPS_PREFIX : OSSL_HTTP_PREFIX);
-    put_authority(out, url);
+    return strncasecmp(text, prefix, strlen(prefix)) == 0;
 }
 
 /* ---- the connection ---- */
 
-/* Called for each read of the socket, so that a peer cannot keep TLS busy without sending data. */
-static long enforce_deadline(BIO *bio, int operation, const char *data, size_t len, int argi,
-                             long argl, int result, size_t *processed)
+static CURLcode on_tls_context(CURL *easy, void *context, void *arg)
 {
-    (void)data, (void)len, (void)argi, (void)argl, (void)processed;
-    const struct transfer *t = (void *)BIO_get_callback_arg(bio);
-    if (operation == BIO_CB_READ && time(NULL) > t->deadline) {
-        BIO_clear_retry_flags(bio);
-        ERR_raise(ERR_LIB_BIO, BIO_R_TRANSFER_TIMEOUT);
-        return -1;
-    }
-    return result;
+    (void)easy;
+    struct transfer *t = arg;
+    return tls_context_adopt(context, &t->tls, &t->problem) == ERR_NONE ? CURLE_OK
+                                                                        : CURLE_SSL_CERTPROBLEM;
 }
 
-static bool wait_to_retry(struct transfer *t)
+/* The ssl. settings go to libcurl's OpenSSL context, so they mean what they do for a Kafka client.
+ */
+static bool set_tls(struct transfer *t)
 {
-    return BIO_should_retry(t->bio) && BIO_wait(t->bio, t->deadline, NAP_MS) > 0;
-}
-
-static bool send_all(struct transfer *t, struct slice bytes)
-{
-    for (size_t at = 0; at < bytes.len;) {
-        int n = BIO_write(t->bio, bytes.data + at, (int)(bytes.len - at));
-        if (n > 0) {
-            at += (size_t)n;
-        } else if (!wait_to_retry(t)) {
-            return false;
-        }
+    char ours[32];
+    snprintf(ours, sizeof ours, "OpenSSL/%d.", OPENSSL_VERSION_MAJOR);
+    const char *theirs = t->curl.version_info(CURLVERSION_NOW)->ssl_version;
+    if (theirs == NULL || !starts_with(theirs, ours)) {
+        buf_printf(&t->problem, "HTTPS needs a libcurl that uses %sx, as craft does", ours);
+        return false;
     }
+    t->tls.side = TLS_CLIENT;
+    for (int i = 0; i < TLS_SETTING_COUNT; i++) {
+        t->tls.values[i] = (char *)issuer_tls_setting((void *)t->from.tls, tls_setting_names[i]);
+    }
+    const char *algorithm = t->tls.values[TLS_ENDPOINT_IDENTIFICATION];
+    SET(SSL_VERIFYHOST, algorithm != NULL && *algorithm == '\0' ? 0L : 2L);
+    SET(CAINFO, (const char *)NULL);
+    SET(CAPATH, (const char *)NULL);
+    SET(SSL_CTX_FUNCTION, on_tls_context);
+    SET(SSL_CTX_DATA, t);
     return true;
 }
 
-/* Many servers close without ending TLS, so any error but a timeout is the end of the bytes. */
-static bool receive(struct transfer *t, struct http_response *response)
+/* libcurl applies no_proxy. Left to itself, it would also obey all_proxy, ignore HTTP_PROXY and
+ * assume port 1080, which would reroute the requests of existing installations. */
+static void set_proxy(struct transfer *t, bool is_tls)
 {
-    char part[4096];
-    for (bool needs_more = true; needs_more;) {
-        int n = BIO_read(t->bio, part, sizeof part);
-        if (n > 0 || (!BIO_should_retry(t->bio) && time(NULL) <= t->deadline)) {
-            needs_more = http_response_feed(response, slice_of(part, n > 0 ? (size_t)n : 0));
-        } else if (!wait_to_retry(t)) {
-            return false;
-        }
+    const char *proxy = getenv(is_tls ? "https_proxy" : "http_proxy");
+    proxy = proxy != NULL ? proxy : getenv(is_tls ? "HTTPS_PROXY" : "HTTP_PROXY");
+    t->proxy = t->is_direct || proxy == NULL || *proxy == '\0' ? NULL : proxy;
+    SET(PROXY, t->proxy == NULL ? "" : t->proxy);
+    if (t->proxy != NULL && !starts_with(t->proxy, "https://")) {
+        SET(PROXYPORT, 80L);
     }
-    if (response->state == HTTP_RESPONSE_FAILED && ERR_peek_error() == 0) {
-        buf_put_str(&t->problem, response->problem);
-    }
-    return response->state == HTTP_RESPONSE_DONE;
 }
 
-static bool open_tunnel(struct transfer *t)
+static bool set_connection(struct transfer *t)
 {
-    const struct url_parts *to = &t->server;
-    struct buf request = {0};
-    struct http_response response = {0};
-    buf_printf(&request, "CONNECT %s:%s HTTP/1.1\r\nHost: %s:%s\r\n\r\n", to->host, to->port,
-               to->host, to->port);
-    bool is_open = send_all(t, buf_slice(&request)) && receive(t, &response);
-    if (is_open && response.status >= STATUS_REDIRECT) {
-        buf_printf(&t->problem, "HTTP status %d to CONNECT", response.status);
-        is_open = false;
+    bool is_tls = starts_with(t->from.url, "https://");
+    if (!is_tls && !starts_with(t->from.url, "http://")) {
+        buf_put_str(&t->problem, "it does not begin with http:// or https://");
+        return false;
     }
-    http_response_fini(&response);
-    buf_fini(&request);
-    return is_open;
+    SET(URL, t->from.url);
+    SET(PATH_AS_IS, 1L); /* a registry's subject may be ".." */
+    SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    SET(TIMEOUT, (long)t->from.timeout_s);
+    SET(NOSIGNAL, 1L);
+    set_proxy(t, is_tls);
+    return !is_tls || set_tls(t);
 }
 
-static bool open_socket(struct transfer *t)
+/* ---- the response ---- */
+
+static long status_of(const struct transfer *t)
 {
-    const char *proxy = OSSL_HTTP_adapt_proxy(NULL, NULL, t->server.host, t->server.is_tls);
-    if (proxy != NULL && !url_parse(proxy, &t->proxy)) {
-        buf_put_str(&t->problem, "http_proxy or https_proxy is not a valid URL");
-        return false;
-    }
-    const struct url_parts *peer = proxy == NULL ? &t->server : &t->proxy;
-    t->bio = BIO_new_connect(peer->host);
-    if (t->bio == NULL) {
-        return false;
-    }
-    BIO_set_conn_port(t->bio, peer->port);
-    BIO_set_callback_arg(t->bio, (void *)t);
-    BIO_set_callback_ex(t->bio, enforce_deadline);
-    return BIO_do_connect_retry(t->bio, t->from.timeout_s, NAP_MS) > 0;
+    long status = 0;
+    t->curl.easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
+    return status;
 }
 
-static bool open_connection(struct transfer *t)
+static size_t on_header(const char *data, size_t size, size_t count, void *arg)
 {
-    if (!t->server.is_tls) {
-        return open_socket(t);
+    (void)data;
+    struct transfer *t = arg;
+    t->headers_bytes += size * count;
+    if (t->headers_bytes > HEADERS_BYTES_MAX) {
+        buf_put_str(&t->problem, "the response's headers are too large");
+        return 0;
     }
-    struct tls_from from = {issuer_tls_setting, (void *)(uintptr_t)t->from.tls, TLS_CLIENT, false};
-    if (tls_new(&from, &t->tls, &t->problem) != ERR_NONE || !open_socket(t) ||
-        (t->proxy.host != NULL && !open_tunnel(t))) {
-        return false;
+    return size * count;
+}
+
+/* Of other statuses than success, only a form's response is kept: it says why it was refused. */
+static size_t on_body(const char *data, size_t size, size_t count, void *arg)
+{
+    struct transfer *t = arg;
+    size_t len = size * count;
+    bool is_success = status_of(t) < STATUS_REDIRECT;
+    t->body_bytes += len;
+    if (t->body_bytes <= t->from.bytes_max && (is_success || !slice_is_null(t->form))) {
+        buf_put(t->body, data, len);
+    } else if (is_success) {
+        buf_printf(&t->problem, "the response is larger than %zu bytes", t->from.bytes_max);
+        return 0;
     }
-    BIO *tls = BIO_new(BIO_f_ssl());
-    BIO_set_ssl(tls, tls_session(t->tls, t->server.host), BIO_CLOSE);
-    t->bio = BIO_push(tls, t->bio);
-    return true;
+    return len;
+}
+
+static enum err check_status(struct transfer *t)
+{
+    long status = status_of(t);
+    const char *location = NULL;
+    if (status == STATUS_OK || status == STATUS_CREATED) {
+        return ERR_NONE;
+    }
+    t->curl.easy_getinfo(t->easy, CURLINFO_REDIRECT_URL, &location);
+    if (location == NULL) {
+        buf_printf(&t->problem, "HTTP status %ld", status);
+        return status >= STATUS_CLIENT_ERROR && status < STATUS_SERVER_ERROR ? ERR_NOT_FOUND
+                                                                             : ERR_IO;
+    }
+    if (t->redirect == NULL) {
+        buf_put_str(&t->problem, "its redirect is not followed");
+        return ERR_IO;
+    }
+    if (starts_with(t->from.url, "https://") && !starts_with(location, "https://")) {
+        buf_put_str(&t->problem, "its redirect from https to http is not followed");
+        return ERR_IO;
+    }
+    *t->redirect = mem_strdup(location);
+    return ERR_NONE;
 }
 
 /* ---- requests ---- */
 
-static bool send_request(struct transfer *t)
+static enum err perform(struct transfer *t)
 {
-    struct buf out = {0};
-    buf_put_str(&out, t->form == NULL ? "GET " : "POST ");
-    if (t->proxy.host != NULL && !t->server.is_tls) {
-        put_origin(&out, &t->server);
-    }
-    buf_printf(&out, "%s HTTP/1.1\r\nHost: ", t->server.path);
-    put_authority(&out, &t->server);
-    buf_put_str(&out, "\r\nUser-Agent: craft\r\nConnection: close\r\n");
-    if (t->form != NULL) {
-        buf_printf(&out,
-                   "Content-Type: application/x-www-form-urlencoded\r\nContent-Length: %zu\r\n",
-                   t->form->fields.len);
+    char error[CURL_ERROR_SIZE] = "";
+    struct curl_slist *headers = t->curl.slist_append(NULL, "Connection: close");
+    if (!slice_is_null(t->form)) {
+        headers = t->curl.slist_append(headers, "Accept: application/json");
+        SET(POSTFIELDSIZE, (long)t->form.len);
+        SET(POSTFIELDS, t->form.data);
     }
     if (t->user != NULL) {
-        struct buf pair = {0};
-        buf_printf(&pair, "%s:%s", t->user, t->password);
-        buf_put_str(&out, "Authorization: Basic ");
-        text_put_base64(&out, buf_slice(&pair));
-        buf_put_str(&out, "\r\n");
-        secret_buf_fini(&pair);
+        SET(USERNAME, t->user);
+        SET(PASSWORD, t->password);
     }
-    buf_put_str(&out, "\r\n");
-    if (t->form != NULL) {
-        buf_put_slice(&out, t->form->fields);
-    }
-    bool is_sent = send_all(t, buf_slice(&out));
-    secret_buf_fini(&out);
-    return is_sent;
-}
-
-static enum err check_status(struct transfer *t, const struct http_response *response,
-                             struct buf *redirect)
-{
-    int status = response->status;
-    const char *location = response->location;
-    if (status == STATUS_OK) {
-        return ERR_NONE;
-    }
-    if (status < STATUS_REDIRECT || status >= STATUS_CLIENT_ERROR || location == NULL) {
-        buf_printf(&t->problem, "HTTP status %d", status);
-        return status >= STATUS_CLIENT_ERROR && status < STATUS_SERVER_ERROR ? ERR_NOT_FOUND
-                                                                             : ERR_IO;
-    }
-    if (redirect == NULL) {
-        buf_put_str(&t->problem, "its redirect is not followed");
-        return ERR_IO;
-    }
-    if (location[0] == '/') {
-        put_origin(redirect, &t->server);
-    } else if (t->server.is_tls &&
-               strncmp(location, OSSL_HTTPS_PREFIX, strlen(OSSL_HTTPS_PREFIX)) != 0) {
-        buf_put_str(&t->problem, "its redirect from https to http is not followed");
-        return ERR_IO;
-    }
-    buf_put(redirect, location, strlen(location) + 1);
-    return ERR_NONE;
-}
-
-static void describe_failure(const struct transfer *t, struct buf *why)
-{
-    buf_put_str(why, t->from.url);
-    if (t->proxy.host != NULL) {
-        buf_printf(why, " through the proxy %s:%s", t->proxy.host, t->proxy.port);
-    }
+    SET(HTTPHEADER, headers);
+    SET(USERAGENT, "craft");
+    SET(HEADERFUNCTION, on_header);
+    SET(HEADERDATA, t);
+    SET(WRITEFUNCTION, on_body);
+    SET(WRITEDATA, t);
+    SET(ERRORBUFFER, error);
+    CURLcode code = t->curl.easy_perform(t->easy);
+    SET(ERRORBUFFER, (char *)NULL);
+    t->curl.slist_free_all(headers);
     if (t->problem.len > 0) {
-        buf_printf(why, ": %.*s", SLICE_ARG(buf_slice(&t->problem)));
-        return;
+        return ERR_IO;
     }
-    const char *data = NULL;
-    int flags = 0;
-    unsigned long code = ERR_get_error_all(NULL, NULL, NULL, &data, &flags);
-    const char *reason =
-        ERR_SYSTEM_ERROR(code) ? strerror(ERR_GET_REASON(code)) : ERR_reason_error_string(code);
-    buf_printf(why, ": %s", code == 0 || reason == NULL ? "no complete response" : reason);
-    if ((flags & ERR_TXT_STRING) != 0 && data != NULL && data[0] != '\0') {
-        buf_printf(why, " (%s)", data);
+    if (code == CURLE_OK || status_of(t) >= STATUS_CLIENT_ERROR) {
+        return check_status(t);
     }
+    buf_put_str(&t->problem, libcurl_error_text(&t->curl, code, error, t->proxy));
+    buf_put_str(&t->problem, t->proxy == NULL ? "" : " (the environment names a proxy)");
+    return ERR_IO;
 }
 
-/* Appends the body to `out`, or the URL of a redirect to `redirect`, unless that is NULL. Errors as
- * of net_http_get_as(). */
-static enum err transfer(struct transfer t, struct buf *out, struct buf *redirect, struct buf *why)
+/* Errors as of net_http_get_as(). */
+static enum err transfer(struct transfer t, struct buf *why)
 {
-    struct http_response response = {.body = out, .body_bytes_max = t.from.bytes_max};
     enum err e = ERR_IO;
-    t.deadline = time(NULL) + t.from.timeout_s;
-    ERR_clear_error();
-    if (url_parse(t.from.url, &t.server) && open_connection(&t) && send_request(&t) &&
-        receive(&t, &response)) {
-        e = check_status(&t, &response, redirect);
+    if (libcurl_load(&t.curl, "an HTTP request", &t.problem) == ERR_NONE) {
+        t.easy = t.curl.easy_init();
+        ASSERT(t.easy != NULL);
+        e = set_connection(&t) ? perform(&t) : ERR_IO;
+        t.curl.easy_cleanup(t.easy);
     }
     if (e != ERR_NONE) {
-        describe_failure(&t, why);
+        buf_printf(why, "%s: %.*s", t.from.url, SLICE_ARG(buf_slice(&t.problem)));
     }
-    http_response_fini(&response);
-    BIO_free_all(t.bio);
-    tls_free(t.tls);
-    url_fini(&t.server);
-    url_fini(&t.proxy);
     buf_fini(&t.problem);
-    ERR_clear_error();
     return e;
 }
 
+/* Each redirect is a transfer of its own, because its scheme selects the proxy and TLS. */
 enum err net_http_get(const struct net_url *from, struct buf *out, struct buf *why)
 {
-    struct transfer get = {.from = *from};
-    struct buf url = {0};
+    char *next = mem_strdup(from->url);
     time_t end = time(NULL) + from->timeout_s;
     for (int i = 0; i < REDIRECTS_MAX && time(NULL) <= end; i++) {
-        struct buf redirect = {0};
-        enum err e = transfer(get, out, &redirect, why);
-        buf_fini(&url);
-        if (redirect.len == 0) {
+        struct transfer get = {.from = *from, .body = out, .redirect = &next};
+        char *url = next;
+        get.from.url = url;
+        next = NULL;
+        enum err e = transfer(get, why);
+        mem_free(url);
+        if (next == NULL) {
             return e == ERR_NONE ? ERR_NONE : ERR_IO;
         }
-        url = redirect;
-        get.from.url = (const char *)url.data;
     }
-    buf_fini(&url);
+    mem_free(next);
     buf_printf(why, "%s: too many redirections", from->url);
     return ERR_IO;
 }
@@ -314,14 +247,21 @@ enum err net_http_get(const struct net_url *from, struct buf *out, struct buf *w
 enum err net_http_get_as(const struct net_url *from, const char *user, const char *password,
                          struct buf *out, struct buf *why)
 {
-    struct transfer get = {.from = *from, .user = user, .password = password};
-    return transfer(get, out, NULL, why);
+    struct transfer get = {.from = *from, .user = user, .password = password, .body = out};
+    return transfer(get, why);
+}
+
+enum err net_http_get_direct(const struct net_url *from, struct buf *out, struct buf *why)
+{
+    return transfer((struct transfer){.from = *from, .is_direct = true, .body = out}, why);
 }
 
 enum err net_http_post(const struct net_http_form *form, struct buf *out, struct buf *why)
 {
-    struct net_url to = {form->url, form->tls, form->bytes_max, form->timeout_s};
-    struct transfer post = {
-        .from = to, .form = form, .user = form->user, .password = form->password};
-    return transfer(post, out, NULL, why) == ERR_NONE ? ERR_NONE : ERR_IO;
+    struct transfer post = {.from = {form->url, form->tls, form->bytes_max, form->timeout_s},
+                            .form = form->fields,
+                            .user = form->user,
+                            .password = form->password,
+                            .body = out};
+    return transfer(post, why) == ERR_NONE ? ERR_NONE : ERR_IO;
 }

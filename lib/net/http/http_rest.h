@@ -9,6 +9,9 @@
 enum err net_http_get_as(const struct net_url *from, const char *user, const char *password,
                          struct buf *out, struct buf *why) MUST_USE;
 
+/* net_http_get_as() without authentication, and never through a proxy: for the cluster's nodes. */
+enum err net_http_get_direct(const struct net_url *from, struct buf *out, struct buf *why) MUST_USE;
+
 /* Appends `text` percent-encoded, for a path segment or a form. */
 void net_url_put_encoded(struct buf *out, const char *text);
 

@@ -69,9 +69,38 @@ static void on_retry(evutil_socket_t fd, short what, void *arg)
     evconnlistener_enable(http->listener);
 }
 
+/* Is it certain where the request and its response end (RFC 9112, 6.3)? libevent would take the
+ * body of a HEAD for the next request, and HTTP/1.0 has no chunks for a response in pieces. */
+static bool may_keep_alive(struct evhttp_request *req)
+{
+    const struct evkeyvalq *headers = evhttp_request_get_input_headers(req);
+    const char *encoding = evhttp_find_header(headers, "Transfer-Encoding");
+    int lengths = 0;
+    for (const struct evkeyval *h = headers->tqh_first; h != NULL; h = h->next.tqe_next) {
+        lengths += strcasecmp(h->key, "Content-Length") == 0 ||
+                   strcasecmp(h->key, "Transfer-Encoding") == 0;
+    }
+    return req->major == 1 && req->minor >= 1 &&
+           evhttp_request_get_command(req) != EVHTTP_REQ_HEAD && lengths <= 1 &&
+           (encoding == NULL || strcasecmp(encoding, "chunked") == 0);
+}
+
+/* libevent frames the response by the request's headers, so those must ask for it. */
+static void close_after_response(struct evhttp_request *req)
+{
+    struct evkeyvalq *headers = evhttp_request_get_input_headers(req);
+    while (evhttp_remove_header(headers, "Connection") == 0 ||
+           evhttp_remove_header(headers, "Proxy-Connection") == 0) {
+    }
+    evhttp_add_header(headers, "Connection", "close");
+}
+
 static void on_request(struct evhttp_request *req, void *arg)
 {
     const struct os_http *http = arg;
+    if (!may_keep_alive(req)) {
+        close_after_response(req);
+    }
     if (http_conns_admit(http->conns, req)) {
         http->options.handle(http->options.arg, (struct os_http_request *)req);
     }

@@ -338,7 +338,7 @@ enum err objects_s3_new(const struct objects_options *options, const char *prefi
     struct s3 *s3 = MEM_NEW(struct s3);
     struct s3_config *config = &s3->config;
     if (s3_config_read(options, config, why) != ERR_NONE ||
-        libcurl_load(&s3->curl, why) != ERR_NONE) {
+        libcurl_load(&s3->curl, "the S3 store", why) != ERR_NONE) {
         arena_fini(&config->arena);
         mem_free(s3);
         return ERR_CONFIG;

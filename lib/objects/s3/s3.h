@@ -3,7 +3,7 @@
  *   config.h       the settings
  *   credentials.h  the keys in use; renewal.h fetches them, profile.h reads files
  *   sign.h         Signature Version 4
- *   transport.h    HTTP on threads, by libcurl.h; call.h is what it carries
+ *   transport.h    HTTP on threads, by libcurl; call.h is what it carries
  *   response.h     what a response means; xml.h
  *
  * Each lane has its own transport, so hashing and encrypting an upload never delay a read. The

@@ -216,10 +216,7 @@ static void note_result(const struct s3_transport *t, struct s3_call *call, CURL
     }
     call->was_reset =
         code == CURLE_SEND_ERROR || code == CURLE_RECV_ERROR || code == CURLE_GOT_NOTHING;
-    const char *text = call->transfer->error;
-    if (text[0] == '\0' || (call->proxy != NULL && strstr(text, call->proxy) != NULL)) {
-        text = t->curl->easy_strerror(code); /* the proxy's URL may hold a password */
-    }
+    const char *text = libcurl_error_text(t->curl, code, call->transfer->error, call->proxy);
     if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) {
         objects_fail(call->outcome, ERR_CONFIG,
                      "%s; check the endpoint's host name and craft.remote.s3.ca.file", text);

@@ -6,7 +6,7 @@
 #define OBJECTS_S3_TRANSPORT_H
 
 #include "objects/s3/call.h"
-#include "objects/s3/libcurl.h"
+#include "net/http/libcurl.h"
 
 struct net_work_queue;
 

@@ -235,17 +235,26 @@ static void set_habits(SSL_CTX *ctx)
 
 static enum err fill(SSL_CTX *ctx, const struct tls_settings *settings, struct buf *why)
 {
-    set_habits(ctx);
     TRY(tls_set_versions(ctx, settings, why));
     TRY(set_identity(ctx, settings, why));
     TRY(set_verification(ctx, settings, why));
     return set_trusted(ctx, settings, why);
 }
 
+enum err tls_context_adopt(SSL_CTX *ctx, const struct tls_settings *settings, struct buf *why)
+{
+    X509_STORE *empty = X509_STORE_new();
+    ASSERT(empty != NULL);
+    SSL_CTX_set_cert_store(ctx, empty);
+    SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
+    return fill(ctx, settings, why);
+}
+
 SSL_CTX *tls_context_new(const struct tls_settings *settings, struct buf *why)
 {
     SSL_CTX *ctx = SSL_CTX_new(TLS_method());
     ASSERT(ctx != NULL);
+    set_habits(ctx);
     if (fill(ctx, settings, why) != ERR_NONE) {
         SSL_CTX_free(ctx);
         return NULL;

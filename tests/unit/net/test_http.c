@@ -456,9 +456,42 @@ static void expect_flood(const char *first, const char *text, enum flood_end end
 START_TEST(a_client_that_does_not_read_is_not_read)
 {
     expect_flood("", HELLO, FLOOD_BLOCKED);
-    expect_flood("", "HEAD /much HTTP/1.1\r\n\r\n", FLOOD_BLOCKED);
     expect_flood("GET /much HTTP/1.1\r\n\r\n", HELLO, FLOOD_BLOCKED);
     expect_flood("GET /late HTTP/1.1\r\n\r\n", HELLO, FLOOD_BLOCKED);
+}
+END_TEST
+
+/* Another request follows, which must not be served. Some builds of libevent refuse the first. */
+static void expect_last(struct site *site, const char *request)
+{
+    struct buf both = repeated(request, "", 0, "GET /who HTTP/1.1\r\n" CLOSE);
+    struct buf response = answer_to(site, (const char *)both.data);
+    const char *text = (const char *)response.data;
+    ck_assert_msg(strstr(text, "HTTP/1.") == text && strstr(text + 1, "HTTP/1.") == NULL, "%s: %s",
+                  request, text);
+    buf_fini(&response);
+    buf_fini(&both);
+}
+
+START_TEST(a_connection_is_closed_unless_its_framing_is_certain)
+{
+    struct site site;
+    set_up(&site);
+    expect_last(&site, "HEAD /hello HTTP/1.1\r\nContent-Length: 49\r\n\r\n");
+    expect_last(&site, "HEAD /much HTTP/1.1\r\nConnection: keep-alive\r\n\r\n");
+    expect_last(&site, "GET /hello HTTP/1.0\r\nConnection: keep-alive\r\n\r\n");
+    expect_last(&site, "POST /echo HTTP/1.1\r\nContent-Length: 1\r\ncontent-length: 50\r\n\r\nx");
+    expect_last(&site, CHUNKED "Content-Length: 60\r\n\r\n1\r\nx\r\n0\r\n\r\n");
+    expect_last(&site, "GET /hello HTTP/1.1\r\nTransfer-Encoding: gzip\r\n\r\n");
+    expect(&site,
+           CHUNKED "\r\n0\r\n\r\nPOST /echo HTTP/1.1\r\nContent-Length: 1\r\n\r\nx"
+                   "GET /hello HTTP/1.1\r\n" CLOSE,
+           "HTTP/1.1 200 ", "hello");
+    struct buf all = answer_to(&site, "GET /much HTTP/1.0\r\nConnection: keep-alive\r\n\r\n");
+    ck_assert_ptr_null(strstr((const char *)all.data, "Content-Length"));
+    ck_assert_uint_gt(all.len, (size_t)PIECES * PIECE_BYTES);
+    buf_fini(&all);
+    tear_down(&site);
 }
 END_TEST
 
@@ -625,7 +658,9 @@ UNIT_MAIN("http", who_does_not_wait_for_a_late_answer_is_forgotten, pages_by_the
           parameters_and_a_body_are_read, what_is_no_request_is_refused,
           a_long_answer_comes_in_pieces, who_does_not_read_holds_few_pieces,
           the_server_ends_in_the_middle, the_same_pages_by_tls,
-          a_client_that_does_not_read_is_not_read, an_endless_request_closes_its_connection,
-          short_header_lines_count_by_their_memory, a_pipeline_beyond_the_input_limit_is_served,
-          the_largest_body_is_served_in_small_chunks, new_connections_replace_the_least_active_ones,
-          the_oldest_unread_response_is_dropped, the_client_limits_the_head_and_the_body)
+          a_client_that_does_not_read_is_not_read,
+          a_connection_is_closed_unless_its_framing_is_certain,
+          an_endless_request_closes_its_connection, short_header_lines_count_by_their_memory,
+          a_pipeline_beyond_the_input_limit_is_served, the_largest_body_is_served_in_small_chunks,
+          new_connections_replace_the_least_active_ones, the_oldest_unread_response_is_dropped,
+          the_client_limits_the_head_and_the_body)
