@@ -26,6 +26,53 @@ struct broker_fetchers {
 
 static void on_response(void *arg, enum err e, const void *response, struct net_response *raw);
 
+/* ---- changing lanes: see struct fetch_lane ---- */
+
+static bool is_connected(const struct fetch_source *source)
+{
+    return source->client != NULL && net_client_is_open(source->client);
+}
+
+static bool is_catch_up(const struct fetch_source *source)
+{
+    return source->lane.number < 0;
+}
+
+static bool belongs_to(const struct fetch_source *source, const struct replica *r)
+{
+    return is_catch_up(source) != partition_in_isr(&r->part, r->broker->id);
+}
+
+static void maybe_move_to_twin(struct fetch_partition *p)
+{
+    struct fetch_source *twin = p->source->twin;
+    if (is_connected(twin)) {
+        fetch_partition_leave(p);
+        list_remove(&p->node);
+        list_add_tail(&twin->partitions, &p->node);
+        p->source = twin;
+        fetch_partition_join(p);
+    } else if (twin->client != NULL && belongs_to(twin, p->replica)) {
+        net_client_connect(twin->client);
+    }
+}
+
+/* Moves the partitions that belong to the twin, or all if this lane cannot connect. */
+static void maybe_change_lanes(struct fetch_source *source, bool cannot_connect)
+{
+    if (source->in_flight || source->writing > 0 || source->syncing > 0) {
+        return;
+    }
+    source->has_misplaced = false;
+    LIST_EACH(node, &source->partitions)
+    {
+        struct fetch_partition *p = LIST_ENTRY(node, struct fetch_partition, node);
+        if (cannot_connect || !belongs_to(source, p->replica)) {
+            maybe_move_to_twin(p);
+        }
+    }
+}
+
 /* ---- sending ---- */
 
 static void reset_session(struct fetch_source *source)
@@ -80,6 +127,10 @@ static void send_request(void *arg)
     struct fetch_source *source = arg;
     bool hurry = source->in_flight;
     source->send_deferred = false;
+    /* An idle partition delays nobody in the in-sync lane, but must not stay behind a backlog. */
+    if (source->has_misplaced || is_catch_up(source)) {
+        maybe_change_lanes(source, false);
+    }
     if (source->by_name && !prepare_by_name(source)) {
         return;
     }
@@ -181,6 +232,7 @@ static void on_response(void *arg, enum err e, const void *response, struct net_
         log_debug(source->broker->log, "fetcher", "fetch failed", "leader=%d error=%s",
                   source->lane.leader_id, err_name(e));
         reset_session(source);
+        maybe_change_lanes(source, net_client_failure(source->client) != NULL);
         back_off(source);
         return;
     }
@@ -197,6 +249,7 @@ void fetch_partition_changed(struct fetch_partition *p)
     if (list_empty(&p->changed)) {
         list_add_tail(&p->source->changed, &p->changed);
     }
+    p->source->has_misplaced |= !belongs_to(p->source, p->replica);
 }
 
 void fetch_partition_join(struct fetch_partition *p)
@@ -394,27 +447,34 @@ static struct fetch_limits limits_of(const struct settings *settings)
     };
 }
 
-/* A partition always takes the same lane, so that no two sessions of a leader have it. */
+static struct fetch_source *source_new(struct broker *broker, struct fetch_lane lane)
+{
+    struct fetch_source *source = MEM_NEW(struct fetch_source);
+    source->broker = broker;
+    source->limits = limits_of(broker->settings);
+    source->lane = lane;
+    list_init(&source->partitions);
+    list_init(&source->changed);
+    net_timer_init(&source->retry_timer, broker->loop, retry_now, source);
+    net_timer_init(&source->sync_timer, broker->loop, sync_is_slow, source);
+    map_put(&broker->fetchers->by_lane, MAP_KEY(source->lane), source);
+    connect_source(source);
+    return source;
+}
+
+/* A partition always takes the same pair of lanes. */
 static struct fetch_source *source_of(const struct replica *r)
 {
     struct broker *broker = r->broker;
-    uint64_t lanes = (uint64_t)max_i64(settings_int(broker->given, "num.replica.fetchers"), 1);
-    struct fetch_lane lane = {r->part.state.leader, (int32_t)(map_hash(MAP_KEY(r->key)) % lanes)};
-    struct map *map = &broker->fetchers->by_lane;
-    struct fetch_source *source = map_get(map, MAP_KEY(lane));
+    uint64_t pairs = (uint64_t)max_i64(settings_int(broker->given, "num.replica.fetchers"), 1);
+    struct fetch_lane lane = {r->part.state.leader, (int32_t)(map_hash(MAP_KEY(r->key)) % pairs)};
+    struct fetch_source *source = map_get(&broker->fetchers->by_lane, MAP_KEY(lane));
     if (source == NULL) {
-        source = MEM_NEW(struct fetch_source);
-        source->broker = broker;
-        source->limits = limits_of(broker->settings);
-        source->lane = lane;
-        list_init(&source->partitions);
-        list_init(&source->changed);
-        net_timer_init(&source->retry_timer, broker->loop, retry_now, source);
-        net_timer_init(&source->sync_timer, broker->loop, sync_is_slow, source);
-        map_put(map, MAP_KEY(source->lane), source);
-        connect_source(source);
+        source = source_new(broker, lane);
+        source->twin = source_new(broker, (struct fetch_lane){lane.leader_id, -1 - lane.number});
+        source->twin->twin = source;
     }
-    return source;
+    return belongs_to(source, r) ? source : source->twin;
 }
 
 void broker_fetcher_add(struct replica *r)
@@ -492,6 +552,12 @@ static bool is_stalled(const struct fetch_source *source)
            !net_client_is_receiving(source->client);
 }
 
+/* A lane that fails to connect will hand its partitions to a twin that responds. */
+static bool can_fall_back(const struct fetch_source *source, int64_t since_ms)
+{
+    return !is_connected(source) && source->twin->responded_ms >= since_ms;
+}
+
 enum broker_fetch_progress broker_fetchers_progress(const struct broker *broker, int32_t leader_id,
                                                     int64_t since_ms)
 {
@@ -506,7 +572,7 @@ enum broker_fetch_progress broker_fetchers_progress(const struct broker *broker,
         }
         if (s->responded_ms >= since_ms) {
             progress = BROKER_FETCH_RESPONDS;
-        } else if (is_stalled(s)) {
+        } else if (is_stalled(s) && !can_fall_back(s, since_ms)) {
             return BROKER_FETCH_STALLED;
         }
     }

@@ -23,10 +23,19 @@ struct fetch_limits {
     int32_t partition_bytes_max;
 };
 
-/* One of the num.replica.fetchers connections to a leader. */
+/* A connection to a leader, open while it is used. Each of the num.replica.fetchers has two: the
+ * in-sync lane for replicas in the ISR, and the catch-up lane for the others. A lane sends its next
+ * fetch when the last response is written, so a backlog in it would delay every acks=all write.
+ *
+ * - A partition changes lanes only between two fetches of its old lane, whose next request takes it
+ *   out of that session. Otherwise the leader could see its offsets out of order.
+ * - It changes only to a lane that is connected, and is fetched where it is until then. So an
+ *   in-sync replica does not wait for a handshake.
+ * - A lane that cannot connect hands all its partitions to the other. So replication goes on with
+ *   one connection if the leader accepts no more. */
 struct fetch_lane {
     int32_t leader_id;
-    int32_t number;
+    int32_t number; /* n >= 0: an in-sync lane; -1 - n: its catch-up lane */
 };
 
 /* A connection and what is fetched by it. */
@@ -34,6 +43,8 @@ struct fetch_source {
     struct broker *broker;
     struct fetch_limits limits;
     struct fetch_lane lane;
+    struct fetch_source *twin; /* the other lane of the pair */
+    bool has_misplaced;        /* a partition that belongs to the twin has changed */
     struct net_client *client; /* NULL while its address is unknown */
     struct list partitions;    /* struct fetch_partition */
     struct list changed;       /* those that the next request must name */

@@ -1,0 +1,233 @@
+/* A replica outside the ISR fetches in a lane of its own. Broker 1 leads "t", which is in sync, and
+ * "old", of which broker 2 gets one batch in each round trip. All times are simulated. */
+#include "broker/fetcher/fetcher_private.h"
+#include "tests/lib/batches.h"
+#include "tests/unit/sim/house/links_fixture.h"
+
+enum { BACKLOG_BATCHES = 80, WRITES = 20, ONE_WAY_US = 50 * 1000 };
+
+static int32_t both[] = {1, 2};
+
+/* Of "old" at broker 2. */
+static struct {
+    const struct fetch_source *source;
+    uint64_t requests;
+    int lane_changes;
+} seen;
+
+/* NULL: that broker has none. */
+static const struct replica *replica_at(int32_t id, const char *topic)
+{
+    size_t at = 0;
+    struct broker_server_partition p;
+    while (broker_server_partition_next(broker(id)->broker, &at, &p)) {
+        if (strcmp(p.topic, topic) == 0) {
+            return container_of(p.state, struct replica, part);
+        }
+    }
+    return NULL;
+}
+
+static const struct fetch_source *lane_of(const char *topic)
+{
+    const struct replica *r = replica_at(2, topic);
+    const struct fetch_partition *p = r == NULL ? NULL : r->fetcher_state;
+    return p == NULL ? NULL : p->source;
+}
+
+/* Whatever the old lane has in flight after a change must have been sent without the partition. */
+static void watch_lanes(void)
+{
+    const struct fetch_source *old = seen.source;
+    seen.source = lane_of("old");
+    if (old != NULL && old != seen.source) {
+        seen.lane_changes++;
+        ck_assert(!old->in_flight || (old->requests > seen.requests && !old->hurried));
+    }
+    seen.requests = seen.source == NULL ? 0 : seen.source->requests;
+}
+
+#define WATCH_UNTIL(condition) HOUSE_UNTIL(&w, 120, (watch_lanes(), (condition)))
+
+static bool is_in_sync(void)
+{
+    return partition_in_isr(&replica_at(1, "old")->part, 2);
+}
+
+static bool has_own_lane(void)
+{
+    return lane_of("old") != NULL && lane_of("old") != lane_of("t");
+}
+
+static void produce(const char *name, int16_t acks)
+{
+    struct buf bytes = {0};
+    batch_put(&bytes, &(struct batch_spec){0, 1, -1, net_wall_ms(w.client_loop), 1000});
+    struct wire_produce_request_topic_data_partition_data data = {0, buf_slice(&bytes)};
+    struct wire_produce_request_topic_data topic = {
+        .name = slice_str(name), .partition_data = &data, .partition_data_count = 1};
+    call(WIRE_API_PRODUCE, 9,
+         &(struct wire_produce_request){
+             .acks = acks, .timeout_ms = 20000, .topic_data = &topic, .topic_data_count = 1});
+    buf_fini(&bytes);
+}
+
+static void create(const char *name, int32_t replicas)
+{
+    struct wire_create_topics_request_topics_assignments assignment = {0, both, replicas};
+    house_create(&w, &(struct wire_create_topics_request_topics){.name = slice_str(name),
+                                                                 .num_partitions = -1,
+                                                                 .replication_factor = -1,
+                                                                 .assignments = &assignment,
+                                                                 .assignments_count = 1});
+    run_s(1);
+}
+
+static void add_replica(const char *name)
+{
+    struct wire_alter_partition_reassignments_request_topics_partitions partition = {
+        .replicas = both, .replicas_count = 2};
+    struct wire_alter_partition_reassignments_request_topics topic = {
+        .name = slice_str(name), .partitions = &partition, .partitions_count = 1};
+    struct wire_alter_partition_reassignments_request request;
+    wire_init(wire_request(WIRE_API_ALTER_PARTITION_REASSIGNMENTS), &request);
+    request.topics = &topic;
+    request.topics_count = 1;
+    call(WIRE_API_ALTER_PARTITION_REASSIGNMENTS, 0, &request);
+}
+
+static void configure_follower(void)
+{
+    restart(broker(2), "replica.fetch.max.bytes=1500");
+}
+
+static void configure_without_sessions(void)
+{
+    configure_follower();
+    restart(broker(1), "max.incremental.fetch.session.cache.slots=0");
+}
+
+static void begin_with_backlog(void (*configure)(void), int32_t replicas)
+{
+    struct sim_delay delay = {.min_us = ONE_WAY_US, .max_us = ONE_WAY_US};
+    begin(configure);
+    create("old", replicas);
+    sim_net_link(w.net, broker(1)->host, broker(2)->host)->delay = delay;
+    sim_net_link(w.net, broker(2)->host, broker(1)->host)->delay = delay;
+    for (int i = 0; i < BACKLOG_BATCHES; i++) {
+        produce("old", 1);
+    }
+}
+
+/* A write takes one round trip. In the lane of a backlog it would take two. */
+static void expect_quick_writes_beside_the_backlog(const char *topic)
+{
+    int64_t began_us = sim_net_now_us(w.net);
+    for (int i = 0; i < WRITES; i++) {
+        produce(topic, -1);
+    }
+    ck_assert_int_lt((sim_net_now_us(w.net) - began_us) / WRITES, (int64_t)3 * ONE_WAY_US);
+    ck_assert(!is_in_sync());
+}
+
+static void wait_for_the_copy_to_begin(void)
+{
+    WATCH_UNTIL(lane_of("old") != NULL && replica_at(2, "old")->part.log_end_offset > 0);
+}
+
+/* In the end there is one connection again, and no link was ever in doubt. */
+static void end_in_one_lane(int lane_changes)
+{
+    WATCH_UNTIL(is_in_sync() && !has_own_lane());
+    WATCH_UNTIL(!net_client_is_open(lane_of("t")->twin->client));
+    produce("old", -1);
+    ck_assert_int_eq(replica_at(2, "old")->part.log_end_offset, BACKLOG_BATCHES + 1);
+    ck_assert_int_eq(seen.lane_changes, lane_changes);
+    ck_assert(!has_words(&warnings[2], "unreachable"));
+    end();
+}
+
+START_TEST(a_new_replica_delays_no_write)
+{
+    begin_with_backlog(configure_follower, 1);
+    add_replica("old");
+    wait_for_the_copy_to_begin();
+    expect_quick_writes_beside_the_backlog("t");
+    end_in_one_lane(1);
+}
+END_TEST
+
+START_TEST(an_idle_replica_that_joins_the_isr_leaves_the_backlog_behind)
+{
+    begin_with_backlog(configure_follower, 1);
+    create("empty", 1);
+    add_replica("old");
+    wait_for_the_copy_to_begin();
+    add_replica("empty");
+    WATCH_UNTIL(lane_of("empty") == lane_of("t"));
+    expect_quick_writes_beside_the_backlog("empty");
+    end_in_one_lane(1);
+}
+END_TEST
+
+static void leave_the_isr_and_return(void)
+{
+    WATCH_UNTIL(!is_in_sync());
+    ck_assert_int_eq(seen.lane_changes, 0);
+    WATCH_UNTIL(has_own_lane());
+    expect_quick_writes_beside_the_backlog("t");
+    end_in_one_lane(2);
+}
+
+START_TEST(a_replica_changes_lanes_with_the_isr)
+{
+    begin_with_backlog(configure_follower, 2);
+    leave_the_isr_and_return();
+}
+END_TEST
+
+START_TEST(a_replica_changes_lanes_without_fetch_sessions)
+{
+    begin_with_backlog(configure_without_sessions, 2);
+    leave_the_isr_and_return();
+}
+END_TEST
+
+/* It is paused whenever its lane is between two fetches. */
+START_TEST(a_throttled_replica_changes_lanes_and_keeps_its_rate)
+{
+    begin_with_backlog(configure_follower, 2);
+    set_config(METADATA_CONFIG_TOPIC, "old", "follower.replication.throttled.replicas", "*");
+    set_config(METADATA_CONFIG_BROKER, "2", "follower.replication.throttled.rate", "1000");
+    WATCH_UNTIL(has_own_lane());
+    int64_t before = replica_at(2, "old")->part.log_end_offset;
+    run_s(10);
+    ck_assert_int_le(replica_at(2, "old")->part.log_end_offset, before + 11);
+    end_in_one_lane(2);
+}
+END_TEST
+
+START_TEST(a_replica_stays_in_its_lane_if_the_other_cannot_connect)
+{
+    begin_with_backlog(configure_follower, 2);
+    sim_net_link(w.net, broker(2)->host, broker(1)->host)->refuse = true;
+    WATCH_UNTIL(!is_in_sync());
+    end_in_one_lane(0);
+}
+END_TEST
+
+START_TEST(a_new_replica_shares_the_connection_if_the_leader_accepts_no_more)
+{
+    begin_with_backlog(configure_follower, 1);
+    sim_host_fail_accepts(broker(1)->host, UINT32_MAX);
+    add_replica("old");
+    end_in_one_lane(1);
+}
+END_TEST
+
+UNIT_MAIN("fetch_lanes", a_new_replica_delays_no_write,
+          an_idle_replica_that_joins_the_isr_leaves_the_backlog_behind,
+          a_replica_changes_lanes_with_the_isr, a_replica_changes_lanes_without_fetch_sessions,
+          a_throttled_replica_changes_lanes_and_keeps_its_rate,
+          a_replica_stays_in_its_lane_if_the_other_cannot_connect,
+          a_new_replica_shares_the_connection_if_the_leader_accepts_no_more)
