@@ -325,6 +325,7 @@ static void check(struct peer *peer)
                                              .connect_timeout_ms = CONNECT_MS,
                                              .security = &source->security,
                                              .api_versions = true,
+                                             .offload = source->broker->offload,
                                              .on_closed = on_closed,
                                              .arg = peer};
         peer->client = net_client_new(source->broker->loop, &options);
