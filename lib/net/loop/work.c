@@ -126,11 +126,13 @@ static bool complete(struct net_work_queue *queue)
 
 static void deliver(void *arg);
 
-/* With the lock held. */
-static void post_delivery(struct net_work_queue *queue)
+/* Unlocks first, or the loop would wake up only to wait for the lock. */
+static void unlock_and_post_delivery(struct net_work_queue *queue)
 {
-    if (!queue->posted) {
-        queue->posted = true;
+    bool was_posted = queue->posted;
+    queue->posted = true;
+    pthread_mutex_unlock(&queue->lock);
+    if (!was_posted) {
         loop_post_duty(queue->loop, deliver, queue);
     }
 }
@@ -155,8 +157,7 @@ static void deliver(void *arg)
     net_loop_set_cause(queue->loop, "completion", queue->name);
     if (!complete(queue)) {
         pthread_mutex_lock(&queue->lock);
-        post_delivery(queue);
-        pthread_mutex_unlock(&queue->lock);
+        unlock_and_post_delivery(queue);
     }
     net_loop_set_cause(queue->loop, "other", "tasks"); /* the name may be freed */
     queue->delivering = false;
@@ -191,8 +192,7 @@ static void run_job(void *arg)
     }
     pthread_mutex_lock(&queue->lock);
     list_put(&queue->done, &job->os);
-    post_delivery(queue);
-    pthread_mutex_unlock(&queue->lock);
+    unlock_and_post_delivery(queue);
 }
 
 /* ---- jobs ---- */
