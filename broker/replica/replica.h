@@ -55,6 +55,7 @@ enum { REPLICA_COPY_UNKNOWN = -1, REPLICA_COPY_DONE = -2 };
 /* Topic settings that the hot path needs, resolved once per change. */
 struct replica_config {
     int32_t max_message_bytes;
+    int32_t max_decompressed_bytes;
     bool compact;         /* cleanup.policy has "compact": records need keys */
     bool delete;          /* cleanup.policy has "delete": records may be deleted */
     int64_t flush_ms;     /* flush.ms, INT64_MAX: never */

@@ -136,8 +136,7 @@ static enum err check_client(struct write *w, struct replica_append *append)
     struct wire_batch batch;
     TRY(broker_validate_client_batch(r, append, w->store.now_ms, &batch));
     if (wire_batch_compression(&batch) != WIRE_COMPRESSION_NONE) {
-        int64_t record_bytes_max = replica_log_setting(r, "max.decompressed.message.bytes");
-        TRY(broker_validate_record_sizes(append, &batch, record_bytes_max));
+        TRY(broker_validate_record_sizes(append, &batch, r->config.max_decompressed_bytes));
     }
     if (batch.producer_id >= 0 && unwritten_of(w, batch.producer_id) == NULL) {
         /* With LogAppendTime, the first copy of a retry may have any unexpired timestamp. */

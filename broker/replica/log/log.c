@@ -110,6 +110,7 @@ static struct replica_config resolve_replica(const struct replica *r)
     struct slice topic = slice_str(r->topic);
     return (struct replica_config){
         .max_message_bytes = (int32_t)replica_log_setting(r, "max.message.bytes"),
+        .max_decompressed_bytes = (int32_t)replica_log_setting(r, "max.decompressed.message.bytes"),
         .compact = settings_topic_has(&view, topic, "cleanup.policy", "compact"),
         .delete = settings_topic_has(&view, topic, "cleanup.policy", "delete"),
         .log_append_time =
