@@ -7,6 +7,7 @@ import contextlib
 import threading
 from collections.abc import Iterator
 
+from calls import counting
 from confluent_kafka import Consumer
 from fleet import GRACE_S, Figures, Load, Run, costs_since, cpu_used, java_client, new_topic
 from fleet import offered, pump_fleet
@@ -15,6 +16,7 @@ from measure import Cluster, wait_for
 PARTITIONS = 3000
 MEMBERS = 2
 RATE = 1000  # records a second
+COUNTED_S = 3
 
 
 class Member(threading.Thread):
@@ -56,6 +58,18 @@ def site(partitions: int, rate: int, jars: str) -> Load:
             return {"records/s": done["records"] / done["seconds"],
                     **costs_since(cluster, before, done["records"])}
 
+        def counts_per_record() -> Figures:
+            """In a run of its own, as counting takes CPU time."""
+            read = sum(m.records for m in members)
+            with counting(cluster.pids("broker")) as counts:
+                deliver(COUNTED_S, "--rate", rate)
+            records = sum(m.records for m in members) - read
+            return {kind: count / records for kind, count in counts.items()}
+
+        def run(seconds: float) -> Figures:
+            figures = offered(rate, deliver(seconds, "--rate", rate))
+            return figures | counts_per_record() if cluster.has_main_loop else figures
+
         with contextlib.ExitStack() as undo:
             topic = undo.enter_context(new_topic(cluster, partitions, {}))
             members = [undo.enter_context(Member(cluster, topic)) for _ in range(MEMBERS)]
@@ -65,6 +79,6 @@ def site(partitions: int, rate: int, jars: str) -> Load:
             # The first write of a log creates its files.
             deliver(GRACE_S, "--connections", 1, "--in-flight", 1, "--total", 5 * partitions,
                     "--batches", partitions // 30)
-            yield lambda seconds: offered(rate, deliver(seconds, "--rate", rate))
+            yield run
 
     return load

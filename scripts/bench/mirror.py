@@ -2,12 +2,15 @@
 """A mirror of craft beside MirrorMaker 2: how fast each copies a backlog, and with how much CPU.
 
   few      8 partitions
+  tls      8 partitions, and TLS to the source
   distant  8 partitions, and a round trip of 30 ms to the source
   many     3,000 partitions
 
 The source and both destinations are single nodes of craft. docs/reference/benchmarks.md has the
 method. It needs `make V=opt all build/opt/tests/load`. Without Java and Maven Central it is
 skipped, and so is `distant` without a network namespace and /dev/net/tun.
+
+With --peer, the mirror of another build takes the place of MirrorMaker, and no Java is needed.
 """
 import argparse
 import multiprocessing
@@ -30,9 +33,10 @@ from warmup import compiler_threads
 os.environ.setdefault("CRAFT_BIN", os.path.join(ROOT, "build/opt/bin"))
 sys.path += [os.path.join(ROOT, "tests/e2e"), os.path.join(ROOT, "jepsen")]
 import late
+from certificates import install, install_keystore, issue
 from cli_lib import craft
 from isolate import must
-from lib import KAFKA_TOOL, SKIPPED, Node, enter_own_network, free_port, scope, wait_for
+from lib import BIN, KAFKA_TOOL, SKIPPED, Node, enter_own_network, free_port, scope, wait_for
 from recorded import take_frame
 from wire import Connection, request
 
@@ -45,7 +49,6 @@ TIMEOUT_S = 300
 ROUND_TRIP_S = 0.03
 HERE, THERE = "192.0.2.1", "192.0.2.2"  # inside our own network namespace
 SOCKET_BYTES = 32 << 20
-RATE_GOAL, CPU_GOAL = 3, 0.2
 RELEASE = "4.1.0"
 JVM = {"KAFKA_RELEASE": RELEASE, "KAFKA_ARTIFACT": "connect-mirror",
        "KAFKA_JVM_PERFORMANCE_OPTS": "-Xms1g -Xmx1g -XX:-UseSerialGC -XX:+UseParallelGC "
@@ -76,9 +79,11 @@ class Row:
     partitions: int
     tasks: int  # of MirrorMaker
     is_distant: bool = False
+    protocol: str = "PLAINTEXT"
 
 
 ROWS = {"few": Row("8 partitions", 8, 2),
+        "tls": Row("8 partitions, TLS", 8, 2, protocol="SSL"),
         "distant": Row("8 partitions, round trip of 30 ms", 8, 4, True),
         "many": Row("3,000 partitions", 3000, 2)}  # last: ext4 is slow after its removal
 
@@ -117,23 +122,31 @@ def long_link() -> Iterator[None]:
 
 
 class Site(Node):
-    """A running cluster of one node. Other sites reach it at `outside`."""
+    """A running cluster of one node. Other sites reach it at `outside`, with `client_settings`."""
 
-    def __init__(self, path: str, row: Row) -> None:
+    def __init__(self, path: str, row: Row, programs: str = BIN) -> None:
         self.port, controller, outside = free_port(), free_port(), free_port()
         bound, advertised = (HERE, THERE) if row.is_distant else ("127.0.0.1", "127.0.0.1")
         inside = f"PLAINTEXT://127.0.0.1:{self.port}"
         self.outside = f"{advertised}:{outside}"
+        self.client_settings, keys = {"security.protocol": row.protocol}, {}
+        if row.protocol == "SSL":
+            os.mkdir(folder := path + "-keys")
+            store = install_keystore(folder, "node", issue(folder, "node", 365))
+            keys = {"ssl.keystore.type": "PEM", "ssl.keystore.location": store}
+            self.client_settings |= {"ssl.truststore.type": "PEM",
+                                     "ssl.truststore.location": f"{folder}/node.crt"}
         super().__init__(path, {
-            "node.id": 1, "process.roles": "broker,controller",
+            "node.id": 1, "process.roles": "broker,controller", **keys,
             "listeners": f"{inside},CONTROLLER://127.0.0.1:{controller},OUT://{bound}:{outside}",
             "advertised.listeners": f"{inside},OUT://{self.outside}",
             "listener.security.protocol.map":
-                "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OUT:PLAINTEXT",
+                f"PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OUT:{row.protocol}",
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.voters": f"1@127.0.0.1:{controller}",
             "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1,
             "group.initial.rebalance.delay.ms": 0})
+        self.command = [f"{programs}/craft-broker", "--config", self.properties]
         self.cluster_id = self.name.ljust(22, "A")
         self.partitions = row.partitions
         self.query = request("ListOffsets", 1, ReplicaId=-1, Topics=[{"Name": TOPIC, "Partitions": [
@@ -172,6 +185,7 @@ class Copier:
         source's does."""
         def used() -> Figures:
             return {"cpu": sum(map(cpu_s, self.counted)), "source": cpu_s(source),
+                    "main_loop": thread_cpu_s(self.destination.pid),
                     "jit": sum(map(jit_s, self.counted))}
         os.sync()
         goal, first, before = source.ends(), self.destination.ends(), used()
@@ -194,8 +208,11 @@ class Copier:
 
 
 def start_mirror(source: Site, site: Site) -> Copier:
-    site.craft("mirror", "create", "bench", "--source", source.outside, "--topics", TOPIC)
-    return Copier("craft", site, [site], lambda: site.craft("mirror", "pause", "bench"),
+    config = install(site.path + "-source.properties",
+                     *(f"{key}={value}\n" for key, value in source.client_settings.items()))
+    site.craft("mirror", "create", "bench", "--source", source.outside, "--topics", TOPIC,
+               "--source-config", config)
+    return Copier(site.name, site, [site], lambda: site.craft("mirror", "pause", "bench"),
                   lambda: site.craft("mirror", "resume", "bench"))
 
 
@@ -203,6 +220,7 @@ def start_mirrormaker(source: Site, site: Site, tasks: int) -> Copier:
     site.craft("topic", "create", TOPIC, "--partitions", str(site.partitions))
     worker = Node(site.path + "-worker", {
         **MIRRORMAKER, "tasks.max": tasks, "far.bootstrap.servers": source.outside,
+        **{f"far.{key}": value for key, value in source.client_settings.items()},
         "near.bootstrap.servers": site.address}, kafka=RELEASE, env=os.environ | JVM)
     worker.command = [KAFKA_TOOL, "--class", "org.apache.kafka.connect.mirror.MirrorMaker",
                       worker.properties]
@@ -210,16 +228,17 @@ def start_mirrormaker(source: Site, site: Site, tasks: int) -> Copier:
     return Copier("MirrorMaker", site, [site, worker], worker.pause, worker.resume)
 
 
-def measure(name: str, records: int, runs: int) -> list[Figures]:
-    """The medians of craft and of MirrorMaker."""
+def measure(name: str, records: int, runs: int, peer: str | None) -> list[Figures]:
+    """The medians of craft, and of MirrorMaker or the programs in `peer`."""
     row, began = ROWS[name], time.monotonic()
     os.makedirs(f"{DIR}/{name}")
     with long_link() if row.is_distant else nullcontext(), scope():
-        source, ours, theirs = (Site(f"{DIR}/{name}/{site}", row)
-                                for site in ("source", "mirror", "mirrormaker"))
+        source, ours = Site(f"{DIR}/{name}/source", row), Site(f"{DIR}/{name}/craft", row)
+        theirs = Site(f"{DIR}/{name}/peer", row, peer or BIN)
         source.craft("topic", "create", TOPIC, "--partitions", str(row.partitions))
         source.write_backlog(records * WARM_UP_TIMES, WARM_UP_BYTES)
-        copiers = [start_mirror(source, ours), start_mirrormaker(source, theirs, row.tasks)]
+        copiers = [start_mirror(source, ours), start_mirror(source, theirs) if peer
+                   else start_mirrormaker(source, theirs, row.tasks)]
         goal = source.ends()
         for copier in copiers:
             wait_for(lambda: copier.destination.ends() == goal, TIMEOUT_S,
@@ -240,19 +259,16 @@ def measure(name: str, records: int, runs: int) -> list[Figures]:
     return [{key: median(sample[key] for sample in own[1:]) for key in own[0]} for own in samples]
 
 
-def show(results: dict[str, list[Figures]]) -> None:
-    print(f"| | craft | MirrorMaker {RELEASE} | ratio | goal |\n|---|---:|---:|---:|---|")
+def show(results: dict[str, list[Figures]], peer: str) -> None:
+    print(f"| | craft | {peer} | ratio |\n|---|---:|---:|---:|")
     for name, (ours, theirs) in results.items():
-        def line(title: str, key: str, digits: int, goal: str) -> None:
+        def line(title: str, key: str, digits: int) -> None:
             print(f"| {title} | {ours[key]:,.{digits}f} | {theirs[key]:,.{digits}f} | "
-                  f"{ours[key] / theirs[key]:.2f} × | {goal} |", flush=True)
-        is_fast = ours["MB/s"] >= RATE_GOAL * theirs["MB/s"]
-        is_cheap = ours["cpu"] <= CPU_GOAL * theirs["cpu"]
-        line(f"{ROWS[name].title}, MB/s", "MB/s", 0,
-             f"{RATE_GOAL} ×, {'reached' if is_fast else 'missed'}")
-        line("– CPU at the destination, s/GB", "cpu", 2,
-             f"{CPU_GOAL} ×, {'reached' if is_cheap else 'missed'}")
-        line("– CPU at the source, s/GB", "source", 2, "")
+                  f"{ours[key] / theirs[key]:.2f} × |", flush=True)
+        line(f"{ROWS[name].title}, MB/s", "MB/s", 0)
+        line("– CPU at the destination, s/GB", "cpu", 2)
+        line("– of that on its main loop", "main_loop", 2)
+        line("– CPU at the source, s/GB", "source", 2)
 
 
 def main() -> None:
@@ -262,12 +278,14 @@ def main() -> None:
     parser.add_argument("--records", type=int, default=400_000, help="of each backlog")
     parser.add_argument("--runs", type=int, default=3)
     parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")
+    parser.add_argument("--peer", type=os.path.abspath, help="the programs of another build")
     options = parser.parse_args()
-    fetch = subprocess.run([KAFKA_TOOL, "--fetch"], env=os.environ | JVM)
-    if fetch.returncode == SKIPPED:
-        print("SKIPPED MirrorMaker")
-        return
-    fetch.check_returncode()
+    if not options.peer:
+        fetch = subprocess.run([KAFKA_TOOL, "--fetch"], env=os.environ | JVM)
+        if fetch.returncode == SKIPPED:
+            print("SKIPPED MirrorMaker")
+            return
+        fetch.check_returncode()
     enter_own_network()
     can_delay = "CRAFT_OWN_NETWORK" in os.environ and os.access(late.TUN, os.W_OK)
     print(f"# {machine()}")
@@ -279,8 +297,8 @@ def main() -> None:
                 continue
             shutil.rmtree(DIR, ignore_errors=True)
             page_cache.refill()
-            results[name] = measure(name, options.records, options.runs)
-    show(results)
+            results[name] = measure(name, options.records, options.runs, options.peer)
+    show(results, "peer" if options.peer else f"MirrorMaker {RELEASE}")
     shutil.rmtree(DIR, ignore_errors=True)
 
 

@@ -48,6 +48,8 @@ ROWS = [
     Row("load, records/s", "site", "records/s"),
     *with_baseline(Row("– server CPU per record, µs", "site", "cpu_us")),
     *with_baseline(Row("– main loops' CPU per record, µs", "site", "main_loop_us")),
+    Row("– brokers' system calls per record", "site", "calls"),
+    Row("– brokers' wake-ups per record", "site", "wake-ups"),
     Row("– relative to 300 partitions", "site", "main_loop_us", "site-300"),
     Row("Small batches"),
     Row("records/s", "fleet", "records/s"),
