@@ -131,7 +131,7 @@ STEPS = [
 
     Step("busy-cores", ["make", "bench-burn"]),
     Step("large-log", ["make", "bench-large-log"]),
-    target("bench", hours_max=4, parts="bench-queue bench-tiered-leader"),
+    target("bench", hours_max=4, parts="bench-queue bench-stalls bench-tiered-leader"),
     *(target("bench-" + name) for name in ("cores", "takeover", "metadata", "scale",
                                            "crowd", "records", "clean", "jepsen", "etcd")),
     *(target("bench-" + name, "valgrind") for name in ("idempotence", "growth", "acls", "metrics")),

@@ -72,25 +72,30 @@ class Craft(Cluster):
     def __init__(self, bin_dir, name="craft"):
         self.name = name
         self.settings = {}  # beside SETTINGS
+        self.layout = []  # further options of `craft cluster start`
+        self.environment = {}  # added to that of the nodes
         self.bin = os.path.join(ROOT, bin_dir)
         super().__init__(free_port_base(3, 3), os.path.join(self.bin, "craft"))
 
     def sh(self, *args, check=True):
         options = ["--dir", self.dir, "--port-base", str(self.port_base), "--bin", self.bin]
         command = [self.craft, "cluster", *args, *options]
-        done = subprocess.run(command, capture_output=True, text=True)
+        done = subprocess.run(command, capture_output=True, text=True,
+                              env=os.environ | self.environment)
         if check and done.returncode:
             sys.exit(f"craft cluster {' '.join(args)} failed:\n{done.stdout}{done.stderr}")
         return done.stdout
+
+    def overrides(self):
+        settings = SETTINGS | self.settings
+        return [x for kv in settings.items() for x in ("--override", "%s=%s" % kv)]
 
     def fresh(self):
         self.stop()
         shutil.rmtree(self.dir, ignore_errors=True)
         began = time.monotonic()
-        settings = SETTINGS | self.settings
-        overrides = [x for kv in settings.items() for x in ("--override", "%s=%s" % kv)]
-        nodes = ["--controllers", str(self.size), "--brokers", str(self.size)]
-        self.sh("start", *nodes, *overrides, *(["--certificates"] if self.secure else []))
+        nodes = ["--controllers", str(self.size), "--brokers", str(self.size), *self.layout]
+        self.sh("start", *nodes, *self.overrides(), *(["--certificates"] if self.secure else []))
         return time.monotonic() - began
 
     def add_tls_listeners(self):

@@ -91,6 +91,9 @@ class Client:
 
     def request(self, line: object, seconds: float = 0) -> Figures:
         self.send(line)
+        return self.response(seconds)
+
+    def response(self, seconds: float = 0) -> Figures:
         return json.loads(self.read_until("{", seconds)[-1])
 
 
@@ -248,6 +251,13 @@ def stored_bytes(cluster: Cluster, topic: str) -> int:
     return total
 
 
+def evict(cluster: Cluster, topic: str) -> None:
+    """Drops the topic's clean pages from the page cache."""
+    for path in segments(cluster, topic):
+        with open(path, "rb") as segment:
+            os.posix_fadvise(segment.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def disk_read_bytes(cluster: Cluster) -> int:
     total = 0
     for pid in cluster.pids("broker"):
@@ -270,9 +280,7 @@ def beside_disk_reader(rate: int, longest_s: float) -> Load:
     @contextlib.contextmanager
     def load(cluster: Cluster) -> Iterator[Run]:
         def run(seconds: float) -> Figures:
-            for path in segments(cluster, old):
-                with open(path, "rb") as segment:
-                    os.posix_fadvise(segment.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            evict(cluster, old)
             before = disk_read_bytes(cluster)
             with pump_consume(cluster, old, "--rate", BACKLOG_RATE) as reader:
                 figures = end_to_end(cluster, seconds, rate)

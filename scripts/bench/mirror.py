@@ -98,15 +98,19 @@ def cpu_s(node: Node) -> float:
     return (int(fields[11]) + int(fields[12])) / HZ - jit_s(node)
 
 
+def can_delay() -> bool:
+    return "CRAFT_OWN_NETWORK" in os.environ and os.access(late.TUN, os.W_OK)
+
+
 @contextmanager
-def long_link() -> Iterator[None]:
+def long_link(socket_bytes: int = SOCKET_BYTES) -> Iterator[None]:
     """A packet to THERE comes back after half a round trip with its addresses swapped, which keeps
     its checksums. So THERE is HERE, far away. Not every kernel has netem."""
     device = late.open_tun()
     must("ip", "link", "set", late.DEVICE, "mtu", "65535", "txqueuelen", str(late.QUEUE_MAX))
     must("ip", "address", "add", HERE, "peer", THERE, "dev", late.DEVICE)
     for name in "tcp_rmem", "tcp_wmem":
-        Path("/proc/sys/net/ipv4", name).write_text(f"4096 131072 {SOCKET_BYTES}")
+        Path("/proc/sys/net/ipv4", name).write_text(f"4096 131072 {socket_bytes}")
 
     def reflect(packet: bytes) -> None:
         os.writev(device, [packet[:12], packet[16:20], packet[12:16], memoryview(packet)[20:]])
@@ -278,7 +282,7 @@ def main() -> None:
     parser.add_argument("--records", type=int, default=400_000, help="of each backlog")
     parser.add_argument("--runs", type=int, default=3)
     parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")
-    parser.add_argument("--peer", type=os.path.abspath, help="the programs of another build")
+    parser.add_argument("--peer", help="the programs of another build")
     options = parser.parse_args()
     if not options.peer:
         fetch = subprocess.run([KAFKA_TOOL, "--fetch"], env=os.environ | JVM)
@@ -287,12 +291,11 @@ def main() -> None:
             return
         fetch.check_returncode()
     enter_own_network()
-    can_delay = "CRAFT_OWN_NETWORK" in os.environ and os.access(late.TUN, os.W_OK)
     print(f"# {machine()}")
     results = {}
     with FullPageCache(options.fill_gib) as page_cache:
         for name in options.only:
-            if ROWS[name].is_distant and not can_delay:
+            if ROWS[name].is_distant and not can_delay():
                 print(f"SKIPPED {name}: it needs a network namespace and {late.TUN}")
                 continue
             shutil.rmtree(DIR, ignore_errors=True)

@@ -164,12 +164,12 @@ def flaw_of(results: Results, row: Row, cluster: str) -> str:
     return next((flaw for flaw in ("saturated", "cold") if any(run.get(flaw) for run in runs)), "")
 
 
-def markdown(results: Results, titles: dict[str, str]) -> str:
+def markdown(results: Results, titles: dict[str, str], rows: list[Row] = ROWS) -> str:
     """`titles`: of the columns, by cluster. Rows without a figure are left out."""
     columns = [*titles.values(), "ratio"] if len(titles) == 2 else list(titles.values())
     lines = ["| | " + " | ".join(columns) + " |", "|---|" + "---:|" * len(columns)]
     heading: list[str] = []
-    for row in ROWS:
+    for row in rows:
         values = [value_of(results, row, cluster) for cluster in titles]
         if not row.load:
             heading = [f"| **{row.label}** |" + " |" * len(columns)]

@@ -162,11 +162,20 @@ def xfs_mount(directory: str) -> Iterator[str]:
         yield mount
 
 
-class Bench:
+def build_baseline() -> str:
+    """Returns the programs of the previous release, or "none"."""
+    if builds.build(BASELINE, optimized=True):
+        return builds.bin_of(BASELINE, optimized=True)
+    print(f"SKIPPED baseline: {BASELINE} is not in the history of this clone", flush=True)
+    return "none"
+
+
+class Report:
+    """The results of a run so far, and the parts that have failed."""
+
     def __init__(self, options: argparse.Namespace, page_cache: FullPageCache) -> None:
         self.options = options
         self.page_cache = page_cache
-        self.clusters: list[Cluster] = []
         self.results: Results = {}
         self.failed: list[str] = []
         self.began = time.monotonic()
@@ -183,6 +192,12 @@ class Bench:
             self.failed.append(what)
             self.say(f"FAILED {what}: {error!r}")
 
+
+class Bench(Report):
+    def __init__(self, options: argparse.Namespace, page_cache: FullPageCache) -> None:
+        super().__init__(options, page_cache)
+        self.clusters: list[Cluster] = []
+
     def new_clusters(self, data: str) -> list[Cluster]:
         Cluster.data = data
         ours, peer = Craft(self.options.bin), self.options.peer
@@ -193,10 +208,7 @@ class Bench:
     def baseline(self) -> list[Cluster]:
         programs = self.options.baseline
         if programs is None and self.options.peer == "kafka":
-            if builds.build(BASELINE, optimized=True):
-                programs = builds.bin_of(BASELINE, optimized=True)
-            else:
-                self.say(f"SKIPPED baseline: {BASELINE} is not in the history of this clone")
+            programs = build_baseline()
         return [] if programs in (None, "none") else [Craft(os.path.abspath(programs), "baseline")]
 
     @contextlib.contextmanager

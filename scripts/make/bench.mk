@@ -22,6 +22,16 @@ bench: ## measure a cluster on this machine; with Java and Maven Central also be
 	@$(PYTHON) scripts/bench/table.py $(BENCH)
 	@$(if $(BENCH),,$(PYTHON) scripts/bench/tiered_leader.py --report)
 	@$(if $(BENCH),,$(PYTHON) scripts/bench/mirror.py)
+	@$(if $(BENCH),,$(MAKE) --no-print-directory bench-stalls)
+# The shim of the partition tests without its clock, which would cost a fifth of a main loop's time.
+$(O)/tests/slow_disk.so: $(addprefix jepsen/shim/,disk.c map.c stall.c faults.h)
+	@mkdir -p $(@D)
+	@echo "  LD  $@"; $(CC) -std=gnu11 -D_GNU_SOURCE -I. -O2 -g $(WARN) -shared -fPIC $(filter %.c,$^) -o $@
+.PHONY: bench-stalls
+bench-stalls: ## only the latency of writes beside each background job, and the same for the last release
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump build/opt/tests/slow_disk.so
+	@$(PYTHON) scripts/bench/stalls.py $(BENCH)
 .PHONY: bench-tiered-leader
 bench-tiered-leader: ## only what tiers cost a leader: the producers' p99, and a million segments
 	@scripts/deps.sh test

@@ -132,6 +132,7 @@ void print_results(int64_t records, struct latencies *l, int64_t began_ns, doubl
         size_t p999 = count * 999 / 1000;
         printf(", \"p50_ms\": %.4f, \"p99_ms\": %.4f, \"p99.9_ms\": %.4f",
                (double)sorted[p50] / 1e6, (double)sorted[p99] / 1e6, (double)sorted[p999] / 1e6);
+        printf(", \"max_ms\": %.4f", (double)sorted[count - 1] / 1e6);
     }
     printf("}\n");
     buf_fini(&l->samples);

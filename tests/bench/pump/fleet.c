@@ -9,15 +9,19 @@
  *     --record-bytes N    of a value: 1024
  *     --rate N            records a second; without it, as many as the brokers take
  *     --total N           ends after so many records, if that is earlier
+ *     --until-input       with --rate: prints "ready", and ends when the standard input has a line.
+ *                         Requests that were due by then are still sent and measured
  *
  * With --rate, requests are due at fixed times whether or not earlier ones were acknowledged, and
  * latency counts from that time (no coordinated omission). Every value begins with it, as
  * now_ns(), for `pump consume`. The latency printed here is that of the acknowledgement. */
 #include <errno.h>
 #include <getopt.h>
+#include <stdio.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/prng.h"
 #include "tests/bench/pump/pump.h"
@@ -43,6 +47,7 @@ struct fleet {
     size_t record_bytes;
     size_t rate; /* 0: no limit */
     size_t total;
+    bool until_input;
 
     struct topic topic;
     struct producer *producers;
@@ -163,7 +168,9 @@ static void run(struct fleet *f, int epoll)
             die("wait", count == 0 ? "the brokers do not respond" : strerror(errno));
         }
         for (int i = 0; i < count; i++) {
-            if (events[i].data.ptr != NULL) {
+            if (events[i].data.ptr == f) { /* the standard input */
+                f->total = (size_t)((double)(now_ns() - f->began_ns) / NS_PER_S * (double)f->rate);
+            } else if (events[i].data.ptr != NULL) {
                 receive(f, events[i].data.ptr, &arena);
             }
         }
@@ -186,19 +193,37 @@ static void connect_all(struct fleet *f, int epoll, struct arena *arena)
     }
 }
 
+static void watch_input(struct fleet *f, int epoll)
+{
+    struct epoll_event event = {EPOLLIN | EPOLLONESHOT, {f}};
+    if (epoll_ctl(epoll, EPOLL_CTL_ADD, STDIN_FILENO, &event) != 0) {
+        die("the standard input must be a pipe or a terminal", strerror(errno));
+    }
+    puts("ready");
+    fflush(stdout);
+}
+
 static void read_options(struct fleet *f, int argc, char **argv)
 {
-    static const struct option options[] = {
-        {"connections", required_argument, NULL, 0},  {"in-flight", required_argument, NULL, 0},
-        {"batches", required_argument, NULL, 0},      {"records", required_argument, NULL, 0},
-        {"record-bytes", required_argument, NULL, 0}, {"rate", required_argument, NULL, 0},
-        {"total", required_argument, NULL, 0},        {NULL, 0, NULL, 0}};
+    static const struct option options[] = {{"connections", required_argument, NULL, 0},
+                                            {"in-flight", required_argument, NULL, 0},
+                                            {"batches", required_argument, NULL, 0},
+                                            {"records", required_argument, NULL, 0},
+                                            {"record-bytes", required_argument, NULL, 0},
+                                            {"rate", required_argument, NULL, 0},
+                                            {"total", required_argument, NULL, 0},
+                                            {"until-input", no_argument, NULL, 0},
+                                            {NULL, 0, NULL, 0}};
     size_t *values[] = {&f->connections,  &f->in_flight, &f->batches, &f->records,
                         &f->record_bytes, &f->rate,      &f->total};
     int which = 0;
     int got = 0;
     while ((got = getopt_long(argc, argv, "", options, &which)) == 0) {
-        *values[which] = number(optarg, INT32_MAX);
+        if (options[which].has_arg == no_argument) {
+            f->until_input = true;
+        } else {
+            *values[which] = number(optarg, INT32_MAX);
+        }
     }
     if (got != -1 || argc - optind != 3 || f->in_flight > IN_FLIGHT_MAX ||
         f->record_bytes < sizeof(int64_t)) {
@@ -227,6 +252,9 @@ void pump_fleet(int argc, char **argv)
     }
     int epoll = epoll_create1(EPOLL_CLOEXEC);
     connect_all(&f, epoll, &arena);
+    if (f.until_input) {
+        watch_input(&f, epoll);
+    }
     double began_cpu_s = cpu_s();
     f.began_ns = now_ns();
     f.end_ns = f.began_ns + duration_ns;
