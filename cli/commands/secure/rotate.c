@@ -1,6 +1,7 @@
 /* craft secure rotate-ca: the first and the last step of replacing the CA.
  *
- * Each step changes ca.pem before ca.key, so one that is interrupted can be run again. */
+ * Each step changes ca.pem before ca.key, so one that is interrupted can be run again. One
+ * that is done succeeds without a change, so that a script goes on to copy ca.pem. */
 #include "base/uuid.h"
 #include "cli/commands/secure/dir.h"
 #include "security/sasl/secret.h"
@@ -68,15 +69,17 @@ static void run(struct cli *cli)
     struct slice previous;
     struct slice key = secure_read_key(&dir, &previous);
     bool finishes = cli_has(cli, "finish");
-    if (finishes != (previous.len > 0)) {
-        cli_fail(cli,
-                 finishes ? "the CA of %s is not being replaced, so there is nothing to finish"
-                          : "the CA of %s is being replaced already: go on with craft secure "
-                            "renew, and then --finish",
-                 dir.path);
-    }
     secure_read_authority(&dir);
-    (finishes ? finish : begin)(&dir, key);
+    if (finishes == (previous.len > 0)) {
+        (finishes ? finish : begin)(&dir, key);
+    } else {
+        cli_say(cli,
+                finishes ? "the CA of %s is not being replaced, so there is nothing to finish"
+                         : "the CA of %s is being replaced already, so no new one was created",
+                dir.path);
+        TABLE_ROW(&cli->out, secure_path(&dir, "ca", ".pem"),
+                  "unchanged: copy it to all nodes and clients that lack it");
+    }
     tls_authority_free(dir.authority);
 }
 

@@ -72,17 +72,25 @@ enum err tls_check_change(const struct tls_settings *settings, X509 *before, X50
 /* Messages of TLS 1.3 and 1.2 go to and fro three times at most. */
 enum { TURNS_MAX = 5 };
 
+/* A node that may have loaded only one of its new stores. */
+struct party {
+    const struct tls_stores *keystore;
+    const struct tls_stores *truststore;
+};
+
 /* Whom the client would accept; names of hosts are not known here. */
-static SSL *new_end(const struct tls_settings *settings, SSL_CTX *ctx, bool is_server)
+static SSL *new_end(struct party party, bool is_server)
 {
+    const struct tls_settings *settings = party.truststore->settings;
     const char *auth = tls_value(settings, TLS_CLIENT_AUTH);
     bool looks = !is_server || (auth != NULL && strcasecmp(auth, "none") != 0);
     if (looks && tls_value(settings, TLS_TRUSTSTORE_LOCATION) == NULL &&
         tls_value(settings, TLS_TRUSTSTORE_CERTIFICATES) == NULL) {
-        tls_system_cas_trust(ctx);
+        tls_system_cas_trust(party.truststore->ctx);
     }
-    SSL *end = SSL_new(ctx);
+    SSL *end = SSL_new(party.keystore->ctx);
     ASSERT(end != NULL);
+    SSL_set1_verify_cert_store(end, SSL_CTX_get_cert_store(party.truststore->ctx));
     SSL_set_verify(end, looks ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, NULL);
     if (is_server) {
         SSL_set_accept_state(end);
@@ -128,43 +136,55 @@ static const char *shake_hands(SSL *client, SSL *server)
     return "the handshake does not end";
 }
 
-static enum err try_handshake(const struct tls_settings *settings, SSL_CTX *client, SSL_CTX *server,
-                              struct buf *why)
+static const char *try_handshake(struct party client, struct party server)
 {
-    if (SSL_CTX_get0_certificate(server) == NULL) {
-        return ERR_NONE; /* nobody dials who has none */
+    if (SSL_CTX_get0_certificate(server.keystore->ctx) == NULL) {
+        return NULL; /* nobody dials who has none */
     }
-    SSL *dials = new_end(settings, client, false);
-    SSL *answers = new_end(settings, server, true);
+    SSL *dials = new_end(client, false);
+    SSL *answers = new_end(server, true);
     const char *problem = shake_hands(dials, answers);
+    SSL_free(dials);
+    SSL_free(answers);
+    ERR_clear_error();
+    return problem;
+}
+
+static const char *try_both_ways(struct party one, struct party other)
+{
+    const char *problem = try_handshake(one, other);
+    return problem != NULL ? problem : try_handshake(other, one);
+}
+
+enum err tls_try_change(const struct tls_stores *before, const struct tls_stores *after,
+                        struct buf *why)
+{
+    struct party present = {before, before};
+    /* Nodes that refuse each other as it is, as without a truststore that knows them, lose nothing
+     * (KAFKA-8241). */
+    if (try_handshake(present, present) != NULL) {
+        return ERR_NONE;
+    }
+    struct party next = {after, after};
+    const char *problem = try_both_ways(present, next);
+    problem = problem != NULL ? problem : try_handshake(next, next);
     if (problem != NULL) {
         buf_printf(why,
                    "nodes with these stores and nodes with the present ones would refuse each "
                    "other: %s",
                    problem);
     }
-    SSL_free(dials);
-    SSL_free(answers);
-    ERR_clear_error();
     return problem == NULL ? ERR_NONE : ERR_CONFIG;
 }
 
-/* Nodes that refuse each other as it is, as without a truststore that knows them, lose nothing
- * (KAFKA-8241). */
-static bool get_on(const struct tls_settings *settings, SSL_CTX *present)
+bool tls_fits_in_two_steps(const struct tls_stores *before, const struct tls_stores *after)
 {
-    struct buf unused = {0};
-    enum err e = try_handshake(settings, present, present, &unused);
-    buf_fini(&unused);
-    return e == ERR_NONE;
-}
-
-enum err tls_try_change(const struct tls_settings *settings, SSL_CTX *before, SSL_CTX *after,
-                        struct buf *why)
-{
-    if (!get_on(settings, before)) {
-        return ERR_NONE;
+    const struct party halfway[] = {{before, after}, {after, before}};
+    for (size_t i = 0; i < ARRAY_LEN(halfway); i++) {
+        if (try_both_ways((struct party){before, before}, halfway[i]) == NULL &&
+            try_both_ways(halfway[i], (struct party){after, after}) == NULL) {
+            return true;
+        }
     }
-    TRY(try_handshake(settings, before, after, why));
-    return try_handshake(settings, after, before, why);
+    return false;
 }

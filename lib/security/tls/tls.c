@@ -174,8 +174,8 @@ static const char *own_setting(void *arg, const char *name)
 }
 
 /* What would take the place of `tls`, if it may. */
-static enum err make_successor(const struct tls *tls, const struct tls_from *from, struct tls **out,
-                               struct buf *why)
+static enum err make_successor(const struct tls *tls, const struct tls_from *from,
+                               bool allows_two_steps, struct tls **out, struct buf *why)
 {
     TRY(tls_new(from, out, why));
     const struct state *next = &(*out)->now;
@@ -183,8 +183,16 @@ static enum err make_successor(const struct tls *tls, const struct tls_from *fro
                      ? ERR_NONE
                      : tls_check_change(&next->settings, SSL_CTX_get0_certificate(tls->now.ctx),
                                         SSL_CTX_get0_certificate(next->ctx), why);
-    if (e == ERR_NONE && next->settings.between_nodes) {
-        e = tls_try_change(&next->settings, tls->now.ctx, next->ctx, why);
+    if (e != ERR_NONE || !next->settings.between_nodes) {
+        return e;
+    }
+    struct tls_stores before = {&tls->now.settings, tls->now.ctx};
+    struct tls_stores after = {&next->settings, next->ctx};
+    size_t why_len = why->len;
+    e = tls_try_change(&before, &after, why);
+    if (e != ERR_NONE && allows_two_steps && tls_fits_in_two_steps(&before, &after)) {
+        why->len = why_len;
+        return ERR_NONE;
     }
     return e;
 }
@@ -255,7 +263,7 @@ enum err tls_renew(struct tls *tls, const struct tls_from *from, struct buf *why
     tls->now.refused = true;
     settings_fini(&tls->tried);
     tls->tried = (struct tls_settings){0};
-    enum err e = make_successor(tls, from == NULL ? &same : from, &next, why);
+    enum err e = make_successor(tls, from == NULL ? &same : from, true, &next, why);
     if (e == ERR_NONE) {
         swap(tls, next);
     } else {
@@ -268,7 +276,8 @@ enum err tls_renew(struct tls *tls, const struct tls_from *from, struct buf *why
 enum err tls_try(const struct tls *tls, const struct tls_from *from, struct buf *why)
 {
     struct tls *next;
-    enum err e = tls == NULL ? tls_new(from, &next, why) : make_successor(tls, from, &next, why);
+    enum err e =
+        tls == NULL ? tls_new(from, &next, why) : make_successor(tls, from, false, &next, why);
     tls_free(next);
     return e;
 }

@@ -40,11 +40,13 @@ void tls_free(struct tls *tls); /* NULL is allowed; sessions live on */
 /* Connections from now on have the settings of `from`, and what their files hold now; with NULL the
  * settings stay. A server's certificate keeps its subject unless ssl.allow.dn.changes, and the
  * names it is valid for unless ssl.allow.san.changes is set (more are fine). Between nodes a
- * handshake with the present ones is tried, in both directions. On an error, with a
- * sentence in `why`, everything stays as it was. */
+ * handshake with the present ones is tried, in both directions. Two new stores are also accepted
+ * if they would be one after the other, so the order in which files arrive does not matter. On an
+ * error, with a sentence in `why`, everything stays as it was. */
 enum err MUST_USE tls_renew(struct tls *tls, const struct tls_from *from, struct buf *why);
 
-/* What tls_renew(), or with a NULL `tls` what tls_new(), would return. Nothing changes. */
+/* What tls_renew(), or with a NULL `tls` what tls_new(), would return. Nothing changes. As in
+ * Apache Kafka, the new stores must fit the present ones in one step. */
 enum err MUST_USE tls_try(const struct tls *tls, const struct tls_from *from, struct buf *why);
 
 /* As tls_renew(), but the new certificates need not fit the present ones. */

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/arena.h"
+#include "security/tls/issue.h"
 #include "security/tls/store.h"
 #include "security/tls/tls.h"
 #include "tests/unit/unit.h"
@@ -278,6 +280,98 @@ START_TEST(nodes_renew_only_what_other_nodes_accept)
 }
 END_TEST
 
+enum { OLD_CA = 1, NEW_CA = 2, BOTH_CAS = OLD_CA | NEW_CA };
+
+struct ca_change {
+    struct buf identities[NEW_CA + 1];
+    struct buf trusted[BOTH_CAS + 1];
+};
+
+static void add_ca(struct ca_change *change, int ca)
+{
+    struct tls_authority *authority = tls_authority_new(ca == OLD_CA ? "old" : "new");
+    struct buf key = {0};
+    tls_authority_put(authority, &change->trusted[ca], &key);
+    tls_authority_put(authority, &change->trusted[BOTH_CAS], &key);
+    ck_assert_int_eq(tls_issue(authority, &(struct tls_subject){"node", "localhost", 1},
+                               &change->identities[ca]),
+                     ERR_NONE);
+    buf_fini(&key);
+    tls_authority_free(authority);
+}
+
+static struct given stores_of(const struct ca_change *change, int issuer, int trusted,
+                              struct arena *arena)
+{
+    const char *pem = arena_str(arena, buf_slice(&change->identities[issuer]));
+    const char *chain = strstr(pem, "-----BEGIN CERTIFICATE");
+    return (struct given){
+        {{"ssl.keystore.key", arena_str(arena, slice_of(pem, (size_t)(chain - pem)))},
+         {"ssl.keystore.certificate.chain", chain},
+         {"ssl.truststore.certificates", arena_str(arena, buf_slice(&change->trusted[trusted]))},
+         {"ssl.client.auth", "required"}}};
+}
+
+/* The node has a certificate of the old CA. */
+START_TEST(a_node_that_has_missed_a_step_of_a_ca_change_catches_up)
+{
+    static const struct {
+        int trusted_before, issuer, trusted;
+        int steps; /* 0: refused */
+    } rows[] = {
+        {OLD_CA, OLD_CA, BOTH_CAS, 1},   {OLD_CA, OLD_CA, NEW_CA, 0},
+        {OLD_CA, NEW_CA, OLD_CA, 0},     {OLD_CA, NEW_CA, BOTH_CAS, 2},
+        {OLD_CA, NEW_CA, NEW_CA, 0},     {BOTH_CAS, OLD_CA, NEW_CA, 0},
+        {BOTH_CAS, NEW_CA, BOTH_CAS, 1}, {BOTH_CAS, NEW_CA, NEW_CA, 2},
+        {BOTH_CAS, NEW_CA, OLD_CA, 0},
+    };
+    struct ca_change change = {0};
+    struct arena arena = {0};
+    struct buf why = {0};
+    add_ca(&change, OLD_CA);
+    add_ca(&change, NEW_CA);
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct tls *tls =
+            expect_good(stores_of(&change, OLD_CA, rows[i].trusted_before, &arena), TLS_SERVER);
+        struct given next = stores_of(&change, rows[i].issuer, rows[i].trusted, &arena);
+        struct tls_from from = {setting, &next, TLS_SERVER, true};
+        ck_assert_msg((tls_try(tls, &from, &why) == ERR_NONE) == (rows[i].steps == 1), "row %zu",
+                      i);
+        buf_reset(&why);
+        ck_assert_msg((tls_renew(tls, &from, &why) == ERR_NONE) == (rows[i].steps > 0), "row %zu",
+                      i);
+        ck_assert_int_eq(why.len == 0, rows[i].steps > 0);
+        tls_free(tls);
+    }
+    for (int ca = OLD_CA; ca <= NEW_CA; ca++) {
+        buf_fini(&change.identities[ca]);
+        buf_fini(&change.trusted[ca]);
+    }
+    buf_fini(&change.trusted[BOTH_CAS]);
+    buf_fini(&why);
+    arena_fini(&arena);
+}
+END_TEST
+
+START_TEST(a_refused_removal_of_the_truststore_adds_no_system_ca)
+{
+    setenv("SSL_CERT_FILE", STORES "bob.pem", 1);
+    setenv("SSL_CERT_DIR", "/nonexistent", 1);
+    struct given given = {{{"ssl.keystore.location", STORES "node.pem"},
+                           {"ssl.client.auth", "required"},
+                           {"ssl.truststore.location", STORES "node.crt"}}};
+    struct tls *tls = expect_good(given, TLS_SERVER);
+    struct buf text = {0};
+    given.pairs[2][0] = NULL;
+    ck_assert_int_eq(tls_try(tls, &(struct tls_from){setting, &given, TLS_SERVER, true}, &text),
+                     ERR_CONFIG);
+    tls_put_changes(tls, &text);
+    ck_assert_ptr_nonnull(memmem(text.data, text.len, "trusted=1", strlen("trusted=1")));
+    buf_fini(&text);
+    tls_free(tls);
+}
+END_TEST
+
 /* Whichever stores there are: what began with them is renewed with them (KAFKA-8241). */
 START_TEST(missing_stores_are_no_obstacle)
 {
@@ -316,4 +410,6 @@ UNIT_MAIN("stores", missing_stores_are_no_obstacle, keystores_of_every_form_are_
           text_on_one_line_is_read, truststores_of_every_form_are_read,
           keys_with_old_ciphers_are_read, the_chain_of_a_key_is_not_trusted,
           what_is_wrong_with_a_store_is_said, a_certificate_is_renewed_if_it_names_the_same,
-          nodes_renew_only_what_other_nodes_accept)
+          nodes_renew_only_what_other_nodes_accept,
+          a_node_that_has_missed_a_step_of_a_ca_change_catches_up,
+          a_refused_removal_of_the_truststore_adds_no_system_ca)
