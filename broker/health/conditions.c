@@ -1,5 +1,6 @@
 /* What this broker knows to be wrong with itself (proto/kafka/diagnosis.h). */
 #include "base/grow.h"
+#include "base/version.h"
 #include "broker/delays.h"
 #include "broker/health/private.h"
 #include "broker/replica/logdir/dirs.h"
@@ -105,6 +106,7 @@ void describe_conditions(const struct broker *broker, struct arena *arena,
                          struct wire_describe_broker_stats_response *response)
 {
     struct conditions c = {.broker = broker, .arena = arena};
+    add(&c, WIRE_CONDITION_RELEASE, 0, slice_str(CRAFT_VERSION));
     add_connections(&c);
     add_throttles(&c);
     add_delays(&c);

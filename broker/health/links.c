@@ -6,7 +6,8 @@
  *
  * It also needs new connections: a changed password, a certificate or a connection limit leaves the
  * old ones working. If a new one fails, the long-lived one of reachability.h is tried, which tells
- * those causes from the network, and brings the peer's own account. */
+ * those causes from the network, and brings the peer's own account. A controller's account is
+ * always requested, since surveys visit only brokers. */
 #include "base/mem.h"
 #include "broker/delays.h"
 #include "broker/health/private.h"
@@ -46,11 +47,11 @@ struct link_probe {
     int64_t sent_ms;
     int64_t round_trip_ms; /* −1: no response */
     struct broker_probe_result result;
-    /* Through the old connection. */
-    bool has_tried_old;
-    struct net_call *old_call;
-    int64_t old_sent_ms;
-    int64_t old_round_trip_ms;
+    /* Through a broker's old connection, or a controller's new one. */
+    bool has_queried_stats;
+    struct net_call *stats_call;
+    int64_t stats_sent_ms;
+    int64_t stats_round_trip_ms;
     struct wire_condition *conditions; /* in the arena of the round */
     int32_t condition_count;
     enum health_authorizer authorizer; /* it cannot change while the connection lasts */
@@ -110,7 +111,7 @@ static void query_authorizer(struct link_probe *probe)
     }
 }
 
-/* ---- the old connection ---- */
+/* ---- the peer's own account ---- */
 
 static void on_stats(void *arg, enum err e, const void *body, struct net_response *raw)
 {
@@ -118,9 +119,9 @@ static void on_stats(void *arg, enum err e, const void *body, struct net_respons
     struct link_probe *probe = arg;
     struct arena *arena = &probe->health->probes.arena;
     const struct wire_describe_broker_stats_response *response = body;
-    probe->old_call = NULL;
+    probe->stats_call = NULL;
     if (e == ERR_NONE) {
-        probe->old_round_trip_ms = net_now_ms(probe->health->broker->loop) - probe->old_sent_ms;
+        probe->stats_round_trip_ms = net_now_ms(probe->health->broker->loop) - probe->stats_sent_ms;
         probe->conditions = ARENA_ARRAY(arena, CONDITIONS_MAX, struct wire_condition);
         for (int32_t i = 0; i < response->conditions_count && i < CONDITIONS_MAX; i++) {
             struct wire_condition *copy = &probe->conditions[probe->condition_count++];
@@ -131,19 +132,21 @@ static void on_stats(void *arg, enum err e, const void *body, struct net_respons
     end_probe(probe);
 }
 
-static void try_old_connection(struct link_probe *probe)
+static void query_stats(struct link_probe *probe)
 {
     struct broker *broker = probe->health->broker;
-    if (probe->key.is_controller || probe->has_tried_old) {
+    if (probe->has_queried_stats || (probe->key.is_controller && probe->round_trip_ms < 0)) {
         return;
     }
     struct wire_describe_broker_stats_request request = {0};
     struct net_call_args args = {
         .api = WIRE_API_DESCRIBE_BROKER_STATS, .request = &request, .done = on_stats, .arg = probe};
-    probe->has_tried_old = true;
-    probe->old_sent_ms = net_now_ms(broker->loop);
-    probe->old_call = broker_reachability_call(broker, probe->key.id, &args);
-    probe->health->probes.pending += probe->old_call != NULL;
+    probe->has_queried_stats = true;
+    probe->stats_sent_ms = net_now_ms(broker->loop);
+    probe->stats_call = probe->key.is_controller
+                            ? broker_peers_call(probe->peers, probe->key.id, &args)
+                            : broker_reachability_call(broker, probe->key.id, &args);
+    probe->health->probes.pending += probe->stats_call != NULL;
 }
 
 static void on_halftime(void *arg)
@@ -152,7 +155,7 @@ static void on_halftime(void *arg)
     size_t at = 0;
     for (struct link_probe *probe; (probe = map_next(&health->probes.targets, &at)) != NULL;) {
         if (probe->call != NULL && probe->round_trip_ms < 0) {
-            try_old_connection(probe);
+            query_stats(probe);
         }
     }
 }
@@ -170,6 +173,9 @@ static void on_response(void *arg, enum err e, const void *response, struct net_
     if (works && (probe->round_trip_ms < 0 || took_ms < probe->round_trip_ms)) {
         probe->round_trip_ms = took_ms;
     }
+    if (works && probe->key.is_controller) {
+        query_stats(probe);
+    }
     bool is_final = works ? took_ms <= FAST_MS
                           : e == ERR_NONE || probe->result.failure == WIRE_FAILURE_AUTHENTICATION;
     if (!is_final && probe->attempts < ATTEMPTS) {
@@ -179,7 +185,7 @@ static void on_response(void *arg, enum err e, const void *response, struct net_
         query_authorizer(probe);
     } else {
         if (e != ERR_NONE) {
-            try_old_connection(probe);
+            query_stats(probe);
         }
         end_probe(probe);
     }
@@ -218,8 +224,8 @@ static void start_probe(struct broker_health *health, struct link_key key)
     }
     probe->round_trip_ms = -1;
     probe->result.failure = WIRE_FAILURE_NONE;
-    probe->has_tried_old = false;
-    probe->old_round_trip_ms = -1;
+    probe->has_queried_stats = false;
+    probe->stats_round_trip_ms = -1;
     probe->condition_count = 0;
     probe->follower_lag_ms = 0;
     probes->pending++;
@@ -308,9 +314,9 @@ static void end_probes(struct link_probes *probes, bool keeps_connections)
         if (probe->call != NULL) {
             net_call_cancel(probe->call);
         }
-        if (probe->old_call != NULL) {
-            net_call_cancel(probe->old_call);
-            probe->old_call = NULL;
+        if (probe->stats_call != NULL) {
+            net_call_cancel(probe->stats_call);
+            probe->stats_call = NULL;
         }
         if (!works || !keeps_connections) {
             map_remove(&probes->targets, MAP_KEY(probe->key));
@@ -379,6 +385,8 @@ static struct wire_probed_link describe_link(const struct link_probe *probe, str
             broker_delays_typical_ms(broker->delays, cause, net_now_ms(broker->loop));
     }
     if (probe->round_trip_ms >= 0) {
+        link.conditions = probe->conditions;
+        link.conditions_count = probe->key.is_controller ? probe->condition_count : 0;
         return link;
     }
     /* While a probe waits, the failure of the one before it says more. */
@@ -389,7 +397,7 @@ static struct wire_probed_link describe_link(const struct link_probe *probe, str
     link.failure = (int8_t)result.failure;
     link.reason = arena_dup(arena, slice_str(result.reason));
     if (result.failure != WIRE_FAILURE_PERMISSION && result.failure != WIRE_FAILURE_OTHER_NODE) {
-        link.round_trip_ms = (int32_t)probe->old_round_trip_ms;
+        link.round_trip_ms = (int32_t)probe->stats_round_trip_ms;
         link.conditions = probe->conditions;
         link.conditions_count = probe->condition_count;
     }

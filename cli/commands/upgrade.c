@@ -1,4 +1,5 @@
 /* craft upgrade plan: in which order the nodes of a running cluster are restarted. */
+#include "base/version.h"
 #include "cli/client/cluster.h"
 #include "cli/client/admin/health.h"
 #include "cli/client/admin/quorum.h"
@@ -50,8 +51,13 @@ static void add_brokers(struct cli *cli, const struct quorum *quorum)
     }
 }
 
-static void check_node(struct cli *cli, const struct health_facts *facts, int32_t node)
+/* Also lists the node in `upgraded` if it runs this program's release. */
+static void check_node(struct cli *cli, const struct health_facts *facts, int32_t node,
+                       struct buf *upgraded)
 {
+    if (slice_eq_str(health_release_of(facts, node), CRAFT_VERSION)) {
+        buf_printf(upgraded, "%s%" PRId32, upgraded->len > 0 ? ", " : "", node);
+    }
     struct health_stop stop = health_may_stop(facts, node, &cli->arena);
     if (stop.verdict == HEALTH_STOP_NOT_NOW) {
         cli_complain(cli, "do not begin yet: node %" PRId32 " may not stop: %s", node,
@@ -74,14 +80,20 @@ static void check_cluster(struct cli *cli, const struct quorum *quorum)
             cli_complain(cli, "do not begin yet: %s; %s", f->text, f->advice);
         }
     }
+    struct buf upgraded = {0};
     for (int i = 0; i < quorum->voter_count; i++) {
-        check_node(cli, facts, quorum->voters[i].id);
+        check_node(cli, facts, quorum->voters[i].id, &upgraded);
     }
     for (size_t i = 0; i < facts->broker_count; i++) {
         if (quorum_voter(quorum, facts->brokers[i].id) == NULL) {
-            check_node(cli, facts, facts->brokers[i].id);
+            check_node(cli, facts, facts->brokers[i].id, &upgraded);
         }
     }
+    if (upgraded.len > 0) {
+        cli_say(cli, "these nodes already run craft " CRAFT_VERSION ": %.*s",
+                SLICE_ARG(buf_slice(&upgraded)));
+    }
+    buf_fini(&upgraded);
 }
 
 static void plan(struct cli *cli)

@@ -194,6 +194,7 @@ static const struct rpc_api rows[] = {
     {.key = WIRE_API_MIGRATE,
      .before = controller_before_migrate,
      .decide = controller_decide_migrate},
+    {.key = WIRE_API_DESCRIBE_BROKER_STATS, .serve = controller_serve_describe_stats},
     {.key = WIRE_API_COMMIT_REMOTE,
      .asker = commit_remote_asker,
      .decide = decide_commit_remote_rpc,

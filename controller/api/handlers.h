@@ -81,6 +81,9 @@ void controller_decide_reserve_stop(struct rpc *rpc, const struct decide_input *
 /* describe_brokers.c */
 void controller_serve_describe_brokers(struct rpc *rpc);
 
+/* describe_stats.c */
+void controller_serve_describe_stats(struct rpc *rpc);
+
 /* brokers.c: decisions that know the sessions of brokers, and what follows from them. */
 void controller_decide_registration(struct rpc *rpc, const struct decide_input *in,
                                     struct decision *out);

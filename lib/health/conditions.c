@@ -1,4 +1,4 @@
-/* Findings about what brokers know to be wrong with themselves, and about recent failovers. */
+/* Findings about what nodes know to be wrong with themselves, and about recent failovers. */
 #include "health/private.h"
 
 enum { FAILOVER_WARNS_MS = 15 * 60 * 1000 };
@@ -14,7 +14,8 @@ struct health_conditions health_conditions_of(const struct health_facts *facts, 
         const struct wire_describe_broker_stats_response *stats = facts->brokers[i].stats;
         for (int32_t k = 0; stats != NULL && k < stats->links_count; k++) {
             const struct wire_probed_link *link = &stats->links[k];
-            if (link->node_id == id && link->conditions_count > 0) {
+            if (link->node_id == id && link->is_controller == (broker == NULL) &&
+                link->conditions_count > 0) {
                 return (struct health_conditions){link->conditions, link->conditions_count};
             }
         }
@@ -33,6 +34,13 @@ const struct wire_condition *health_find_condition(struct health_conditions cond
         }
     }
     return NULL;
+}
+
+struct slice health_release_of(const struct health_facts *facts, int32_t id)
+{
+    const struct wire_condition *release =
+        health_find_condition(health_conditions_of(facts, id), WIRE_CONDITION_RELEASE, NULL);
+    return release == NULL ? SLICE_NULL : release->detail;
 }
 
 bool health_takes_no_connections(const struct health_facts *facts, int32_t id)
@@ -105,8 +113,8 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
 
 void health_check_conditions(const struct evaluation *e)
 {
-    for (size_t i = 0; i < e->facts->broker_count; i++) {
-        int32_t id = e->facts->brokers[i].id;
+    for (size_t i = 0; i < e->blame.node_count; i++) {
+        int32_t id = e->blame.nodes[i]->id;
         struct health_conditions conditions = health_conditions_of(e->facts, id);
         for (int32_t k = 0; k < conditions.count; k++) {
             check_condition(e, id, &conditions.items[k]);

@@ -113,6 +113,13 @@ struct health_stop {
 struct health_stop health_may_stop(const struct health_facts *facts, int32_t node,
                                    struct arena *arena);
 
+/* A reason that a node also knows without a survey. */
+#define HEALTH_REFUSED_FILES \
+    "it has refused its new certificate files, and may not come back with them"
+
+/* The version of craft that a node runs. Null: it did not respond, or does not report one. */
+struct slice health_release_of(const struct health_facts *facts, int32_t id);
+
 /* A caller that is about to stop a node. */
 struct health_stop_request {
     int32_t node;

@@ -11,7 +11,7 @@ enum { HEALTH_DISK_HUNG_MS = 5000 };
 /* More than between any two regions. */
 enum { HEALTH_ROUND_TRIP_SLOW_MS = 300 };
 
-/* ---- what a broker says of itself (conditions.c) ---- */
+/* ---- what a node says of itself (conditions.c) ---- */
 
 struct health_conditions {
     const struct wire_condition *items;

@@ -192,7 +192,7 @@ struct health_stop health_may_stop(const struct health_facts *facts, int32_t nod
         health_find_condition(health_conditions_of(facts, node), WIRE_CONDITION_CERTIFICATE_FILES,
                               NULL) != NULL) {
         stop.verdict = HEALTH_STOP_OUTAGE;
-        stop.reason = "it has refused its new certificate files, and may not come back with them";
+        stop.reason = HEALTH_REFUSED_FILES;
     }
     return stop;
 }

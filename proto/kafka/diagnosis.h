@@ -17,7 +17,8 @@ enum wire_link_failure {
     WIRE_FAILURE_PERMISSION = 9, /* CLUSTER_ACTION, which a replica's fetch needs */
 };
 
-/* Conditions.Kind: what a broker knows to be wrong with itself. */
+/* Conditions.Kind: what a node knows to be wrong with itself. Brokers pass on those of the
+ * controllers in Links. */
 enum wire_condition_kind {
     WIRE_CONDITION_LOOKUP = 1, /* Detail: a name whose lookup is slow or fails, and why */
     WIRE_CONDITION_CERTIFICATE_FILES = 2, /* Detail: why it has refused new ones */
@@ -28,6 +29,7 @@ enum wire_condition_kind {
     WIRE_CONDITION_SLOW_LOOP = 7,         /* Value: how late its timers fire, in milliseconds */
     /* No fault, but a reason to send DescribeMirror. Detail: its name; Value: its coordinator. */
     WIRE_CONDITION_MIRROR = 8,
+    WIRE_CONDITION_RELEASE = 9, /* no fault either. Detail: the version of craft, since 0.5.0 */
 };
 
 /* Failovers.Kind: why the controller has acted against a broker. */

@@ -18,7 +18,7 @@ GOLDEN = os.path.join(ROOT, "tests/golden/craft.txt")
 MASKS = (  # of the same width where tables have them
     (r"127\.0\.0\.1:\d{5}", "127.0.0.1:PPPPP"),
     (r"PORT \d+", "PORT"),
-    (r"craft \d+\.\d+\.\d+ \(commit [\w-]+\)", "craft VERSION"),
+    (r"craft \d+\.\d+\.\d+( \(commit [\w-]+\))?", "craft VERSION"),
     (r"(?<![\w-])[\w-]{22}(?![\w-])", lambda found: "I" * 22 if re.search(
         r"\d|[A-Z].*[a-z]|[a-z].*[A-Z]", found[0]) else found[0]),
     (r"\b1[6-9]\d{11}\b", "T" * 13),

@@ -161,6 +161,9 @@ def certificates_are_renewed_without_a_restart(cluster: Cluster) -> None:
         report = cluster.craft("doctor", "-b", cluster.bootstrap, "--command-config",
                                file_of(cluster, "admin.properties"), timeout=60)[1]
         assert "broker 2: it has refused its new certificate files" in report, report
+        wait_for(lambda: "controller 3001: it has refused its new certificate files" in
+                 cluster.craft("doctor", "--bootstrap-server", cluster.bootstrap, timeout=60)[1],
+                 60, "the controller's refusal")
     new_topic(cluster, "after-renewal", replicas=2)
 
 
@@ -180,10 +183,12 @@ def the_ca_is_replaced_without_a_restart(_: Cluster) -> None:
                                  for line in cluster.log_text(node).splitlines()), 30, text)
 
     old = shutil.copy(file_of(cluster, "admin.pem"), cluster.dir)
-    assert "nothing to finish" in secure("rotate-ca", "--finish", status=1)
+    assert "nothing to finish" in secure("rotate-ca", "--finish")
     secure("rotate-ca")
     all_log('changed=truststore issuer="CN=craft" trusted=2')
-    assert "already" in secure("rotate-ca", status=1)
+    trusted = certificate_in(file_of(cluster, "ca.pem"))
+    assert "already" in secure("rotate-ca")
+    assert certificate_in(file_of(cluster, "ca.pem")) == trusted
     assert "still signed" in secure("rotate-ca", "--finish", status=1)
     secure("renew")
     all_log('changed=key,certificate issuer="CN=craft ')

@@ -203,7 +203,20 @@ START_TEST(a_broker_that_has_refused_its_certificate_files_stays)
 }
 END_TEST
 
-UNIT_MAIN("stop", a_broker_that_has_refused_its_certificate_files_stays,
+START_TEST(so_does_a_controller_whose_refusal_a_broker_passes_on)
+{
+    struct wire_condition refused = {.kind = WIRE_CONDITION_CERTIFICATE_FILES};
+    site_init(&s, SEPARATE);
+    struct wire_probed_link *to_last_voter = &s.links[0][4];
+    to_last_voter->conditions = &refused;
+    to_last_voter->conditions_count = 1;
+    expect(SEPARATE + 2, HEALTH_STOP_OUTAGE, "certificate files");
+    expect(SEPARATE + 1, HEALTH_STOP_SAFE, "");
+}
+END_TEST
+
+UNIT_MAIN("stop", so_does_a_controller_whose_refusal_a_broker_passes_on,
+          a_broker_that_has_refused_its_certificate_files_stays,
           waiting_helps_if_a_reassignment_makes_the_replica_dispensable,
           a_lease_holds_up_the_other_nodes_of_its_role,
           a_lease_that_cannot_be_had_is_told_and_one_that_failed_is_a_no,

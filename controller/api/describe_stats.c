@@ -1,0 +1,21 @@
+/* DescribeBrokerStats on a controller, active or not: only its conditions (diagnosis.h). Brokers
+ * request them with their probes, because the user of a survey may not reach the controllers. */
+#include "base/version.h"
+#include "controller/api/handlers.h"
+#include "controller/server_struct.h"
+#include "daemon/secure.h"
+#include "proto/kafka/diagnosis.h"
+
+void controller_serve_describe_stats(struct rpc *rpc)
+{
+    struct slice refusal = daemon_secure_refusal(rpc->server->front.secure);
+    struct wire_condition conditions[] = {{WIRE_CONDITION_RELEASE, 0, slice_str(CRAFT_VERSION)},
+                                          {WIRE_CONDITION_CERTIFICATE_FILES, 0, refusal}};
+    struct wire_describe_broker_stats_response response;
+    wire_init(&wire_msg_describe_broker_stats_response, &response);
+    response.now_ms = net_wall_ms(rpc->server->options.loop);
+    response.node_id = rpc->server->config.node_id;
+    response.conditions = conditions;
+    response.conditions_count = refusal.len > 0 ? 2 : 1;
+    controller_rpc_reply(rpc, &response);
+}
