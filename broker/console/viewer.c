@@ -9,7 +9,6 @@
 #include "broker/console/private.h"
 #include "broker/console/ways.h"
 #include "metadata/security/acls.h"
-#include "metadata/security/network.h"
 #include "net/http/http_request.h"
 #include "security/acl/shows.h"
 #include "security/sasl/secret.h"
@@ -199,12 +198,7 @@ bool viewer_of(struct viewers *viewers, struct net_http_request *req, struct vie
 
 bool viewer_is_private(const struct net_http_request *req)
 {
-    if (net_http_is_secured(req)) {
-        return true;
-    }
-    struct metadata_network here = metadata_network_parse(slice_str("127.0.0.0/8"));
-    struct metadata_ip peer = metadata_ip_parse(slice_str(net_http_peer(req)));
-    return metadata_network_has(&here, &peer) || strcmp(net_http_peer(req), "::1") == 0;
+    return net_http_is_secured(req) || net_http_is_from_loopback(req);
 }
 
 bool viewer_may(const struct viewer *viewer, int16_t api, const char *names, struct slice name)

@@ -2,6 +2,7 @@
 #include "daemon/may_stop.h"
 
 #include "base/mem.h"
+#include "daemon/secure.h"
 #include "metadata/settings/rows.h"
 #include "net/http/http_request.h"
 #include "net/http/http_status.h"
@@ -18,6 +19,7 @@ struct question {
     struct net_http_request *req;
     int64_t deadline_ms;
     struct health_stop_request stop;
+    bool is_denied_lease;
 };
 
 static void respond(struct net_http_request *req, int status, const char *reason)
@@ -61,9 +63,19 @@ static void on_facts(struct health_waiter *waiter, const struct health_facts *fa
         health_monitor_wait(q->route->monitor, waiter);
     } else {
         bool may = health_stop_is_allowed(stop, q->stop.accepts_outage);
+        if (may && q->is_denied_lease) {
+            stop.unreserved = "on a secured node, only a request from the loopback address takes "
+                              "the lease; use craft may-stop";
+        }
         finish(q, may ? NET_HTTP_OK : NET_HTTP_UNAVAILABLE, explain(stop, &arena));
     }
     arena_fini(&arena);
+}
+
+static bool is_entitled(const struct question *q)
+{
+    return net_http_is_from_loopback(q->req) ||
+           (!q->route->has_authorizer && daemon_secure_is_plaintext(q->route->secure));
 }
 
 static bool read_parameters(struct question *q)
@@ -75,7 +87,8 @@ static bool read_parameters(struct question *q)
                     (wait.len > 0 && settings_parse_long(buf_slice(&wait), &wait_s) &&
                      wait_s >= 0 && wait_s <= WAIT_MAX_S);
     q->stop.node = q->route->node_id;
-    q->stop.wants_lease = wait_s > 0;
+    q->stop.wants_lease = wait_s > 0 && is_entitled(q);
+    q->is_denied_lease = wait_s > 0 && !q->stop.wants_lease;
     q->stop.accepts_outage = net_http_parameter(q->req, "outage", &outage);
     is_valid &= !q->stop.accepts_outage || slice_eq_str(buf_slice(&outage), "accept");
     q->deadline_ms = is_valid ? net_now_ms(q->route->loop) + wait_s * 1000 : 0;
@@ -89,6 +102,11 @@ void daemon_may_stop_handle(struct daemon_may_stop *route, struct net_http_reque
     struct question asked = {.waiter.done = on_facts, .route = route, .req = req};
     if (!read_parameters(&asked)) {
         respond(req, NET_HTTP_BAD_REQUEST, "expected wait=SECONDS, at most 600, or outage=accept");
+        return;
+    }
+    /* A controller's survey covers only the quorum. */
+    if (!asked.stop.accepts_outage && daemon_secure_refusal(route->secure).len > 0) {
+        respond(req, NET_HTTP_UNAVAILABLE, HEALTH_REFUSED_FILES);
         return;
     }
     if (route->waiting == WAITING_MAX) { /* the client of the oldest has most likely left */

@@ -245,8 +245,13 @@ enum err daemon_pages_new(const struct daemon_pages_options *options, struct dae
     struct place place;
     struct daemon_pages *pages = MEM_NEW(struct daemon_pages);
     pages->options = *options;
-    pages->may_stop = (struct daemon_may_stop){
-        .loop = options->loop, .monitor = options->source.monitor, .node_id = options->node_id};
+    const char *authorizer = settings_str(options->settings, "authorizer.class.name");
+    pages->may_stop =
+        (struct daemon_may_stop){.loop = options->loop,
+                                 .monitor = options->source.monitor,
+                                 .secure = options->secure,
+                                 .has_authorizer = authorizer != NULL && authorizer[0] != '\0',
+                                 .node_id = options->node_id};
     list_init(&pages->may_stop.questions);
     enum err e = find_place(options, &arena, &place, why);
     e = e != ERR_NONE ? e : read_token(pages, why);

@@ -517,6 +517,18 @@ enum err daemon_secure_client(struct daemon_secure *secure, const char *listener
     return ERR_NONE;
 }
 
+bool daemon_secure_is_plaintext(const struct daemon_secure *secure)
+{
+    LIST_EACH(node, &secure->sides)
+    {
+        const struct side *side = LIST_ENTRY(node, struct side, link);
+        if (!side->is_released && !side->is_pages && side->protocol != METADATA_PLAINTEXT) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void release(struct side *side)
 {
     if (side != NULL) {

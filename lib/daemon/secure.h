@@ -78,6 +78,9 @@ enum { DAEMON_EXPIRY_WARN_MS = 21 * 24 * 3600 * 1000 };
  * INT64_MAX without TLS. */
 int64_t daemon_secure_expiry_ms(const struct daemon_secure *secure);
 
+/* Does the node neither listen nor connect with TLS or SASL? Its HTTP listener does not count. */
+bool daemon_secure_is_plaintext(const struct daemon_secure *secure);
+
 /* Why certificate files that have changed are not in use, or null. A restart would fail on them, or
  * use them. Valid until the loop turns. */
 struct slice daemon_secure_refusal(const struct daemon_secure *secure);

@@ -156,8 +156,11 @@ class Pod:
     def terminate(self) -> None:
         grace_s = self.metadata.get("deletionGracePeriodSeconds", 0)
         if grace_s > 0 and self.container.process.poll() is None:
-            if hook := self.wanted.get("lifecycle"):
-                self.http_status(hook["preStop"]["httpGet"], grace_s)
+            hook = self.wanted.get("lifecycle", {}).get("preStop", {})
+            if "httpGet" in hook:
+                self.http_status(hook["httpGet"], grace_s)
+            elif "exec" in hook:
+                self.container.execute(*hook["exec"]["command"])
             os.kill(int(self.container.pid()), signal.SIGTERM)
             try:
                 assert self.container.process.wait(grace_s) == 0, self.container.log

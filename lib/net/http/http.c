@@ -183,6 +183,13 @@ const char *net_http_peer(const struct net_http_request *req)
     return os_http_peer((const struct os_http_request *)req);
 }
 
+bool net_http_is_from_loopback(const struct net_http_request *req)
+{
+    const char *peer = net_http_peer(req); /* numeric, in the canonical form */
+    return strncmp(peer, "127.", strlen("127.")) == 0 ||
+           strncmp(peer, "::ffff:127.", strlen("::ffff:127.")) == 0 || strcmp(peer, "::1") == 0;
+}
+
 bool net_http_is_secured(const struct net_http_request *req)
 {
     return os_http_session((const struct os_http_request *)req) != NULL;

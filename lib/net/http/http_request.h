@@ -15,6 +15,8 @@ struct slice net_http_body(const struct net_http_request *req);
 /* The address that it came from, e.g. "127.0.0.1". */
 const char *net_http_peer(const struct net_http_request *req);
 
+bool net_http_is_from_loopback(const struct net_http_request *req);
+
 /* Did it come by TLS? */
 bool net_http_is_secured(const struct net_http_request *req);
 

@@ -15,6 +15,15 @@
 {{ if .Values.tlsSecret }}.{{ .Release.Namespace }}.svc{{ end }}
 {{- end }}
 
+{{- define "craft.bootstrapServers" -}}
+{{- $name := print .Release.Name "-broker" }}
+{{- $servers := list }}
+{{- range until (min 3 .Values.brokers.replicas | int) }}
+  {{- $servers = printf "%s-%d.%s.%s.svc:9092" $name . $name $.Release.Namespace | append $servers }}
+{{- end }}
+{{- join "," $servers }}
+{{- end }}
+
 {{/* An object's metadata. Takes the root, the name, and optionally annotations. */}}
 {{- define "craft.metadata" -}}
 {{- $metadata := dict "name" (index . 1) }}

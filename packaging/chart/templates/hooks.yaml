@@ -2,11 +2,6 @@
 {{- /* Argo CD runs the pre-upgrade hook before the first sync too, when nothing exists yet. */}}
 {{- $role := dict "root" . "name" "broker" "values" .Values.brokers "optional" true }}
 {{- $throttle := dig "drainThrottle" 50000000 (.Values | toJson | fromJson) | int64 }}
-{{- $name := print .Release.Name "-broker" }}
-{{- $servers := list }}
-{{- range until (min 3 .Values.brokers.replicas | int) }}
-  {{- $servers = printf "%s-%d.%s.%s.svc:9092" $name . $name $.Release.Namespace | append $servers }}
-{{- end }}
 {{- range $step, $when := dict "drain" "pre" "unregister" "post" }}
 ---
 apiVersion: batch/v1
@@ -30,7 +25,7 @@ spec:
           {{- /* Kubernetes reads $$ as $, and would expand $(NAME). */}}
           args: [bash, -c, {{ $.Files.Get "files/scale.sh" | replace "$" "$$" | quote }}, scale.sh, {{ $step }}, {{ quote $.Values.brokers.replicas }}, {{ quote $throttle }}]
           env:
-            - {name: CRAFT_BOOTSTRAP_SERVER, value: {{ join "," $servers | quote }}}
+            - {name: CRAFT_BOOTSTRAP_SERVER, value: {{ include "craft.bootstrapServers" $ | quote }}}
             - name: INSTALLED_CLUSTER
               valueFrom: {configMapKeyRef: {name: {{ $.Release.Name }}, key: cluster, optional: true}}
             - name: INSTALLED_BROKERS

@@ -122,7 +122,21 @@ spec:
           livenessProbe: {httpGet: {path: /health/live, {{ $http }}}, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /health/ready, {{ $http }}}, periodSeconds: 10, timeoutSeconds: 5}
           # Delays a stop, by a minute at most, while the other nodes cannot do without this one.
+          {{- if $v.tlsSecret }}
+          # The lease of a secured cluster needs credentials, which the kubelet lacks.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - bash
+                  - -c
+                  - >-
+                    craft may-stop $KAFKA_NODE_ID --wait 60 --accept-outage
+                    --bootstrap-server {{ include "craft.bootstrapServers" $ }}
+                    --command-config /mnt/shared/config/admin.properties
+          {{- else }}
           lifecycle: {preStop: {httpGet: {path: "/health/may-stop?wait=60&outage=accept", {{ $http }}}}}
+          {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
