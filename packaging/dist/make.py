@@ -113,6 +113,13 @@ def add_licenses(docs: Path, bundled: list[Component]) -> None:
     (docs / "bundled.tsv").write_text("".join(rows))
 
 
+def adapt_units(tree: Path) -> None:
+    """systemd before 239 lacks the group @system-service. It would allow almost no system call,
+    and so kill the node as it starts."""
+    for unit in tree.glob("lib/systemd/system/*"):
+        unit.write_text(re.sub(r"(?m)^SystemCallFilter=.*\n", "", unit.read_text()))
+
+
 def write_rpm(tree: Path, version: str, bundled: list[Component], folder: Path) -> None:
     with tempfile.TemporaryDirectory(prefix="craft-rpm-") as scratch:
         macros = {
@@ -140,6 +147,7 @@ def main() -> None:
     tree = destdir / "usr"
     bundled = list(components(toolchain, add_libraries(tree, toolchain)))
     add_licenses(tree / "share/doc/craft", bundled)
+    adapt_units(tree)
     output("chmod", "-R", "u=rwX,go=rX", tree)
     version = output(tree / "bin/craft", "--version").split()[1]
     folder.mkdir()

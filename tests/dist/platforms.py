@@ -115,6 +115,19 @@ def no_file_names_a_directory_of_the_build() -> None:
 
 
 @case
+def the_units_name_no_group_of_system_calls() -> None:
+    units = list(Path(unpacked()).glob("lib/systemd/system/*"))
+    assert len(units) == 2 and not any("SystemCallFilter" in unit.read_text() for unit in units)
+
+
+@case
+def every_program_is_there() -> None:
+    assert set(os.listdir(Path(unpacked(), "bin"))) == \
+        {path.name for path in ROOT.glob("build/dist/bin/craft*")}
+    assert "usage: craft dev" in OldRoot("dev").run("craft-dev --help")
+
+
+@case
 def the_root_and_the_kernel_are_old() -> None:
     assert "version 2.17" in OldRoot("old").run("/lib64/libc.so.6")
     getrandom = "import ctypes; print(ctypes.CDLL(None).syscall(318, None, 0, 0))"
@@ -257,7 +270,8 @@ def the_rpm_is_installed_replaced_and_removed() -> None:
         ["root:craft 750", "craft:craft 750"]
     for unit in "craft-broker@.service", "craft-controller@.service":
         assert Path(root, "usr/lib/systemd/system", unit).read_text() == \
-            Path(ROOT, "packaging", unit).read_text().replace("@BINDIR@", "/usr/bin")
+            Path(ROOT, "packaging", unit).read_text().replace("@BINDIR@", "/usr/bin") \
+            .replace("SystemCallFilter=@system-service\n", "")
     shell("cp /usr/share/doc/craft/examples/broker-1.properties /etc/craft\n"
           "runuser -u craft -- /usr/bin/craft format --config /etc/craft/broker-1.properties "
           f"--cluster-id {CLUSTER_ID}")
