@@ -176,9 +176,15 @@ static enum err try_replace(struct change *change)
         return ERR_NONE;
     }
     if (other == NULL) {
-        change->why = "there is no controller of this id with another disk that follows the "
-                      "metadata log and has caught up; format the empty disk with "
-                      "--no-initial-controllers and start it";
+        bool works =
+            voter->id == change->quorum.leader_id ||
+            quorum_state(change->cli, &change->quorum, voter, CAUGHT_UP_MS) == HEALTH_VOTER_FOLLOWS;
+        change->why = arena_printf(
+            &change->cli->arena,
+            "there is no controller of this id with another disk that follows the "
+            "metadata log and has caught up; %s",
+            works ? "the voter works on its present disk, so there is nothing to replace"
+                  : "format the empty disk with --no-initial-controllers and start it");
         return ERR_REQUEST_TIMED_OUT;
     }
     struct quorum_replica controller = *other;

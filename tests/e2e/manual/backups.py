@@ -1,4 +1,6 @@
 """backup.md, restore.md, archive.md and tiered-storage.md. The object store is a directory."""
+import re
+
 from lib import end_nodes, wait_for
 from manual.pages import blocks_in
 from manual.site import DEADLINE_S, STORE, Site, procedure
@@ -39,17 +41,17 @@ def copies_and_exports_are_restored(site: Site) -> None:
     site.run(f"{reset} 7")
     offsets = site.run(describe)
     site.paste(export)
-    assert "name=orders" in (site.home / "metadata.txt").read_text()
+    assert "name=orders" in (site.home / "export/metadata.txt").read_text()
     site.run(f"{reset} 9")
     site.paste(load)
     assert site.has_all_records("orders-copy") and site.run(describe) == offsets
 
     site.define(functions)
     site.refuses(restore, "No such file")
-    site.paste(back_up)
+    [backup] = re.findall(r"/mnt/backup/\S+", site.paste(back_up, unreachable="node-2"))
     site.run("craft topic delete orders")
     site.units[2].lose_disk()
-    site.paste(restore)
+    site.paste(restore, {"/mnt/backup/2026-12-31-051155": backup}, unreachable="node-2")
     assert site.run(describe) == offsets
 
 

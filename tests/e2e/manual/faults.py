@@ -31,7 +31,7 @@ def stopped_nodes_are_found(site: Site) -> None:
         site.units[id].kill()
     site.wait_for(query.text, "no leader was found")
     site.paste(query, status=1)
-    site.paste(start)
+    site.paste(start, unreachable="node-2")
     site.paste(blocks_in("troubleshooting#Logs and exit codes")[0])
 
 
@@ -89,7 +89,7 @@ def the_last_copy_on_a_failed_disk_is_given_up(site: Site) -> None:
     create, restart = blocks_in("nodes#Add or replace a disk")
     broker, disk = site.units[1], site.units[1].machine / "mnt/disk-2/craft"
     site.define(blocks_in("nodes#Disks")[0])
-    site.paste(create, {"4": "1"})
+    site.paste_once(create, {"4": "1"})
     broker.restart("log.dirs=/var/lib/craft/broker-1,/mnt/disk-2/craft")
     site.run(f"{CREATE} 1:2 --config segment.ms=1; seq 10 | craft produce clicks")
     assert (disk / "clicks-0").exists() and site.run(find.text) == ""
@@ -102,10 +102,10 @@ def the_last_copy_on_a_failed_disk_is_given_up(site: Site) -> None:
     site.units[2].start()
 
     site.paste(find)
-    site.paste(give_up)
+    site.paste(give_up, unreachable="node-1")
     shutil.rmtree(disk)
-    site.paste(create, {"4": "1"})
-    site.paste(restart, {"4": "1"})
+    site.paste_once(create, {"4": "1"})
+    site.paste_once(restart, {"4": "1"})
     assert site.read("clicks") == numbers(10)
 
 
@@ -119,7 +119,7 @@ def a_journal_is_replayed_and_damage_given_up(site: Site) -> None:
     wait_for(lambda: "journal in use" in meta.read_text(), DEADLINE_S, "the journal")
     site.refuses(replay, "locked")
     site.units[1].kill()
-    site.paste(replay)
+    site.paste(replay, unreachable="node-1")
     assert "journal in use" not in meta.read_text()
     site.units[1].start()
     site.wait_until_whole()
@@ -175,7 +175,7 @@ def either_of_two_logs_is_chosen(site: Site) -> None:
     [file] = site.units[1].data.glob("clicks-0/*.truncated")
     lost = file.rename(file.with_suffix(".lost.truncated"))
     site.paste(find)
-    assert site.paste(dump).count("since") == 5
+    assert site.paste(dump, unreachable="node-1").count("since") == 5
     site.refuses(delete, "accept-loss")
     assert lost.exists()
     site.paste(accept)

@@ -14,7 +14,7 @@ BRIEFLY = {"--wait 600": "--wait 2"}
 
 def add(site: Site, role: str, id: int) -> Unit:
     site.define(blocks_in(INTRODUCTION)[0])
-    site.paste(blocks_in(f"nodes#Add a {role}")[0])
+    site.paste(blocks_in(f"nodes#Add a {role}")[0], unreachable="node-4")
     return site.units[id]
 
 
@@ -28,18 +28,19 @@ def replicas_in(directory: Path) -> dict[int, int]:
            "install#Format and start", "install#Add users", "install#Rolling restart",
            "checklist", "upgrades")
 def a_new_cluster_is_checked_and_restarted(site: Site) -> None:
-    [checklist], [upgrade] = blocks_in("checklist"), blocks_in("upgrades")
+    [checklist], [plan, raise_levels] = blocks_in("checklist"), blocks_in("upgrades")
     [restart] = blocks_in("install#Rolling restart")
     before = site.processes()
-    site.paste(restart)
-    assert len(site.processes() - before) == 6
+    active = site.json("craft quorum status")["leaderId"]
+    order = re.findall(r"node (\d+) may stop", site.paste_once(restart))
+    assert len(site.processes() - before) == 6 and order[2:] == [str(active), "1", "2", "3"], order
+    site.paste(restart, unreachable="node-2")
     assert re.search(r"min.insync.replicas +2", site.paste(checklist))
-    site.paste(upgrade)
+    site.paste(plan)
+    site.paste(raise_levels)
 
     site.units[3003].stop()
-    before = site.processes()
-    assert "has stopped at controller@3001" in site.paste(restart, BRIEFLY)
-    assert site.processes() == before
+    site.refuses(restart, "has stopped at controller@", BRIEFLY)
 
 
 @procedure("balancing", "monitoring", "failover#Demote a broker")
@@ -69,14 +70,14 @@ def a_broker_is_added_replaced_and_removed(site: Site) -> None:
     assert "replaceable" not in site.refuses(check, "last-copy")
     site.run("craft topic delete last-copy")
     site.paste(check)
-    site.paste(replace)
+    site.paste(replace, unreachable="node-4")
     site.paste(wait)
     assert replicas_in(broker.data) == replicas
 
     site.run("craft topic create everywhere --replication-factor 4")
     site.refuses(remove, "everywhere")
     site.run("craft topic delete everywhere")
-    site.paste(remove)
+    site.paste(remove, unreachable="node-4")
     assert [each["id"] for each in site.json("craft broker list")] == [1, 2, 3]
 
 
@@ -96,12 +97,29 @@ def a_controller_is_added_replaced_and_removed(site: Site) -> None:
     controller.lose_disk()
     site.wait_for(check.text, "3004 is silent")
     site.paste(check, status=1)
-    site.paste(replace)
+    site.paste(replace, unreachable="node-4")
     assert is_voter()
     site.refuses(remove, "3005", {"remove 3004": "remove 3005"})
-    site.paste(remove)
+    site.paste(remove, unreachable="node-4")
     assert not is_voter()
     site.paste(blocks_in("nodes#Static voters")[0])  # test_voters.py has voters that are static
+
+
+@procedure()
+def a_machine_is_replaced_under_another_name(site: Site) -> None:
+    is_silent, replace_controller = blocks_in("nodes#Replace a controller")
+    is_fenced, replace_broker, wait = blocks_in("nodes#Replace a broker")
+    site.replace_machine("node-2", "node-4")
+    site.wait_for(is_silent.text, "3002 is silent")
+    site.run(site.use(replace_controller, {"3004": "3002"}))
+    assert "nothing to replace" in site.run("craft quorum replace 3002 --timeout 3", status=1)
+    site.wait_for(site.use(is_fenced, {"4": "2"}), "replaceable")
+    for block in replace_broker, wait:
+        site.paste_once(block, {"4": "2"})
+    site.units[3001].stop()
+    site.units[1].stop()
+    site.run("craft topic create after --assignment 2:3 --if-not-exists --timeout 60\n"
+             "echo new | craft produce after")
 
 
 @procedure("nodes#Disks", "nodes#Add or replace a disk", "nodes#Remove a disk",
@@ -128,17 +146,17 @@ def a_disk_is_added_replaced_and_removed(site: Site) -> None:
         wait_for(lambda: replicas_in(disk) == replicas, DEADLINE_S, "the moves")
 
     broker.configure("log.dirs=/var/lib/craft/broker-4,/mnt/disk-2/craft")
-    site.paste(create)
+    site.paste(create, unreachable="node-4")
     site.units[1].stop()
     site.refuses(restart, "orders", BRIEFLY)
     site.units[1].start()
-    site.paste(restart)
+    site.paste(restart, unreachable="node-4")
     for lost in disk, broker.data:  # the second has the metadata log
         move_all()
         broker.stop()
         shutil.rmtree(lost)
-        site.paste(create)
-        site.paste(restart)
+        site.paste_once(create)
+        site.paste_once(restart)
         assert replicas_in(disk) | replicas_in(broker.data) == replicas
 
     assert "has no replicas" in site.paste(drain)

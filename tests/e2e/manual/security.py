@@ -31,7 +31,7 @@ def certificates_are_renewed_and_the_ca_is_replaced(site: Site) -> None:
 
     def paste_until_logged(block: Block, pattern: str) -> None:
         starts = {unit: len(unit.log()) for unit in site.units.values()}
-        site.paste(block)
+        site.paste(block, unreachable="node-2")
         wait_for(lambda: all(re.search(pattern, unit.log()[at:]) for unit, at in starts.items()),
                  DEADLINE_S, pattern)
 
@@ -53,6 +53,26 @@ def certificates_are_renewed_and_the_ca_is_replaced(site: Site) -> None:
     site.run(with_old_key, status=1)
     site.run("craft doctor; craft ready $VIA_CONTROLLERS")
     assert site.processes() == processes
+
+
+@procedure()
+def a_change_of_ca_that_has_skipped_machines_is_finished(site: Site) -> None:
+    trust_both, switch, finish = blocks_in("security#Replacing the CA")
+    site.define(blocks_in("security#Renewal")[0])
+    processes = site.processes()
+    site.attempt(trust_both.text, unreachable="node-2")
+    site.run("craft secure renew $SECURE controller-3002\n"
+             "tar -C $SECURE -c controller-3002.pem | ssh ${HOST[3002]} tar -C $SECURE -x")
+    site.wait_for("craft may-stop 3002", "may not stop: it has refused its new certificate files")
+    site.wait_for("craft may-stop 3003")
+
+    site.run("craft secure renew $SECURE; distribute NODE.pem")  # this splits the cluster
+    for id in 2, 3, 3003:
+        site.units[id].wait_for_line("would refuse each other")
+    for block in switch, finish:
+        site.paste_once(block)
+        site.wait_for("craft doctor")
+    assert len(served_certificates(site)) == 6 and site.processes() == processes
 
 
 @procedure()
@@ -125,8 +145,7 @@ def the_examples_of_settings_work(site: Site) -> None:
     site.paste(blocks_in("security#Dynamic listener changes")[0])
     site.wait_until_whole()
 
-    for id in 3001, 3002, 3003:
-        site.units[id].restart(site.use(blocks_in("security#Topic rules")[0]))
+    site.paste(blocks_in("security#Topic rules")[0])
     site.run("craft topic create billing.eu")
     for rule, command in {"min.replication.factor": "create orders.eu --replication-factor 2",
                           "max.partitions": "create orders.eu --partitions 101",

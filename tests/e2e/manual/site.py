@@ -3,6 +3,9 @@
 Each machine has a network namespace, a host name, and its own /etc/craft, /var/lib/craft and /mnt.
 Nodes run as the user craft. ssh and systemctl are stand-ins, and no package is installed;
 tests/systemd/install.py has the real ones. A case leaves its nodes' logs and a transcript in DIR.
+
+Site.paste() does what operators do: it pastes a block while ssh cannot reach a machine, again when
+it can, and once more when the job is done.
 """
 from __future__ import annotations
 
@@ -34,11 +37,16 @@ STORE = MACHINES / "store"  # a directory that all machines share
 UNITS_ADDRESS = "10.0.255.254", 7000  # on the bridge
 RECORDS = ["hello", *map(str, range(1, 1001))]  # of the topic orders
 DEADLINE_S = 90
+SSH_LOG = MACHINES / "ssh.log"  # the machines that a block has tried to reach
 SSH = f"""#!/bin/bash
 if [ "$1" = -n ]; then shift; exec < /dev/null; fi
 export MACHINE=${{1%.example.org}}
 export HOME={MACHINES}/$MACHINE/root
 shift
+if [ -v UNREACHABLE ]; then
+    echo $MACHINE >> {SSH_LOG}
+    [ $MACHINE != "$UNREACHABLE" ] || {{ echo "ssh: $MACHINE: No route to host" >&2; exit 255; }}
+fi
 cd "$HOME" || exit 255
 exec nsenter --net="/run/netns/$MACHINE" unshare --mount bash -c '
     for dir in /etc/craft /var/lib/craft /mnt; do mount --rbind "..$dir" $dir || exit 255; done
@@ -111,8 +119,9 @@ class Site:
 
     `edits` replace parts of a block: what the reader must fill in, or a long wait."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, tests_installation: bool) -> None:
         self.dir = fresh_dir(name)
+        self.tests_installation = tests_installation
         self.home = MACHINES / "admin/root"
         self.secure = MACHINES / "admin/etc/craft/secure"
         self.units: dict[int, Unit] = {}
@@ -122,7 +131,8 @@ class Site:
 
     def systemctl(self, machine: str, *words: str) -> None:
         role, id = words[-1].removeprefix("craft-").split("@")
-        if int(id) not in self.units:
+        known = self.units.get(int(id))
+        if known is None or not known.machine.exists():
             self.units[int(id)] = Unit(self.dir, machine, role, int(id))
         unit = self.units[int(id)]
         assert (unit.machine.name, unit.roles) == (machine, role), (machine, words)
@@ -171,12 +181,37 @@ class Site:
     def define(self, block: Block, edits: Edits | None = None) -> None:
         self.definitions += self.use(block, edits)
 
-    def paste(self, block: Block, edits: Edits | None = None, status: int = 0,
-              typed: str = "") -> str:
+    def attempt(self, text: str, typed: str = "", unreachable: str = "") -> tuple[int, str]:
+        """It goes on after a failed line, as an operator's shell does, and returns the status of
+        the first."""
+        SSH_LOG.write_text("")
+        return self.shell(f"export UNREACHABLE={unreachable}; trap ': ${{failed:=$?}}' ERR\n"
+                          f"{text}exit ${{failed-$?}}", typed)
+
+    def paste_once(self, block: Block, edits: Edits | None = None, status: int = 0,
+                   typed: str = "") -> str:
         """It must end with that status, and print its sample."""
-        output = self.run(self.use(block, edits), status, typed)
+        actual, output = self.attempt(self.use(block, edits), typed)
+        assert actual == status, f"{block}\nexit {actual}:\n{output}"
         if missing := missing_lines(block.sample, output):
             self.wrong_samples.append(f"{block}\ndoes not print {missing}, but:\n{output}")
+        return output
+
+    def paste(self, block: Block, edits: Edits | None = None, status: int = 0, typed: str = "",
+              unreachable: str = "") -> str:
+        """paste_once() between a failed and a needless attempt. Neither may stop a node that should
+        run, nor may the last one replace a directory. A block that uses ssh needs `unreachable`."""
+        text, before = edited(block, edits), self.running()
+        if unreachable:
+            actual, output = self.attempt(text, typed, unreachable)
+            assert actual != 0 and "No route" in output, f"{block}\nexit {actual}:\n{output}"
+        stopped = before - self.running()
+        output = self.paste_once(block, edits, status, typed)
+        assert unreachable or not SSH_LOG.read_text(), f"{block}\nneeds an unreachable machine"
+        assert not stopped & self.running(), f"{block}\nfailed, and left {stopped} stopped"
+        done = self.running(), self.identities()
+        _, again = self.attempt(text, typed)
+        assert (self.running(), self.identities()) == done, f"{block}\nwas repeated:\n{again}"
         return output
 
     def refuses(self, block: Block, words: str, edits: Edits | None = None, typed: str = "") -> str:
@@ -191,7 +226,28 @@ class Site:
     def processes(self) -> set[int]:
         return {unit.pid for unit in self.units.values() if unit.runs()}
 
+    def running(self) -> set[int]:
+        return {id for id, unit in self.units.items() if unit.runs()}
+
+    def identities(self) -> dict[Path, set[str]]:
+        """The ids in each node's first log directory."""
+        return {meta: set(re.findall(r"\w+\.id=.*", meta.read_text()))
+                for unit in self.units.values() for meta in unit.data.glob("meta.properties")}
+
+    def replace_machine(self, old: str, new: str) -> None:
+        """The old one is gone for good, and the reader has edited the names."""
+        for unit in self.units.values():
+            if unit.machine.name == old and unit.runs():
+                unit.kill()
+        shutil.rmtree(MACHINES / old)
+        self.define(blocks_in("install#Name the machines")[0], {old: new})
+
     # ---- install.md ----
+    def set_up(self, block: Block, edits: Edits | None = None, unreachable: str = "") -> str:
+        if self.tests_installation:
+            return self.paste(block, edits, unreachable=unreachable)
+        return self.paste_once(block, edits)
+
     def install(self, settings: Mapping[str, str]) -> None:
         """On empty machines, up to the user admin. `settings` has further lines for each role."""
         for machine in (MACHINES / name for name in ("admin", *NODES)):
@@ -206,16 +262,17 @@ class Site:
         start, start_all = blocks_in("install#Format and start")
         for block in names, configure, start:
             self.define(block)
-        self.paste(configure_all, {f"configure_{role} $id": f"configure_{role} $id {lines}"
-                                   for role, lines in settings.items()})
-        self.paste(start_all)
+        edits = {f"configure_{role} $id": f"configure_{role} $id {lines}"
+                 for role, lines in settings.items()}
+        self.set_up(configure_all, edits, unreachable="node-3")
+        self.set_up(start_all, unreachable="node-3")
         [id] = re.findall(r"cluster.id=(.*)", (self.units[1].data / "meta.properties").read_text())
         self.definitions += f"CLUSTER={id}\n"
-        self.paste(blocks_in("install#Add users")[0])
+        self.set_up(blocks_in("install#Add users")[0])
 
     def fill(self) -> None:
         """The doctor is left to the checklist, as it creates 50 partitions for group offsets."""
-        assert "\nhello\n" in self.paste(blocks_in("install#Add users")[1], {"craft doctor": ""})
+        assert "\nhello\n" in self.set_up(blocks_in("install#Add users")[1], {"craft doctor": ""})
         self.run(f"seq {RECORDS[-1]} | sed 's/.*/&:&/' | craft produce orders --key-separator :")
 
 
@@ -256,7 +313,7 @@ def procedure(*places: str, **settings: str) -> Callable[[Callable[[Site], None]
         def on_new_site() -> None:
             if NO_SITE:
                 raise Skip(NO_SITE)
-            site = Site(function.__name__)
+            site = Site(function.__name__, any(block.page == "install" for block in blocks))
             must("mount", "--mkdir", "-t", "tmpfs", "machines", str(MACHINES))
             try:
                 must("install", "-d", "-o", "craft", str(STORE))
