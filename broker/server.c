@@ -4,8 +4,8 @@
  *
  *   craft-io         num.io.threads per log directory: appends
  *   craft-journal    1 per log directory: group commit for topics that ask for syncs
- *   craft-disk       1 per log directory: flushes, checkpoints, renaming deleted partitions; in
- *                    order
+ *   craft-flush      up to 36 per log directory: flushes of logs, also for the journal
+ *   craft-disk       1 per log directory: checkpoint files, renaming deleted partitions
  *   craft-logs       2 per log directory: opening, truncating and swapping logs; loading
  *                    coordinators
  *   craft-load       num.recovery.threads.per.data.dir, only at the start: opening logs
@@ -303,6 +303,7 @@ void broker_server_stop(struct broker_server *server, void (*done)(void *arg), v
     net_timer_stop(&server->settings_retry);
     server->stopped = done;
     server->stopped_arg = arg;
+    broker_replicas_expect_close(&server->broker);
     if (server->phase == BROKER_PHASE_LOCAL) {
         leave(server); /* no other node knows of it */
     } else {

@@ -87,7 +87,7 @@ PUBLIC = {
     "metadata": "*",
     "lib/store": "store.h aside.h cause.h deferred.h journal_reader.h placeholders.h progress.h "
                  "fs_memory.h resume.h served.h trash.h unopened.h checkpoint_merge.h epochs.h "
-                 "journal_checkpoint.h",
+                 "journal_checkpoint.h bulk_sync.h",
     "lib/store/clean": "*",
     "lib/security": "*",
     "lib/security/security": "*",

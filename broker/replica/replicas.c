@@ -171,9 +171,11 @@ static void delete_replica(struct replica *r, bool topic_deleted)
     if (r->change.becomes_stray) {
         log_warn(r->broker->log, "replicas", "log may be the last copy of records: kept as stray",
                  "partition=%s-%d", r->topic, r->index);
-    } else {
-        log_info(r->broker->log, "replicas", "partition deleted",
-                 "partition=%s-%d topic_deleted=%d", r->topic, r->index, topic_deleted);
+    } else if (!topic_deleted) {
+        log_info(r->broker->log, "replicas", "partition deleted", "partition=%s-%d topic_deleted=0",
+                 r->topic, r->index);
+    } else if (r->traffic->replicas == 1) { /* the last one here */
+        log_info(r->broker->log, "replicas", "partitions of topic deleted", "topic=%s", r->topic);
     }
     stop_serving(r, e);
     replica_move_give_up(r, false);
@@ -561,6 +563,7 @@ static void start_dir(struct broker_dir *dir)
     const struct broker *broker = dir->broker;
     dir->queue = net_work_queue_new(broker->loop, "craft-disk", 1);
     dir->log_queue = net_work_queue_new(broker->loop, "craft-logs", LOG_THREADS);
+    dir_scheduler_start(dir);
     dir_io_start(dir);
     enum err e = replicas_checkpoints_read(dir);
     if (e == ERR_NONE) {
@@ -684,9 +687,14 @@ static void end_queues(struct broker *broker)
     loading_stop(&broker->replicas->loading);
     replica_jobs_end(broker);
     for (size_t i = 0; i < broker->dirs->count; i++) {
-        struct broker_dir *dir = broker->dirs->items[i];
-        net_work_queue_free(dir->queue);
-        dir->queue = NULL;
+        dir_scheduler_stop(broker->dirs->items[i]);
+    }
+}
+
+void broker_replicas_expect_close(struct broker *broker)
+{
+    for (size_t i = 0; broker->replicas != NULL && i < broker->dirs->count; i++) {
+        dir_scheduler_hold_background(broker->dirs->items[i]);
     }
 }
 
@@ -695,6 +703,7 @@ void broker_replicas_close(struct broker *broker)
     struct broker_replicas *replicas = broker->replicas;
     broker->waits = "the broker is shutting down: it is not serving, and the controller has agreed";
     end_queues(broker);
+    replica_logs_sync_in_bulk(broker);
     replica_logs_flush_journaled(broker);
     for (size_t i = 0; i < broker->dirs->count; i++) {
         broker_journal_close(broker->dirs->items[i]);

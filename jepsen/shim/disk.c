@@ -84,6 +84,11 @@ int fsync(int file)
     return sync_by(SYS_fsync, file);
 }
 
+int syncfs(int file)
+{
+    return sync_by(SYS_syncfs, file);
+}
+
 int fdatasync(int file)
 {
     return sync_by(SYS_fdatasync, file);

@@ -50,7 +50,8 @@ struct store_file {
     bool unsynced;
     bool syncing;
     bool sync_failed;
-    bool was_kept; /* since its last sync */
+    bool is_durable; /* by a sync of the file system, and not written since */
+    bool was_kept;   /* since its last sync */
     bool dropped;
 };
 
@@ -418,6 +419,7 @@ static void note_unsynced(struct store_file *file)
 {
     struct store_files *files = file->files;
     pthread_mutex_lock(&files->lock);
+    file->is_durable = false;
     if (!file->unsynced) {
         file->unsynced = true;
         file->unsynced_since = files->round;
@@ -480,6 +482,15 @@ enum err store_file_pwrite(struct store_file *file, struct slice data, uint64_t 
     return store_file_write(file, (struct store_bulk){&data, 1, STORE_RESERVE_ALL}, position);
 }
 
+void store_file_note_durable(struct store_file *file)
+{
+    if (file != NULL && !tail_has_space(file->tail)) {
+        pthread_mutex_lock(&file->files->lock);
+        file->is_durable = true;
+        pthread_mutex_unlock(&file->files->lock);
+    }
+}
+
 /* One at a time: of two syncs through one descriptor, only one would get an error. */
 enum err store_file_sync(struct store_file *file)
 {
@@ -489,6 +500,10 @@ enum err store_file_sync(struct store_file *file)
     pthread_mutex_lock(&files->lock);
     while (file->syncing) {
         pthread_cond_wait(&files->sync_ended, &files->lock);
+    }
+    if (file->is_durable && !file->sync_failed) {
+        pthread_mutex_unlock(&files->lock);
+        return ERR_NONE;
     }
     file->syncing = true;
     void *watch = take_unsynced(file);

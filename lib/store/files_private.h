@@ -33,6 +33,10 @@ enum err store_file_write(struct store_file *file, struct store_bulk data,
 enum err store_file_pwrite(struct store_file *file, struct slice data, uint64_t position) MUST_USE;
 enum err store_file_sync(struct store_file *file) MUST_USE;
 
+/* For bulk_sync.h: until the next write its syncs do nothing, unless one has failed before. NULL is
+ * allowed. */
+void store_file_note_durable(struct store_file *file);
+
 /* Segments (deferred.h). An append is planned by the owner, and made on any thread. The calls above
  * and a truncation first write what is deferred. */
 void store_file_plan_append(struct store_file *file, bool may_defer, uint32_t position,

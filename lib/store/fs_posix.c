@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "base/page_cache.h"
+#include "store/fs_syncfs.h"
 
 /* Parts of one pwritev; well below IOV_MAX, and small enough for the stack. */
 enum { PARTS_MAX = 128 };
@@ -253,6 +254,7 @@ static enum err posix_stat(void *state, const char *path, struct store_stat *out
     }
     out->size = (uint64_t)st.st_size;
     out->modified_ms = (int64_t)st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000;
+    out->device = st.st_dev;
     out->is_dir = S_ISDIR(st.st_mode);
     out->is_sparse = (uint64_t)st.st_blocks * 512 < out->size;
     return ERR_NONE;
@@ -397,6 +399,7 @@ static const struct store_fs_ops posix_ops = {
     .watch = posix_watch,
     .watch_check = posix_watch_check,
     .unwatch = posix_unwatch,
+    .sync_all = posix_sync_all,
 };
 
 static const struct store_fs posix = {.ops = &posix_ops};

@@ -335,15 +335,12 @@ struct store_journal *store_journal_new(const struct store_fs *fs, const char *r
 enum err store_journal_close(struct store_journal *journal)
 {
     ASSERT(journal->task == JOURNAL_IDLE);
-    ASSERT(!journal->step.running);
+    ASSERT(journal->flushes == 0);
     store_journal_request_removal(journal);
     if (journal->state == JOURNAL_ABSENT && journal->has_leftovers) {
         journal->state = JOURNAL_DRAINING;
     }
-    while (store_journal_checkpoint_begin(journal)) {
-        store_journal_checkpoint_run(journal);
-        TRY(store_journal_checkpoint_done(journal));
-    }
+    TRY(store_journal_flush_all(journal));
     while (store_journal_commit_begin(journal)) {
         store_journal_commit_run(journal);
         TRY(store_journal_commit_done(journal));
@@ -357,7 +354,7 @@ void store_journal_free(struct store_journal *journal)
         return;
     }
     ASSERT(journal->task == JOURNAL_IDLE);
-    ASSERT(!journal->step.running);
+    ASSERT(journal->flushes == 0);
     unstage(journal, false);
     journal_abandon_members(journal);
     close_file(journal);

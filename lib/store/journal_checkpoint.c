@@ -131,69 +131,56 @@ void store_journal_request_removal(struct store_journal *journal)
     }
 }
 
-/* ---- steps ---- */
+/* ---- flushes ---- */
 
-bool store_journal_checkpoint_begin(struct store_journal *journal)
+bool store_journal_flush_take(struct store_journal *journal, struct store_journal_flush *out)
 {
-    struct journal_step *step = &journal->step;
-    if (journal->state == JOURNAL_FAILED || step->running || list_empty(&journal->unflushed)) {
+    if (journal->state == JOURNAL_FAILED || list_empty(&journal->unflushed)) {
         return false;
     }
-    step->running = true;
-    step->count = 0;
-    step->result = ERR_NONE;
-    while (step->count < JOURNAL_STEP_LOGS && !list_empty(&journal->unflushed)) {
-        struct journal_member *member =
-            LIST_ENTRY(journal->unflushed.next, struct journal_member, in_unflushed);
-        step->result = member->log == NULL
-                           ? ERR_IO
-                           : store_log_flush_begin(member->log, &step->flushes[step->count]);
-        if (step->result != ERR_NONE) {
-            (void)store_fail(&journal->why, step->result, "cannot flush %s/%s: %s", journal->root,
-                             member->name, err_text(step->result));
-            break;
-        }
-        list_remove(&member->in_unflushed);
-        step->members[step->count++] = member;
-    }
+    struct journal_member *member =
+        LIST_ENTRY(journal->unflushed.next, struct journal_member, in_unflushed);
+    list_remove(&member->in_unflushed);
+    journal->flushes++;
+    *out = (struct store_journal_flush){
+        .log_name = member->name, .member = member, .flush.result = ERR_BUSY};
     return true;
 }
 
-void store_journal_checkpoint_run(struct store_journal *journal)
+bool store_journal_flush_begin(struct store_journal_flush *f)
 {
-    for (uint32_t i = 0; i < journal->step.count; i++) {
-        store_flush_run(&journal->step.flushes[i]);
-    }
+    enum err e = f->member->log == NULL ? ERR_IO : store_log_flush_begin(f->member->log, &f->flush);
+    f->flush.result = e;
+    f->has_begun = e == ERR_NONE;
+    return f->has_begun;
 }
 
-static enum err finish_flush(struct store_journal *journal, struct journal_member *member,
-                             struct store_flush *flush)
+static enum err finish_flush(struct store_journal_flush *f)
 {
-    enum err e = ERR_IO;
-    if (member->log == NULL) {
-        store_flush_drop(flush);
-    } else {
-        e = store_log_flush_done(member->log, flush);
+    if (!f->has_begun) {
+        return f->flush.result;
+    }
+    if (f->member->log == NULL) {
+        store_flush_drop(&f->flush);
+        return ERR_IO;
     }
     /* Only leader epochs or indexes lack space, and recovery rebuilds them. Deletions wait for
      * this checkpoint, so it must succeed on a full disk. */
-    if (e == ERR_NONE || e == ERR_NO_SPACE) {
-        return ERR_NONE;
-    }
-    queue_flush(journal, member);
-    return store_fail(&journal->why, e, "cannot sync %s/%s: %s", journal->root, member->name,
-                      err_text(e));
+    enum err e = store_log_flush_done(f->member->log, &f->flush);
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
-enum err store_journal_checkpoint_done(struct store_journal *journal)
+enum err store_journal_flush_done(struct store_journal *journal, struct store_journal_flush *f)
 {
-    struct journal_step *step = &journal->step;
-    enum err e = step->result;
-    ASSERT(step->running);
-    step->running = false;
-    for (uint32_t i = 0; i < step->count; i++) {
-        enum err flushed = finish_flush(journal, step->members[i], &step->flushes[i]);
-        e = flushed != ERR_NONE && (e == ERR_NONE || e == ERR_BUSY) ? flushed : e;
+    enum err e = finish_flush(f);
+    journal->flushes--;
+    if (journal->state == JOURNAL_FAILED) {
+        return ERR_IO;
+    }
+    if (e != ERR_NONE) {
+        queue_flush(journal, f->member);
+        (void)store_fail(&journal->why, e, "cannot %s %s/%s: %s", f->has_begun ? "sync" : "flush",
+                         journal->root, f->log_name, err_text(e));
     }
     if (e != ERR_NONE && e != ERR_BUSY) {
         journal->state = JOURNAL_FAILED;
@@ -205,4 +192,16 @@ enum err store_journal_checkpoint_done(struct store_journal *journal)
         journal->confirmations = 0;
     }
     return e;
+}
+
+enum err store_journal_flush_all(struct store_journal *journal)
+{
+    struct store_journal_flush f;
+    while (store_journal_flush_take(journal, &f)) {
+        if (store_journal_flush_begin(&f)) {
+            store_flush_run(&f.flush);
+        }
+        TRY(store_journal_flush_done(journal, &f));
+    }
+    return ERR_NONE;
 }

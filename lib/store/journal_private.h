@@ -11,8 +11,6 @@ enum {
     /* A retirement counts when so many commits have recorded it. Damage to the last commit looks
      * like a torn write, and must not revive entries of a log that has been truncated since. */
     JOURNAL_CONFIRMATIONS = 2,
-    /* Logs in one step of a checkpoint. Bounds its descriptors, and the wait of other flushes. */
-    JOURNAL_STEP_LOGS = 32,
 };
 
 enum journal_state {
@@ -36,14 +34,6 @@ struct journal_staged {
     struct store_position end;
 };
 
-struct journal_step {
-    bool running;
-    enum err result; /* of its beginning */
-    uint32_t count;
-    struct journal_member *members[JOURNAL_STEP_LOGS];
-    struct store_flush flushes[JOURNAL_STEP_LOGS];
-};
-
 struct store_journal {
     const struct store_fs *fs;
     const struct log *log;
@@ -63,7 +53,7 @@ struct store_journal {
     uint32_t confirmations;
     struct list members[2]; /* struct journal_member, by half */
     struct list unflushed;  /* those that the checkpoint has not reached */
-    struct journal_step step;
+    uint32_t flushes;       /* taken and not done */
 
     /* From begin to done these belong to the thread that runs the commit. */
     enum journal_task task;
@@ -93,7 +83,7 @@ void journal_maybe_switch(struct store_journal *journal);
 /* Has the checkpoint flushed every log that it has to? */
 static inline bool journal_is_flushed(const struct store_journal *journal)
 {
-    return !journal->step.running && list_empty(&journal->unflushed);
+    return journal->flushes == 0 && list_empty(&journal->unflushed);
 }
 
 #endif

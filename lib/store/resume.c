@@ -226,7 +226,8 @@ bool store_log_resume_is_due(const struct store_log *log, int64_t now_ms)
 
 bool store_log_resume_is_overdue(const struct store_log *log, int64_t now_ms)
 {
-    return store_log_resume_is_due(log, now_ms) && log->recovery_point >= log->end;
+    return store_log_resume_is_due(log, now_ms) &&
+           store_log_durable_offset(log) > last_point(log).offset;
 }
 
 static struct resume_index capture_index(const struct index *x)

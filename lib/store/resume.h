@@ -27,10 +27,10 @@ struct store_resume;
 /* The least growth of the segment, and the least time, between two points. */
 struct store_resume_limits {
     int64_t growth_bytes; /* one read of a scan */
-    int64_t interval_ms;  /* just below that of a broker's background flushes */
+    int64_t interval_ms;  /* below that of a broker's background flushes */
 };
 #define STORE_RESUME_LIMITS_DEFAULT \
-    ((struct store_resume_limits){.growth_bytes = 256 << 10, .interval_ms = 50000})
+    ((struct store_resume_limits){.growth_bytes = 256 << 10, .interval_ms = 30000})
 
 /* The default. A weak symbol: the simulator, whose logs are small, links its own. */
 struct store_resume_limits store_resume_limits(void);
@@ -38,7 +38,7 @@ struct store_resume_limits store_resume_limits(void);
 /* Is a new point worth its two syncs? `now_ms` is of a monotonic clock. */
 bool store_log_resume_is_due(const struct store_log *log, int64_t now_ms);
 
-/* The same, and all is synced, so no other flush will come that could bring one. */
+/* The same, and other flushes, such as the journal's, have passed the last point. */
 bool store_log_resume_is_overdue(const struct store_log *log, int64_t now_ms);
 
 /* Right after store_log_flush_begin(), whose flush then syncs the indexes too. NULL: there will be

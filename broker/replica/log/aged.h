@@ -1,4 +1,4 @@
-/* Flushes logs whose writes have been unsynced for a minute, one at a time and a few a second.
+/* Flushes logs whose writes have been unsynced for almost a minute, in the background.
  *
  * The kernel has tried to write most of those pages by then, and only a sync tells if it failed.
  * The sooner that is known, the likelier the page cache still has the records for the next start.

@@ -1,7 +1,4 @@
-/* Background flushes: begun and ended on the loop, run by the disk queue.
- *
- * A log that has been unsynced for a minute is synced too, at most five logs a second, so that
- * failed writeback is noticed early. */
+/* Flushes of replicas: begun and ended on the main loop, when logdir/scheduler.h says. */
 #include "broker/replica/log/flush.h"
 
 #include "base/mem.h"
@@ -9,7 +6,7 @@
 #include "broker/replica/log/journal.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/remote.h"
-#include "broker/replica/logdir/watchdog.h"
+#include "broker/replica/logdir/scheduler.h"
 #include "broker/replica/replicas_private.h"
 #include "store/resume.h"
 
@@ -24,6 +21,7 @@ static void set_timer(struct replica *r, int64_t delay_ms);
 struct replica_flush {
     struct list node;        /* in the broker's list of flushes under way */
     struct replica *replica; /* NULL: gone meanwhile */
+    struct dir_task task;
     int64_t since_us;
     bool over; /* but the log is busy, and has to be told */
     struct store_flush flush;
@@ -81,6 +79,12 @@ static void run(void *arg)
     store_resume_finish(flush->resume, &flush->flush);
 }
 
+static void retry_later(struct replica *r, const struct replica_flush *flush)
+{
+    r->flush.is_urgent |= flush->task.cls == DIR_TASK_URGENT_FLUSH;
+    replica_flush_in_background(r, FLUSH_RETRY_MS);
+}
+
 static void done(void *arg)
 {
     struct replica_flush *flush = arg;
@@ -100,9 +104,9 @@ static void done(void *arg)
         r->flush.running = NULL;
         enum err e = store_log_flush_done(r->log, &flush->flush);
         if (e == ERR_BUSY || replica_note_no_space(r, e, 0)) {
-            replica_flush_soon(r, FLUSH_RETRY_MS);
+            retry_later(r, flush);
         } else if (e == ERR_CORRUPT) {
-            replica_flush_soon(r, FLUSH_RETRY_MS);
+            retry_later(r, flush);
             replica_tell(r, BROKER_NEWS_DAMAGE);
         } else if (e != ERR_NONE) {
             replica_offline(r, FLUSH_FAILED);
@@ -123,8 +127,9 @@ static bool is_awaited(const void *arg)
            list_empty(&r->in_commit);
 }
 
-static uint64_t estimate_unsynced_bytes(const struct store_log *log)
+uint64_t replica_unsynced_bytes(const struct replica *r)
 {
+    const struct store_log *log = r->log;
     int64_t end = store_log_end_offset(log);
     int64_t all = end - store_log_base_offset(log);
     int64_t unsynced = min_i64(end - store_log_recovery_point(log), all);
@@ -156,38 +161,63 @@ static struct store_resume *maybe_begin_resume(struct replica *r, struct store_f
     return resume;
 }
 
-static void begin(struct replica *r)
+static bool try_begin(struct replica *r, struct replica_flush *flush)
 {
     if (r->log == NULL) {
         r->flush.waits = true;
-        return;
+        return false;
     }
-    if (r->flush.running != NULL) {
-        if (!r->flush.names_only) {   /* names go with any flush */
-            replica_flush_soon(r, 1); /* what came since needs a flush of its own */
-        }
-        return;
-    }
-    struct replica_flush *flush = MEM_NEW(struct replica_flush);
     bool names_only = r->flush.names_only && !replica_has_uncounted(r);
     enum err e = names_only ? store_log_flush_names_begin(r->log, &flush->flush)
                             : store_log_flush_begin(r->log, &flush->flush);
     if (e != ERR_NONE) {
-        mem_free(flush);
         if (e == ERR_BUSY || replica_has_uncounted(r)) {
-            set_timer(r, FLUSH_RETRY_MS);
+            retry_later(r, flush);
         }
-        return;
+        return false;
     }
     r->flush.names_only = false;
     flush->resume = names_only ? NULL : maybe_begin_resume(r, &flush->flush);
-    flush->replica = r;
-    flush->since_us = net_now_us(r->broker->loop);
+    flush->task.unsynced_bytes = names_only ? 0 : replica_unsynced_bytes(r);
+    return true;
+}
+
+static bool begin(void *arg)
+{
+    struct replica_flush *flush = arg;
+    struct replica *r = flush->replica;
+    r->flush.queued = NULL;
+    if (r->broker->replicas->stopped || !try_begin(r, flush)) {
+        mem_free(flush);
+        return false;
+    }
     list_add_tail(&r->broker->replicas->flushes, &flush->node);
     r->flush.running = flush;
-    struct disk_op_type type = {"flush", run, done, is_awaited};
-    disk_op_allow_for(disk_watchdog_run(r->dir, r->dir->queue, type, flush),
-                      names_only ? 0 : estimate_unsynced_bytes(r->log));
+    return true;
+}
+
+static void submit(struct replica *r, bool is_urgent)
+{
+    if (r->log == NULL || r->broker->replicas->stopped) {
+        r->flush.waits = true;
+    } else if (r->flush.running != NULL) {
+        if (!r->flush.names_only) { /* names go with any flush */
+            r->flush.is_urgent |= is_urgent;
+            set_timer(r, 1); /* what came since needs a flush of its own */
+        }
+    } else if (r->flush.queued == NULL) {
+        struct replica_flush *flush = MEM_NEW(struct replica_flush);
+        flush->task =
+            (struct dir_task){.op = {"flush", run, done, is_awaited}, .arg = flush, .begin = begin};
+        flush->replica = r;
+        flush->since_us = net_now_us(r->broker->loop);
+        r->flush.queued = flush;
+        dir_task_add(r->dir, &flush->task,
+                     is_urgent ? DIR_TASK_URGENT_FLUSH : DIR_TASK_BACKGROUND_FLUSH,
+                     store_dir_format(slice_str(r->topic), r->index).text);
+    } else if (is_urgent) {
+        dir_task_make_urgent(&r->flush.queued->task);
+    }
 }
 
 static bool goes_to_journal(struct replica *r)
@@ -199,8 +229,10 @@ static bool goes_to_journal(struct replica *r)
 static void on_timer(void *arg)
 {
     struct replica *r = arg;
+    bool is_urgent = r->flush.is_urgent || replica_has_uncounted(r);
+    r->flush.is_urgent = false;
     if (r->flush.names_only || !goes_to_journal(r)) {
-        begin(r);
+        submit(r, is_urgent);
     }
 }
 
@@ -209,13 +241,25 @@ void replica_flush_committed(struct replica *r)
     count_flushed(r);
 }
 
-void replica_flush_directly(struct replica *r)
+static void flush_now(struct replica *r, bool is_urgent)
 {
     if (r->flush.names_only) { /* they go with this flush */
         net_timer_stop(&r->flush.timer);
         r->flush.names_only = false;
     }
-    begin(r);
+    submit(r, is_urgent);
+}
+
+void replica_flush_directly(struct replica *r)
+{
+    flush_now(r, true);
+}
+
+void replica_flush_aged(struct replica *r)
+{
+    if (r->flush.running == NULL) {
+        flush_now(r, false);
+    }
 }
 
 /* For records that wait for it. One that is under way has a look when it is done. */
@@ -238,6 +282,12 @@ static void set_timer(struct replica *r, int64_t delay_ms)
 }
 
 void replica_flush_soon(struct replica *r, int64_t delay_ms)
+{
+    r->flush.is_urgent = true;
+    replica_flush_in_background(r, delay_ms);
+}
+
+void replica_flush_in_background(struct replica *r, int64_t delay_ms)
 {
     r->flush.names_only = false;
     set_timer(r, delay_ms);
@@ -273,7 +323,7 @@ void replica_flush_resume(struct replica *r)
     }
     if (r->log != NULL && r->flush.waits) {
         r->flush.waits = false;
-        begin(r);
+        submit(r, r->config.asks_for_syncs || replica_has_uncounted(r));
     }
 }
 
@@ -283,6 +333,11 @@ void replica_flush_detach(struct replica *r)
     r->flush.waits = false;
     if (r->flush.timer.loop != NULL) {
         net_timer_stop(&r->flush.timer);
+    }
+    if (r->flush.queued != NULL) {
+        dir_task_cancel(&r->flush.queued->task);
+        mem_free(r->flush.queued);
+        r->flush.queued = NULL;
     }
     struct replica_flush *flush = r->flush.running;
     r->flush.running = NULL;

@@ -13,7 +13,7 @@
 /* Flushes after `delay_ms` unless a flush is due earlier. */
 void replica_flush_soon(struct replica *r, int64_t delay_ms);
 
-/* The same if nobody waits for it. It does not use the journal. */
+/* The same if nobody waits for it. */
 void replica_flush_in_background(struct replica *r, int64_t delay_ms);
 
 /* Makes the names of a new partition durable, not its records: a client may have written a lot by
@@ -33,11 +33,17 @@ void replica_flush_resume(struct replica *r);
 void replica_flush_committed(struct replica *r);
 void replica_flush_directly(struct replica *r);
 
+/* For aged.h: in the background, and not through the journal. */
+void replica_flush_aged(struct replica *r);
+
 /* The log is about to be closed or deleted: a flush under way ends without it. */
 void replica_flush_detach(struct replica *r);
 
 /* The same for all of them: the broker ends. */
 void replica_flushes_detach(struct broker *broker);
+
+/* An estimate, for a replica that has its log. The kernel may have written them back. */
+uint64_t replica_unsynced_bytes(const struct replica *r);
 
 /* Would a direct flush spare the next recovery from reading synced bytes (store/resume.h)? The
  * journal's checkpoints do not. */

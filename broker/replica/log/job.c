@@ -8,7 +8,6 @@
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/remote.h"
 #include "broker/replica/logdir/aside_files.h"
-#include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replica_place.h"
 
 static void run(void *arg)
@@ -61,7 +60,6 @@ static bool is_checkpoint_awaited(struct replicas_checkpoint_wait *wait)
     return is_awaited(container_of(wait, struct replica_job, written));
 }
 
-/* A deletion goes behind the flushes of its log, which write files by their names. */
 static struct net_work_queue *queue_for(const struct replica_job *job)
 {
     if (job->done == deleted) {
@@ -69,6 +67,21 @@ static struct net_work_queue *queue_for(const struct replica_job *job)
     }
     return job->broker->replicas->loading.is_submitting ? job->dir->load_queue
                                                         : job->dir->log_queue;
+}
+
+static void submit(struct replica_job *job, struct net_work_queue *queue)
+{
+    bool deletes = job->done == deleted;
+    bool opens = job->log == NULL;
+    const char *name = deletes ? "deletion" : opens ? "open" : "truncation";
+    job->task = (struct dir_task){.op = {name, run, completed, is_awaited}, .arg = job};
+    if (deletes) {
+        dir_task_add(job->dir, &job->task, DIR_TASK_DELETION, job->name.text);
+    } else if (opens && queue == job->dir->log_queue) {
+        dir_task_add(job->dir, &job->task, DIR_TASK_OPEN, job->name.text);
+    } else {
+        disk_watchdog_run(job->dir, queue, job->task.op, job);
+    }
 }
 
 static void journal_released(struct broker_journal_wait *wait);
@@ -90,11 +103,7 @@ static void give_to_thread(struct replica_job *job)
     }
     struct net_work_queue *queue = queue_for(job);
     if (queue != NULL) {
-        const char *name = job->done == deleted ? "deletion"
-                           : job->log == NULL   ? "open"
-                                                : "truncation";
-        struct disk_op_type type = {name, run, completed, is_awaited};
-        disk_watchdog_run(job->dir, queue, type, job);
+        submit(job, queue);
     } else { /* the broker ends, and the journal is closed after the threads */
         run(job);
         completed(job);

@@ -24,6 +24,7 @@
 
 #include "broker/replica/copies.h"
 #include "broker/replica/log/journal.h"
+#include "broker/replica/logdir/scheduler.h"
 #include "broker/replica/replicas_private.h"
 
 /* replica_job_delete() or replica_job_set_aside(). */
@@ -46,6 +47,7 @@ struct replica_job {
     int64_t now_ms;
     struct replicas_checkpoint_wait written;
     struct broker_journal_wait journal_wait; /* counts as running */
+    struct dir_task task;                    /* so does its wait */
 
     /* The thread's while it is running. */
     struct store_log *log; /* NULL: there is none */

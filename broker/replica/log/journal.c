@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "broker/replica/log/awaited.h"
 #include "broker/replica/log/flush.h"
-#include "broker/replica/logdir/watchdog.h"
+#include "broker/replica/logdir/scheduler.h"
 #include "broker/replica/replicas_private.h"
 #include "store/journal_checkpoint.h"
 
@@ -13,6 +13,10 @@ enum {
     /* Bounds the time for which the journal has the only synced copy of a record. By default the
      * kernel writes the segments back at this age anyway. */
     CHECKPOINT_AGE_MS = 30000,
+    /* Leaves threads for the flushes that acknowledgements wait for. */
+    CHECKPOINT_FLUSHES_MAX = DIR_URGENT_FLUSHES_MAX * 3 / 4,
+    /* While nobody waits. A burst of syncs would delay the writes beside it. */
+    CHECKPOINT_FLUSHES_MIN = 2,
 };
 
 struct broker_journal {
@@ -23,13 +27,15 @@ struct broker_journal {
     bool is_disabled;             /* craft.journal.bytes=0: it is only replayed */
     bool is_committing;
     bool is_deferred;
-    bool has_warned; /* since the last commit that succeeded */
+    bool has_urgent_wait; /* since `waits` was empty */
+    bool has_warned;      /* since the last commit that succeeded */
     struct net_timer retry_timer;
     struct net_timer age_timer;
     struct list waiting;    /* struct replica, for the next commit */
     struct list committing; /* struct replica, in the one under way */
     struct list waits;      /* struct broker_journal_wait */
     int64_t commit_since_us;
+    int checkpoint_flushes; /* that the scheduler has */
 
     bool awaits_replay;
     bool replays_elsewhere; /* a postponed replay may write to other log directories */
@@ -38,6 +44,12 @@ struct broker_journal {
     struct store_replay replay;
     enum err replay_result;
     struct store_error replay_why;
+};
+
+struct checkpoint_flush {
+    struct broker_journal *journal;
+    struct dir_task task;
+    struct store_journal_flush store;
 };
 
 static void advance(void *arg);
@@ -186,6 +198,7 @@ static void end_waits(struct broker_journal *journal)
             list_add_tail(&ended, node);
         }
     }
+    journal->has_urgent_wait &= !list_empty(&journal->waits);
     while (!list_empty(&ended)) {
         struct broker_journal_wait *wait = LIST_ENTRY(ended.next, struct broker_journal_wait, node);
         list_remove(&wait->node);
@@ -207,6 +220,7 @@ bool broker_journal_wait(struct broker_dir *dir, struct broker_journal_wait *wai
         return false;
     }
     list_add_tail(&dir->journal->waits, &wait->node);
+    dir->journal->has_urgent_wait |= wait->is_awaited(wait);
     broker_journal_checkpoint(dir);
     return true;
 }
@@ -251,7 +265,7 @@ static bool is_commit_awaited(const void *arg)
 /* Replicas wait without a commit under way when the journal is full. */
 static bool is_checkpoint_awaited(const void *arg)
 {
-    const struct broker_journal *journal = arg;
+    const struct broker_journal *journal = ((const struct checkpoint_flush *)arg)->journal;
     return (!journal->is_committing && is_next_commit_awaited(journal)) ||
            is_release_awaited(journal);
 }
@@ -260,17 +274,59 @@ static bool is_checkpoint_awaited(const void *arg)
 
 static void checkpoint_work(void *arg)
 {
-    store_journal_checkpoint_run(((struct broker_journal *)arg)->store);
+    store_flush_run(&((struct checkpoint_flush *)arg)->store.flush);
 }
 
 static void checkpoint_done(void *arg)
 {
-    struct broker_journal *journal = arg;
-    enum err e = store_journal_checkpoint_done(journal->store);
-    if (e != ERR_NONE) {
+    struct checkpoint_flush *flush = arg;
+    struct broker_journal *journal = flush->journal;
+    enum err e = store_journal_flush_done(journal->store, &flush->store);
+    journal->checkpoint_flushes--;
+    mem_free(flush);
+    if (e != ERR_NONE && (e != ERR_BUSY || is_active(journal))) {
         note_error(journal, e, store_journal_error(journal->store));
     }
     advance_soon(journal);
+}
+
+static bool checkpoint_begin(void *arg)
+{
+    struct checkpoint_flush *flush = arg;
+    if (is_active(flush->journal) && store_journal_flush_begin(&flush->store)) {
+        return true;
+    }
+    checkpoint_done(flush);
+    return false;
+}
+
+/* Somebody waits for it, or soon will: the second half has begun to fill. */
+static bool is_checkpoint_urgent(const struct broker_journal *journal)
+{
+    struct store_journal_stats stats = store_journal_stats(journal->store);
+    bool is_full = !journal->is_committing && !list_empty(&journal->waiting);
+    return is_full || stats.live_bytes > stats.file_bytes / 16 * 9 || journal->has_urgent_wait ||
+           broker_dir_is_full(journal->dir);
+}
+
+static void advance_checkpoint(struct broker_journal *journal)
+{
+    struct store_journal_flush next;
+    int limit = is_checkpoint_urgent(journal) ? CHECKPOINT_FLUSHES_MAX : CHECKPOINT_FLUSHES_MIN;
+    while (journal->checkpoint_flushes < limit && is_active(journal) &&
+           !journal->dir->broker->replicas->stopped && !net_timer_is_set(&journal->retry_timer) &&
+           store_journal_flush_take(journal->store, &next)) {
+        struct checkpoint_flush *flush = MEM_NEW(struct checkpoint_flush);
+        flush->journal = journal;
+        flush->store = next;
+        flush->task = (struct dir_task){
+            .op = {"journal checkpoint", checkpoint_work, checkpoint_done, is_checkpoint_awaited},
+            .arg = flush,
+            .begin = checkpoint_begin,
+            .unsynced_bytes = store_journal_stats(journal->store).live_bytes};
+        journal->checkpoint_flushes++;
+        dir_task_add(journal->dir, &flush->task, DIR_TASK_URGENT_FLUSH, next.log_name);
+    }
 }
 
 /* ---- commits ---- */
@@ -350,12 +406,7 @@ static void advance(void *arg)
             disk_watchdog_run(journal->dir, journal->queue, type, journal);
         }
     }
-    if (!backs_off && store_journal_checkpoint_begin(journal->store)) {
-        struct disk_op_type type = {"journal checkpoint", checkpoint_work, checkpoint_done,
-                                    is_checkpoint_awaited};
-        disk_op_allow_for(disk_watchdog_run(journal->dir, journal->dir->queue, type, journal),
-                          store_journal_stats(journal->store).live_bytes);
-    }
+    advance_checkpoint(journal);
 }
 
 static void retry(void *arg)

@@ -77,7 +77,7 @@ struct store_snapshot replica_log_snapshot(const struct replica *r)
 void replica_log_rolled(void *arg, int64_t base_offset)
 {
     (void)base_offset;
-    replica_flush_soon(arg, 0); /* the segment that is full now */
+    replica_flush_in_background(arg, 0); /* the segment that is full now */
 }
 
 /* ---- settings ---- */

@@ -291,7 +291,10 @@ static void failed(struct opening *o)
 static void flush_recovered(struct replica *r)
 {
     int64_t delay_ms = RECOVERED_FLUSH_MS + crc32c(0, r->key, sizeof r->key) % RECOVERED_SPREAD_MS;
-    replica_flush_soon(r, min_i64(delay_ms, r->config.flush_ms));
+    if (r->config.flush_ms < INT64_MAX) {
+        replica_flush_soon(r, r->config.flush_ms);
+    }
+    replica_flush_in_background(r, delay_ms);
 }
 
 /* Apache Kafka checkpoints no start that retention has set, and each of its replicas has its own.

@@ -11,7 +11,7 @@
 
 #include "base/mem.h"
 #include "broker/replica/logdir/hosted.h"
-#include "broker/replica/logdir/watchdog.h"
+#include "broker/replica/logdir/scheduler.h"
 #include "broker/replica/replicas_private.h"
 #include "net/loop/stalls.h"
 #include "store/checkpoint_merge.h"
@@ -165,10 +165,18 @@ static bool are_stale(const struct broker_dir *dir)
     return dir->checkpoints_gone > dir->checkpoints_gone_written;
 }
 
+/* The files are not written again for each batch of a large deletion. */
+static bool are_deletions_over(const struct broker_dir *dir)
+{
+    return !dir_has_waiting_tasks(dir, DIR_TASK_DELETION);
+}
+
 void replicas_checkpoint_gone(struct broker_dir *dir, const char *name)
 {
     note_gone(dir, find_or_add(dir, name));
-    replicas_checkpoints_hurry(dir->broker);
+    if (are_deletions_over(dir)) {
+        replicas_checkpoints_hurry(dir->broker);
+    }
 }
 
 void replicas_checkpoint_note_gone(struct broker_dir *dir, const char *name)
@@ -431,7 +439,7 @@ static void job_done(void *arg)
     }
     job_free(job);
     note_result(dir, e);
-    if (e == ERR_NONE && (again || are_stale(dir) || has_waits(dir)) &&
+    if (e == ERR_NONE && (again || (are_stale(dir) && are_deletions_over(dir)) || has_waits(dir)) &&
         net_timer_is_set(&replicas->checkpoint_timer)) {
         /* What came meanwhile. That is no reason for other directories to write again. */
         net_timer_set(&replicas->checkpoint_timer, 0);

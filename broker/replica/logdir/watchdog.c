@@ -16,7 +16,7 @@ enum {
     PROBATION_MS = 1000,
     LOG_INTERVAL_MS = 60 * 1000,   /* of the stalls of a disk that is slow all the time */
     SLOW_BYTES_PER_MS = 20 * 1000, /* a sixth of a small cloud volume */
-    DIR_QUEUES_MAX = 5,            /* appends, journal, flushes, logs, loading */
+    DIR_QUEUES_MAX = 6,            /* appends, journal, flushes, checkpoints, logs, loading */
 };
 
 struct progress {
@@ -35,9 +35,11 @@ struct disk_op {
     struct list node;
     struct disk_op_type type;
     void *arg;
+    const struct broker_dir *dir;
     struct watched_queue *queue;
     atomic_uint steps; /* 0: it waits for a thread */
     struct progress progress;
+    int64_t submitted_ms;
     int64_t allowed_ms;
 };
 
@@ -121,6 +123,8 @@ struct disk_op *disk_watchdog_run(struct broker_dir *dir, struct net_work_queue 
     struct disk_op *op = mem_alloc(sizeof *op);
     *op = (struct disk_op){.type = type,
                            .arg = arg,
+                           .dir = dir,
+                           .submitted_ms = next_tick_ms,
                            .queue = queue_of(disk, queue),
                            .progress = {.moved_ms = next_tick_ms, .awaited_ms = next_tick_ms}};
     list_add_tail(&disk->ops, &op->node);
@@ -158,9 +162,34 @@ static void take_if_older(const struct disk_watchdog *w, struct disk_status *sta
     }
 }
 
+static bool is_within_allowance(const struct disk_watchdog *w, const struct disk_op *op)
+{
+    return op->progress.steps > 0 && w->now_ms - op->progress.moved_ms < op->allowed_ms;
+}
+
+static const struct disk_op *oldest_large_sync(const struct disk_watchdog *w, struct disk *disk)
+{
+    LIST_EACH(node, &disk->ops)
+    {
+        const struct disk_op *op = LIST_ENTRY(node, struct disk_op, node);
+        if (is_within_allowance(w, op)) {
+            return op;
+        }
+    }
+    return NULL;
+}
+
+/* The file system may complete a call of a flush or a checkpoint only after an earlier sync. */
+static bool shares_sync_time(const struct disk_op *op, const struct disk_op *sync)
+{
+    return sync != NULL && sync->submitted_ms <= op->progress.moved_ms &&
+           (op->queue == sync->queue || op->queue->queue == op->dir->queue);
+}
+
 /* Threads take a queue's operations in order, so those that run come before those that wait. */
 static void sample_ops(const struct disk_watchdog *w, struct disk *disk)
 {
+    const struct disk_op *large_sync = oldest_large_sync(w, disk);
     LIST_EACH(node, &disk->ops)
     {
         struct disk_op *op = LIST_ENTRY(node, struct disk_op, node);
@@ -168,8 +197,10 @@ static void sample_ops(const struct disk_watchdog *w, struct disk *disk)
         if (steps == 0 ? op->queue->has_moved : steps != op->progress.steps) {
             op->queue->has_moved = true;
             op->progress = (struct progress){steps, w->now_ms, w->now_ms, false};
-        } else if (steps > 0 && w->now_ms - op->progress.moved_ms < op->allowed_ms) {
+        } else if (is_within_allowance(w, op)) {
             op->queue->has_moved = true;
+            op->progress.awaited_ms = w->now_ms;
+        } else if (shares_sync_time(op, large_sync)) {
             op->progress.awaited_ms = w->now_ms;
         } else if (op->type.is_awaited != NULL && op->type.is_awaited(op->arg)) {
             op->progress.was_awaited = true;

@@ -38,6 +38,7 @@ static void fail_file(const void *arg, struct sim_inode *file, const char *path)
     sim_disk_report(file->disk, SIM_OP_SYNC, path, ERR_IO);
     sim_file_fail_write_back(file);
     file->errors++;
+    file->disk->errors++;
     file->error_unseen = !failure->collected;
 }
 

@@ -94,6 +94,7 @@ static int fd_new(struct sim_disk *disk, struct sim_inode *inode, const char *pa
     fs->fds[i] = (struct sim_fd){.inode = sim_inode_ref(inode),
                                  .disk = disk,
                                  .path = mem_strdup(path),
+                                 .disk_errors_seen = disk->errors,
                                  .errors_seen = inode->error_unseen ? 0 : inode->errors};
     inode->opens++;
     fs->fd_used++;
@@ -291,10 +292,34 @@ static enum err call_sync(void *state, int fd)
         e = collect_error(slot);
     } else if (!was_halted && !disk->halted) {
         sim_file_drop(slot->inode, &disk->prng);
+        disk->errors++;
         slot->errors_seen = ++slot->inode->errors;
         slot->inode->error_unseen = false;
     }
     return e == ERR_NONE ? ERR_NONE : sim_disk_error(e);
+}
+
+/* For rules and halts it is a sync of its descriptor. */
+static enum err call_sync_all(void *state, int fd, uint64_t bytes_max)
+{
+    SIM_DISK_LOCK(state);
+    struct sim_disk *disk = state;
+    if (sim_disk_dirty_bytes(disk) > bytes_max) {
+        return ERR_WOULD_BLOCK;
+    }
+    enum err e = sim_disk_pass(disk, SIM_OP_SYNC, fd_find(disk->fs, fd)->path);
+    if (fd_find(disk->fs, fd)->inode == NULL) {
+        return sim_disk_error(ERR_IO);
+    }
+    if (e == ERR_NONE) {
+        sim_disk_sync_all(disk);
+    } else if (!disk->halted) {
+        sim_disk_fail_write_back(disk, NULL, false);
+    }
+    struct sim_fd *slot = fd_find(disk->fs, fd);
+    bool has_failed = e != ERR_NONE || slot->disk_errors_seen != disk->errors;
+    slot->disk_errors_seen = disk->errors;
+    return has_failed ? sim_disk_error(ERR_IO) : ERR_NONE;
 }
 
 static void *call_watch(void *state, int fd)
@@ -607,4 +632,5 @@ const struct store_fs_ops sim_disk_ops = {
     .watch = call_watch,
     .watch_check = call_watch_check,
     .unwatch = call_unwatch,
+    .sync_all = call_sync_all,
 };

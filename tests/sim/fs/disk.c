@@ -311,6 +311,33 @@ void sim_disk_write_back(struct sim_disk *disk)
     each_dirty(disk, write_back, &disk->prng);
 }
 
+static void count_dirty(struct sim_inode *inode, void *bytes)
+{
+    *(uint64_t *)bytes += (uint64_t)inode->touched_count * SIM_PAGE;
+}
+
+uint64_t sim_disk_dirty_bytes(struct sim_disk *disk)
+{
+    uint64_t bytes = 0;
+    each_dirty(disk, count_dirty, &bytes);
+    return bytes;
+}
+
+static void sync_inode(struct sim_inode *inode, void *arg)
+{
+    (void)arg;
+    if (inode->is_dir) {
+        sim_dir_sync(inode);
+    } else {
+        sim_file_sync(inode);
+    }
+}
+
+void sim_disk_sync_all(struct sim_disk *disk)
+{
+    each_dirty(disk, sync_inode, NULL);
+}
+
 struct search {
     bool (*matches)(const void *arg, const char *path);
     const void *arg;

@@ -18,6 +18,7 @@ struct sim_fd {
     bool holds_lock;
     bool is_watch;        /* it does not count as a descriptor */
     uint32_t errors_seen; /* of the inode's */
+    uint32_t disk_errors_seen;
 };
 
 struct sim_fs {
@@ -45,6 +46,7 @@ struct sim_disk {
     uint32_t open_count;
     struct sim_rule rules[SIM_RULES_MAX];
     uint64_t struck;
+    uint32_t errors; /* of writeback, in all files */
     uint64_t calls[SIM_OP_COUNT];
     int64_t now_ms;
     int64_t us_min;
@@ -89,6 +91,9 @@ enum err sim_disk_error(enum err e);
 enum err sim_disk_pass(struct sim_disk *disk, enum sim_op op, const char *path);
 
 void sim_disk_report(const struct sim_disk *disk, enum sim_op op, const char *path, enum err e);
+
+uint64_t sim_disk_dirty_bytes(struct sim_disk *disk);
+void sim_disk_sync_all(struct sim_disk *disk);
 
 void sim_rules_clear(struct sim_disk *disk);
 

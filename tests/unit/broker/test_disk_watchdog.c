@@ -5,7 +5,7 @@
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/journal.h"
-#include "broker/replica/logdir/watchdog.h"
+#include "broker/replica/logdir/scheduler.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
@@ -192,13 +192,33 @@ static void sync_often(void *arg)
     }
 }
 
-static struct disk_op *hold_job(struct net_work_queue *queue, bool awaited)
+static void hold_job(struct net_work_queue *queue)
 {
-    struct disk_op_type type = {"job", sync_often, NULL, awaited ? disk_op_always_awaited : NULL};
+    struct disk_op_type type = {"job", sync_often, NULL, disk_op_always_awaited};
     gate.holds = SIM_OP_SYNC_DIR;
-    struct disk_op *op = disk_watchdog_run(f.r->dir, queue, type, NULL);
+    disk_watchdog_run(f.r->dir, queue, type, NULL);
     until_held();
-    return op;
+}
+
+static void ignore(void *arg)
+{
+    (void)arg;
+}
+
+static bool never_awaited(const void *arg)
+{
+    (void)arg;
+    return false;
+}
+
+static void hold_task(const char *log_name, uint64_t unsynced_bytes)
+{
+    static struct dir_task task;
+    task = (struct dir_task){.op = {"job", sync_often, ignore, never_awaited},
+                             .unsynced_bytes = unsynced_bytes};
+    gate.holds = SIM_OP_SYNC_DIR;
+    dir_task_add(f.r->dir, &task, DIR_TASK_BACKGROUND_FLUSH, log_name);
+    until_held();
 }
 
 static void hold_next_call(void)
@@ -211,7 +231,7 @@ static void hold_next_call(void)
 START_TEST(slow_calls_are_no_hang_for_their_job_or_those_behind_it)
 {
     start(FIXTURE_ME, SYNCED, false);
-    hold_job(f.r->dir->queue, true);
+    hold_task("t-0", 0);
     append();
     for (int i = 1; i < CALLS; i++) {
         ck_assert(!after_s(SLOW_S).is_hung);
@@ -224,10 +244,35 @@ END_TEST
 START_TEST(a_large_sync_gets_time_for_its_bytes)
 {
     start(FIXTURE_ME, SYNCED, false);
-    disk_op_allow_for(hold_job(f.r->dir->queue, false), 1 << 30);
+    hold_task("t-0", 1 << 30);
     append();
     ck_assert_int_eq(after_s(40).oldest_ms, 0);
     ck_assert(after_s(30).is_hung);
+    release_and_stop();
+}
+END_TEST
+
+START_TEST(so_does_a_sync_of_another_log_that_began_after_it)
+{
+    start(FIXTURE_ME, SYNCED, false);
+    hold_task("other-0", 1 << 30);
+    gate.holds = SIM_OP_SYNC;
+    append();
+    until_held();
+    ck_assert_int_eq(after_s(40).oldest_ms, 0);
+    ck_assert(after_s(30).is_hung);
+    sem_post(&gate.released);
+    release_and_stop();
+}
+END_TEST
+
+START_TEST(a_sync_does_not_wait_for_the_flush_of_another_log)
+{
+    start(FIXTURE_ME, SYNCED, false);
+    hold_task("other-0", 0);
+    append();
+    fixture_settle(&f);
+    ck_assert_int_eq(after_s(LONG_S).oldest_ms, 0);
     release_and_stop();
 }
 END_TEST
@@ -324,7 +369,7 @@ END_TEST
 START_TEST(background_work_counts_from_when_a_sync_waits_behind_it)
 {
     start(FIXTURE_ME, SYNCED, false);
-    hold_job(f.r->dir->queue, false);
+    hold_task("t-0", 0);
     ck_assert_int_eq(after_s(LONG_S).oldest_ms, 0);
     append();
     expect_hang("job");
@@ -341,7 +386,7 @@ START_TEST(one_call_hangs_while_others_of_its_queue_end)
 {
     static int done;
     start(FIXTURE_ME, NULL, false);
-    hold_job(f.r->dir->log_queue, true);
+    hold_job(f.r->dir->log_queue);
     for (int tick = 1; tick <= 2 * HUNG_S; tick++) {
         struct disk_op_type type = {"other", sync_often, count_done, NULL};
         disk_watchdog_run(f.r->dir, f.r->dir->log_queue, type, &done);
@@ -371,7 +416,7 @@ END_TEST
 START_TEST(a_disk_stays_hung_until_a_call_returns_in_time)
 {
     start(FIXTURE_ME, NULL, false);
-    hold_job(f.r->dir->queue, true);
+    hold_job(f.r->dir->queue);
     expect_hang("job");
     hold_next_call();
     for (int i = 0; i < HUNG_S; i++) {
@@ -393,6 +438,8 @@ int main(void)
     tcase_add_loop_test(tc, nobody_waits_for_a_follower_outside_the_isr, 0, 2);
     tcase_add_test(tc, slow_calls_are_no_hang_for_their_job_or_those_behind_it);
     tcase_add_test(tc, a_large_sync_gets_time_for_its_bytes);
+    tcase_add_test(tc, so_does_a_sync_of_another_log_that_began_after_it);
+    tcase_add_test(tc, a_sync_does_not_wait_for_the_flush_of_another_log);
     tcase_add_loop_test(tc, a_sync_hangs, 0, 4);
     tcase_add_test(tc, the_sync_of_a_directory_hangs);
     tcase_add_test(tc, a_sync_still_hangs_when_its_replica_has_left_the_isr);

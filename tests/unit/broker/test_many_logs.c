@@ -362,6 +362,22 @@ START_TEST(creating_a_deleted_topic_again_costs_a_few_creations)
 }
 END_TEST
 
+START_TEST(a_large_topic_enters_the_queues_in_batches)
+{
+    start(NULL);
+    struct broker_dir *dir = f.r->dir;
+    put_topic("large", other, 300);
+    ck_assert_uint_lt(disk_watchdog_backlog(dir, dir->log_queue).count, 100);
+    FIXTURE_UNTIL(&f, !broker_replicas_create_logs(&f.broker));
+    put_topic("large", (struct uuid){7, 7003}, 1);
+    ck_assert_uint_lt(disk_watchdog_backlog(dir, dir->queue).count, 100);
+    broker_replicas_close(&f.broker);
+    ck_assert(list_empty(&f.broker.replicas->jobs_left));
+    ck_assert(!store_fs_exists(f.broker.fs, "/data/large-299"));
+    fixture_stop(&f);
+}
+END_TEST
+
 static const struct hosted_owner *real_owner;
 static int visits;
 
@@ -432,5 +448,6 @@ UNIT_MAIN("many_logs", a_broker_waits_for_its_logs_and_says_how_many_are_left,
           after_a_kill_the_synced_part_is_not_read, one_failed_sync_makes_a_stop_unclean,
           logs_are_closed_together_and_durably, open_files_and_threads_follow_the_descriptor_limit,
           creating_a_deleted_topic_again_costs_a_few_creations,
+          a_large_topic_enters_the_queues_in_batches,
           deleting_records_visits_no_other_log_and_writes_one_file,
           one_scan_serves_all_rounds_that_are_due)

@@ -82,23 +82,30 @@ START_TEST(a_coordinator_s_batch_fails_with_the_one_that_it_builds_on)
 }
 END_TEST
 
-static void ignore(void *arg)
+static sem_t released;
+static enum err (*real_sync)(void *state, int fd);
+
+static enum err held_sync(void *state, int fd)
 {
-    (void)arg;
+    wait_for_post(&released);
+    sem_post(&released);
+    return real_sync(state, fd);
 }
 
 /* Once that sync has ended it is too little for flush.messages, and nothing follows it. */
 START_TEST(flush_ms_holds_for_a_record_that_came_during_a_sync)
 {
     struct buf why = {0};
-    sem_t released;
     int64_t offset;
     sem_init(&released, 0, 0);
     fixture_make(&f, FIXTURE_ME, "log.flush.interval.messages=3");
     ck_assert_int_eq(settings_set_pair(f.settings, "log.flush.interval.ms=1", &why), ERR_NONE);
     fixture_begin(&f, 0);
     net_timer_stop(&f.r->flush.timer); /* the first flush of a new log would take the record */
-    net_work_on(f.r->dir->queue, wait_for_post, ignore, &released);
+    struct store_fs_ops ops = *f.broker.fs->ops;
+    real_sync = ops.sync;
+    ops.sync = held_sync;
+    ((struct store_fs *)(uintptr_t)f.broker.fs)->ops = &ops;
     ck_assert_int_eq(fixture_produce(&f, 0, 3, &offset), ERR_NONE);
     ck_assert_int_eq(fixture_produce(&f, 3, 1, &offset), ERR_NONE);
     sem_post(&released);

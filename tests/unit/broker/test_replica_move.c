@@ -5,10 +5,30 @@
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/trim.h"
+#include "broker/replica/logdir/scheduler.h"
 #include "tests/lib/txn_batches.h"
 #include "tests/unit/broker/test_move_fixture.h"
 
 static struct hold first_disk;
+
+static void do_nothing(void *arg)
+{
+    (void)arg;
+}
+
+static bool never_awaited(const void *arg)
+{
+    (void)arg;
+    return false;
+}
+
+/* The log's flushes wait for a task that is queued behind the hold. */
+static void hold_disk_and_flushes(int i, struct hold *hold)
+{
+    static struct dir_task task = {.op = {"hold", do_nothing, do_nothing, never_awaited}};
+    hold_disk(i, hold);
+    dir_task_add(dir(i), &task, DIR_TASK_DELETION, "t-0");
+}
 
 /* ---- the old log ---- */
 
@@ -148,7 +168,7 @@ static void retire_the_old_log(void (*before)(void), void (*after)(void))
     struct hold second_disk;
     struct hold again;
     start("log.flush.interval.messages=1");
-    hold_disk(SECOND, &second_disk);
+    hold_disk_and_flushes(SECOND, &second_disk);
     move_and_leave_the_old_log();
     hold_disk(FIRST, &again);
     if (before != NULL) {
@@ -333,7 +353,7 @@ END_TEST
 START_TEST(records_that_wait_for_the_old_disk_count_on_the_new_one)
 {
     start("log.flush.interval.messages=1");
-    hold_disk(FIRST, &first_disk);
+    hold_disk_and_flushes(FIRST, &first_disk);
     produce();
     ck_assert(replica_has_uncounted(f.r));
     ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), NULL), ERR_NONE);
@@ -447,7 +467,8 @@ START_TEST(they_are_durable_before_the_old_log_goes)
     struct hold second_disk;
     start("log.flush.interval.messages=1");
     abort_many();
-    hold_disk(SECOND, &second_disk);
+    fixture_settle(&f);
+    hold_disk_and_flushes(SECOND, &second_disk);
     ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), NULL), ERR_NONE);
     moves_durably(&second_disk);
 }

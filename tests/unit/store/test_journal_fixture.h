@@ -121,13 +121,23 @@ static inline enum err commit(struct world *w)
     return e;
 }
 
+/* All flushes are under way together, and end in the reverse order. */
 static inline enum err checkpoint_step(struct world *w)
 {
-    if (!store_journal_checkpoint_begin(w->journal)) {
-        return ERR_NONE;
+    struct store_journal_flush flushes[LOGS];
+    bool runs[LOGS];
+    int count = 0;
+    enum err e = ERR_NONE;
+    for (; count < LOGS && store_journal_flush_take(w->journal, &flushes[count]); count++) {
+        runs[count] = store_journal_flush_begin(&flushes[count]);
     }
-    store_journal_checkpoint_run(w->journal);
-    enum err e = store_journal_checkpoint_done(w->journal);
+    while (count-- > 0) {
+        if (runs[count]) {
+            store_flush_run(&flushes[count].flush);
+        }
+        enum err done = store_journal_flush_done(w->journal, &flushes[count]);
+        e = done != ERR_NONE ? done : e;
+    }
     note_acked(w);
     return e;
 }

@@ -317,13 +317,13 @@ START_TEST(points_are_rare_and_follow_flushes_that_made_none)
     append(FEW);
     ck_assert(!store_log_resume_is_due(b.log, MINUTE_MS));
     append(MANY);
-    ck_assert(!store_log_resume_is_due(b.log, MINUTE_MS / 2));
+    ck_assert(!store_log_resume_is_due(b.log, MINUTE_MS / 3));
     ck_assert(store_log_resume_is_due(b.log, MINUTE_MS));
     ck_assert(!store_log_resume_is_overdue(b.log, MINUTE_MS));
     OK(store_log_flush(b.log));
     ck_assert(store_log_resume_is_overdue(b.log, MINUTE_MS));
-    append(FEW); /* their flush will bring one */
-    ck_assert(!store_log_resume_is_overdue(b.log, MINUTE_MS));
+    append(FEW); /* a log that is written all the time needs one too */
+    ck_assert(store_log_resume_is_overdue(b.log, MINUTE_MS));
     log_bench_fini(&b);
 }
 END_TEST
