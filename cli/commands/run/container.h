@@ -11,6 +11,7 @@ struct run_container {
     /* The text of a file; it lives as long as the plan. On failure appends the cause to `why`. */
     enum err (*read)(void *arg, const char *path, struct slice *out, struct buf *why);
     const char *(*host_name)(void *arg);
+    struct slice mounts; /* the text of /proc/self/mountinfo; empty if unknown */
 };
 
 struct run_user {

@@ -45,13 +45,31 @@ static const char *host_name(void *arg)
     return name;
 }
 
+/* A file of /proc has no size, which cli_read_file() needs. */
+static struct slice read_mounts(struct cli *cli)
+{
+    FILE *file = fopen("/proc/self/mountinfo", "re");
+    if (file == NULL) {
+        return slice_str("");
+    }
+    struct buf text = {0};
+    for (char chunk[BUFSIZ]; fgets(chunk, sizeof chunk, file) != NULL;) {
+        buf_put_str(&text, chunk);
+    }
+    (void)fclose(file);
+    struct slice mounts = arena_dup(&cli->arena, buf_slice(&text));
+    buf_fini(&text);
+    return mounts;
+}
+
 void run_environment_read(struct cli *cli, struct run_plan *plan)
 {
     struct run_container container = {.environment = (const char *const *)environ,
                                       .arg = cli,
                                       .exists = exists,
                                       .read = read_file,
-                                      .host_name = host_name};
+                                      .host_name = host_name,
+                                      .mounts = read_mounts(cli)};
     if (run_plan_make(&container, &cli->arena, plan, &cli->why) != ERR_NONE) {
         run_refuse(cli);
     }

@@ -7,6 +7,7 @@
 #include "base/grow.h"
 #include "cli/commands/run/bitnami.h"
 #include "cli/commands/run/listeners.h"
+#include "cli/commands/run/mounts.h"
 #include "cli/commands/run/unread.h"
 #include "metadata/settings/rows.h"
 
@@ -255,7 +256,7 @@ static void default_log_dirs(struct run_draft *d)
             run_draft_default(d, "log.dirs", mounted[i]);
         }
     }
-    run_draft_default(d, "log.dirs", d->is_bitnami ? "/bitnami/kafka/data" : "/var/lib/kafka/data");
+    run_draft_default(d, "log.dirs", d->is_bitnami ? "/bitnami/kafka/data" : run_mounts_log_dir(d));
 }
 
 /* As in the usual Compose file for one container. */

@@ -13,6 +13,7 @@
 static struct {
     struct arena arena;
     const char *const *files; /* a path, its text, the next path, … */
+    struct slice mounts;
     struct run_plan plan;
     struct buf why;
 } t;
@@ -51,7 +52,7 @@ static const char *host_name(void *arg)
 
 static enum err try_plan(const char *const *environment, const char *const *files)
 {
-    struct run_container container = {environment, NULL, exists, read_file, host_name};
+    struct run_container container = {environment, NULL, exists, read_file, host_name, t.mounts};
     t.files = files;
     t.why.len = 0;
     return run_plan_make(&container, &t.arena, &t.plan, &t.why);
@@ -117,6 +118,43 @@ START_TEST(nothing_is_a_single_node)
     ck_assert_ptr_null(t.plan.cluster_id);
     ck_assert_ptr_null(t.plan.format_args[0]);
     ck_assert_str_eq(t.plan.log_level, "info");
+}
+END_TEST
+
+#define MOUNT(root, path, type) "7 1 8:1 " root " " path " rw master:1 - " type " /dev/sda1 rw\n"
+#define VOLUME(name, path) MOUNT("/var/lib/docker/volumes/" name "/_data", path, "ext4")
+#define ANONYMOUS "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+#define OF_KAFKA "/var/lib/kafka/data"
+#define OF_CRAFT "/var/lib/craft"
+
+START_TEST(new_data_goes_to_the_volume_that_outlives_the_container)
+{
+    static const char named[] = VOLUME("keep", OF_CRAFT) VOLUME(ANONYMOUS, OF_KAFKA);
+    static const char *const rows[][2] = {
+        {"\n7 1\n", OF_KAFKA},
+        {VOLUME("keep", OF_CRAFT), OF_KAFKA},
+        {VOLUME(ANONYMOUS, OF_CRAFT) VOLUME(ANONYMOUS, OF_KAFKA), OF_KAFKA},
+        {VOLUME(ANONYMOUS, OF_CRAFT) VOLUME("keep", OF_KAFKA), OF_KAFKA},
+        {VOLUME("keep", OF_CRAFT) VOLUME("beef", OF_KAFKA), OF_KAFKA},
+        {VOLUME("keep", OF_CRAFT) VOLUME(ANONYMOUS "/_data/claim", OF_KAFKA), OF_KAFKA},
+        {VOLUME("keep", OF_CRAFT "/keys") VOLUME(ANONYMOUS, OF_KAFKA), OF_KAFKA},
+        {MOUNT("/", OF_CRAFT, "tmpfs") VOLUME(ANONYMOUS, OF_KAFKA), OF_KAFKA},
+        {"7 1 8:1 /srv " OF_CRAFT " ro - xfs /dev/sda1 rw\n" VOLUME(ANONYMOUS, OF_KAFKA), OF_KAFKA},
+        {named, OF_CRAFT "/data"},
+        {VOLUME(ANONYMOUS, OF_KAFKA) MOUNT("/", OF_CRAFT, "xfs"), OF_CRAFT "/data"},
+        {VOLUME(ANONYMOUS, OF_KAFKA) VOLUME("keep", OF_CRAFT "/data"), OF_CRAFT "/data"},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        t.mounts = slice_str(rows[i][0]);
+        plan(NONE, NONE);
+        IS("log.dirs", rows[i][1]);
+    }
+    t.mounts = slice_str(named);
+    plan(NONE, LIST("/var/lib/kafka/data/meta.properties", ""));
+    IS("log.dirs", OF_KAFKA);
+    plan(LIST("KAFKA_LOG_DIRS=/logs"), NONE);
+    IS("log.dirs", "/logs");
+    t.mounts = slice_str("");
 }
 END_TEST
 
@@ -441,6 +479,7 @@ UNIT_MAIN("run plan", an_unread_file_that_places_the_node_stops_it,
           a_secured_file_at_another_path_stops_the_node, zookeeper_is_refused_with_what_to_write,
           errors_name_the_variable_and_no_secret, nothing_is_a_single_node,
           a_single_node_keeps_what_is_given,
+          new_data_goes_to_the_volume_that_outlives_the_container,
           a_node_of_a_cluster_gets_no_quorum_and_no_lower_replication,
           a_listener_on_every_address_advertises_the_host,
           underscores_stand_for_periods_underscores_and_hyphens,
