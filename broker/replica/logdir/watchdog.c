@@ -194,17 +194,16 @@ static void sample_ops(const struct disk_watchdog *w, struct disk *disk)
     {
         struct disk_op *op = LIST_ENTRY(node, struct disk_op, node);
         unsigned steps = atomic_load_explicit(&op->steps, memory_order_relaxed);
+        bool is_excused = shares_sync_time(op, large_sync);
         if (steps == 0 ? op->queue->has_moved : steps != op->progress.steps) {
             op->queue->has_moved = true;
             op->progress = (struct progress){steps, w->now_ms, w->now_ms, false};
         } else if (is_within_allowance(w, op)) {
             op->queue->has_moved = true;
             op->progress.awaited_ms = w->now_ms;
-        } else if (shares_sync_time(op, large_sync)) {
-            op->progress.awaited_ms = w->now_ms;
-        } else if (op->type.is_awaited != NULL && op->type.is_awaited(op->arg)) {
+        } else if (!is_excused && op->type.is_awaited != NULL && op->type.is_awaited(op->arg)) {
             op->progress.was_awaited = true;
-        } else if (!op->progress.was_awaited) {
+        } else if (is_excused || !op->progress.was_awaited) {
             op->progress.awaited_ms = w->now_ms;
         }
         take_if_older(w, &disk->status, &op->progress, op->type.name);

@@ -2,6 +2,8 @@
 #include "base/mem.h"
 #include "tests/sim/net/private.h"
 
+enum { HUNG_US = 1000 * 1000 };
+
 struct thread {
     struct os_threads *threads;
     struct sim_event event; /* its job is to be done, or it is free again */
@@ -16,6 +18,10 @@ struct os_threads {
     struct os_job **last;
     int count;
     bool are_for_lookups;
+    /* A loop sees a job's result before its time is over, so a hang shows only in the jobs behind
+     * it. Flushes have threads to spare; one that hangs holds up the later ones all the same. */
+    bool are_for_flushes;
+    int64_t hung_until_us;
     struct thread *all;
 };
 
@@ -43,7 +49,8 @@ static void hand_out(struct os_threads *threads)
             thread->job = take_job(threads);
             int64_t takes_us = sim_delay_draw(&net->prng, &host->work) +
                                (threads->are_for_lookups ? host->dns_delay_us : 0);
-            sim_event_set(net, &thread->event, sim_net_now_us(net) + takes_us);
+            int64_t from_us = max_i64(sim_net_now_us(net), threads->hung_until_us);
+            sim_event_set(net, &thread->event, from_us + takes_us);
         }
     }
 }
@@ -61,6 +68,9 @@ static void on_job(struct sim_event *event)
         sim_note(net, threads->host, SIM_NOTE_JOB, thread->number, 0);
         net->stats.jobs++;
         job->fn(job->arg);
+        if (threads->are_for_flushes && net->spent_us >= HUNG_US) {
+            threads->hung_until_us = max_i64(threads->hung_until_us, sim_net_now_us(net));
+        }
         if (net->spent_us > 0) {
             sim_event_set(net, &thread->event, sim_net_now_us(net));
             return;
@@ -79,6 +89,7 @@ struct os_threads *os_threads_new(struct os_poll *poll, const char *name, int co
     threads->last = &threads->first;
     threads->count = count;
     threads->are_for_lookups = strcmp(name, "lookup") == 0;
+    threads->are_for_flushes = strcmp(name, "craft-flush") == 0;
     threads->all = mem_zalloc((size_t)count, sizeof(struct thread));
     for (int i = 0; i < count; i++) {
         struct thread *thread = &threads->all[i];
