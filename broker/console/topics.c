@@ -2,6 +2,7 @@
  * be very many; all of them are of one image. */
 #include "base/mem.h"
 #include "broker/console/private.h"
+#include "metadata/mirror.h"
 #include "metadata/record/quote.h"
 
 enum { PIECE_BYTES = 32 << 10 };
@@ -39,6 +40,11 @@ static void begin_topic(struct telling *t, struct buf *out)
     buf_put_str(out, t->begun ? ",{\"name\":" : "{\"topics\":[{\"name\":");
     t->begun = true;
     metadata_quote(out, t->topic->name);
+    if (metadata_mirror_of_topic(t->image, t->topic->id) != NULL) {
+        buf_put_str(out, ",\"readOnly\":\"mirrored\"");
+    } else if (metadata_mirrored_topic(t->image, t->topic->id).is_frozen) {
+        buf_put_str(out, ",\"readOnly\":\"frozen\"");
+    }
     buf_put_str(out, ",\"partitions\":[");
 }
 

@@ -569,7 +569,12 @@ def a_mirror_shows_its_lag_and_what_holds_it_back(cluster: Cluster) -> None:
                      == ["dr", "mirroring", source.bootstrap, "1", "0", "0"], 60, "no lag")
         wait_for(lambda: source.bootstrap in browser.rows("Mirrors")[0][7], 60, "the cause")
         assert re.search(r"\d", browser.rows("Mirrors")[0][6]), "the checkpoint has no age"
-    cli_lib.at(cluster, "mirror", "failover", "dr")
+        browser.open("/topics", "mirrored, read-only")
+        for path, text in ("/messages", "Follow live"), ("", "mirrored, read-only"):
+            browser.open(f"/topics/mirrored{path}", text)
+            assert "Produce" not in browser.text()
+        cli_lib.at(cluster, "mirror", "failover", "dr")
+        browser.wait_for_text("Produce")
     cli_lib.at(cluster, "mirror", "delete", "dr")
 
 

@@ -57,8 +57,9 @@ export const askBrokers = (cluster, api, body) => mapLimited(
 
 export async function getTopics() {
   const { topics } = await get("topics");
-  return topics.map(({ name, partitions }) => ({
+  return topics.map(({ name, readOnly, partitions }) => ({
     name,
+    readOnly, /* why, if it is */
     partitions: partitions.map(([leader, replicas, isr], id) =>
       ({ topic: name, id, leader, replicas, isr })),
   }));

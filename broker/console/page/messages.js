@@ -230,15 +230,17 @@ export function messages([topic], cluster, parameters) {
     }
   });
 
+  const produce = produceButton(topic);
   return {
     title: `Messages of ${topic}`,
     elements: [h("header", {}, h("h1", {}, "Messages of ", topicLink(topic)),
-      h("label.check", {}, follow, "Follow live"), cluster.changes && produceButton(topic)), tools,
+      h("label.check", {}, follow, "Follow live"), cluster.changes && produce), tools,
     h("div.status", {}, status, stop, button("Earlier", () => extend("earlier")), button("Later", () => extend("later"))),
     ...found.elements],
     async refresh() {
       if (tools.children.length === 0) {
-        const { partitions } = await getTopic(topic);
+        const { partitions, readOnly } = await getTopic(topic);
+        produce.hidden = readOnly !== undefined;
         const form = searchForm(topic, partitions, parameters);
         tools.replaceChildren(form);
         try {

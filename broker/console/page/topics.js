@@ -23,6 +23,7 @@ function health(partitions) {
 
 const total = (values) => values.some((v) => v === undefined || Number.isNaN(v)) ? null : sum(values);
 const healthBadge = (partitions) => badge(...health(partitions).slice(1));
+const readOnlyBadge = (why) => why !== undefined && badge("warn", `${why}, read-only`);
 const brokerLinks = (ids) => ids.map((id, i) => [i > 0 && ", ", brokerLink(id)]);
 const messagesLink = (name, query) =>
   h("a.button", { href: address("topics", name, "messages") + query }, "Messages");
@@ -51,7 +52,8 @@ async function getSizes(cluster) {
 export function topics(_path, cluster) {
   const perSecond = (value) => value ? `${short(value, "B")}/s` : "–";
   const list = table({ label: "Topics", empty: "No topics.", sort: ~1, columns: [
-    { title: "Topic", value: (t) => t.name, show: (t) => topicLink(t.name) },
+    { title: "Topic", value: (t) => t.name,
+      show: (t) => t.readOnly ? [topicLink(t.name), " ", readOnlyBadge(t.readOnly)] : topicLink(t.name) },
     { title: "Health", value: (t) => t.health[0], show: (t) => badge(...t.health.slice(1)) },
     { title: "Partitions", numeric: true, value: (t) => t.partitions.length },
     { title: "Replicas", numeric: true, value: (t) => t.partitions[0]?.replicas.length },
@@ -115,6 +117,8 @@ export function topic([name], cluster) {
     { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
     { title: "State", value: (g) => g.state },
     { title: "Lag", numeric: true, value: (g) => g.lag }] });
+  const mark = h("span");
+  const produce = produceButton(name);
   const tiers = topicTiers();
   const config = settings(TOPIC, name, cluster.changes);
   const remove = () => confirmDelete({
@@ -125,11 +129,13 @@ export function topic([name], cluster) {
     } });
   return {
     title: name,
-    elements: [h("header", {}, h("h1", {}, name), messagesLink(name, ""),
-      cluster.changes && [produceButton(name), button("Delete topic", remove)]),
+    elements: [h("header", {}, h("h1", {}, name), mark, messagesLink(name, ""),
+      cluster.changes && [produce, button("Delete topic", remove)]),
     facts, section("Partitions", list.element), tiers.element, section("Groups", readers.element), config.element],
     async refresh(now) {
-      const { partitions } = await getTopic(name);
+      const { partitions, readOnly } = await getTopic(name);
+      fill(mark, readOnlyBadge(readOnly));
+      produce.hidden = readOnly !== undefined;
       const [rows, groups, configs] = await Promise.all([addDetails(now, name, partitions), getGroups(), config.refresh()]);
       fill(facts, tiles([["Health", healthBadge(partitions)], ["Partitions", number(partitions.length)],
         ["Offsets in the log", number(total(rows.map((p) => p.end - p.start)))],
