@@ -1,4 +1,5 @@
 /* OffsetCommit and TxnOffsetCommit: checked against the group, written, answered at commit. */
+#include "broker/group/mirrored.h"
 #include "broker/group/records.h"
 #include "broker/group/type.h"
 
@@ -149,10 +150,11 @@ static enum err validate_commit(struct step *s, struct group_committer *who,
 static bool has_local_offset(const struct group *g,
                              const struct wire_offset_commit_request_topics *topic)
 {
+    int64_t since_ms = g == NULL ? 0 : group_mirrored_since_ms(g->shard, topic->name);
     for (int32_t i = 0; g != NULL && i < topic->partitions_count; i++) {
         const struct group_offset *o =
             group_offset_find(g, topic->name, topic->partitions[i].partition_index);
-        if (o != NULL && (o->pending > 0 || o->expire_ms != GROUP_MIRRORED_EXPIRY)) {
+        if (o != NULL && (o->pending > 0 || !group_offset_is_mirrored(o, since_ms))) {
             return true;
         }
     }

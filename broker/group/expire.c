@@ -1,5 +1,6 @@
 /* Retention of offsets (KIP-211): what nobody needs any more is forgotten, then its group. */
 #include "broker/group/type.h"
+#include "broker/group/mirrored.h"
 #include "broker/group/records.h"
 #include "metadata/mirror.h"
 
@@ -65,7 +66,8 @@ static bool expire_offsets(struct tombstones *t, const struct group *g)
         bool kept = !possible || group_type_of(g)->subscribes(g, topic->name);
         size_t o_at = 0;
         for (const struct group_offset *o; (o = map_next(&topic->offsets, &o_at)) != NULL;) {
-            if (kept || o->pending > 0 || !is_expired(t->s, topic->name, o, since_ms)) {
+            if (kept || o->pending > 0 || !is_expired(t->s, topic->name, o, since_ms) ||
+                o->commit_ms < group_mirrored_since_ms(g->shard, topic->name)) {
                 nothing_left = false;
                 continue;
             }

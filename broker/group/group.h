@@ -192,7 +192,9 @@ struct group_request {
     /* An OffsetCommit of a mirror. It is accepted unless a member subscribes to one of its topics
      * (GROUP_SUBSCRIBED_TO_TOPIC), and its offsets have GROUP_MIRRORED_EXPIRY. */
     bool is_mirrored;
-    bool keeps_local; /* and unless it would replace a client's offset (UNSTABLE_OFFSET_COMMIT) */
+    /* That, or an AlterShareGroupOffsets, must replace no local position (UNSTABLE_OFFSET_COMMIT).
+     */
+    bool keeps_local;
 };
 
 /* JoinGroup, SyncGroup, Heartbeat, LeaveGroup, ConsumerGroupHeartbeat, OffsetCommit,
@@ -331,6 +333,10 @@ void group_shard_visit_one(const struct group_shard *shard, struct slice group_i
 /* Does a member of this group, which is no share group, subscribe to the topic? */
 bool group_shard_subscribes(const struct group_shard *shard, struct slice group_id,
                             struct slice topic);
+
+/* Has this share group a position in that mirrored partition which the mirror must not replace? */
+bool group_shard_share_is_local(const struct group_shard *shard, struct slice group_id,
+                                struct slice topic, int32_t partition);
 
 /* Numbers for metrics. */
 struct group_shard_stats {

@@ -1,4 +1,5 @@
 /* All groups and what they have committed, for those who watch them. */
+#include "broker/group/mirrored.h"
 #include "broker/group/orphans.h"
 #include "broker/group/share/share.h"
 
@@ -16,17 +17,18 @@ static void visit_offsets(const struct group *g, const struct group_visitor *vis
     size_t at = 0;
     for (const struct group_topic *t; (t = map_next(&g->topics, &at)) != NULL;) {
         bool is_gone = group_topic_is_gone(g->shard, t->name);
+        int64_t since_ms = group_mirrored_since_ms(g->shard, t->name);
         size_t o_at = 0;
         for (const struct group_offset *o; (o = map_next(&t->offsets, &o_at)) != NULL;) {
             if (group_offset_is_visible(o, is_gone)) {
                 visitor->offset(visitor->arg,
-                                &(struct group_committed){.group = g->id,
-                                                          .topic = t->name,
-                                                          .partition = o->partition,
-                                                          .offset = o->offset,
-                                                          .metadata = o->metadata,
-                                                          .is_mirrored = o->expire_ms ==
-                                                                         GROUP_MIRRORED_EXPIRY});
+                                &(struct group_committed){
+                                    .group = g->id,
+                                    .topic = t->name,
+                                    .partition = o->partition,
+                                    .offset = o->offset,
+                                    .metadata = o->metadata,
+                                    .is_mirrored = group_offset_is_mirrored(o, since_ms)});
             }
         }
     }

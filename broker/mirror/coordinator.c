@@ -130,7 +130,7 @@ void mirror_coordinator_judge_promotion(const struct mirror_coordinator *c,
     const struct mirror_groups *groups = view == c->view ? &c->groups : &view->groups;
     size_t at = 0;
     for (const struct mirror_group *g; (g = map_next(&groups->by_id, &at)) != NULL;) {
-        if (!mirror_group_is_contested(view, g, c->latest) ||
+        if (!mirror_group_is_contested(g, c->latest) ||
             mirror_group_is_among(view->mirror->kept_groups, g->id)) {
             continue;
         }

@@ -33,6 +33,11 @@ static bool is_empty(const struct mirror_copy *c)
     return c->facts.log_start >= c->end;
 }
 
+static int64_t start_limit(const struct mirror_copy *c)
+{
+    return metadata_reverse_start_limit(&c->facts.partition, c->facts.log_start);
+}
+
 /* When the copy last had all of the source. -1: it is a first copy. */
 static int64_t complete_ms(const struct mirror_copy *c)
 {
@@ -156,7 +161,8 @@ static void skip_to(struct mirror_copy *c, int64_t start)
     if (fail_reverse(c, start)) {
         return;
     }
-    if (position(c) < c->end && !is_empty(c)) {
+    bool deletes_tail = !c->facts.has_own_retention && start_limit(c) < c->end;
+    if (deletes_tail || (position(c) < c->end && !is_empty(c))) {
         fail(c, METADATA_MIRROR_TAIL_IN_THE_WAY);
     } else if (!may_skip(c)) {
         fail(c, METADATA_MIRROR_OVERTAKEN);
@@ -335,6 +341,7 @@ static void note_source(struct mirror_copy *c, const RESPONSE *response)
     }
     if (is_empty(c) || !c->facts.has_own_retention) {
         c->seen_start = min_i64(response->log_start_offset, mirror_copy_fetch_offset(c));
+        c->seen_start = min_i64(c->seen_start, start_limit(c));
         c->wanted_start = is_empty(c) || c->facts.lacks_space ? c->seen_start : c->wanted_start;
     }
     if (position(c) >= c->source.end) {

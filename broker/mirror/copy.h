@@ -124,7 +124,8 @@ struct slice mirror_copy_take(struct mirror_copy *copy,
 
 /* Raises `wanted_start`. Kafka Streams deletes what it has processed, and after a failover it may
  * have to process that again. So a deletion waits for a checkpoint from after it; or, since disks
- * are finite, for an hour in which the source responds. On a full disk it does not wait. */
+ * are finite, for an hour in which the source responds. On a full disk it does not wait. It never
+ * passes a tail that a reverse has kept (metadata/mirror_reverse.h). */
 enum { MIRROR_DELETION_WAIT_MAX_MS = 3600 * 1000 };
 void mirror_copy_follow_start(struct mirror_copy *copy);
 

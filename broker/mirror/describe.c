@@ -5,6 +5,7 @@
 #include "broker/mirror/copy.h"
 #include "broker/mirror/offsets.h"
 #include "broker/mirror/rules.h"
+#include "metadata/mirror_reverse.h"
 
 #include <stdlib.h>
 
@@ -119,6 +120,18 @@ static struct slice problem_of(const struct mirror_coordinator *c, const struct 
     return mirror_problem_dup(&why, arena);
 }
 
+/* The end of the tails, if they keep the log start from following the source's; else 0. */
+static int64_t kept_below(const struct mirror_coordinator *c, const struct mirror_topic *t,
+                          const struct mirror_offset *floor, int32_t index)
+{
+    const struct metadata_mirror *mirror = c->view->mirror;
+    struct metadata_mirrored_partition p = mirror_view_partition(c->view, t, index);
+    bool is_held_back = !mirror->own_retention && mirror->state < METADATA_MIRROR_STOPPING &&
+                        metadata_reverse_start_limit(&p, t->progress[index].log_start_offset) <
+                            mirror_source_start(c->view, c->latest, floor, t->topic->name, index);
+    return is_held_back ? metadata_reverse_tails_end(&p) : 0;
+}
+
 /* The lag is known while fetches see the source's end. The last survey may be old, so it can only
  * show that there is a lag. */
 static void add_progress(const struct mirror_coordinator *c, struct slice group,
@@ -145,6 +158,7 @@ static void add_progress(const struct mirror_coordinator *c, struct slice group,
             p->log_start_offset = from->log_start_offset;
             p->high_watermark = from->high_watermark;
             p->problem = from->problem;
+            p->kept_below = kept_below(c, t, floor, i);
             bool is_known =
                 p->source_end_offset >= 0 &&
                 (surveyed > from->high_watermark || (from->is_valid && from->problem.len == 0));
@@ -208,18 +222,27 @@ static void add_reader(const struct mirror_group *g, struct arena *arena, RESPON
     }
 }
 
-/* Without a survey, the offsets that were copied stand for the source's. */
-static void add_skips(const struct mirror_coordinator *c, const struct mirror_survey *survey,
-                      struct arena *arena, RESPONSE *out)
+/* A failover goes on from the offsets that were copied, and else from those of the survey. Without
+ * a survey, each group that has such offsets counts as one of the source's. */
+static void add_failover_skips(const struct mirror_coordinator *c,
+                               const struct mirror_survey *survey, struct arena *arena,
+                               RESPONSE *out)
 {
     const struct mirror_groups *groups = survey != NULL ? &survey->groups : &c->groups;
+    struct slice floors = mirror_checkpoint_group(c->view->mirror, arena);
     size_t at = 0;
     for (const struct mirror_group *g; (g = map_next(&groups->by_id, &at)) != NULL;) {
         struct wire_mirror_skip skip = {.group_id = g->id};
         size_t i = 0;
         for (const struct mirror_offset *o; (o = map_next(&g->offsets, &i)) != NULL;) {
-            if ((survey != NULL || o->is_mirrored) &&
-                mirror_offset_skips(c->view, survey, o, &skip)) {
+            const struct mirror_offset *ours =
+                mirror_groups_get(&c->groups, g->id, o->topic, o->partition);
+            const struct mirror_offset *floor =
+                mirror_groups_get(&c->groups, floors, o->topic, o->partition);
+            int64_t start = mirror_source_start(c->view, c->latest, floor, o->topic, o->partition);
+            bool is_copied = ours != NULL && ours->is_mirrored;
+            if ((survey != NULL || is_copied) &&
+                mirror_offset_skips(c->view, start, is_copied ? ours : o, &skip)) {
                 out->skips = GROW(arena, out->skips, out->skips_count);
                 out->skips[out->skips_count++] = skip;
             }
@@ -227,23 +250,27 @@ static void add_skips(const struct mirror_coordinator *c, const struct mirror_su
     }
 }
 
+/* A failover goes by the checkpoint, which may be old, and a promotion by the source as it is. */
 static void add_stop(const struct mirror_coordinator *c, struct arena *arena, RESPONSE *out)
 {
     const struct mirror_survey *survey = c->checkpoint != NULL ? c->checkpoint : complete_survey(c);
+    const struct mirror_survey *newest = complete_survey(c) != NULL ? c->latest : c->checkpoint;
     struct mirror_problem awaited = {0};
     size_t at = 0;
     mirror_coordinator_judge_promotion(c, c->view, &awaited);
     out->promotion_awaits = mirror_problem_dup(&awaited, arena);
-    add_skips(c, survey, arena, out);
-    if (survey != NULL) {
-        out->differences = survey->differences;
-        out->differences_count = survey->difference_count;
+    add_failover_skips(c, survey, arena, out);
+    if (newest != NULL) {
+        out->promotion_skips =
+            mirror_promotion_skips(c->view, newest, arena, &out->promotion_skips_count);
+        out->differences = newest->differences;
+        out->differences_count = newest->difference_count;
     }
     for (const struct mirror_group *g; (g = map_next(&c->groups.by_id, &at)) != NULL;) {
         if (out->topics_count > 0) {
             add_reader(g, arena, out);
         }
-        if (mirror_group_is_contested(c->view, g, survey)) {
+        if (mirror_group_is_contested(g, survey) || mirror_group_is_contested(g, newest)) {
             out->contested_groups = GROW(arena, out->contested_groups, out->contested_groups_count);
             out->contested_groups[out->contested_groups_count++] =
                 (struct wire_describe_mirror_response_contested_groups){

@@ -10,8 +10,9 @@ struct mirror_offset {
     int32_t partition;
     int64_t offset;
     struct slice metadata;
-    bool is_mirrored; /* these two in our own cluster, as in SyncMirror */
+    bool is_mirrored; /* these three in our own cluster, as in SyncMirror */
     bool is_subscribed;
+    bool is_local_share;
 };
 
 struct mirror_group {

@@ -1,6 +1,10 @@
 /* See offsets.h. */
 #include "broker/mirror/offsets.h"
 
+#include "metadata/settings/rows.h"
+
+#include <inttypes.h>
+
 int64_t mirror_floor(const struct mirror_survey *survey, struct uuid topic_id, int32_t index)
 {
     const struct mirror_floors *floors =
@@ -31,37 +35,24 @@ static const struct mirror_offset *in_survey(const struct mirror_survey *survey,
                           : mirror_groups_get(&survey->groups, g->id, o->topic, o->partition);
 }
 
-/* -1: not known. */
-static int64_t source_log_start(const struct mirror_view *view, const struct mirror_survey *survey,
-                                const struct mirror_topic *t, int32_t index)
+int64_t mirror_source_start(const struct mirror_view *view, const struct mirror_survey *survey,
+                            const struct mirror_offset *floor, struct slice topic, int32_t index)
 {
+    const struct mirror_topic *t = map_get(&view->topics, topic);
     const struct mirror_source_topic *theirs =
-        survey == NULL ? NULL : mirror_survey_source_of(survey, view->image, t->topic);
-    bool is_known = theirs != NULL && index < theirs->partition_count;
-    return is_known ? theirs->partitions[index].log_start : -1;
+        survey == NULL || t == NULL ? NULL : mirror_survey_source_of(survey, view->image, t->topic);
+    bool is_surveyed = theirs != NULL && index < theirs->partition_count;
+    int64_t stored = 0;
+    if (floor != NULL) {
+        (void)settings_parse_long(floor->metadata, &stored);
+    }
+    return max_i64(stored, is_surveyed ? theirs->partitions[index].log_start : 0);
 }
 
-/* Until its first checkpoint, a reversed topic has the offsets from before the other cluster took
- * over. The group has moved on here since if it has read what that cluster wrote, or if it is ahead
- * although a promotion had left both offsets equal. */
-static bool is_left_over(const struct mirror_view *view, const struct mirror_topic *t,
-                         const struct mirror_offset *ours, const struct mirror_offset *theirs)
+/* Is it the position of a group that consumes here? */
+static bool is_local(const struct mirror_offset *ours)
 {
-    struct metadata_mirrored_partition p = mirror_view_partition(view, t, ours->partition);
-    bool is_new_reverse = p.fork_offset >= 0 && !t->record->is_covered &&
-                          t->record->complete_ms <= view->mirror->since_ms;
-    bool was_promotion = p.fork_offset == p.join_offset;
-    return is_new_reverse && ours->offset <= p.join_offset &&
-           !(was_promotion && theirs != NULL && ours->offset > theirs->offset);
-}
-
-/* Is it the position of a group that consumes here? `theirs` is the source's, or NULL. */
-static bool is_local(const struct mirror_view *view, const struct mirror_offset *ours,
-                     const struct mirror_offset *theirs)
-{
-    const struct mirror_topic *t = map_get(&view->topics, ours->topic);
-    return t != NULL && !ours->is_mirrored && ours->offset >= 0 &&
-           !is_left_over(view, t, ours, theirs);
+    return ours != NULL && (ours->is_local_share || (!ours->is_mirrored && ours->offset >= 0));
 }
 
 struct plan {
@@ -83,7 +74,8 @@ static void commit(const struct plan *plan, const struct mirror_group *g,
                                   (!ours->is_mirrored && !mirror_is_checkpoint_group(g->id))))) {
         struct mirror_group *group = mirror_groups_add(plan->out, g->id);
         group->is_share = g->is_share;
-        wanted.is_mirrored = ours == NULL || ours->is_mirrored; /* a client may commit first */
+        /* A client may commit first, so the group's coordinator checks this again. */
+        wanted.is_mirrored = ours == NULL || ours->is_mirrored || (g->is_share && !is_local(ours));
         mirror_groups_put(plan->out, group, wanted);
     }
 }
@@ -112,8 +104,7 @@ static void plan_offset(const struct plan *plan, const struct mirror_group *g,
     if (safe == NULL && ours != NULL && (!ours->is_mirrored || o->offset >= ours->offset)) {
         return;
     }
-    if (ours != NULL && is_local(view, ours, o) &&
-        !mirror_group_is_among(view->mirror->reset_groups, g->id)) {
+    if (is_local(ours) && !mirror_group_is_among(view->mirror->reset_groups, g->id)) {
         return;
     }
     struct mirror_offset wanted = at_offset(t, o->partition, p->log_start_offset);
@@ -122,10 +113,6 @@ static void plan_offset(const struct plan *plan, const struct mirror_group *g,
     }
     wanted = o->offset <= wanted.offset ? *o : wanted;
     wanted.offset = min_i64(wanted.offset, p->high_watermark);
-    /* A coordinator without a survey could not tell that both sites have deleted those records. */
-    int64_t their_start =
-        source_log_start(view, safe != NULL ? plan->reached : plan->latest, t, o->partition);
-    wanted.offset = max_i64(wanted.offset, min_i64(their_start, p->log_start_offset));
     commit(plan, g, wanted);
 }
 
@@ -145,6 +132,24 @@ static void plan_survey(const struct plan *plan, const struct mirror_survey *sur
     }
 }
 
+/* Our log start follows the source's only after a checkpoint. So with this, a coordinator that
+ * cannot read the source still knows which records both sites have deleted. */
+static void plan_floor(const struct plan *plan, const struct mirror_group *group,
+                       const struct mirror_topic *t, int32_t index)
+{
+    struct slice topic = t->topic->name;
+    const struct mirror_offset *last =
+        mirror_groups_get(&plan->view->groups, group->id, topic, index);
+    struct mirror_offset floor =
+        at_offset(t, index, mirror_floor(plan->reached, t->topic->id, index));
+    if (floor.offset < 0) {
+        floor.offset = last != NULL ? last->offset : 0;
+    }
+    int64_t start = mirror_source_start(plan->view, plan->reached, NULL, topic, index);
+    floor.metadata = slice_str(arena_printf(&plan->out->arena, "%" PRId64, start));
+    commit(plan, group, floor);
+}
+
 static void plan_floors(const struct plan *plan)
 {
     struct mirror_group group = {
@@ -152,10 +157,7 @@ static void plan_floors(const struct plan *plan)
     size_t at = 0;
     for (const struct mirror_topic *t; (t = map_next(&plan->view->topics, &at)) != NULL;) {
         for (int32_t i = 0; t->is_reached && i < t->topic->partition_count; i++) {
-            int64_t floor = mirror_floor(plan->reached, t->topic->id, i);
-            if (floor >= 0) {
-                commit(plan, &group, at_offset(t, i, floor));
-            }
+            plan_floor(plan, &group, t, i);
         }
     }
 }
@@ -229,7 +231,7 @@ void mirror_offsets_plan_stop(const struct mirror_view *view,
     }
 }
 
-bool mirror_offset_skips(const struct mirror_view *view, const struct mirror_survey *survey,
+bool mirror_offset_skips(const struct mirror_view *view, int64_t source_start,
                          const struct mirror_offset *offset, struct wire_mirror_skip *out)
 {
     const struct mirror_topic *t = map_get(&view->topics, offset->topic);
@@ -238,7 +240,7 @@ bool mirror_offset_skips(const struct mirror_view *view, const struct mirror_sur
         return false;
     }
     struct metadata_mirrored_partition record = mirror_view_partition(view, t, offset->partition);
-    int64_t first = max_i64(offset->offset, source_log_start(view, survey, t, offset->partition));
+    int64_t first = max_i64(offset->offset, source_start);
     if (first >= record.fork_offset) { /* the source has left those offsets unused */
         first = max_i64(first, record.join_offset);
     }
@@ -249,13 +251,13 @@ bool mirror_offset_skips(const struct mirror_view *view, const struct mirror_sur
     return first < p->log_start_offset;
 }
 
-bool mirror_group_is_contested(const struct mirror_view *view, const struct mirror_group *group,
+bool mirror_group_is_contested(const struct mirror_group *group,
                                const struct mirror_survey *checkpoint)
 {
     size_t at = 0;
     for (const struct mirror_offset *o; (o = map_next(&group->offsets, &at)) != NULL;) {
         const struct mirror_offset *theirs = in_survey(checkpoint, group, o);
-        if ((o->is_subscribed || is_local(view, o, theirs)) &&
+        if ((o->is_subscribed || is_local(o)) &&
             (o->is_mirrored || checkpoint == NULL || theirs != NULL)) {
             return !mirror_is_checkpoint_group(group->id);
         }

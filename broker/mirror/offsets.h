@@ -1,10 +1,9 @@
 /* Which offsets a mirror commits in its own cluster. Pure.
  *
  * The rule: a group's offset here is never beyond its offset in a checkpoint. So it moves forward
- * only with a checkpoint, moves back at once, and begins at the log start. An offset that a client
- * has committed here stays until the operator resets its group, and so do the offsets of a topic
- * that a member here subscribes to. An offset below both sites' log starts is raised to the lower
- * of them, which passes no record. */
+ * only with a checkpoint, moves back at once, and begins at the log start. A local position
+ * (broker/group/mirrored.h) stays until the operator resets its group, and so do the offsets of a
+ * topic that a member here subscribes to. */
 #ifndef BROKER_MIRROR_OFFSETS_H
 #define BROKER_MIRROR_OFFSETS_H
 
@@ -21,8 +20,13 @@ struct mirror_floors {
 /* -1: not known, or `survey` is NULL. */
 int64_t mirror_floor(const struct mirror_survey *survey, struct uuid topic_id, int32_t index);
 
-/* The group that keeps those of the checkpoint. */
+/* The group that keeps those of the checkpoint. Each one's metadata is the source's log start. */
 struct slice mirror_checkpoint_group(const struct metadata_mirror *mirror, struct arena *arena);
+
+/* The source's log start is at least this, by a survey and by an offset of that group. Both may be
+ * NULL. */
+int64_t mirror_source_start(const struct mirror_view *view, const struct mirror_survey *survey,
+                            const struct mirror_offset *floor, struct slice topic, int32_t index);
 
 /* Adds to `out` what differs from the view's groups. `reached` is NULL, or becomes a checkpoint. */
 void mirror_offsets_plan(const struct mirror_view *view, const struct mirror_survey *reached,
@@ -35,13 +39,13 @@ void mirror_offsets_plan_stop(const struct mirror_view *view,
                               const struct mirror_survey *checkpoint, bool is_last,
                               struct mirror_groups *out);
 
-/* Would a stop raise that offset of the source to our log start, past records that the source had
- * in that survey? Without a survey it may have had all. Fills in `out` except for the group. */
-bool mirror_offset_skips(const struct mirror_view *view, const struct mirror_survey *survey,
+/* Would a stop raise that offset to our log start, past records that the source has? Fills in `out`
+ * except for the group. */
+bool mirror_offset_skips(const struct mirror_view *view, int64_t source_start,
                          const struct mirror_offset *offset, struct wire_mirror_skip *out);
 
 /* Has this group of our cluster a position of its own, where the source may have one too? */
-bool mirror_group_is_contested(const struct mirror_view *view, const struct mirror_group *group,
+bool mirror_group_is_contested(const struct mirror_group *group,
                                const struct mirror_survey *checkpoint);
 
 /* Does one of its members subscribe to a mirrored topic? */

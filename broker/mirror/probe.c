@@ -47,9 +47,9 @@ static void inherit_limits(struct mirror_probe *probe, const struct metadata_mir
     }
 }
 
-/* Only the very topic that was mirrored is adopted. */
+/* Only the very topic that was mirrored is adopted. Until the stop it had all that its copy had. */
 static void adopt(struct mirror_probe *probe, const struct wire_mirror_topic *from,
-                  int64_t checkpoint_ms)
+                  int64_t stopped_ms)
 {
     const struct metadata_topic *ours = metadata_topic_by_id(probe->image, from->source_topic_id);
     struct wire_probe_mirror_response *r = &probe->response;
@@ -60,7 +60,7 @@ static void adopt(struct mirror_probe *probe, const struct wire_mirror_topic *fr
         .name = ours->name,
         .topic_id = ours->id,
         .source_topic_id = from->topic_id,
-        .complete_ms = from->is_covered ? checkpoint_ms : 0,
+        .complete_ms = stopped_ms,
         .fork_offsets = ARENA_ARRAY(probe->arena, (size_t)from->partitions_count, int64_t),
         .fork_offsets_count = from->partitions_count,
         .join_offsets = ARENA_ARRAY(probe->arena, (size_t)from->partitions_count, int64_t),
@@ -88,7 +88,7 @@ static void reverse(struct mirror_probe *probe, struct slice name,
     }
     inherit(&probe->response.options, &from->options, probe->arena);
     for (int32_t i = 0; i < from->topics_count; i++) {
-        adopt(probe, &from->topics[i], from->checkpoint_ms);
+        adopt(probe, &from->topics[i], from->since_ms);
     }
 }
 

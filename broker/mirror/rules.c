@@ -1,6 +1,7 @@
 /* See rules.h. */
 #include "broker/mirror/rules.h"
 
+#include "base/grow.h"
 #include "broker/mirror/copy.h"
 #include "broker/mirror/offsets.h"
 
@@ -202,20 +203,45 @@ static void judge_end(const struct mirror_view *view, const struct mirror_topic 
     }
 }
 
-static void judge_skips(const struct mirror_view *view, const struct mirror_survey *survey,
-                        const struct mirror_group *g, struct mirror_problem *why)
+struct wire_mirror_skip *mirror_promotion_skips(const struct mirror_view *view,
+                                                const struct mirror_survey *survey,
+                                                struct arena *arena, int32_t *count)
 {
-    struct wire_mirror_skip skip;
+    struct wire_mirror_skip *skips = NULL;
     size_t at = 0;
-    for (const struct mirror_offset *o; (o = map_next(&g->offsets, &at)) != NULL;) {
-        if (mirror_offset_skips(view, survey, o, &skip)) {
+    *count = 0;
+    for (const struct mirror_group *g; (g = map_next(&survey->groups.by_id, &at)) != NULL;) {
+        struct wire_mirror_skip skip = {.group_id = g->id};
+        size_t i = 0;
+        for (const struct mirror_offset *o; (o = map_next(&g->offsets, &i)) != NULL;) {
+            int64_t start = mirror_source_start(view, survey, NULL, o->topic, o->partition);
+            if (mirror_offset_skips(view, start, o, &skip)) {
+                skips = GROW(arena, skips, *count);
+                skips[(*count)++] = skip;
+            }
+        }
+    }
+    return skips;
+}
+
+static void judge_skips(const struct mirror_view *view, const struct mirror_survey *survey,
+                        struct mirror_problem *why)
+{
+    struct arena arena = {0};
+    int32_t count = 0;
+    const struct wire_mirror_skip *skips = mirror_promotion_skips(view, survey, &arena, &count);
+    for (int32_t i = 0; i < count; i++) {
+        const struct wire_mirror_skip *skip = &skips[i];
+        if (!mirror_group_is_among(view->mirror->kept_groups, skip->group_id) &&
+            !mirror_group_is_among(view->mirror->reset_groups, skip->group_id)) {
             mirror_note(why,
                         "group %.*s has yet to read offsets %" PRId64 " to %" PRId64
                         " of %.*s-%d, which only the source has",
-                        SLICE_ARG(g->id), skip.first_offset, skip.last_offset,
-                        SLICE_ARG(skip.topic), skip.partition);
+                        SLICE_ARG(skip->group_id), skip->first_offset, skip->last_offset,
+                        SLICE_ARG(skip->topic), skip->partition);
         }
     }
+    arena_fini(&arena);
 }
 
 void mirror_judge_promotion(const struct mirror_view *view, const struct mirror_survey *survey,
@@ -247,11 +273,8 @@ void mirror_judge_promotion(const struct mirror_view *view, const struct mirror_
         if (g->has_members && g->offsets.count > 0 && !view->mirror->allows_active_groups) {
             mirror_note(why_not, "group %.*s has members at the source", SLICE_ARG(g->id));
         }
-        if (!mirror_group_is_among(view->mirror->kept_groups, g->id) &&
-            !mirror_group_is_among(view->mirror->reset_groups, g->id)) {
-            judge_skips(view, survey, g, why_not);
-        }
     }
+    judge_skips(view, survey, why_not);
 }
 
 void mirror_judge_stop(const struct mirror_view *view, struct mirror_problem *why_not)

@@ -78,6 +78,8 @@ static struct mirror_topic *topic_with(const struct mirror_view *view, struct uu
 static void take_group(struct mirror_view *view, const struct wire_mirror_group *from)
 {
     struct mirror_group *group = mirror_groups_add(&view->groups, from->group_id);
+    /* The checkpoint from before a reverse is no position of a group. */
+    bool has_positions = !mirror_is_checkpoint_group(from->group_id);
     group->is_share = from->is_share;
     group->has_members = from->has_members;
     for (int32_t i = 0; i < from->offsets_count; i++) {
@@ -86,8 +88,8 @@ static void take_group(struct mirror_view *view, const struct wire_mirror_group 
         if (t != NULL) {
             mirror_groups_put(&view->groups, group,
                               (struct mirror_offset){t->topic->name, o->partition, o->offset,
-                                                     o->metadata, o->is_mirrored,
-                                                     o->is_subscribed});
+                                                     o->metadata, o->is_mirrored && has_positions,
+                                                     o->is_subscribed, o->is_local_share});
         }
     }
 }

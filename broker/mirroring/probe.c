@@ -15,11 +15,16 @@ struct probe {
     struct net_timer timer; /* responds */
 };
 
+static bool is_done(const struct probe *probe)
+{
+    return probe->survey != NULL && probe->survey->is_done && probe->state.fetches.open == 0;
+}
+
 static void respond(void *arg)
 {
     struct probe *probe = arg;
     struct mirror_probe *state = &probe->state;
-    if (probe->survey != NULL && probe->survey->is_done) {
+    if (is_done(probe)) {
         mirror_probe_end(state, probe->survey);
     } else {
         mirror_note(&state->refusal, "%s", probe->survey == NULL ? "" : probe->survey->flaw.text);
@@ -46,19 +51,34 @@ static void on_result(void *arg, const struct mirror_call *call, const struct so
 {
     struct probe *probe = arg;
     mirror_survey_take(probe->survey, call, &result->result);
+    if (probe->survey->is_done && !mirror_has_problem(&probe->survey->flaw)) {
+        mirror_probe_compare(&probe->state, probe->req->body, probe->survey);
+    }
+    go_on(probe);
+}
+
+static void on_fetched(void *arg, const struct mirror_call *call,
+                       const struct source_result *result)
+{
+    struct probe *probe = arg;
+    mirror_probe_take(&probe->state, call, &result->result);
     go_on(probe);
 }
 
 static void go_on(struct probe *probe)
 {
     struct mirror_survey *survey = probe->survey;
-    if (survey == NULL || survey->is_done || mirror_has_problem(&survey->flaw) ||
+    if (survey == NULL || is_done(probe) || mirror_has_problem(&survey->flaw) ||
         mirror_has_problem(&probe->state.refusal)) {
         net_timer_set(&probe->timer, 0);
         return;
     }
     for (const struct mirror_call *call; (call = mirror_calls_take(&survey->calls)) != NULL;) {
         mirror_source_call(probe->source, call, on_result, probe);
+    }
+    for (const struct mirror_call *call;
+         (call = mirror_calls_take(&probe->state.fetches)) != NULL;) {
+        mirror_source_call(probe->source, call, on_fetched, probe);
     }
 }
 

@@ -2,6 +2,7 @@
 #include "base/grow.h"
 #include "broker/coordinator/groups.h"
 #include "broker/mirroring/private.h"
+#include "broker/replica/log/mirrored.h"
 
 enum {
     COMMIT_VERSION = 8,
@@ -42,7 +43,8 @@ static void take_marks(struct mirror_host *host, const struct wire_sync_mirror_r
         }
         if (p != NULL && mark->compact_below >= 0 &&
             metadata_image_offset(image) >= request->metadata_offset) {
-            p->replica->mirror.compact_below = mark->compact_below;
+            p->replica->mirror.compact_below =
+                min_i64(mark->compact_below, replica_mirror_start_limit(p->replica));
         }
     }
 }
@@ -128,12 +130,16 @@ static void see_offset(void *arg, const struct group_committed *o)
 static void see_share(void *arg, struct share_key key)
 {
     struct sync *s = arg;
-    if (is_mirrored(s, metadata_topic_by_id(s->broker->image, key.topic_id))) {
+    const struct metadata_topic *topic = metadata_topic_by_id(s->broker->image, key.topic_id);
+    if (is_mirrored(s, topic)) {
+        bool is_local =
+            group_shard_share_is_local(s->shard, s->group.id, topic->name, key.partition);
         add_offset(s, true,
                    (struct wire_mirror_offset){.topic_id = key.topic_id,
                                                .partition = key.partition,
                                                .offset = -1,
-                                               .is_subscribed = s->group.members > 0});
+                                               .is_subscribed = s->group.members > 0,
+                                               .is_local_share = is_local});
     }
 }
 
@@ -224,6 +230,7 @@ static void commit_share_group(struct sync *s, const struct wire_mirror_group *g
     struct wire_alter_share_group_offsets_request *request =
         wire_new(&wire_msg_alter_share_group_offsets_request, arena);
     struct wire_alter_share_group_offsets_request_topics *topic = NULL;
+    bool keeps_local = true;
     request->group_id = group->group_id;
     for (int32_t i = 0; i < group->offsets_count; i++) {
         if (topic == NULL || !uuid_eq(group->offsets[i].topic_id, group->offsets[i - 1].topic_id)) {
@@ -234,9 +241,10 @@ static void commit_share_group(struct sync *s, const struct wire_mirror_group *g
         topic->partitions = GROW(arena, topic->partitions, topic->partitions_count);
         topic->partitions[topic->partitions_count].partition_index = group->offsets[i].partition;
         topic->partitions[topic->partitions_count++].start_offset = group->offsets[i].offset;
+        keeps_local &= group->offsets[i].is_mirrored;
     }
     submit(s, group->group_id, (struct wire_header){.api_key = WIRE_API_ALTER_SHARE_GROUP_OFFSETS},
-           request, false);
+           request, keeps_local);
 }
 
 /* Commits one batch of one topic, from that offset of the group on. Returns how many it had. */

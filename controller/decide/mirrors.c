@@ -3,6 +3,7 @@
 
 #include "base/grow.h"
 #include "controller/decide/topics.h"
+#include "metadata/mirror_reverse.h"
 #include "metadata/pattern_list.h"
 #include "metadata/topic_name.h"
 #include "metadata/way_back.h"
@@ -174,16 +175,17 @@ static enum err adopt(struct alter *a, const struct wire_mirror_adopted *from)
                       SLICE_ARG(from->name));
     }
     for (int32_t i = 0; i < topic->partition_count; i++) {
-        struct metadata_mirrored_partition p = metadata_mirrored_partition_new(topic->id, i);
-        p.fork_offset = i < from->fork_offsets_count ? max_i64(from->fork_offsets[i], 0) : 0;
-        p.join_offset =
-            max_i64(i < from->fork_offsets_count ? from->join_offsets[i] : 0, p.fork_offset);
+        bool is_at_source = i < from->fork_offsets_count;
+        struct metadata_mirrored_partition p = metadata_reverse_partition(
+            metadata_mirrored_partition(image, topic->id, i),
+            is_at_source ? from->fork_offsets[i] : 0, is_at_source ? from->join_offsets[i] : 0);
         decision_add(a->out, METADATA_RECORD_MIRRORED_PARTITION)->mirrored_partition = p;
     }
     struct metadata_mirrored_topic record = metadata_mirrored_topic(image, topic->id);
     record.mirror_id = a->request->mirror_id;
     record.source_topic_id = from->source_topic_id;
     record.complete_ms = min_i64(max_i64(from->complete_ms, 0), a->now_ms);
+    record.since_ms = record.complete_ms;
     record.is_covered = false;
     record.is_frozen = false;
     record.frozen_version = INT32_MAX; /* a delayed FREEZE of the old mirror changes nothing */
@@ -255,8 +257,35 @@ static enum err create(struct alter *a)
     return ERR_NONE;
 }
 
+static void each_partition(struct alter *a,
+                           void (*visit)(struct alter *a, struct metadata_mirrored_partition p))
+{
+    const struct metadata_image *image = a->in->image;
+    struct metadata_iter it = metadata_mirrored_topics(image);
+    for (const struct metadata_mirrored_topic *t;
+         (t = metadata_mirrored_topic_next(&it, a->mirror->id)) != NULL;) {
+        int32_t count = metadata_topic_by_id(image, t->topic_id)->partition_count;
+        for (int32_t i = 0; i < count; i++) {
+            visit(a, metadata_mirrored_partition(image, t->topic_id, i));
+        }
+    }
+}
+
+/* A tail that is not recorded yet has not been shown to the operator, and stays. */
+static void give_up_tails(struct alter *a, struct metadata_mirrored_partition p)
+{
+    if (metadata_reverse_tails_end(&p) > 0) {
+        p.earlier_tail_end = 0;
+        p.is_tail_given_up = p.tail_end_offset >= 0;
+        decision_add(a->out, METADATA_RECORD_MIRRORED_PARTITION)->mirrored_partition = p;
+    }
+}
+
 static enum err update(struct alter *a)
 {
+    if (a->request->accept_loss) {
+        each_partition(a, give_up_tails);
+    }
     return set_options(a, enter(a, a->mirror->state));
 }
 
@@ -284,15 +313,7 @@ static void resume_partition(struct alter *a, struct metadata_mirrored_partition
 
 static enum err resume(struct alter *a)
 {
-    const struct metadata_image *image = a->in->image;
-    struct metadata_iter it = metadata_mirrored_topics(image);
-    for (const struct metadata_mirrored_topic *t;
-         (t = metadata_mirrored_topic_next(&it, a->mirror->id)) != NULL;) {
-        int32_t count = metadata_topic_by_id(image, t->topic_id)->partition_count;
-        for (int32_t i = 0; i < count; i++) {
-            resume_partition(a, metadata_mirrored_partition(image, t->topic_id, i));
-        }
-    }
+    each_partition(a, resume_partition);
     struct metadata_mirror *mirror = enter(a, METADATA_MIRROR_MIRRORING);
     mirror->kept_groups = (struct metadata_texts){0};
     mirror->reset_groups = (struct metadata_texts){0};

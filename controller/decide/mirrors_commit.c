@@ -103,6 +103,7 @@ static enum err create_topic(struct commit *c, const TOPIC *from, struct slice *
         metadata_mirrored_topic(c->in->image, part.records[0].topic.topic_id);
     record.mirror_id = c->mirror->id;
     record.source_topic_id = from->source_topic_id;
+    record.since_ms = c->now_ms;
     decision_add(c->out, METADATA_RECORD_MIRRORED_TOPIC)->mirrored_topic = record;
     return ERR_NONE;
 }
@@ -313,7 +314,8 @@ static enum err commit_stopped(struct commit *c)
             }
         }
     }
-    decide_mirror_version(c->mirror, METADATA_MIRROR_STOPPED, c->now_ms, c->out);
+    /* A reverse needs the time from which partitions may have taken writes. */
+    decide_mirror_version(c->mirror, METADATA_MIRROR_STOPPED, c->mirror->since_ms, c->out);
     return ERR_NONE;
 }
 

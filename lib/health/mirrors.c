@@ -36,6 +36,9 @@ struct health_mirror_sums health_mirror_sums(const STATUS *status)
                 p->failure != METADATA_MIRROR_COPY_INTERRUPTED) {
                 tally(&sums.failed, topic, i);
             }
+            if (p->kept_below > 0) {
+                tally(&sums.kept, topic, i);
+            }
             if (p->skipped_to > 0) {
                 tally(&sums.skipped, topic, i);
             }
@@ -171,6 +174,16 @@ static void check_partitions(const struct evaluation *e, const char *name,
                     "Streams does. Otherwise raise the source's retention or the throttle; craft "
                     "mirror resume clears this");
         health_name_problem(e->report, "mirror_skipped");
+    }
+    t = &sums->kept;
+    if (t->topic != NULL) {
+        health_warn(health_add(e->report, HEALTH_MIRROR, name,
+                               "%" PRId64 " partitions keep growing, because they have records "
+                               "that were never mirrored, such as %.*s-%" PRId32,
+                               t->count, SLICE_ARG(t->topic->name), t->partition),
+                    HEALTH_NOBODY,
+                    "export the records that craft mirror status lists. Then craft mirror alter "
+                    "--accept-loss lets the mirror delete them");
     }
 }
 

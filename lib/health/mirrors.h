@@ -16,6 +16,7 @@ struct health_mirror_tally {
 struct health_mirror_sums {
     struct health_mirror_tally failed;  /* partitions */
     struct health_mirror_tally skipped; /* partitions */
+    struct health_mirror_tally kept;    /* partitions whose log start a tail holds back */
     struct health_mirror_tally copying; /* topics outside the checkpoint that have not failed */
     int64_t uncovered_topics;           /* all outside it */
 };

@@ -385,6 +385,7 @@ static const struct metadata_field mirrored_topic[] = {
     {"frozenVersion", AT(mirrored_topic.frozen_version), PROTO(6)},
     {"isFrozen", AT(mirrored_topic.is_frozen), PROTO(7)},
     {"isCovered", AT(mirrored_topic.is_covered), PROTO(8)},
+    {"sinceMs", AT(mirrored_topic.since_ms), PROTO(9), UNLESS(0)},
     {0}};
 
 static const struct metadata_field mirrored_partition[] = {
@@ -398,6 +399,8 @@ static const struct metadata_field mirrored_partition[] = {
     {"forkOffset", AT(mirrored_partition.fork_offset), PROTO(8)},
     {"joinOffset", AT(mirrored_partition.join_offset), PROTO(9)},
     {"tailEndOffset", AT(mirrored_partition.tail_end_offset), PROTO(10)},
+    {"earlierTailEnd", AT(mirrored_partition.earlier_tail_end), PROTO(11), UNLESS(0)},
+    {"isTailGivenUp", AT(mirrored_partition.is_tail_given_up), PROTO(12), UNLESS(0)},
     {0}};
 
 static const struct metadata_field none[] = {{0}};

@@ -378,7 +378,7 @@ struct metadata_mirror {
     struct slice name;
     int32_t version;  /* rises with each record, and fences what the coordinator sends */
     int32_t state;    /* enum metadata_mirror_state */
-    int64_t since_ms; /* of that state */
+    int64_t since_ms; /* of that state; STOPPED keeps that of STOPPING */
     struct slice source_cluster_id;
     struct slice servers;         /* host:port,host:port */
     struct slice client_settings; /* secret: a properties text */
@@ -416,7 +416,8 @@ struct metadata_mirrored_topic {
     struct uuid frozen_by;       /* the other cluster's mirror, and its version */
     int32_t frozen_version;
     bool is_frozen;
-    bool is_covered; /* by the mirror's checkpoint */
+    bool is_covered;  /* by the mirror's checkpoint */
+    int64_t since_ms; /* when the copy was created, or its source took over from it; 0: not known */
 };
 
 /* Written when a mirrored partition fails, skips records, stops or is reversed. Offsets: -1 if
@@ -433,6 +434,8 @@ struct metadata_mirrored_partition {
     int64_t fork_offset;        /* of a reverse: the source's end_offset */
     int64_t join_offset;        /* and its first_local_offset */
     int64_t tail_end_offset;    /* where this log ended, once that is checked */
+    int64_t earlier_tail_end;   /* earlier reverses have kept tails below it; 0: none */
+    bool is_tail_given_up;      /* by an operator: the log start may pass it */
 };
 
 /* NO_OP and END_TRANSACTION have no fields. */

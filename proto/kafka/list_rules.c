@@ -137,6 +137,7 @@ const struct wire_list_rule wire_list_rules[] = {
     RULE(ALTER_MIRROR, LIMITED, EACH("KeptGroups")),
     RULE(ALTER_MIRROR, LIMITED, EACH("ResetGroups")),
     RULE(ALTER_MIRROR, LIMITED, BY("ProbedTopics", "Name")),
+    RULE(PROBE_MIRROR, PASS, EACH("Logs")),
     RULE(SYNC_MIRROR, PASS, EACH("Marks")),
     RULE(SYNC_MIRROR, LIMITED, BY("Commits", "GroupId")),
     RULE(COMMIT_MIRROR, PASS, EACH("Partitions")),

@@ -30,6 +30,8 @@ def create_is_refused_with_the_cause() -> None:
         assert "no authorizer" in mirror.create(status=1)
         report = mirror.create("--no-acls", "--dry-run")
         assert topic in report and "groups none" in " ".join(report.split())
+        prefixed = f"PLAINTEXT://{OLD.bootstrap}, SASL_SSL://{OLD.bootstrap}"
+        assert mirror.create("--no-acls", "--dry-run", address=prefixed) == report
         assert "no mirror" in mirror.run("status", status=1)
 
 
@@ -271,6 +273,68 @@ def the_lost_tail_is_noticed_not_reused_and_kept_by_a_reverse() -> None:
 
 
 @case
+def a_tail_is_deleted_only_when_that_is_accepted() -> None:
+    with Mirror(OLD, NEW) as mirror, Mirror(NEW, OLD, mirror.name) as back:
+        topic, whole = mirror.topic(), mirror.topic("whole")
+        mirror.start()
+        mirror.run("failover")
+        OLD.append(topic, 2)
+        for each in topic, whole:
+            NEW.append(each, 2)
+        back.run("reverse", "--source", NEW.bootstrap)
+        back.await_checkpoint()
+        for each in topic, whole:
+            assert NEW.delete_records(each, 11 + MARGIN) == Error.NONE
+        OLD.await_offset(whole, EARLIEST, 11 + MARGIN)
+        wait_for(lambda: OLD.offset(topic, EARLIEST) > 0, DEADLINE_S, "the deletion")
+        assert list(OLD.read(topic)) == [10, 11, 10 + MARGIN, 11 + MARGIN]
+        wait_for(lambda: "records below 12" in back.run("status"), DEADLINE_S, "the report")
+        for words in ["promote"], ["failover"], ["alter", "--own-retention"]:
+            assert "records below 12 that were never mirrored" in back.run(*words, status=1)
+        assert back.run("alter", "--accept-loss").split()[-4:] == [topic, "0", "10", "11"]
+        OLD.await_offset(topic, EARLIEST, 11 + MARGIN)
+        wait_for(lambda: back.report("status")["tails"] == [], DEADLINE_S, "no tail")
+
+
+@case
+def a_reverse_replaces_only_offsets_from_before_the_move() -> None:
+    with Mirror(OLD, NEW) as mirror, Mirror(NEW, OLD, mirror.name) as back:
+        topic, moved, both = mirror.topic(), unique("moved"), unique("both")
+        OLD.commit(moved, topic, 2)
+        mirror.start()
+        mirror.run("failover")
+        OLD.commit(both, topic, 3)
+        for group in moved, both:
+            NEW.commit(group, topic, 9)
+        back.run("reverse", "--source", NEW.bootstrap, "--exclude-groups", moved)
+        back.await_checkpoint()
+        back.run("pause")
+        back.run("alter", "--exclude-groups", "none")
+        back.run("resume")
+        back.await_checkpoint()
+        assert (OLD.committed(moved), OLD.committed(both)) == ({0: 9}, {0: 3})
+        refusal = back.run("promote", status=1)
+        assert both in refusal and moved not in refusal
+
+
+@case
+def a_paused_mirror_is_promoted_by_the_source_and_fails_over_by_its_checkpoint() -> None:
+    with Mirror(OLD, NEW) as mirror:
+        topic, advanced, rewound = mirror.topic(), unique("advanced"), unique("rewound")
+        OLD.commit(advanced, topic, 2)
+        OLD.commit(rewound, topic, 10)
+        mirror.start("--own-retention")
+        mirror.run("pause")
+        NEW.configure(topic, retention_ms=1)
+        NEW.await_offset(topic, EARLIEST, 10)
+        OLD.commit(advanced, topic, 10)
+        OLD.commit(rewound, topic, 4)
+        for verb, skip in ("failover", (advanced, 2)), ("promote", (rewound, 4)):
+            skips = mirror.report(verb, "--accept-loss", "--dry-run")["skips"]
+            assert columns(skips, "group", "firstOffset") == [skip], (verb, skips)
+
+
+@case
 def a_reverse_is_refused_if_it_cannot_keep_the_tail() -> None:
     with Mirror(OLD, NEW) as mirror, Mirror(NEW, OLD, mirror.name) as back:
         long, compacted = mirror.topic("long"), mirror.topic("keys", cleanup_policy="compact")
@@ -285,7 +349,7 @@ def a_reverse_is_refused_if_it_cannot_keep_the_tail() -> None:
         refusal = back.run("reverse", "--source", NEW.bootstrap, status=1)
         assert "offsets 10 to 12" in refusal and "is compacted" in refusal
         assert "log now begins after them" in refusal
-        assert "deleted as soon as the source's log start passes them" in refusal
+        assert "grow until craft mirror alter --accept-loss" in refusal
         assert not back.exists() and OLD.append(long) == 13
         OLD.delete_topics(long, compacted, purged)
         NEW.append(long)
@@ -343,10 +407,12 @@ def an_idle_group_below_both_log_starts_refuses_no_change_of_direction() -> None
     with Mirror(OLD, NEW) as mirror, Mirror(NEW, OLD, mirror.name) as back:
         topic = mirror.topic()
         OLD.commit("dormant", topic, 2)
+        OLD.commit("deleted", topic, 2)
         mirror.start()
+        OLD.call("DeleteGroups", 2, GroupsNames=["deleted"])
+        mirror.await_checkpoint()
         assert OLD.delete_records(topic, 6) == Error.NONE
         NEW.await_offset(topic, EARLIEST, 6)
-        mirror.await_checkpoint()
         OLD.stop()
         try:
             NEW.restart({})  # the new coordinator has never read the source

@@ -153,7 +153,7 @@ def a_group_that_cannot_be_read_keeps_its_offsets_and_the_checkpoint_waits() -> 
 
 @case
 def a_source_that_returns_with_other_records_fails_the_partition() -> None:
-    with Mirror(OLD, NEW) as mirror:
+    with Mirror(OLD, NEW) as mirror, Mirror(NEW, OLD, mirror.name) as back:
         topic = mirror.topic()
         OLD.stop()
         shutil.copytree(OLD.data, f"{OLD.data}.copy")
@@ -175,6 +175,10 @@ def a_source_that_returns_with_other_records_fails_the_partition() -> None:
         report = mirror.report("failover", "--accept-loss")
         assert columns(report["partitions"], "endOffset", "inCheckpoint") == [(11, False)]
         assert NEW.read(topic)[10][1] == b"lost"
+        for words in ["--dry-run"], ["--accept-loss"]:
+            refusal = back.run("reverse", "--source", NEW.bootstrap, *words, status=1)
+            assert f"{topic}-0 would fail: the source has other records" in refusal
+        assert not back.exists()
 
 
 @case
@@ -343,6 +347,30 @@ def a_share_group_goes_on_across_the_gap() -> None:
         assert take(NEW, 3) == [10, 11, 12 + MARGIN]
         NEW.append(topic)
         assert take(NEW, 1) == [13 + MARGIN]
+
+
+@case
+def a_share_group_that_has_consumed_here_needs_a_choice() -> None:
+    with Mirror(OLD, NEW) as mirror:
+        topic = mirror.topic(records=2)
+        kept, reset = (Queue(OLD.connect, topic, share_auto_offset_reset="earliest")
+                       for _ in range(2))
+
+        def take(site: Site, queue: Queue) -> list[int]:
+            return sorted(map(int, site.craft("consume", topic, "--queue", queue.group, "--print",
+                                              "%o\n", "--max-messages", "2").split()))
+        for queue in kept, reset:
+            assert take(OLD, queue) == [0, 1]
+            queue.wait_for_start(2)
+        OLD.append(topic, 2)
+        mirror.start()
+        assert take(NEW, kept) == take(NEW, reset) == [2, 3]
+        NEW.restart({})
+        OLD.append(topic, 2)
+        mirror.await_checkpoint()
+        assert f"{kept.group} has consumed" in mirror.run("promote", status=1)
+        mirror.run("promote", "--keep-groups", kept.group, "--reset-groups", reset.group)
+        assert (take(NEW, kept), take(NEW, reset)) == ([4, 5], [2, 3])
 
 
 @case

@@ -10,7 +10,7 @@ import issuer
 from certificates import install, issue
 from guarded import MODULES
 from lib import BIN, Error, case, check_end, fresh_dir, main, unique
-from mirrors import Mirror, Site, columns
+from mirrors import DEADLINE_S, Mirror, Site, columns
 
 KEYS = fresh_dir("keys")
 PASSWORD = "a pass-phrase=of#the:mirror"
@@ -103,6 +103,22 @@ def each_missing_permission_is_named() -> None:
         OLD.allow("limited", ("ALTER", "CLUSTER", "kafka-cluster"))
         mirror.run("promote")
         assert mirror.is_equal(topic)
+
+
+@case
+def a_reverse_without_read_says_that_it_compares_no_records() -> None:
+    _, properties = config(new_user("operator"))
+    with Mirror(OLD, NEW) as mirror:
+        topic = mirror.topic()
+        mirror.start("--no-acls")
+        mirror.run("failover")
+        OLD.allow("operator", ("ALTER", "CLUSTER", "kafka-cluster"), ("DESCRIBE", "TOPIC", topic),
+                  ("DESCRIBE_CONFIGS", "TOPIC", topic))
+        run = subprocess.run([f"{BIN}/craft", "mirror", "reverse", mirror.name, "--dry-run",
+                              "--source", NEW.bootstrap, "-b", SCRAM, "--command-config",
+                              properties], capture_output=True, text=True, timeout=2 * DEADLINE_S)
+        check_end("reverse", run.returncode, [0], run.stderr)
+        assert "not all records were compared (TOPIC_AUTHORIZATION_FAILED)" in run.stderr
 
 
 @case

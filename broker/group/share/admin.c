@@ -46,7 +46,7 @@ check_offset(const struct share_group *sg, const struct metadata_topic *topic,
     return p->start_offset < -1 ? ERR_INVALID_REQUEST : ERR_NONE;
 }
 
-static void alter_topic(struct share_group_job *job,
+static void alter_topic(struct share_group_job *job, bool keeps_local,
                         const struct wire_alter_share_group_offsets_request_topics *from,
                         ALTERED(_responses) * to)
 {
@@ -60,6 +60,10 @@ static void alter_topic(struct share_group_job *job,
     to->partitions_count = from->partitions_count;
     for (int32_t i = 0; i < from->partitions_count; i++) {
         enum err error = check_offset(g->share, topic, &from->partitions[i]);
+        if (keeps_local && group_shard_share_is_local(g->shard, g->id, from->topic_name,
+                                                      from->partitions[i].partition_index)) {
+            error = ERR_UNSTABLE_OFFSET_COMMIT;
+        }
         to->partitions[i].partition_index = from->partitions[i].partition_index;
         set_error(&to->partitions[i].error_code, &to->partitions[i].error_message, error);
         if (error == ERR_NONE) {
@@ -104,7 +108,7 @@ void share_group_alter_offsets_handle(struct step *s, const struct group_request
     struct share_group_job *job = share_group_job_new(c, SHARE_CALL_INITIALIZE, count);
     r->responses = ARENA_ARRAY(&c.append->arena, (size_t)body->topics_count, ALTERED(_responses));
     for (int32_t i = 0; i < body->topics_count; i++) {
-        alter_topic(job, &body->topics[i], &r->responses[r->responses_count++]);
+        alter_topic(job, rq->keeps_local, &body->topics[i], &r->responses[r->responses_count++]);
     }
     if (job->partitions_count == 0) {
         /* Nothing is written, so a group that was created for this request is dropped again. */

@@ -143,6 +143,10 @@ void share_group_heartbeat_handle(struct step *s, const struct group_request *rq
         return;
     }
     struct share_member *m = admission.member;
+    c.g->share->heartbeat_ms = s->now.wall_ms;
+    if (c.g->share->roster.members.count == 0) {
+        c.g->share->assigned_ms = 0; /* the first member does not wait for its assignment */
+    }
     if (admission.verdict == GROUP_ADMIT_NEW) {
         m = share_member_add(c.g->share, body->member_id);
         log_info(s->shard->log, "group", "member joins", "group=%.*s member=%.*s protocol=share",

@@ -56,7 +56,7 @@ struct share_group {
     struct group *group;
     int32_t epoch;
     int32_t target_epoch;
-    int64_t assigned_ms; /* wall clock of the target; 0: the next one need not wait */
+    int64_t assigned_ms; /* wall clock of the target; without members, of the last heartbeat */
     int64_t metadata_hash;
     struct group_roster roster;
     struct group_subscribed subscribed;
@@ -67,6 +67,7 @@ struct share_group {
     /* Soft state. */
     uint64_t metadata_seen;   /* shard->metadata_serial at the last refresh; 0: never */
     int64_t waiting_since_ms; /* since when subscribed partitions lack state; -1: none does */
+    int64_t heartbeat_ms;     /* wall clock of the last one; 0: none */
     int64_t audit_ms;   /* when the summaries are read next; 0: no member has been heard yet */
     int32_t used_epoch; /* the newest that may have been given out as a state epoch */
     struct share_group_job *job; /* NULL: none runs */

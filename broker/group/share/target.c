@@ -48,9 +48,9 @@ static void raise_epoch(struct group_change *c, int64_t hash)
     sg->metadata_hash = hash;
     share_group_record_epoch(sg, c->append);
     if (sg->roster.members.count == 0) {
-        /* Nothing is to be assigned, and the next member need not wait. */
+        /* Nothing is to be assigned. A mirror needs to know when the group was last used. */
         sg->target_epoch = sg->epoch;
-        sg->assigned_ms = 0;
+        sg->assigned_ms = max_i64(sg->assigned_ms, sg->heartbeat_ms);
         share_group_record_target_epoch(sg, c->append);
     }
 }

@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "broker/replica/log/append.h"
-#include "metadata/mirror.h"
+#include "metadata/mirror_reverse.h"
 
 #include <inttypes.h>
 
@@ -24,6 +24,16 @@ bool replica_mirror_is_full(const struct replica *r)
     }
     return replica_lacks_space(r) ||
            (has_full_follower && partition_check_min_isr(&r->part) != ERR_NONE);
+}
+
+int64_t replica_mirror_start_limit(const struct replica *r)
+{
+    if (!r->mirror.is_mirrored || r->mirror.has_own_retention) {
+        return INT64_MAX;
+    }
+    struct metadata_mirrored_partition p =
+        metadata_mirrored_partition(r->broker->image, r->topic_id, r->index);
+    return metadata_reverse_start_limit(&p, r->part.log_start_offset);
 }
 
 enum wire_writers replica_writers(const struct replica *r)

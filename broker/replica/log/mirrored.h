@@ -27,6 +27,9 @@ static inline bool replica_applies_retention(const struct replica *r)
  * then applies, and the source's deletions wait for no checkpoint. */
 bool replica_mirror_is_full(const struct replica *r);
 
+/* Copied settings delete nothing from this offset on, where a reverse has kept a tail. */
+int64_t replica_mirror_start_limit(const struct replica *r);
+
 /* Compaction may have been switched off at the source before any later record was written. */
 static inline int64_t replica_compactable_end(const struct replica *r)
 {

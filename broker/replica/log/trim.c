@@ -194,6 +194,7 @@ static struct store_retention local_retention(const struct replica *r)
 
 static struct store_retention retention_of(struct replica *r)
 {
+    int64_t limit = min_i64(r->part.high_watermark, replica_mirror_start_limit(r));
     if (replica_is_tiered(r)) {
         return local_retention(r);
     }
@@ -206,7 +207,7 @@ static struct store_retention retention_of(struct replica *r)
     }
     return (struct store_retention){.bytes = replica_log_setting(r, "retention.bytes"),
                                     .ms = replica_log_setting(r, "retention.ms"),
-                                    .high_watermark = r->part.high_watermark};
+                                    .high_watermark = limit};
 }
 
 /* Below min.insync.replicas the high watermark may stay inside a segment, which then never goes.

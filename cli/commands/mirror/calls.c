@@ -5,7 +5,7 @@
 #include "metadata/pattern_list.h"
 #include "metadata/settings/rows.h"
 
-enum { POLL_MIN_MS = 100, POLL_MAX_MS = 2000, WAIT_S = 300, SAY_MS = 3000 };
+enum { POLL_MIN_MS = 100, POLL_MAX_MS = 2000, WAIT_S = 300, SAY_MS = 3000, PROBE_MS = 65000 };
 
 static const MIRROR_STATUS *describe(struct cli *cli, struct slice name, bool hurry)
 {
@@ -122,6 +122,16 @@ void mirror_send(struct cli *cli, const struct wire_alter_mirror_request *reques
     const void *body = NULL;
     client_restart_clock(cli);
     mirror_need(cli, ask_try(cli, NULL, CLIENT_CALL(ASK_ACTIVE, ALTER_MIRROR, 0, request), &body));
+}
+
+const struct wire_probe_mirror_response *
+mirror_send_probe(struct cli *cli, const struct wire_probe_mirror_request *request)
+{
+    struct client_call call = {CLIENT_ANY, WIRE_API_PROBE_MIRROR, 0, request, PROBE_MS};
+    const void *body = NULL;
+    client_restart_clock(cli);
+    mirror_need(cli, ask_try(cli, NULL, &call, &body));
+    return body;
 }
 
 static void complain_escaped(struct cli *cli, struct slice text)

@@ -3,8 +3,6 @@
 
 #define PROBED struct wire_probe_mirror_response
 
-enum { PROBE_MS = 65000 };
-
 #define MIRROR_OPTIONS \
     ARGS_TEXT("source", "HOST:PORT,…", "brokers of the cluster to copy from"), \
         ARGS_TEXT("source-config", "FILE", "a Kafka client's properties for them: TLS and SASL"), \
@@ -22,10 +20,28 @@ enum { PROBE_MS = 65000 };
                   "apply retention here, instead of following the source's log start"), \
         MIRROR_DRY_RUN
 
+/* Java's clients take "SASL_SSL://host:port" too, and ignore that prefix. */
+static struct slice source_servers(struct cli *cli)
+{
+    struct slice given = slice_str(cli_text(cli, "source"));
+    if (given.len == 0) {
+        return given;
+    }
+    char *servers = arena_str(&cli->arena, given);
+    for (char *mark; (mark = strstr(servers, "://")) != NULL;) {
+        const char *rest = mark + strlen("://");
+        while (mark > servers && mark[-1] != ',' && mark[-1] != ' ') {
+            mark--;
+        }
+        memmove(mark, rest, strlen(rest) + 1);
+    }
+    return slice_str(servers);
+}
+
 static struct wire_mirror_options options_of(struct cli *cli)
 {
     return (struct wire_mirror_options){
-        .servers = slice_str(cli_text(cli, "source")),
+        .servers = source_servers(cli),
         .client_settings = mirror_client_settings(cli),
         .topics = slice_str(cli_text(cli, "topics")),
         .excluded_topics = slice_str(cli_text(cli, "exclude-topics")),
@@ -44,10 +60,7 @@ static const PROBED *probe(struct cli *cli, struct wire_alter_mirror_request *al
 {
     struct wire_probe_mirror_request request = {
         .name = alter->name, .is_reverse = is_reverse, .options = alter->options};
-    struct client_call call = {CLIENT_ANY, WIRE_API_PROBE_MIRROR, 0, &request, PROBE_MS};
-    const void *body = NULL;
-    mirror_need(cli, ask_try(cli, NULL, &call, &body));
-    const PROBED *probed = body;
+    const PROBED *probed = mirror_send_probe(cli, &request);
     alter->options = probed->options;
     alter->options.client_settings = request.options.client_settings;
     alter->source_cluster_id = probed->source_cluster_id;
@@ -143,7 +156,8 @@ static void check_alter(struct cli *cli)
 static void alter(struct cli *cli)
 {
     struct wire_alter_mirror_request *request = request_of(cli, WIRE_MIRROR_UPDATE);
-    (void)mirror_status(cli, request->name);
+    const MIRROR_STATUS *status = mirror_status(cli, request->name);
+    request->accept_loss = cli_has(cli, "accept-loss");
     if (cli_has(cli, "acls")) {
         request->options.copies_acls = 1;
     }
@@ -153,7 +167,18 @@ static void alter(struct cli *cli)
     if (cli_has(cli, "source")) {
         (void)probe(cli, request, false);
     }
-    mirror_send(cli, request);
+    if (cli_has(cli, "own-retention")) {
+        mirror_check_old_tails(cli, status);
+    }
+    if (mirror_try(cli, request) && request->accept_loss) {
+        struct mirror_report report = mirror_report_new(cli);
+        struct table tails;
+        mirror_ranges_init(&tails);
+        mirror_add_tails(&tails, status);
+        mirror_report_table(&report, "Records that only this cluster has, and that this gives up",
+                            "tails", &tails);
+        mirror_report_print(&report);
+    }
 }
 
 const struct cli_verb cli_mirror_alter = {
@@ -163,10 +188,14 @@ const struct cli_verb cli_mirror_alter = {
     .more = "What is not given stays, but --source also replaces the stored --source-config.\n"
             "A topic that is mirrored stays so until you delete it here.",
     .examples = "craft mirror alter dr --throttle 50000000 {B}",
-    .options = (const struct args_option[]){MIRROR_OPTIONS,
-                                            ARGS_FLAG("acls", "undo --no-acls"),
-                                            ARGS_FLAG("source-retention", "undo --own-retention"),
-                                            {0}},
+    .options =
+        (const struct args_option[]){
+            MIRROR_OPTIONS,
+            ARGS_FLAG("acls", "undo --no-acls"),
+            ARGS_FLAG("source-retention", "undo --own-retention"),
+            ARGS_FLAG("accept-loss",
+                      "let it delete the unmirrored records that a reverse has kept"),
+            {0}},
     .check = check_alter,
     .ask = alter,
 };
@@ -231,7 +260,7 @@ static void reverse(struct cli *cli)
     const PROBED *probed = probe(cli, request, true);
     mirror_inherit_acls(cli, request);
     struct mirror_reverse_check *check = ARENA_NEW(&cli->arena, struct mirror_reverse_check);
-    mirror_check_reverse(cli, probed, check);
+    mirror_check_reverse(cli, &request->options, probed, check);
     bool is_accepted = mirror_try(cli, request);
     if (is_accepted && !request->validate_only) {
         cli->state = request;

@@ -33,6 +33,9 @@ void mirror_send(struct cli *cli, const struct wire_alter_mirror_request *reques
  * complaint. */
 bool mirror_try(struct cli *cli, const struct wire_alter_mirror_request *request);
 
+const struct wire_probe_mirror_response *
+mirror_send_probe(struct cli *cli, const struct wire_probe_mirror_request *request);
+
 /* A new mirror that replaces a stopped one takes over the ACLs that this one has copied. */
 void mirror_inherit_acls(struct cli *cli, struct wire_alter_mirror_request *request);
 
@@ -85,6 +88,10 @@ void mirror_ranges_init(struct table *ranges);
 void mirror_add_tails(struct table *tails, const MIRROR_STATUS *status);
 void mirror_report_tails(struct mirror_report *report, struct table *tails);
 
+/* Before retention begins here: without --accept-loss, complains about each tail that the source's
+ * log start has passed. */
+void mirror_check_old_tails(struct cli *cli, const MIRROR_STATUS *status);
+
 /* The topics outside of the checkpoint; and the groups that a stop would move past records. */
 void mirror_report_uncovered(struct mirror_report *report, const MIRROR_STATUS *status);
 void mirror_report_skips(struct mirror_report *report, const struct wire_mirror_skip *skips,
@@ -102,8 +109,21 @@ struct mirror_reverse_check {
 
 /* Compares this cluster's logs with the source's, and complains about all that stops the reverse.
  */
-void mirror_check_reverse(struct cli *cli, const struct wire_probe_mirror_response *probed,
+void mirror_check_reverse(struct cli *cli, const struct wire_mirror_options *options,
+                          const struct wire_probe_mirror_response *probed,
                           struct mirror_reverse_check *out);
+
+/* ---- reverse_compare.c ---- */
+
+struct mirror_compared_log {
+    struct wire_mirror_log log; /* without its batch */
+    int64_t last_offset;        /* that both clusters should have */
+};
+
+/* Has a broker compare these logs with the source's, and complains about each that would fail.
+ * False: one would. */
+bool mirror_compare_logs(struct cli *cli, const struct wire_mirror_options *options,
+                         const struct mirror_compared_log *logs, int32_t count);
 
 /* ---- source_config.c ---- */
 

@@ -120,7 +120,7 @@ void mirror_add_tails(struct table *tails, const MIRROR_STATUS *status)
     for (int32_t t = 0; t < status->topics_count; t++) {
         for (int32_t i = 0; i < status->topics[t].partitions_count; i++) {
             const struct wire_mirror_partition *p = &status->topics[t].partitions[i];
-            if (p->tail_end_offset > p->fork_offset) {
+            if (p->tail_end_offset > max_i64(p->fork_offset, p->log_start_offset)) {
                 TABLE_ROW(tails, status->topics[t].name, i, p->fork_offset, p->tail_end_offset - 1);
             }
         }
@@ -132,6 +132,21 @@ void mirror_report_tails(struct mirror_report *report, struct table *tails)
     mirror_report_table(report,
                         "Records that only this cluster has, and that groups may have to replay",
                         "tails", tails);
+}
+
+void mirror_check_old_tails(struct cli *cli, const MIRROR_STATUS *status)
+{
+    for (int32_t t = 0; !cli_has(cli, "accept-loss") && t < status->topics_count; t++) {
+        const struct wire_mirror_topic *topic = &status->topics[t];
+        for (int32_t i = 0; i < topic->partitions_count; i++) {
+            if (topic->partitions[i].kept_below > 0) {
+                cli_complain(cli,
+                             "%.*s-%d: retention may delete records below %" PRId64
+                             " that were never mirrored: export them, and add --accept-loss",
+                             SLICE_ARG(topic->name), i, topic->partitions[i].kept_below);
+            }
+        }
+    }
 }
 
 void mirror_report_uncovered(struct mirror_report *report, const MIRROR_STATUS *status)

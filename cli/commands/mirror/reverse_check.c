@@ -1,4 +1,5 @@
 /* What a reverse would keep, delete and fail on, before the topics become read-only. */
+#include "base/grow.h"
 #include "cli/commands/mirror/mirror.h"
 #include "metadata/mirror_reverse.h"
 #include "metadata/settings/rows.h"
@@ -9,6 +10,8 @@ struct check {
     struct cli *cli;
     struct mirror_reverse_check *out;
     bool has_own_retention;
+    struct mirror_compared_log *logs; /* that their starts and ends do not fail */
+    int32_t log_count;
 };
 
 static struct parts offsets_at(struct cli *cli, struct slice topic, int32_t count,
@@ -32,7 +35,7 @@ static const char *tail_obstacle(const struct metadata_reversed_log *log)
 }
 
 /* `retained` has the first offset that this cluster's own retention.ms keeps, or -1. */
-static void check_log(const struct check *c, const struct part *retained,
+static void check_log(struct check *c, const struct part *retained,
                       const struct metadata_reversed_log *log)
 {
     struct cli *cli = c->cli;
@@ -50,6 +53,15 @@ static void check_log(const struct check *c, const struct part *retained,
                 "--accept-loss it fails and keeps its own, until craft mirror resume --accept-loss",
                 name, log->source_start);
         cli->has_failed |= !cli_has(cli, "accept-loss");
+    } else {
+        c->logs = GROW(&cli->arena, c->logs, c->log_count);
+        c->logs[c->log_count++] =
+            (struct mirror_compared_log){.log = {.topic = retained->topic,
+                                                 .partition = retained->partition,
+                                                 .start_offset = log->start,
+                                                 .end_offset = log->end,
+                                                 .is_compacted = log->is_compacted},
+                                         .last_offset = min_i64(log->end, log->fork_offset) - 1};
     }
     if (log->end > log->fork_offset) {
         TABLE_ROW(&c->out->tails, retained->topic, retained->partition, log->fork_offset,
@@ -83,7 +95,7 @@ static int64_t compare_retention(const struct check *c,
     return ours;
 }
 
-static void check_topic(const struct check *c, const struct wire_mirror_adopted *topic,
+static void check_topic(struct check *c, const struct wire_mirror_adopted *topic,
                         const struct wire_mirror_probed_topic *source)
 {
     struct cli *cli = c->cli;
@@ -116,10 +128,11 @@ static void check_topic(const struct check *c, const struct wire_mirror_adopted 
     }
 }
 
-void mirror_check_reverse(struct cli *cli, const struct wire_probe_mirror_response *probed,
+void mirror_check_reverse(struct cli *cli, const struct wire_mirror_options *options,
+                          const struct wire_probe_mirror_response *probed,
                           struct mirror_reverse_check *out)
 {
-    struct check c = {cli, out, probed->options.own_retention > 0};
+    struct check c = {.cli = cli, .out = out, .has_own_retention = options->own_retention > 0};
     *out = (struct mirror_reverse_check){.copied_whole = json_array(), .shortened = json_array()};
     mirror_ranges_init(&out->tails);
     mirror_ranges_init(&out->deleted);
@@ -135,6 +148,7 @@ void mirror_check_reverse(struct cli *cli, const struct wire_probe_mirror_respon
             json_array_append_new(out->copied_whole, table_json_text(probed->topics[t].name));
         }
     }
+    out->has_obstacle |= !mirror_compare_logs(cli, options, c.logs, c.log_count);
     table_sort(&out->tails);
     table_sort(&out->deleted);
     bool lacks_starts = probed->topics_count > 0 && probed->topics[0].log_start_offsets_count == 0;
@@ -142,12 +156,11 @@ void mirror_check_reverse(struct cli *cli, const struct wire_probe_mirror_respon
         cli_say(cli, "this cluster's release cannot compare the logs' starts: without "
                      "--own-retention, it deletes whatever the source no longer has");
     }
-    if (out->tails.count > 0) {
-        cli_say(cli,
-                "export the records that only this cluster has: they are never copied, and are "
-                "deleted %s",
-                c.has_own_retention ? "by its retention"
-                                    : "as soon as the source's log start passes them");
+    if (out->tails.count > 0 && !lacks_starts) {
+        cli_say(cli, "export the records that only this cluster has: they are never copied, and %s",
+                c.has_own_retention
+                    ? "its retention deletes them"
+                    : "their partitions grow until craft mirror alter --accept-loss");
     }
     if (out->deleted.count > 0 && !cli_has(cli, "accept-loss")) {
         cli_complain(cli, "this cluster has older records than the source, which following its log "

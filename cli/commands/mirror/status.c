@@ -94,6 +94,13 @@ static struct slice problem_of(struct cli *cli, const struct wire_mirror_partiti
                                       " before they were copied (resume clears this)",
                                       p->skipped_to));
     }
+    if (p->problem.len == 0 && p->kept_below > 0) {
+        return slice_str(
+            arena_printf(&cli->arena,
+                         "it keeps growing, because some records below %" PRId64
+                         " were never mirrored (export them, then alter --accept-loss)",
+                         p->kept_below));
+    }
     return p->problem;
 }
 

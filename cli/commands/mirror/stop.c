@@ -53,16 +53,16 @@ static bool is_among(const struct slice *ids, int32_t count, struct slice id)
 
 /* Drops the skips of groups that keep their offsets here, and returns how many are left. A
  * promotion lets a group skip records only if it is to be reset. */
-static int32_t check_skips(struct cli *cli, const MIRROR_STATUS *status,
+static int32_t check_skips(struct cli *cli, struct wire_mirror_skip *skips, int32_t listed,
                            struct wire_alter_mirror_request *r)
 {
     int32_t count = 0;
-    for (int32_t i = 0; i < status->skips_count; i++) {
-        struct wire_mirror_skip skip = status->skips[i];
+    for (int32_t i = 0; i < listed; i++) {
+        struct wire_mirror_skip skip = skips[i];
         if (is_among(r->kept_groups, r->kept_groups_count, skip.group_id)) {
             continue;
         }
-        status->skips[count++] = skip;
+        skips[count++] = skip;
         if (!is_among(r->reset_groups, r->reset_groups_count, skip.group_id)) {
             r->reset_groups = GROW(&cli->arena, r->reset_groups, r->reset_groups_count);
             r->reset_groups[r->reset_groups_count++] = skip.group_id;
@@ -73,7 +73,7 @@ static int32_t check_skips(struct cli *cli, const MIRROR_STATUS *status,
             cli,
             "groups such as %.*s would skip records of %.*s that this cluster lacks: let them "
             "catch up at the source, or add --accept-loss",
-            SLICE_ARG(status->skips[0].group_id), SLICE_ARG(status->skips[0].topic));
+            SLICE_ARG(skips[0].group_id), SLICE_ARG(skips[0].topic));
     }
     return count;
 }
@@ -236,7 +236,10 @@ static void stop(struct cli *cli, struct wire_alter_mirror_request *request)
     }
     before = before != NULL ? before : mirror_status(cli, request->name);
     choose_sides(cli, before, request);
-    int32_t skip_count = check_skips(cli, before, request);
+    mirror_check_old_tails(cli, before);
+    struct wire_mirror_skip *skips = is_failover ? before->skips : before->promotion_skips;
+    int32_t skip_count = check_skips(
+        cli, skips, is_failover ? before->skips_count : before->promotion_skips_count, request);
     if (!is_failover && before->state < METADATA_MIRROR_PROMOTING) {
         check_topics(cli, before);
     }
@@ -253,7 +256,7 @@ static void stop(struct cli *cli, struct wire_alter_mirror_request *request)
     MIRROR_FIELD(&report, "differs here", "differences",
                  mirror_texts(before->differences, before->differences_count));
     add_ends(&report, status, request->margin);
-    mirror_report_skips(&report, before->skips, skip_count);
+    mirror_report_skips(&report, skips, skip_count);
     struct table tails;
     mirror_ranges_init(&tails);
     mirror_add_tails(&tails, status);

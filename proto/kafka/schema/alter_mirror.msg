@@ -26,11 +26,11 @@ request 0 flexible 0+
         Name string
         TopicId uuid
         SourceTopicId uuid
-        CompleteMs int64
+        CompleteMs int64                     # when the source took over
         ForkOffsets []int64                  # by partition
         JoinOffsets []int64
     Topics []string                          # RECOPY, FREEZE, THAW
-    AcceptLoss bool                          # RESUME, FAILOVER
+    AcceptLoss bool                          # RESUME, FAILOVER; UPDATE gives up the tails
     Margin int64                             # FAILOVER
     AllowActiveGroups bool                   # PROMOTE
     KeptGroups []string                      # both

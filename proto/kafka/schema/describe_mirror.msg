@@ -55,6 +55,7 @@ response 0 flexible 0+
             Lag int64 default -1
             CheckpointOffset int64 default -1    # transactions that ended below it are whole
             Problem string nullable default null
+            KeptBelow int64 tag 0            # a tail below it holds back the log start; 0: none
         CompleteMs int64 tag 0 default -1    # unless covered: its last checkpoint
         Problem string nullable tag 1 default null   # coordinator: why it is not covered
         Groups []string tag 2                # coordinator, unless covered: those that read it
@@ -76,10 +77,16 @@ response 0 flexible 0+
         GroupId string
         HasMembers bool
     LateRecords int64                        # stopped: offsets at the source beyond the end offsets
-    Skips []struct tag 0 as MirrorSkip       # a stop would move these groups past unread records
+    Skips []struct tag 0 as MirrorSkip       # a failover would move these groups past unread records
         GroupId string
         Topic string
         Partition int32
         FirstOffset int64
         LastOffset int64
     Differences []string tag 1               # as in ProbeMirror
+    PromotionSkips []struct tag 2 as MirrorSkip   # and a promotion these
+        GroupId string
+        Topic string
+        Partition int32
+        FirstOffset int64
+        LastOffset int64

@@ -16,6 +16,14 @@ request 0 flexible 0+
         ReplicationFactor int32 default -1
         CopiesAcls int8 default -1
         OwnRetention int8 default -1
+    Logs []struct tag 0 as MirrorLog         # of a reverse: ours, to be compared with the source's
+        Topic string
+        Partition int32
+        StartOffset int64
+        EndOffset int64
+        IsCompacted bool
+        # The header of the last batch that both should have, as a mirror stores it; or empty.
+        LastBatch bytes
 
 response 0 flexible 0+
     ErrorCode int16
@@ -53,3 +61,4 @@ response 0 flexible 0+
         ForkOffsets []int64
         JoinOffsets []int64
     Differences []string tag 0               # what would be less durable, or guarded otherwise, here
+    Failures []int32 tag 1                   # for each of Logs: enum metadata_mirror_failure

@@ -25,6 +25,7 @@ request 0 flexible 0+
             Metadata string
             IsMirrored bool                  # it must not replace an offset that a client committed
             IsSubscribed bool
+            IsLocalShare bool tag 0
 
 response 0 flexible 0+
     ErrorCode int16
@@ -53,5 +54,6 @@ response 0 flexible 0+
             Partition int32
             Offset int64                     # -1: of a share group
             Metadata string
-            IsMirrored bool                  # a mirror has committed it
+            IsMirrored bool                  # no client has committed it to the copy
             IsSubscribed bool                # by a member here
+            IsLocalShare bool tag 0          # of a share group that has had members here

@@ -376,6 +376,34 @@ START_TEST(a_reverse_keeps_a_tail_or_fails)
 }
 END_TEST
 
+START_TEST(only_a_tail_that_is_given_up_is_deleted)
+{
+    static const struct {
+        int64_t tail_end;
+        int64_t earlier_tail_end;
+        bool is_given_up;
+        int64_t start;
+    } cases[] = {{5, 0, false, 15}, {8, 0, false, 5}, {8, 0, true, 15}, {5, 3, false, 0}};
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        begin(20);
+        copy.facts.topic.source_topic_id.hi = 1;
+        copy.facts.partition.fork_offset = 5;
+        copy.facts.partition.join_offset = 10;
+        copy.facts.partition.tail_end_offset = cases[i].tail_end;
+        copy.facts.partition.earlier_tail_end = cases[i].earlier_tail_end;
+        copy.facts.partition.is_tail_given_up = cases[i].is_given_up;
+        copy.facts.lacks_space = true; /* so that it follows at once */
+        source_start = 15;
+        respond(20);
+        ck_assert_int_eq(copy.wanted_start, cases[i].start);
+        source_start = 50;
+        connect_again(50);
+        expect(cases[i].start < 15 ? METADATA_MIRROR_TAIL_IN_THE_WAY : METADATA_MIRROR_NO_FAILURE,
+               20);
+    }
+}
+END_TEST
+
 UNIT_MAIN("mirror_copy", a_source_that_has_truncated_and_grown_again_fails,
           a_lower_high_watermark_is_no_truncation, only_a_lasting_doubt_fails,
           a_last_batch_that_is_gone_is_counted_only_under_compaction,
@@ -388,4 +416,4 @@ UNIT_MAIN("mirror_copy", a_source_that_has_truncated_and_grown_again_fails,
           a_deletion_waits_for_a_later_checkpoint_or_an_hour,
           that_hour_does_not_pass_while_the_source_is_away,
           a_gap_is_passed_only_if_it_can_hide_no_tombstone_or_marker,
-          a_reverse_keeps_a_tail_or_fails)
+          a_reverse_keeps_a_tail_or_fails, only_a_tail_that_is_given_up_is_deleted)

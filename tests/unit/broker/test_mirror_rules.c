@@ -76,7 +76,7 @@ static void put_offset(struct mirror_groups *groups, int64_t offset, bool is_mir
     if (offset != NONE) {
         mirror_groups_put(groups, mirror_groups_add(groups, slice_str("g")),
                           (struct mirror_offset){slice_str("orders"), 0, offset, SLICE_NULL,
-                                                 is_mirrored, is_subscribed});
+                                                 is_mirrored, is_subscribed, false});
     }
 }
 
@@ -201,43 +201,6 @@ START_TEST(an_offset_advances_only_with_a_checkpoint)
 }
 END_TEST
 
-START_TEST(a_reverse_replaces_only_offsets_from_before_the_move)
-{
-    enum { FORK = 60, AFTER_FAILOVER = 70, THEIRS = 30 };
-    static const struct {
-        int64_t join;
-        int64_t ours;
-        bool is_covered;
-        bool is_kept;
-    } cases[] = {{FORK, 20, false, false},
-                 {FORK, THEIRS, false, false},
-                 {FORK, 40, false, true},
-                 {FORK, 20, true, true},
-                 {AFTER_FAILOVER, 65, false, false},
-                 {AFTER_FAILOVER, 71, false, true}};
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        struct metadata_mirrored_partition p = metadata_mirrored_partition_new(topic_id, 0);
-        struct mirror_groups out = {0};
-        p.fork_offset = FORK;
-        p.join_offset = cases[i].join;
-        set_up(METADATA_MIRROR_MIRRORING);
-        replay(
-            (struct metadata_record){METADATA_RECORD_MIRRORED_PARTITION, .mirrored_partition = p});
-        set_covered(cases[i].is_covered);
-        look();
-        struct mirror_survey *s = survey_with(THEIRS);
-        put_offset(&view->groups, cases[i].ours, false, false);
-        const struct mirror_group *group = mirror_groups_add(&view->groups, slice_str("g"));
-        ck_assert(is_reached(s));
-        mirror_offsets_plan(view, s, s, &out);
-        ck_assert_msg((out.by_id.count == 0) == cases[i].is_kept, "case %zu", i);
-        ck_assert_msg(mirror_group_is_contested(view, group, s) == cases[i].is_kept, "case %zu", i);
-        mirror_groups_fini(&out);
-        mirror_survey_free(s);
-    }
-}
-END_TEST
-
 START_TEST(each_delay_has_a_limit)
 {
     static const int64_t limits_ms[] = {[MIRROR_LAGS] = MIRROR_STALLED_WAIT_MS,
@@ -277,24 +240,24 @@ START_TEST(a_lag_that_shrinks_is_awaited)
 }
 END_TEST
 
-START_TEST(an_offset_is_raised_only_past_what_both_sites_have_deleted)
+START_TEST(a_checkpoint_stores_what_the_source_has_deleted)
 {
-    static const struct {
-        int64_t their_start;
-        int64_t committed;
-    } cases[] = {{NONE, 1}, {0, 1}, {START - 1, START - 1}, {START, START}, {END, START}};
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+    static const int64_t their_starts[] = {NONE, 0, START - 1, START, END};
+    for (size_t i = 0; i < ARRAY_LEN(their_starts); i++) {
         set_up(METADATA_MIRROR_MIRRORING);
         struct mirror_survey *s = survey_with(1);
         struct mirror_source_topic *topic = map_get(&s->topics, slice_str("orders"));
         struct mirror_groups out = {0};
         struct wire_mirror_skip skip;
-        topic->partitions->log_start = cases[i].their_start;
+        topic->partitions->log_start = their_starts[i];
         ck_assert(is_reached(s));
         mirror_offsets_plan(view, s, s, &out);
         const struct mirror_offset *o = mirror_groups_get(&out, slice_str("g"), topic->name, 0);
-        ck_assert_int_eq(o->offset, cases[i].committed);
-        ck_assert(mirror_offset_skips(view, NULL, o, &skip) == (cases[i].their_start < START));
+        const struct mirror_offset *floor = mirror_groups_get(
+            &out, mirror_checkpoint_group(view->mirror, &out.arena), topic->name, 0);
+        int64_t start = mirror_source_start(view, NULL, floor, topic->name, 0);
+        ck_assert_int_eq(o->offset, 1);
+        ck_assert(mirror_offset_skips(view, start, o, &skip) == (their_starts[i] < START));
         mirror_groups_fini(&out);
         mirror_survey_free(s);
     }
@@ -416,8 +379,7 @@ END_TEST
 UNIT_MAIN("mirror_rules", an_exclusion_that_is_too_costly_selects_nothing_and_is_a_flaw,
           each_obstacle_holds_back_a_checkpoint_or_a_promotion,
           a_survey_from_before_a_skip_does_not_cover_the_topic,
-          an_offset_advances_only_with_a_checkpoint,
-          a_reverse_replaces_only_offsets_from_before_the_move, each_delay_has_a_limit,
-          a_lag_that_shrinks_is_awaited, an_offset_is_raised_only_past_what_both_sites_have_deleted,
+          an_offset_advances_only_with_a_checkpoint, each_delay_has_a_limit,
+          a_lag_that_shrinks_is_awaited, a_checkpoint_stores_what_the_source_has_deleted,
           a_setting_is_brought_into_range_and_is_never_weaker_without_a_word,
           copied_acls_allow_no_more_than_the_source_and_spare_local_topics)

@@ -99,6 +99,10 @@ START_TEST(what_a_new_checkpoint_leaves_out_is_named)
            "2 partitions before they were copied, such as a-1 below offset 42");
 
     init(METADATA_MIRROR_MIRRORING);
+    partitions[1][0].kept_below = 42;
+    expect(HEALTH_WARNING, NULL, "never mirrored, such as b-0");
+
+    init(METADATA_MIRROR_MIRRORING);
     static struct wire_describe_mirror_response_omitted omitted;
     omitted.name = slice_str("c");
     omitted.reason = slice_str("it exists");

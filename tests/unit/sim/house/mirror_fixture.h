@@ -99,8 +99,8 @@ static inline void command(enum site site, enum wire_mirror_action action)
 }
 
 /* It is a reverse if the other site has a mirror. -1: that option is not given. */
-static inline const struct wire_probe_mirror_response *
-probe_source(enum site site, int64_t rate_bytes, int8_t own_retention)
+static inline struct wire_probe_mirror_request probe_for(enum site site, int64_t rate_bytes,
+                                                         int8_t own_retention)
 {
     struct wire_probe_mirror_request probe = {.name = slice_str(MIRROR),
                                               .is_reverse = mirror_at(other(site)) != NULL,
@@ -110,6 +110,13 @@ probe_source(enum site site, int64_t rate_bytes, int8_t own_retention)
     probe.options.checkpoint_interval_ms = CHECKPOINT_MS;
     probe.options.rate_bytes = rate_bytes;
     probe.options.own_retention = own_retention;
+    return probe;
+}
+
+static inline const struct wire_probe_mirror_response *
+probe_source(enum site site, int64_t rate_bytes, int8_t own_retention)
+{
+    struct wire_probe_mirror_request probe = probe_for(site, rate_bytes, own_retention);
     return call(site, WIRE_API_PROBE_MIRROR, 0, &probe);
 }
 

@@ -271,6 +271,7 @@ static inline void sites_init(void)
                                    "log.retention.check.interval.ms=5000\n"
                                    "offsets.topic.num.partitions=2\n"
                                    "transaction.state.log.num.partitions=1\n"
+                                   "share.coordinator.state.topic.num.partitions=1\n"
                                    "log.cleaner.backoff.ms=1000\n"
                                    "log.cleaner.io.buffer.size=16384\n"
                                    "log.cleaner.min.cleanable.ratio=0.01\n";

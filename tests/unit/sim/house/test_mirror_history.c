@@ -11,8 +11,9 @@
 #define SCRATCH "scratch" /* a topic that the load does not use */
 #define AUDIT "audit"     /* a group that is behind in `out` */
 #define BOTH "both"       /* a group that commits at both sites */
+#define QUEUE "queue"     /* a share group of `table` */
 
-enum { SOURCE_TIMEOUT_MS = 45000, NOT_GIVEN = -1 };
+enum { SOURCE_TIMEOUT_MS = 45000, RETENTION_CHECK_MS = 5000, NOT_GIVEN = -1 };
 
 static struct prng prng;
 static enum site active = PRIMARY;
@@ -41,6 +42,49 @@ static void commit_offset(enum site site, const char *group, enum part part, int
     request.topics = &topic;
     request.topics_count = 1;
     call(site, WIRE_API_OFFSET_COMMIT, 8, &request);
+}
+
+static void set_queue_start(enum site site, int64_t offset)
+{
+    struct wire_alter_share_group_offsets_request_topics_partitions partition = {.start_offset =
+                                                                                     offset};
+    struct wire_alter_share_group_offsets_request_topics topic = {.topic_name =
+                                                                      slice_str(parts[TABLE].topic),
+                                                                  .partitions = &partition,
+                                                                  .partitions_count = 1};
+    call(site, WIRE_API_ALTER_SHARE_GROUP_OFFSETS, 0,
+         &(struct wire_alter_share_group_offsets_request){
+             .group_id = slice_str(QUEUE), .topics = &topic, .topics_count = 1});
+}
+
+static int64_t queue_start(enum site site)
+{
+    struct wire_describe_share_group_offsets_request_groups group = {.group_id = slice_str(QUEUE),
+                                                                     .topics_count = -1};
+    const struct wire_describe_share_group_offsets_response *r = call(
+        site, WIRE_API_DESCRIBE_SHARE_GROUP_OFFSETS, 0,
+        &(struct wire_describe_share_group_offsets_request){.groups = &group, .groups_count = 1});
+    return r->groups->topics_count == 0 ? -1 : r->groups->topics->partitions->start_offset;
+}
+
+static void join_and_leave_queue(enum site site)
+{
+    struct slice topic = slice_str(parts[TABLE].topic);
+    struct wire_share_group_heartbeat_request request = {.group_id = slice_str(QUEUE),
+                                                         .member_id = slice_str("worker"),
+                                                         .subscribed_topic_names = &topic,
+                                                         .subscribed_topic_names_count = 1};
+    call(site, WIRE_API_SHARE_GROUP_HEARTBEAT, 1, &request);
+    request.member_epoch = -1;
+    call(site, WIRE_API_SHARE_GROUP_HEARTBEAT, 1, &request);
+}
+
+static void give_up_tails(void)
+{
+    struct wire_alter_mirror_request request = request_for(WIRE_MIRROR_UPDATE);
+    request.accept_loss = true;
+    call(standby, WIRE_API_ALTER_MIRROR, 0, &request);
+    await_checkpoint(standby);
 }
 
 /* Nobody authenticates, so only the controllers have that principal as a super user. */
@@ -139,15 +183,16 @@ static void choose_for(struct stop *stop, size_t reader)
     for (int32_t i = 0; i < s->contested_groups_count; i++) {
         is_contested |= slice_eq_str(s->contested_groups[i].group_id, id);
     }
-    for (int32_t i = 0; i < s->skips_count; i++) {
-        if (!slice_eq_str(s->skips[i].group_id, id)) {
+    const struct wire_mirror_skip *listed = is_failover ? s->skips : s->promotion_skips;
+    for (int32_t i = 0; i < (is_failover ? s->skips_count : s->promotion_skips_count); i++) {
+        if (!slice_eq_str(listed[i].group_id, id)) {
             continue;
         }
         /* A failover has given the group an offset in each partition of its topic. */
-        enum part skipped = (enum part)((int32_t)part + s->skips[i].partition);
+        enum part skipped = (enum part)((int32_t)part + listed[i].partition);
         EXPECT(start_of(standby, skipped) > start_of(active, skipped),
                "a group is said to skip what both sites lack (%s)", id);
-        accepted = skipped == part ? s->skips[i].last_offset + 1 : accepted;
+        accepted = skipped == part ? listed[i].last_offset + 1 : accepted;
         skips = true;
     }
     EXPECT(is_contested == (reader == BOTH_READER && local_offset >= 0),
@@ -198,9 +243,6 @@ static void stop_mirror(enum wire_mirror_action action)
     expect_positions(&stop);
     expect_ledger(standby);
     set_sites_cut(false);
-    for (enum site site = PRIMARY; local_offset >= 0 && site < SITES; site++) {
-        commit_offset(site, BOTH, TABLE, 0); /* it consumes at one site again */
-    }
     local_offset = -1;
     active = standby;
     standby = other(active);
@@ -244,6 +286,54 @@ static bool find_log(const struct wire_probe_mirror_response *probed, enum part 
     return log->fork_offset >= 0;
 }
 
+static bool keep_batch(void *arg, const struct store_batch *stored)
+{
+    struct store_room room = {buf_extend(arg, stored->size), stored->size};
+    EXPECT(store_file_pread(stored->file, room, stored->position) == ERR_NONE,
+           "a replica cannot be read");
+    return false;
+}
+
+/* As the dry run finds out. */
+static bool would_fail(enum part part, const struct metadata_reversed_log *log)
+{
+    struct wire_probe_mirror_request probe =
+        probe_for(standby, NOT_GIVEN, (int8_t)log->has_own_retention);
+    struct wire_mirror_log ours = {slice_str(parts[part].topic),
+                                   parts[part].index,
+                                   log->start,
+                                   log->end,
+                                   log->is_compacted,
+                                   slice_str("")};
+    int64_t offset = min_i64(log->end, log->fork_offset) - 1;
+    struct buf bytes = {0};
+    struct wire_batch batch;
+    sim_disk_observe(broker(standby, 1)->disk, true);
+    EXPECT(offset < log->start ||
+               store_log_scan(log_of(standby, part, 1), offset, keep_batch, &bytes) == ERR_NONE,
+           "a replica cannot be read");
+    sim_disk_observe(broker(standby, 1)->disk, false);
+    if (wire_batch_parse(buf_slice(&bytes), &batch) == ERR_NONE && batch.base_offset <= offset) {
+        wire_batch_stamp_producer(bytes.data, wire_mirrored_producer(batch.producer_id));
+        ours.last_batch = slice_of(bytes.data, WIRE_BATCH_HEADER);
+    }
+    probe.logs = &ours;
+    probe.logs_count = 1;
+    const struct wire_probe_mirror_response *r = call(standby, WIRE_API_PROBE_MIRROR, 0, &probe);
+    buf_fini(&bytes);
+    EXPECT(r->failures[0] != METADATA_MIRROR_DIVERGED, "a dry run finds equal records different");
+    return r->failures[0] != METADATA_MIRROR_NO_FAILURE;
+}
+
+static void expect_only_local_offset_kept(void)
+{
+    int64_t ours = committed_offset(standby, BOTH, TABLE);
+    EXPECT(local_offset < 0 || ours == local_offset,
+           "the mirror overwrites what a group has committed here");
+    EXPECT(local_offset >= 0 || ours == committed_offset(active, BOTH, TABLE),
+           "an offset from before the move stays");
+}
+
 /* The operator deletes a topic that would fail, and accepts what the dry run lists as deleted. */
 static void reverse(int8_t own_retention)
 {
@@ -254,7 +344,7 @@ static void reverse(int8_t own_retention)
         if (!find_log(probe_source(standby, NOT_GIVEN, own_retention), part, &log)) {
             continue;
         }
-        if (metadata_reverse_failure(&log) != METADATA_MIRROR_NO_FAILURE) {
+        if (would_fail(part, &log)) {
             delete_topic(standby, parts[part].topic);
             run_ms(ROUND_MS);
         } else if (!has_own_retention[standby]) {
@@ -267,6 +357,7 @@ static void reverse(int8_t own_retention)
         await_checkpoint(standby);
     }
     expect_no_failure_but(standby, PARTS);
+    expect_only_local_offset_kept();
     expect_ledger(standby);
     expect_ledger(active);
 }
@@ -298,12 +389,16 @@ static void set_own_retention(void)
     has_own_retention[standby] = true;
 }
 
+/* During a pause, a group goes back to records that only the source has. */
 static void the_standby_keeps_less(void)
 {
     set_own_retention();
-    commit_offset(active, AUDIT, OUT_0, start_of(active, OUT_0));
+    commit_offset(active, AUDIT, OUT_0, end_of(active, OUT_0, 1));
     await_checkpoint(standby);
     expire_output(standby);
+    command(standby, WIRE_MIRROR_PAUSE);
+    run_ms(ROUND_MS);
+    commit_offset(active, AUDIT, OUT_0, start_of(active, OUT_0));
     stop_mirror(WIRE_MIRROR_PROMOTE);
     reverse(NOT_GIVEN);
 }
@@ -322,9 +417,85 @@ static void a_group_commits_at_both_sites(void)
     commit_offset(standby, BOTH, TABLE, local_offset);
     commit_offset(active, BOTH, TABLE, end - 1);
     await_checkpoint(standby);
-    EXPECT(committed_offset(standby, BOTH, TABLE) == local_offset,
-           "the mirror overwrites what a group has committed here");
+    expect_only_local_offset_kept();
+    promote_or_fail_over();
+    local_offset = 2; /* it goes on at the old site, behind the new one */
+    commit_offset(standby, BOTH, TABLE, local_offset);
+    commit_offset(active, BOTH, TABLE, end);
+    reverse(NOT_GIVEN);
     change_direction();
+}
+
+static void a_share_group_consumes_at_both_sites(void)
+{
+    struct slice id = slice_str(QUEUE);
+    set_queue_start(active, 1);
+    join_and_leave_queue(active);
+    change_direction();
+    set_queue_start(active, 2);
+    await_checkpoint(standby);
+    EXPECT(queue_start(standby) == 2, "a share group from before the move is not copied");
+    join_and_leave_queue(standby);
+    set_queue_start(active, 3);
+    await_checkpoint(standby);
+    EXPECT(queue_start(standby) == 2, "the mirror moves a share group that has consumed here");
+    call(standby, WIRE_API_DELETE_GROUPS, 2,
+         &(struct wire_delete_groups_request){.groups_names = &id, .groups_names_count = 1});
+    await_checkpoint(standby);
+    EXPECT(queue_start(standby) == 3, "a share group that was deleted here is not copied again");
+}
+
+static void expire_output_on_a_full_disk(void)
+{
+    command(standby, WIRE_MIRROR_PAUSE);
+    configure(standby, OUT_0, "retention.ms", "1");
+    set_free_space(standby, 0);
+    run_ms(3 * (int64_t)RETENTION_CHECK_MS);
+    configure(standby, OUT_0, "retention.ms", "-1");
+    set_free_space(standby, UINT32_MAX);
+    command(standby, WIRE_MIRROR_RESUME);
+}
+
+/* The tail outlasts the source's deletions, a full disk, and further changes of direction. */
+static void the_source_deletes_past_a_tail(void)
+{
+    await_checkpoint(standby);
+    set_sites_cut(true);
+    run_load(2, false);
+    stop_mirror(WIRE_MIRROR_FAILOVER);
+    reverse(0);
+    int64_t tail = record_of(standby, OUT_0).fork_offset;
+    int64_t end = end_of(active, OUT_0, 1);
+    delete_records(active, OUT_0, end);
+    for (enum part part = OUT_0; part <= OUT_1; part++) {
+        waive(standby, part, 0, record_of(standby, part).fork_offset);
+    }
+    run_ms(3 * (int64_t)CHECKPOINT_MS);
+    expire_output_on_a_full_disk();
+    for (int i = 0; i < 2; i++) {
+        await_checkpoint(standby);
+        stop_mirror(WIRE_MIRROR_PROMOTE);
+        reverse(0);
+    }
+    EXPECT(start_of(standby, OUT_0) <= tail, "a later reverse deletes a tail");
+    give_up_tails();
+    UNTIL(start_of(standby, OUT_0) == end)
+}
+
+/* The new coordinator has never read the source, and must not report that the group skips. */
+static void both_sites_delete_past_an_idle_group(void)
+{
+    int64_t end = end_of(active, OUT_0, 1);
+    commit_offset(active, AUDIT, OUT_0, start_of(active, OUT_0));
+    delete_records(active, OUT_0, end);
+    waive(standby, OUT_0, 0, end);
+    UNTIL(start_of(standby, OUT_0) == end)
+    set_sites_cut(true);
+    run_ms(CHECKPOINT_MS);
+    restart_brokers(standby);
+    run_ms(3 * (int64_t)SESSION_MS);
+    stop_mirror(WIRE_MIRROR_FAILOVER);
+    reverse(NOT_GIVEN);
 }
 
 /* The application purges its input while an open transaction holds the checkpoint back. */
@@ -405,12 +576,16 @@ static struct trouble {
     {the_standby_keeps_less, false},
     {the_new_site_deletes_before_the_reverse, false},
     {a_group_commits_at_both_sites, false},
+    {a_share_group_consumes_at_both_sites, false},
+    {the_source_deletes_past_a_tail, false},
+    {both_sites_delete_past_an_idle_group, true},
     {the_failover_comes_hours_later, true},
     {a_topic_is_denied_and_then_deleted, false},
     {the_standby_is_full, true},
 };
 
-START_TEST(no_change_of_direction_loses_what_the_operator_has_not_given_up)
+/* The seed divides the troubles between two histories. */
+static void run_history(size_t half)
 {
     begin_mirror();
     enable_authorizers();
@@ -419,17 +594,36 @@ START_TEST(no_change_of_direction_loses_what_the_operator_has_not_given_up)
     commit_offset(active, AUDIT, OUT_0, 0);
     commit_offset(active, BOTH, TABLE, 0);
     await_checkpoint(standby);
-    for (size_t left = ARRAY_LEN(troubles); left > 0; left--) {
-        struct trouble *next = &troubles[prng_next(&prng) % left];
+    for (size_t left = ARRAY_LEN(troubles); left > 1; left--) {
+        struct trouble *drawn = &troubles[prng_next(&prng) % left];
+        struct trouble last = troubles[left - 1];
+        troubles[left - 1] = *drawn;
+        *drawn = last;
+    }
+    for (size_t i = half; i < ARRAY_LEN(troubles); i += 2) {
+        const struct trouble *next = &troubles[i];
         if (next->needs_source_retention && has_own_retention[standby]) {
             promote_or_fail_over();
             reverse(0);
         }
+        if (next->needs_source_retention) {
+            give_up_tails();
+        }
         next->run();
-        *next = troubles[left - 1];
     }
     sites_fini();
 }
+
+START_TEST(first_history)
+{
+    run_history(0);
+}
 END_TEST
 
-UNIT_MAIN("mirror_history", no_change_of_direction_loses_what_the_operator_has_not_given_up)
+START_TEST(second_history)
+{
+    run_history(1);
+}
+END_TEST
+
+UNIT_MAIN("mirror_history", first_history, second_history)
