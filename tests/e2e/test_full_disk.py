@@ -548,6 +548,28 @@ def the_balancer_relieves_a_disk_before_it_is_full() -> None:
 
 
 @case
+def a_rebalance_sends_nothing_to_a_nearly_full_disk() -> None:
+    with Site("rebalance") as site:
+        disk = site.disk("ext4")
+        first = site.node(1, "broker,controller", log_dirs=site.disk("xfs").path + "/data")
+        second = site.node(2, "broker", log_dirs=disk.path + "/data")
+        first.wait_until_ready()
+        second.wait_until_ready()
+        first.craft("topic", "create", "t", "--assignment", "1,1")
+
+        def plan() -> str:
+            return subprocess.check_output(
+                [f"{BIN}/craft", "rebalance", "plan", "-b", f"127.0.0.1:{first.port}"],
+                stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S)
+        wait_for(lambda: "1 partitions change" in plan(), PATIENCE_S, "broker 2 would get one")
+        with open(disk.filler, "wb") as filler:
+            usage = shutil.disk_usage(disk.path)
+            os.posix_fallocate(filler.fileno(), 0, usage.free - usage.total // 25)
+        wait_for(lambda: "broker 2 may get less" in (said := plan()) and "nothing moves" in said,
+                 PATIENCE_S, "broker 2 gets none, and the plan says why")
+
+
+@case
 def copied_segments_leave_a_full_disk_early() -> None:
     with Site("tiered") as site:
         disk = site.disk("ext4")
