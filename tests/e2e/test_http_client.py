@@ -17,7 +17,7 @@ from pathlib import Path
 
 from cli_lib import craft
 from guarded import MODULES, Guarded
-from issuer import ISSUER, KEYS, TRUSTED, Tokens, make_keys
+from issuer import ISSUER, KEYS, TRUSTED, Tokens, make_keys, openssl
 from lib import BIN, DIR, Skip, case, free_port, main
 from registry import Proxy
 
@@ -168,6 +168,16 @@ def an_ipv6_address_matches_its_certificate() -> None:
     needs_ipv6()
     with broker("ipv6") as node:
         authenticate(node, Issuer("::1", server_tls()).url("[::1]"), trust())
+
+
+@case
+def an_address_in_the_common_name_is_not_enough() -> None:
+    path, tls = f"{DIR}/common-name", ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    openssl("req", "-x509", "-key", f"{KEYS}.pem", "-subj", "/CN=127.0.0.1", "-out", path)
+    tls.load_cert_chain(path, f"{KEYS}.pem")
+    with broker("address") as node:
+        said = failure(node, Issuer(tls=tls).url(), f'ssl.truststore.location="{path}"')
+        assert "IP address mismatch" in said, said
 
 
 @case

@@ -1,6 +1,7 @@
 /* Blocking requests by libcurl; see http_client.h and http_rest.h. */
 #include "net/http/http_client.h"
 
+#include <openssl/http.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
@@ -47,10 +48,32 @@ static bool starts_with(const char *text, const char *prefix)
 
 /* ---- the connection ---- */
 
+static bool checks_host(const struct transfer *t)
+{
+    const char *algorithm = t->tls.values[TLS_ENDPOINT_IDENTIFICATION];
+    return algorithm == NULL || *algorithm != '\0';
+}
+
+/* An IP address must be an alternative name of the certificate; libcurl also takes its CN. */
+static void expect_address(const char *url, SSL_CTX *context)
+{
+    char *host = NULL;
+    if (OSSL_parse_url(url, NULL, NULL, &host, NULL, NULL, NULL, NULL, NULL) == 1) {
+        host[strcspn(host, "]")] = '\0';
+        /* This fails, and changes nothing, for a name. */
+        (void)X509_VERIFY_PARAM_set1_ip_asc(SSL_CTX_get0_param(context), host + (*host == '['));
+        OPENSSL_free(host);
+    }
+}
+
 static CURLcode on_tls_context(CURL *easy, void *context, void *arg)
 {
     (void)easy;
     struct transfer *t = arg;
+    bool may_be_proxy = t->proxy != NULL && starts_with(t->proxy, "https://");
+    if (checks_host(t) && !may_be_proxy) {
+        expect_address(t->from.url, context);
+    }
     return tls_context_adopt(context, &t->tls, &t->problem) == ERR_NONE ? CURLE_OK
                                                                         : CURLE_SSL_CERTPROBLEM;
 }
@@ -70,8 +93,7 @@ static bool set_tls(struct transfer *t)
     for (int i = 0; i < TLS_SETTING_COUNT; i++) {
         t->tls.values[i] = (char *)issuer_tls_setting((void *)t->from.tls, tls_setting_names[i]);
     }
-    const char *algorithm = t->tls.values[TLS_ENDPOINT_IDENTIFICATION];
-    SET(SSL_VERIFYHOST, algorithm != NULL && *algorithm == '\0' ? 0L : 2L);
+    SET(SSL_VERIFYHOST, checks_host(t) ? 2L : 0L);
     SET(CAINFO, (const char *)NULL);
     SET(CAPATH, (const char *)NULL);
     SET(SSL_CTX_FUNCTION, on_tls_context);
