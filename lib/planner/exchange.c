@@ -125,11 +125,14 @@ static bool exchange(struct mover *m, const struct pair *pair)
         }
         /* Only a topic's remainder can be exchanged for a replica of another topic. */
         bool is_remainder = mover_topic_gap(m, back(pair, MOVE_REPLICAS), returned) > 0;
+        const struct move_shelf *siblings = &mover_topic(m, part)->movable;
+        int64_t gain_max = m->sizes[siblings->ranks[siblings->count - 1]] - part->bytes;
+        bool may_gain = pair->measure != MOVE_BYTES || gain_max > part->bytes / COPIES_PER_GAIN;
         if ((is_remainder && give_for(m, pair, offered, returned)) ||
-            give_for(m, pair, &mover_topic(m, part)->movable, returned)) {
+            (may_gain && give_for(m, pair, siblings, returned))) {
             return true;
         }
-        tries += is_remainder;
+        tries += is_remainder || may_gain;
     }
     return false;
 }

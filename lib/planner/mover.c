@@ -106,6 +106,10 @@ void mover_move(struct mover *m, int32_t rank, int32_t at, int32_t to)
 {
     struct move_partition *part = mover_ranked(m, rank);
     mover_count(m, part, at, -1);
+    if (m->plan->frees_no_space) {
+        m->bytes_max[part->target[at]] -= mover_is_new(m, part, part->target[at]) ? 0 : part->bytes;
+        m->bytes_max[to] += mover_is_new(m, part, to) ? 0 : part->bytes;
+    }
     unshelve(&m->shelves[part->target[at]], rank);
     part->target[at] = to;
     mover_count(m, part, at, 1);

@@ -58,6 +58,9 @@ struct move_plan {
     /* Beside each broker; NULL: disks are endless. With them, a target is short of the replicas
      * that no broker can take. */
     const struct move_space *spaces;
+    /* The moves will run without a check of space, so what leaves a broker frees none for what
+     * arrives. A second plan may then use that space. */
+    bool frees_no_space;
     int64_t ignored_bytes; /* a difference up to this is no reason to even out bytes */
 };
 

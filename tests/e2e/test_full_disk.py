@@ -567,6 +567,10 @@ def a_rebalance_sends_nothing_to_a_nearly_full_disk() -> None:
             os.posix_fallocate(filler.fileno(), 0, usage.free - usage.total // 25)
         wait_for(lambda: "broker 2 may get less" in (said := plan()) and "nothing moves" in said,
                  PATIENCE_S, "broker 2 gets none, and the plan says why")
+        drain = subprocess.run([f"{BIN}/craft", "broker", "drain", "1", "-b",
+                                f"127.0.0.1:{first.port}"], capture_output=True, text=True,
+                               timeout=PATIENCE_S)
+        assert "2 partitions leave" in drain.stdout and "short of space" in drain.stderr, drain
 
 
 @case

@@ -189,6 +189,11 @@ static void begin(struct cli *cli, struct parts *moves, const struct survey *sur
     printf("%" PRId32 " partitions leave broker %" PRId32 "; the same with --wait says when it is "
            "empty\n",
            leaving, survey->drained);
+    if (moves->count > leaving) {
+        cli_say(cli,
+                "%" PRId32 " more partitions move to spread their topics, or were already moving",
+                moves->count - leaving);
+    }
 }
 
 static void check(struct cli *cli)

@@ -163,8 +163,9 @@ static bool must_leave(const struct survey *survey, const struct move_partition 
     return move_plan_contains(part->replicas, part->replica_count, survey->drained);
 }
 
-/* A drain moves the broker's replicas, and others only to spread the topics of those. */
-static void limit_to_drain(struct survey *survey)
+/* A drain moves the broker's replicas, and others only to spread the topics of those. If the broker
+ * is down, no such move may delay the repair. */
+static void limit_to_drain(struct survey *survey, bool is_up)
 {
     struct move_partition *parts = survey->plan.partitions;
     int32_t count = survey->plan.partition_count;
@@ -174,12 +175,13 @@ static void limit_to_drain(struct survey *survey)
             topic_moves |= must_leave(survey, &parts[end]) && survey->now[end]->leader_id >= 0;
         }
         for (int32_t i = first; i < end; i++) {
-            bool may_move = topic_moves && !parts[i].is_fixed && survey->now[i]->leader_id >= 0;
+            bool may_move =
+                is_up && topic_moves && !parts[i].is_fixed && survey->now[i]->leader_id >= 0;
             parts[i].is_fixed = !may_move && !must_leave(survey, &parts[i]);
         }
     }
     survey->plan.only_needed = true;
-    survey->plan.spreads_topics = true;
+    survey->plan.spreads_topics = is_up;
 }
 
 static void add_partitions(struct cli *cli, const struct survey_choice *choice,
@@ -309,18 +311,38 @@ void survey_take(struct cli *cli, const struct survey_choice *choice, struct sur
     check_names(cli, choice);
     add_brokers(cli, choice, brokers, &out->plan);
     add_partitions(cli, choice, brokers, moves, out);
-    const struct move_space *spaces = read_sizes(cli, brokers, &out->plan);
+    out->plan.spaces = read_sizes(cli, brokers, &out->plan);
+    out->plan.frees_no_space = true;
     if (choice->drained != SURVEY_NOBODY) {
-        limit_to_drain(out); /* without `spaces`, since every replica needs a broker */
+        const struct wire_describe_cluster_response_brokers *broker =
+            find_broker(brokers, choice->drained);
+        limit_to_drain(out, broker != NULL && !broker->is_fenced);
     } else {
-        out->plan.spaces = spaces;
         name_full(cli, &out->plan);
     }
 }
 
+static bool lacks_replicas(const struct move_plan *plan)
+{
+    for (int32_t i = 0; i < plan->partition_count; i++) {
+        if (plan->partitions[i].target_count < plan->partitions[i].replica_count) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void survey_plan(struct cli *cli, struct survey *survey)
 {
-    if (move_plan_make(&survey->plan, &cli->arena, &cli->why) != ERR_NONE) {
+    struct move_plan *plan = &survey->plan;
+    enum err e = move_plan_make(plan, &cli->arena, &cli->why);
+    if (e == ERR_NONE && lacks_replicas(plan)) { /* a drain must place every replica */
+        cli_say(cli, "the other brokers are short of space, and their disks may fill");
+        plan->spaces = NULL;
+        plan->spreads_topics = false;
+        e = move_plan_make(plan, &cli->arena, &cli->why);
+    }
+    if (e != ERR_NONE) {
         cli_fail_why(cli);
     }
 }

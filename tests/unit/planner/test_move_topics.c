@@ -122,8 +122,10 @@ static struct cost apply(struct fixture *f)
             EXPECT(f, id < f->plan.broker_count && !move_plan_contains(part->target, k, id));
             EXPECT(f, !has(f->full, id) ||
                           move_plan_contains(part->replicas, part->replica_count, id));
+            bool stays = move_plan_contains(part->target, part->target_count, part->replicas[k]);
             f->spaces[id].free_bytes -= part->bytes;
-            f->spaces[part->replicas[k]].free_bytes += part->bytes;
+            f->spaces[part->replicas[k]].free_bytes +=
+                f->plan.frees_no_space && !stays ? 0 : part->bytes;
         }
         cost.copies += move_plan_copies(part);
         cost.changes += move_plan_changes(part);
@@ -246,6 +248,7 @@ static void small_disks_do_not_overflow(struct fixture *f)
     for (int32_t i = 0; i < f->plan.broker_count; i++) {
         f->spaces[i].free_bytes = INT64_C(1) << draw(f, 24, 36);
     }
+    f->plan.frees_no_space = f->seed % 2 == 0;
     apply(f);
     for (int32_t i = 0; i < f->plan.broker_count; i++) {
         EXPECT(f, f->spaces[i].free_bytes >= 0);
