@@ -8,7 +8,7 @@
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
 #include "daemon/own_controller.h"
-#include "daemon/providers.h"
+#include "daemon/settings/providers.h"
 #include "metadata/settings/unsupported.h"
 #include "metadata/settings/topic_rules.h"
 

@@ -7,7 +7,7 @@
 #define BROKER_DYNAMIC_H
 
 #include "broker/broker.h"
-#include "daemon/alter.h"
+#include "daemon/settings/alter.h"
 
 struct daemon_own_controller;
 

@@ -41,7 +41,7 @@
 #include "broker/tiered/tiered.h"
 #include "broker/zookeeper/zookeeper.h"
 #include "daemon/own_controller.h"
-#include "daemon/pages.h"
+#include "daemon/http/pages.h"
 #include "health/probes.h"
 #include "broker/mirroring/mirroring.h"
 

@@ -8,8 +8,8 @@
 #include "broker/broker.h"
 #include "broker/server.h"
 #include "broker/waiting.h"
-#include "daemon/alter.h"
-#include "daemon/metrics.h"
+#include "daemon/settings/alter.h"
+#include "daemon/metrics/metrics.h"
 
 enum broker_phase {
     BROKER_PHASE_NONE,

@@ -9,7 +9,7 @@
 #include "broker/replica/replicas.h"
 #include "daemon/snapshots.h"
 #include "raft/node/follow.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 
 struct broker_observer {
     struct broker *broker;

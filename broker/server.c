@@ -30,7 +30,7 @@
  * the work and logs an error.
  *
  * In builds with CRAFT_VERIFY (build/asan), a sync, a rename over a file or a long read on a
- * broker's main loop aborts the process (may_wait in lib/store/fs.h). The exceptions name
+ * broker's main loop aborts the process (may_wait in lib/store/fs/fs.h). The exceptions name
  * themselves in broker->waits: the first start after a migration, shutdown, and creating the
  * future log of a move. The main loop also renames the segments that retention and
  * compaction replace, a bounded number at a time. */

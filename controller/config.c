@@ -2,7 +2,7 @@
 #include "controller/config.h"
 
 #include "daemon/daemon.h"
-#include "daemon/format_state.h"
+#include "daemon/format/format_state.h"
 
 #include <stdarg.h>
 #include <stdio.h>

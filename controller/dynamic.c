@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "controller/server_struct.h"
-#include "daemon/providers.h"
+#include "daemon/settings/providers.h"
 
 enum { RETRY_MS = 1000 };
 

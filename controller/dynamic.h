@@ -6,7 +6,7 @@
 #ifndef CONTROLLER_DYNAMIC_H
 #define CONTROLLER_DYNAMIC_H
 
-#include "daemon/alter.h"
+#include "daemon/settings/alter.h"
 
 struct controller_server;
 

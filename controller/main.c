@@ -8,7 +8,7 @@
 #include "daemon/daemon.h"
 #include "metadata/metadata.h"
 #include "net/net.h"
-#include "daemon/format_state.h"
+#include "daemon/format/format_state.h"
 #include "migrate/rolling_format.h"
 
 /* A process that is both is a broker with a controller beside it. */

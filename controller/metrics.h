@@ -1,10 +1,10 @@
 /* What a controller tells Prometheus. What all nodes tell is
- * daemon/metrics.h. */
+ * daemon/metrics/metrics.h. */
 #ifndef CONTROLLER_METRICS_H
 #define CONTROLLER_METRICS_H
 
 #include "daemon/isr_log.h"
-#include "daemon/metrics.h"
+#include "daemon/metrics/metrics.h"
 
 struct controller_server;
 struct node_batch;

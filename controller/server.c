@@ -12,7 +12,7 @@
 #include "raft/node/change.h"
 #include "raft/node/scrub.h"
 #include "raft/node/space.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 #include "metadata/settings/topic_rules.h"
 
 /* ---- the log, as the controller sees it ---- */

@@ -1,7 +1,7 @@
 /* See stored_copy.h. */
 #include "controller/stored_copy.h"
 
-#include "daemon/format.h"
+#include "daemon/format/format.h"
 #include "daemon/migration.h"
 #include "metadata/image/load.h"
 

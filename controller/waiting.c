@@ -7,10 +7,10 @@
 #include "controller/peer_probe.h"
 #include "controller/stored_copy.h"
 #include "daemon/daemon.h"
-#include "daemon/format_state.h"
-#include "daemon/front.h"
+#include "daemon/format/format_state.h"
+#include "daemon/front/front.h"
 #include "daemon/migration.h"
-#include "daemon/pages.h"
+#include "daemon/http/pages.h"
 
 #define CLUSTER_SETTING "craft.migration.cluster.id"
 

@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "daemon/jvm_options.h"
-#include "daemon/providers.h"
+#include "daemon/settings/jvm_options.h"
+#include "daemon/settings/providers.h"
 #include "metadata/settings/file.h"
 #include "metadata/settings/rows.h"
 #include "store/store.h"

@@ -4,7 +4,7 @@
  * credentials, and therefore the same principals. */
 #include <ctype.h>
 
-#include "daemon/node_login.h"
+#include "daemon/login/node_login.h"
 #include "metadata/settings/roles.h"
 #include "metadata/settings/rows.h"
 #include "migrate/convert_private.h"

@@ -2,7 +2,7 @@
 #ifndef MIGRATE_COPY_H
 #define MIGRATE_COPY_H
 
-#include "daemon/format.h"
+#include "daemon/format/format.h"
 #include "metadata/features/first_levels.h"
 #include "metadata/image/image.h"
 

@@ -2,7 +2,7 @@
 #include "migrate/credentials.h"
 
 #include "base/mem.h"
-#include "daemon/jvm_options.h"
+#include "daemon/settings/jvm_options.h"
 #include "security/sasl/client.h"
 #include "security/sasl/encoded_password.h"
 #include "security/tls/tls.h"

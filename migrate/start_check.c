@@ -1,11 +1,11 @@
 /* See start_check.h. */
 #include "migrate/start_check.h"
 
-#include "daemon/groups_file.h"
-#include "daemon/logins.h"
-#include "daemon/providers.h"
-#include "daemon/secure.h"
-#include "daemon/settings_load.h"
+#include "daemon/front/groups_file.h"
+#include "daemon/login/logins.h"
+#include "daemon/settings/providers.h"
+#include "daemon/front/secure.h"
+#include "daemon/settings/settings_load.h"
 #include "metadata/settings/addresses.h"
 #include "metadata/metadata.h"
 #include "metadata/settings/rows.h"

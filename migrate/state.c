@@ -4,7 +4,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "store/cause.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 enum { VERSION = 1, STATE_BYTES_MAX = 1 << 20, PATH_BYTES_MAX = 4096 };

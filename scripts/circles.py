@@ -11,7 +11,8 @@ and changed together; three may, more must not.
 import os
 import sys
 
-from layers import INCLUDE, folder_of, header_path, is_public, layered_files, room_of
+from layers import INCLUDE, ROOF, ROOMS
+from layers import folder_of, header_path, is_public, layered_files, room_of
 from purity import is_undefined, objects_of_sources, symbols
 from tree import Report, read
 
@@ -84,11 +85,22 @@ def circles(graph: Graph) -> list[list[str]]:
     return [circle for circle in found if len(circle) > 1]
 
 
+def check_store_calls(report: Report, graph: Graph) -> None:
+    """log.h and log_private.h declare functions of several layers, so includes do not show it."""
+    for unit, needs in sorted(graph.items()):
+        room = room_of(unit)
+        for other in sorted(needs) if room.startswith("lib/store/") else ():
+            if folder_of(other) == "lib/store" and not other.endswith(".h") and \
+                    room_of(other) != room and ROOMS.get(room_of(other), ROOF) >= ROOMS[room]:
+                report.error(unit + ".c", f"calls {other}.c, which is not in a lower layer")
+
+
 def main() -> None:
     report = Report("circles")
     paths = layered_files()
     graph = included(paths)
     called(graph)
+    check_store_calls(report, graph)
     for circle in sorted(circles(graph), key=len, reverse=True):
         place = room_of(circle[0]) or folder_of(circle[0] + ".c")
         if len(circle) > CIRCLE_MAX:

@@ -52,6 +52,11 @@ GUESTS = {"tests/sim/cluster": {"broker/partition", "broker/group", "broker/shar
 # itself and public headers of lower ones; news for upper ones have a way of their own (enum
 # broker_news). What is in no room wires them all, and stands on top.
 ROOMS = {
+    "lib/store/fs": 0, "lib/store/dir": 1, "lib/store/segment": 2, "lib/store/log": 3,
+    "lib/store/cleaning": 4, "lib/store/journal": 4,
+    "lib/store/repair": 5, "lib/store/recovery": 5,
+    "lib/daemon/settings": 0, "lib/daemon/format": 0, "lib/daemon/login": 1,
+    "lib/daemon/front": 2, "lib/daemon/metrics": 3, "lib/daemon/http": 3,
     "lib/security/security": 0,  # what all share
     "lib/security/tls": 1, "lib/security/sasl": 1,
     "lib/security/acl": 1, "lib/security/quota": 1,
@@ -70,6 +75,10 @@ ROOMS = {
     "broker/console": 8,
 }
 ROOF = 9
+# Headers of an upper layer that are included for their types: a segment is a part of its log's
+# structure. scripts/circles.py checks that no call goes that way.
+TYPES_FROM_ABOVE = {"lib/store/segment": {"lib/store/log/log.h", "lib/store/log/log_private.h",
+                                          "lib/store/log/resume_private.h"}}
 
 # Headers that may be included from outside of their folder or room. A name means: that header, and
 # those that its text mentions by name; and those named behind it. "*": all of them but private.h.
@@ -85,9 +94,22 @@ PUBLIC = {
                     "share_state.h", "vendor.h", "versions.h"],
     "raft": "raft.h",
     "metadata": "*",
-    "lib/store": "store.h aside.h cause.h deferred.h journal_reader.h placeholders.h progress.h "
-                 "fs_memory.h resume.h served.h trash.h unopened.h checkpoint_merge.h epochs.h "
-                 "journal_checkpoint.h bulk_sync.h",
+    "lib/store": "store.h log/aside.h fs/cause.h fs/deferred.h journal/journal_reader.h "
+                 "log/placeholders.h fs/progress.h fs/fs_memory.h log/resume.h log/served.h "
+                 "log/trash.h log/unopened.h dir/checkpoint_merge.h dir/epochs.h "
+                 "journal/journal_checkpoint.h log/bulk_sync.h",
+    "lib/store/fs": ["cause.h", "deferred.h", "disk_reserve.h", "files.h", "files_private.h",
+                     "fs.h", "fs_memory.h", "progress.h"],
+    "lib/store/dir": ["checkpoint.h", "checkpoint_merge.h", "dir.h", "epochs.h", "meta.h",
+                      "snapshot.h", "snapshot_private.h"],
+    "lib/store/segment": ["again.h", "ahead.h", "batch_header.h", "damage.h", "disk_reader.h",
+                          "index.h", "roll_marker.h", "seal.h", "shortened.h"],
+    "lib/store/log": ["aside.h", "bulk_sync.h", "log.h", "log_private.h", "placeholders.h",
+                      "prefix.h", "resume.h", "resume_private.h", "served.h", "trash.h",
+                      "txn_index.h", "unopened.h", "view.h"],
+    "lib/store/cleaning": ["cleaning.h", "cleaning_private.h"],
+    "lib/store/journal": ["journal.h", "journal_checkpoint.h", "journal_reader.h"],
+    "lib/store/repair": ["repair.h"],
     "lib/store/clean": "*",
     "lib/security": "*",
     "lib/security/security": "*",
@@ -102,8 +124,16 @@ PUBLIC = {
     "lib/health/survey": "survey.h",
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
                   "history.h", "scrub.h", "space.h"],
-    "lib/daemon": "daemon.h format_state.h front.h groups_file.h isr_log.h jvm_options.h "
-                  "migration.h node_login.h providers.h quorum_report.h settings_load.h",
+    "lib/daemon": "daemon.h format/format_state.h front/front.h front/groups_file.h isr_log.h "
+                  "settings/jvm_options.h migration.h login/node_login.h settings/providers.h "
+                  "http/quorum_report.h settings/settings_load.h",
+    "lib/daemon/settings": ["alter.h", "jvm_options.h", "limits.h", "loggers.h", "providers.h",
+                            "settings_load.h", "trial.h"],
+    "lib/daemon/format": ["format.h", "format_state.h"],
+    "lib/daemon/login": ["logins.h", "node_login.h"],
+    "lib/daemon/front": ["door.h", "front.h", "groups_file.h", "secure.h"],
+    "lib/daemon/metrics": ["metrics.h"],
+    "lib/daemon/http": ["pages.h", "quorum_report.h"],
     "migrate": "migrate.h principals.h",
     "migrate/tree": "*",
     "migrate/protocol": "agreement.h member.h",
@@ -250,7 +280,7 @@ def is_public(folder, header):
 def check_rooms(report, where, path, name):
     """Both in one folder."""
     room, other = room_of(path), room_of(name)
-    if room == other:
+    if room == other or name in TYPES_FROM_ABOVE.get(room, ()):
         return
     if ROOMS.get(other, ROOF) >= ROOMS.get(room, ROOF):
         report.error(where, f"{name}: {other or 'the wiring'} is not on a lower floor than {room}")

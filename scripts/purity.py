@@ -54,7 +54,7 @@ IMPURE_BASE = {"uuid_random", "log_to_stderr",
 GLOBALS_ALLOWED = {
     ("tests/sim/net/events.o", "current"): "whose code runs: tests/sim/net/sim_net.h",
     ("tests/sim/cluster/order_table.o", "resume_limits"): "of the one world that a process runs",
-    ("lib/store/fs.o", "job_steps"): "thread-local, and set only during one job: store/progress.h",
+    ("lib/store/fs/fs.o", "job_steps"): "thread-local, and set only during one job: progress.h",
     ("lib/base/system.o", "urandom_fd"): "opened once; a simulation replaces this file",
     ("lib/base/system.o", "once"): "the same",
     ("lib/net/http/libcurl.o", "init_lock"): "it guards the globals of libcurl",

@@ -1,9 +1,9 @@
 /* AlterConfigs, IncrementalAlterConfigs: loggers are set and changes of brokers are tried here
- * (daemon/alter.h); the controller decides on the rest. */
+ * (daemon/settings/alter.h); the controller decides on the rest. */
 #include "broker/api/api.h"
 #include "broker/link/forward.h"
 #include "broker/permit.h"
-#include "daemon/alter.h"
+#include "daemon/settings/alter.h"
 
 struct altering {
     struct broker *broker;

@@ -2,7 +2,7 @@
 #include "broker/api/api.h"
 #include "broker/clients/client.h"
 #include "broker/link/channel.h"
-#include "daemon/door.h"
+#include "daemon/front/door.h"
 #include "raft/node/change.h"
 #include "proto/kafka/wire.h"
 #include "metadata/way_back.h"

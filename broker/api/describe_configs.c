@@ -1,6 +1,6 @@
 /* DescribeConfigs: settings in effect, from the newest image and this broker's file. */
 #include "broker/api/api.h"
-#include "daemon/loggers.h"
+#include "daemon/settings/loggers.h"
 #include "proto/kafka/wire.h"
 
 void broker_api_describe_configs(void *arg, struct net_request *req)

@@ -22,7 +22,7 @@
 #include "broker/replica/log/remote.h"
 #include "broker/replica/log/start.h"
 #include "broker/replica/log/txn.h"
-#include "daemon/door.h"
+#include "daemon/front/door.h"
 #include "metadata/moves.h"
 #include "metadata/way_back.h"
 

@@ -5,7 +5,7 @@
 #include "broker/clients/leader_hint.h"
 #include "broker/replica/log/damage.h"
 #include "broker/tiered/read.h"
-#include "store/deferred.h"
+#include "store/fs/deferred.h"
 
 enum { FETCH_VERSION_STORAGE_ERROR = 6, FETCH_VERSION_PREFERRED = 11 };
 enum { FETCH_VERSION_LEADER = 12 /* CurrentLeader in errors */, FETCH_VERSION_ENDPOINTS = 16 };

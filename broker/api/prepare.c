@@ -6,7 +6,7 @@
 #include "broker/api/api.h"
 #include "broker/api/produce_parts.h"
 #include "broker/replica/ingest/validate.h"
-#include "daemon/door.h"
+#include "daemon/front/door.h"
 #include "proto/kafka/legacy.h"
 #include "proto/kafka/wire.h"
 

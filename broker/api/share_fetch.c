@@ -6,7 +6,7 @@
 #include "broker/api/share_request.h"
 #include "broker/permit.h"
 #include "broker/tiered/read.h"
-#include "daemon/door.h"
+#include "daemon/front/door.h"
 
 enum { MEMBER_ID_MAX = 36, MODE_BATCH = 0, MODE_RECORD_LIMIT = 1 };
 

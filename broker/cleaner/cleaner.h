@@ -1,4 +1,4 @@
-/* Compaction of the logs hosted here: cleanup.policy=compact (manual: store/cleaning.h).
+/* Compaction of the logs hosted here: cleanup.policy=compact (manual: store/cleaning/cleaning.h).
  *
  * Each replica compacts its own files; a follower no further than its leader has.
  *

@@ -3,9 +3,9 @@
 
 #include "base/mem.h"
 #include "base/system.h"
-#include "daemon/front.h"
-#include "daemon/limits.h"
-#include "daemon/trial.h"
+#include "daemon/front/front.h"
+#include "daemon/settings/limits.h"
+#include "daemon/settings/trial.h"
 #include "metadata/settings/rows.h"
 
 enum { LISTENERS_MAX = 8 };

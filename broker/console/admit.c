@@ -5,7 +5,7 @@
 
 #include "broker/console/headers.h"
 #include "broker/console/private.h"
-#include "daemon/pages.h"
+#include "daemon/http/pages.h"
 
 /* ---- the name that was asked for ---- */
 

@@ -15,7 +15,7 @@
 #include "broker/replica/logdir/aside.h"
 #include "broker/replica/replicas.h"
 #include "broker/tiered/stats.h"
-#include "daemon/door.h"
+#include "daemon/front/door.h"
 #include "metadata/record/quote.h"
 #include "net/loop/stalls.h"
 #include "objects/objects.h"

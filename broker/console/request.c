@@ -14,7 +14,7 @@
 #include "broker/link/channel.h"
 #include "broker/link/forward.h"
 #include "broker/link/peers.h"
-#include "daemon/door.h"
+#include "daemon/front/door.h"
 #include "metadata/record/quote.h"
 #include "metadata/settings/settings.h"
 #include "net/http/http_request.h"
@@ -65,7 +65,7 @@ static struct slice deleted_topic(const void *request)
     return r->topic_names_count == 1 ? r->topic_names[0] : SLICE_NULL;
 }
 
-/* Not brokers: a broker must validate such a change first (daemon/alter.h). */
+/* Not brokers: a broker must validate such a change first (daemon/settings/alter.h). */
 static struct slice configured(const void *request)
 {
     const struct wire_incremental_alter_configs_request *r = request;

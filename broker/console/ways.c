@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
-#include "daemon/front.h"
+#include "daemon/front/front.h"
 #include "metadata/settings/settings.h"
 #include "net/http/http_request.h"
 #include "security/sasl/secret.h"

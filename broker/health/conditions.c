@@ -5,8 +5,8 @@
 #include "broker/health/private.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
-#include "daemon/front.h"
-#include "daemon/secure.h"
+#include "daemon/front/front.h"
+#include "daemon/front/secure.h"
 #include "metadata/mirror.h"
 
 struct conditions {

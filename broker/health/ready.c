@@ -5,7 +5,7 @@
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replicas.h"
-#include "daemon/front.h"
+#include "daemon/front/front.h"
 #include "daemon/own_controller.h"
 #include "health/probes.h"
 #include "raft/node/follow.h"

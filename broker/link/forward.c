@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "broker/link/channel.h"
 #include "broker/link/topic_defaults.h"
-#include "daemon/door.h"
+#include "daemon/front/door.h"
 #include "proto/kafka/refusal.h"
 #include "proto/kafka/wire.h"
 #include "security/acl/groups.h"

@@ -2,12 +2,12 @@
  * others: it reads what they count, and nobody knows it but modules.c.
  *
  * A subject is a file with a table of metrics and a function that gathers them (metrics.c has their
- * list). What all nodes tell is daemon/metrics.h. */
+ * list). What all nodes tell is daemon/metrics/metrics.h. */
 #ifndef BROKER_METRICS_H
 #define BROKER_METRICS_H
 
 #include "broker/coordinator/log_ends.h"
-#include "daemon/metrics.h"
+#include "daemon/metrics/metrics.h"
 
 struct broker_metrics;
 struct daemon_own_controller;

@@ -1,6 +1,6 @@
 /* One attempt to repair a damaged segment, with each other member of the ISR in turn.
  *
- *     roll ─▶ verify ─▶ flush ─▶ checkpoint ─▶ copy and fetch ─▶ swap      (store/repair.h)
+ *     roll ─▶ verify ─▶ flush ─▶ checkpoint ─▶ copy and fetch ─▶ swap      (store/repair/repair.h)
  *
  * Both replicas are in the ISR of one leader epoch and the range is committed, so they had the same
  * records there. The fetch is that of Kafka's debugging replica, which does not count as

@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "broker/repair/private.h"
-#include "store/served.h"
+#include "store/log/served.h"
 
 enum {
     STUCK_REPEATS = 2,

@@ -4,7 +4,7 @@
 #define BROKER_REPLICA_COPIES_H
 
 #include "broker/replica/logdir/checkpoint.h"
-#include "store/unopened.h"
+#include "store/log/unopened.h"
 
 struct log_copy {
     struct broker_dir *dir;

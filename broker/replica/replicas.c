@@ -26,8 +26,8 @@
 #include "broker/replica/logdir/io.h"
 #include "broker/replica/logdir/loading.h"
 #include "broker/replica/logdir/synced.h"
-#include "store/aside.h"
-#include "store/deferred.h"
+#include "store/log/aside.h"
+#include "store/fs/deferred.h"
 #include "broker/replica/log/mirrored.h"
 
 enum {

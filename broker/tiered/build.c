@@ -14,7 +14,7 @@
 #include "broker/replica/log/read.h"
 #include "broker/replica/logdir/dirs.h"
 #include "proto/kafka/batch.h"
-#include "store/damage.h"
+#include "store/segment/damage.h"
 
 /* So that appending the footer seldom moves the batches. */
 enum { FOOTER_RESERVE_BYTES = 64 << 10 };

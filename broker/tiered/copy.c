@@ -6,7 +6,7 @@
 #include "broker/replica/log/gap.h"
 #include "broker/replica/log/txn.h"
 #include "broker/tiered/build.h"
-#include "store/view.h"
+#include "store/log/view.h"
 
 enum {
     SEGMENTS_PER_COMMIT = 8,

@@ -8,8 +8,8 @@
  * eighth of the cache's size and one block.
  *
  * A read skips what compaction has removed or emptied, and ends before the next empty batch
- * (store/placeholders.h). If nothing is left up to the end of the remote part, it goes on in the
- * local log; if that has nothing either, one empty batch moves the consumer to the end.
+ * (store/log/placeholders.h). If nothing is left up to the end of the remote part, it goes on in
+ * the local log; if that has nothing either, one empty batch moves the consumer to the end.
  * kafka-python 2.0 fails on a response without any record. So for Fetch version 4 that last batch
  * has an empty record just below the fetch offset, which clients drop. */
 #include "broker/tiered/read.h"

@@ -21,7 +21,7 @@
 #include "broker/tiered/change.h"
 #include "broker/tiered/private.h"
 #include "broker/tiered/recall_segment.h"
-#include "store/prefix.h"
+#include "store/log/prefix.h"
 
 enum {
     POLL_MS = 250,   /* for the log to be fit, and for the followers */

@@ -1,10 +1,10 @@
 /* The way back to local disks: remote.storage.enable=false with craft.remote.recall=true.
  *
  * Every replica downloads the remote segments, the newest first, and puts each in front of its log
- * (store/prefix.h). Before each, and at the end, it flushes the log and waits for the checkpoints,
- * so that a restart goes on where it was. Then it says in its fetches that it has everything. When
- * all assigned replicas have said so, the leader drops the remote part, and its sweep deletes the
- * objects.
+ * (store/log/prefix.h). Before each, and at the end, it flushes the log and waits for the
+ * checkpoints, so that a restart goes on where it was. Then it says in its fetches that it has
+ * everything. When all assigned replicas have said so, the leader drops the remote part, and its
+ * sweep deletes the objects.
  *
  * Replicas also download what they lack before a remote part is discarded (discard.c).
  *

@@ -7,7 +7,7 @@
 #include "broker/replica/logdir/dirs.h"
 #include "broker/tiered/private.h"
 #include "objects/objects.h"
-#include "store/prefix.h"
+#include "store/log/prefix.h"
 
 /* So many times the segment must fit on the disk. What is left is for appends, which would all stop
  * on a full disk. */

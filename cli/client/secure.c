@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "daemon/jvm_options.h"
-#include "daemon/providers.h"
+#include "daemon/settings/jvm_options.h"
+#include "daemon/settings/providers.h"
 #include "metadata/metadata.h"
 #include "metadata/settings/unsupported.h"
 #include "net/client/tokens.h"

@@ -6,8 +6,8 @@
 #include "cli/logfiles/dump.h"
 #include "base/grow.h"
 #include "cli/commands/metadata/metadata.h"
-#include "store/aside.h"
-#include "store/cause.h"
+#include "store/log/aside.h"
+#include "store/fs/cause.h"
 
 enum { PATH_BYTES_MAX = 4096, NAMES_MAX = 1000000 };
 

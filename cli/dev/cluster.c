@@ -7,7 +7,7 @@
 #include "broker/server.h"
 #include "controller/server.h"
 #include "daemon/daemon.h"
-#include "daemon/settings_load.h"
+#include "daemon/settings/settings_load.h"
 #include "cli/dev/state.h"
 #include "metadata/metadata.h"
 #include "metadata/settings/settings.h"

@@ -14,7 +14,7 @@
 #include "cli/dev/cluster.h"
 #include "commit.h"
 #include "net/net.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 enum { EXIT_OK = 0, EXIT_FAILED = 1, EXIT_USAGE = 2, NO_EXIT = -1 };

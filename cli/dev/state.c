@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "store/cause.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 enum { FILE_BYTES_MAX = 1 << 16, PATH_BYTES_MAX = 4096 };

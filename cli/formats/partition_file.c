@@ -4,7 +4,7 @@
 #include <jansson.h>
 
 #include "base/map.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 enum { FILE_BYTES_MAX = 256 << 20 };

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "cli/frame/times.h"
-#include "store/fs.h"
+#include "store/fs/fs.h"
 
 enum { FILE_BYTES_MAX = 256 << 20 };
 

@@ -1,8 +1,8 @@
 /* Reading the settings of a node. */
 #include "cli/frame/node_settings.h"
 
-#include "daemon/jvm_options.h"
-#include "daemon/settings_load.h"
+#include "daemon/settings/jvm_options.h"
+#include "daemon/settings/settings_load.h"
 #include "store/store.h"
 
 /* What commands on a node's directories read. They may run where the node's secrets are not. */

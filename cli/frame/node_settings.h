@@ -3,7 +3,7 @@
 #define CLI_FRAME_NODE_SETTINGS_H
 
 #include "cli/frame/cli.h"
-#include "daemon/format.h"
+#include "daemon/format/format.h"
 #include "metadata/settings/settings.h"
 
 /* The rows of these options, for the table of a command. */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/frame/programs.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 /* NULL: there is no home directory. */

@@ -6,7 +6,7 @@
 #include "cli/frame/times.h"
 #include "daemon/batch.h"
 #include "raft/node/log_reader.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 
 enum { PATH_BYTES_MAX = 4096 };
 

@@ -1,6 +1,6 @@
 /* The entries that a replay of a journal would write. */
 #include "cli/logfiles/dump.h"
-#include "store/journal_reader.h"
+#include "store/journal/journal_reader.h"
 
 static enum err dump_entry(void *arg, const struct journal_entry *entry, struct slice bytes)
 {

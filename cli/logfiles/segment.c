@@ -1,7 +1,7 @@
 /* Walking over a segment; see segment.h. */
 #include "cli/logfiles/segment.h"
 
-#include "store/ahead.h"
+#include "store/segment/ahead.h"
 
 /* A length beyond this is taken for damage. */
 enum { BATCH_BYTES_MAX = 1 << 30 };

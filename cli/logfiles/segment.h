@@ -16,7 +16,7 @@
 enum segment_found {
     SEGMENT_BATCH,      /* `head` and `bytes` */
     SEGMENT_END,        /* of the file */
-    SEGMENT_AHEAD,      /* up to the end: room that was written ahead (store/ahead.h) */
+    SEGMENT_AHEAD,      /* up to the end: room that was written ahead (store/segment/ahead.h) */
     SEGMENT_CUT,        /* the file ends inside of a batch of `size` bytes */
     SEGMENT_BAD,        /* this is no batch; `size` is what stands where its size should */
     SEGMENT_UNREADABLE, /* `error` */

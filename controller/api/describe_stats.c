@@ -3,7 +3,7 @@
 #include "base/version.h"
 #include "controller/api/handlers.h"
 #include "controller/server_struct.h"
-#include "daemon/secure.h"
+#include "daemon/front/secure.h"
 #include "proto/kafka/diagnosis.h"
 
 void controller_serve_describe_stats(struct rpc *rpc)

@@ -2,8 +2,8 @@
 #include "controller/api/rpc.h"
 
 #include "controller/decide/restore.h"
-#include "daemon/alter.h"
-#include "daemon/door.h"
+#include "daemon/settings/alter.h"
+#include "daemon/front/door.h"
 #include "security/acl/guard.h"
 
 struct rpc *controller_rpc_new(struct controller_server *server, const struct rpc_api *api,

@@ -62,7 +62,7 @@ struct rpc {
     struct wire_header header;   /* of the request itself, maybe from inside the Envelope */
     const void *body;            /* struct wire_…_request *; NULL when only a refusal is wanted */
     bool enveloped;
-    struct metadata_cause origin; /* who asked, as the front door says (daemon/door.h) */
+    struct metadata_cause origin; /* who asked, as the front door says (daemon/front/door.h) */
     bool by_token;                /* he has proved it by a delegation token */
     struct daemon_door *door;     /* of an enveloped request: where it passed, */
     int64_t since_us;             /* and when */

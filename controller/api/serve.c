@@ -1,7 +1,7 @@
 /* APIs that are answered from what this node knows, and those of the quorum itself. */
 #include "controller/api/handlers.h"
 #include "controller/server_struct.h"
-#include "daemon/loggers.h"
+#include "daemon/settings/loggers.h"
 #include "metadata/describe/configs.h"
 #include "metadata/describe/quotas.h"
 #include "raft/node/change.h"

@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "controller/api/handlers.h"
 #include "controller/server_struct.h"
-#include "daemon/node_login.h"
+#include "daemon/login/node_login.h"
 #include "raft/node/change.h"
 
 static void reply(void *arg, const void *response, enum err e)

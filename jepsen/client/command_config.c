@@ -6,8 +6,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "daemon/jvm_options.h"
-#include "daemon/providers.h"
+#include "daemon/settings/jvm_options.h"
+#include "daemon/settings/providers.h"
 #include "metadata/metadata.h"
 #include "net/net.h"
 #include "security/sasl/client.h"

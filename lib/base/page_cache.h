@@ -1,4 +1,4 @@
-/* Reading files without waiting for a disk. For the real system behind net/os/ and store/fs.h.
+/* Reading files without waiting for a disk. For the real system behind net/os/ and store/fs/fs.h.
  *
  * RWF_NOWAIT does it where the file system has that flag (ext4, XFS, btrfs). Where it has not
  * (overlayfs, tmpfs, ZFS, FUSE), mincore() tells whether the pages are in memory. Under a system

@@ -2,12 +2,13 @@
  *
  * A daemon's main() describes itself in a `struct daemon_program` and calls daemon_main(). The
  * server runs on one loop; SIGTERM and SIGINT stop it in order, a second one at once. With
- * craft.format.cluster.id set, as in containers, an empty directory is formatted first (format.h).
- * Servers let every request pass door.h, replay committed batches with batch.h and write snapshots
- * of their metadata with snapshots.h. The TLS of their listeners and clients is secure.h, who may
- * log in logins.h, how many connections there may be limits.h. What they tell over HTTP is pages.h
- * and metrics.h. A process that is both has own_controller.h. Changes of settings by admin clients
- * pass alter.h, with trial.h and loggers.h. Full disks are found by space.h.
+ * craft.format.cluster.id set, as in containers, an empty directory is formatted first
+ * (format/format.h). Servers let every request pass front/door.h, replay committed batches with
+ * batch.h and write snapshots of their metadata with snapshots.h. The TLS of their listeners and
+ * clients is front/secure.h, who may log in login/logins.h, how many connections there may be
+ * settings/limits.h. What they tell over HTTP is http/pages.h and metrics/metrics.h. A process that
+ * is both has own_controller.h. Changes of settings by admin clients pass settings/alter.h, with
+ * settings/trial.h and settings/loggers.h. Full disks are found by space.h.
  */
 #ifndef DAEMON_DAEMON_H
 #define DAEMON_DAEMON_H
@@ -15,7 +16,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "daemon/format.h"
+#include "daemon/format/format.h"
 
 struct arena;
 struct net_loop;

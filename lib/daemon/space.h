@@ -1,6 +1,6 @@
 /* Whether the disk of a directory is full. It is a state that the node enters and leaves by itself.
  *
- * A thread checks the directory every second and keeps its reserve (store/disk_reserve.h). Each
+ * A thread checks the directory every second and keeps its reserve (store/fs/disk_reserve.h). Each
  * change of the state is logged once. Everything here is called on the main loop. */
 #ifndef DAEMON_SPACE_H
 #define DAEMON_SPACE_H

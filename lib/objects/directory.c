@@ -45,7 +45,7 @@ static char *path_of(struct job *job, const char *key)
     return arena_printf(&job->arena, "%s/%s", job->dir->root, key);
 }
 
-/* Right after a call of store/fs.h has failed with `e`. */
+/* Right after a call of store/fs/fs.h has failed with `e`. */
 static enum err fail(struct job *job, enum err e, const char *verb, const char *path)
 {
     bool is_refused = errno == EACCES || errno == EPERM || errno == EROFS;

@@ -12,7 +12,7 @@
 #define REMOTE_COMPACT_H
 
 #include "remote/segment.h"
-#include "store/cleaning.h"
+#include "store/cleaning/cleaning.h"
 
 struct remote_compaction;
 

@@ -1,7 +1,7 @@
 /* Who may do what, and how much of it.
  *
  * The rooms know neither sockets nor requests; brokers, controllers and `craft` use them alike, at
- * their listeners, at their front door (daemon/door.h) and as clients:
+ * their listeners, at their front door (daemon/front/door.h) and as clients:
  *
  * tls/     keys, certificates and what is trusted, from PEM, PKCS12 and JKS; the name that a
  *          certificate gives its owner

@@ -1,7 +1,7 @@
 /* Settings as they were written: names and values in order, before anything is checked.
  *
- * Placeholders of config providers are replaced at this stage (daemon/providers.h), because
- * `node.id=${env:ID}` is not yet a number. Everything lives in the list's arena. */
+ * Placeholders of config providers are replaced at this stage (daemon/settings/providers.h),
+ * because `node.id=${env:ID}` is not yet a number. Everything lives in the list's arena. */
 #ifndef METADATA_SETTINGS_LINES_H
 #define METADATA_SETTINGS_LINES_H
 

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "raft/node/private.h"
 #include "raft/node/snapshot.h"
-#include "store/progress.h"
+#include "store/fs/progress.h"
 
 bool node_disk_busy(const struct node *node)
 {

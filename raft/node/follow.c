@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "raft/node/private.h"
-#include "store/fs_memory.h"
+#include "store/fs/fs_memory.h"
 
 struct source {
     struct node_follower *follower;

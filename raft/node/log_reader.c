@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "raft/node/private.h"
-#include "store/ahead.h"
+#include "store/segment/ahead.h"
 
 enum {
     BATCH_BYTES_MAX = 32 << 20, /* far above what anybody writes: a length beyond it is damage */

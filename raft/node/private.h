@@ -99,7 +99,7 @@ struct node_log {
     struct store_files *files;
     struct store_log *store;
     struct net_work_queue *queue; /* one thread: syncs and saves keep their order */
-    _Atomic unsigned steps;       /* of that thread: store/progress.h */
+    _Atomic unsigned steps;       /* of that thread: store/fs/progress.h */
     struct buf bytes;             /* what was read last */
     int64_t synced;               /* everything before it is durable */
     bool flushing;

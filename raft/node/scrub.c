@@ -4,8 +4,8 @@
 #include "base/mem.h"
 #include "raft/node/private.h"
 #include "raft/node/snapshot.h"
-#include "store/damage.h"
-#include "store/repair.h"
+#include "store/segment/damage.h"
+#include "store/repair/repair.h"
 
 enum { INTERVAL_MS_MAX = 3600000, SLICE_BYTES = 1 << 20, PAUSE_MS = 50 };
 

@@ -1,4 +1,4 @@
-/* What the metadata log does when half of its disk's reserve (store/disk_reserve.h) is gone.
+/* What the metadata log does when half of its disk's reserve (store/fs/disk_reserve.h) is gone.
  *
  * The log grows even in an idle cluster, so it would use up any reserve, and deleting needs some
  * space too. An observer therefore stops appending: its log is only a copy (follow.h). A controller

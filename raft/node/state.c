@@ -2,7 +2,7 @@
  * Nothing is called for that: a timer is set, and the file whose timer it is looks. */
 #include "base/mem.h"
 #include "raft/node/private.h"
-#include "store/fs_memory.h"
+#include "store/fs/fs_memory.h"
 
 /* ---- its life ---- */
 

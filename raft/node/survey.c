@@ -6,7 +6,7 @@
 #include "raft/node/private.h"
 #include "raft/node/recover.h"
 #include "raft/node/snapshot.h"
-#include "store/ahead.h"
+#include "store/segment/ahead.h"
 
 /* A length beyond this is taken for damage. */
 enum { BATCH_BYTES_MAX = 1 << 30, SEGMENT_NAME = 24 };

@@ -39,8 +39,8 @@ REQUESTS = 5000
 AT_MOST = 0.01
 
 # Where counting stands in the sources: whole files, functions, and lines that hold a text.
-COUNTING_FILES = ["lib/base/histogram.h", "lib/daemon/door_times.c"]
-COUNTING_FUNCTIONS = {"lib/daemon/door.c": ["count_in", "count_out"]}
+COUNTING_FILES = ["lib/base/histogram.h", "lib/daemon/front/door_times.c"]
+COUNTING_FUNCTIONS = {"lib/daemon/front/door.c": ["count_in", "count_out"]}
 COUNTING_LINES = {"lib/net/loop/loop.c": "&loop->turns", "broker/api/produce.c": "traffic->counts",
                   "broker/api/fetch.c": "traffic->counts",
                   "broker/api/fetch_answer.c": "counts->",

@@ -55,16 +55,18 @@ $(O)/tests/fuzz/fuzz_zookeeper: $(O)/obj/tests/fuzz/fuzz_zookeeper.o \
                                 $(O)/obj/migrate/zookeeper_wire.o $(call libs_for,lib/base) \
                                 $(addprefix $(O)/obj/lib/security/sasl/,digest_md5.o secret.o)
 	$(call link,-fsanitize=fuzzer)
-$(O)/tests/fuzz/fuzz_providers: $(O)/obj/tests/fuzz/fuzz_providers.o $(O)/obj/lib/daemon/providers.o \
-                                $(O)/obj/lib/daemon/jvm_options.o $(call lib_of,lib/store) \
-                                $(call libs_for,lib/security)
+$(O)/tests/fuzz/fuzz_providers: $(O)/obj/tests/fuzz/fuzz_providers.o \
+                                $(O)/obj/lib/daemon/settings/providers.o \
+                                $(O)/obj/lib/daemon/settings/jvm_options.o \
+                                $(call lib_of,lib/store) $(call libs_for,lib/security)
 	$(call link,-fsanitize=fuzzer)
 # These two link single parsers, so that V=fuzz need not compile the servers. What only the rest of
 # such a file calls stays unresolved; a target that reached it would crash.
 FUZZED_clients := $(addprefix broker/,clients/otlp console/headers console/request_json group/set \
                                       group/consumer/protocol replica/ingest/inspect) \
                   decode/avro decode/output decode/protobuf
-FUZZED_servers := broker/console/registry lib/daemon/quorum_report lib/store/batch_header tests/lib/batches \
+FUZZED_servers := broker/console/registry lib/daemon/http/quorum_report \
+                  lib/store/segment/batch_header tests/lib/batches \
                   $(addprefix lib/net/,client/negotiate http/url) \
                   $(addprefix lib/objects/,backend s3/call s3/profile s3/renewal s3/sign s3/xml) \
                   $(addprefix lib/remote/,archive_keys backup frame garbage keys manifest offsets segment) \

@@ -130,7 +130,7 @@ def limits_that_the_rules_repeat_are_those_of_the_servers() -> None:
     [minutes] = re.findall(r"HEALTH_GROUP_LAG_MS = (\d+) \* 60 \* 1000",
                            Path(ROOT, "lib/health/health.h").read_text())
     [days] = re.findall(r"DAEMON_EXPIRY_WARN_MS = (\d+) \* 24 \* 3600 \* 1000",
-                        Path(ROOT, "lib/daemon/secure.h").read_text())
+                        Path(ROOT, "lib/daemon/front/secure.h").read_text())
     assert f"(kafka_consumergroup_lag_seconds > {int(minutes) * 60}\n" in RULES
     assert f"time() < {days} * 86400\n" in RULES
 

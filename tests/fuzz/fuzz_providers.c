@@ -6,8 +6,8 @@
 #include <limits.h>
 #include <stdio.h>
 
-#include "daemon/jvm_options.h"
-#include "daemon/providers.h"
+#include "daemon/settings/jvm_options.h"
+#include "daemon/settings/providers.h"
 
 #define CLASSES "org.apache.kafka.common.config.provider."
 #define SECRET "hunter2"

@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "broker/console/registry.h"
-#include "daemon/quorum_report.h"
+#include "daemon/http/quorum_report.h"
 #include "metadata/metadata.h"
 #include "migrate/rolling/claim.h"
 #include "migrate/rolling/registration.h"

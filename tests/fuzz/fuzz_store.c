@@ -7,7 +7,7 @@
  * right. */
 #include "base/crc32c.h"
 #include "base/mem.h"
-#include "store/journal_file.h"
+#include "store/journal/journal_file.h"
 #include "tests/lib/log_bench.h"
 
 enum kind {

@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "base/uuid.h"
-#include "daemon/format.h"
+#include "daemon/format/format.h"
 
 static bool is_verbose(void)
 {

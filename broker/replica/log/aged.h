@@ -2,8 +2,8 @@
  *
  * The kernel has tried to write most of those pages by then, and only a sync tells if it failed.
  * The sooner that is known, the likelier the page cache still has the records for the next start.
- * The sync also releases what a closed file holds until then (store/files.h), and leaves a
- * resume point (store/resume.h). A log whose other flushes have left none is flushed too. */
+ * The sync also releases what a closed file holds until then (store/fs/files.h), and leaves a
+ * resume point (store/log/resume.h). A log whose other flushes have left none is flushed too. */
 #ifndef BROKER_REPLICA_LOG_AGED_H
 #define BROKER_REPLICA_LOG_AGED_H
 

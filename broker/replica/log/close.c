@@ -8,8 +8,8 @@
 #include "broker/replica/logdir/descriptors.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
-#include "store/bulk_sync.h"
-#include "store/resume.h"
+#include "store/log/bulk_sync.h"
+#include "store/log/resume.h"
 
 /* They mostly wait. This is the depth of a SATA disk's queue. */
 enum { CLOSE_THREADS = 32 };

@@ -1,7 +1,7 @@
 /* Closing all logs at a clean stop.
  *
  * A written log needs about five syncs. Many logs share two syncs of their file system instead
- * (store/bulk_sync.h). Where that is refused, their own syncs run on many threads of each
+ * (store/log/bulk_sync.h). Where that is refused, their own syncs run on many threads of each
  * directory, so that the file system commits them together.
  *
  * The main loop waits meanwhile, and no other thread may have a log. */

@@ -14,7 +14,7 @@
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/log/remote.h"
-#include "store/aside.h"
+#include "store/log/aside.h"
 #include "broker/replica/log/mirrored.h"
 
 enum { RETRY_MS = 500 /* without a descriptor left */ };

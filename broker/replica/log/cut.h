@@ -4,7 +4,7 @@
 
 #include "broker/replica/replica.h"
 
-/* Whether and how the records are saved before a truncation (store/aside.h). */
+/* Whether and how the records are saved before a truncation (store/log/aside.h). */
 enum replica_aside {
     REPLICA_ASIDE_NOTHING,
     REPLICA_ASIDE_KEPT,

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "broker/replica/log/remote.h"
 #include "broker/replica/replicas_private.h"
-#include "store/served.h"
+#include "store/log/served.h"
 
 struct replica_damage *replica_damage_of(struct replica *r)
 {

@@ -1,4 +1,4 @@
-/* When a broker defers segment writes (store/deferred.h).
+/* When a broker defers segment writes (store/fs/deferred.h).
  *
  * After kill -9, deferred records are only in the journal, which neither Apache Kafka nor an older
  * release can replay. So nothing is deferred while the cluster can go back to Apache Kafka, or

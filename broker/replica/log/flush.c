@@ -8,7 +8,7 @@
 #include "broker/replica/log/remote.h"
 #include "broker/replica/logdir/scheduler.h"
 #include "broker/replica/replicas_private.h"
-#include "store/resume.h"
+#include "store/log/resume.h"
 
 #define FLUSH_FAILED "a flush failed; what was written since the last one may be lost"
 

@@ -45,7 +45,7 @@ void replica_flushes_detach(struct broker *broker);
 /* An estimate, for a replica that has its log. The kernel may have written them back. */
 uint64_t replica_unsynced_bytes(const struct replica *r);
 
-/* Would a direct flush spare the next recovery from reading synced bytes (store/resume.h)? The
+/* Would a direct flush spare the next recovery from reading synced bytes (store/log/resume.h)? The
  * journal's checkpoints do not. */
 bool replica_lacks_resume_point(const struct replica *r);
 

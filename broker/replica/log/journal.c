@@ -6,7 +6,7 @@
 #include "broker/replica/log/flush.h"
 #include "broker/replica/logdir/scheduler.h"
 #include "broker/replica/replicas_private.h"
-#include "store/journal_checkpoint.h"
+#include "store/journal/journal_checkpoint.h"
 
 enum {
     RETRY_MS = 1000, /* without space or descriptors */

@@ -1,5 +1,5 @@
-/* Drives the journal of a log directory (store/journal.h): replay at the start, group commits on a
- * thread of their own, checkpoints on the threads of the flushes.
+/* Drives the journal of a log directory (store/journal/journal.h): replay at the start, group
+ * commits on a thread of their own, checkpoints on the threads of the flushes.
  *
  * A commit begins at the end of the loop iteration and takes every replica that waits by then;
  * those that come meanwhile form the next. A directory gets a journal when one of its topics first

@@ -13,7 +13,7 @@
 #include "broker/replica/log/start.h"
 #include "broker/replica/replicas_private.h"
 #include "proto/kafka/compress.h"
-#include "store/prefix.h"
+#include "store/log/prefix.h"
 
 /* ---- checkpoints ---- */
 

@@ -15,7 +15,7 @@
 #include "broker/replica/log/start.h"
 #include "broker/replica/logdir/synced.h"
 #include "metadata/way_back.h"
-#include "store/damage.h"
+#include "store/segment/damage.h"
 
 /* Recovered logs are flushed after the start, not all at once, and within the 30 s for which Linux
  * would keep dirty pages. */

@@ -7,7 +7,7 @@
 #include "broker/replica/log/damage.h"
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas_private.h"
-#include "store/placeholders.h"
+#include "store/log/placeholders.h"
 
 enum { THREADS_PER_DIR = 4 };
 

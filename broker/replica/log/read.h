@@ -1,12 +1,12 @@
 /* Reading a replica's log without making the main loop wait for a disk.
  *
- * What is not cached is looked up by a thread on a view of the log (store/view.h), while the
+ * What is not cached is looked up by a thread on a view of the log (store/log/view.h), while the
  * replica goes on serving. A thread never refers to the replica, which may go meanwhile. */
 #ifndef BROKER_REPLICA_LOG_READ_H
 #define BROKER_REPLICA_LOG_READ_H
 
 #include "broker/replica/replica.h"
-#include "store/view.h"
+#include "store/log/view.h"
 
 /* ---- any work on a view ---- */
 
@@ -38,7 +38,7 @@ struct replica_read {
     struct store_read_query query;
     /* Out, unless NULL: the struct store_aborted_txn that a read_committed consumer needs. */
     struct buf *aborted;
-    bool avoids_placeholders; /* store/placeholders.h, with the next two */
+    bool avoids_placeholders; /* store/log/placeholders.h, with the next two */
     bool is_gapless;
     bool needs_record;
     bool is_cut; /* out: the piece ends at a placeholder, although more could be read */

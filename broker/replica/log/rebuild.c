@@ -18,7 +18,7 @@
 #include "broker/replica/log/remote.h"
 #include "broker/replica/log/txn.h"
 #include "remote/segment.h"
-#include "store/prefix.h"
+#include "store/log/prefix.h"
 
 enum { RETRY_MS = 500 /* without a descriptor or space left */ };
 

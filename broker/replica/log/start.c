@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/replicas_private.h"
-#include "store/prefix.h"
+#include "store/log/prefix.h"
 
 enum { AWAITED_MS = 10000, RETRY_MS = 500 };
 

@@ -20,7 +20,7 @@
 #include "broker/replica/log/start.h"
 #include "net/loop/stalls.h"
 #include "objects/objects.h"
-#include "store/prefix.h"
+#include "store/log/prefix.h"
 #include "broker/replica/log/mirrored.h"
 
 /* Brings the next check of retention forward, for segments beyond REPLICA_REMOVALS_MAX. */

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "broker/replica/logdir/aside_files.h"
 #include "broker/replica/replicas_private.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 
 enum {
     TICK_MS = 1000,

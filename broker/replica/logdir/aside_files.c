@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
-#include "store/aside.h"
+#include "store/log/aside.h"
 #include "store/store.h"
 
 enum { NO_KIND = -1 };

@@ -14,7 +14,7 @@
 #include "broker/replica/logdir/scheduler.h"
 #include "broker/replica/replicas_private.h"
 #include "net/loop/stalls.h"
-#include "store/checkpoint_merge.h"
+#include "store/dir/checkpoint_merge.h"
 
 /* ---- reading ---- */
 

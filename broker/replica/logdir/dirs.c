@@ -249,7 +249,7 @@ static enum err make_ready(struct opening *o, struct broker_dir *dir)
 static enum err lock_dir(struct opening *o, struct broker_dir *dir)
 {
     if (o->broker->node != NULL && is_metadata_dir(o, dir)) {
-        /* A clean stop needs some descriptor that has been open all along (store/bulk_sync.h). */
+        /* A clean stop needs a descriptor that has been open all along (store/log/bulk_sync.h). */
         (void)!store_fs_open(o->broker->fs, dir->path, STORE_OPEN_READ, &dir->lock_fd);
         return ERR_NONE;
     }

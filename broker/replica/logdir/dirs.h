@@ -15,7 +15,7 @@
 #include "base/map.h"
 #include "broker/broker.h"
 #include "daemon/space.h"
-#include "store/checkpoint.h"
+#include "store/dir/checkpoint.h"
 
 enum { BROKER_DIRS_MAX = 64 };
 

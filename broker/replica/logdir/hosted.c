@@ -2,7 +2,7 @@
 #include "broker/replica/logdir/hosted.h"
 
 #include "broker/replica/logdir/dirs.h"
-#include "store/meta.h"
+#include "store/dir/meta.h"
 
 void hosted_log_init(struct hosted_log *h, const struct hosted_owner *owner, const char *topic,
                      int32_t index)

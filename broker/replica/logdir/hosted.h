@@ -15,7 +15,7 @@
 #define BROKER_REPLICA_LOGDIR_HOSTED_H
 
 #include "broker/replica/logdir/checkpoint.h"
-#include "store/log.h"
+#include "store/log/log.h"
 
 enum hosted_state {
     HOSTED_UNOPENED, /* its files and checkpoints, if any, are as the last process left them */

@@ -3,7 +3,7 @@
 #include "broker/replica/logdir/aside_files.h"
 #include "broker/replica/replicas_private.h"
 #include "metadata/way_back.h"
-#include "store/trash.h"
+#include "store/log/trash.h"
 
 /* ---- setting aside ---- */
 
@@ -146,7 +146,7 @@ static void removal_free(struct removal *removal)
     mem_free(removal);
 }
 
-/* See store/trash.h for the sync. */
+/* See store/log/trash.h for the sync. */
 static enum err remove_dir(const struct removal *removal)
 {
     const char *path = removal->path;

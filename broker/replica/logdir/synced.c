@@ -11,7 +11,7 @@
 #include "broker/replica/log/log.h"
 #include "broker/replica/replica_place.h"
 #include "broker/replica/replicas_private.h"
-#include "store/damage.h"
+#include "store/segment/damage.h"
 
 /* A file has the broker epoch, each log's key and high watermark, and a CRC. */
 enum { EPOCH_BYTES = 8, ENTRY_BYTES = REPLICA_KEY_LEN + 8, CRC_BYTES = 4 };

@@ -2,7 +2,7 @@
 #include "broker/replica/logdir/dirs.h"
 
 #include "metadata/way_back.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 
 enum { NAMED_MAX = 10 }; /* partitions in a message */
 

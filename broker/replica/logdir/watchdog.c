@@ -6,7 +6,7 @@
 #include "broker/delays.h"
 #include "broker/replica/replicas_private.h"
 #include "raft/node/node.h"
-#include "store/progress.h"
+#include "store/fs/progress.h"
 
 enum {
     TICK_MS = 500,

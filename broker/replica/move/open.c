@@ -6,7 +6,7 @@
 #include "broker/replica/log/open.h"
 #include "broker/replica/log/remote.h"
 #include "broker/replica/replica_place.h"
-#include "store/damage.h"
+#include "store/segment/damage.h"
 
 /* ---- making ---- */
 

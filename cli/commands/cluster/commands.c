@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "cli/commands/cluster/local.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 enum { LINES_OF_LOG = 40 };

@@ -9,7 +9,7 @@
 #include "base/grow.h"
 #include "cli/commands/cluster/local.h"
 #include "cli/frame/programs.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 enum {

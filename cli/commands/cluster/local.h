@@ -102,7 +102,7 @@ const char *local_path(const struct local *l, const struct local_node *node, con
 const char *local_address(const struct local *l, const struct local_node *node, bool of_controller);
 const char *local_addresses(const struct local *l, bool of_controllers);
 
-/* Where its pages are, with --console (daemon/pages.h). */
+/* Where its pages are, with --console (daemon/http/pages.h). */
 const char *local_pages(const struct local *l, const struct local_node *node);
 
 /* Writes a file that only its owner can read, as an override may be a secret (conf.c). */

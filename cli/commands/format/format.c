@@ -1,4 +1,4 @@
-/* craft format: makes the log directories of a node its own (daemon/format.h).
+/* craft format: makes the log directories of a node its own (daemon/format/format.h).
  *
  * The cluster id is any text of up to 128 bytes. meta.properties is written last, and a directory
  * that has a metadata log but no such file is rejected. */

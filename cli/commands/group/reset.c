@@ -1,7 +1,7 @@
 /* craft group reset-offsets: lets a group go on elsewhere. */
 #include "cli/formats/reset_csv.h"
 #include "cli/frame/times.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 
 struct job {
     struct reset reset;

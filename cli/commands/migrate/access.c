@@ -1,7 +1,7 @@
 /* See access.h. */
 #include "cli/commands/migrate/access.h"
 
-#include "daemon/jvm_options.h"
+#include "daemon/settings/jvm_options.h"
 
 enum { LOGIN_BYTES_MAX = 4096, TIMEOUT_S = 10 };
 

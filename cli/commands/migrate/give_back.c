@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "daemon/jvm_options.h"
-#include "store/cause.h"
+#include "daemon/settings/jvm_options.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 #define METADATA_LOG "__cluster_metadata-0"

@@ -10,7 +10,7 @@
 
 #include "base/system.h"
 #include "cli/commands/migrate/running.h"
-#include "daemon/jvm_options.h"
+#include "daemon/settings/jvm_options.h"
 #include "store/store.h"
 
 enum { CONTROLLERS_MS = 5000 }; /* for one that is being started or reset */

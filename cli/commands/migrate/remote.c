@@ -8,7 +8,7 @@
 #include "cli/client/client.h"
 #include "cli/commands/metadata/metadata.h"
 #include "cli/frame/node_settings.h"
-#include "daemon/secure.h"
+#include "daemon/front/secure.h"
 
 enum { CALL_MS = 3000, PART_BYTES = 1 << 20, STORE_MS = 30000, BROKER_SERVING = 1 };
 

@@ -6,7 +6,7 @@
 #include "cli/commands/migrate/access.h"
 #include "cli/commands/migrate/handover.h"
 #include "cli/commands/migrate/remote.h"
-#include "daemon/jvm_options.h"
+#include "daemon/settings/jvm_options.h"
 #include "store/store.h"
 
 enum { DESCRIBE_CONFIGS_VERSION = 2, CALL_MS = 10000 }; /* Apache Kafka 2.0 has that version */

@@ -12,7 +12,7 @@
 #include "metadata/metadata.h"
 #include "net/net.h"
 #include "raft/node/recover.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 
 #define LOG_DIR "__cluster_metadata-0"
 

@@ -5,7 +5,7 @@
 #ifndef CLI_COMMANDS_RUN_EMPTY_VOLUME_H
 #define CLI_COMMANDS_RUN_EMPTY_VOLUME_H
 
-#include "daemon/quorum_report.h"
+#include "daemon/http/quorum_report.h"
 #include "metadata/settings/addresses.h"
 
 struct run_peer {

@@ -4,8 +4,8 @@
 #include <signal.h>
 
 #include "cli/commands/run/environment.h"
-#include "daemon/pages.h"
-#include "daemon/secure.h"
+#include "daemon/http/pages.h"
+#include "daemon/front/secure.h"
 #include "net/http/http_rest.h"
 
 enum { THREADS = 8, TIMEOUT_S = 2, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 2000, TEXT_BYTES_MAX = 4096 };

@@ -4,8 +4,8 @@
 #include "cli/commands/run/environment.h"
 #include "cli/commands/run/peers.h"
 #include "daemon/daemon.h"
-#include "daemon/format_state.h"
-#include "daemon/pages.h"
+#include "daemon/format/format_state.h"
+#include "daemon/http/pages.h"
 
 #define JOIN "--no-initial-controllers"
 #define VOTERS "controller.quorum.voters"

@@ -3,7 +3,7 @@
 
 #include "base/grow.h"
 #include "cli/commands/run/environment.h"
-#include "daemon/jvm_options.h"
+#include "daemon/settings/jvm_options.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
 #include "migrate/migrate.h"

@@ -13,9 +13,9 @@
 #include "cli/commands/run/rolling.h"
 #include "cli/frame/programs.h"
 #include "daemon/daemon.h"
-#include "daemon/format_state.h"
-#include "daemon/jvm_options.h"
-#include "daemon/settings_load.h"
+#include "daemon/format/format_state.h"
+#include "daemon/settings/jvm_options.h"
+#include "daemon/settings/settings_load.h"
 #include "metadata/settings/addresses.h"
 #include "store/store.h"
 

@@ -5,7 +5,7 @@
 
 #include "cli/kafka/configs/tool.h"
 #include "cli/kafka/properties.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 
 struct changes {
     struct cli *cli;

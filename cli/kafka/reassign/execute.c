@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "cli/kafka/reassign/tool.h"
-#include "store/cause.h"
+#include "store/fs/cause.h"
 
 /* Of a topic that the cluster does not have. */
 static noreturn void fail_topic(struct cli *cli, struct slice name)

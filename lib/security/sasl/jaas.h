@@ -13,7 +13,7 @@
  *     Client { ENTRY; };
  *
  * Other programs may share the file, so it may name any class: the reader of a section decides.
- * daemon/jvm_options.h finds and reads the file. */
+ * daemon/settings/jvm_options.h finds and reads the file. */
 #ifndef SECURITY_SASL_JAAS_H
 #define SECURITY_SASL_JAAS_H
 

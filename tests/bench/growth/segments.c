@@ -1,6 +1,6 @@
 /* A log of many segments, each with one batch of one record, on the real file system. */
 #include "store/store.h"
-#include "store/view.h"
+#include "store/log/view.h"
 #include "tests/bench/growth/growth.h"
 #include "tests/lib/batches.h"
 

@@ -4,7 +4,7 @@
 #include "broker/link/assign.h"
 #include "broker/replica/move/move.h"
 #include "broker/replica/log/producers.h"
-#include "store/cleaning.h"
+#include "store/cleaning/cleaning.h"
 #include "tests/bench/growth/growth.h"
 #include "tests/lib/txn_batches.h"
 #include "tests/unit/broker/test_replica_fixture.h"

@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 #include "daemon/daemon.h"
-#include "store/disk_reserve.h"
+#include "store/fs/disk_reserve.h"
 #include "tests/sim/cluster/bucket.h"
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/load.h"

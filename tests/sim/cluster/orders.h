@@ -19,7 +19,7 @@
  *     accept M fail N                   N connections are not accepted, for want of descriptors
  *     slow M TIME                       what a turn of its loop takes
  *     work M TIMES [PERCENT TIME]       what a job of its threads takes; some take up to TIME
- *     resume-points BYTES TIME          the least growth and time between two (store/resume.h)
+ *     resume-points BYTES TIME          the least growth and time between two (store/log/resume.h)
  *     clock M jump MS · clock M drift PPM
  *     disk M fail OPS ERROR TIMES [after N] [path TEXT]     OPS: write+sync+…; ERROR: io, full,
  *                                       busy (no descriptor is left)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "tests/sim/cluster/orders.h"
-#include "store/disk_reserve.h"
+#include "store/fs/disk_reserve.h"
 #include "store/store.h"
 
 enum { ARG_MACHINE = 1, ARG_WHAT, ARG_VALUE, ARG_ERROR, ARG_AT = ARG_ERROR, ARG_TIMES, ARG_MORE };

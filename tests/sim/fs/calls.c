@@ -1,4 +1,4 @@
-/* The calls of store/fs.h on a simulated disk: paths and descriptors. */
+/* The calls of store/fs/fs.h on a simulated disk: paths and descriptors. */
 #include <errno.h>
 
 #include "base/mem.h"

@@ -1,4 +1,4 @@
-/* tests/sim/fs/: the disks of simulations and unit tests, in memory, behind store/fs.h.
+/* tests/sim/fs/: the disks of simulations and unit tests, in memory, behind store/fs/fs.h.
  *
  * A `struct sim_fs` is what all hosts of a world share: one space of file descriptors and one count
  * of the faults. Each host has a `struct sim_disk`, which it sees as a whole file system:
@@ -34,7 +34,7 @@
 #define TESTS_SIM_FS_SIM_FS_H
 
 #include "base/prng.h"
-#include "store/fs.h"
+#include "store/fs/fs.h"
 
 struct sim_fs;
 struct sim_disk;

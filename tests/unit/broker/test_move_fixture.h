@@ -7,7 +7,7 @@
 
 #include "broker/link/assign.h"
 #include "broker/replica/move/private.h"
-#include "store/meta.h"
+#include "store/dir/meta.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 

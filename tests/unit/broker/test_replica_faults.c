@@ -5,7 +5,7 @@
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/log/txn.h"
-#include "store/snapshot.h"
+#include "store/dir/snapshot.h"
 #include "tests/lib/batches.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 

@@ -3,7 +3,7 @@
 #include "broker/replica/log/trim.h"
 #include "broker/replica/move/move.h"
 #include "remote/segment.h"
-#include "store/prefix.h"
+#include "store/log/prefix.h"
 #include "tests/unit/broker/test_tiered_replica.h"
 #include "tests/unit/unit.h"
 

@@ -12,7 +12,7 @@
 #include "broker/replica/replicas.h"
 #include "broker/replica/replicas_private.h"
 #include "proto/kafka/batch.h"
-#include "store/damage.h"
+#include "store/segment/damage.h"
 #include "tests/unit/broker/test_appending.h"
 
 enum { PRODUCER = 42, BATCHES = 7, TURNS_MAX = 6000 };

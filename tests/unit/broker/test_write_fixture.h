@@ -10,7 +10,7 @@
 #include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/move/private.h"
 #include "broker/replica/log/txn.h"
-#include "store/snapshot.h"
+#include "store/dir/snapshot.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 #include "broker/replica/log/cut.h"

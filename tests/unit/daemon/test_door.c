@@ -1,5 +1,5 @@
 /* The front door: what every request leaves behind there. */
-#include "daemon/door.h"
+#include "daemon/front/door.h"
 
 #include "metadata/image/delta.h"
 #include "metadata/settings/settings.h"

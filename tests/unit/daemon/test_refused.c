@@ -1,5 +1,5 @@
 /* The list of clients that were refused for a version. */
-#include "daemon/refused.h"
+#include "daemon/front/refused.h"
 
 #include "proto/kafka/wire.h"
 #include "tests/unit/unit.h"

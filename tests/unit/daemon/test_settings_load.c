@@ -1,14 +1,14 @@
 /* From a node's file to its settings: config providers, JAAS files, KAFKA_OPTS, listener names. */
-#include "daemon/settings_load.h"
+#include "daemon/settings/settings_load.h"
 
 #include <ftw.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "daemon/jvm_options.h"
-#include "daemon/login_settings.h"
-#include "daemon/providers.h"
+#include "daemon/settings/jvm_options.h"
+#include "daemon/login/login_settings.h"
+#include "daemon/settings/providers.h"
 #include "store/store.h"
 #include "tests/unit/unit.h"
 

@@ -1,5 +1,5 @@
 /* Quotas at the door: who has to wait, and for what. */
-#include "daemon/throttle.h"
+#include "daemon/front/throttle.h"
 
 #include <stdio.h>
 

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "broker/dispatch.h"
 #include "controller/api/api.h"
-#include "daemon/front.h"
+#include "daemon/front/front.h"
 #include "security/acl/needs.h"
 #include "tests/unit/unit.h"
 #include "proto/kafka/table.h"

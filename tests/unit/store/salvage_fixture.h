@@ -5,9 +5,9 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "store/damage.h"
-#include "store/files_private.h"
-#include "store/seal.h"
+#include "store/segment/damage.h"
+#include "store/fs/files_private.h"
+#include "store/segment/seal.h"
 #include "tests/lib/log_bench.h"
 
 /* Three segments. A batch is larger than two sectors. */

@@ -1,6 +1,6 @@
 /* Room that is written ahead: what the file has, what a start makes of it, what readers take it
  * for. */
-#include "store/ahead.h"
+#include "store/segment/ahead.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "store/aside.h"
+#include "store/log/aside.h"
 #include "tests/lib/log_bench.h"
 
 /* Three segments. */

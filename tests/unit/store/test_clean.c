@@ -1,6 +1,6 @@
 /* Compaction and files: what the new segments look like, limits, readers that go on. What is kept
  * of batches is in test_clean_filter, crashes are in test_clean_model. */
-#include "store/cleaning_private.h"
+#include "store/cleaning/cleaning_private.h"
 
 #include <stdio.h>
 

@@ -1,10 +1,10 @@
 /* Appends that the journal makes durable before their segment has them. */
-#include "store/deferred.h"
+#include "store/fs/deferred.h"
 
 #include <pthread.h>
 
-#include "store/tail.h"
-#include "store/view.h"
+#include "store/fs/tail.h"
+#include "store/log/view.h"
 #include "tests/unit/store/test_journal_fixture.h"
 #include "tests/unit/unit.h"
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "store/files_private.h"
+#include "store/fs/files_private.h"
 #include "tests/lib/log_bench.h"
 
 struct bench {

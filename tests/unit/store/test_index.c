@@ -1,5 +1,5 @@
 /* Sparse indexes: floor searches against brute force, over file and tail. */
-#include "store/index.h"
+#include "store/segment/index.h"
 
 #include <check.h>
 #include <stdio.h>

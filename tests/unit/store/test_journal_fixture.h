@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_STORE_TEST_JOURNAL_FIXTURE_H
 #define TESTS_UNIT_STORE_TEST_JOURNAL_FIXTURE_H
 
-#include "store/journal.h"
+#include "store/journal/journal.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -10,8 +10,8 @@
 
 #include "base/mem.h"
 #include "base/prng.h"
-#include "store/journal_checkpoint.h"
-#include "store/journal_file.h"
+#include "store/journal/journal_checkpoint.h"
+#include "store/journal/journal_file.h"
 #include "store/store.h"
 #include "tests/lib/batches.h"
 #include "tests/sim/fs/sim_fs.h"

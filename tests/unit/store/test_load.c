@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <zlib.h>
 
-#include "store/seal.h"
+#include "store/segment/seal.h"
 #include "tests/lib/log_bench.h"
 
 #define OLD_FORMATS "tests/unit/store/fixtures/old-formats"

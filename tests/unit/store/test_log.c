@@ -1,5 +1,5 @@
 /* The log: what it refuses and reads, when it rolls, what is removed. */
-#include "store/log.h"
+#include "store/log/log.h"
 
 #include <check.h>
 #include <stdlib.h>

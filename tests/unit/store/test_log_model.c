@@ -1,6 +1,6 @@
 /* The log against a plain array of batches: random appends, truncations, reopenings, and every kind
  * of look-up compared with brute force. */
-#include "store/log.h"
+#include "store/log/log.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "store/view.h"
+#include "store/log/view.h"
 #include "tests/lib/log_bench.h"
 
 #define TIME_INDEX LOG_BENCH_DIR "/00000000000000000000.timeindex"

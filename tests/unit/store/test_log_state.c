@@ -1,5 +1,5 @@
 /* The log: what an idle one costs, leader epochs, aborted transactions. */
-#include "store/log.h"
+#include "store/log/log.h"
 
 #include <check.h>
 #include <signal.h>

@@ -1,11 +1,11 @@
 /* What a consumer reads of a log with placeholders: every small log, and a long run of them. */
-#include "store/placeholders.h"
+#include "store/log/placeholders.h"
 
 #include <limits.h>
 
 #include "proto/kafka/batch.h"
 #include "store/store.h"
-#include "store/view.h"
+#include "store/log/view.h"
 #include "tests/sim/fs/sim_fs.h"
 #include "tests/unit/unit.h"
 

@@ -2,7 +2,7 @@
 #include <check.h>
 
 #include "base/mem.h"
-#include "store/prefix.h"
+#include "store/log/prefix.h"
 #include "tests/lib/log_bench.h"
 #include "tests/unit/unit.h"
 

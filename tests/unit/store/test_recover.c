@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/prng.h"
-#include "store/snapshot.h"
+#include "store/dir/snapshot.h"
 #include "tests/lib/log_bench.h"
 
 enum { FAR = 1 << 30, RANDOM_SEEDS = 60 };

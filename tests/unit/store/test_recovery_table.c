@@ -1,9 +1,9 @@
 /* The tables of recovery are complete and unambiguous, and each case happens on some disk. */
 #include <stdio.h>
 
-#include "store/damage.h"
-#include "store/recovery_table.h"
-#include "store/seal.h"
+#include "store/segment/damage.h"
+#include "store/recovery/recovery_table.h"
+#include "store/segment/seal.h"
 #include "tests/lib/log_bench.h"
 #include "tests/unit/unit.h"
 

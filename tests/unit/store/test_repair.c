@@ -1,7 +1,7 @@
 /* Verifying a segment, reading around its damage, and repairing it from another log. */
 #include <check.h>
 
-#include "store/served.h"
+#include "store/log/served.h"
 #include "tests/lib/log_bench.h"
 #include "tests/unit/unit.h"
 

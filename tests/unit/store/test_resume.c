@@ -1,6 +1,6 @@
 /* Resume points: what recovery skips, and when it must not. */
 #include "base/mem.h"
-#include "store/resume.h"
+#include "store/log/resume.h"
 #include "tests/lib/log_bench.h"
 #include "tests/unit/unit.h"
 

@@ -2,9 +2,9 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "store/damage.h"
-#include "store/prefix.h"
-#include "store/seal.h"
+#include "store/segment/damage.h"
+#include "store/log/prefix.h"
+#include "store/segment/seal.h"
 #include "tests/lib/log_bench.h"
 
 /* Three segments of two batches. */

@@ -1,5 +1,5 @@
 /* The age of a segment for retention and compaction when its timestamps are missing or wrong. */
-#include "store/cleaning.h"
+#include "store/cleaning/cleaning.h"
 #include "tests/lib/log_bench.h"
 #include "tests/unit/unit.h"
 

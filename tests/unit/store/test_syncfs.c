@@ -6,7 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "store/bulk_sync.h"
+#include "store/log/bulk_sync.h"
 #include "tests/unit/unit.h"
 
 static const struct row {

@@ -1,5 +1,5 @@
 /* Reading without waiting, and on views: the same results, and none from a log that has changed. */
-#include "store/view.h"
+#include "store/log/view.h"
 #include "tests/lib/log_bench.h"
 #include "tests/unit/unit.h"
 

@@ -12,7 +12,7 @@
 #include "cli/commands/migrate/rehearse/steps.h"
 #include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/running.h"
-#include "daemon/settings_load.h"
+#include "daemon/settings/settings_load.h"
 #include "store/store.h"
 
 enum { SAMPLE_BYTES = 128 << 10, MIB = 1 << 20, METADATA_BYTES = 8 * MIB };

@@ -4,7 +4,7 @@
 #include "cli/client/client.h"
 #include "cli/commands/migrate/rolling/rolling.h"
 #include "cli/commands/migrate/running.h"
-#include "store/epochs.h"
+#include "store/dir/epochs.h"
 #include "store/store.h"
 
 enum { EPOCH_REQUEST_VERSION = 3, CALL_MS = 10000 };

@@ -4,7 +4,7 @@
  * keeps all checks, unless it comes under X-ALL-LOSSY. PeersKeep holds even then: every committed
  * batch that an unaltered replica has on its disk is in all logs in the end. Only after an election
  * that waited for a replica in vain may it be in a .truncated file instead. */
-#include "store/damage.h"
+#include "store/segment/damage.h"
 #include "tests/sim/cluster/check/model.h"
 
 enum { FILE_BYTES_MAX = 64 << 20 };

@@ -1,6 +1,6 @@
 /* What the checks of all logs share: reading them, and what is known to be committed. */
 #include "base/mem.h"
-#include "store/damage.h"
+#include "store/segment/damage.h"
 #include "tests/sim/cluster/check/state.h"
 
 void check_look(struct sim_machine *m)

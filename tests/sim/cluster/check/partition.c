@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
-#include "store/journal.h"
+#include "store/journal/journal.h"
 #include "tests/sim/cluster/check/state.h"
 
 /* ---- what is known of a partition ---- */

@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "broker/server.h"
 #include "controller/server.h"
-#include "daemon/format.h"
+#include "daemon/format/format.h"
 #include "metadata/metadata.h"
 #include "net/net.h"
 #include "store/store.h"

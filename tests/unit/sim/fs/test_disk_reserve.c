@@ -1,6 +1,6 @@
 /* The disk reserve of store/, on a simulated disk that fills up. */
 #include "tests/sim/fs/sim_fs.h"
-#include "store/disk_reserve.h"
+#include "store/fs/disk_reserve.h"
 #include "tests/unit/unit.h"
 
 enum { MIB = 1 << 20, RESERVE_BYTES = MIB, OTHER_BYTES = 16 * MIB, WRITE_BYTES = 64 << 10 };

@@ -2,7 +2,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "store/damage.h"
+#include "store/segment/damage.h"
 #include "tests/lib/log_bench.h"
 #include "tests/sim/fs/sim_fs.h"
 

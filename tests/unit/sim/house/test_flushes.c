@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
-#include "store/resume.h"
+#include "store/log/resume.h"
 #include "store/store.h"
 #include "tests/lib/batches.h"
 #include "tests/lib/house.h"

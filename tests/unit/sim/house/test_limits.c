@@ -4,7 +4,7 @@
 
 #include "broker/combined/server.h"
 #include "controller/waiting.h"
-#include "daemon/format.h"
+#include "daemon/format/format.h"
 #include "net/os/socket.h"
 #include "tests/lib/house.h"
 

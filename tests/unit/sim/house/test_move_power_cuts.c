@@ -1,7 +1,7 @@
 /* A follower moves its log, and truncates it meanwhile. The machine stops at every change of the
  * disk, and starts again with each directory offline in turn. Time and threads are simulated. */
 #include "broker/replica/log/cut.h"
-#include "store/unopened.h"
+#include "store/log/unopened.h"
 #include "tests/sim/net/sim_net.h"
 #include "tests/unit/broker/test_move_fixture.h"
 

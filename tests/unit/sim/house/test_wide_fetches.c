@@ -2,7 +2,7 @@
 #include "base/prng.h"
 #include "broker/replica/replica.h"
 #include "metadata/settings/settings.h"
-#include "store/view.h"
+#include "store/log/view.h"
 #include "tests/lib/batches.h"
 #include "tests/lib/house.h"
 

@@ -1,0 +1,118 @@
+/* See front.h.
+ *
+ * A combined node has two front ends, each with its own pools and limits.
+ *
+ * On a broker, a connection counts as a node's when it fetches as a registered broker on the
+ * inter-broker listener. On a controller, a connection counts as a node's from its first
+ * authorized Raft request, heartbeat or other request that nodes send for themselves. Forwarded
+ * requests count as clients'. While the clients' pool is full, a controller still reads requests
+ * of up to 4 KiB, so that nodes can reconnect. */
+#include "daemon/front/front.h"
+
+#include "base/mem.h"
+#include "daemon/settings/limits.h"
+#include "metadata/settings/addresses.h"
+#include "metadata/settings/settings.h"
+
+enum {
+    CLIENT_POOL_BYTES = 512 << 20,   /* five full batches from each of a hundred busy producers */
+    NODE_POOL_BYTES_MAX = 128 << 20, /* requests that name a million partitions at once */
+    BACKLOG = 1024, /* Kafka's 50 is too short when all clients reconnect after a restart */
+};
+
+enum err daemon_front_init(struct daemon_front *front, const struct daemon_front_options *options,
+                           struct buf *why)
+{
+    const struct settings *settings = options->settings;
+    struct net_server_options server = options->server;
+    struct daemon_door_options door = options->door;
+    door.arg = server.arg;
+    front->secure = daemon_secure_new(options->loop, server.log, settings);
+    front->logins = daemon_logins_new(&(struct daemon_logins_options){
+        options->loop, server.log, settings, options->users, server.arg});
+    daemon_door_init(&front->door, options->loop, server.log);
+    TRY(daemon_door_guard(&front->door, settings, &door, why));
+    struct daemon_groups_file_options groups = {.loop = options->loop,
+                                                .log = server.log,
+                                                .settings = settings,
+                                                .authorizer = front->door.guard.authorizer,
+                                                .reloaded = options->acl_groups_reloaded,
+                                                .arg = server.arg};
+    TRY(daemon_groups_file_new(&groups, &front->groups_file, why));
+
+    ASSERT(server.api_count <= WIRE_API_SLOTS);
+    for (int i = 0; i < server.api_count; i++) {
+        front->apis[i] = server.apis[i];
+        front->apis[i].max_version = daemon_api_max_version(&server.apis[i]);
+    }
+    int64_t pool_bytes = settings_long(settings, "queued.max.request.bytes");
+    pool_bytes = pool_bytes > 0 ? pool_bytes : CLIENT_POOL_BYTES;
+    server.apis = front->apis;
+    server.door = &front->door.net;
+    server.budget = front->client_pool = net_budget_new(pool_bytes);
+    server.node_budget = front->node_pool =
+        net_budget_new(min_i64(pool_bytes, NODE_POOL_BYTES_MAX));
+    /* An election needs new connections, which count as clients until their first request. */
+    server.admits_tiny_frames = door.on_controller;
+    server.request_bytes_max = settings_int(settings, "socket.request.max.bytes");
+    front->server = net_server_new(&server);
+    return daemon_limits_apply(front->server, settings, why);
+}
+
+void daemon_front_fini(struct daemon_front *front)
+{
+    for (struct net_listener **at = front->listeners; at != NULL && *at != NULL; at++) {
+        net_listener_free(*at);
+    }
+    mem_free(front->listeners);
+    net_server_free(front->server);
+    daemon_groups_file_free(front->groups_file);
+    daemon_door_fini(&front->door);
+    net_budget_free(front->client_pool);
+    net_budget_free(front->node_pool);
+    daemon_logins_free(front->logins);
+    daemon_secure_free(front->secure);
+}
+
+enum err daemon_front_bind(struct daemon_front *front, const struct settings *settings,
+                           struct metadata_listener *listener, struct net_listener **out,
+                           struct buf *why)
+{
+    struct net_listener_options options = {
+        .name = listener->name,
+        .host = listener->bind.host,
+        .port = listener->bind.port,
+        .server = front->server,
+        .paused = true,
+        .limits = daemon_limits_of_listener(settings, listener->name),
+        .backlog = settings_int_or(settings, "socket.listen.backlog.size", BACKLOG),
+        .idle_ms = settings_long(settings, "connections.max.idle.ms"),
+        /* Not Kafka's default of 100 KB: with the system's autotuning, fetches are 30 % faster. */
+        .send_buffer_bytes = settings_int_or(settings, "socket.send.buffer.bytes", 0),
+        .receive_buffer_bytes = settings_int_or(settings, "socket.receive.buffer.bytes", 0)};
+    TRY(daemon_secure_listener(front->secure, listener->name, &options.tls, why));
+    TRY(daemon_logins_listener(front->logins, listener->name, &options.login, why));
+    ASSERT((options.tls != NULL) == metadata_protocol_has_tls(listener->protocol));
+    ASSERT((options.login != NULL) == metadata_protocol_has_sasl(listener->protocol));
+    struct net_error error = {{0}};
+    enum err e = net_listen(front->door.loop, &options, out, &error);
+    if (e != ERR_NONE) {
+        buf_printf(why, "listeners: %s", error.text);
+    } else if (listener->advertised.port == 0) {
+        listener->advertised.port = net_listener_port(*out);
+    }
+    return e;
+}
+
+enum err daemon_front_listen(struct daemon_front *front, const struct settings *settings,
+                             struct metadata_listener *listeners, int count, struct buf *why)
+{
+    ASSERT(front->listeners == NULL);
+    front->listeners = mem_zalloc((size_t)count + 1, sizeof(struct net_listener *));
+    for (int i = 0; i < count; i++) {
+        TRY(daemon_front_bind(front, settings, &listeners[i], &front->listeners[i], why));
+        listeners[i].bind.port = net_listener_port(front->listeners[i]);
+        net_listener_open(front->listeners[i]);
+    }
+    return ERR_NONE;
+}

@@ -1,0 +1,315 @@
+/* Counting what clients do; see throttle.h. */
+#include "daemon/front/throttle.h"
+
+#include "base/mem.h"
+#include "metadata/record/cause.h"
+#include "metadata/settings/settings.h"
+#include "net/net.h"
+#include "security/acl/needs.h"
+
+/* Who is counted at a time, of each kind: a user or client id takes 1.6 kB, an address 0.6 kB. When
+ * there are more, who did nothing for longest is forgotten and has all of his quota again. As that
+ * takes so many others since then, who does much stays. Kinds do not push each other out: users are
+ * proven, but clients choose their ids, and some have as many addresses as they like. */
+enum { COUNTERS_MAX = 20000 };
+
+enum { COUNTED_KEYS = METADATA_QUOTA_REQUEST + 1, MS_PER_SECOND = 1000 };
+
+struct counter {
+    struct list used; /* in its pool */
+    struct quota_window *windows;
+    struct quota_bucket mutations;
+    size_t key_len;
+    char key[];
+};
+
+struct client {
+    struct slice user;
+    struct slice client_id;
+};
+
+/* Quotas are for the name without its type. */
+static struct client client_named(struct slice principal, struct slice client_id)
+{
+    struct slice id = slice_is_null(client_id) ? slice_str("") : client_id;
+    id.len = id.len < DAEMON_THROTTLE_ID_MAX ? id.len : DAEMON_THROTTLE_ID_MAX;
+    struct client client = {.client_id = id};
+    struct slice type;
+    metadata_principal_split(principal, &type, &client.user);
+    return client;
+}
+
+static struct client client_of(const struct net_request *req)
+{
+    return client_named(slice_str(net_conn_principal(req->conn)), req->header.client_id);
+}
+
+static struct quota_window_form read_form(int samples, int seconds)
+{
+    return (struct quota_window_form){(int)max_i64(2, min_i64(samples, QUOTA_SAMPLES_MAX)),
+                                      (int64_t)seconds * MS_PER_SECOND};
+}
+
+void daemon_throttle_init(struct daemon_throttle *t, struct net_loop *loop,
+                          const struct settings *settings)
+{
+    *t = (struct daemon_throttle){.loop = loop};
+    for (size_t i = 0; i < ARRAY_LEN(t->pools); i++) {
+        list_init(&t->pools[i].used);
+    }
+    t->form = read_form(settings_int(settings, "quota.window.num"),
+                        settings_int(settings, "quota.window.size.seconds"));
+    t->mutation_form = read_form(settings_int(settings, "controller.quota.window.num"),
+                                 settings_int(settings, "controller.quota.window.size.seconds"));
+}
+
+static void free_counter(struct counter *c)
+{
+    mem_free(c->windows);
+    mem_free(c);
+}
+
+void daemon_throttle_fini(struct daemon_throttle *t)
+{
+    for (size_t i = 0; i < ARRAY_LEN(t->pools); i++) {
+        size_t at = 0;
+        for (struct counter *c; (c = map_next(&t->pools[i].counters, &at)) != NULL;) {
+            free_counter(c);
+        }
+        map_fini(&t->pools[i].counters);
+    }
+}
+
+/* ---- nodes ---- */
+
+enum { ADD_PARTITIONS_OF_BROKERS = 4 }; /* from that version on */
+
+/* Nodes name themselves, or ask what needs a permission of their own. */
+bool daemon_throttle_spares(const struct net_request *req)
+{
+    const struct wire_fetch_request *fetch = req->body;
+    size_t count;
+    const struct acl_need *needs = acl_needs_of(req->header.api_key, &count);
+    switch (req->header.api_key) {
+    case WIRE_API_FETCH:
+        return fetch->replica_id >= 0 || fetch->replica_state.replica_id >= 0;
+    case WIRE_API_LIST_OFFSETS:
+        return ((const struct wire_list_offsets_request *)req->body)->replica_id >= 0;
+    case WIRE_API_OFFSET_FOR_LEADER_EPOCH:
+        return ((const struct wire_offset_for_leader_epoch_request *)req->body)->replica_id >= 0;
+    case WIRE_API_ADD_PARTITIONS_TO_TXN:
+        return req->header.api_version >= ADD_PARTITIONS_OF_BROKERS;
+    case WIRE_API_WRITE_TXN_MARKERS:
+        return true;
+    default:
+        return count > 0 && needs->operation == METADATA_OPERATION_CLUSTER_ACTION;
+    }
+}
+
+/* ---- counters ---- */
+
+/* "u5:alicec4:kcat": whoever shares the quota has the same. */
+static void put_key(struct buf *out, const struct metadata_quota_entity *counted)
+{
+    if (counted->user.is_set) {
+        buf_printf(out, "u%zu:", counted->user.name.len);
+        buf_put_slice(out, counted->user.name);
+    }
+    if (counted->client_id.is_set) {
+        buf_printf(out, "c%zu:", counted->client_id.name.len);
+        buf_put_slice(out, counted->client_id.name);
+    }
+    if (counted->ip.is_set) {
+        buf_printf(out, "i%zu:", counted->ip.name.len);
+        buf_put_slice(out, counted->ip.name);
+    }
+}
+
+static enum daemon_throttle_kind kind_of(const struct metadata_quota_entity *counted)
+{
+    return counted->ip.is_set          ? DAEMON_THROTTLE_ADDRESSES
+           : counted->client_id.is_set ? DAEMON_THROTTLE_CLIENT_IDS
+                                       : DAEMON_THROTTLE_USERS;
+}
+
+static void forget_oldest(struct daemon_throttle_pool *pool)
+{
+    struct counter *c = LIST_ENTRY(pool->used.next, struct counter, used);
+    list_remove(&c->used);
+    map_remove(&pool->counters, slice_of(c->key, c->key_len));
+    free_counter(c);
+}
+
+static struct counter *counter_new(struct daemon_throttle_pool *pool, struct slice key, size_t keys)
+{
+    if (pool->counters.count >= COUNTERS_MAX) {
+        forget_oldest(pool);
+    }
+    struct counter *c = mem_zalloc(1, sizeof *c + key.len);
+    c->windows = mem_zalloc(keys, sizeof *c->windows);
+    memcpy(c->key, key.data, key.len);
+    c->key_len = key.len;
+    list_add_tail(&pool->used, &c->used);
+    map_put(&pool->counters, slice_of(c->key, c->key_len), c);
+    return c;
+}
+
+/* NULL: nothing was counted yet. */
+static struct counter *find_counter(struct daemon_throttle *t,
+                                    const struct metadata_quota_entity *counted)
+{
+    struct buf key = {0};
+    put_key(&key, counted);
+    struct counter *c = map_get(&t->pools[kind_of(counted)].counters, buf_slice(&key));
+    buf_fini(&key);
+    return c;
+}
+
+/* Something is going to be counted. */
+static struct counter *use_counter(struct daemon_throttle *t,
+                                   const struct metadata_quota_entity *counted)
+{
+    struct buf key = {0};
+    enum daemon_throttle_kind kind = kind_of(counted);
+    struct daemon_throttle_pool *pool = &t->pools[kind];
+    put_key(&key, counted);
+    struct counter *c = map_get(&pool->counters, buf_slice(&key));
+    if (c == NULL) {
+        c = counter_new(pool, buf_slice(&key),
+                        kind == DAEMON_THROTTLE_ADDRESSES ? 1 : COUNTED_KEYS);
+    }
+    list_remove(&c->used);
+    list_add_tail(&pool->used, &c->used);
+    buf_fini(&key);
+    return c;
+}
+
+void daemon_throttle_count(struct daemon_throttle *t, const struct metadata_image *image,
+                           const struct net_request *req, enum metadata_quota_key key,
+                           double amount)
+{
+    struct client client = client_of(req);
+    struct metadata_quota_entity counted;
+    if (metadata_quota_for(image, key, client.user, client.client_id, &counted) <= 0) {
+        return;
+    }
+    struct counter *c = use_counter(t, &counted);
+    quota_window_add(&c->windows[key], &t->form, net_now_ms(t->loop), amount);
+}
+
+/* In the unit in which it is counted: a percentage is one of a second of the loop. */
+static double limit_of(enum metadata_quota_key key, double quota)
+{
+    enum { US_PER_PERCENT = 10000 };
+    return key == METADATA_QUOTA_REQUEST ? quota * US_PER_PERCENT : quota;
+}
+
+static bool is_held_up_by(int16_t api, enum metadata_quota_key key)
+{
+    return key == METADATA_QUOTA_REQUEST ||
+           api == (key == METADATA_QUOTA_PRODUCE ? WIRE_API_PRODUCE : WIRE_API_FETCH);
+}
+
+static int32_t delay_by(struct daemon_throttle *t, const struct metadata_image *image,
+                        struct client client, enum metadata_quota_key key)
+{
+    struct metadata_quota_entity counted;
+    double quota = metadata_quota_for(image, key, client.user, client.client_id, &counted);
+    struct counter *c = quota > 0 ? find_counter(t, &counted) : NULL;
+    if (c == NULL) {
+        return 0;
+    }
+    int64_t delay = quota_window_delay_ms(&c->windows[key], &t->form, net_now_ms(t->loop),
+                                          limit_of(key, quota));
+    /* What a request took of the loop is paid for within a second. */
+    return (int32_t)min_i64(delay,
+                            key == METADATA_QUOTA_REQUEST ? MS_PER_SECOND : DAEMON_THROTTLE_MS_MAX);
+}
+
+int32_t daemon_throttle_delay_ms(struct daemon_throttle *t, const struct metadata_image *image,
+                                 const struct net_request *req)
+{
+    struct client client = client_of(req);
+    int64_t longest = 0;
+    for (int key = 0; key < COUNTED_KEYS; key++) {
+        if (is_held_up_by(req->header.api_key, (enum metadata_quota_key)key)) {
+            longest = max_i64(longest, delay_by(t, image, client, (enum metadata_quota_key)key));
+        }
+    }
+    return (int32_t)longest;
+}
+
+int32_t daemon_throttle_fetch_delay_ms(struct daemon_throttle *t,
+                                       const struct metadata_image *image,
+                                       const struct net_request *req)
+{
+    return delay_by(t, image, client_of(req), METADATA_QUOTA_FETCH);
+}
+
+/* Takes `partitions` from the client's bucket. NULL: it has no quota. */
+static const struct quota_bucket *charge(struct daemon_throttle *t,
+                                         const struct metadata_image *image,
+                                         const struct daemon_mutation *mutation, int64_t partitions,
+                                         double *quota)
+{
+    struct client client = client_named(mutation->principal, mutation->client_id);
+    struct metadata_quota_entity counted;
+    *quota =
+        metadata_quota_for(image, METADATA_QUOTA_MUTATION, client.user, client.client_id, &counted);
+    if (*quota <= 0) {
+        return NULL;
+    }
+    struct quota_bucket *bucket = &use_counter(t, &counted)->mutations;
+    quota_bucket_owe(bucket, &t->mutation_form, net_now_ms(t->loop), *quota, (double)partitions);
+    return bucket;
+}
+
+int64_t daemon_throttle_mutations_left(struct daemon_throttle *t,
+                                       const struct metadata_image *image,
+                                       const struct daemon_mutation *mutation)
+{
+    double quota;
+    const struct quota_bucket *bucket = charge(t, image, mutation, 0, &quota);
+    if (bucket == NULL || bucket->tokens > INT32_MAX) {
+        return INT64_MAX;
+    }
+    return bucket->tokens < 0 ? -1 : (int64_t)bucket->tokens;
+}
+
+int32_t daemon_throttle_mutation_ms(struct daemon_throttle *t, const struct metadata_image *image,
+                                    const struct daemon_mutation *mutation)
+{
+    double quota;
+    const struct quota_bucket *bucket = charge(t, image, mutation, mutation->partitions, &quota);
+    return bucket == NULL ? 0 : (int32_t)min_i64(quota_bucket_delay_ms(bucket, quota), INT32_MAX);
+}
+
+int64_t daemon_throttle_connection_ms(struct daemon_throttle *t, const struct metadata_image *image,
+                                      struct slice ip)
+{
+    struct metadata_quota_entity counted = {.ip = {true, ip}};
+    double quota = metadata_quota_for_ip(image, ip);
+    if (quota <= 0) {
+        return 0;
+    }
+    struct quota_window *window = use_counter(t, &counted)->windows;
+    int64_t now_ms = net_now_ms(t->loop);
+    quota_window_add(window, &t->form, now_ms, 1);
+    int64_t delay_ms = quota_window_delay_ms(window, &t->form, now_ms, quota);
+    if (delay_ms > 0) {
+        quota_window_add(window, &t->form, now_ms, -1);
+    }
+    return min_i64(delay_ms, t->form.sample_ms);
+}
+
+int32_t daemon_throttle_fetch_bytes(const struct daemon_throttle *t,
+                                    const struct metadata_image *image,
+                                    const struct net_request *req, int32_t limit)
+{
+    struct client client = client_of(req);
+    struct metadata_quota_entity counted;
+    double quota =
+        metadata_quota_for(image, METADATA_QUOTA_FETCH, client.user, client.client_id, &counted);
+    double window = quota * (double)((t->form.samples - 1) * t->form.sample_ms) / MS_PER_SECOND;
+    return quota > 0 && window < limit ? (int32_t)max_i64((int64_t)window, 1) : limit;
+}

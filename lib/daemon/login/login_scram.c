@@ -1,0 +1,93 @@
+/* SCRAM users from a JAAS entry; see login_scram.h. */
+#include "daemon/login/login_scram.h"
+
+#include <strings.h>
+
+#include "base/grow.h"
+#include "base/system.h"
+#include "security/sasl/secret.h"
+
+static const char prefix[] = "user_";
+
+struct login_scram_user {
+    enum sasl_mechanism mechanism;
+    struct slice name;
+    struct scram_credential credential;
+};
+
+bool login_scram_is_from_jaas(const struct settings *settings, const char *listener)
+{
+    struct arena arena = {0};
+    const char *first = settings_list(settings, "controller.listener.names", &arena)[0];
+    bool is_first = first != NULL && strcasecmp(first, listener) == 0;
+    arena_fini(&arena);
+    return is_first && strcmp(settings_str(settings, "craft.controller.scram.users"), "jaas") == 0;
+}
+
+static struct scram_credential derive(enum sasl_mechanism mechanism, struct slice password,
+                                      struct arena *arena)
+{
+    uint8_t random[SASL_RANDOM_BYTES];
+    char salt[SCRAM_NONCE_CHARS + 1];
+    system_random(random, sizeof random);
+    scram_text(random, salt);
+    struct scram_credential credential = {.salt = arena_dup(arena, slice_str(salt)),
+                                          .iterations = SCRAM_ITERATIONS_MIN};
+    struct scram_key salted;
+    scram_salt_password(mechanism, password, credential.salt, credential.iterations, &salted);
+    scram_derive(mechanism, &salted, &credential);
+    secret_wipe(&salted, sizeof salted);
+    return credential;
+}
+
+static enum err refuse(const struct login_place *at, const char *problem, struct buf *why)
+{
+    buf_printf(why, "craft.controller.scram.users = jaas: the JAAS entry of %s for %s has %s",
+               at->listener, sasl_mechanism_name(at->mechanism), problem);
+    return ERR_CONFIG;
+}
+
+enum err login_scram_read(struct login_scram *scram, const struct login_place *at,
+                          struct arena *arena, struct buf *why)
+{
+    struct jaas_entry entry;
+    TRY(login_jaas(at, arena, &entry, why));
+    size_t before = scram->count;
+    size_t skip = sizeof prefix - 1;
+    for (size_t i = 0; i < entry.count; i++) {
+        struct slice option = entry.options[i].name;
+        if (option.len <= skip || memcmp(option.data, prefix, skip) != 0) {
+            continue;
+        }
+        struct slice name = slice_of(option.data + skip, option.len - skip);
+        struct slice password = jaas_option_of(&entry, prefix, name); /* the last, if repeated */
+        if (password.len == 0) {
+            return refuse(at, "a user with an empty password", why);
+        }
+        scram->users = GROW(arena, scram->users, scram->count);
+        scram->users[scram->count++] =
+            (struct login_scram_user){at->mechanism, name, derive(at->mechanism, password, arena)};
+    }
+    if (scram->count == before) {
+        return refuse(at, "no user_NAME=\"password\"", why);
+    }
+    struct slice own = jaas_option(&entry, "username");
+    if (!slice_is_null(own) &&
+        slice_cmp(jaas_option_of(&entry, prefix, own), jaas_option(&entry, "password")) != 0) {
+        return refuse(at, "no user_NAME=\"password\" for its own username and password", why);
+    }
+    system_random(scram->decoy_key, sizeof scram->decoy_key);
+    return ERR_NONE;
+}
+
+bool login_scram_find(const struct login_scram *scram, enum sasl_mechanism mechanism,
+                      struct slice name, struct scram_credential *out)
+{
+    for (size_t i = 0; i < scram->count; i++) {
+        if (scram->users[i].mechanism == mechanism && slice_cmp(scram->users[i].name, name) == 0) {
+            *out = scram->users[i].credential;
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,77 @@
+/* syncfs(), where it can be trusted and will not take long. It also waits for the dirty pages of
+ * other programs, and cannot be interrupted. */
+#include "store/fs/fs_syncfs.h"
+
+#include <linux/magic.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/utsname.h>
+#include <sys/vfs.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { TIMEOUT_MS = 10000, POLL_MS = 2 };
+
+/* Linux reports failed writeback since 5.8, and a failed commit of the file system since 5.17. On
+ * FUSE the call may do nothing, and overlayfs hides the errors. */
+static bool is_reliable(int fd)
+{
+    struct utsname system;
+    struct statfs st;
+    return uname(&system) == 0 && strverscmp(system.release, "5.17") >= 0 &&
+           fstatfs(fd, &st) == 0 && (st.f_type == EXT4_SUPER_MAGIC || st.f_type == XFS_SUPER_MAGIC);
+}
+
+/* Of the whole machine: only root can read those of one device. UINT64_MAX: unknown. */
+static uint64_t dirty_bytes(void)
+{
+    static const char *const fields[] = {"Dirty:", "Writeback:"};
+    char line[128];
+    uint64_t kib = 0;
+    size_t found = 0;
+    FILE *file = fopen("/proc/meminfo", "re");
+    if (file == NULL) {
+        return UINT64_MAX;
+    }
+    while (found < ARRAY_LEN(fields) && fgets(line, sizeof line, file) != NULL) {
+        size_t len = strlen(fields[found]);
+        if (strncmp(line, fields[found], len) == 0) {
+            kib += strtoull(line + len, NULL, 10);
+            found++;
+        }
+    }
+    (void)fclose(file);
+    return found == ARRAY_LEN(fields) ? kib << 10 : UINT64_MAX;
+}
+
+/* It may outlive its caller, so it shares no memory with it. */
+static void *run_syncfs(void *fd)
+{
+    return (void *)(intptr_t)syncfs((int)(intptr_t)fd);
+}
+
+enum err posix_sync_all(void *state, int fd, uint64_t bytes_max)
+{
+    (void)state;
+    pthread_t thread;
+    void *failed = NULL;
+    if (!is_reliable(fd)) {
+        return ERR_UNSUPPORTED;
+    }
+    if (dirty_bytes() > bytes_max ||
+        pthread_create(&thread, NULL, run_syncfs, (void *)(intptr_t)fd) != 0) {
+        return ERR_WOULD_BLOCK;
+    }
+    /* A timed join would follow the wall clock. */
+    for (int waited_ms = 0; pthread_tryjoin_np(thread, &failed) != 0; waited_ms += POLL_MS) {
+        if (waited_ms >= TIMEOUT_MS) {
+            (void)pthread_detach(thread);
+            return ERR_WOULD_BLOCK;
+        }
+        (void)nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+    }
+    /* ext4 without a journal writes inodes after it has flushed the device. And syncfs() succeeds
+     * on a file system that an error has made read-only. */
+    return failed == NULL && fsync(fd) == 0 ? ERR_NONE : ERR_IO;
+}

@@ -1,0 +1,378 @@
+/* Commits: staged on the owner's thread, written and synced on any, noted on the owner's.
+ *
+ * A log is synced by itself when it has more than 256 KiB of new records, and once after it was
+ * opened, rolled, truncated or moved. So large batches are not written twice, and entries refer
+ * only to files whose names are durable. */
+#include <errno.h>
+
+#include "base/crc32c.h"
+#include "base/mem.h"
+#include "store/journal/journal_private.h"
+
+/* Writing so many bytes a second time costs about as much as a sync of their segment. */
+enum { ENTRY_BYTES_MAX = 256 << 10 };
+
+static struct journal_staged *staged_of(const struct store_journal *journal, size_t *count)
+{
+    *count = journal->staged.len / sizeof(struct journal_staged);
+    return (struct journal_staged *)(void *)journal->staged.data;
+}
+
+/* ---- staging ---- */
+
+bool store_journal_accepts(const struct store_journal *journal, const struct store_log *log)
+{
+    const struct segment *active = &log->segments[log->segment_count - 1];
+    return journal->state == JOURNAL_OPEN && !log->offline &&
+           log->durable.segment_base == active->base &&
+           active->size - log->durable.position <=
+               min_size(ENTRY_BYTES_MAX, journal->header.half_bytes / 4);
+}
+
+/* A half keeps space for the commits that retire the other one. */
+static bool half_has_capacity(const struct store_journal *journal, size_t more_bytes)
+{
+    return journal->position + journal_commit_bytes(journal->staged_bytes + more_bytes) <=
+           journal->header.half_bytes - JOURNAL_CONFIRMATIONS * JOURNAL_BLOCK;
+}
+
+enum err store_journal_stage(struct store_journal *journal, struct store_log *log,
+                             struct uuid topic_id)
+{
+    if (!store_journal_accepts(journal, log)) {
+        return ERR_UNSUPPORTED;
+    }
+    ASSERT(journal->task == JOURNAL_IDLE);
+    struct segment *active = log_active(log);
+    uint32_t length = active->size - log->durable.position;
+    size_t bytes_max = JOURNAL_ENTRY_HEADER + strlen(log->dir) + length;
+    if (!half_has_capacity(journal, bytes_max)) {
+        store_journal_request_checkpoint(journal);
+    }
+    if (!half_has_capacity(journal, bytes_max) ||
+        journal->staged_bytes + bytes_max > JOURNAL_COMMIT_BYTES_MAX) {
+        return ERR_WOULD_BLOCK;
+    }
+    TRY(store_file_pin(active->file, STORE_OPEN_WRITE));
+    struct journal_member *member = journal_join(journal, log);
+    struct journal_staged staged = {.member = member,
+                                    .file = active->file,
+                                    .entry = {.name = slice_str(member->name),
+                                              .segment_base = active->base,
+                                              .position = log->durable.position,
+                                              .length = length,
+                                              .topic_id = topic_id},
+                                    .end = log_end_position(log)};
+    buf_put(&journal->staged, &staged, sizeof staged);
+    journal->staged_bytes += JOURNAL_ENTRY_HEADER + staged.entry.name.len + length;
+    return ERR_NONE;
+}
+
+static void unstage(struct store_journal *journal, bool durable)
+{
+    size_t count;
+    struct journal_staged *staged = staged_of(journal, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (durable && staged[i].member->log != NULL) {
+            log_note_durable(staged[i].member->log, staged[i].end);
+        }
+        store_file_unpin(staged[i].file);
+    }
+    journal->stats.entries += durable ? count : 0;
+    buf_reset(&journal->staged);
+    journal->staged_bytes = 0;
+}
+
+/* ---- begin ---- */
+
+void store_journal_request_file(struct store_journal *journal)
+{
+    journal->file_requested = journal->state == JOURNAL_ABSENT && journal->task == JOURNAL_IDLE;
+}
+
+static enum journal_task next_task(const struct store_journal *journal)
+{
+    bool has_staged = journal->staged.len > 0;
+    switch (journal->state) {
+    case JOURNAL_ABSENT:
+        return journal->file_requested ? JOURNAL_CREATE : JOURNAL_IDLE;
+    case JOURNAL_OPEN:
+        return has_staged || journal->previous == JOURNAL_RETIRING ? JOURNAL_WRITE : JOURNAL_IDLE;
+    case JOURNAL_DRAINING:
+        return has_staged                    ? JOURNAL_WRITE
+               : journal_is_flushed(journal) ? JOURNAL_REMOVE
+                                             : JOURNAL_IDLE;
+    case JOURNAL_FAILED:
+        return JOURNAL_IDLE;
+    }
+    UNREACHABLE();
+}
+
+bool store_journal_commit_begin(struct store_journal *journal)
+{
+    if (journal->task != JOURNAL_IDLE) {
+        return false;
+    }
+    journal->task = next_task(journal);
+    journal->file_requested = false;
+    journal->commit = (struct journal_commit){.generation = journal->generation,
+                                              .position = journal->position,
+                                              .previous_bytes = journal->previous_bytes,
+                                              .body_bytes = (uint32_t)journal->staged_bytes};
+    return journal->task != JOURNAL_IDLE;
+}
+
+/* ---- run ---- */
+
+static enum err task_failed(struct store_journal *journal, enum err e, const char *verb)
+{
+    char *path = journal_file_path(journal->root);
+    (void)store_fail_errno(&journal->task_why, e, verb, path);
+    mem_free(path);
+    return e;
+}
+
+/* Pages whose writeback has failed may have left the cache since the append. */
+static bool are_intact_batches(struct slice bytes)
+{
+    struct store_batch batch;
+    for (size_t at = 0; at < bytes.len; at += batch.size) {
+        struct slice rest = slice_of(bytes.data + at, bytes.len - at);
+        if (store_batch_parse(rest, &batch) != ERR_NONE || batch.size > rest.len ||
+            !store_batch_is_intact(&batch, rest.data)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum err encode_entry(struct store_journal *journal, const struct journal_staged *staged)
+{
+    struct journal_entry entry = staged->entry;
+    uint32_t preceding = journal_preceding_bytes(&entry);
+    uint8_t *read = buf_room(&journal->scratch, preceding + entry.length);
+    TRY(store_file_pread(staged->file, store_room(read, preceding + entry.length),
+                         entry.position - preceding));
+    if (!are_intact_batches(slice_of(read + preceding, entry.length))) {
+        return ERR_CORRUPT;
+    }
+    entry.preceding_crc = crc32c(0, read, preceding);
+    memcpy(journal_entry_encode(&entry, &journal->bytes), read + preceding, entry.length);
+    return ERR_NONE;
+}
+
+static enum err encode_commit(struct store_journal *journal)
+{
+    struct buf *out = &journal->bytes;
+    size_t count;
+    const struct journal_staged *staged = staged_of(journal, &count);
+    uint32_t size = journal_commit_bytes(journal->commit.body_bytes);
+    buf_reset(out);
+    (void)buf_room(out, size);
+    (void)buf_extend(out, JOURNAL_COMMIT_HEADER);
+    for (size_t i = 0; i < count; i++) {
+        TRY(encode_entry(journal, &staged[i]));
+    }
+    ASSERT(out->len == JOURNAL_COMMIT_HEADER + journal->commit.body_bytes);
+    journal->commit.body_crc =
+        crc32c(0, out->data + JOURNAL_COMMIT_HEADER, journal->commit.body_bytes);
+    journal_commit_encode(&journal->header, &journal->commit, out->data);
+    size_t padding = size - out->len;
+    memset(buf_extend(out, padding), 0, padding);
+    return ERR_NONE;
+}
+
+static enum err write_commit(struct store_journal *journal)
+{
+    const struct journal_commit *commit = &journal->commit;
+    enum err e = encode_commit(journal);
+    if (e != ERR_NONE) {
+        return task_failed(journal, e == ERR_CORRUPT ? e : ERR_IO, "read a segment for");
+    }
+    ASSERT(commit->position + journal->bytes.len <= journal->header.half_bytes);
+    e = store_fs_pwrite(
+        journal->fs, journal->fd, buf_slice(&journal->bytes),
+        journal_file_offset(&journal->header, commit->generation, commit->position));
+    if (e != ERR_NONE) {
+        return task_failed(journal, e == ERR_NO_SPACE ? e : ERR_IO, "write");
+    }
+    e = store_fs_sync(journal->fs, journal->fd);
+    return e == ERR_NONE ? e : task_failed(journal, ERR_IO, "sync");
+}
+
+static void close_file(struct store_journal *journal)
+{
+    if (journal->fd >= 0) {
+        store_fs_close(journal->fs, journal->fd);
+        journal->fd = -1;
+    }
+}
+
+static enum err run_task(struct store_journal *journal)
+{
+    enum err e;
+    switch (journal->task) {
+    case JOURNAL_CREATE:
+        e = journal_file_create(journal->fs, journal->root, journal->wanted_bytes, &journal->header,
+                                &journal->fd);
+        return e == ERR_NONE ? e : task_failed(journal, e, "create");
+    case JOURNAL_WRITE:
+        return write_commit(journal);
+    case JOURNAL_REMOVE:
+        close_file(journal);
+        e = journal_file_remove(journal->fs, journal->root);
+        return e == ERR_NONE ? e : task_failed(journal, e, "remove");
+    case JOURNAL_IDLE:
+        break;
+    }
+    UNREACHABLE();
+}
+
+void store_journal_commit_run(struct store_journal *journal)
+{
+    errno = 0;
+    journal->result = run_task(journal);
+}
+
+/* ---- done ---- */
+
+static void note_created(struct store_journal *journal)
+{
+    journal->state = JOURNAL_OPEN;
+    journal->generation = 1;
+    journal->position = 0;
+    journal->previous = JOURNAL_RETIRED;
+    journal->stats.file_bytes = journal_file_bytes(&journal->header);
+    log_info(journal->log, "journal", "created", "dir=%s bytes=%" PRIu64, journal->root,
+             journal->stats.file_bytes);
+}
+
+static void note_written(struct store_journal *journal)
+{
+    journal->position += (uint32_t)journal->bytes.len;
+    journal->stats.commits++;
+    journal->stats.written_bytes += journal->bytes.len;
+    bool confirms = journal->state == JOURNAL_OPEN && journal->previous == JOURNAL_RETIRING &&
+                    journal->commit.previous_bytes == 0;
+    if (confirms && ++journal->confirmations == JOURNAL_CONFIRMATIONS) {
+        journal_release(journal, (journal->generation - 1) % 2);
+        journal->previous = JOURNAL_RETIRED;
+        journal->stats.checkpoints++;
+    }
+}
+
+static void note_removed(struct store_journal *journal)
+{
+    journal_release(journal, 0);
+    journal_release(journal, 1);
+    buf_fini(&journal->bytes);
+    journal->state = JOURNAL_ABSENT;
+    journal->position = 0;
+    journal->previous_bytes = 0;
+    journal->stats.file_bytes = 0;
+    log_info(journal->log, "journal", "removed", "dir=%s", journal->root);
+}
+
+static enum err note_failed(struct store_journal *journal, enum journal_task task)
+{
+    journal->why = journal->task_why;
+    if (task == JOURNAL_WRITE && journal->result == ERR_CORRUPT) {
+        journal_maybe_switch(journal);
+        return ERR_CORRUPT;
+    }
+    if (journal->result != ERR_NO_SPACE && journal->result != ERR_BUSY) {
+        journal->state = JOURNAL_FAILED;
+        return ERR_IO;
+    }
+    /* A copy-on-write file system needs space to overwrite, but none to remove. */
+    if (task == JOURNAL_WRITE) {
+        store_journal_request_removal(journal);
+    }
+    return journal->result;
+}
+
+enum err store_journal_commit_done(struct store_journal *journal)
+{
+    enum journal_task task = journal->task;
+    ASSERT(task != JOURNAL_IDLE);
+    journal->task = JOURNAL_IDLE;
+    journal->has_leftovers = task == JOURNAL_CREATE && journal->result != ERR_NONE;
+    unstage(journal, journal->result == ERR_NONE);
+    if (journal->state == JOURNAL_FAILED) {
+        return ERR_IO;
+    }
+    if (journal->result != ERR_NONE) {
+        return note_failed(journal, task);
+    }
+    if (task == JOURNAL_CREATE) {
+        note_created(journal);
+    } else if (task == JOURNAL_WRITE) {
+        note_written(journal);
+    } else {
+        note_removed(journal);
+    }
+    journal_maybe_switch(journal);
+    return ERR_NONE;
+}
+
+/* ---- the journal as a whole ---- */
+
+struct store_journal *store_journal_new(const struct store_fs *fs, const char *root, uint64_t bytes,
+                                        const struct log *log)
+{
+    struct store_journal *journal = MEM_NEW(struct store_journal);
+    journal->fs = fs;
+    journal->log = log;
+    journal->root = mem_strdup(root);
+    journal->wanted_bytes = bytes;
+    journal->fd = -1;
+    list_init(&journal->members[0]);
+    list_init(&journal->members[1]);
+    list_init(&journal->unflushed);
+    return journal;
+}
+
+enum err store_journal_close(struct store_journal *journal)
+{
+    ASSERT(journal->task == JOURNAL_IDLE);
+    ASSERT(journal->flushes == 0);
+    store_journal_request_removal(journal);
+    if (journal->state == JOURNAL_ABSENT && journal->has_leftovers) {
+        journal->state = JOURNAL_DRAINING;
+    }
+    TRY(store_journal_flush_all(journal));
+    while (store_journal_commit_begin(journal)) {
+        store_journal_commit_run(journal);
+        TRY(store_journal_commit_done(journal));
+    }
+    return journal->state == JOURNAL_ABSENT ? ERR_NONE : ERR_IO;
+}
+
+void store_journal_free(struct store_journal *journal)
+{
+    if (journal == NULL) {
+        return;
+    }
+    ASSERT(journal->task == JOURNAL_IDLE);
+    ASSERT(journal->flushes == 0);
+    unstage(journal, false);
+    journal_abandon_members(journal);
+    close_file(journal);
+    buf_fini(&journal->staged);
+    buf_fini(&journal->scratch);
+    buf_fini(&journal->bytes);
+    mem_free(journal->root);
+    mem_free(journal);
+}
+
+struct store_journal_stats store_journal_stats(const struct store_journal *journal)
+{
+    struct store_journal_stats stats = journal->stats;
+    stats.live_bytes = (uint64_t)journal->position + journal->previous_bytes;
+    return stats;
+}
+
+const char *store_journal_error(const struct store_journal *journal)
+{
+    return journal->why.text;
+}

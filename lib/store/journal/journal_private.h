@@ -1,0 +1,89 @@
+/* What commits (journal.c) and checkpoints (journal_checkpoint.c) share. */
+#ifndef STORE_JOURNAL_PRIVATE_H
+#define STORE_JOURNAL_PRIVATE_H
+
+#include "base/list.h"
+#include "store/journal/journal_checkpoint.h"
+#include "store/journal/journal_file.h"
+#include "store/log/log_private.h"
+
+enum {
+    /* A retirement counts when so many commits have recorded it. Damage to the last commit looks
+     * like a torn write, and must not revive entries of a log that has been truncated since. */
+    JOURNAL_CONFIRMATIONS = 2,
+};
+
+enum journal_state {
+    JOURNAL_ABSENT,
+    JOURNAL_OPEN,
+    JOURNAL_DRAINING, /* all members are being flushed; then the file is removed */
+    JOURNAL_FAILED,
+};
+
+/* What the commit under way does. */
+enum journal_task { JOURNAL_IDLE, JOURNAL_CREATE, JOURNAL_WRITE, JOURNAL_REMOVE };
+
+/* Of the generation before the current one. */
+enum journal_previous { JOURNAL_RETIRED, JOURNAL_FLUSHING, JOURNAL_RETIRING };
+
+/* An entry of the next commit, or of the one under way. */
+struct journal_staged {
+    struct journal_member *member;
+    struct store_file *file; /* pinned */
+    struct journal_entry entry;
+    struct store_position end;
+};
+
+struct store_journal {
+    const struct store_fs *fs;
+    const struct log *log;
+    char *root;
+    uint64_t wanted_bytes;
+    enum journal_state state;
+    bool file_requested;
+    bool checkpoint_requested;
+    bool has_leftovers; /* of a creation that failed */
+    struct store_error why;
+    struct store_journal_stats stats;
+
+    uint64_t generation;
+    uint32_t position; /* of the next commit in the current half */
+    enum journal_previous previous;
+    uint32_t previous_bytes;
+    uint32_t confirmations;
+    struct list members[2]; /* struct journal_member, by half */
+    struct list unflushed;  /* those that the checkpoint has not reached */
+    uint32_t flushes;       /* taken and not done */
+
+    /* From begin to done these belong to the thread that runs the commit. */
+    enum journal_task task;
+    struct journal_header header;
+    int fd;
+    struct journal_commit commit;
+    struct buf staged; /* struct journal_staged */
+    size_t staged_bytes;
+    struct buf bytes;
+    struct buf scratch;
+    enum err result;
+    struct store_error task_why;
+};
+
+/* Notes that the current generation has an entry of the log's active segment. */
+struct journal_member *journal_join(struct store_journal *journal, struct store_log *log);
+
+/* Forgets the entries of a half. */
+void journal_release(struct store_journal *journal, uint64_t half);
+
+/* The file keeps their entries, so their logs must not change any more: they go offline. */
+void journal_abandon_members(struct store_journal *journal);
+
+/* Begins the next generation if a checkpoint was requested and nothing stands in its way. */
+void journal_maybe_switch(struct store_journal *journal);
+
+/* Has the checkpoint flushed every log that it has to? */
+static inline bool journal_is_flushed(const struct store_journal *journal)
+{
+    return journal->flushes == 0 && list_empty(&journal->unflushed);
+}
+
+#endif

@@ -1,0 +1,297 @@
+/* Replay: checks every live entry against its segment, and only then writes them back. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/arena.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include "store/journal/journal.h"
+#include "store/journal/journal_target.h"
+#include "store/dir/meta.h"
+
+#define DAMAGE_ADVICE \
+    "Empty the log directory so that the broker copies its replicas again, or keep what is intact"
+#define MISMATCH_ADVICE \
+    "Put the partition's own directory back into one of log.dirs, or give up these records"
+
+enum {
+    OPEN_FILES_MAX = 64,
+    /* Adjacent entries of a segment are joined into a run, which is read or written in one call.
+     * This bounds the memory of all runs. */
+    RUNS_BYTES_MAX = 8 << 20,
+};
+
+/* A segment that entries refer to. */
+struct restoring {
+    struct journal_target target;
+    const char *path;
+    bool has_dir;
+    const char *moved_to;       /* another log directory, or NULL */
+    uint32_t skipped_from;      /* the position of the first mismatch; UINT32_MAX: none */
+    struct journal_entry first; /* of the run */
+    struct buf run;
+};
+
+struct replaying {
+    const struct store_fs *fs;
+    const char *root;
+    struct journal_reader reader;
+    struct store_files *files;
+    struct arena arena;
+    struct map segments; /* struct restoring */
+    bool writes;         /* the second pass */
+    size_t runs_bytes;
+    struct store_replay *out;
+    struct store_error *why;
+};
+
+static enum err damaged(struct replaying *r, const char *what, const char *advice)
+{
+    r->out->damaged = true;
+    if (!r->out->skip_damage) {
+        return store_fail(
+            r->why, ERR_CORRUPT,
+            "%s %s; acknowledged records may be lost. %s with `craft log replay --skip-damage %s`",
+            r->reader.path, what, advice, r->root);
+    }
+    if (r->out->skipped != NULL) {
+        r->out->skipped(r->out->arg, arena_printf(&r->arena, "%s %s", r->reader.path, what));
+    }
+    return ERR_NONE;
+}
+
+/* ---- segments ---- */
+
+static void find_dir(struct replaying *r, struct restoring *seg, struct slice name)
+{
+    seg->target.dir = arena_printf(&r->arena, "%s/%.*s", r->root, SLICE_ARG(name));
+    if (r->out->roots == NULL || store_fs_exists(r->fs, seg->target.dir)) {
+        return;
+    }
+    for (const char *const *root = r->out->roots; *root != NULL; root++) {
+        const char *dir = arena_printf(&r->arena, "%s/%.*s", *root, SLICE_ARG(name));
+        if (store_fs_exists(r->fs, dir)) {
+            seg->target.dir = dir;
+            seg->moved_to = *root;
+            r->out->moved = true;
+            return;
+        }
+    }
+}
+
+static enum err segment_of(struct replaying *r, const struct journal_entry *entry,
+                           struct restoring **out)
+{
+    char text[STORE_PATH_MAX];
+    snprintf(text, sizeof text, "%.*s/%" PRId64, SLICE_ARG(entry->name), entry->segment_base);
+    *out = map_get(&r->segments, slice_str(text));
+    if (*out != NULL) {
+        return ERR_NONE;
+    }
+    struct restoring *seg = ARENA_ARRAY(&r->arena, 1, struct restoring);
+    *seg = (struct restoring){.target.base = entry->segment_base, .skipped_from = UINT32_MAX};
+    *out = seg;
+    map_put(&r->segments, slice_str(arena_str(&r->arena, slice_str(text))), seg);
+    find_dir(r, seg, entry->name);
+    store_segment_path(text, seg->target.dir, entry->segment_base, ".log");
+    seg->path = arena_str(&r->arena, slice_str(text));
+    seg->target.file = store_file_new(r->files, &seg->target.dir, entry->segment_base, ".log");
+    enum err e = journal_target_survey(&seg->target, r->fs);
+    seg->has_dir = e == ERR_NONE;
+    return e == ERR_NONE || e == ERR_NOT_FOUND
+               ? ERR_NONE
+               : store_fail_errno(r->why, e, "read", seg->target.dir);
+}
+
+/* ---- the two passes ---- */
+
+static enum err check_run(struct replaying *r, struct restoring *seg)
+{
+    const char *mismatch = NULL;
+    if (seg->skipped_from != UINT32_MAX || (!seg->has_dir && r->out->checked)) {
+        return ERR_NONE;
+    }
+    enum err e = journal_target_check(&seg->target, &seg->first, buf_slice(&seg->run), &mismatch);
+    if (e != ERR_NONE) {
+        return store_fail_errno(r->why, e, "open", seg->path);
+    }
+    if (mismatch == NULL) {
+        return ERR_NONE;
+    }
+    seg->skipped_from = seg->first.position;
+    const char *path = seg->has_dir ? seg->path : seg->target.dir;
+    return damaged(r, arena_printf(&r->arena, "has records for %s, which %s", path, mismatch),
+                   MISMATCH_ADVICE);
+}
+
+/* Also if the segment has those bytes: after a failed sync they may be in the page cache only. */
+static enum err write_run(struct replaying *r, struct restoring *seg)
+{
+    enum err e = store_file_pin(seg->target.file, STORE_OPEN_WRITE);
+    if (e == ERR_NONE) {
+        e = store_file_pwrite(seg->target.file, buf_slice(&seg->run), seg->first.position);
+        store_file_unpin(seg->target.file);
+    }
+    r->out->bytes += seg->run.len;
+    return e == ERR_NONE ? e : store_fail_errno(r->why, e, "write", seg->path);
+}
+
+static enum err end_run(struct replaying *r, struct restoring *seg)
+{
+    if (seg->run.len > 0) {
+        TRY(r->writes ? write_run(r, seg) : check_run(r, seg));
+    }
+    r->runs_bytes -= seg->run.len;
+    buf_fini(&seg->run);
+    return ERR_NONE;
+}
+
+static enum err end_runs(struct replaying *r)
+{
+    size_t at = 0;
+    for (struct restoring *seg; (seg = map_next(&r->segments, &at)) != NULL;) {
+        TRY(end_run(r, seg));
+    }
+    return ERR_NONE;
+}
+
+static enum err add_entry(void *arg, const struct journal_entry *entry, struct slice bytes)
+{
+    struct replaying *r = arg;
+    struct restoring *seg = NULL;
+    TRY(segment_of(r, entry, &seg));
+    if (r->writes && (!seg->target.exists || entry->position >= seg->skipped_from)) {
+        return ERR_NONE;
+    }
+    if (seg->run.len == 0 || entry->position != seg->first.position + seg->run.len) {
+        TRY(end_run(r, seg));
+        seg->first = *entry;
+    }
+    buf_put_slice(&seg->run, bytes);
+    r->out->entries += r->writes ? 1 : 0;
+    r->runs_bytes += bytes.len;
+    return r->runs_bytes < RUNS_BYTES_MAX ? ERR_NONE : end_runs(r);
+}
+
+static enum err run_pass(struct replaying *r, bool writes)
+{
+    r->writes = writes;
+    TRY(journal_reader_each(&r->reader, add_entry, r, r->why));
+    return end_runs(r);
+}
+
+static enum err sync_segment(const struct store_fs *fs, const struct restoring *seg)
+{
+    if (seg->moved_to != NULL) {
+        TRY(store_fs_sync_dir(fs, seg->target.dir));
+        TRY(store_fs_sync_dir(fs, seg->moved_to));
+    }
+    if (!seg->target.exists) { /* or a power cut could bring it back without its end */
+        return seg->has_dir ? store_fs_sync_dir(fs, seg->target.dir) : ERR_NONE;
+    }
+    TRY(store_file_pin(seg->target.file, STORE_OPEN_WRITE));
+    enum err e = store_file_sync(seg->target.file);
+    store_file_unpin(seg->target.file);
+    return e;
+}
+
+static enum err sync_segments(struct replaying *r)
+{
+    size_t at = 0;
+    for (const struct restoring *seg; (seg = map_next(&r->segments, &at)) != NULL;) {
+        enum err e = sync_segment(r->fs, seg);
+        if (e != ERR_NONE) {
+            return store_fail_errno(r->why, e, "sync", seg->path);
+        }
+        r->out->segments += seg->target.exists && seg->target.checked_end > 0;
+    }
+    return ERR_NONE;
+}
+
+/* ---- the whole ---- */
+
+/* The next start must not tell the controller that the directory has lost nothing. */
+static enum err forget_synced_logs(struct replaying *r)
+{
+    const char *path = arena_printf(&r->arena, "%s/" STORE_SYNCED_LOGS_FILE, r->root);
+    enum err e = store_fs_unlink(r->fs, path);
+    if (e == ERR_NONE || e == ERR_NOT_FOUND) {
+        e = store_fs_sync_dir(r->fs, r->root);
+    }
+    return e == ERR_NONE ? e : store_fail_errno(r->why, e, "remove", path);
+}
+
+/* A file without the mark is left from a creation or a removal, and has no entries. If it has, an
+ * operator took the mark away, and another program may have truncated the logs on purpose. */
+static enum err restore(struct replaying *r, bool marked)
+{
+    TRY(journal_reader_open(&r->reader, r->why));
+    if (marked && r->reader.damage[0] != '\0') {
+        TRY(damaged(r, r->reader.damage, DAMAGE_ADVICE));
+    }
+    TRY(run_pass(r, false));
+    if (!marked && r->segments.count > 0) {
+        TRY(forget_synced_logs(r));
+        TRY(damaged(r, "has records, but " STORE_META_FILE " was replaced or edited",
+                    "Delete the journal if another release has run here since, or else restore its "
+                    "records"));
+    }
+    r->out->checked = true;
+    if (r->out->damaged) {
+        TRY(forget_synced_logs(r));
+    }
+    TRY(run_pass(r, true));
+    return sync_segments(r);
+}
+
+static void replaying_fini(struct replaying *r)
+{
+    size_t at = 0;
+    for (struct restoring *seg; (seg = map_next(&r->segments, &at)) != NULL;) {
+        store_file_drop(seg->target.file);
+        buf_fini(&seg->run);
+    }
+    journal_reader_close(&r->reader);
+    store_files_free(r->files);
+    map_fini(&r->segments);
+    arena_fini(&r->arena);
+}
+
+bool store_journal_is_left(const struct store_fs *fs, const char *root)
+{
+    bool marked = false;
+    char *path = journal_file_path(root);
+    bool is_left = store_fs_exists(fs, path) ||
+                   journal_file_is_marked(fs, root, &marked, NULL) != ERR_NONE || marked;
+    mem_free(path);
+    return is_left;
+}
+
+enum err store_journal_replay(const struct store_fs *fs, const char *root,
+                              struct store_replay *replay, struct store_error *why)
+{
+    bool marked = false;
+    replay->damaged = false;
+    replay->entries = replay->bytes = replay->segments = 0;
+    TRY(journal_file_is_marked(fs, root, &marked, why));
+    char *path = journal_file_path(root);
+    enum err e = ERR_NONE;
+    replay->found = marked || store_fs_exists(fs, path);
+    if (replay->found) {
+        struct replaying r = {.fs = fs,
+                              .root = root,
+                              .reader = {.fs = fs, .path = path},
+                              .files = store_files_new(fs, OPEN_FILES_MAX),
+                              .out = replay,
+                              .why = why};
+        errno = 0;
+        e = restore(&r, marked);
+        replaying_fini(&r);
+    }
+    if (replay->found && e == ERR_NONE) {
+        e = journal_file_remove(fs, root);
+        e = e == ERR_NONE ? e : store_fail_errno(why, e, "remove", path);
+    }
+    mem_free(path);
+    return e;
+}
