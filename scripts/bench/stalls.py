@@ -20,6 +20,7 @@ import sys
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
+from itertools import pairwise
 from pathlib import Path
 from statistics import median
 
@@ -37,6 +38,7 @@ PARTS = [*JOBS, "distant", "stop", "resume"]
 STOPPED = Topic("stopped", 1500, 1)
 ACTIVE = Topic("active", 3000, 1)
 ACTIVE_BYTES = 5500  # a second, to each log: in 50 s that is the 256 KiB that a resume point needs
+SAMPLE_S = 10  # less than the time between two resume points
 # With larger ones a copy saturates the process that delays packets, and all packets queue there.
 SOCKET_BYTES = 1 << 20
 FLUSHES_FIELD = 15  # of a block device's stat file
@@ -52,8 +54,8 @@ ROWS = [
     Row(f"Resume points of {ACTIVE.partitions:,} active logs"),
     Row("seconds of writes", "resume", "s"),
     Row("logs that have none by then", "resume", "missing"),
-    Row("median age, s", "resume", "median_s"),
-    Row("greatest age, s", "resume", "max_s"),
+    Row("greatest age of a log's point: median, s", "resume", "median_s"),
+    Row("– of the worst log, s", "resume", "max_s"),
 ]
 
 
@@ -76,19 +78,22 @@ def clean_stop(node: SlowCluster) -> Figures:
 
 
 def resume_points(node: SlowCluster, seconds: int) -> Figures:
-    """A log without a point counts from its first record."""
+    """The greatest age that each log's point reaches. Until the first, the age is the log's."""
     node.add(ACTIVE)
-    began, written = time.time(), []
+    began = time.time()
+    written = {log: {began} for log in node.logs(ACTIVE)}
     for second in range(1, seconds + 1):
         node.write_to_each(ACTIVE, ACTIVE_BYTES)
+        for log in written if (seconds - second) % SAMPLE_S == 0 else ():
+            with contextlib.suppress(FileNotFoundError):
+                written[log].add(os.path.getmtime(f"{log}/resume-point"))
         time.sleep(max(began + second - time.time(), 0))
-    for log in node.logs(ACTIVE):
-        with contextlib.suppress(FileNotFoundError):
-            written.append(os.path.getmtime(f"{log}/resume-point"))
-    now, missing = time.time(), ACTIVE.partitions - len(written)
+    now = time.time()
     assert now - began < 1.1 * seconds, "the writes fell behind"
-    ages = [now - then for then in written + [began] * missing]
-    return {"s": now - began, "missing": missing, "median_s": median(ages), "max_s": max(ages)}
+    ages = [max(later - earlier for earlier, later in pairwise([*sorted(times), now]))
+            for times in written.values()]
+    return {"s": now - began, "missing": sum(len(times) == 1 for times in written.values()),
+            "median_s": median(ages), "max_s": max(ages)}
 
 
 class Bench(Report):
