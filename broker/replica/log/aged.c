@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/replicas_private.h"
+#include "store/resume.h"
 
 /* A *pass* visits every replica. Its length and the age that makes a log due add up to
  * AGE_ROUNDS_MAX, in rounds of IDLE_FILES_MS. */
@@ -27,6 +28,7 @@ struct visit {
 struct aged_flushes {
     struct broker *broker;
     struct net_timer timer;
+    int64_t started_ms;
     int64_t pass_began_ms;
     size_t visited;      /* in this pass */
     size_t cursor;       /* in the map of replicas; one that is missed is found by the next pass */
@@ -38,6 +40,13 @@ static bool has_few_replicas(const struct aged_flushes *aged)
     return aged->broker->replicas->by_key.count <= FEW_REPLICAS;
 }
 
+/* None is overdue before the broker has run for the time between two. */
+static bool lacks_resume_point(const struct aged_flushes *aged, const struct replica *r)
+{
+    return net_now_ms(aged->broker->loop) - aged->started_ms >= store_resume_limits().interval_ms &&
+           replica_lacks_resume_point(r);
+}
+
 static void visit(struct aged_flushes *aged, struct replica *r, int count)
 {
     uint32_t due_rounds = AGE_ROUNDS_MAX - (has_few_replicas(aged) ? 1 : LONG_PASS_ROUNDS);
@@ -46,7 +55,7 @@ static void visit(struct aged_flushes *aged, struct replica *r, int count)
     }
     bool is_appending = replica_queue_first(r) != NULL;
     if ((!is_appending || count >= APPEND_WAIT_STEPS) &&
-        (store_log_is_unsynced_for(r->log, due_rounds) || replica_lacks_resume_point(r))) {
+        (store_log_is_unsynced_for(r->log, due_rounds) || lacks_resume_point(aged, r))) {
         replica_flush_aged(r);
     }
     bool is_flushing = r->flush.queued != NULL || r->flush.running != NULL;
@@ -111,7 +120,8 @@ struct aged_flushes *aged_flushes_new(struct broker *broker)
 {
     struct aged_flushes *aged = MEM_NEW(struct aged_flushes);
     aged->broker = broker;
-    aged->pass_began_ms = net_now_ms(broker->loop);
+    aged->started_ms = net_now_ms(broker->loop);
+    aged->pass_began_ms = aged->started_ms;
     net_timer_init(&aged->timer, broker->loop, on_timer, aged);
     net_timer_set(&aged->timer, IDLE_FILES_MS);
     return aged;
