@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/replicas_private.h"
-#include "store/resume.h"
+#include "store/log/resume.h"
 
 /* A *pass* visits every replica. Its length and the age that makes a log due add up to
  * AGE_ROUNDS_MAX, in rounds of IDLE_FILES_MS. */
