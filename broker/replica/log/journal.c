@@ -13,8 +13,8 @@ enum {
     /* Bounds the time for which the journal has the only synced copy of a record. By default the
      * kernel writes the segments back at this age anyway. */
     CHECKPOINT_AGE_MS = 30000,
-    /* Leaves threads for the flushes that acknowledgements wait for. */
-    CHECKPOINT_FLUSHES_MAX = DIR_URGENT_FLUSHES_MAX * 3 / 4,
+    /* More would take the CPU from the main loop, and so delay writes that need no sync. */
+    CHECKPOINT_FLUSHES_MAX = 8,
     /* While nobody waits. A burst of syncs would delay the writes beside it. */
     CHECKPOINT_FLUSHES_MIN = 2,
 };
