@@ -39,6 +39,13 @@ x-controller: &controller
     - run
     - --peers=http://controller-1:9404,http://controller-2:9404,http://controller-3:9404,http://broker-1:9404,http://broker-2:9404,http://broker-3:9404
 
+# Brokers stop first, because a controlled shutdown needs the quorum. They must not wait for healthy
+# controllers, which would never be able to found it.
+x-broker: &broker
+  <<: *node
+  depends_on: [controller-1, controller-2, controller-3]
+
+# A node's volume covers both volumes of the image, so that `down` leaves no anonymous one behind.
 services:
   controller-1:
     <<: *controller
@@ -46,45 +53,45 @@ services:
       <<: *controller-environment
       KAFKA_NODE_ID: 3001
       KAFKA_ADVERTISED_LISTENERS: CONTROLLER://controller-1:9093
-    volumes: ["controller-1:/var/lib/craft"]
+    volumes: ["controller-1:/var/lib/craft", "controller-1:/var/lib/kafka/data"]
   controller-2:
     <<: *controller
     environment:
       <<: *controller-environment
       KAFKA_NODE_ID: 3002
       KAFKA_ADVERTISED_LISTENERS: CONTROLLER://controller-2:9093
-    volumes: ["controller-2:/var/lib/craft"]
+    volumes: ["controller-2:/var/lib/craft", "controller-2:/var/lib/kafka/data"]
   controller-3:
     <<: *controller
     environment:
       <<: *controller-environment
       KAFKA_NODE_ID: 3003
       KAFKA_ADVERTISED_LISTENERS: CONTROLLER://controller-3:9093
-    volumes: ["controller-3:/var/lib/craft"]
+    volumes: ["controller-3:/var/lib/craft", "controller-3:/var/lib/kafka/data"]
   broker-1:
-    <<: *node
+    <<: *broker
     environment:
       <<: *broker-environment
       KAFKA_NODE_ID: 1
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://broker-1:9092,HOST://localhost:19091
     ports: ["127.0.0.1:19091:19091"]
-    volumes: ["broker-1:/var/lib/craft"]
+    volumes: ["broker-1:/var/lib/craft", "broker-1:/var/lib/kafka/data"]
   broker-2:
-    <<: *node
+    <<: *broker
     environment:
       <<: *broker-environment
       KAFKA_NODE_ID: 2
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://broker-2:9092,HOST://localhost:19092
     ports: ["127.0.0.1:19092:19092"]
-    volumes: ["broker-2:/var/lib/craft"]
+    volumes: ["broker-2:/var/lib/craft", "broker-2:/var/lib/kafka/data"]
   broker-3:
-    <<: *node
+    <<: *broker
     environment:
       <<: *broker-environment
       KAFKA_NODE_ID: 3
       KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://broker-3:9092,HOST://localhost:19093
     ports: ["127.0.0.1:19093:19093"]
-    volumes: ["broker-3:/var/lib/craft"]
+    volumes: ["broker-3:/var/lib/craft", "broker-3:/var/lib/kafka/data"]
 
 volumes:
   controller-1:

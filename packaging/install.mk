@@ -117,7 +117,7 @@ image: ## make the container image in build/image, for amd64 and arm64 or for AR
 	@rm -rf build/image
 	@packaging/image/make.py $(foreach a,$(IMAGE_ARCHS),$(call deb_dir,$(a))/craft_*.deb) build/image
 
-test-image: ## start our examples, Kafka's cluster shapes and Testcontainers' steps from the image
+test-image: ## start Kafka's cluster shapes and Testcontainers' steps from the image
 	@scripts/deps.sh image
 	@$(MAKE) --no-print-directory image
 	@tests/image/run.py
@@ -133,5 +133,11 @@ test-kubernetes: ## the chart on a real API server (installs helm, etcd and Kube
 	@$(MAKE) --no-print-directory image ARCH=$(NATIVE_ARCH)
 	@scripts/kubernetes.sh tests/image/chart.py
 
-.PHONY: test-systemd
+test-engine: ## Docker, Compose and the chart on a kubelet, in an emulated machine (needs root, x86-64 and micromamba)
+	@scripts/deps.sh engine
+	@$(MAKE) --no-print-directory image ARCH=amd64
+	@scripts/root.sh guest
+	@scripts/kubernetes.sh --guest tests/image/guest.py
+
+.PHONY: test-systemd test-engine
 .PHONY: manual install install-jepsen uninstall deb test-package test-jepsen-package image test-image

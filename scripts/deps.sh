@@ -13,8 +13,9 @@
 #   scripts/deps.sh browser  the browser that the console is tested in
 #   scripts/deps.sh arm64    the cross compiler and the emulator, build included
 #   scripts/deps.sh systemd  what `make test-systemd` needs beside the package
+#   scripts/deps.sh engine   what `make test-engine` needs beside the image
 #   scripts/deps.sh roots    what scripts/root.sh needs
-#   scripts/deps.sh --list sysroot|server|debian13    print what scripts/root.sh puts into a root
+#   scripts/deps.sh --list sysroot|server|guest|debian13    print what root.sh puts into a root
 #   scripts/deps.sh --missing PACKAGE...              print those that are missing; install nothing
 #
 # Silent when nothing is missing. On Debian, root installs what dpkg does not list, and nothing
@@ -57,6 +58,9 @@ debian13=("${build[@]}" make ccache mold check libsubunit-dev librdkafka-dev kca
           krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit)
 # A machine before craft is installed.
 server=(systemd-sysv dbus openssh-server)
+# The emulated machine in which container engines run.
+guest=(linux-image-cloud-amd64 zstd docker.io crun catatonit containernetworking-plugins
+       dnsmasq-base iproute2 mount kcat openssl python3)
 
 declare -A dnf_name probes
 while read -r name dnf rest; do
@@ -143,8 +147,10 @@ case $* in
     ;;
 "--list sysroot") echo "${sysroot[*]}" && exit ;;
 "--list server") echo "${server[*]}" && exit ;;
+"--list guest") echo "${guest[*]}" && exit ;;
 "--list debian13") echo "${debian13[*]}" && exit ;;
 systemd) wanted=(curl procps nftables iproute2 util-linux) ;;
+engine) wanted=(qemu-system-x86 e2fsprogs git) ;;
 roots) wanted=("${roots[@]}") ;;
 arm64) wanted=("${build[@]}" "${arm64[@]}") ;;
 build) wanted=("${build[@]}") ;;

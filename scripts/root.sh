@@ -4,6 +4,7 @@
 #   scripts/root.sh amd64|arm64         this machine's release, only unpacked: the sysroot of a
 #                                       cross build, and the files of the container image
 #   scripts/root.sh server              this machine's release with systemd: `make test-systemd`
+#   scripts/root.sh guest               that release with a kernel and Docker: `make test-engine`
 #   scripts/root.sh debian13            Debian 13, installed, for `make test-debian13`
 #   scripts/root.sh debian13 COMMAND…   runs in it, in this tree, with build/debian13 as build
 #
@@ -80,8 +81,8 @@ amd64 | arm64)
     index_packages
     make_links_relative
     ;;
-server)
-    packages=$(scripts/deps.sh --list server)
+server | guest)
+    packages=$(scripts/deps.sh --list "$name")
     is_current && exit
     bootstrap "$release" --variant=apt
     ;;
@@ -93,7 +94,7 @@ debian13)
     printf '127.0.0.1 localhost %s\n' "$(hostname)" > "$root/etc/hosts"
     ;;
 *)
-    sed -n '2,11s/^# \{0,1\}//p' "$0" >&2
+    sed -n '2,12s/^# \{0,1\}//p' "$0" >&2
     exit 2
     ;;
 esac

@@ -110,6 +110,7 @@ STEPS = [
     Step("jepsen-package", ["make", "test-jepsen-package"], needs="root"),
     target("test-image", "root"),
     target("test-kubernetes", "root micromamba"),
+    target("test-engine", "root micromamba"),
     target("test-debian13", "root"),
     target("test-arm64"),
     target("jepsen-power", "root"),

@@ -72,6 +72,7 @@ CONFIG = {
     "Env": ["PATH=/usr/bin:/opt/kafka/bin", "HOME=/var/lib/craft"],
     "Cmd": ["craft", "run"],
     "WorkingDir": "/var/lib/craft",
+    # Both must stay: at an upgrade Compose drops an anonymous volume that the new image lacks.
     "Volumes": {"/var/lib/craft": {}, "/var/lib/kafka/data": {}},
     "ExposedPorts": {"9092/tcp": {}, "9093/tcp": {}},
     "StopSignal": "SIGTERM",
@@ -221,7 +222,7 @@ def as_json(value: Any) -> bytes:
     return json.dumps(value, indent=1).encode()
 
 
-def image(version: str, layers: dict[str, bytes]) -> bytes:
+def image(version: str, layers: dict[str, bytes], settings: dict[str, Any] = CONFIG) -> bytes:
     """The layout: blobs by their digests, and files that say where to begin. `layers` has a
     compressed one for each architecture."""
     out = Archive()
@@ -245,7 +246,7 @@ def image(version: str, layers: dict[str, bytes]) -> bytes:
         packed = blob("layer.v1.tar+gzip", content)
         diff_id = f"sha256:{hashlib.sha256(gzip.decompress(content)).hexdigest()}"
         config = blob("config.v1+json", as_json({
-            **platform, "config": CONFIG, "rootfs": {"type": "layers", "diff_ids": [diff_id]}}))
+            **platform, "config": settings, "rootfs": {"type": "layers", "diff_ids": [diff_id]}}))
         manifests.append({**document("manifest.v1+json", config=config, layers=[packed]),
                           "platform": platform})
     if len(manifests) == 1:

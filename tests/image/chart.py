@@ -47,7 +47,10 @@ def control_plane() -> ControlPlane:
     os.mkdir(f"{BUILT}/kubernetes")
     Path(isolate.scratch("hosts")).write_text("127.0.0.1 localhost\n")
     must("mount", "--bind", isolate.scratch("hosts"), "/etc/hosts")  # in our mount namespace
-    return ControlPlane(f"{BUILT}/kubernetes")
+    api = ControlPlane(f"{BUILT}/kubernetes")
+    for zone in ZONES:
+        api.create("nodes", zone, {"topology.kubernetes.io/zone": zone})
+    return api
 
 
 def manual(label: str) -> str:

@@ -1,5 +1,6 @@
 """Kubernetes' real API server and controller manager, with etcd, on the loopback of the test's own
-network namespace (isolate.py), with which they end. scripts/kubernetes.sh provides the programs."""
+network namespace (isolate.py) or machine (guest.py), with which they end. scripts/kubernetes.sh
+provides the programs."""
 import json
 import os
 import secrets
@@ -20,7 +21,7 @@ Object = dict[str, Any]
 
 
 class ControlPlane:
-    def __init__(self, logs: str) -> None:
+    def __init__(self, logs: str, *more_controllers: str) -> None:
         self.logs, self.home = logs, isolate.scratch("kubernetes")
         self.token = secrets.token_hex()
         self.kubeconfig = f"{self.home}/kubeconfig"
@@ -47,9 +48,8 @@ class ControlPlane:
                    "--feature-gates=PodTopologyLabelsAdmission=true")
         wait_for(self.is_ready, lambda: f"see {logs}/kube-apiserver.log")
         self.start("kube-controller-manager", f"--kubeconfig={self.kubeconfig}", "--secure-port=0",
-                   "--leader-elect=false", f"--controllers={CONTROLLERS}")
-        for zone in ZONES:
-            self.create("nodes", zone, {"topology.kubernetes.io/zone": zone})
+                   "--leader-elect=false",
+                   "--controllers", ",".join([CONTROLLERS, *more_controllers]))
 
     def write_credentials(self, certificate: str) -> None:
         with open(f"{self.home}/tokens", "w", encoding="utf-8") as file:

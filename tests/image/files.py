@@ -8,18 +8,15 @@ from engine import Service
 from isolate import must
 
 
-def from_compose(path: str, image: str, volume: str) -> Iterator[Service]:
-    """`volume` is the image's one that named volumes may be mounted on."""
+def from_compose(path: str, image: str) -> Iterator[Service]:
     compose = yaml.safe_load(must("env", f"IMAGE={image}", "docker-compose", "--file", path,
                                   "config"))
     for name, service in compose["services"].items():
         assert service["image"] == image, service["image"]
         mounts = {}
         for source, target, *_ in (text.split(":") for text in service.get("volumes", [])):
-            if os.path.isabs(source):
-                mounts[target] = source
-            else:
-                assert source in compose["volumes"] and target == volume, source
+            assert os.path.isabs(source), source
+            mounts[target] = source
         ports = [(port["published"], port["target"]) if isinstance(port, dict)
                  else re.findall(r"(\d+):(\d+)(?:/tcp)?$", port)[0]
                  for port in service.get("ports", [])]

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Starts clusters from the container image: craft's examples, the shapes of Apache Kafka's
-examples, Bitnami's variables, and the steps of Testcontainers' modules. No container engine is
-involved (engine.py). Needs root, and the files of `make image`.
+"""Starts clusters from the container image: the shapes of Apache Kafka's examples, Bitnami's
+variables, and the steps of Testcontainers' modules. No container engine is involved (engine.py);
+guest.py runs craft's own examples on one. Needs root, and the files of `make image`.
 
     tests/image/run.py [WORD…]      only the cases whose names hold one of the words
 
@@ -137,29 +137,6 @@ def check_kcat(port: int, *options: str) -> None:
             *(word for option in options for word in ("-X", option))]
     must(*kcat, "-P", "-t", "kcat", text="hello\n")
     assert must(*kcat, "-G", "group", "-o", "beginning", "-c", "1", "kcat") == "hello\n"
-
-
-# ---- craft's own example; chart.py has those for Kubernetes ----
-
-@case
-def compose(world: World) -> None:
-    services = from_compose(f"{ROOT}/packaging/compose.yml", world.name, "/var/lib/craft")
-    with world.running(services) as containers:
-        assert len(containers) == 6
-        run, server = containers[-1].must, ["-b", f"{containers[-2].service.names[0]}:9092"]
-        run("craft", "ready", "--brokers", "3", "--timeout", "30", *server)
-        run("craft", "topic", "create", "greetings", *server)
-        run("craft", "produce", "greetings", *server, text="hello\n")
-        read = run("craft", "consume", "greetings", "--from-beginning", "--until-end", *server)
-        assert read.splitlines()[0] == "hello"
-        first = containers[0]
-        first.stop()
-        shutil.rmtree(f"{first.root}/var/lib/craft/data")
-        first.start()
-        first.wait_for_log(READY)
-        first.wait_until_healthy()
-        run("craft", "quorum", "status", *server)
-        run("craft", "ready", "--in-sync", "--timeout", "30", *server)
 
 
 @case
@@ -322,7 +299,7 @@ def kafkas_own_examples(world: World) -> None:
             with open(f"{examples}/fixtures/client-secrets/client-{kind}.properties",
                       encoding="utf-8") as file:
                 properties = file.read().replace("./docker/examples", examples)
-        services = list(from_compose(path, world.name, ""))
+        services = list(from_compose(path, world.name))
         brokers = [service for service in services if service.ports]
         with world.running(services):
             world.check_round_trip(min(brokers[0].ports), properties, len(brokers))
