@@ -44,8 +44,10 @@ def included(paths: list[str]) -> Graph:
 def called(graph: Graph) -> None:
     """Adds whose functions each file calls."""
     table = symbols(objects_of_sources())
-    home = {symbol: name[:-2] for name, entries in table.items()
-            for symbol, kind, _ in entries if kind.isupper() and kind != "U"}
+    # The product's files come last, so that a weak function is not taken for the simulator's.
+    names = sorted(table, key=lambda name: not name.startswith("tests/"))
+    home = {symbol: name[:-2] for name in names
+            for symbol, kind, _ in table[name] if kind.isupper() and kind != "U"}
     for name, entries in table.items():
         needs = graph.setdefault(name[:-2], set())
         needs |= {home[symbol] for symbol, kind, _ in entries
