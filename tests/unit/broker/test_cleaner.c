@@ -12,6 +12,7 @@
 #include "broker/replica/log/producers.h"
 #include "broker/replica/move/move.h"
 #include "broker/replica/log/trim.h"
+#include "broker/replica/logdir/scheduler.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
@@ -338,6 +339,7 @@ static struct broker_dir *add_other_dir(struct replica_fixture *f)
     struct broker_dir *other = broker_dirs_add(&f->broker, "/other", (struct uuid){9, 9999});
     other->queue = net_work_queue_new(f->broker.loop, "disk", 1);
     other->log_queue = net_work_queue_new(f->broker.loop, "logs", 1);
+    dir_scheduler_start(other);
     return other;
 }
 

@@ -9,6 +9,7 @@
 #include "broker/replica/move/move.h"
 #include "broker/replica/log/read.h"
 #include "tests/lib/txn_batches.h"
+#include "broker/replica/logdir/scheduler.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
 
@@ -222,6 +223,7 @@ static void copy_to_another_dir(struct replica_fixture *f)
     struct broker_dir *other = broker_dirs_add(&f->broker, "/other", (struct uuid){9, 1});
     other->queue = net_work_queue_new(f->broker.loop, "disk", 1);
     other->log_queue = net_work_queue_new(f->broker.loop, "logs", 1);
+    dir_scheduler_start(other);
     f->broker.tell = ignore_news;
     ck_assert_int_eq(replica_move_to(f->r, other, NULL), ERR_NONE);
     disk.reads_on_loop = 0; /* a move begins on the loop */
