@@ -25,6 +25,12 @@ def set_aside(cluster: Cluster, node: str, topic: str) -> bytes:
     return b"".join(file.read_bytes() for file in files)
 
 
+def count_synced_logs(disk: Path) -> int:
+    """The file has an epoch, 28 bytes for each log, and a CRC."""
+    file = disk / ".synced-logs"
+    return (file.stat().st_size - 12) // 28 if file.exists() else 0
+
+
 def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int],
                       controller: str | None = None, synced: bool = True) -> Cluster:
     """Broker 3 led last, and is back alone with an image that has only the OLD records. Unless its
@@ -44,7 +50,7 @@ def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int],
                      flush_messages=1 if synced else 2**63 - 1)
         produce(cluster, topic, OLD)
     if synced:
-        wait_for((disk / ".synced-logs").exists, 30, "the disk to vouch for its logs")
+        wait_for(lambda: count_synced_logs(disk) == len(min_isr), 30, "all logs to be listed")
     cluster.pause("broker-3")
     shutil.copytree(disk, image)
     cluster.resume("broker-3")
