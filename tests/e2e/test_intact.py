@@ -7,19 +7,13 @@ from pathlib import Path
 from batches import batch
 from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
 from own_nodes import must
+from synced_logs import wait_until_listed
 
 RECORDS = [{"value": b"x"}] * 10
-FRAME_BYTES, ENTRY_BYTES = 12, 28
 NEXT = (1).to_bytes(8, "big") + batch([0], value=b"x" * 100)[8:]
 TAILS = {"torn": NEXT[:-1], "torn-header": NEXT[:30], "garbage": b"\1" * 100,
          "unwritten": bytes(999),
          "wrong-crc": NEXT[:-1] + b"\1", "wrong-length": NEXT[:9] + b"\1" + NEXT[10:]}
-
-
-def wait_until_listed(cluster: Cluster, count: int) -> None:
-    files = [Path(cluster.dir, node, ".synced-logs") for node in cluster.brokers]
-    wait_for(lambda: all(file.exists() and file.stat().st_size == FRAME_BYTES + count * ENTRY_BYTES
-                         for file in files), 30, f"{count} logs to be listed")
 
 
 def set_flush_messages(cluster: Cluster, topic: str, value: int) -> None:

@@ -8,6 +8,7 @@ from harness.metrics import metric
 from moves import move
 from released.builds import bin_of
 from released.cases import case_with
+from synced_logs import wait_until_listed
 
 OLD, NEWER, SINCE = [b"old"] * 10, [b"newer"] * 90, [b"since"] * 5
 
@@ -23,12 +24,6 @@ def read(cluster: Cluster, topic: str) -> list[bytes]:
 def set_aside(cluster: Cluster, node: str, topic: str) -> bytes:
     files = Path(cluster.dir, node, f"{topic}-0").glob("*.truncated")
     return b"".join(file.read_bytes() for file in files)
-
-
-def count_synced_logs(disk: Path) -> int:
-    """The file has an epoch, 28 bytes for each log, and a CRC."""
-    file = disk / ".synced-logs"
-    return (file.stat().st_size - 12) // 28 if file.exists() else 0
 
 
 def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int],
@@ -50,7 +45,7 @@ def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int],
                      flush_messages=1 if synced else 2**63 - 1)
         produce(cluster, topic, OLD)
     if synced:
-        wait_for(lambda: count_synced_logs(disk) == len(min_isr), 30, "all logs to be listed")
+        wait_until_listed(cluster, len(min_isr))
     cluster.pause("broker-3")
     shutil.copytree(disk, image)
     cluster.resume("broker-3")
