@@ -331,7 +331,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the source of the stopped mirror {{ $labels.target }} has records that were never copied"
-          action: "move its producers and save those records; craft doctor says how to go on after a takeover, and after a trial"
+          action: "move its producers and save those records; craft doctor says how to go on after a real move or failover, and after a trial"
       - alert: CraftDiskHangs
         expr: max by (cluster, target) (craft_health_finding{problem="disk_hangs"}) > 0
         for: 30s
