@@ -397,6 +397,15 @@ def without_a_reserve_a_node_waits_and_names_the_disk() -> None:
         node.craft("topic", "create", "new")
 
 
+def undo_writeback(segment: str) -> None:
+    """Leaves at most the first batch, which was synced before there was a journal. The node has not
+    synced the others, but the kernel may write them back at any time."""
+    with open(segment, "r+b") as file:
+        header = file.read(12)
+        file.truncate(len(header) + int.from_bytes(header[8:], "big"))
+        os.fsync(file)
+
+
 def journal_on_a_full_disk(kind: str) -> None:
     with Site("journal-" + kind) as site:
         disk = site.disk(kind)
@@ -422,7 +431,7 @@ def journal_on_a_full_disk(kind: str) -> None:
         write(100)
         node.kill()
         disk.lose_power()
-        assert os.path.getsize(segment) < 50 * 20000, "the power cut took too little"
+        undo_writeback(segment)
 
         disk.fill()
         node.start()
@@ -477,7 +486,7 @@ def a_partition_that_is_moved_after_a_power_cut_loses_nothing() -> None:
         content = Path(first + segment).read_bytes()
         node.kill()
         disk.lose_power()
-        assert os.path.getsize(first + segment) < len(content), "the power cut took nothing"
+        undo_writeback(first + segment)
         shutil.move(first + "/synced-0", second)
         check_restart_has(node, second + segment, content)
         node.read_in_a_group("synced", 20)
@@ -493,7 +502,6 @@ def failed_writeback(kind: str) -> None:
         site.callback(subprocess.check_call, ["umount", "--lazy", backing.path])
         disk = site.enter_context(mounted(kind, backing.path + "/disk"))
         subprocess.run(["fallocate", "-l", f"{MKFS[kind][0]}M", disk.path + ".img"], check=True)
-        subprocess.run(["fstrim", disk.path], check=True)
         segment = disk.path + "/data/synced-0/00000000000000000000.log"
         node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
                          metadata_log_dir=site.dir + "/metadata",
@@ -504,7 +512,11 @@ def failed_writeback(kind: str) -> None:
         wait_for(lambda: all(os.path.realpath(fd) != segment for fd in descriptors.iterdir()),
                  PATIENCE_S, "the idle segment is closed")
 
+        undo_writeback(segment)
+        subprocess.run(["fstrim", disk.path], check=True)
         backing.fill()
+        with open(segment, "ab") as file:  # dirty again, as the node left it
+            file.write(content[file.tell():])
         assert subprocess.run(["sync", segment], capture_output=True).returncode != 0
         backing.empty()
         node.stop()
