@@ -101,10 +101,13 @@ static bool may_hurry(const struct fetch_source *source)
 
 static void on_checked(struct fetch_partition *p, bool has_failed)
 {
-    if (has_failed) {
-        fetch_partition_back_off(p);
-    } else {
+    if (!has_failed) {
         fetch_partition_join(p);
+        return;
+    }
+    fetch_partition_back_off(p);
+    if (net_client_failure(p->source->client) != NULL) {
+        maybe_move_to_twin(p);
     }
 }
 

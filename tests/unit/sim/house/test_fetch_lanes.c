@@ -225,9 +225,21 @@ START_TEST(a_new_replica_shares_the_connection_if_the_leader_accepts_no_more)
 }
 END_TEST
 
+/* No fetch fails there, since none is sent before the epoch has been checked. */
+START_TEST(it_shares_the_connection_also_in_the_protocol_of_a_leader_on_zookeeper)
+{
+    begin_with_backlog(configure_follower, 1);
+    lane_of("t")->twin->by_name = true;
+    sim_host_fail_accepts(broker(1)->host, UINT32_MAX);
+    add_replica("old");
+    end_in_one_lane(1);
+}
+END_TEST
+
 UNIT_MAIN("fetch_lanes", a_new_replica_delays_no_write,
           an_idle_replica_that_joins_the_isr_leaves_the_backlog_behind,
           a_replica_changes_lanes_with_the_isr, a_replica_changes_lanes_without_fetch_sessions,
           a_throttled_replica_changes_lanes_and_keeps_its_rate,
           a_replica_stays_in_its_lane_if_the_other_cannot_connect,
-          a_new_replica_shares_the_connection_if_the_leader_accepts_no_more)
+          a_new_replica_shares_the_connection_if_the_leader_accepts_no_more,
+          it_shares_the_connection_also_in_the_protocol_of_a_leader_on_zookeeper)
