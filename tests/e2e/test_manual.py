@@ -150,7 +150,8 @@ def the_secured_demo() -> None:
 
 
 def consumed_in(section: str) -> list[int]:
-    """Runs a section of the page on mirroring."""
+    """Runs a section of the page on mirroring. Each block is pasted again, without the commands
+    that stand for applications; a command then succeeds or refuses."""
     consumed = []
     with tutorial("operators/mirroring.md") as page:
         try:
@@ -158,6 +159,9 @@ def consumed_in(section: str) -> list[int]:
                 output = page.shell(block.text, 0)
                 assert not missing_lines(block.sample, output), output
                 consumed += [int(line) for line in output.splitlines() if line.isdigit()]
+                for line in block.text.splitlines():
+                    if not re.search("craft (produce|consume)", line):
+                        page.shell(f"{line} || [ $? = 1 ]", 0)
         finally:
             page.shell("for dir in east west; do craft cluster kill --dir $dir || true; done", 0)
         check_logs(page, "??st")

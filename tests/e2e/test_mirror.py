@@ -267,6 +267,9 @@ def the_lost_tail_is_noticed_not_reused_and_kept_by_a_reverse() -> None:
         tails = back.report("reverse", "--source", NEW.bootstrap)["tails"]
         assert columns(tails, "firstOffset", "lastOffset") == [(10, 14)]
         assert OLD.is_read_only(topic)
+        back.await_checkpoint()
+        again = back.run("reverse", "--source", NEW.bootstrap, status=1)
+        assert "exists already" in again and "never mirrored" not in again, again
         assert back.report("promote")["tails"] == tails
         OLD.append(topic)
         assert list(OLD.read(topic)) == [*range(15), 10 + MARGIN, 11 + MARGIN]

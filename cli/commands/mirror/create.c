@@ -251,6 +251,14 @@ static void check_reverse(struct cli *cli)
     cli_allow_one(cli, (const char *const[]){"own-retention", "source-retention", NULL});
 }
 
+/* If the topics are mirrored already, what has been copied would be reported as a tail. */
+static void need_adoptable_topics(struct cli *cli, struct wire_alter_mirror_request request)
+{
+    request.validate_only = true;
+    request.probed_topics_count = 0; /* their problems are listed with the others */
+    mirror_send(cli, &request);
+}
+
 static void reverse(struct cli *cli)
 {
     struct wire_alter_mirror_request *request = request_of(cli, WIRE_MIRROR_CREATE);
@@ -259,6 +267,7 @@ static void reverse(struct cli *cli)
     }
     const PROBED *probed = probe(cli, request, true);
     mirror_inherit_acls(cli, request);
+    need_adoptable_topics(cli, *request);
     struct mirror_reverse_check *check = ARENA_NEW(&cli->arena, struct mirror_reverse_check);
     mirror_check_reverse(cli, &request->options, probed, check);
     bool is_accepted = mirror_try(cli, request);
