@@ -371,4 +371,13 @@ def a_controller_without_its_acls_denies_nobody() -> None:
             assert response == {"EnvelopeErrorCode": Error.NOT_CONTROLLER}, response
 
 
+@case
+def a_node_that_is_no_super_user_learns_the_conditions_of_others() -> None:
+    with Guarded("conditions", ["peer"]) as node:
+        node.allow("peer", ("CLUSTER_ACTION", "CLUSTER", "kafka-cluster"))
+        for session in node.broker("peer"), node.controller("peer"):
+            response = session.call("DescribeBrokerStats", 0)
+            assert not errors(response), response
+
+
 main(own_clusters=True)
