@@ -3,7 +3,7 @@ import re
 
 from lib import end_nodes, wait_for
 from manual.pages import blocks_in
-from manual.site import DEADLINE_S, STORE, Site, procedure
+from manual.site import DEADLINE_S, STORE, Site, edited, procedure
 
 ARCHIVE = (f"remote.log.storage.system.enable=true craft.remote.directory={STORE} "
            "craft.remote.max.lag.ms=1500 craft.remote.sweep.interval.ms=2000")
@@ -35,7 +35,7 @@ def next_backup(site: Site) -> str:
 
 @procedure("backup")
 def copies_and_exports_are_restored(site: Site) -> None:
-    functions, back_up, restore, export, load = blocks_in("backup")
+    functions, back_up, stop, restore, export, load = blocks_in("backup")
     reset = "craft group reset-offsets billing --topic orders --execute --to-offset"
     describe = "craft group describe billing --offsets --format tsv"
     site.run(f"{reset} 7")
@@ -47,11 +47,17 @@ def copies_and_exports_are_restored(site: Site) -> None:
     assert site.has_all_records("orders-copy") and site.run(describe) == offsets
 
     site.define(functions)
-    site.refuses(restore, "No such file")
+    site.refuses(stop, "No such file")
+    site.attempt(edited(back_up, {"stop_all &&": "stop_all && UNREACHABLE=node-1 &&"}))
+    assert site.running() == {2, 3, 3002, 3003}, "a machine that is lost halfway stops the others"
+    site.run("start_all")
     [backup] = re.findall(r"/mnt/backup/\S+", site.paste(back_up, unreachable="node-2"))
     site.run("craft topic delete orders")
     site.units[2].lose_disk()
-    site.paste(restore, {"/mnt/backup/2026-12-31-051155": backup}, unreachable="node-2")
+    site.paste(stop, {"/mnt/backup/2026-12-31-051155": backup}, unreachable="node-2")
+    site.definitions += f"BACKUP={backup}\n"
+    site.paste(restore, unreachable="node-2")
+    site.refuses(restore, "is running")
     assert site.run(describe) == offsets
 
 

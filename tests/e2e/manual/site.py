@@ -129,15 +129,18 @@ class Site:
         self.used: set[Block] = set()
         self.wrong_samples: list[str] = []
 
-    def systemctl(self, machine: str, *words: str) -> None:
+    def systemctl(self, machine: str, *words: str) -> bool:
         role, id = words[-1].removeprefix("craft-").split("@")
         known = self.units.get(int(id))
         if known is None or not known.machine.exists():
             self.units[int(id)] = Unit(self.dir, machine, role, int(id))
         unit = self.units[int(id)]
         assert (unit.machine.name, unit.roles) == (machine, role), (machine, words)
+        if words[0] == "is-active":
+            return unit.runs()
         for action in VERBS[" ".join(words[:-1])]:
             getattr(unit, action)()
+        return True
 
     # ---- the test's own commands ----
     def shell(self, text: str, typed: str = "") -> tuple[int, str]:
@@ -292,8 +295,8 @@ class Systemd(socketserver.TCPServer):
     def __init__(self, site: Site) -> None:
         class Handler(socketserver.StreamRequestHandler):
             def handle(self) -> None:
-                site.systemctl(*self.rfile.readline().decode().split())
-                self.wfile.write(b"\n")
+                if site.systemctl(*self.rfile.readline().decode().split()):
+                    self.wfile.write(b"\n")
         super().__init__(UNITS_ADDRESS, Handler)
         threading.Thread(target=self.serve_forever, args=(0.1,), daemon=True).start()
 
