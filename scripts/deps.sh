@@ -46,7 +46,7 @@ jepsen=(librdkafka-dev)
 # The package, the empty Debian of its test, the certificates in the container image.
 package=(debhelper dpkg-dev fakeroot mmdebstrap ca-certificates librdkafka-dev)
 # The test of the image loads it, reads the files that start it, and makes a network.
-image=(podman docker-compose python3-yaml kcat openssl procps nftables iproute2 util-linux)
+image=(skopeo docker-compose python3-yaml kcat openssl procps nftables iproute2 util-linux)
 browser=(chromium chromium-driver python3-selenium)
 roots=(mmdebstrap debian-archive-keyring iproute2)
 arm64=(gcc-aarch64-linux-gnu g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user)

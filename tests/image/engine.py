@@ -12,6 +12,7 @@ import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any
 
 import isolate
@@ -50,21 +51,22 @@ def wait_for(condition: Callable[[], Any], what: Callable[[], str]) -> None:
 
 
 class Image:
-    """The files of an image as podman reads them, and what it says about its programs."""
+    """The files of an image as skopeo reads them, and what it says about its programs."""
 
     def __init__(self, archive: str, architecture: str) -> None:
         folder = isolate.scratch(f"image-{architecture}-{os.path.basename(archive)}")
-        podman = ["podman", "--root", f"{folder}/store", "--runroot", "/run/podman",
-                  "--storage-driver", "vfs", "--events-backend", "none"]
-        found = must(*podman, "pull", "--quiet", "--arch", architecture, f"oci-archive:{archive}")
-        described = json.loads(must(*podman, "image", "inspect", found.strip()))[0]
-        assert described["Architecture"] == architecture, described
+        must("skopeo", "--override-arch", architecture, "copy", "--quiet",
+             f"oci-archive:{archive}", f"dir:{folder}")
+        manifest = json.loads(Path(folder, "manifest.json").read_text())
+        config, layer = (Path(folder, blob["digest"].removeprefix("sha256:"))
+                         for blob in (manifest["config"], *manifest["layers"]))
+        described = json.loads(config.read_text())
+        assert described["architecture"] == architecture, described
         self.is_foreign = architecture != must("dpkg", "--print-architecture").strip()
-        # Podman leaves out the health check, which OCI does not know and Docker reads.
-        self.config: dict[str, Any] = json.loads(
-            must("tar", "-xOf", archive, f"blobs/sha256/{described['Id']}"))["config"]
+        self.config: dict[str, Any] = described["config"]
         self.root = f"{folder}/root"
-        must("cp", "-a", must(*podman, "image", "mount", found.strip()).strip(), self.root)
+        os.mkdir(self.root)
+        must("tar", "--numeric-owner", "-xf", str(layer), "-C", self.root)
 
 
 @dataclass

@@ -9,6 +9,7 @@ KAFKA_SOURCE=DIR also runs the Compose files of that checkout of Apache Kafka, u
 """
 import contextlib
 import glob
+import json
 import os
 import shutil
 import subprocess
@@ -55,9 +56,8 @@ class World:
         self.network = Network()
         self.title = ""
         # What `docker load` reads.
-        self.name = must("podman", "--root", isolate.scratch("loaded"), "--runroot", "/run/loaded",
-                         "--storage-driver", "vfs", "--events-backend", "none", "load", "--quiet",
-                         "--input", archive).split()[-1].rpartition("/")[2]
+        tags = json.loads(must("skopeo", "list-tags", f"docker-archive:{archive}"))["Tags"]
+        self.name = tags[0].rpartition("/")[2]
 
     @contextlib.contextmanager
     def started(self, services: Iterable[Service],
@@ -453,7 +453,7 @@ def run_cases(world: World, cases: list[Callable[[World], None]]) -> int:
 def main(cases: list[Callable[[World], None]]) -> None:
     architecture = must("dpkg", "--print-architecture").strip()
     archives = glob.glob(f"{BUILT}/craft_*_{architecture}.tar")
-    tools = [tool for tool in ("podman", "docker-compose", "nft", "kcat") if not shutil.which(tool)]
+    tools = [tool for tool in ("skopeo", "docker-compose", "nft", "kcat") if not shutil.which(tool)]
     why = isolate.why_not() or ("no image: make image" if not archives else
                                 f"missing: {' '.join(tools)}" if tools else None)
     if why:
