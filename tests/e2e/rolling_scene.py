@@ -39,10 +39,10 @@ def make_replica_hold(leader: Node, holder: Node, address: str, dirs: list[str],
     def produce() -> None:
         craft("produce", "held", "-b", address, text="record\n")
 
-    def is_whole() -> bool:
+    def isr() -> set[int]:
         with Connection(*address.split(":")) as connection:
             [topic] = connection.call("Metadata", 7, Topics=[{"Name": "held"}])["Topics"]
-        return len(topic["Partitions"][0]["IsrNodes"]) == 2
+        return set(topic["Partitions"][0]["IsrNodes"])
     craft("topic", "create", "held", "--assignment", "1:2", "-b", address)
     produce()
     leader.stop()
@@ -50,10 +50,11 @@ def make_replica_hold(leader: Node, holder: Node, address: str, dirs: list[str],
         shutil.copytree(path, f"{path}.image")
     start(leader)
     leader.wait_for_line("unfenced")
-    wait_for(is_whole, 30, "both replicas in the ISR")
+    wait_for(lambda: isr() == {1, 2}, 30, "both replicas in the ISR")
     for _ in range(2):  # so that a follower has the high watermark of the first
         produce()
     holder.stop()
+    wait_for(lambda: isr() == {1}, 30, "broker 1 alone in the ISR")
     leader.stop()
     for path in dirs:
         shutil.rmtree(path)

@@ -203,6 +203,8 @@ def an_internal_topic_is_restored_only_by_name() -> None:
     shutil.rmtree(disk)
     image.rename(disk)
     cluster.start("broker-1")
+    for topic in "t", "__consumer_offsets":
+        cluster.leader_of(topic, 0)
     commit("since")
     cluster.start()
     wait_for(lambda: "are kept partition=__consumer" in cluster.log_text("broker-2"), 30, "a hold")

@@ -457,8 +457,12 @@ def a_dead_broker_gets_nothing_and_can_be_drained(cluster: Cluster) -> None:
     for words in ["3"], ["3", "--wait"]:
         _, err = at(cluster, "broker", "drain", *words, status=FAILED)
         assert err.count("has no leader") == 1 and f"{lost}-0 has no leader" in err, err
+        with raw(cluster) as asker:
+            wait_for(lambda: not asker.list_reassignments(), 120, "the moves end")
+        cluster.settle()
     assert shares(cluster)[0][3] == 1 < held
     at(cluster, "topic", "delete", lost)
+    cluster.settle()
     at(cluster, "broker", "drain", "3", "--wait")
     assert shares(cluster)[0][3] == 0
     cluster.start("broker-3")
