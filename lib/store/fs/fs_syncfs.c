@@ -11,6 +11,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#ifndef XFS_SUPER_MAGIC /* the headers of Linux 3.10 lack it */
+#define XFS_SUPER_MAGIC 0x58465342
+#endif
+
 enum { TIMEOUT_MS = 10000, POLL_MS = 2 };
 
 /* Linux reports failed writeback since 5.8, and a failed commit of the file system since 5.17. On
