@@ -292,6 +292,8 @@ def a_broker_that_is_dead_for_good_is_taken_out() -> None:
             scene.client.delete(path)
         craft("migrate", "take-over", *scene.words)
         assert "drain 7" in craft("migrate", "finalize", *scene.words, status=FAILED)[1]
+        assert "shared-0 has 2 replicas, and 1 broker is left" in craft(
+            "broker", "drain", "7", *at, status=FAILED)[1]
         craft("topic", "delete", "shared", *at)
         assert "craft broker unregister 7" in next_step()
         craft("broker", "unregister", "7", *at)

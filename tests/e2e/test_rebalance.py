@@ -468,4 +468,24 @@ def a_dead_broker_gets_nothing_and_can_be_drained(cluster: Cluster) -> None:
     cluster.start("broker-3")
 
 
+@case
+def a_broker_that_was_unregistered_is_named_by_a_plan_and_can_be_drained(cluster: Cluster) -> None:
+    for name in cluster.metadata().topics:
+        at(cluster, "topic", "delete", name)
+    topic = filled(cluster, 2, [1, 4])
+    assert "is down" not in at(cluster, "rebalance", "plan")[1]
+    cluster.kill("broker-4")
+    wait_for(lambda: 4 not in cluster.unfenced(), 30, "broker 4 is fenced")
+    at(cluster, "broker", "unregister", "4")
+    cluster.settle()
+    assert at(cluster, "rebalance", "plan")[1].count("`craft broker drain 4 --wait`") == 1
+    assert "holds nothing" in at(cluster, "broker", "drain", "4", "--wait")[0]
+    assert all(sorted(p.isrs) == sorted(p.replicas) == [1, 2]
+               for p in cluster.metadata(topic).partitions.values())
+    assert "there is no broker 4" in at(cluster, "broker", "drain", "4", status=FAILED)[1]
+    cluster.start("broker-4")
+    wait_for(lambda: 4 in cluster.unfenced(), 30, "broker 4 serves")
+    at(cluster, "topic", "create", unique("successor"), "--assignment", "4")
+
+
 main(needs_nodes=True, brokers=4, racks=RACKS)

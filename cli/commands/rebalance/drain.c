@@ -137,8 +137,13 @@ static struct parts survey_broker(struct cli *cli, int32_t id, struct survey *ou
     return kept;
 }
 
+/* DescribeCluster omits a broker without an endpoint, which a migration registers if it finds the
+ * id only in assignments. */
 static bool is_registered(struct cli *cli, int32_t id)
 {
+    if (drained_find(drained_ask(cli), id) != NULL) {
+        return true;
+    }
     const struct wire_describe_cluster_response *response;
     enum err e = ask_nodes(cli, CLIENT_ANY, ASK_BROKERS_AND_FENCED, &response);
     for (int32_t i = 0; e == ERR_NONE && i < response->brokers_count; i++) {
@@ -209,8 +214,11 @@ static void check(struct cli *cli)
 static void drain(struct cli *cli)
 {
     int32_t id = cli_id(cli, "broker", cli->args.words[0]);
-    if (!is_registered(cli, id)) {
-        cli_fail(cli, "there is no broker %" PRId32, id);
+    bool has_registration = is_registered(cli, id);
+    cluster_ask(cli, NULL, 0);
+    if (!has_registration && !drained_has_replicas(cli, id)) {
+        cli_fail(cli, "there is no broker %" PRId32 ": it is not registered, and has no replicas",
+                 id);
     }
     if (cli_has(cli, "undo")) {
         undo(cli, id);
@@ -218,7 +226,8 @@ static void drain(struct cli *cli)
     }
     struct survey survey;
     struct parts kept = survey_broker(cli, id, &survey);
-    if (close_broker(cli, id)) {
+    /* An unregistered id gets no new replicas, and nothing would take it off the list again. */
+    if (has_registration && close_broker(cli, id)) {
         kept = survey_broker(cli, id, &survey); /* with what was created until now */
     }
     struct parts moves = survey_moves(cli, &survey);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/grow.h"
 #include "cli/client/admin/log_dirs.h"
 #include "cli/commands/rebalance/drained.h"
 
@@ -11,18 +12,26 @@ enum { KEPT_FREE_PERCENT = 5 };
 
 /* ---- brokers ---- */
 
-/* Kafka before 4.0 tells only of brokers that are not fenced. */
+/* Kafka before 4.0 lists only brokers that are not fenced, and before 2.8 only in Metadata. */
 static const struct wire_describe_cluster_response *ask_brokers(struct cli *cli)
 {
     const struct wire_describe_cluster_response *response;
     enum err e = ask_nodes(cli, CLIENT_ANY, ASK_BROKERS_AND_FENCED, &response);
-    if (e == ERR_UNSUPPORTED_VERSION) {
-        e = ask_nodes(cli, CLIENT_ANY, ASK_BROKERS, &response);
+    if (e != ERR_UNSUPPORTED_VERSION) {
+        ask_need(cli, NULL, e);
+        return response;
     }
-    if (e != ERR_NONE) {
-        ask_fail(cli, NULL, e);
+    cluster_ask_brokers(cli);
+    struct wire_describe_cluster_response *live =
+        ARENA_NEW(&cli->arena, struct wire_describe_cluster_response);
+    live->brokers_count = cli->metadata->brokers_count;
+    live->brokers = wire_new_array(&wire_msg_describe_cluster_response_brokers, &cli->arena,
+                                   live->brokers_count);
+    for (int32_t i = 0; i < live->brokers_count; i++) {
+        live->brokers[i].broker_id = cli->metadata->brokers[i].node_id;
+        live->brokers[i].rack = cli->metadata->brokers[i].rack;
     }
-    return response;
+    return live;
 }
 
 static const struct wire_describe_cluster_response_brokers *
@@ -34,6 +43,12 @@ find_broker(const struct wire_describe_cluster_response *response, int64_t id)
         }
     }
     return NULL;
+}
+
+static bool is_serving(const struct wire_describe_cluster_response *response, int64_t id)
+{
+    const struct wire_describe_cluster_response_brokers *broker = find_broker(response, id);
+    return broker != NULL && !broker->is_fenced;
 }
 
 /* The ids of --brokers; all must serve. */
@@ -48,9 +63,7 @@ static int32_t *read_ids(struct cli *cli, const struct wire_describe_cluster_res
         int64_t id;
         cli_require(cli, args_parse_number(item, &id),
                     "--brokers takes ids of brokers, not \"%.*s\"", SLICE_ARG(item));
-        const struct wire_describe_cluster_response_brokers *broker = find_broker(response, id);
-        cli_require(cli, broker != NULL && !broker->is_fenced, "broker %" PRId64 " does not serve",
-                    id);
+        cli_require(cli, is_serving(response, id), "broker %" PRId64 " does not serve", id);
         ids[(*count)++] = (int32_t)id;
     }
     return ids;
@@ -150,12 +163,31 @@ static bool must_stay(struct survey *survey, const struct survey_choice *choice,
 {
     bool is_whole = true;
     for (int32_t i = 0; i < part->replica_count; i++) {
-        const struct wire_describe_cluster_response_brokers *broker =
-            find_broker(brokers, part->replicas[i]);
-        is_whole = is_whole && broker != NULL && !broker->is_fenced;
+        is_whole = is_whole && is_serving(brokers, part->replicas[i]);
     }
     return !is_whole || !is_named(choice->topics, part->topic) ||
            parts_find(&survey->moving, part->topic, part->partition) != NULL;
+}
+
+/* Names each broker whose absence keeps partitions out of the plan. */
+static void name_absent(struct cli *cli, const struct wire_describe_cluster_response *brokers,
+                        const struct move_plan *plan)
+{
+    int32_t *named = NULL;
+    int32_t count = 0;
+    for (int32_t i = 0; i < plan->partition_count; i++) {
+        for (int32_t k = 0; k < plan->partitions[i].replica_count; k++) {
+            int32_t id = plan->partitions[i].replicas[k];
+            if (!is_serving(brokers, id) && !move_plan_contains(named, count, id)) {
+                named = GROW(&cli->arena, named, count);
+                named[count++] = id;
+                cli_say(cli,
+                        "broker %" PRId32 " is down, so the plan leaves out its partitions. If it "
+                        "is gone for good, run `craft broker drain %" PRId32 " --wait`",
+                        id, id);
+            }
+        }
+    }
 }
 
 static bool must_leave(const struct survey *survey, const struct move_partition *part)
@@ -314,10 +346,9 @@ void survey_take(struct cli *cli, const struct survey_choice *choice, struct sur
     out->plan.spaces = read_sizes(cli, brokers, &out->plan);
     out->plan.frees_no_space = true;
     if (choice->drained != SURVEY_NOBODY) {
-        const struct wire_describe_cluster_response_brokers *broker =
-            find_broker(brokers, choice->drained);
-        limit_to_drain(out, broker != NULL && !broker->is_fenced);
+        limit_to_drain(out, is_serving(brokers, choice->drained));
     } else {
+        name_absent(cli, brokers, &out->plan);
         name_full(cli, &out->plan);
     }
 }
