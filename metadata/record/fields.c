@@ -160,6 +160,7 @@ static const struct metadata_field partition[] = {
     {"formerElr", BOTH(partition, former_elr), PROTO(14), UNLESS(0), LEVEL(4_0_IV1)},
     {"loss", BOTH(partition, loss), PROTO(15), UNLESS(0)},
     {"lossEpoch", BOTH(partition, loss_epoch), PROTO(16), UNLESS(0)},
+    {"crashEpoch", BOTH(partition, crash_epoch), PROTO(17), UNLESS(0)},
     {0}};
 
 const struct metadata_field *const metadata_partition_tail = &partition[13];
@@ -192,6 +193,8 @@ static const struct metadata_field partition_change[] = {
     {"loss", BOTH(partition_change, loss), PROTO(13), UNLESS(0), SETS(partition.loss)},
     {"lossEpoch", BOTH(partition_change, loss_epoch), PROTO(14), UNLESS(0),
      SETS(partition.loss_epoch)},
+    {"crashEpoch", BOTH(partition_change, crash_epoch), PROTO(15), UNLESS(0),
+     SETS(partition.crash_epoch)},
     {0}};
 
 static const struct metadata_field remove_topic[] = {

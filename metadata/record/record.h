@@ -216,6 +216,9 @@ struct metadata_partition_record {
     struct metadata_ids former_elr; /* see metadata_former_elr() */
     int8_t loss;                    /* enum metadata_loss */
     int32_t loss_epoch;             /* the leader epoch that began with that election */
+    /* It equals `loss_epoch` if no operator has accepted that loss, but a crash explains it.
+     * Releases before 0.6.0 know only `loss`, and must see ACCEPTED there so as not to wait. */
+    int32_t crash_epoch;
 };
 
 /* Begin with METADATA_PARTITION_CHANGE(topic id, partition), which changes nothing. Each change
@@ -242,8 +245,9 @@ struct metadata_partition_change {
     struct metadata_ids last_known_elr;
     /* Every change replaces it, so that of a controller which does not know the list empties it. */
     struct metadata_ids former_elr;
-    int8_t loss; /* both 0: unchanged */
+    int8_t loss; /* all three 0: unchanged */
     int32_t loss_epoch;
+    int32_t crash_epoch;
 };
 
 #define METADATA_PARTITION_CHANGE(topic, partition) \

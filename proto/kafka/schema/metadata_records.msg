@@ -49,6 +49,7 @@ message PartitionRecord 0-2 flexible 0+ type 3
     FormerElr []int32 2+ nullable tag 100 default null
     Loss int8 0+ tag 101
     LossEpoch int32 0+ tag 102
+    CrashEpoch int32 0+ tag 103
 
 message ConfigRecord 0 flexible 0+ type 4
     ResourceType int8
@@ -71,6 +72,7 @@ message PartitionChangeRecord 0-2 flexible 0+ type 5
     FormerElr []int32 2+ nullable tag 100 default null
     Loss int8 0+ tag 101
     LossEpoch int32 0+ tag 102
+    CrashEpoch int32 0+ tag 103
 
 message FenceBrokerRecord 0 flexible 0+ type 7
     Id int32
