@@ -127,6 +127,7 @@ static void restrict_cluster(const struct viewer *viewer, struct health_facts *f
 
 static void put_finding(const struct health_finding *f, struct buf *out)
 {
+    struct arena arena = {0};
     buf_printf(out,
                "{\"check\":\"%s\",\"severity\":\"%s\",\"target\":", health_check_name(f->check),
                f->severity == HEALTH_ERROR ? "error" : "warning");
@@ -134,7 +135,8 @@ static void put_finding(const struct health_finding *f, struct buf *out)
     buf_put_str(out, ",\"finding\":");
     metadata_quote(out, slice_str(f->text));
     buf_put_str(out, ",\"advice\":");
-    metadata_quote(out, slice_str(f->advice));
+    metadata_quote(out, slice_str(health_advice_line(f, &arena)));
+    arena_fini(&arena);
     buf_put_str(out, ",\"nodes\":[");
     for (int32_t i = 0; i < f->node_count; i++) {
         buf_printf(out, "%s%" PRId32, i == 0 ? "" : ",", f->nodes[i]);

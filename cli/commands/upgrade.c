@@ -77,7 +77,8 @@ static void check_cluster(struct cli *cli, const struct quorum *quorum)
     for (size_t i = 0; i < report.count; i++) {
         const struct health_finding *f = &report.items[i];
         if (f->check == HEALTH_PARTITIONS && f->severity != HEALTH_OK) {
-            cli_complain(cli, "do not begin yet: %s; %s", f->text, f->advice);
+            cli_complain(cli, "do not begin yet: %s; %s", f->text,
+                         health_advice_line(f, &cli->arena));
         }
     }
     struct buf upgraded = {0};

@@ -41,14 +41,14 @@ void health_check_bootstrap(const struct evaluation *e)
         const char *target = arena_str(e->arena, slice_str(server->address));
         if (server->error != ERR_NONE) {
             health_fail(health_add(e->report, HEALTH_CONNECT, target, "%s", server->failure),
-                        HEALTH_NOBODY, advise_bootstrap(server));
+                        "no_connection", HEALTH_NOBODY, advise_bootstrap(server));
             continue;
         }
         struct health_finding *f =
             health_add(e->report, HEALTH_CONNECT, target, "cluster %.*s with %" PRId32 " brokers",
                        SLICE_ARG(server->cluster_id), server->broker_count);
         if (slice_cmp(server->cluster_id, e->facts->cluster_id) != 0) {
-            health_fail(f, HEALTH_NOBODY,
+            health_fail(f, "two_clusters", HEALTH_NOBODY,
                         "the addresses lead to different clusters: name those of one only");
         }
     }
@@ -128,12 +128,12 @@ static void check_address(const struct evaluation *e, const struct health_broker
     if (problem != NULL) {
         /* A node that does not reach a broker with a session may be the one that is cut off. */
         bool is_unclear = e->facts->by_node && broker->error != ERR_NONE;
-        health_fail(health_add(e->report, HEALTH_ADDRESS, target, "%s", problem),
+        health_fail(health_add(e->report, HEALTH_ADDRESS, target, "%s", problem), "wrong_address",
                     is_unclear ? HEALTH_NOBODY : broker->id, advise_address(e, broker));
     } else if (is_loopback(broker->host) && is_observed_remotely(e->facts)) {
         health_warn(health_add(e->report, HEALTH_ADDRESS, target,
                                "reachable only by clients on this machine"),
-                    broker->id, advise_address(e, broker));
+                    "loopback_address", broker->id, advise_address(e, broker));
     } else {
         health_add(e->report, HEALTH_ADDRESS, target,
                    "reachable, and the expected broker responds");

@@ -82,7 +82,7 @@ static void check_super_users(const struct evaluation *e, const struct health_br
         health_warn(health_add(e->report, HEALTH_AUTHORIZER, health_node_name(e, broker->id),
                                "User:ANONYMOUS is a super user, so ACLs do not apply on a listener "
                                "without authentication"),
-                    HEALTH_NOBODY,
+                    "anonymous_super_user", HEALTH_NOBODY,
                     "once nodes and clients authenticate, remove it from super.users on brokers "
                     "and controllers, and restart them");
     }
@@ -103,7 +103,7 @@ void health_check_authorizers(const struct evaluation *e)
             health_fail(health_add(e->report, HEALTH_AUTHORIZER, health_node_name(e, id),
                                    "it has no authorizer, unlike %s: its clients need no ACLs",
                                    guarded),
-                        id,
+                        "no_authorizer", id,
                         "give it the authorizer.class.name, super.users and listener security of "
                         "the other nodes, and restart it");
         }

@@ -4,7 +4,8 @@
 /* Partitions whose ISR lacks a broker. */
 struct absence {
     int64_t partitions;
-    int64_t own; /* of them, those where nothing points at the leader or the link */
+    size_t replicas_max; /* of any of them */
+    int64_t own;         /* of them, those where nothing points at the leader or the link */
     /* A throttle that may keep it out, and the broker that has it; or NULL. */
     const struct wire_condition *throttle;
     int32_t throttler;
@@ -45,6 +46,7 @@ static struct absence *count_absences(const struct evaluation *e)
             const struct health_broker *broker = health_find_broker(facts, p->replicas.items[k]);
             if (broker != NULL && !metadata_ids_contain(p->isr, broker->id)) {
                 struct absence *absence = &all[broker - facts->brokers];
+                absence->replicas_max = max_size(absence->replicas_max, p->replicas.count);
                 absence->partitions++;
                 absence->own += !is_leader_suspect(e, p, broker->id);
                 find_throttle(e, broker->id, "follower.replication.throttled.rate", absence);
@@ -68,32 +70,48 @@ static bool lacks_controller(const struct evaluation *e, const struct health_bro
                                          health_is_cut(&e->blame, broker->id, quorum->leader_id));
 }
 
-static void check_fenced(const struct evaluation *e, const struct health_broker *broker,
-                         int64_t missing)
+/* An unregistration leaves the broker's replicas assigned to it, so the drain comes first. */
+static void advise_removal(const struct evaluation *e, const struct health_broker *broker,
+                           struct absence absence)
 {
-    struct health_finding *f = health_add(
-        e->report, HEALTH_BROKER, health_node_name(e, broker->id),
-        "it does not serve, so %" PRId64 " partitions have a replica out of sync", missing);
+    struct slice id = slice_str(health_number(e, broker->id));
+    health_advise(e->report,
+                  absence.replicas_max > health_count_unfenced(e->facts)
+                      ? "if it is gone for good, add a broker, as too few are left, and then "
+                        "restore its replicas"
+                      : "if it is gone for good, restore its replicas on the other brokers",
+                  HINT("broker drain", .names = {id}, .options = {"--wait"}));
+    if (broker->error != ERR_NOT_FOUND) { /* else only partitions name it */
+        health_advise(e->report, "once it holds nothing", HINT("broker unregister", .names = {id}));
+    }
+}
+
+static void check_fenced(const struct evaluation *e, const struct health_broker *broker,
+                         struct absence absence)
+{
+    struct health_finding *f =
+        health_add(e->report, HEALTH_BROKER, health_node_name(e, broker->id),
+                   "it does not serve, so %" PRId64 " partitions have a replica out of sync",
+                   absence.partitions);
     f->problem = "fenced";
     if (!health_broker_responds(e->facts, broker)) {
-        health_fail(f, broker->id,
-                    arena_printf(e->arena,
-                                 "craft broker list says since when and why. Start it; if it is "
-                                 "decommissioned: craft broker unregister %" PRId32,
-                                 broker->id));
+        health_fail(f, "broker_down", broker->id, "start it");
+        health_advise(e->report, "see since when and why it is fenced", HINT("broker list"));
+        advise_removal(e, broker, absence);
     } else if (health_is_refused(&e->blame, broker->id, e->facts->quorum.leader_id, true)) {
-        health_fail(f, HEALTH_NOBODY,
+        health_fail(f, "fenced_refused", HEALTH_NOBODY,
                     "it runs, but cannot connect to the active controller: see the link findings");
     } else if (lacks_controller(e, broker)) {
         int32_t active = e->facts->quorum.leader_id;
-        health_fail(f, health_fault_of(&e->blame, active) == FAULT_CUT ? HEALTH_NOBODY : broker->id,
+        health_fail(f, "fenced_cut_off",
+                    health_fault_of(&e->blame, active) == FAULT_CUT ? HEALTH_NOBODY : broker->id,
                     arena_printf(e->arena,
                                  "it runs, but does not reach the active controller, %" PRId32
                                  ": check the network between the two",
                                  active));
     } else {
-        health_fail(f, unless_victim(e, broker->id),
-                    "it runs, but is fenced: craft broker list says since when and why");
+        health_fail(f, "fenced_running", unless_victim(e, broker->id), "it runs, but is fenced");
+        health_advise(e->report, "see since when and why", HINT("broker list"));
     }
 }
 
@@ -110,15 +128,17 @@ static bool is_witnessed(const struct health_facts *facts)
 static void report_throttled(const struct evaluation *e, int32_t id, struct absence absence)
 {
     const struct wire_condition *throttle = absence.throttle;
-    health_warn(
-        health_add(e->report, HEALTH_BROKER, health_node_name(e, id),
-                   "it serves, but is not in sync in %" PRId64 " partitions, and a throttle "
-                   "limits it to %" PRId64 " bytes a second",
-                   absence.partitions, throttle->value),
-        absence.throttler,
-        arena_printf(e->arena,
-                     "if no reassignment needs it: craft config unset broker %" PRId32 " %.*s",
-                     absence.throttler, SLICE_ARG(throttle->detail)));
+    health_warn(health_add(e->report, HEALTH_BROKER, health_node_name(e, id),
+                           "it serves, but is not in sync in %" PRId64
+                           " partitions, and a throttle "
+                           "limits it to %" PRId64 " bytes a second",
+                           absence.partitions, throttle->value),
+                "throttled", absence.throttler, "leave the throttle if a reassignment needs it");
+    struct slice owner = slice_str(health_number(e, absence.throttler));
+    health_advise(e->report, "otherwise remove it from the broker",
+                  HINT("config unset broker", .names = {owner, throttle->detail}));
+    health_advise(e->report, "and from the defaults of all brokers",
+                  HINT("config unset defaults", .names = {throttle->detail}));
 }
 
 static void check_unfenced(const struct evaluation *e, const struct health_broker *broker,
@@ -129,7 +149,7 @@ static void check_unfenced(const struct evaluation *e, const struct health_broke
     if (fault == FAULT_DOWN) {
         health_fail(
             health_add(e->report, HEALTH_BROKER, target, "it is not fenced, but does not respond"),
-            is_witnessed(e->facts) ? broker->id : HEALTH_NOBODY,
+            "broker_silent", is_witnessed(e->facts) ? broker->id : HEALTH_NOBODY,
             "check that it runs, its network and its advertised.listeners");
     } else if (absence.throttle != NULL) {
         report_throttled(e, broker->id, absence);
@@ -139,12 +159,13 @@ static void check_unfenced(const struct evaluation *e, const struct health_broke
             health_add(e->report, HEALTH_BROKER, target,
                        "it serves, but is not in sync in %" PRId64 " partitions",
                        absence.partitions),
-            blamed,
+            "out_of_sync", blamed,
             blamed == HEALTH_NOBODY
-                ? "the cause may be their leader or the link to it: see the other findings, and "
-                  "craft topic describe --under-replicated"
+                ? "the cause may be their leader or the link to it: see the other findings"
                 : "after a start it catches up by itself. If the number does not fall, look at "
                   "its log, its disk and the network between the brokers");
+        health_advise(e->report, "list the partitions",
+                      HINT("topic describe", .options = {"--under-replicated"}));
     } else if (fault == FAULT_NONE && health_broker_responds(e->facts, broker) &&
                e->facts->source != NULL) {
         health_add(e->report, HEALTH_BROKER, target, "it serves, and is in sync");
@@ -157,7 +178,7 @@ void health_check_brokers(const struct evaluation *e)
     for (size_t i = 0; i < e->facts->broker_count; i++) {
         const struct health_broker *broker = &e->facts->brokers[i];
         if (broker->is_fenced) {
-            check_fenced(e, broker, absences[i].partitions);
+            check_fenced(e, broker, absences[i]);
         } else {
             check_unfenced(e, broker, absences[i]);
         }

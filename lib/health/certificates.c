@@ -15,11 +15,11 @@ void health_check_certificates(const struct evaluation *e)
         int64_t left_ms = broker->stats->certificate_expiry_ms - max_i64(broker->stats->now_ms, 0);
         if (left_ms <= 0) {
             health_fail(health_add(e->report, HEALTH_CERTIFICATE, target, "one has expired"),
-                        broker->id, advice);
+                        "certificate_expired", broker->id, advice);
         } else {
             health_warn(health_add(e->report, HEALTH_CERTIFICATE, target,
                                    "one expires within %" PRId64 " days", left_ms / DAY_MS + 1),
-                        broker->id, advice);
+                        "certificate_expires", broker->id, advice);
         }
         health_name_problem(e->report, "certificate");
     }

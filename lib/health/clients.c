@@ -17,7 +17,7 @@ static void add_client(const struct health_broker *broker, const struct wire_ref
         api == NULL ? "an unknown API" : api->name, client->api_version,
         SLICE_ARG(client->client_id), SLICE_ARG(client->host), client->count,
         client->age_ms / 1000);
-    health_warn(finding, HEALTH_NOBODY,
+    health_warn(finding, "old_client", HEALTH_NOBODY,
                 "upgrade the client, or change the protocol version that it is configured for");
 }
 

@@ -65,7 +65,7 @@ void health_check_clocks(const struct evaluation *e)
                            "its clock is %lld s %s %s", llabs(skew_ms) / 1000,
                            skew_ms < 0 ? "behind" : "ahead of",
                            is_tie ? "this machine's" : "the others"),
-                is_tie ? HEALTH_NOBODY : id,
+                "clock", is_tie ? HEALTH_NOBODY : id,
                 "retention and timestamps depend on the clocks: see timedatectl. Records, "
                 "tombstones, consumer offsets and transactional ids may expire that much later");
             health_name_problem(e->report, "clock");

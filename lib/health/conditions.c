@@ -55,7 +55,7 @@ static void check_limit(const struct evaluation *e, int32_t id, struct slice set
     struct health_finding *f =
         health_add(e->report, HEALTH_BROKER, health_node_name(e, id),
                    "it keeps new connections out, as %.*s is reached", SLICE_ARG(setting));
-    health_warn(f, id,
+    health_warn(f, "connection_limit", id,
                 "raise that limit, or find the clients that hold so many: the broker's log and "
                 "its connection metrics name the listener");
     if (slice_eq_str(setting, "max.connections")) { /* the others concern single hosts */
@@ -71,7 +71,7 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
     case WIRE_CONDITION_LOOKUP:
         health_warn(
             health_add(e->report, HEALTH_LINK, target, "DNS lookup of %.*s", SLICE_ARG(c->detail)),
-            HEALTH_NOBODY, /* the name may be that of a node that is down */
+            "lookup_fails", HEALTH_NOBODY, /* the name may be that of a node that is down */
             "it uses the last good address, if any, and would not find a node that moves: "
             "check that name, and the name servers in its resolv.conf");
         break;
@@ -79,7 +79,7 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
         health_fail(health_add(e->report, HEALTH_CERTIFICATE, target,
                                "it has refused its new certificate files: %.*s",
                                SLICE_ARG(c->detail)),
-                    id,
+                    "certificate_refused", id,
                     "it still uses the old ones, but would start with the new ones: correct them "
                     "before it restarts");
         break;
@@ -89,20 +89,20 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
     case WIRE_CONDITION_DESCRIPTORS:
         health_fail(health_add(e->report, HEALTH_BROKER, target,
                                "it has no file descriptors for new connections"),
-                    id, "raise its limit of open files (ulimit -n, LimitNOFILE)");
+                    "no_descriptors", id, "raise its limit of open files (ulimit -n, LimitNOFILE)");
         break;
     case WIRE_CONDITION_SLOW_APPENDS:
         health_warn(health_add(e->report, HEALTH_DISK, target,
                                "a slow disk: writes to %.*s take %" PRId64 " ms",
                                SLICE_ARG(c->detail), c->value),
-                    id,
+                    "slow_disk", id,
                     "acknowledgements wait for it: check that disk's load and the kernel's log");
         break;
     case WIRE_CONDITION_SLOW_LOOP:
         health_warn(health_add(e->report, HEALTH_BROKER, target,
                                "it is slow: its main loop often runs %" PRId64 " ms late",
                                c->value),
-                    id,
+                    "slow_loop", id,
                     "acknowledgements wait for it: check its CPU limit, the machine's load, and "
                     "swapping");
         break;
@@ -157,7 +157,7 @@ void health_check_failovers(const struct evaluation *e)
             failover->age_ms / 1000, repeats, failover->partitions,
             failover->reason.len > 0 ? ": " : "", SLICE_ARG(failover->reason));
         if (failover->kind != WIRE_FAILOVER_SESSION && failover->age_ms < FAILOVER_WARNS_MS) {
-            health_warn(f, HEALTH_NOBODY,
+            health_warn(f, "failover", HEALTH_NOBODY,
                         failover->kind == WIRE_FAILOVER_DISK
                             ? "check that disk and the kernel's log"
                             : "if no other finding explains it, the fault has ended, or hits only "

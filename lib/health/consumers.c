@@ -12,18 +12,14 @@ static void check_group(const struct evaluation *e, const struct health_group *g
                                             group->lag_ms / 60000)
                              : "");
     if (is_behind && group->member_count == 0) {
-        health_warn(
-            f, HEALTH_NOBODY,
-            arena_printf(e->arena,
-                         "it has no active members: start its consumers; or, if it is not "
-                         "needed any more, drop its committed offsets: craft group delete %s",
-                         id));
+        health_warn(f, "group_idle", HEALTH_NOBODY,
+                    "it has no active members: start its consumers");
+        health_advise(e->report, "or, if it is not needed any more, delete its committed offsets",
+                      HINT("group delete", .names = {group->id}));
     } else if (is_behind) {
-        health_warn(f, HEALTH_NOBODY,
-                    arena_printf(e->arena,
-                                 "its consumers do not keep up: add some, or see which one stalls: "
-                                 "craft group describe %s",
-                                 id));
+        health_warn(f, "group_slow", HEALTH_NOBODY, "its consumers do not keep up: add some");
+        health_advise(e->report, "or see which one stalls",
+                      HINT("group describe", .names = {group->id}));
     }
 }
 
@@ -44,7 +40,7 @@ static void check_queues(const struct evaluation *e, bool of_dead_letters, struc
                 health_fail(health_add(e->report, HEALTH_GROUP, id,
                                        "it cannot write its dead letters: %.*s",
                                        SLICE_ARG(q->dead_letter_failure)),
-                            HEALTH_NOBODY,
+                            "dead_letters", HEALTH_NOBODY,
                             "they are kept and retried, and the queue stalls behind them. The "
                             "leader's log has the details");
                 health_name_problem(e->report, "dead_letters");
@@ -52,9 +48,10 @@ static void check_queues(const struct evaluation *e, bool of_dead_letters, struc
                 health_warn(health_add(e->report, HEALTH_GROUP, id,
                                        "it has a record waiting for %" PRId64 " min",
                                        q->oldest_age_ms / 60000),
-                            HEALTH_NOBODY,
-                            "start or add consumers, or delete the group, and with it its "
-                            "progress, if it is unused");
+                            "queue_lags", HEALTH_NOBODY, "start or add consumers");
+                health_advise(e->report,
+                              "or, if it is unused, delete the group, and with it its progress",
+                              HINT("group delete", .names = {q->group_id}));
                 health_name_problem(e->report, "queue_lags");
             }
         }
@@ -84,9 +81,11 @@ void health_check_transactions(const struct evaluation *e)
     if (count > 0) {
         health_fail(
             health_add(e->report, HEALTH_TRANSACTIONS, "all topics", "%" PRId64 " hanging", count),
-            HEALTH_NOBODY,
-            "they block read_committed consumers, and an abort discards their records. List them "
-            "first: craft txn abort --hanging --dry-run");
+            "hanging_transaction", HEALTH_NOBODY, "they block read_committed consumers");
+        health_advise(e->report, "list them",
+                      HINT("txn abort", .options = {"--hanging", "--dry-run"}));
+        health_advise(e->report, "abort them, which loses their records",
+                      HINT("txn abort", .options = {"--hanging"}));
         health_name_problem(e->report, "hanging_transaction");
     } else if (facts->has_searched_transactions) {
         health_add(e->report, HEALTH_TRANSACTIONS, "all topics", "0 hanging");

@@ -1,13 +1,12 @@
 /* Findings about disks that have failed, hang or run full, and about damaged replicas. */
-#include "health/mirrors.h"
 #include "health/private.h"
 #include "metadata/topic_name.h"
 
 enum { LOW_PERCENT = 15, FULL_PERCENT = 3 };
 
-/* The command that shrinks the largest topic in a directory, if the sizes were requested. */
-static const char *advise_retention(const struct evaluation *e,
-                                    const struct wire_describe_log_dirs_response_results *dir)
+/* Adds the command that shrinks the largest topic in a directory, if the sizes were requested. */
+static void advise_retention(const struct evaluation *e,
+                             const struct wire_describe_log_dirs_response_results *dir)
 {
     struct slice largest = slice_str("TOPIC");
     double most = 0;
@@ -21,14 +20,10 @@ static const char *advise_retention(const struct evaluation *e,
             largest = dir->topics[i].name;
         }
     }
-    return arena_printf(
-        e->arena,
-        "craft config set topic %.*s retention.ms=MS, which deletes its older records for good%s",
-        SLICE_ARG(largest),
-        health_topic_follows_source(e->facts, largest)
-            ? " (at its mirror's source, which deletes them in both clusters; or here, after craft "
-              "mirror alter --own-retention)"
-            : "");
+    health_advise_own_retention(e, largest);
+    health_advise(e->report,
+                  "keep less of the largest topic, which deletes its older records for good",
+                  HINT("config set topic", .names = {largest, slice_str("retention.ms=MS")}));
 }
 
 static void check_dir(const struct evaluation *e, int32_t id,
@@ -39,7 +34,7 @@ static void check_dir(const struct evaluation *e, int32_t id,
     if (dir->error_code != ERR_NONE) {
         health_fail(
             health_add(e->report, HEALTH_DISK, target, "%s", err_text((enum err)dir->error_code)),
-            id,
+            "directory_failed", id,
             "the broker's log says why. Fix the disk and restart the broker, or take the "
             "directory out of its log.dirs, which loses the records that only it has");
         health_name_problem(e->report, "directory_failed");
@@ -48,22 +43,21 @@ static void check_dir(const struct evaluation *e, int32_t id,
     } else if (dir->usable_bytes == 0) {
         health_fail(health_add(e->report, HEALTH_DISK, target,
                                "0 %% are free: the disk is full, and takes no records"),
-                    id,
-                    arena_printf(e->arena,
-                                 "grow the disk; or delete a topic, or keep less, e.g. %s. The "
-                                 "broker resumes by itself",
-                                 advise_retention(e, dir)));
+                    "disk_full", id,
+                    "the broker resumes by itself once there is space: grow the disk, delete a "
+                    "topic, or keep less");
+        advise_retention(e, dir);
         health_name_problem(e->report, "disk_full");
     } else {
         int percent = (int)((double)dir->usable_bytes * 100 / (double)dir->total_bytes);
         struct health_finding *f =
             health_add(e->report, HEALTH_DISK, target, "%d %% are free", percent);
         if (percent < LOW_PERCENT) {
-            health_warn(f, id,
-                        arena_printf(e->arena,
-                                     "when it is full, producers are refused. Grow the disk, see "
-                                     "craft rebalance plan, or keep less, e.g. %s",
-                                     advise_retention(e, dir)));
+            health_warn(f, "low_space", id,
+                        "when it is full, producers are refused: grow the disk, move replicas, or "
+                        "keep less");
+            health_advise(e->report, "see what other brokers can take", HINT("rebalance plan"));
+            advise_retention(e, dir);
             f->problem = "low_space";
             f->severity = percent < FULL_PERCENT ? HEALTH_ERROR : HEALTH_WARNING;
         }
@@ -82,7 +76,7 @@ static void check_metadata_logs(const struct evaluation *e)
                                               votes ? "controller" : "node", id);
             health_fail(health_add(e->report, HEALTH_DISK, target,
                                    "the disk is full; the node is using its reserved space"),
-                        id,
+                        "metadata_disk_full", id,
                         "free space there or grow the disk; the node's log names the directory. It "
                         "resumes by itself");
         }
@@ -98,7 +92,7 @@ static void check_metadata_damage(const struct evaluation *e)
             metadata_ids_contain(quorum->observers, id)) {
             health_fail(health_add(e->report, HEALTH_DAMAGE, health_node_name(e, id),
                                    "its copy of the metadata log is damaged"),
-                        id,
+                        "metadata_damaged", id,
                         "do not restart the node: it replaces the damage with a snapshot after the "
                         "next metadata record. Its log says why if that fails");
             health_name_problem(e->report, "damaged");
@@ -106,30 +100,30 @@ static void check_metadata_damage(const struct evaluation *e)
     }
 }
 
-/* The command for a replica that cannot be repaired. */
-static const char *advise_repair(const struct evaluation *e,
-                                 const struct wire_describe_broker_stats_response *stats)
+/* Adds the commands for a replica that cannot be repaired. */
+static void advise_repair(const struct evaluation *e,
+                          const struct wire_describe_broker_stats_response *stats)
 {
     const struct wire_damaged_range *first = stats->damage;
     const char *partition =
         stats->damage_count <= 0
             ? "TOPIC:N"
             : arena_printf(e->arena, "%.*s:%" PRId32, SLICE_ARG(first->topic), first->partition);
-    return arena_printf(e->arena,
-                        "a repair needs an intact replica in the ISR; craft log scrub lists the "
-                        "ranges. If no replica has them, give their records up for good: craft log "
-                        "repair %s --accept-loss",
-                        partition);
+    health_advise(e->report, "list the ranges", HINT("log scrub"));
+    health_advise(
+        e->report, "if no replica has them, lose their records for good",
+        HINT("log repair", .names = {slice_str(partition)}, .options = {"--accept-loss"}));
 }
 
 static void check_stats(const struct evaluation *e, int32_t id,
                         const struct wire_describe_broker_stats_response *stats)
 {
     if (stats->disk_wait_ms >= HEALTH_DISK_HUNG_MS) {
-        health_fail(
-            health_add(e->report, HEALTH_DISK, health_node_name(e, id),
-                       "a write or sync has hung for %" PRId64 " s", stats->disk_wait_ms / 1000),
-            id, "the broker's log names the directory; check that disk and the kernel's log");
+        health_fail(health_add(e->report, HEALTH_DISK, health_node_name(e, id),
+                               "a write or sync has hung for %" PRId64 " s",
+                               stats->disk_wait_ms / 1000),
+                    "disk_hangs", id,
+                    "the broker's log names the directory; check that disk and the kernel's log");
         health_name_problem(e->report, "disk_hangs");
     }
     if (stats->damaged_replicas > 0) {
@@ -142,7 +136,8 @@ static void check_stats(const struct evaluation *e, int32_t id,
                                SLICE_ARG(first->reason));
         health_fail(health_add(e->report, HEALTH_DAMAGE, health_node_name(e, id),
                                "damaged replicas: %" PRId32 "%s", stats->damaged_replicas, example),
-                    id, advise_repair(e, stats));
+                    "damaged", id, "a repair needs an intact replica in the ISR");
+        advise_repair(e, stats);
         health_name_problem(e->report, "damaged");
     }
 }

@@ -28,6 +28,15 @@ const struct health_voter *health_find_voter(const struct health_facts *facts, i
     return NULL;
 }
 
+size_t health_count_unfenced(const struct health_facts *facts)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        count += !facts->brokers[i].is_fenced;
+    }
+    return count;
+}
+
 bool health_broker_responds(const struct health_facts *facts, const struct health_broker *broker)
 {
     return broker->error == ERR_NONE && !broker->is_other_broker &&

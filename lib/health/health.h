@@ -10,6 +10,7 @@
 #ifndef HEALTH_HEALTH_H
 #define HEALTH_HEALTH_H
 
+#include "base/hint.h"
 #include "health/facts.h"
 
 /* A group is behind when a record has waited for this long. */
@@ -43,20 +44,30 @@ enum health_check {
 
 enum health_severity { HEALTH_OK, HEALTH_UNCHECKED, HEALTH_WARNING, HEALTH_ERROR };
 
+/* A command of a finding's advice, and the clause that leads to it. */
+struct health_step {
+    const char *text;
+    const char *command; /* from hint_text() */
+};
+
 struct health_finding {
     enum health_check check;
     enum health_severity severity;
     const char *target;  /* "broker 2", a topic, a group */
     const char *problem; /* a stable name for those that have an alert of their own, or NULL */
     const char *text;
-    const char *advice; /* NULL: nothing is to be done */
-    int32_t nodes[2];   /* blamed: none for a consequence, both ends for a single link */
+    const char *kind;   /* "group_idle"; NULL if it passes. tests/e2e/test_advice.py lists them */
+    const char *advice; /* without a command; NULL: nothing is to be done */
+    struct health_step *steps; /* the rest of the advice */
+    size_t step_count;
+    int32_t nodes[2]; /* blamed: none for a consequence, both ends for a single link */
     int32_t node_count;
 };
 
 /* Begins as `{.arena = …}`. */
 struct health_report {
     struct arena *arena;
+    const char *const *connection; /* of the commands in the advice; see base/hint.h */
     struct health_finding *items;
     size_t count;
 };
@@ -78,8 +89,17 @@ void health_add_unchecked(struct health_report *report, enum health_check check,
 enum { HEALTH_NOBODY = -1 };
 
 /* Turns a finding into a warning or an error that blames `node`, or HEALTH_NOBODY. */
-void health_warn(struct health_finding *finding, int32_t node, const char *advice);
-void health_fail(struct health_finding *finding, int32_t node, const char *advice);
+void health_warn(struct health_finding *finding, const char *kind, int32_t node,
+                 const char *advice);
+void health_fail(struct health_finding *finding, const char *kind, int32_t node,
+                 const char *advice);
+
+/* Adds a command to the advice of the finding that was added last. `text` is kept. It says when to
+ * run the command, and has the word "lose" or "delete" if records or offsets can go. */
+void health_advise(struct health_report *report, const char *text, struct hint command);
+
+/* Returns the advice with its steps as one line, or NULL if there is none. */
+const char *health_advice_line(const struct health_finding *finding, struct arena *arena);
 
 /* Sets `problem` of the finding that was added last. */
 void health_name_problem(struct health_report *report, const char *problem);

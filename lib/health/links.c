@@ -9,12 +9,14 @@ static void check_node(const struct evaluation *e, const struct health_node *nod
     if (node->fault == FAULT_CUT) {
         health_fail(health_add(e->report, HEALTH_LINK, health_node_name(e, node->id),
                                "it runs, but is cut off from nodes %s", node->peers),
-                    node->id, "check its network, its firewall and its advertised.listeners");
+                    "node_cut_off", node->id,
+                    "check its network, its firewall and its advertised.listeners");
     } else if (node->fault == FAULT_SLOW) {
-        health_warn(
-            health_add(e->report, HEALTH_LINK, health_node_name(e, node->id),
-                       "requests or replication between it and nodes %s are slow", node->peers),
-            node->id, "check its network, disks and CPU; writes with acks=all may wait for it");
+        health_warn(health_add(e->report, HEALTH_LINK, health_node_name(e, node->id),
+                               "requests or replication between it and nodes %s are slow",
+                               node->peers),
+                    "node_slow", node->id,
+                    "check its network, disks and CPU; writes with acks=all may wait for it");
     }
 }
 
@@ -40,7 +42,7 @@ static void check_link(const struct evaluation *e, const struct health_link *lin
                              " ms for it",
                              from, link->delay_ms);
         health_warn(
-            f, e->blame.has_fault ? HEALTH_NOBODY : link->to->id,
+            f, "follower_slow", e->blame.has_fault ? HEALTH_NOBODY : link->to->id,
             "writes with acks=all wait for it: check its disks, and the bandwidth between the two");
         return;
     }
@@ -48,11 +50,11 @@ static void check_link(const struct evaluation *e, const struct health_link *lin
     struct health_finding *f;
     if (link->state == LINK_CUT) {
         f = health_add(e->report, HEALTH_LINK, target, "no response, although both run");
-        health_fail(f, link->from->id, advice);
+        health_fail(f, "link_cut", link->from->id, advice);
     } else {
         f = health_add(e->report, HEALTH_LINK, target, "a round trip takes %" PRId64 " ms",
                        link->delay_ms);
-        health_warn(f, link->from->id, advice);
+        health_warn(f, "link_slow", link->from->id, advice);
     }
     f->nodes[f->node_count++] = link->to->id;
 }

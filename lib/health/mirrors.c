@@ -68,14 +68,14 @@ static int compare_topic(const void *name, const void *topic)
     return slice_cmp(*(const struct slice *)name, ((const struct wire_mirror_topic *)topic)->name);
 }
 
-static const STATUS *mirror_of(const struct health_facts *facts, struct slice topic)
+static const struct health_mirror *mirror_of(const struct health_facts *facts, struct slice topic)
 {
     for (size_t i = 0; i < facts->mirror_count; i++) {
         const STATUS *s = facts->mirrors[i].status; /* its topics are sorted */
         if (s != NULL && s->state != METADATA_MIRROR_STOPPED && s->topics_count > 0 &&
             bsearch(&topic, s->topics, (size_t)s->topics_count, sizeof *s->topics, compare_topic) !=
                 NULL) {
-            return s;
+            return &facts->mirrors[i];
         }
     }
     return NULL;
@@ -86,13 +86,36 @@ bool health_topic_is_mirrored(const struct health_facts *facts, struct slice top
     return mirror_of(facts, topic) != NULL;
 }
 
-bool health_topic_follows_source(const struct health_facts *facts, struct slice topic)
+/* ---- findings ---- */
+
+/* Adds a command that takes the mirror's name and at most one option. */
+static void advise(const struct evaluation *e, const char *text, const char *verb, const char *name,
+                   const char *option)
 {
-    const STATUS *s = mirror_of(facts, topic);
-    return s != NULL && s->options.own_retention <= 0;
+    health_advise(e->report, text, HINT(verb, .names = {slice_str(name)}, .options = {option}));
 }
 
-/* ---- findings ---- */
+static void advise_on_tails(const struct evaluation *e, const char *name)
+{
+    advise(e, "list the records that were never mirrored", "mirror status", name, NULL);
+    advise(e, "export them, and let the mirror delete them", "mirror alter", name, "--accept-loss");
+}
+
+void health_advise_own_retention(const struct evaluation *e, struct slice topic)
+{
+    const struct health_mirror *mirror = mirror_of(e->facts, topic);
+    if (mirror == NULL || mirror->status->options.own_retention > 0) {
+        return;
+    }
+    const char *name = arena_str(e->arena, mirror->name);
+    if (health_mirror_sums(mirror->status).kept.count > 0) { /* retention does not pass them */
+        advise_on_tails(e, name);
+    }
+    advise(e,
+           "a mirror keeps what its source keeps, so lower the retention there, which deletes "
+           "records in both clusters, or let this cluster's apply",
+           "mirror alter", name, "--own-retention");
+}
 
 /* A cause may quote the source, and findings go to terminals. */
 static const char *printable(const struct evaluation *e, struct slice text)
@@ -125,24 +148,50 @@ static void check_progress(const struct evaluation *e, const char *name, const S
     bool is_stuck = max_i64(s->now_ms, 0) - max_i64(s->since_ms, 0) > GRACE_MS;
     struct health_finding *f = add_progress(e, name, s, age_ms);
     if (s->state == METADATA_MIRROR_STOPPING && is_stuck) {
-        health_fail(f, HEALTH_NOBODY,
+        health_fail(f, "mirror_stop_stuck", HEALTH_NOBODY,
                     "some partitions may still be read-only: bring back their brokers and those of "
                     "__consumer_offsets, and the stop ends by itself");
         f->problem = "mirror_stuck";
     } else if (s->state == METADATA_MIRROR_PROMOTING && is_stuck) {
-        health_fail(f, HEALTH_NOBODY,
-                    "neither cluster may be taking writes: remove the cause, or give up with craft "
-                    "mirror resume. If the source is lost, craft mirror failover --dry-run shows "
-                    "what going on without it costs");
+        health_fail(f, "mirror_promotion_stuck", HEALTH_NOBODY,
+                    "neither cluster may be taking writes: remove the cause");
+        advise(e, "if the source is lost, see what going on without it costs", "mirror failover",
+               name, "--dry-run");
+        advise(e, "or give the promotion up", "mirror resume", name, NULL);
         f->problem = "mirror_stuck";
+    } else if (s->state == METADATA_MIRROR_PAUSED && is_old) {
+        health_warn(f, "mirror_paused", HEALTH_NOBODY, "a failover could lose what is newer");
+        advise(e, "end the pause", "mirror resume", name, NULL);
+        f->problem = "mirror_behind";
     } else if (s->state < METADATA_MIRROR_PROMOTING && is_old) {
-        health_warn(f, HEALTH_NOBODY,
-                    s->state == METADATA_MIRROR_PAUSED
-                        ? "a failover could lose what is newer: craft mirror resume"
-                        : "a failover could lose what is newer: remove the cause. craft mirror "
-                          "alter changes the address, the credentials and the throttle");
+        health_warn(f, "mirror_behind", HEALTH_NOBODY,
+                    "a failover could lose what is newer: remove the cause");
+        advise(e, "see the options for the address, the credentials and the throttle",
+               "mirror alter", name, "--help");
         f->problem = "mirror_behind";
     }
+}
+
+/* Adds what helps the first failed partition. A recopy loses the most, so it comes last. */
+static void advise_on_failure(const struct evaluation *e, const char *name,
+                              const struct health_mirror_tally *failed)
+{
+    int8_t failure = failed->topic->partitions[failed->partition].failure;
+    advise(e, "see each cause", "mirror status", name, NULL);
+    if (failure == METADATA_MIRROR_TAIL_IN_THE_WAY) {
+        advise(e, "export the records that were never mirrored, and let the mirror delete them",
+               "mirror alter", name, "--accept-loss");
+    }
+    if (failure == METADATA_MIRROR_OVERTAKEN || failure == METADATA_MIRROR_MISSED_COMPACTION) {
+        advise(e, "go on, although deleted keys and aborted records may then show here",
+               "mirror resume", name, "--accept-loss");
+    } else if (failure == METADATA_MIRROR_TAIL_IN_THE_WAY || failure == METADATA_MIRROR_BAD_BYTES) {
+        advise(e, "once the cause is gone", "mirror resume", name, NULL);
+    }
+    health_advise(e->report,
+                  "if nothing else helps, delete this copy, and with it the records that the "
+                  "source no longer has (export those first)",
+                  HINT("mirror recopy", .names = {slice_str(name), failed->topic->name}));
 }
 
 static void check_partitions(const struct evaluation *e, const char *name,
@@ -155,10 +204,8 @@ static void check_partitions(const struct evaluation *e, const char *name,
                        "%" PRId64 " partitions have failed, such as %.*s-%" PRId32 ": %s", t->count,
                        SLICE_ARG(t->topic->name), t->partition,
                        metadata_mirror_failure_text(t->topic->partitions[t->partition].failure)),
-            HEALTH_NOBODY,
-            "craft mirror status says what helps each. craft mirror recopy and craft topic delete "
-            "discard "
-            "this copy, and with it the records that the source no longer has: export those first");
+            "mirror_failed", HEALTH_NOBODY, "they are not copied any more");
+        advise_on_failure(e, name, t);
         health_name_problem(e->report, "mirror_failed");
     }
     t = &sums->skipped;
@@ -169,10 +216,10 @@ static void check_partitions(const struct evaluation *e, const char *name,
                                " below offset %" PRId64,
                                t->count, SLICE_ARG(t->topic->name), t->partition,
                                t->topic->partitions[t->partition].skipped_to),
-                    HEALTH_NOBODY,
+                    "mirror_skipped", HEALTH_NOBODY,
                     "that is harmless where an application purges what it has processed, as Kafka "
-                    "Streams does. Otherwise raise the source's retention or the throttle; craft "
-                    "mirror resume clears this");
+                    "Streams does. Otherwise raise the source's retention or the throttle");
+        advise(e, "then clear this warning", "mirror resume", name, NULL);
         health_name_problem(e->report, "mirror_skipped");
     }
     t = &sums->kept;
@@ -181,9 +228,8 @@ static void check_partitions(const struct evaluation *e, const char *name,
                                "%" PRId64 " partitions keep growing, because they have records "
                                "that were never mirrored, such as %.*s-%" PRId32,
                                t->count, SLICE_ARG(t->topic->name), t->partition),
-                    HEALTH_NOBODY,
-                    "export the records that craft mirror status lists. Then craft mirror alter "
-                    "--accept-loss lets the mirror delete them");
+                    "mirror_keeps_tail", HEALTH_NOBODY, "they grow until the disk is full");
+        advise_on_tails(e, name);
     }
 }
 
@@ -197,7 +243,10 @@ static void check_topics(const struct evaluation *e, const char *name, const STA
                                " topics cannot be created or changed here, such as %s: %s",
                                s->omitted_count, printable(e, s->omitted->name),
                                printable(e, s->omitted->reason)),
-                    HEALTH_NOBODY, "remove the cause, or exclude them with craft mirror alter");
+                    "mirror_omits_topics", HEALTH_NOBODY, "remove the cause");
+        health_advise(e->report, "or exclude them, in addition to the topics that are excluded now",
+                      HINT("mirror alter", .names = {slice_str(name)},
+                           .options = {"--exclude-topics", "REGEX"}));
         health_name_problem(e->report, "mirror_incomplete");
     }
     if (copying->topic != NULL && s->checkpoint_ms >= 0) {
@@ -207,9 +256,8 @@ static void check_topics(const struct evaluation *e, const char *name, const STA
                                copying->count, problem.len > 0 ? "" : " yet",
                                SLICE_ARG(copying->topic->name), problem.len > 0 ? ": " : "",
                                problem.len > 0 ? printable(e, problem) : ""),
-                    HEALTH_NOBODY,
-                    "a failover would leave them incomplete; craft mirror status shows whether "
-                    "their copy advances");
+                    "mirror_incomplete", HEALTH_NOBODY, "a failover would leave them incomplete");
+        advise(e, "see whether their copy advances", "mirror status", name, NULL);
         health_name_problem(e->report, "mirror_incomplete");
     }
 }
@@ -223,10 +271,10 @@ static void check_stopped(const struct evaluation *e, const char *name, const ST
     health_warn(health_add(e->report, HEALTH_MIRROR, name,
                            "stopped, but the source has %" PRId64 " offsets that were never copied",
                            s->late_records),
-                HEALTH_NOBODY,
+                "mirror_late_writes", HEALTH_NOBODY,
                 "if this cluster has taken over, move the producers that still write there, save "
-                "those records, and see "
-                "craft mirror reverse --dry-run there. After a mere trial do not reverse, which "
+                "those records, and see the way back in docs/operators/mirroring.md. After a mere "
+                "trial do not reverse, which "
                 "makes the source read-only: "
                 "delete the mirror and its topics here, with what was written to them, and create "
                 "it again");

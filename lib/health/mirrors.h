@@ -39,7 +39,4 @@ struct slice health_mirror_obstacle(const struct wire_describe_mirror_response *
  * a topic, since its consumers run at the source. */
 bool health_topic_is_mirrored(const struct health_facts *facts, struct slice topic);
 
-/* And that mirror copies its retention, so a change of it here has no effect. */
-bool health_topic_follows_source(const struct health_facts *facts, struct slice topic);
-
 #endif

@@ -29,9 +29,10 @@ static void check_conflicts(const struct evaluation *e, const struct health_brok
                            "replicas that keep committed records which their leaders lack: %" PRId32
                            "%s",
                            stats->conflict_count, example),
-                HEALTH_NOBODY,
-                "only one log can stay, and restoring these records takes out those written since. "
-                "Compare the logs first: craft partition recover --all --dry-run");
+                "leader_lacks_records", HEALTH_NOBODY,
+                "only one log can stay, and restoring these records takes out those written since");
+    health_advise(e->report, "compare the logs first",
+                  HINT("partition recover", .options = {"--all", "--dry-run"}));
     health_name_problem(e->report, "leader_lacks_records");
 }
 
@@ -46,26 +47,35 @@ static bool is_replica_of_offline(const struct health_facts *facts, int32_t id)
     return false;
 }
 
-/* Names the absent brokers for which partitions without a leader may be waiting. */
-static const char *advise_on_offline(const struct evaluation *e)
+/* Names the absent brokers for which partitions without a leader may be waiting. An election is
+ * proposed only if there is somebody to elect. */
+static void report_offline(const struct evaluation *e, struct health_finding *f)
 {
     const char *awaited = "";
+    bool has_candidate = false;
     for (size_t i = 0; i < e->facts->broker_count; i++) {
         const struct health_broker *broker = &e->facts->brokers[i];
-        if ((broker->is_fenced || !health_broker_responds(e->facts, broker)) &&
-            is_replica_of_offline(e->facts, broker->id)) {
+        if (!is_replica_of_offline(e->facts, broker->id)) {
+            continue;
+        }
+        if (broker->is_fenced || !health_broker_responds(e->facts, broker)) {
             awaited = arena_printf(e->arena, "%s%s broker %" PRId32, awaited,
-                                   awaited[0] == '\0' ? "They wait for" : " or", broker->id);
+                                   awaited[0] == '\0' ? "they wait for" : " or", broker->id);
+        } else {
+            has_candidate = true;
         }
     }
-    return arena_printf(
-        e->arena,
-        "see craft topic describe --unavailable. %s. If that cannot be brought back, craft "
-        "partition elect --all --unclean elects among the running replicas, and loses the "
-        "acknowledged records that they lack",
-        awaited[0] != '\0'
-            ? awaited
-            : "Unless logs are still loading, they wait for a failed or replaced disk");
+    health_fail(f, "offline", HEALTH_NOBODY,
+                awaited[0] != '\0'
+                    ? awaited
+                    : "unless logs are still loading, they wait for a failed or replaced disk");
+    health_advise(e->report, "list them", HINT("topic describe", .options = {"--unavailable"}));
+    if (has_candidate) {
+        health_advise(e->report,
+                      "if that cannot be brought back, elect among the running replicas, which "
+                      "loses the acknowledged records that they lack",
+                      HINT("partition elect", .options = {"--all", "--unclean"}));
+    }
 }
 
 void health_check_partitions(const struct evaluation *e)
@@ -76,7 +86,7 @@ void health_check_partitions(const struct evaluation *e)
     if (e->facts->source == NULL) {
         health_fail(
             health_add(e->report, HEALTH_PARTITIONS, "all topics", "no broker has described them"),
-            HEALTH_NOBODY, "see the other findings");
+            "no_partitions", HEALTH_NOBODY, "see the other findings");
         return;
     }
     const char *hidden = health_hidden_partitions(e->facts);
@@ -101,17 +111,18 @@ void health_check_partitions(const struct evaluation *e)
                        ? ""
                        : arena_printf(e->arena, ", %zu below min.insync.replicas", under_min_isr));
     if (offline > 0) {
-        health_fail(f, HEALTH_NOBODY, advise_on_offline(e));
+        report_offline(e, f);
         f->problem = "offline";
     } else if (under_min_isr > 0) {
-        health_fail(
-            f, HEALTH_NOBODY,
-            "those take no writes with acks=all: see craft topic describe --under-replicated");
+        health_fail(f, "under_min_isr", HEALTH_NOBODY, "those take no writes with acks=all");
         f->problem = "under_min_isr";
     } else if (under_replicated > 0) {
-        health_warn(f, HEALTH_NOBODY,
-                    "see craft topic describe --under-replicated, and craft broker list");
+        health_warn(f, "under_replicated", HEALTH_NOBODY, "see the findings about brokers");
         f->problem = "under_replicated";
+    }
+    if (offline == 0 && under_replicated > 0) {
+        health_advise(e->report, "list them",
+                      HINT("topic describe", .options = {"--under-replicated"}));
     }
 }
 
@@ -122,11 +133,10 @@ static void warn_of_min_isr(const struct evaluation *e, const struct health_part
                            "min.insync.replicas is %" PRId32
                            " of %zu replicas: without one broker it takes no writes with acks=all",
                            p->min_isr, p->replicas.count),
-                HEALTH_NOBODY,
-                arena_printf(e->arena,
-                             "add a replica, or accept that acknowledged records have fewer "
-                             "copies: craft config set topic %s min.insync.replicas=%zu",
-                             topic, p->replicas.count - 1));
+                "min_isr_needs_all", HEALTH_NOBODY, "add a replica");
+    const char *setting = arena_printf(e->arena, "min.insync.replicas=%zu", p->replicas.count - 1);
+    health_advise(e->report, "or accept that acknowledged records have fewer copies",
+                  HINT("config set topic", .names = {p->topic, slice_str(setting)}));
 }
 
 void health_check_replicas(const struct evaluation *e)
@@ -154,9 +164,14 @@ void health_check_replicas(const struct evaluation *e)
                        "partitions with only one replica: %zu, for example in %.*s", sole_count,
                        SLICE_ARG(sole));
         if (e->facts->broker_count > 1) {
-            health_warn(f, HEALTH_NOBODY,
-                        "they do not survive a broker failure: see craft partition reassign plan "
-                        "--replication-factor");
+            health_warn(f, "sole_replica", HEALTH_NOBODY, "they do not survive a broker failure");
+            const char *factor = health_count_unfenced(e->facts) > 2 ? "3" : "2";
+            health_advise(e->report, "plan more replicas for that topic",
+                          HINT("partition reassign plan", .names = {sole},
+                               .options = {"--replication-factor", factor, "--format", "json"},
+                               .output = "replicas.json"));
+            health_advise(e->report, "and copy them",
+                          HINT("partition reassign apply", .names = {slice_str("replicas.json")}));
         }
     }
     if (!is_complete) {

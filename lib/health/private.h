@@ -108,12 +108,20 @@ struct evaluation {
 /* "broker 2", which a combined node is too, or "controller 3001". */
 const char *health_node_name(const struct evaluation *e, int32_t id);
 
+static inline const char *health_number(const struct evaluation *e, int64_t number)
+{
+    return arena_printf(e->arena, "%" PRId64, number);
+}
+
 /* Reports a missing response, unless the API is lacking or the broker's silence is a finding. */
 void health_note_missing(const struct evaluation *e, enum health_check check,
                          const struct health_broker *broker, enum err error);
 
 /* Why the facts lack partitions that their source has, or NULL. */
 const char *health_hidden_partitions(const struct health_facts *facts);
+
+/* Adds the steps after which this cluster's retention.ms applies to a topic, if it is mirrored. */
+void health_advise_own_retention(const struct evaluation *e, struct slice topic);
 
 void health_check_bootstrap(const struct evaluation *e);
 void health_check_addresses(const struct evaluation *e);

@@ -14,14 +14,14 @@ static void check_leader(const struct evaluation *e)
     } else if (quorum->error == ERR_CLUSTER_AUTHORIZATION_FAILED) { /* an exit code must say it */
         health_fail(
             health_add(e->report, HEALTH_CONTROLLER, "quorum", "%s", err_text(quorum->error)),
-            HEALTH_NOBODY, "most checks need DESCRIBE on the cluster");
+            "not_authorized", HEALTH_NOBODY, "most checks need DESCRIBE on the cluster");
     } else if (quorum->error != ERR_UNSUPPORTED_VERSION) { /* ZooKeeper mode has no quorum */
         health_fail(health_add(e->report, HEALTH_CONTROLLER, "quorum",
                                "no controller leads, or no broker reaches it: %s",
                                err_text(quorum->error)),
-                    HEALTH_NOBODY,
+                    "no_controller", HEALTH_NOBODY,
                     "topics cannot be created and leaders not elected: is a majority of the "
-                    "controllers running? See craft quorum status");
+                    "controllers running?");
         health_name_problem(e->report, "no_controller");
     }
 }
@@ -38,18 +38,20 @@ static void check_controller(const struct evaluation *e, const struct health_nod
     if (node->fault == FAULT_DOWN) {
         health_fail(
             health_add(e->report, HEALTH_CONTROLLER, target, "no broker gets a response from it"),
-            node->id, "start it, or check its network; stop no other controller meanwhile");
+            "controller_down", node->id,
+            "start it, or check its network; stop no other controller meanwhile");
     } else if (state == HEALTH_VOTER_SILENT) {
         health_fail(health_add(e->report, HEALTH_CONTROLLER, target,
                                "it does not fetch from the leader, controller %" PRId32,
                                quorum->leader_id),
-                    node->id,
-                    "check that it runs, its log, its disk, and the network between the two; see "
-                    "craft quorum status");
+                    "controller_silent", node->id,
+                    "check that it runs, its log, its disk, and the network between the two");
+        health_advise(e->report, "see when it last fetched", HINT("quorum status"));
     } else if (state == HEALTH_VOTER_LAGS) {
         health_warn(
             health_add(e->report, HEALTH_CONTROLLER, target, "it is not caught up with the leader"),
-            node->id, "after a start it catches up by itself; else check its disk and its network");
+            "controller_lags", node->id,
+            "after a start it catches up by itself; else check its disk and its network");
     }
 }
 
@@ -60,9 +62,11 @@ void health_check_quorum(const struct evaluation *e)
         health_warn(health_add(e->report, HEALTH_CONTROLLER, "quorum",
                                "the voters are static, so one that loses its disk cannot be "
                                "replaced"),
-                    HEALTH_NOBODY,
-                    "craft feature upgrade kraft.version=1, while all controllers run; in a "
-                    "migration off ZooKeeper, with --bootstrap-controller");
+                    "static_voters", HEALTH_NOBODY,
+                    "in a migration off ZooKeeper, give the command --bootstrap-controller instead "
+                    "of a broker");
+        health_advise(e->report, "while all controllers run, make them dynamic for good",
+                      HINT("feature upgrade", .names = {slice_str("kraft.version=1")}));
     }
     for (size_t i = 0; i < e->blame.node_count; i++) {
         if (e->blame.nodes[i]->is_controller) {

@@ -107,7 +107,7 @@ static void report_group(const struct evaluation *e, const struct group *group)
     }
     struct health_finding *f = health_add(e->report, HEALTH_LINK, target, "%s: %s (%.*s)", what,
                                           cause->words, SLICE_ARG(r->probe->reason));
-    health_fail(f, node->id, cause->advice);
+    health_fail(f, "connections_refused", node->id, cause->advice);
     if (group->culprit == NULL) {
         f->nodes[f->node_count++] = r->to->id;
     }

@@ -49,26 +49,48 @@ struct health_finding *health_add(struct health_report *report, enum health_chec
     return &report->items[report->count++];
 }
 
-void health_warn(struct health_finding *finding, int32_t node, const char *advice)
+void health_warn(struct health_finding *finding, const char *kind, int32_t node, const char *advice)
 {
+    finding->kind = kind;
     finding->severity = HEALTH_WARNING;
     finding->advice = advice;
     finding->nodes[0] = node;
     finding->node_count = node != HEALTH_NOBODY;
 }
 
-void health_fail(struct health_finding *finding, int32_t node, const char *advice)
+void health_fail(struct health_finding *finding, const char *kind, int32_t node, const char *advice)
 {
-    health_warn(finding, node, advice);
+    health_warn(finding, kind, node, advice);
     finding->severity = HEALTH_ERROR;
+}
+
+void health_advise(struct health_report *report, const char *text, struct hint command)
+{
+    ASSERT(report->count > 0);
+    struct health_finding *f = &report->items[report->count - 1];
+    ASSERT(f->advice != NULL);
+    command.connection = report->connection;
+    f->steps = GROW(report->arena, f->steps, f->step_count);
+    f->steps[f->step_count++] = (struct health_step){text, hint_text(report->arena, command)};
+}
+
+const char *health_advice_line(const struct health_finding *finding, struct arena *arena)
+{
+    const char *line = finding->advice;
+    for (size_t i = 0; i < finding->step_count; i++) {
+        line = arena_printf(arena, "%s; %s: %s", line, finding->steps[i].text,
+                            finding->steps[i].command);
+    }
+    return line;
 }
 
 void health_add_unchecked(struct health_report *report, enum health_check check, const char *target,
                           const char *why)
 {
     struct health_finding *finding = health_add(report, check, target, "%s", why);
+    health_warn(finding, "unchecked", HEALTH_NOBODY,
+                "this check could not run: see the other findings, and try again");
     finding->severity = HEALTH_UNCHECKED;
-    finding->advice = "this check could not run: see the other findings, and try again";
 }
 
 void health_name_problem(struct health_report *report, const char *problem)

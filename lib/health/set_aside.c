@@ -31,18 +31,20 @@ static void check_kind(const struct evaluation *e, const struct health_broker *b
                    "%s: %" PRId32 ", %" PRId64 " bytes in all%s",
                    is_known ? texts[total->kind] : "other files", total->count, total->bytes,
                    largest_of(e, broker->stats, total->kind));
+    const char *id = health_number(e, broker->id);
     if (total->kind == WIRE_ASIDE_LOST) {
-        health_fail(f, HEALTH_NOBODY,
-                    arena_printf(e->arena,
-                                 "read them with craft log dump, and produce again what you need. "
-                                 "Then run: craft set-aside accept-loss --broker %" PRId32 " --all",
-                                 broker->id));
+        health_fail(f, "records_lost", HEALTH_NOBODY,
+                    "read them with craft log dump, and produce again what you need");
+        health_advise(e->report, "then run",
+                      HINT("set-aside accept-loss", .options = {"--broker", id, "--all"}));
         f->problem = "records_lost";
     } else {
         health_warn(
-            f, HEALTH_NOBODY,
-            "craft set-aside list shows them, and craft log dump reads them. They may be the last "
-            "copy of acknowledged records, which craft set-aside delete removes for good");
+            f, "set_aside", HEALTH_NOBODY,
+            "they may be the last copy of acknowledged records, which craft log dump reads");
+        health_advise(e->report, "list them", HINT("set-aside list", .options = {"--broker", id}));
+        health_advise(e->report, "delete them for good",
+                      HINT("set-aside delete", .options = {"--broker", id, "--all"}));
         f->problem = "set_aside";
     }
 }

@@ -114,14 +114,23 @@ static void compare(const struct evaluation *e, const struct reference *first,
             no_effect_reason(first->broker, expected) == NULL &&
             (first->broker->vendor == other->vendor ||
              is_comparable_across_vendors(expected, entry))) {
-            health_warn(
-                health_add(e->report, HEALTH_SETTINGS, "all brokers",
-                           "%.*s is \"%.*s\" on broker %" PRId32 " and \"%.*s\" on broker %" PRId32,
-                           SLICE_ARG(entry->name), SLICE_ARG(expected->value), first->broker->id,
-                           SLICE_ARG(entry->value), other->id),
-                HEALTH_NOBODY,
-                "what a client gets depends on the broker: give all of them the same value, in "
-                "their files or by craft config set");
+            health_warn(health_add(e->report, HEALTH_SETTINGS, "all brokers",
+                                   "%.*s is \"%.*s\" on broker %" PRId32
+                                   " and \"%.*s\" on broker %" PRId32,
+                                   SLICE_ARG(entry->name), SLICE_ARG(expected->value),
+                                   first->broker->id, SLICE_ARG(entry->value), other->id),
+                        "settings_differ", HEALTH_NOBODY,
+                        "what a client gets depends on the broker: give all of them the same "
+                        "value, in their files or as a dynamic setting");
+            struct slice ids[] = {slice_str(health_number(e, first->broker->id)),
+                                  slice_str(health_number(e, other->id))};
+            const ENTRY *entries[] = {expected, entry};
+            for (size_t k = 0; k < ARRAY_LEN(entries); k++) {
+                if (entries[k]->config_source == SETTINGS_SOURCE_BROKER) {
+                    health_advise(e->report, "remove the value that only this broker has",
+                                  HINT("config unset broker", .names = {ids[k], entry->name}));
+                }
+            }
         }
     }
 }

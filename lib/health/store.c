@@ -9,52 +9,54 @@
 
 enum { MISSED_BACKUPS_MAX = 3 };
 
-static void judge_broker(struct arena *arena, const struct wire_describe_broker_stats_response *s,
+/* Blames only a broker without a store: the rest may be the store's fault. */
+static void judge_broker(struct arena *arena, int32_t id,
+                         const struct wire_describe_broker_stats_response *s,
                          struct health_finding *f)
 {
-    f->severity = HEALTH_ERROR;
     if (slice_is_null(s->store_name)) {
         f->text = "the cluster has tiered storage, but this broker has no store";
         f->problem = "store_missing";
-        f->advice = "give it remote.log.storage.system.enable and the craft.remote.* settings of "
-                    "the other nodes, and restart it";
+        health_fail(f, "store_missing", id,
+                    "give it remote.log.storage.system.enable and the craft.remote.* settings of "
+                    "the other nodes, and restart it");
     } else if (s->store_failing_since_ms >= 0) {
         f->text = arena_printf(
             arena, "%.*s has failed for %" PRId64 " s: %.*s", SLICE_ARG(s->store_name),
             (s->now_ms - s->store_failing_since_ms) / 1000, SLICE_ARG(s->store_last_error));
         f->problem = "store_failing";
-        f->advice = FIX_THE_STORE;
+        health_fail(f, "store_failing", HEALTH_NOBODY, FIX_THE_STORE);
     } else if (s->copy_failing_partitions > 0) {
         f->text = arena_printf(arena, "%" PRId64 " partitions cannot be copied to %.*s",
                                s->copy_failing_partitions, SLICE_ARG(s->store_name));
-        f->advice = "the broker's log names them, and the cause";
+        health_fail(f, "copy_failing", HEALTH_NOBODY, "the broker's log names them, and the cause");
     } else if (s->has_archive && s->copy_lag_ms > s->max_lag_ms) {
-        f->severity = HEALTH_WARNING;
         f->text =
             arena_printf(arena, "%" PRId64 " bytes wait for %.*s, the oldest for %" PRId64 " s",
                          s->copy_lag_bytes, SLICE_ARG(s->store_name), s->copy_lag_ms / 1000);
         f->problem = "copy_behind";
-        f->advice = "a restore would lose them. Is the store slow, a transaction open, or "
-                    "remote.log.manager.copy.max.bytes.per.second too low?";
+        health_warn(f, "copy_behind", HEALTH_NOBODY,
+                    "a restore would lose them. Is the store slow, a transaction open, or "
+                    "remote.log.manager.copy.max.bytes.per.second too low?");
     } else if (s->store_untested) {
-        f->severity = HEALTH_UNCHECKED;
         f->text =
             arena_printf(arena, "the first check of %.*s has not ended", SLICE_ARG(s->store_name));
-        f->advice = s->has_archive ? "nothing is copied until then; try again"
-                                   : "it begins when the controllers have created the archive";
+        health_warn(f, "store_untested", HEALTH_NOBODY,
+                    s->has_archive ? "nothing is copied until then; try again"
+                                   : "it begins when the controllers have created the archive");
+        f->severity = HEALTH_UNCHECKED;
     } else if (s->stalled_switch_offs > 0) {
-        f->severity = HEALTH_WARNING;
         f->text = arena_printf(arena, "switching tiered storage off stalls in %d partitions",
                                s->stalled_switch_offs);
-        f->advice = "their records stay in the store. The broker's log has the cause: \"recall "
-                    "stalls\" or \"waits for a replica\"";
+        health_warn(f, "switch_off_stalls", HEALTH_NOBODY,
+                    "their records stay in the store. The broker's log has the cause: \"recall "
+                    "stalls\" or \"waits for a replica\"");
     } else if (s->foreign_keys > 0) {
-        f->severity = HEALTH_WARNING;
         f->text = arena_printf(arena, "%" PRId64 " objects in %.*s were not written by craft",
                                s->foreign_keys, SLICE_ARG(s->store_name));
-        f->advice = "they are never deleted; the broker's log names them";
+        health_warn(f, "foreign_objects", HEALTH_NOBODY,
+                    "they are never deleted; the broker's log names them");
     } else {
-        f->severity = HEALTH_OK;
         f->text = arena_str(arena, s->store_name);
     }
 }
@@ -62,32 +64,33 @@ static void judge_broker(struct arena *arena, const struct wire_describe_broker_
 static void judge_archive(struct arena *arena, const struct wire_describe_archives_response *a,
                           struct health_finding *f)
 {
-    f->severity = HEALTH_ERROR;
     if (slice_is_null(a->store)) {
         f->text = "brokers have a store, but the active controller has none";
-        f->advice = "nothing is backed up or deleted until the controllers have the same "
-                    "remote.log.storage.system.enable and craft.remote.* settings";
+        health_fail(f, "controller_without_store", HEALTH_NOBODY,
+                    "nothing is backed up or deleted until the controllers have the same "
+                    "remote.log.storage.system.enable and craft.remote.* settings");
     } else if (a->superseded) {
         f->text = "a restored cluster has taken over the archive";
         f->problem = "superseded";
-        f->advice = "this cluster copies nothing any more: move its clients, and shut it down";
+        health_fail(f, "superseded", HEALTH_NOBODY,
+                    "this cluster copies nothing any more: move its clients, and shut it down");
     } else if (!slice_is_null(a->problem)) {
         f->text = arena_printf(arena, "%.*s: %.*s", SLICE_ARG(a->store), SLICE_ARG(a->problem));
-        f->advice = "fix that; until then a restore would lack the latest changes";
+        health_fail(f, "backup_failing", HEALTH_NOBODY,
+                    "fix that; until then a restore would lack the latest changes");
         f->problem = "backup_old";
     } else if (a->backup_age_ms > MISSED_BACKUPS_MAX * a->backup_interval_ms) {
-        f->severity = HEALTH_WARNING;
         f->text = arena_printf(arena, "no backup has reached %.*s for %" PRId64 " s",
                                SLICE_ARG(a->store), a->backup_age_ms / 1000);
         f->problem = "backup_old";
-        f->advice = "the store is slow or stalls; a restore would lack the latest changes";
+        health_warn(f, "backup_old", HEALTH_NOBODY,
+                    "the store is slow or stalls; a restore would lack the latest changes");
     } else if (a->unconfirmed) {
-        f->severity = HEALTH_UNCHECKED;
         f->text = arena_printf(arena, "this controller's first backup to %.*s has not ended",
                                SLICE_ARG(a->store));
-        f->advice = "try again";
+        health_warn(f, "backup_untested", HEALTH_NOBODY, "try again");
+        f->severity = HEALTH_UNCHECKED;
     } else {
-        f->severity = HEALTH_OK;
         f->text = arena_str(arena, a->store);
     }
 }
@@ -98,26 +101,30 @@ static void check_holds(const struct evaluation *e, const struct wire_describe_a
     if (a->generation > 0 && a->delete_delay_ms > 0 && !a->has_holds) {
         struct health_finding *f = health_add(e->report, HEALTH_STORE, "deletions", "%s",
                                               "neither a clone nor a lost object would hold them");
-        f->severity = HEALTH_WARNING;
-        f->advice = "when all nodes are upgraded, run craft feature upgrade craft.remote.version=2";
+        health_warn(f, "no_holds", HEALTH_NOBODY, "upgrade all nodes");
+        health_advise(e->report, "then run",
+                      HINT("feature upgrade", .names = {slice_str("craft.remote.version=2")}));
     }
     if (a->hold != METADATA_HOLD_NONE) {
         struct health_finding *f = health_add(e->report, HEALTH_STORE, "deletions", "held: %s",
                                               metadata_hold_text(a->hold));
-        f->severity = HEALTH_ERROR;
         f->problem = "archive_held";
-        f->advice = "tiered topics keep all records on the disks, which fill. Find the cause "
-                    "(docs/operators/archive.md), then run craft archive release, after which "
-                    "objects that the metadata do not know are deleted";
+        health_fail(f, "archive_held", HEALTH_NOBODY,
+                    "tiered topics keep all records on the disks, which fill. Find the cause "
+                    "(docs/operators/archive.md)");
+        health_advise(e->report,
+                      "if no other cluster needs the archive, let this one delete the objects that "
+                      "its metadata do not know",
+                      HINT("archive release", .options = {"--yes"}));
     }
     if (a->damaged_partitions > 0) {
         struct health_finding *f =
             health_add(e->report, HEALTH_STORE, "objects",
                        "%d partitions have missing or corrupt objects", a->damaged_partitions);
-        f->severity = HEALTH_ERROR;
         f->problem = "objects_lost";
-        f->advice = "they keep their local copies, and their leaders repair what they can. craft "
-                    "archive verify names what is lost";
+        health_fail(f, "objects_lost", HEALTH_NOBODY,
+                    "they keep their local copies, and their leaders repair what they can");
+        health_advise(e->report, "see what is lost", HINT("archive verify"));
     }
 }
 
@@ -129,10 +136,7 @@ void health_check_store(const struct evaluation *e)
         if (health_broker_is_tiered(broker)) {
             struct health_finding *f =
                 health_add(e->report, HEALTH_STORE, health_node_name(e, broker->id), "%s", "");
-            judge_broker(e->arena, broker->stats, f);
-            if (slice_is_null(broker->stats->store_name)) { /* the rest may be the store's fault */
-                health_fail(f, broker->id, f->advice);
-            }
+            judge_broker(e->arena, broker->id, broker->stats, f);
         }
     }
     if (facts->archive != NULL) {

@@ -31,7 +31,7 @@ const char *metadata_mirror_failure_text(int32_t failure)
         [METADATA_MIRROR_COPY_INTERRUPTED] = "a leader changed during the first copy of a "
                                              "compacted topic, which starts over",
         [METADATA_MIRROR_TAIL_IN_THE_WAY] = "the records that were never mirrored cannot be kept "
-                                            "(save them, then recopy)",
+                                            "(save them, then alter --accept-loss and resume)",
     };
     return failure >= 0 && failure < METADATA_MIRROR_FAILURES ? texts[failure] : "unknown failure";
 }

@@ -107,7 +107,7 @@ def lost_records_outlive_their_replica_and_fail_the_verdict(cluster: Cluster) ->
     assert finding["result"] == "FAILED", finding
     said = at(cluster, "set-aside", "delete", *ON_1, "--all", status=FAILED)[1]
     assert "accept-loss first" in said, said
-    at(cluster, *finding["advice"].split("run: craft ")[1].split())
+    at(cluster, *finding["advice"].split("run: craft ")[1].split()[:-2])
     assert [row["result"] for row in findings(cluster)] == ["doubtful"]
     assert [path.read_bytes() for _, path, _ in listed(cluster)] == [records] * 2
     delete_all(cluster)

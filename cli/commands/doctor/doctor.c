@@ -1,17 +1,22 @@
 /* craft doctor: surveys the cluster as a client, and prints the findings of health/health.h. */
 #include "cli/client/admin/health.h"
 #include "cli/commands/doctor/groups.h"
+#include "cli/frame/hints.h"
 
 enum {
     HEALTHY_TIMEOUT_S = 10, /* __consumer_offsets may have to be created and loaded */
     FAILING_TIMEOUT_S = 2,
 };
 
-static const struct table_column columns[] = {
-    {"CHECK", "check", TABLE_TEXT},     {"TARGET", "target", TABLE_TEXT},
-    {"RESULT", "result", TABLE_TEXT},   {"MS", "milliseconds", TABLE_NUMBER},
-    {"FINDING", "finding", TABLE_TEXT}, {"WHAT TO DO", "advice", TABLE_TEXT},
-    {"NODES", "nodes", TABLE_LIST},     {0}};
+static const struct table_column columns[] = {{"CHECK", "check", TABLE_TEXT},
+                                              {"TARGET", "target", TABLE_TEXT},
+                                              {"RESULT", "result", TABLE_TEXT},
+                                              {"MS", "milliseconds", TABLE_NUMBER},
+                                              {"FINDING", "finding", TABLE_TEXT},
+                                              {"WHAT TO DO", "advice", TABLE_TEXT},
+                                              {"NODES", "nodes", TABLE_LIST},
+                                              {"KIND", "kind", TABLE_TEXT},
+                                              {0}};
 
 static struct health_report evaluate(struct cli *cli, const struct health_facts *facts)
 {
@@ -68,6 +73,13 @@ static void examine_consumers(struct doctor *d)
     }
 }
 
+/* Appends a line in which a client may have chosen some words. */
+static void put_line(struct buf *out, const char *line)
+{
+    table_put_escaped(out, slice_str(line));
+    buf_put_str(out, "\n");
+}
+
 static void print_finding(struct cli *cli, const struct health_finding *f, int64_t took_ms)
 {
     static const struct {
@@ -80,14 +92,19 @@ static void print_finding(struct cli *cli, const struct health_finding *f, int64
     const char *check = health_check_name(f->check);
     if (cli->format != TABLE_FOR_PEOPLE) {
         TABLE_ROW(&cli->out, check, f->target, results[f->severity].for_scripts, took_ms, f->text,
-                  f->advice, table_cell_list(f->nodes, f->node_count));
+                  health_advice_line(f, &cli->arena), table_cell_list(f->nodes, f->node_count),
+                  f->kind);
         return;
     }
     struct buf out = {0}; /* a table with sentences is too wide */
-    buf_printf(&out, "%-8s  %s %s: %s\n", results[f->severity].for_people, check, f->target,
-               f->text);
+    put_line(&out, arena_printf(&cli->arena, "%-8s  %s %s: %s", results[f->severity].for_people,
+                                check, f->target, f->text));
     if (f->advice != NULL) {
-        buf_printf(&out, "          -> %s\n", f->advice);
+        put_line(&out, arena_printf(&cli->arena, "          -> %s", f->advice));
+    }
+    for (size_t i = 0; i < f->step_count; i++) {
+        buf_printf(&out, "             %s:\n               %s\n", f->steps[i].text,
+                   f->steps[i].command);
     }
     cli->has_printed = true;
     cli_print(cli, &out);
@@ -96,7 +113,9 @@ static void print_finding(struct cli *cli, const struct health_finding *f, int64
 static void examine(struct cli *cli)
 {
     int64_t start_ms = client_now_ms(cli);
-    struct doctor d = {.cli = cli, .facts = *survey(cli), .report.arena = &cli->arena};
+    struct doctor d = {.cli = cli,
+                       .facts = *survey(cli),
+                       .report = {.arena = &cli->arena, .connection = hints_connection(cli)}};
     int64_t took_ms = client_now_ms(cli) - start_ms;
     if (d.facts.source != NULL) {
         examine_consumers(&d);

@@ -30,7 +30,7 @@ void doctor_coordinator(struct doctor *d)
                    client_node_address(d->cli, node));
     } else {
         health_fail(health_add(&d->report, HEALTH_COORDINATOR, target, "%s", why_of(d->cli, e)),
-                    HEALTH_NOBODY,
+                    "no_coordinator", HEALTH_NOBODY,
                     "consumer groups do not work: can __consumer_offsets be created with "
                     "offsets.topic.replication.factor, and has each of its partitions a leader?");
     }
@@ -109,10 +109,11 @@ static void check_prepared(struct doctor *d)
                                    SLICE_ARG(txn->transaction_state),
                                    partitions.len == 0 ? "__transaction_state"
                                                        : arena_str(&d->cli->arena, partitions)),
-                        HEALTH_NOBODY,
+                        "transaction_stuck", HEALTH_NOBODY,
                         "its producer is blocked until these partitions take writes. If they do, "
                         "upgrade its "
-                        "coordinator to craft 0.5.0 or later. Other ids: craft txn list");
+                        "coordinator to craft 0.5.0 or later");
+            health_advise(&d->report, "see the other ids", HINT("txn list"));
             return;
         }
     }
@@ -125,12 +126,11 @@ void doctor_transactions(struct doctor *d)
     struct open_txns hanging = {0};
     check_prepared(d);
     if (d->facts.partition_count > PARTITIONS_MAX) {
-        health_add_unchecked(
-            &d->report, HEALTH_TRANSACTIONS, "all topics",
-            arena_printf(
-                &d->cli->arena,
-                "%zu partitions are too many to check: see craft txn abort --hanging --dry-run",
-                d->facts.partition_count));
+        health_add_unchecked(&d->report, HEALTH_TRANSACTIONS, "all topics",
+                             arena_printf(&d->cli->arena, "%zu partitions are too many to check",
+                                          d->facts.partition_count));
+        health_advise(&d->report, "search for hanging ones",
+                      HINT("txn abort", .options = {"--hanging", "--dry-run"}));
         return;
     }
     client_restart_clock(d->cli);

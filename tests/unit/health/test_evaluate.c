@@ -16,7 +16,8 @@ static void expect(const char *nodes, const char *words)
     for (size_t i = 0; i < report.count; i++) {
         const struct health_finding *f = &report.items[i];
         if (f->severity != HEALTH_OK) {
-            said = arena_printf(&arena, "%s%s: %s; %s\n", said, f->target, f->text, f->advice);
+            said = arena_printf(&arena, "%s%s: %s; %s\n", said, f->target, f->text,
+                                health_advice_line(f, &arena));
         }
         for (int32_t k = 0; k < f->node_count; k++) {
             blamed |= 1U << f->nodes[k];
@@ -53,8 +54,11 @@ START_TEST(an_offline_partition_names_the_absent_broker_and_the_cost_of_not_wait
     s.partition.leader = -1;
     expect("", "they wait for a failed or replaced disk");
     site_kill(&s, 3);
-    expect("3", "They wait for broker 3. If");
-    expect("3", "elect --all --unclean elects among the running replicas, and loses");
+    expect("3", "they wait for broker 3;");
+    expect("3",
+           "loses the acknowledged records that they lack: craft partition elect --all --unclean");
+    s.partition.replicas = s.partition.isr = (struct metadata_ids){(const int32_t[]){3}, 1};
+    expect("3", "craft topic describe --unavailable\n"); /* and no election without a candidate */
 }
 END_TEST
 

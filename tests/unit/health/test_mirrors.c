@@ -45,7 +45,7 @@ static void expect(enum health_severity severity, const char *problem, const cha
         if (f->check == HEALTH_MIRROR && f->severity == severity) {
             ck_assert_pstr_eq(f->problem, problem);
             said = arena_printf(&arena, "%s: %s; %s", f->target, f->text,
-                                f->advice == NULL ? "" : f->advice);
+                                f->advice == NULL ? "" : health_advice_line(f, &arena));
         }
     }
     ck_assert_msg(strstr(said, words) != NULL, "%s", said);
@@ -62,7 +62,7 @@ START_TEST(a_checkpoint_is_old_relative_to_its_interval)
     status.held_back_by = slice_str("a\033[2J\nb");
     expect(HEALTH_WARNING, "mirror_behind", "held back by: a?[2J?b;");
     status.state = METADATA_MIRROR_PAUSED;
-    expect(HEALTH_WARNING, "mirror_behind", "craft mirror resume");
+    expect(HEALTH_WARNING, "mirror_behind", "craft mirror resume dr");
     status.options.checkpoint_interval_ms++;
     expect(HEALTH_OK, NULL, "paused");
 }
@@ -88,8 +88,11 @@ START_TEST(what_a_new_checkpoint_leaves_out_is_named)
     expect(HEALTH_WARNING, "mirror_incomplete", "not in the checkpoint yet, such as b");
     topics[1].problem = slice_str("denied");
     expect(HEALTH_WARNING, "mirror_incomplete", "not in the checkpoint, such as b: denied");
+    partitions[1][1].failure = METADATA_MIRROR_TAIL_IN_THE_WAY;
+    expect(HEALTH_ERROR, "mirror_failed",
+           "alter dr --accept-loss; once the cause is gone: craft mirror resume dr;");
     partitions[1][1].failure = METADATA_MIRROR_DIVERGED;
-    expect(HEALTH_ERROR, "mirror_failed", "export those first");
+    expect(HEALTH_ERROR, "mirror_failed", "(export those first): craft mirror recopy dr b");
     expect(HEALTH_ERROR, "mirror_failed", "b-1: the source has other records");
     ck_assert_int_eq(health_mirror_sums(&status).uncovered_topics, 1);
 
@@ -132,9 +135,6 @@ START_TEST(only_late_writes_count_once_it_has_stopped)
     init(METADATA_MIRROR_PAUSED);
     ck_assert(health_topic_is_mirrored(&s.facts, slice_str("b")));
     ck_assert(!health_topic_is_mirrored(&s.facts, slice_str("orders")));
-    ck_assert(health_topic_follows_source(&s.facts, slice_str("b")));
-    status.options.own_retention = 1;
-    ck_assert(!health_topic_follows_source(&s.facts, slice_str("b")));
     status.state = METADATA_MIRROR_STOPPED;
     ck_assert(!health_topic_is_mirrored(&s.facts, slice_str("b")));
     status.checkpoint_ms = 0;
@@ -143,6 +143,40 @@ START_TEST(only_late_writes_count_once_it_has_stopped)
     ck_assert_int_eq(health_mirror_sums(&status).failed.count, 0);
     status.late_records = 3;
     expect(HEALTH_WARNING, "mirror_late_writes", "3 offsets that were never copied");
+}
+END_TEST
+
+START_TEST(the_advice_for_a_full_standby_removes_what_retention_does_not_pass)
+{
+    struct wire_describe_log_dirs_response_results_topics_partitions size = {.partition_size = 9};
+    struct wire_describe_log_dirs_response_results_topics topic = {
+        .name = slice_str("b"), .partitions = &size, .partitions_count = 1};
+    struct wire_describe_log_dirs_response_results dir = {
+        .total_bytes = 9, .topics = &topic, .topics_count = 1};
+    struct wire_describe_log_dirs_response dirs = {.results = &dir, .results_count = 1};
+    static const char *const commands[] = {
+        "craft mirror status dr", "craft mirror alter dr --accept-loss",
+        "craft mirror alter dr --own-retention", "craft config set topic b retention.ms=MS"};
+    static const size_t firsts[] = {0, 2, 3}; /* with a tail, without, and with its own retention */
+    for (size_t i = 0; i < ARRAY_LEN(firsts); i++) {
+        struct arena arena = {0};
+        struct health_report report = {.arena = &arena};
+        init(METADATA_MIRROR_MIRRORING);
+        s.brokers[0].dirs = &dirs;
+        partitions[1][0].kept_below = i == 0;
+        status.options.own_retention = i == 2;
+        health_evaluate(&s.facts, &report);
+        size_t next = firsts[i];
+        for (const struct health_finding *f = report.items; f < report.items + report.count; f++) {
+            for (size_t k = 0; f->check == HEALTH_DISK && k < f->step_count; k++) {
+                ck_assert_uint_lt(next, ARRAY_LEN(commands));
+                ck_assert_str_eq(f->steps[k].command, commands[next++]);
+            }
+        }
+        ck_assert_uint_eq(next, ARRAY_LEN(commands));
+        arena_fini(&arena);
+    }
+    s.brokers[0].dirs = NULL;
 }
 END_TEST
 
@@ -158,7 +192,8 @@ START_TEST(a_mirror_that_was_not_described_is_not_called_well)
 }
 END_TEST
 
-UNIT_MAIN("mirrors", a_checkpoint_is_old_relative_to_its_interval,
+UNIT_MAIN("mirrors", the_advice_for_a_full_standby_removes_what_retention_does_not_pass,
+          a_checkpoint_is_old_relative_to_its_interval,
           a_mirror_without_a_checkpoint_or_a_coordinator_grows_old,
           what_a_new_checkpoint_leaves_out_is_named, a_stop_is_stuck_after_a_minute,
           only_late_writes_count_once_it_has_stopped,

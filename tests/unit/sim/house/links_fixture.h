@@ -205,7 +205,8 @@ static inline void on_facts(void *arg, const struct health_facts *facts)
     for (size_t i = 0; i < report.count; i++) {
         const struct health_finding *f = &report.items[i];
         if (f->severity != HEALTH_OK) {
-            buf_printf(&verdict->findings, "%s: %s; %s\n", f->target, f->text, f->advice);
+            buf_printf(&verdict->findings, "%s: %s; %s\n", f->target, f->text,
+                       health_advice_line(f, &arena));
         }
         for (int32_t k = 0; k < f->node_count; k++) {
             verdict->blamed |= 1U << (f->nodes[k] <= BROKERS ? f->nodes[k] : 0);

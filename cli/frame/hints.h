@@ -1,0 +1,14 @@
+/* Hints (base/hint.h) for the cluster that this command talks to, which may not be the default. */
+#ifndef CLI_FRAME_HINTS_H
+#define CLI_FRAME_HINTS_H
+
+#include "base/hint.h"
+#include "cli/frame/cli.h"
+
+/* Returns the options that select that cluster. The command must take --bootstrap-server. */
+const char *const *hints_connection(struct cli *cli);
+
+/* Returns hint_text() with those options. */
+const char *hints_text(struct cli *cli, struct hint hint);
+
+#endif
