@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "broker/fetcher/fetcher_private.h"
 #include "broker/replica/log/conflict.h"
-#include "broker/replica/log/remote.h"
 
 enum { VERSION = 2 /* with the current leader epoch */, TIMEOUT_MS = 30000 };
 
@@ -42,19 +41,6 @@ static bool is_as_asked(const struct check *c, const struct fetch_partition *p)
 
 /* ---- the response ---- */
 
-struct partition_truncation fetch_truncation(const struct replica *r, int32_t epoch,
-                                             int64_t end_offset)
-{
-    struct store_epoch_end own = {-1, r->part.log_end_offset};
-    if (epoch >= 0 && store_log_latest_epoch(r->log) >= 0) {
-        own = store_log_epoch_end(r->log, epoch);
-    }
-    struct partition_truncation cut =
-        partition_diverged(&r->part, epoch, end_offset, own.epoch, own.end_offset);
-    cut.offset = max_i64(cut.offset, replica_local_start(r));
-    return cut;
-}
-
 static void apply_answer(const struct check *c, struct uuid topic_id, const ANSWER *answer)
 {
     struct replica *r = broker_replica(c->source->broker, topic_id, answer->partition);
@@ -62,14 +48,13 @@ static void apply_answer(const struct check *c, struct uuid topic_id, const ANSW
     if (p == NULL || !is_as_asked(c, p) || answer->error_code != ERR_NONE) {
         return;
     }
-    struct partition_truncation cut =
-        fetch_truncation(r, answer->end_offset < 0 ? -1 : answer->leader_epoch, answer->end_offset);
-    bool truncates = cut.offset < r->part.log_end_offset;
-    p->is_checked = !truncates || !cut.again;
-    if (!truncates) {
+    struct divergence_leader leader = {answer->end_offset < 0 ? -1 : answer->leader_epoch,
+                                       answer->end_offset, -1, -1, -1};
+    struct divergence d = replica_compare_epochs(r, &leader);
+    p->is_checked = d.action == DIVERGENCE_NONE || !d.again;
+    if (d.action == DIVERGENCE_NONE) {
         c->checked(p, false);
-    } else if (!replica_diverge(r, cut.offset,
-                                &(struct replica_leader_log){answer->end_offset, -1, -1, -1})) {
+    } else if (!replica_diverge(r, &d)) {
         p->is_checked = false;
     }
 }

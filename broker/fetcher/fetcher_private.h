@@ -152,10 +152,6 @@ net_call_check fetch_response_has_good_crcs;
 /* fetcher_range.c: our offset is not in the leader's log: ask for its range and cut or restart. */
 void fetch_partition_resolve(struct fetch_partition *p, int64_t leader_lacks_from);
 
-/* Where the follower truncates if that epoch ends there in the leader's log. */
-struct partition_truncation fetch_truncation(const struct replica *r, int32_t epoch,
-                                             int64_t end_offset);
-
 /* fetcher_epochs.c: queries the leader for the partitions that are not checked. `checked` gets
  * each one that is not being truncated then. */
 typedef void fetch_checked_fn(struct fetch_partition *p, bool has_failed);

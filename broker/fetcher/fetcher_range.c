@@ -54,7 +54,8 @@ static enum err use_range(struct fetch_partition *p, int64_t start, int64_t end)
     bool holds =
         replica_is_holding(r); /* what the leader deletes of its own log ends no conflict */
     if (r->part.log_end_offset > end) {
-        holds = !replica_diverge(r, end, &(struct replica_leader_log){end, -1, -1, -1});
+        struct divergence d = replica_compare_end(r, end);
+        holds = !replica_diverge(r, &d);
     } else if (r->part.log_end_offset >= start) {
         return ERR_OFFSET_OUT_OF_RANGE; /* inside the range, and yet refused: ask again later */
     } else if (!holds) {

@@ -194,21 +194,25 @@ static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer
 static void cut_divergence(struct fetch_partition *p, const RESPONSE_PARTITION *answer)
 {
     struct replica *r = p->replica;
-    struct partition_truncation cut =
-        fetch_truncation(r, answer->diverging_epoch.epoch, answer->diverging_epoch.end_offset);
-    struct replica_leader_log leader = {.epoch_end = answer->diverging_epoch.end_offset,
-                                        .high_watermark = answer->high_watermark,
-                                        .elected_end = answer->diverging_epoch.elected_end_offset,
-                                        .end = answer->diverging_epoch.log_end_offset};
-    /* A replica that holds records, or needs space to set them aside, may stay here for long. */
-    bool trims = !cut.again && (replica_is_holding(r) || replica_lacks_space(r));
-    enum err e =
-        trims ? follow_log_start(p, min_i64(answer->log_start_offset, cut.offset)) : ERR_NONE;
+    struct divergence_leader leader = {.epoch = answer->diverging_epoch.epoch,
+                                       .epoch_end = answer->diverging_epoch.end_offset,
+                                       .high_watermark = answer->high_watermark,
+                                       .elected_end = answer->diverging_epoch.elected_end_offset,
+                                       .end = answer->diverging_epoch.log_end_offset};
+    struct divergence d = replica_compare_epochs(r, &leader);
+    enum err e = ERR_NONE;
+    /* A replica that holds records, or needs space to set them aside, may stay here for long.
+     * One that takes over must not bring deleted records back. */
+    if (!d.again &&
+        (replica_is_holding(r) || replica_lacks_space(r) || d.action == DIVERGENCE_TAKE_OVER)) {
+        e = follow_log_start(p, min_i64(answer->log_start_offset, d.offset));
+        d = replica_compare_epochs(r, &leader);
+    }
     if (e != ERR_NONE) {
         conclude(p, answer, e);
-    } else if (cut.offset >= r->part.log_end_offset) {
+    } else if (d.action == DIVERGENCE_NONE) {
         fetch_partition_changed(p);
-    } else if (!replica_diverge(r, cut.offset, &leader)) {
+    } else if (!replica_diverge(r, &d)) {
         fetch_partition_back_off(p);
     }
 }

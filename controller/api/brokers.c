@@ -22,9 +22,9 @@ void controller_decide_registration(struct rpc *rpc, const struct decide_input *
     const struct wire_broker_registration_response *response = out->response;
     const struct metadata_broker *known = metadata_broker(in->image, request->broker_id);
     if (known != NULL && response->broker_epoch > known->epoch &&
-        request->previous_broker_epoch >= 0 && request->previous_broker_epoch < known->epoch) {
-        decide_unclean_note_old_image(&rpc->server->survivors.unclean, known->id,
-                                      response->broker_epoch);
+        decide_unclean_is_other_disk(known, request)) {
+        decide_unclean_note_other_disk(&rpc->server->survivors.unclean, known->id,
+                                       response->broker_epoch);
     }
     if (!slice_is_null(why)) {
         log_warn(rpc->server->options.log, "controller", "registration refused",

@@ -62,11 +62,7 @@ static void begin(const struct decide_input *in, const struct balance_step *step
 bool balance_may_go_back(const struct metadata_partition *p, struct arena *arena)
 {
     struct metadata_ids adding = metadata_adding_replicas(p);
-    size_t staying = decide_ids_without(arena, metadata_isr(p), adding).count;
-    if (p->isr_count > 0) {
-        return staying > 0;
-    }
-    return decide_ids_without(arena, metadata_elr(p), adding).count == p->elr_count;
+    return decide_ids_without(arena, metadata_isr(p), adding).count > 0;
 }
 
 static bool share_rack(const struct metadata_image *image, int32_t a, int32_t b)

@@ -12,8 +12,8 @@ struct election {
     int32_t leader;
     bool unclean;
     bool unconfirmed; /* clean, but a replica that was not compared may have more */
-    struct decide_unclean_candidates among; /* of an unclean election; none alive: it is not held */
-    const struct decide_unclean_log *log;   /* the leader's, of such an election; NULL: not known */
+    struct decide_unclean_candidates among; /* none alive: no logs are compared */
+    const struct decide_unclean_log *log;   /* the leader's, if they are; NULL: not known */
 };
 
 /* What a change comes to. */
@@ -193,20 +193,6 @@ static int32_t last_known_leader(const struct decide_input *in, const struct tar
     return counts ? known.items[0] : METADATA_NO_LEADER;
 }
 
-/* The partition, as its replicas are asked about it in that epoch. */
-static struct decide_unclean_wanted in_epoch(const struct decide_change *change, int32_t epoch)
-{
-    return (struct decide_unclean_wanted){
-        .topic_id = change->topic->id, .index = change->index, .leader_epoch = epoch};
-}
-
-/* While somebody leads, logs grow, so no report counts. */
-static struct decide_unclean_wanted as_reported(const struct decide_change *change)
-{
-    bool unled = change->partition->leader == METADATA_NO_LEADER;
-    return in_epoch(change, unled ? change->partition->leader_epoch : -1);
-}
-
 /* Fenced, shutting down or leaving by this very change, but with a log as far as is known. */
 static bool may_come_back(const struct decide_input *in, const struct decide_change *change,
                           int32_t broker_id)
@@ -216,14 +202,24 @@ static bool may_come_back(const struct decide_input *in, const struct decide_cha
            metadata_broker_dir_online(broker, directory_of(in, change, broker_id));
 }
 
-static struct decide_unclean_candidates
-candidates_of(const struct decide_input *in, const struct decide_change *change, bool with_fenced)
+static struct decide_unclean_candidates candidates_of(const struct decide_input *in,
+                                                      const struct target *t, int32_t candidate,
+                                                      bool with_fenced)
 {
+    const struct decide_change *change = &t->change;
+    const struct metadata_partition *p = change->partition;
     int32_t *alive = ARENA_ARRAY(in->arena, change->replicas.count, int32_t);
     int32_t *fenced = ARENA_ARRAY(in->arena, change->replicas.count, int32_t);
     struct decide_unclean_candidates found = {
+        /* While somebody leads, logs grow, so no report counts. */
+        .partition = {.topic_id = change->topic->id,
+                      .index = change->index,
+                      .leader_epoch = p->leader == METADATA_NO_LEADER ? p->leader_epoch : -1},
         .alive = {alive, 0},
         .fenced = {fenced, 0},
+        .eligible = change->isr.count > 0 ? change->isr : t->elr,
+        .former_elr = t->former_elr,
+        .candidate = candidate,
         .recovery = change->election != DECIDE_ELECT_UNCLEAN,
     };
     for (size_t i = 0; i < change->replicas.count; i++) {
@@ -249,7 +245,7 @@ static struct election elect_unclean(const struct decide_input *in, const struct
     }
     struct election found = {
         .unclean = true,
-        .among = candidates_of(in, change, change->election != DECIDE_ELECT_UNCLEAN)};
+        .among = candidates_of(in, t, last, change->election != DECIDE_ELECT_UNCLEAN)};
     if (found.among.alive.count == 0) {
         return none;
     }
@@ -257,10 +253,7 @@ static struct election elect_unclean(const struct decide_input *in, const struct
         found.leader = last;
         return found;
     }
-    struct decide_unclean_wanted partition = as_reported(change);
-    found.among.last_leader = last;
-    found.among.former_elr = t->former_elr;
-    struct decide_unclean_choice choice = decide_unclean_choose(in, &partition, &found.among);
+    struct decide_unclean_choice choice = decide_unclean_choose(in, &found.among);
     found.leader = choice.leader;
     found.log = choice.log;
     return found;
@@ -280,11 +273,9 @@ static struct election elect_survivor(const struct decide_input *in, const struc
         follows_unclean_election(change)) {
         return elect_unclean(in, t);
     }
-    struct decide_unclean_wanted partition = as_reported(change);
-    struct decide_unclean_candidates among = {.alive = candidates_of(in, change, false).alive,
-                                              .former_elr = t->former_elr};
+    struct decide_unclean_candidates among = candidates_of(in, t, METADATA_NO_LEADER, false);
     bool waits;
-    int32_t intact = decide_unclean_find_intact(in, &partition, &among, &waits);
+    int32_t intact = decide_unclean_find_intact(in, &among, &waits);
     if (waits) {
         return (struct election){.leader = METADATA_NO_LEADER, .among = among};
     }
@@ -351,26 +342,23 @@ static bool needs_comparison(const struct decide_input *in, const struct decide_
            !metadata_replica_is_migrating(in->image, change->partition, found->leader);
 }
 
+/* An eligible replica has stopped cleanly, so the reports of all confirm it. The last member of an
+ * ISR stays there also if it has crashed or lost its disk. */
 static struct election compare_logs(const struct decide_input *in, const struct target *t,
                                     int32_t candidate)
 {
-    const struct decide_change *change = &t->change;
-    struct metadata_partition_record state = metadata_partition_unpack(change->partition);
-    struct decide_unclean_wanted partition = as_reported(change);
-    struct decide_unclean_candidates among = candidates_of(in, change, true);
-    among.eligible = change->isr.count > 0 ? change->isr : t->elr;
-    among.former_elr = t->former_elr;
-    among.last_leader = METADATA_NO_LEADER;
-    among.given_up_epoch = state.loss > METADATA_LOSS_POSSIBLE ? state.loss_epoch : -1;
-    bool is_confirmed;
-    int32_t leader = decide_unclean_confirm(in, &partition, &among, candidate, &is_confirmed);
-    if (leader != METADATA_NO_LEADER) {
-        return (struct election){.leader = leader, .unconfirmed = !is_confirmed};
+    struct election found = {.among = candidates_of(in, t, candidate, true)};
+    enum decide_unclean_evidence evidence;
+    struct decide_unclean_choice choice = decide_unclean_confirm(in, &found.among, &evidence);
+    found.leader = choice.leader;
+    found.log = choice.log;
+    found.unconfirmed = evidence == DECIDE_UNCLEAN_UNCONFIRMED ||
+                        (evidence == DECIDE_UNCLEAN_UNREFUTED && t->change.isr.count > 0);
+    if (found.leader == METADATA_NO_LEADER) {
+        /* This starts the wait, which also covers live replicas that still recover their logs. */
+        found.among.fenced = found.among.alive;
     }
-    /* This starts the wait, which also covers live replicas that are still recovering their logs.
-     */
-    among.fenced = among.alive;
-    return (struct election){.leader = METADATA_NO_LEADER, .among = among};
+    return found;
 }
 
 static bool is_designated(const struct decide_input *in, const struct decide_change *change)
@@ -449,6 +437,21 @@ static void update_elr(const struct decide_input *in, struct target *t)
     t->former_elr = decide_former_elr_after(in->arena, &change);
 }
 
+/* Returns `ids` without the replicas that are known to lack committed records of the new leader. A
+ * designated leader is elected for such records. */
+static struct metadata_ids still_complete(const struct decide_input *in, const struct target *t,
+                                          struct metadata_ids ids)
+{
+    int32_t *items = ARENA_ARRAY(in->arena, ids.count, int32_t);
+    size_t count = 0;
+    for (size_t i = 0; i < ids.count && !is_designated(in, &t->change); i++) {
+        if (!decide_unclean_lacks_committed(in, &t->winner.among, ids.items[i], t->winner.log)) {
+            items[count++] = ids.items[i];
+        }
+    }
+    return (struct metadata_ids){items, count};
+}
+
 static void apply_election(const struct decide_input *in, struct target *t,
                            struct metadata_partition_change *record)
 {
@@ -475,67 +478,75 @@ static void apply_election(const struct decide_input *in, struct target *t,
         change->recovery = METADATA_RECOVERING;
         t->elr = (struct metadata_ids){NULL, 0};
     }
+    t->elr = still_complete(in, t, t->elr);
+    t->former_elr = still_complete(in, t, t->former_elr);
 }
 
-/* Without KIP-966 the metadata do not record a crash, so every restart counts as one. A crash does
- * not explain what an old image lacks, or what a live replica has held since an earlier election.
- */
-static bool is_explained_by_crash(const struct decide_input *in, const struct target *t)
+/* Returns whether the records that the winner may lack were lost in a crash. That only spares
+ * their replicas the wait for an operator (broker/partition/divergence.h).
+ *
+ * A crash does not explain what another disk lacks, or what a live replica has held since an
+ * earlier election. Without KIP-966 the metadata record no crash, so every restart counts as one.
+ * While an earlier loss is pending, its late replicas cannot be told from those of this one. */
+static bool is_explained_by_crash(const struct decide_input *in, const struct target *t,
+                                  bool is_pending)
 {
     const struct election *winner = &t->winner;
-    bool has_crashed = t->change.election != DECIDE_ELECT_TAKEOVER &&
-                       (winner->unclean || !decide_elr_enabled(in->image));
-    if (!has_crashed || decide_unclean_is_old_image(in, winner->leader)) {
+    const struct decide_unclean_candidates *among = &winner->among;
+    if (t->change.election == DECIDE_ELECT_TAKEOVER) {
+        return is_pending;
+    }
+    if (decide_unclean_has_other_disk(in, among, among->candidate) ||
+        decide_unclean_has_other_disk(in, among, winner->leader)) {
         return false;
     }
-    struct decide_unclean_wanted partition = as_reported(&t->change);
     int32_t earlier = metadata_partition_unpack(t->change.partition).loss_epoch;
-    return winner->log == NULL ||
-           !decide_unclean_has_conflict(in, &partition, winner->among.alive, winner->log, earlier);
+    bool has_crashed = winner->unclean || !decide_elr_enabled(in->image);
+    return is_pending ||
+           (has_crashed &&
+            (winner->log == NULL || !decide_unclean_has_conflict(in, among, winner->log, earlier)));
 }
 
-/* Of an election whose winner may lack committed records. The first row that matches decides:
+/* Followers learn from this what to do with records that the new leader lacks. If it may lack
+ * committed ones, the first row that matches decides:
  *
  *     an operator has chosen one of two logs                ACCEPTED
  *     the topic or an operator allows an unclean election   UNCLEAN if it is one, else ACCEPTED
- *     an earlier loss is pending                            ACCEPTED
- *     a crash explains what the winner lacks                ACCEPTED
- *     the winner's log claims to be complete                POSSIBLE */
-static enum metadata_loss loss_of(const struct decide_input *in, const struct target *t,
-                                  bool is_pending)
-{
-    const struct decide_change *change = &t->change;
-    if (change->election == DECIDE_ELECT_DESIGNATED) {
-        return METADATA_LOSS_ACCEPTED;
-    }
-    if (change->election == DECIDE_ELECT_UNCLEAN ||
-        decide_unclean_enabled(in, change->topic->name)) {
-        return t->winner.unclean ? METADATA_LOSS_UNCLEAN : METADATA_LOSS_ACCEPTED;
-    }
-    return is_pending || is_explained_by_crash(in, t) ? METADATA_LOSS_ACCEPTED
-                                                      : METADATA_LOSS_POSSIBLE;
-}
-
-/* Followers learn from this whether they may give up records that the new leader lacks.
+ *     a crash explains it                                   ACCEPTED, with crash_epoch
+ *     otherwise                                             POSSIBLE
  *
  * A loss that was given up is *pending* until all replicas are in the ISR. After that it must not
  * excuse another one, so the next change lowers it to POSSIBLE; a record cannot set it to NONE. */
 static void write_loss(const struct decide_input *in, const struct target *t,
                        struct metadata_partition_change *record)
 {
-    const struct metadata_partition *p = t->change.partition;
+    const struct decide_change *change = &t->change;
+    const struct metadata_partition *p = change->partition;
     const struct election *winner = &t->winner;
     struct metadata_partition_record state = metadata_partition_unpack(p);
     bool is_given_up = state.loss > METADATA_LOSS_POSSIBLE;
     bool is_pending = is_given_up && p->isr_count < p->replica_count;
-    if (winner->leader != METADATA_NO_LEADER && t->change.replicas.count > 1 &&
-        (winner->unclean || winner->unconfirmed)) {
-        record->leader = winner->leader;
-        record->loss = (int8_t)loss_of(in, t, is_pending);
-        record->loss_epoch = p->leader_epoch + 1;
-    } else if (is_given_up && !is_pending) {
+    if (winner->leader == METADATA_NO_LEADER || change->replicas.count == 1 ||
+        !(winner->unclean || winner->unconfirmed)) {
+        if (is_given_up && !is_pending) {
+            record->loss = METADATA_LOSS_POSSIBLE;
+            record->loss_epoch = state.loss_epoch;
+        }
+        return;
+    }
+    record->leader = winner->leader;
+    record->loss_epoch = p->leader_epoch + 1;
+    record->loss = METADATA_LOSS_ACCEPTED;
+    if (change->election == DECIDE_ELECT_DESIGNATED) {
+        return;
+    }
+    if (change->election == DECIDE_ELECT_UNCLEAN ||
+        decide_unclean_enabled(in, change->topic->name)) {
+        record->loss = winner->unclean ? METADATA_LOSS_UNCLEAN : METADATA_LOSS_ACCEPTED;
+    } else if (is_explained_by_crash(in, t, is_pending)) {
+        record->crash_epoch = record->loss_epoch;
+    } else {
         record->loss = METADATA_LOSS_POSSIBLE;
-        record->loss_epoch = state.loss_epoch;
     }
 }
 
@@ -661,9 +672,10 @@ static void note_unclean(const struct decide_input *in, const struct target *t,
         return;
     }
     if (winner->leader == METADATA_NO_LEADER) {
-        struct decide_unclean_wanted partition =
-            in_epoch(&t->change, decide_state_after(p, record).leader_epoch);
-        decide_unclean_ask(in, &partition, &winner->among, out);
+        decide_unclean_ask(in, &winner->among, decide_state_after(p, record).leader_epoch, out);
+        return;
+    }
+    if (!winner->unclean) {
         return;
     }
     struct decide_unclean_loss loss = {

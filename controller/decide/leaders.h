@@ -28,7 +28,7 @@ void decide_elect_unled(const struct decide_input *in, struct decision *out);
 void decide_elect_leaders(const struct decide_input *in,
                           const struct wire_elect_leaders_request *request, struct decision *out);
 
-/* Elects the sender of a heartbeat where it asks for that (broker/replica/log/conflict.h). */
+/* Elects the sender of a heartbeat where it asks for that (broker/partition/divergence.h). */
 void decide_takeovers(const struct decide_input *in,
                       const struct wire_broker_heartbeat_request *request, struct decision *out);
 

@@ -70,15 +70,17 @@ static bool is_moving(const struct metadata_partition *p)
 
 /* ---- one partition ---- */
 
-/* Replicas that leave at once may be all that has everything: the rest would have to lead without
- * what those have. */
+/* Replicas that leave at once delete their logs, so one that has everything must stay. Without an
+ * ISR only the next election shows which that is. */
 static enum err leave_out(const struct decide_input *in, struct decide_change *change,
                           struct slice *why)
 {
-    struct metadata_ids eligible = metadata_elr(change->partition);
-    bool had_some = change->isr.count + eligible.count > 0;
+    const struct metadata_partition *p = change->partition;
     change->isr = common(in->arena, change->isr, change->replicas);
-    if (change->isr.count + common(in->arena, eligible, change->replicas).count > 0 || !had_some) {
+    size_t complete =
+        change->isr.count + common(in->arena, metadata_elr(p), change->replicas).count;
+    if (p->isr_count > 0 ? complete > 0
+                         : decide_ids_within(metadata_replicas(p), change->replicas)) {
         return ERR_NONE;
     }
     if (!decide_unclean_enabled(in, change->topic->name)) {

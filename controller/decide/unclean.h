@@ -10,15 +10,17 @@
  *     no answer in time (an event)    → decide_unclean_expire()       → the election again
  *
  * Rules:
- * - The log with the newest leader epoch wins, by its last record; of those the longest; of those
- *   the first in the order of the replicas. What a former leader has counts like everybody's.
+ * - There is one choice of a leader. It begins with the *candidate*, if that could be elected
+ *   cleanly. Then the best log of the replicas that once had all committed records takes its place:
+ *   the eligible ones, the former ELR and the last leader. Then the best of all logs does. In both
+ *   steps only a log that *contains* the one so far counts.
+ * - That is because a leader commits records of older epochs without writing one of its own. So the
+ *   newest record may be a deposed leader's, in a log that lacks committed ones (figure 8 of the
+ *   Raft paper). This relies on brokers: a power cut never brings back a truncated record in place
+ *   of one of an older epoch (broker/replica/log/cut.h).
+ * - The best log has the newest leader epoch, by its last record; of those it is the longest; of
+ *   those an undamaged one; of those the one so far, or the first in the order of the replicas.
  *   A log that ends before one without an epoch, which retention has emptied, does not count.
- * - A leader commits records of older epochs without writing one of its own. So the newest record
- *   may be a deposed leader's, in a log that lacks committed ones (figure 8 of the Raft paper).
- *   The last leader and the former ELR had all committed records, and the best of their logs has
- *   them still unless all have lost some. A log that has diverged from that one counts only if it
- *   shows that to be incomplete. This relies on brokers: a power cut never brings back a truncated
- *   record in place of one of an older epoch (broker/replica/log/cut.h).
  * - Every live replica is waited for, each for `wait_ms` from when it was first asked. One that
  * dies is not live any more; one that comes back meanwhile is asked, too. The last that is missing
  *   holds the election up, whatever the others said.
@@ -54,6 +56,14 @@
 
 #include "base/map.h"
 #include "controller/decide/decision.h"
+#include "proto/kafka/messages.h"
+
+/* What a wait for fenced replicas is for. It begins again if the candidate has restarted or a
+ * replica has lost its eligibility: the time before was spent waiting for that replica. */
+struct decide_unclean_wait {
+    int64_t candidate_epoch; /* its broker epoch */
+    size_t eligible_count;
+};
 
 /* One replica that is to tell how far its log goes. */
 struct decide_unclean_wanted {
@@ -63,6 +73,7 @@ struct decide_unclean_wanted {
     int32_t broker_id;
     int64_t broker_epoch;
     bool fenced; /* it is waited for until it can be asked */
+    struct decide_unclean_wait wait;
 };
 
 enum { DECIDE_UNCLEAN_EPOCHS_MAX = 16 };
@@ -101,16 +112,20 @@ struct decide_unclean {
 
 void decide_unclean_clear(struct decide_unclean *u);
 
-/* ---- events ---- */
+/* ---- events (unclean_reports.c) ---- */
 
 /* A decision wants to know it. Asked already: nothing changes. */
 void decide_unclean_want(struct decide_unclean *u, const struct decide_unclean_wanted *wanted,
                          int64_t now_ms);
 
-/* That broker has registered with the clean-shutdown mark of a process before its last one. No
- * crash leaves such a mark: its disk is an old image. */
-void decide_unclean_note_old_image(struct decide_unclean *u, int32_t broker_id,
-                                   int64_t broker_epoch);
+/* Does the broker register without one of its log directories, or with the clean-shutdown mark of a
+ * process before its last one? No crash does either: it has a new disk, or an old image. */
+bool decide_unclean_is_other_disk(const struct metadata_broker *before,
+                                  const struct wire_broker_registration_request *request);
+
+/* Such a registration has begun that broker epoch. */
+void decide_unclean_note_other_disk(struct decide_unclean *u, int32_t broker_id,
+                                    int64_t broker_epoch);
 
 /* A heartbeat of that broker: does it answer such questions? */
 void decide_unclean_heard(struct decide_unclean *u, int32_t broker_id, int64_t broker_epoch,
@@ -129,7 +144,7 @@ bool decide_unclean_told(struct decide_unclean *u, const struct decide_unclean_w
 /* Who was asked for too long is waited for no more: true if there is one. */
 bool decide_unclean_expire(struct decide_unclean *u, int64_t now_ms);
 
-/* ---- questions ---- */
+/* ---- questions (unclean_reports.c) ---- */
 
 /* When to call decide_unclean_expire(); INT64_MAX: nobody is waited for. */
 int64_t decide_unclean_due_ms(const struct decide_unclean *u);
@@ -139,62 +154,89 @@ int64_t decide_unclean_due_ms(const struct decide_unclean *u);
 size_t decide_unclean_of_broker(struct decide_unclean *u, const struct metadata_image *image,
                                 int32_t broker_id, size_t max, struct decide_unclean_wanted *out);
 
-/* ---- elections ---- */
+/* What is known of one replica, in the epochs of `wanted`. */
+struct decide_unclean_report {
+    const struct decide_unclean_log *log; /* NULL: it has not answered */
+    bool is_asked;
+    bool is_overdue;
+    bool may_answer; /* this and `may_be_unconfirmed` also hold before its first heartbeat */
+    bool offers_intact;
+    bool may_be_unconfirmed;
+    bool has_other_disk;
+};
+
+struct decide_unclean_report decide_unclean_report_of(const struct decide_unclean *u,
+                                                      const struct decide_unclean_wanted *wanted);
+
+/* True also if the wait of `wanted` has not begun. */
+bool decide_unclean_waits_for_fenced(const struct decide_unclean *u,
+                                     const struct decide_unclean_wanted *wanted);
+
+/* ---- elections (unclean.c) ---- */
 
 struct decide_unclean_choice {
     int32_t leader; /* METADATA_NO_LEADER: some must be asked, or waited for */
-    const struct decide_unclean_log *log; /* the winner's; NULL: nobody answered */
+    const struct decide_unclean_log *log; /* the winner's; NULL: it has not answered */
 };
 
 /* Whom an election is among. */
 struct decide_unclean_candidates {
-    struct metadata_ids alive;  /* the replicas that could lead, in their order */
+    struct decide_unclean_wanted partition; /* and the leader epoch whose reports count */
+    struct metadata_ids alive;              /* the replicas that could lead, in their order */
     struct metadata_ids fenced; /* in a recovery: those that could once they are unfenced */
+    struct metadata_ids eligible;
     struct metadata_ids former_elr;
-    struct metadata_ids eligible; /* only for decide_unclean_confirm(), as is the next */
-    int32_t given_up_epoch;       /* what others have of older leader epochs was given up */
-    int32_t last_leader; /* METADATA_NO_LEADER: not known, or not alive; a recovery has one */
+    /* One of `alive`: eligible or intact, else the last leader. METADATA_NO_LEADER: there is none,
+     * which a recovery does not allow. */
+    int32_t candidate;
     bool recovery;
 };
 
-/* At least one candidate is alive. */
+/* Chooses if no live replica is eligible. At least one is alive. */
 struct decide_unclean_choice decide_unclean_choose(const struct decide_input *in,
-                                                   const struct decide_unclean_wanted *partition,
                                                    const struct decide_unclean_candidates *among);
 
 /* The intact replica of the former ELR that has the most, or METADATA_NO_LEADER. `*waits`: there
  * may be one when the live candidates have been asked. */
 int32_t decide_unclean_find_intact(const struct decide_input *in,
-                                   const struct decide_unclean_wanted *partition,
                                    const struct decide_unclean_candidates *among, bool *waits);
 
-/* Who leads in place of `candidate`, which is eligible or intact, in a partition without an ISR.
- *
- * An unconfirmed candidate waits until all replicas have reported, or it and a second one that once
- * had every committed record; at most for `fenced_wait_ms`. Then a log that has more than its own
- * wins by the rules above, which is as clean as electing the candidate. If the candidate is shown
- * to lack committed records, a replica that had them is waited for, as an eligible one always is.
- *
- * METADATA_NO_LEADER: not yet. `*is_confirmed` false: the wait has ended without those reports. */
-int32_t decide_unclean_confirm(const struct decide_input *in,
-                               const struct decide_unclean_wanted *partition,
-                               const struct decide_unclean_candidates *among, int32_t candidate,
-                               bool *is_confirmed);
+enum decide_unclean_evidence {
+    DECIDE_UNCLEAN_UNCONFIRMED, /* there is none of the next two */
+    DECIDE_UNCLEAN_UNREFUTED,   /* all replicas have reported, and none has more */
+    /* The candidate was in sync since its broker started, or it and a second replica that once had
+     * every committed record have reported. */
+    DECIDE_UNCLEAN_CONFIRMED,
+};
 
-/* Has the running process of that broker registered with this controller as an old image? */
-bool decide_unclean_is_old_image(const struct decide_input *in, int32_t broker_id);
+/* Chooses who leads in place of the candidate, which is eligible or intact, in a partition without
+ * an ISR. That is as clean as electing the candidate. It waits for evidence, at most for
+ * `fenced_wait_ms`. If the candidate is shown to lack committed records, a replica that had them is
+ * waited for, as an eligible one always is. */
+struct decide_unclean_choice decide_unclean_confirm(const struct decide_input *in,
+                                                    const struct decide_unclean_candidates *among,
+                                                    enum decide_unclean_evidence *evidence);
 
-/* Has one of `alive` reported a log that ends before leader epoch `epoch`, with a committed record
+/* Has that replica reported a log that lacks a committed record of `log`, which may be NULL? */
+bool decide_unclean_lacks_committed(const struct decide_input *in,
+                                    const struct decide_unclean_candidates *among, int32_t id,
+                                    const struct decide_unclean_log *log);
+
+/* Has that broker registered with this controller with another disk, on which some replica has not
+ * been in sync yet? `id` may be METADATA_NO_LEADER. */
+bool decide_unclean_has_other_disk(const struct decide_input *in,
+                                   const struct decide_unclean_candidates *among, int32_t id);
+
+/* Has a live replica reported a log that ends before leader epoch `epoch`, with a committed record
  * in whose place `log` has one of a newer epoch? */
 bool decide_unclean_has_conflict(const struct decide_input *in,
-                                 const struct decide_unclean_wanted *partition,
-                                 struct metadata_ids alive, const struct decide_unclean_log *log,
-                                 int32_t epoch);
+                                 const struct decide_unclean_candidates *among,
+                                 const struct decide_unclean_log *log, int32_t epoch);
 
-/* Adds questions for all candidates that may answer, as an effect of the decision. */
+/* Adds questions about that leader epoch for all replicas that may answer, as an effect. */
 void decide_unclean_ask(const struct decide_input *in,
-                        const struct decide_unclean_wanted *partition,
-                        const struct decide_unclean_candidates *among, struct decision *out);
+                        const struct decide_unclean_candidates *among, int32_t leader_epoch,
+                        struct decision *out);
 
 /* Adds what the election may have cost. */
 void decide_unclean_lose(const struct decide_unclean_loss *loss, struct decision *out);

@@ -73,11 +73,12 @@ def the_election_compares_the_logs_of_those_that_return_in_time() -> None:
 
 
 @case
-def after_a_power_cut_late_replicas_set_their_records_aside_and_join() -> None:
+def after_a_power_cut_late_replicas_take_over_or_set_their_records_aside() -> None:
     cluster = crash_and_restore("power", 0, {"written": 1, "idle": 1}, synced=False)
     produce(cluster, "written", SINCE)
     cluster.start("broker-2")
-    wait_for(lambda: len(cluster.metadata("written").partitions[0].isrs) == 2, 30, "broker 2")
+    for topic in "written", "idle":
+        wait_for(lambda: len(cluster.metadata(topic).partitions[0].isrs) == 2, 30, "broker 2")
     cluster.stop("broker-2")
     cluster.stop("broker-3")
     cluster.start("broker-3")  # this election must not undo the last one
@@ -85,10 +86,19 @@ def after_a_power_cut_late_replicas_set_their_records_aside_and_join() -> None:
     cluster.start()
     cluster.wait_until_whole()
     assert read(cluster, "written") == OLD + 2 * SINCE
-    for node in "broker-1", "broker-2":
-        for topic in "written", "idle":
-            assert set_aside(cluster, node, topic).count(b"newer") == len(NEWER)
-    doctor = "doctor", "--bootstrap-server", cluster.bootstrap
+    assert read(cluster, "idle") == OLD + NEWER
+    where = "--bootstrap-server", cluster.bootstrap
+    doctor = "doctor", *where
+    for broker in 1, 2:
+        assert set_aside(cluster, f"broker-{broker}", "written").count(b"newer") == len(NEWER)
+        assert not set_aside(cluster, f"broker-{broker}", "idle")
+        command = f"set-aside accept-loss --broker {broker} --all"
+        wait_for(lambda: command in cluster.craft(*doctor, timeout=60)[1], 30, "the advice")
+        assert cluster.craft(*doctor, timeout=60)[0] == 1
+        for waits_not in ("may-stop", str(broker)), ("upgrade", "plan"):
+            wait_for(lambda: cluster.craft(*waits_not, *where, timeout=60)[0] == 0, 30,
+                     f"{waits_not[0]} to agree")
+        assert cluster.craft_json(*command.split(), *where)
     wait_for(lambda: "craft set-aside list" in cluster.craft(*doctor, timeout=60)[1], 30,
              "the warning")
     status, out, _ = cluster.craft(*doctor, timeout=60)

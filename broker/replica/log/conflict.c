@@ -17,71 +17,48 @@ struct replica_conflict {
     struct wire_log_conflict description;
 };
 
-enum conflict_action conflict_decide(struct conflict_case c)
-{
-    if (c.loss == METADATA_LOSS_UNCLEAN) {
-        return CONFLICT_TRUNCATE;
-    }
-    if (c.loss == METADATA_LOSS_NONE && c.records == CONFLICT_ABOVE_HIGH_WATERMARK) {
-        return CONFLICT_TRUNCATE;
-    }
-    if (c.leader == CONFLICT_LEADER_CANNOT_COMMIT && !c.must_follow) {
-        return CONFLICT_TAKE_OVER;
-    }
-    if (c.loss == METADATA_LOSS_ACCEPTED || c.records != CONFLICT_COMMITTED) {
-        return CONFLICT_SET_ASIDE;
-    }
-    if (c.must_follow) {
-        return CONFLICT_SET_ASIDE_LOST;
-    }
-    return c.leader == CONFLICT_LEADER_IDLE ? CONFLICT_TAKE_OVER : CONFLICT_HOLD;
-}
+/* ---- a follower ---- */
 
-/* ---- its inputs ---- */
-
-static enum metadata_loss recorded_loss(const struct replica *r)
+/* The result points to `metadata`, which this fills. */
+static struct divergence_follower follower_of(const struct replica *r,
+                                              struct metadata_partition_record *metadata)
 {
     const struct metadata_partition *p = replica_in_image(r);
-    if (p == NULL) {
-        return METADATA_LOSS_NONE;
-    }
-    struct metadata_partition_record state = metadata_partition_unpack(p);
-    return state.loss_epoch > store_log_latest_epoch(r->log) ? (enum metadata_loss)state.loss
-                                                             : METADATA_LOSS_NONE;
+    *metadata = p == NULL ? (struct metadata_partition_record){0} : metadata_partition_unpack(p);
+    bool has_grown = metadata->loss != METADATA_LOSS_NONE &&
+                     store_log_latest_epoch(r->log) >= metadata->loss_epoch;
+    int64_t loss_start = has_grown
+                             ? store_log_epoch_end(r->log, metadata->loss_epoch - 1).end_offset
+                             : r->part.log_end_offset;
+    return (struct divergence_follower){.part = &r->part,
+                                        .metadata = metadata,
+                                        .local_start = replica_local_start(r),
+                                        .loss_start = loss_start,
+                                        .own_epoch = -1,
+                                        .own_end = r->part.log_end_offset,
+                                        .is_compacted = r->config.compact,
+                                        .must_follow = r->broker->replicas->must_follow};
 }
 
-/* Compaction can make an epoch seem to begin later, but never earlier. */
-static enum conflict_records records_from(const struct replica *r, int64_t offset,
-                                          const struct replica_leader_log *leader)
+struct divergence replica_compare_epochs(const struct replica *r,
+                                         const struct divergence_leader *leader)
 {
-    if (max_i64(offset, replica_local_start(r)) >= r->part.high_watermark) {
-        return CONFLICT_ABOVE_HIGH_WATERMARK;
+    struct metadata_partition_record metadata;
+    struct divergence_follower follower = follower_of(r, &metadata);
+    if (leader->epoch >= 0 && store_log_latest_epoch(r->log) >= 0) {
+        struct store_epoch_end own = store_log_epoch_end(r->log, leader->epoch);
+        follower.own_epoch = own.epoch;
+        follower.own_end = own.end_offset;
     }
-    return leader->epoch_end < r->part.high_watermark ? CONFLICT_COMMITTED
-                                                      : CONFLICT_MAYBE_COMPACTED;
+    return divergence_of_epochs(&follower, leader);
 }
 
-/* What the leader had when it was elected may be committed, whatever its high watermark says. What
- * it has taken since with acks=1 gives way only to records that are known to be committed. */
-static enum conflict_leader classify_leader(const struct replica *r, int64_t offset,
-                                            const struct replica_leader_log *leader,
-                                            struct conflict_case c)
+struct divergence replica_compare_end(const struct replica *r, int64_t leader_end)
 {
-    int64_t common = min_i64(offset, leader->epoch_end);
-    /* Logs without a record in common may be the two between which an operator has chosen. */
-    if (c.loss == METADATA_LOSS_ACCEPTED && common > 0 && common <= replica_local_start(r)) {
-        return CONFLICT_LEADER_MOVED_ON;
-    }
-    bool can_commit = partition_check_min_isr(&r->part) == ERR_NONE;
-    int64_t needed =
-        c.records == CONFLICT_COMMITTED && !can_commit ? leader->elected_end : leader->end;
-    if (needed < 0 || common < max_i64(needed, leader->high_watermark)) {
-        return CONFLICT_LEADER_MOVED_ON;
-    }
-    return can_commit ? CONFLICT_LEADER_IDLE : CONFLICT_LEADER_CANNOT_COMMIT;
+    struct metadata_partition_record metadata;
+    struct divergence_follower follower = follower_of(r, &metadata);
+    return divergence_of_end(&follower, leader_end);
 }
-
-/* ---- a follower ---- */
 
 static void hold(struct replica *r, int64_t offset, int64_t leader_high_watermark, bool takes_over)
 {
@@ -118,24 +95,22 @@ static void hold(struct replica *r, int64_t offset, int64_t leader_high_watermar
     }
 }
 
-bool replica_diverge(struct replica *r, int64_t offset, const struct replica_leader_log *leader)
+bool replica_diverge(struct replica *r, const struct divergence *d)
 {
-    ASSERT(offset < r->part.log_end_offset);
-    struct conflict_case c = {.loss = recorded_loss(r),
-                              .records = records_from(r, offset, leader),
-                              .must_follow = r->broker->replicas->must_follow};
-    c.leader = classify_leader(r, offset, leader, c);
-    enum conflict_action action = conflict_decide(c);
-    if (action == CONFLICT_HOLD || action == CONFLICT_TAKE_OVER) {
-        hold(r, offset, leader->high_watermark, action == CONFLICT_TAKE_OVER);
+    ASSERT(d->offset < r->part.log_end_offset);
+    if (d->action == DIVERGENCE_HOLD || d->action == DIVERGENCE_TAKE_OVER) {
+        hold(r, d->offset, d->leader_high_watermark, d->action == DIVERGENCE_TAKE_OVER);
         return false;
     }
+    log_debug(r->broker->log, "replica", "the leader lacks records",
+              "partition=%s-%d from=%" PRId64 " rule=\"%s\"", r->topic, r->index, d->offset,
+              d->rule);
     replica_end_conflict(r);
-    if (action == CONFLICT_TRUNCATE) {
-        return replica_cut(r, offset);
+    if (d->action == DIVERGENCE_TRUNCATE) {
+        return replica_cut(r, d->offset);
     }
-    replica_cut_aside(r, offset,
-                      action == CONFLICT_SET_ASIDE_LOST ? REPLICA_ASIDE_LOST : REPLICA_ASIDE_KEPT);
+    bool is_lost = d->action == DIVERGENCE_SET_ASIDE_LOST;
+    replica_cut_aside(r, d->offset, is_lost ? REPLICA_ASIDE_LOST : REPLICA_ASIDE_KEPT);
     return true;
 }
 

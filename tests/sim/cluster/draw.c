@@ -8,6 +8,7 @@
 enum { S_MS = 1000, QUEUE_EVERY = 5, TIERED_EVERY = 5, TIERED_FIRST = 2 };
 enum { BALANCER_EVERY = 7, BALANCER_FIRST = 3, AIMED_FIRST = 4 };
 enum { CLEANUP_EVERY = 20, CLEANUP_FIRST = 11, LASTING_EVERY = 20, LASTING_FIRST = 8 };
+enum { TAKEOVERS_EVERY = 20, TAKEOVERS_FIRST = 13 };
 enum { THROTTLED_EVERY = 9, THROTTLED_FIRST = 1, LATE_JOBS_EVERY = 11, LATE_JOBS_FIRST = 5 };
 
 static void draw_settings(struct draw *d)
@@ -147,6 +148,8 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
         draw_aimed(&d, seed / SIM_AIMED_EVERY);
     } else if (seed % CLEANUP_EVERY == CLEANUP_FIRST) {
         draw_disagreement(&d);
+    } else if (seed % TAKEOVERS_EVERY == TAKEOVERS_FIRST) {
+        draw_takeovers(&d);
     } else if (chance(&d, 2)) {
         draw_bystanders(&d);
     } else if (chance(&d, 4)) {

@@ -106,6 +106,9 @@ void draw_tiered_settings(struct draw *d);
 void draw_tiered_sequences(struct draw *d);
 void draw_archive(struct draw *d);
 
+/* draw_takeovers.c: a cluster, its load and its restarts. */
+void draw_takeovers(struct draw *d);
+
 /* draw_queue.c: a share group with its topic and its producers. */
 void draw_queue(struct draw *d);
 

@@ -10,7 +10,7 @@
  *              [timestamps=0] [last=1]   idempotent, acks=all, 5 requests in flight; with keys
  *              in a compacted topic. large: one record a batch, of up to N bytes; last: one
  *              batch to each partition. With until=MS it ends at that time
- *     acks1    topic=NAME [every=TIMES]    acks=1, not idempotent, without retries
+ *     acks1    topic=NAME [every=TIMES] [until=MS]    acks=1, not idempotent, without retries
  *     probe    topic=NAME    writes to and reads from the true leader of each partition, and tries
  *              former leaders (check/progress.h). Its client must not be restarted
  *     consume  topic=NAME [rack=NAME] [again=TIMES]   reads all partitions; with a rack, from

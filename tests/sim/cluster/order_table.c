@@ -279,6 +279,33 @@ static void expect_free(struct sim_world *world, const struct sim_order *order)
     }
 }
 
+static void expect_takeovers(struct sim_world *world, const struct sim_order *order)
+{
+    uint64_t count = sim_tallied(world->report, "takeovers");
+    if (count < strtoull(order->argv[1], NULL, 10)) {
+        sim_fail(world, "TakesOver: a replica with the leader's log and more does not lead",
+                 "%" PRIu64 " takeovers", count);
+    }
+}
+
+static void expect_leader(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machines list;
+    sim_word_machines(world, order->argv[1], NULL, &list);
+    const struct metadata_topic *topic =
+        metadata_topic_by_name(sim_checks_image(world->checks), slice_str(order->argv[2]));
+    ASSERT(topic != NULL);
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        struct metadata_partition_record p =
+            metadata_partition_unpack(metadata_partition(topic, i));
+        if (p.leader < 0 || !sim_machines_contain(&list, sim_machine_of_node(world, p.leader)) ||
+            (order->argc > 3 && p.loss == METADATA_LOSS_NONE)) {
+            sim_fail(world, "ExpectedLeader: an election has not ended as the scenario says",
+                     "%s-%d: broker %d, loss %d", order->argv[2], i, p.leader, p.loss);
+        }
+    }
+}
+
 static void quiet(struct sim_world *world, const struct sim_order *order)
 {
     (void)order;
@@ -353,6 +380,8 @@ static const struct sim_order_kind kinds[] = {
     {"files", 3, 5, sim_order_files},
     {"expect-expired", 4, 4, expect_expired},
     {"expect-free", 3, 3, expect_free},
+    {"expect-takeovers", 2, 2, expect_takeovers},
+    {"expect-leader", 3, 4, expect_leader},
     {"store", 4, 4, sim_order_store},
     {"load", 3, SIM_ARGS_MAX, load},
     {"progress-within", 2, 2, sim_order_progress},
@@ -385,7 +414,7 @@ static enum err check_order(struct sim_world *world, const struct sim_order *ord
                kind->obey == sim_order_link || kind->obey == sim_order_reset ||
                kind->obey == sim_order_stall;
     if (kind->obey != note && kind->obey != sim_order_progress && kind->obey != resume_points &&
-        order->argc > 1 &&
+        kind->obey != expect_takeovers && order->argc > 1 &&
         (!sim_word_may_name(world, order->argv[1]) ||
          (two && !sim_word_may_name(world, order->argv[3])))) {
         buf_printf(why, "line %d: there is no machine %s", order->line, order->argv[1]);

@@ -47,6 +47,8 @@
  *     files M format                    the directories are emptied and formatted
  *     expect-expired MM TOPIC TIME      no closed segment there ends with a record older than TIME
  *     expect-free MM BYTES              so much of the disk is free
+ *     expect-takeovers N                so many followers have replaced their leaders
+ *     expect-leader MM TOPIC [loss]     one of them leads each partition; and a loss is recorded
  *     store MM slow TIMES · store MM away 1|0      their requests to the object store
  *     store MM errors PERCENT · store MM garble PERCENT · store MM page KEYS
  *     load CLIENT KIND …                load.h

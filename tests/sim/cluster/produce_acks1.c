@@ -85,7 +85,8 @@ static void tick(void *arg)
     struct sim_client *c = s->worker.client;
     const struct wire_metadata_response_topics *t = sim_client_topic(c, s->topic);
     struct sim_leader leader;
-    if (c->world->quiet) {
+    if (c->world->quiet ||
+        sim_now_us(c->world) / SIM_MS > sim_load_int(s->worker.load, "until", INT64_MAX)) {
         return;
     }
     if (t != NULL && t->error_code == 0 && t->partitions_count > 0) {
@@ -107,7 +108,7 @@ static void start(struct sim_worker *w)
     rest(s);
 }
 
-static const char *const options[] = {"topic", "every", NULL};
+static const char *const options[] = {"topic", "every", "until", NULL};
 
 const struct sim_load_kind sim_load_acks1 = {
     .name = "acks1",

@@ -101,14 +101,16 @@ static void move(struct mover *m)
         &t->partitions[prng_below(&c->prng, (uint64_t)t->partitions_count)];
     bool cancel = to == NULL && prng_chance(&c->prng, CANCEL_PERCENT, 100);
     int32_t count = p->replica_nodes_count;
-    if (count == 0 || count > all->brokers_count) {
+    if (to == NULL && (count == 0 || count > all->brokers_count)) {
         rest(m); /* with fewer, the only one that is left could lose its power next */
         return;
     }
-    draw_replicas(m, replicas, count);
-    for (int32_t i = 0; to != NULL && *to != '\0' && i < count; i++) {
+    if (to == NULL) {
+        draw_replicas(m, replicas, count);
+    }
+    for (count = to == NULL ? count : 0; to != NULL && *to != '\0'; count++) {
         char *end = NULL;
-        replicas[i] = (int32_t)strtol(to, &end, 10);
+        replicas[count] = (int32_t)strtol(to, &end, 10);
         to = end + (*end == ',');
     }
     snprintf(name, sizeof name, "%.*s", SLICE_ARG(t->name));

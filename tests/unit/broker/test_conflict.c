@@ -9,37 +9,56 @@ enum { COMMON = 10, END = 20 };
 
 #define ASIDE "/data/t-0/00000000000000000010.log"
 
-static void check_case(struct conflict_case c)
+/* The follower has END records of epoch 0, and a leader of epoch 5 has the first COMMON. */
+struct divergence_case {
+    enum metadata_loss loss;
+    bool by_crash;
+    bool is_committed;
+    bool has_moved_on;
+    bool can_commit;
+    bool must_follow;
+};
+
+static enum divergence_action action_of(struct divergence_case c)
 {
-    enum conflict_action action = conflict_decide(c);
-    bool may_be_committed =
-        c.records != CONFLICT_ABOVE_HIGH_WATERMARK || c.loss != METADATA_LOSS_NONE;
-    bool is_given_up = c.loss == METADATA_LOSS_ACCEPTED || c.loss == METADATA_LOSS_UNCLEAN;
-    bool waits = action == CONFLICT_HOLD || action == CONFLICT_TAKE_OVER;
-    bool fails_verdict = waits || action == CONFLICT_SET_ASIDE_LOST;
-    ck_assert((action == CONFLICT_TRUNCATE) ==
-              (!may_be_committed || c.loss == METADATA_LOSS_UNCLEAN));
-    ck_assert(!(waits && c.must_follow));
-    ck_assert(!is_given_up || (action != CONFLICT_HOLD && action != CONFLICT_SET_ASIDE_LOST));
-    ck_assert(fails_verdict || is_given_up || c.records != CONFLICT_COMMITTED);
-    bool may_take_over =
-        c.leader == CONFLICT_LEADER_CANNOT_COMMIT ||
-        (c.leader == CONFLICT_LEADER_IDLE && !is_given_up && c.records == CONFLICT_COMMITTED);
-    ck_assert((action == CONFLICT_TAKE_OVER) ==
-              (may_take_over && !c.must_follow && action != CONFLICT_TRUNCATE));
-    ck_assert(action != CONFLICT_HOLD ||
-              (c.records == CONFLICT_COMMITTED && c.leader == CONFLICT_LEADER_MOVED_ON));
+    struct partition part;
+    partition_init(&part, 1, &(struct partition_config){.min_insync_replicas = 2});
+    partition_set_log(&part, 0, END, c.is_committed ? END : COMMON);
+    part.state.replicas_count = 3;
+    part.state.isr_count = c.can_commit ? 2 : 1;
+    struct metadata_partition_record metadata = {
+        .loss = (int8_t)c.loss, .loss_epoch = 5, .crash_epoch = c.by_crash ? 5 : 3};
+    struct divergence_follower follower = {.part = &part,
+                                           .metadata = &metadata,
+                                           .loss_start = END,
+                                           .own_end = END,
+                                           .must_follow = c.must_follow};
+    int64_t end = COMMON + c.has_moved_on;
+    return divergence_of_epochs(&follower, &(struct divergence_leader){0, COMMON, end, COMMON, end})
+        .action;
+}
+
+static void check_case(struct divergence_case c)
+{
+    enum divergence_action action = action_of(c);
+    bool truncates =
+        c.loss == METADATA_LOSS_UNCLEAN || (c.loss == METADATA_LOSS_NONE && !c.is_committed);
+    bool could_lead = !c.has_moved_on && !c.must_follow && (c.is_committed || !c.can_commit);
+    bool is_accepted = c.loss == METADATA_LOSS_ACCEPTED && !c.by_crash;
+    ck_assert((action == DIVERGENCE_TRUNCATE) == truncates);
+    ck_assert((action == DIVERGENCE_TAKE_OVER) == (could_lead && !truncates));
+    ck_assert((action == DIVERGENCE_SET_ASIDE) ==
+              (!truncates && !could_lead && (is_accepted || !c.is_committed)));
+    ck_assert((action == DIVERGENCE_HOLD) == (c.is_committed && c.has_moved_on && !c.must_follow &&
+                                              c.loss <= METADATA_LOSS_POSSIBLE));
 }
 
 START_TEST(no_case_destroys_committed_records_or_waits_without_a_way_out)
 {
     for (enum metadata_loss loss = 0; loss <= METADATA_LOSS_UNCLEAN; loss++) {
-        for (enum conflict_records records = 0; records <= CONFLICT_COMMITTED; records++) {
-            for (enum conflict_leader leader = 0; leader <= CONFLICT_LEADER_CANNOT_COMMIT;
-                 leader++) {
-                check_case((struct conflict_case){loss, records, leader, false});
-                check_case((struct conflict_case){loss, records, leader, true});
-            }
+        for (int bits = 0; bits < 32; bits++) {
+            check_case(
+                (struct divergence_case){loss, bits & 1, bits & 2, bits & 4, bits & 8, bits & 16});
         }
     }
 }
@@ -53,25 +72,34 @@ static void follow(struct replica_fixture *f)
     fixture_replicate(f, COMMON, END - COMMON, 0);
 }
 
+static bool diverge(struct replica_fixture *f, struct divergence_leader leader)
+{
+    struct divergence d = replica_compare_epochs(f->r, &leader);
+    return replica_diverge(f->r, &d);
+}
+
 static bool leader_ends_at_common(struct replica_fixture *f)
 {
-    return replica_diverge(f->r, COMMON, &(struct replica_leader_log){COMMON, -1, -1, -1});
+    struct divergence d = replica_compare_end(f->r, COMMON);
+    return replica_diverge(f->r, &d);
 }
 
 START_TEST(a_holder_asks_to_lead_only_if_nothing_is_committed_without_it)
 {
     static const struct {
-        struct replica_leader_log leader;
+        struct divergence_leader leader;
         int isr_count;
         int32_t takeovers;
     } cases[] = {
-        {{COMMON, COMMON, COMMON, COMMON}, 1, 1},
-        {{COMMON, COMMON, COMMON, COMMON + 1}, 1, 1}, /* written with acks=1 */
-        {{COMMON, COMMON, COMMON, COMMON}, 2, 1},
-        {{COMMON, COMMON, COMMON, COMMON + 1}, 2, 0}, /* about to be committed */
-        {{COMMON, COMMON + 1, COMMON, COMMON + 1}, 1, 0},
-        {{COMMON, 0, COMMON + 1, COMMON + 1}, 1, 0}, /* its high watermark may be stale */
-        {{COMMON, COMMON, -1, -1}, 1, 0},            /* Apache Kafka leads */
+        {{FIXTURE_EPOCH, COMMON, COMMON, COMMON, COMMON}, 1, 1},
+        {{FIXTURE_EPOCH, COMMON, COMMON, COMMON, COMMON + 1}, 1, 1}, /* written with acks=1 */
+        {{FIXTURE_EPOCH, COMMON, COMMON, COMMON, COMMON}, 2, 1},
+        {{FIXTURE_EPOCH, COMMON, COMMON, COMMON, COMMON + 1}, 2, 0}, /* about to be committed */
+        {{FIXTURE_EPOCH, COMMON, COMMON + 1, COMMON, COMMON + 1}, 1, 0},
+        {{FIXTURE_EPOCH, COMMON, 0, COMMON + 1, COMMON + 1},
+         1,
+         0},                                             /* its high watermark may be stale */
+        {{FIXTURE_EPOCH, COMMON, COMMON, -1, -1}, 1, 0}, /* Apache Kafka leads */
     };
     struct replica_fixture f;
     struct arena arena = {0};
@@ -80,7 +108,7 @@ START_TEST(a_holder_asks_to_lead_only_if_nothing_is_committed_without_it)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct wire_broker_heartbeat_request request = {0};
         f.r->part.state.isr_count = cases[i].isr_count;
-        ck_assert(!replica_diverge(f.r, COMMON, &cases[i].leader));
+        ck_assert(!diverge(&f, cases[i].leader));
         broker_conflicts_report(&f.broker, &arena, &request);
         ck_assert_msg(request.takeovers_count == cases[i].takeovers, "case %zu", i);
         ck_assert_int_eq(store_log_end_offset(f.r->log), END);
@@ -110,7 +138,17 @@ START_TEST(an_epoch_that_compaction_may_have_emptied_needs_no_operator)
 {
     struct replica_fixture f;
     follow(&f);
-    ck_assert(replica_diverge(f.r, COMMON, &(struct replica_leader_log){END, END, END, END}));
+    struct metadata_partition_record metadata = {0};
+    /* Its epoch 1 begins at COMMON, and the leader has no record of that epoch. */
+    struct divergence_follower follower = {
+        .part = &f.r->part, .metadata = &metadata, .loss_start = END, .own_end = COMMON};
+    struct divergence_leader leader = {0, END, END, END, END};
+    struct divergence d = divergence_of_epochs(&follower, &leader);
+    metadata = (struct metadata_partition_record){.loss = METADATA_LOSS_POSSIBLE, .loss_epoch = 2};
+    ck_assert_int_eq(divergence_of_epochs(&follower, &leader).action, DIVERGENCE_HOLD);
+    follower.is_compacted = true;
+    ck_assert_int_eq(divergence_of_epochs(&follower, &leader).action, DIVERGENCE_SET_ASIDE);
+    ck_assert(replica_diverge(f.r, &d));
     fixture_settle(&f);
     ck_assert(store_fs_exists(f.broker.fs, ASIDE ".truncated"));
     fixture_stop(&f);

@@ -55,7 +55,8 @@ static inline bool told_by(struct asking *a, int32_t id, int64_t broker_epoch,
     const struct metadata_partition *p = partition_of(a->w.image, a->t, 0);
     return decide_unclean_told(
         &a->unclean,
-        &(struct decide_unclean_wanted){a->t, 0, p->leader_epoch, id, broker_epoch, false}, &log);
+        &(struct decide_unclean_wanted){a->t, 0, p->leader_epoch, id, broker_epoch, false, {0, 0}},
+        &log);
 }
 
 /* Looks at partitions without a leader again. */

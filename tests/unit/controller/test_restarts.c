@@ -33,6 +33,13 @@ static enum metadata_loss loss_of(const struct asking *a)
     return (enum metadata_loss)p.loss;
 }
 
+static bool is_by_crash(const struct asking *a)
+{
+    struct metadata_partition_record p =
+        metadata_partition_unpack(partition_of(a->w.image, a->t, 0));
+    return p.crash_epoch == p.loss_epoch;
+}
+
 static void start_in_order(const char *order, bool elr, int32_t short_one, int64_t short_end)
 {
     struct asking a;
@@ -48,7 +55,8 @@ static void start_in_order(const char *order, bool elr, int32_t short_one, int64
     int32_t leader = leader_now(&a);
     ck_assert_msg(leader != METADATA_NO_LEADER && leader != short_one, "order %s: %d leads", order,
                   leader);
-    ck_assert_int_eq(loss_of(&a), METADATA_LOSS_NONE);
+    /* Without eligible leader replicas, the last member of the ISR may have crashed. */
+    ck_assert_int_eq(loss_of(&a), elr ? METADATA_LOSS_NONE : METADATA_LOSS_ACCEPTED);
     ck_assert(!partition_of(a.w.image, a.t, 0)->recovering);
     tear_down(&a);
 }
@@ -97,7 +105,7 @@ START_TEST(a_whole_log_leads_in_place_of_a_damaged_one_unless_it_has_less)
         report(&a, 2, end, 50);
         report(&a, 3, 100, 50);
         ck_assert_int_eq(leader_now(&a), end == 100 ? 2 : 3);
-        ck_assert_int_eq(loss_of(&a), METADATA_LOSS_NONE);
+        ck_assert_int_eq(loss_of(&a), METADATA_LOSS_ACCEPTED);
         tear_down(&a);
     }
 }
@@ -118,7 +126,7 @@ START_TEST(a_lone_replica_leads_after_the_wait_and_a_loss_is_possible)
         decide_unclean_expire(&a.unclean, a.now_ms + FENCED_WAIT_MS - 1);
         ck_assert_int_eq(leader_now(&a), METADATA_NO_LEADER);
         ck_assert(decide_unclean_expire(&a.unclean, a.now_ms + FENCED_WAIT_MS));
-        ck_assert_int_ne(leader_now(&a), METADATA_NO_LEADER);
+        ck_assert_int_eq(leader_now(&a), 3);
         ck_assert_int_eq(loss_of(&a), METADATA_LOSS_POSSIBLE);
         tear_down(&a);
     }
@@ -150,6 +158,7 @@ START_TEST(a_refuted_replica_waits_for_the_other_eligible_one_or_an_operator)
     ck_assert_ptr_nonnull(elect_by_hand(&a));
     ck_assert_int_eq(partition_of(a.w.image, a.t, 0)->leader, 1);
     ck_assert_int_eq(loss_of(&a), METADATA_LOSS_ACCEPTED);
+    ck_assert(!is_by_crash(&a));
     tear_down(&a);
 }
 END_TEST
@@ -186,8 +195,10 @@ START_TEST(the_loss_of_a_power_cut_is_accepted_also_after_another_restart)
         struct asking a;
         cut_power(&a, elr);
         ck_assert_int_eq(return_alone(&a), METADATA_LOSS_ACCEPTED);
+        ck_assert(is_by_crash(&a));
         world_fence(&a.w, 3);
         ck_assert_int_eq(return_alone(&a), METADATA_LOSS_ACCEPTED);
+        ck_assert(is_by_crash(&a));
         tear_down(&a);
     }
 }
@@ -198,11 +209,32 @@ START_TEST(an_old_image_is_not_taken_for_a_crash_until_it_crashes)
     for (int elr = 0; elr <= 1; elr++) {
         struct asking a;
         cut_power(&a, elr);
-        decide_unclean_note_old_image(&a.unclean, 3, metadata_broker(a.w.image, 3)->epoch);
+        decide_unclean_note_other_disk(&a.unclean, 3, metadata_broker(a.w.image, 3)->epoch);
         ck_assert_int_eq(return_alone(&a), METADATA_LOSS_POSSIBLE);
         crash(&a, 3);
         ck_assert_int_eq(return_alone(&a), METADATA_LOSS_ACCEPTED);
         tear_down(&a);
+    }
+}
+END_TEST
+
+START_TEST(a_registration_shows_a_new_disk_or_an_old_image)
+{
+    static const struct {
+        int64_t previous_epoch;
+        int32_t first_dir, dir_count;
+        bool is_other;
+    } cases[] = {{9, 0, 2, false}, {-1, 0, 2, false}, {9, 0, 3, false},
+                 {8, 0, 2, true},  {9, 1, 2, true},   {-1, 2, 1, true}};
+    struct uuid dirs[] = {world_dir(1), world_dir(2), world_dir(3)};
+    struct metadata_broker before = {.epoch = 9, .log_dirs = {dirs, 2}};
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct wire_broker_registration_request request = {.previous_broker_epoch =
+                                                               cases[i].previous_epoch,
+                                                           .log_dirs = dirs + cases[i].first_dir,
+                                                           .log_dirs_count = cases[i].dir_count};
+        ck_assert_msg(decide_unclean_is_other_disk(&before, &request) == cases[i].is_other,
+                      "case %zu", i);
     }
 }
 END_TEST
@@ -328,6 +360,7 @@ UNIT_MAIN("restarts", after_a_stop_of_all_a_short_log_leads_in_no_start_order,
           a_refuted_replica_waits_for_the_other_eligible_one_or_an_operator,
           the_loss_of_a_power_cut_is_accepted_also_after_another_restart,
           an_old_image_is_not_taken_for_a_crash_until_it_crashes,
+          a_registration_shows_a_new_disk_or_an_old_image,
           an_accepted_loss_excuses_no_other_once_all_replicas_were_in_sync,
           a_crash_does_not_explain_a_conflict_from_before_it,
           a_takeover_needs_a_live_replica_and_the_present_partition_epoch,

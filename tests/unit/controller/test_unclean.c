@@ -148,8 +148,8 @@ START_TEST(old_answers_do_not_count)
     ck_assert_uint_eq(ask(&a), 1);
     ck_assert_str_eq(elect_again(&a), "-1/1/2 isr=1");
     ck_assert(!told_by(&a, 2, before, (struct decide_unclean_log){.end_offset = 100}));
-    struct decide_unclean_wanted other = {a.t,  0, 0, 2, metadata_broker(a.w.image, 2)->epoch,
-                                          false};
+    struct decide_unclean_wanted other = {a.t,   0,     0, 2, metadata_broker(a.w.image, 2)->epoch,
+                                          false, {0, 0}};
     ck_assert(
         !decide_unclean_told(&a.unclean, &other, &(struct decide_unclean_log){.end_offset = 100}));
     ck_assert_str_eq(elect_again(&a), "-1/1/2 isr=1");
@@ -368,8 +368,9 @@ START_TEST(a_log_that_has_diverged_from_the_last_leaders_does_not_win)
         {{1, 200, 90, {{0, 0}, {1, 99}}, 2, false, false}, 3},
         {{1, 200, 90, {{0, 0}, {1, 100}}, 2, false, false}, 2}, /* it contains the leader's */
         {{1, 98, 96, {{0, 0}, {1, 96}}, 2, false, false}, 3},
-        {{1, 98, 97, {{0, 0}, {1, 96}}, 2, false, false}, 2}, /* a record of epoch 1 is committed */
-        {{2, 98, 90, {{0, 0}, {2, 96}}, 2, false, false}, 2}, /* broker 3 has lost what it wrote */
+        {{1, 98, 97, {{0, 0}, {1, 96}}, 2, false, false}, 3}, /* whatever it has committed */
+        {{1, 200, 150, {{0, 0}, {1, 96}}, 2, false, false}, 3},
+        {{2, 98, 90, {{0, 0}, {2, 96}}, 2, false, false}, 3},
         {{1, 200, 90, {{1, 150}}, 1, false, false}, 3}, /* its epochs do not reach back so far */
         {{1, 200, 150, {{1, 150}}, 1, false, false}, 2},
         {{1, 98, 90, {{0, 0}}, 0, false, false}, 3}, /* an older release reports no epochs */

@@ -132,6 +132,25 @@ static bool has_new_min_isr(const struct sim_checks *checks, const struct metada
                      metadata_config_get(checks->image, METADATA_CONFIG_BROKER, all, name));
 }
 
+/* A follower has taken over from a leader that lacks records, or an operator has chosen a log. */
+static bool resolves_conflict(const struct metadata_partition_diff *d)
+{
+    struct metadata_partition_record after = metadata_partition_unpack(d->after);
+    return d->before->leader >= 0 && after.loss_epoch == d->before->leader_epoch + 1 &&
+           after.loss != METADATA_LOSS_UNCLEAN && d->before->isr_count > 0;
+}
+
+/* G-ELECTION: a replica is not eligible beside a new leader whose committed records it lacks. */
+static bool may_lack_what_leader_has(struct sim_checks *checks,
+                                     const struct metadata_partition_diff *d, int32_t id)
+{
+    const struct check_partition *p = check_partition_find(checks, d->topic->id, d->index);
+    bool is_compared = d->before->leader < 0 && d->after->leader >= 0;
+    return resolves_conflict(d) ||
+           (is_compared && (p->standing != CHECK_KEPT ||
+                            check_is_lossy(p, sim_machine_of_node(checks->world, id))));
+}
+
 /* While the ISR is too small to acknowledge anything, no replica that has everything is forgotten
  * (KIP-966). Otherwise X-ALL-LOSSY would excuse a controller by its own mistake. */
 static void check_eligible(struct sim_checks *checks, const struct metadata_image *before,
@@ -149,6 +168,9 @@ static void check_eligible(struct sim_checks *checks, const struct metadata_imag
     bool could_commit = d->before->isr_count >= min_i64(min_isr, d->before->replica_count);
     for (size_t i = 0; i < replicas.count; i++) {
         int32_t id = replicas.items[i];
+        if (may_lack_what_leader_has(checks, d, id)) {
+            continue;
+        }
         if (check_is_candidate(d->before, id) && !check_is_candidate(d->after, id) &&
             !may_be_doubted(checks, before, id)) {
             sim_fail(checks->world, "EligibleStays: a replica that has everything may not lead",
@@ -212,14 +234,6 @@ static bool returns_whole(const struct sim_checks *checks, const struct check_pa
                     find_end(checks, id, d, &end) && end.offset < p->elected_with;
     return d->before->recovering && check_is_candidate(d->before, id) &&
            !(has_lost && has_elr(checks));
-}
-
-/* A follower has taken over from a leader that lacks records, or an operator has chosen a log. */
-static bool resolves_conflict(const struct metadata_partition_diff *d)
-{
-    struct metadata_partition_record after = metadata_partition_unpack(d->after);
-    return d->before->leader >= 0 && after.loss_epoch == d->before->leader_epoch + 1 &&
-           after.loss != METADATA_LOSS_UNCLEAN && d->before->isr_count > 0;
 }
 
 static bool is_unclean(const struct sim_checks *checks, const struct check_partition *p,
@@ -435,6 +449,11 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     bool dropped = metadata_replicas(d->after).count < metadata_replicas(d->before).count;
     bool unclean = is_unclean(checks, p, d);
     check_new_leader(checks, p, d, unclean);
+    struct metadata_partition_record after = metadata_partition_unpack(d->after);
+    if (resolves_conflict(d) &&
+        (after.loss == METADATA_LOSS_POSSIBLE || after.crash_epoch == after.loss_epoch)) {
+        sim_tally(checks->world->report, "takeovers", 1);
+    }
     if (unclean) {
         struct log_end end;
         p->elected_with = find_end(checks, d->after->leader, d, &end) ? end.offset : 0;

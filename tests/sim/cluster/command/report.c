@@ -99,6 +99,7 @@ static const struct floor floors[] = {
     {"load log directory moves", 100},
     {"tombstones compacted away", 200},
     {"elections of the longest log", 20},
+    {"takeovers", 5},
     {"fault kill: active controller", 8},
     {"fault kill: leader", 20},
     {"fault kill: coordinator", 15},

@@ -1,0 +1,117 @@
+/* See divergence.h. */
+#include "broker/partition/divergence.h"
+
+enum fact {
+    /* The metadata record at most one of these; see loss_facts(). */
+    NO_LOSS = 1 << 0,
+    UNCLEAN = 1 << 1,
+    ACCEPTED = 1 << 2, /* by an operator, or by a controller before 0.6.0 */
+    CRASH = 1 << 3,
+    /* Of the records that the leader lacks. */
+    ABOVE_HIGH_WATERMARK = 1 << 4,
+    MAYBE_COMPACTED = 1 << 5,
+    /* The follower has every record that the leader may have committed, or is about to commit. */
+    COULD_LEAD = 1 << 6,
+    LEADER_CANNOT_COMMIT = 1 << 7,
+    MUST_FOLLOW = 1 << 8,
+};
+
+/* The first row whose facts all hold decides. */
+static const struct {
+    unsigned facts;
+    enum divergence_action action;
+    const char *name;
+} rules[] = {
+    {UNCLEAN, DIVERGENCE_TRUNCATE, "unclean election"},
+    {NO_LOSS | ABOVE_HIGH_WATERMARK, DIVERGENCE_TRUNCATE, "never committed"},
+    {COULD_LEAD | LEADER_CANNOT_COMMIT, DIVERGENCE_TAKE_OVER, "leader below the minimum ISR"},
+    {ABOVE_HIGH_WATERMARK, DIVERGENCE_SET_ASIDE, "not known to be committed"},
+    {MAYBE_COMPACTED, DIVERGENCE_SET_ASIDE, "epoch that compaction may have emptied"},
+    {COULD_LEAD, DIVERGENCE_TAKE_OVER, "idle leader"},
+    {ACCEPTED, DIVERGENCE_SET_ASIDE, "accepted loss"},
+    {CRASH, DIVERGENCE_SET_ASIDE_LOST, "conflict after a crash"},
+    {MUST_FOLLOW, DIVERGENCE_SET_ASIDE_LOST, "conflict that no controller can end"},
+    {0, DIVERGENCE_HOLD, "conflict"},
+};
+
+/* An election can have lost only older records. An operator's consent does not cover a log that
+ * has grown since. */
+static unsigned loss_facts(const struct divergence_follower *f, int64_t offset)
+{
+    const struct metadata_partition_record *m = f->metadata;
+    if (m->loss == METADATA_LOSS_NONE || offset >= f->loss_start) {
+        return NO_LOSS;
+    }
+    if (m->loss == METADATA_LOSS_ACCEPTED && m->crash_epoch == m->loss_epoch) {
+        return CRASH;
+    }
+    if (m->loss == METADATA_LOSS_POSSIBLE || f->loss_start < f->part->log_end_offset) {
+        return 0;
+    }
+    return m->loss == METADATA_LOSS_UNCLEAN ? UNCLEAN : ACCEPTED;
+}
+
+/* Compaction can make an epoch seem to begin later, but never earlier. A topic may have been
+ * compacted under an earlier policy, which is the only explanation if no loss is recorded. */
+static unsigned record_facts(const struct divergence_follower *f,
+                             const struct divergence_leader *leader, int64_t offset, unsigned facts)
+{
+    if (max_i64(offset, f->local_start) >= f->part->high_watermark) {
+        return ABOVE_HIGH_WATERMARK;
+    }
+    bool may_be_compacted = f->is_compacted || (facts & NO_LOSS) != 0;
+    return may_be_compacted && leader->epoch_end >= f->part->high_watermark ? MAYBE_COMPACTED : 0;
+}
+
+/* What the leader had when it was elected may be committed, whatever its high watermark says. What
+ * it has taken since with acks=1 gives way only to records that are known to be committed. */
+static bool could_lead(const struct divergence_follower *f, const struct divergence_leader *leader,
+                       const struct divergence *d, unsigned facts)
+{
+    /* Until the last round of a truncation, the offset is only a bound of the common prefix. */
+    if (d->again || f->must_follow) {
+        return false;
+    }
+    int64_t common = min_i64(d->offset, leader->epoch_end);
+    /* Logs without a record in common may be the two between which an operator has chosen. */
+    if ((facts & ACCEPTED) != 0 && common > 0 && common <= f->local_start) {
+        return false;
+    }
+    bool is_committed = (facts & (ABOVE_HIGH_WATERMARK | MAYBE_COMPACTED)) == 0;
+    int64_t needed =
+        is_committed && (facts & LEADER_CANNOT_COMMIT) != 0 ? leader->elected_end : leader->end;
+    return needed >= 0 && common >= max_i64(needed, leader->high_watermark);
+}
+
+static struct divergence decide(const struct divergence_follower *f,
+                                const struct divergence_leader *leader, int64_t offset, bool again)
+{
+    struct divergence d = {offset, again, leader->high_watermark, DIVERGENCE_NONE, NULL};
+    if (offset >= f->part->log_end_offset) {
+        return d;
+    }
+    unsigned facts = loss_facts(f, offset) | (f->must_follow ? MUST_FOLLOW : 0);
+    facts |= partition_check_min_isr(f->part) != ERR_NONE ? LEADER_CANNOT_COMMIT : 0;
+    facts |= record_facts(f, leader, offset, facts);
+    facts |= could_lead(f, leader, &d, facts) ? COULD_LEAD : 0;
+    size_t row = 0;
+    while ((rules[row].facts & ~facts) != 0) {
+        row++;
+    }
+    d.action = rules[row].action;
+    d.rule = rules[row].name;
+    return d;
+}
+
+struct divergence divergence_of_epochs(const struct divergence_follower *follower,
+                                       const struct divergence_leader *leader)
+{
+    struct partition_truncation cut = partition_diverged(
+        follower->part, leader->epoch, leader->epoch_end, follower->own_epoch, follower->own_end);
+    return decide(follower, leader, max_i64(cut.offset, follower->local_start), cut.again);
+}
+
+struct divergence divergence_of_end(const struct divergence_follower *follower, int64_t end)
+{
+    return decide(follower, &(struct divergence_leader){-1, end, -1, -1, -1}, end, false);
+}
