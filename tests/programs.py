@@ -125,7 +125,8 @@ def sim_tests(variant: str, seeds: dict[str, int], scenarios: list[str]) -> Iter
     values = make_values("SIM_PROGRAMS", "O", V=variant)
     for program in values["SIM_PROGRAMS"].split():
         name = os.path.basename(program)
-        yield Test("sim/" + name, [program, "--seeds", str(seeds[name])], SIM_TIMEOUT_S)
+        arguments = ["--seeds", str(seeds[name])] if name in seeds else []
+        yield Test("sim/" + name, [program, *arguments], SIM_TIMEOUT_S)
     cluster = values["O"] + "/tests/sim/sim_cluster"
     for name in scenarios:
         path = f"{SCENARIOS}/{name}.txt"

@@ -80,14 +80,17 @@ $(O)/tests/fuzz/fuzz_clients $(O)/tests/fuzz/fuzz_servers: $(O)/tests/%: $(O)/ob
 fuzz-programs: $(FUZZ_PROGRAMS)
 	@:
 
-# The two simulators: of a quorum alone, and of whole clusters.
+# The simulators of a quorum alone and of whole clusters, and the exhaustive search of elections.
 SIM_RAFT_SOURCES := $(sort $(wildcard tests/sim/raft/*.c))
-SIM_SOURCES := $(SIM_RAFT_SOURCES) tests/sim/cluster/main.c
-SIM_PROGRAMS := $(O)/tests/sim/sim_cluster $(O)/tests/sim/sim_raft
+SIM_ELECTIONS_SOURCES := $(sort $(wildcard tests/sim/elections/*.c))
+SIM_SOURCES := $(SIM_RAFT_SOURCES) $(SIM_ELECTIONS_SOURCES) tests/sim/cluster/main.c
+SIM_PROGRAMS := $(O)/tests/sim/sim_cluster $(O)/tests/sim/sim_raft $(O)/tests/sim/sim_elections
 SIM_LINKED_cluster := $(O)/obj/tests/sim/cluster/main.o $(TESTLIB) $(call libs_for,tests/sim/cluster)
 SIM_HOUSE_LIBS := $(TESTLIB) $(call libs_for,sim/house)
 $(O)/tests/sim/sim_cluster: $(SIM_LINKED_cluster)
 $(O)/tests/sim/sim_raft: $(SIM_RAFT_SOURCES:%.c=$(O)/obj/%.o) $(TESTLIB) $(call libs_for,raft)
+SIM_LINKED_elections := $(SIM_ELECTIONS_SOURCES:%.c=$(O)/obj/%.o) $(call libs_for,house)
+$(O)/tests/sim/sim_elections: $(SIM_LINKED_elections)
 $(SIM_PROGRAMS):
 	$(call link,)
 

@@ -20,6 +20,8 @@ pure cores, which their own simulators must find, it only tells whether a whole 
 
 A line `Search: --operator-acts` runs that search before the scenarios, and in place of drawn seeds.
 A line `Test: test_mirror_stops` runs that program of tests/unit/sim/house instead of sim_cluster.
+A line `Exhaustive: 2/disks` gives the arguments with which sim_elections must find the bug. Of the
+other lines only scenarios are then run, and must find it too.
 
 Without a bug the same seeds and scenarios must pass; that is tried first.
 """
@@ -42,6 +44,7 @@ OUT = os.path.join(ROOT, "build/mutants")
 CORES = ["tests/sim/plants", "tests/sim/partition_plants"]
 RUN_TIMEOUT_S = 300
 SCENARIO_SEEDS = 40
+ELECTIONS = "sim_elections"
 
 
 class Builder:
@@ -49,7 +52,7 @@ class Builder:
 
     def __init__(self):
         make = make_values("CC", "ALL_CFLAGS", "ALL_LDFLAGS", "LDLIBS", "O", "SIM_LINKED_cluster",
-                           "SIM_HOUSE_LIBS")
+                           "SIM_HOUSE_LIBS", "SIM_LINKED_elections")
         self.cc = shlex.split(make["CC"])
         self.cflags = [flag for flag in shlex.split(make["ALL_CFLAGS"])
                        if not flag.startswith("-M")]
@@ -58,6 +61,7 @@ class Builder:
         self.linked = make["SIM_LINKED_cluster"].split()
         self.tests = make["O"] + "/obj/tests/unit/sim/house"
         self.test_libs = make["SIM_HOUSE_LIBS"].split()
+        self.elections = make["SIM_LINKED_elections"].split()
 
     def build(self, folder, sources, test=None):
         objects = []
@@ -70,6 +74,8 @@ class Builder:
         program = os.path.join(folder, test or "sim_cluster")
         linked = [f"{self.tests}/{test}.o", *self.test_libs] if test else self.linked
         ldlibs = ["-lcheck", "-lsubunit", "-lrt", *self.ldlibs] if test else self.ldlibs
+        if test == ELECTIONS:
+            linked, ldlibs = self.elections, self.ldlibs
         whole = [path for path in linked if path.endswith("/tests-sim-net.a")]
         rest = [path for path in linked if path.endswith(".a") and path not in whole]
         mains = [path for path in linked if path.endswith(".o")]
@@ -145,6 +151,20 @@ def run_test(program: str) -> tuple[str, str] | None:
     return os.path.basename(program), failure_of(run.stdout + run.stderr)
 
 
+def search_elections(program: str, arguments: list[str]) -> tuple[str, str] | None:
+    """As hunt(), for the exhaustive search."""
+    try:
+        run = subprocess.run([program, "--first", *arguments], capture_output=True, text=True,
+                             timeout=RUN_TIMEOUT_S)
+    except subprocess.TimeoutExpired:
+        raise OutOfTime(f"out of time after {RUN_TIMEOUT_S} s") from None
+    if run.returncode == 0:
+        return None
+    found = re.search(r"^(\S+): FAILED: (.*)", run.stdout, re.M)
+    steps = len(re.findall(r"^ +\d+\. ", run.stdout, re.M))
+    return (f"{found[1]}, {steps} steps", found[2]) if found else (ELECTIONS, failure_of(run.stderr))
+
+
 def count(seeds):
     return "1 seed" if seeds == 1 else f"{seeds} seeds"
 
@@ -173,6 +193,11 @@ def test_of(patch: str) -> str | None:
     return found.group(1) if found else None
 
 
+def exhaustive_of(patch: str) -> list[str]:
+    with open(patch) as f:
+        return " ".join(re.findall(r"^Exhaustive: (.+)", f.read(), re.M)).split()
+
+
 def sentence_of(patch):
     with open(patch) as f:
         return f.readline().strip()
@@ -187,17 +212,26 @@ def attempt(builder, patch, seeds, jobs, scenarios):
     if sources is None:
         print(f"FAIL {name}: the patch does not apply; make it anew", flush=True)
         return None
+    exhaustive = exhaustive_of(patch)
+    sources = [s for s in sources if s.endswith(".c")]
     try:
-        program = builder.build(folder, [s for s in sources if s.endswith(".c")], test)
+        program = builder.build(folder, sources, test) if scenarios or not exhaustive else None
+        searcher = builder.build(folder, sources, ELECTIONS) if exhaustive else None
     except subprocess.CalledProcessError as problem:
         print(f"FAIL {name}: does not compile: {problem.stderr.strip()[-300:]}", flush=True)
         return None
     start = time.monotonic()
     searches = searches_of(patch)
-    missed = "not found by its search" if searches or test else f"not found in {seeds} seeds"
+    is_aimed = searches or test or exhaustive
+    missed = "not found by its search" if is_aimed else f"not found in {seeds} seeds"
     try:
-        found = run_test(program) if test else hunt([program, "--jobs", jobs],
-                                                    0 if searches else seeds, scenarios, searches)
+        first = search_elections(searcher, exhaustive) if exhaustive else None
+        if exhaustive and not (first and scenarios):
+            found = first
+        else:
+            found = run_test(program) if test else hunt(
+                [program, "--jobs", jobs], 0 if is_aimed else seeds, scenarios, searches)
+            found = (f"{first[0]}; {found[0]}", found[1]) if first and found else found
     except OutOfTime as problem:
         found, missed = None, f"not known whether it is found, {problem}"
     took = time.monotonic() - start

@@ -1,0 +1,261 @@
+/* The invariants, in the terms of docs/users/guarantees.md. A record counts as committed once a
+ * leader's high watermark has passed it: it is acknowledged then, and consumers may read it. */
+#include "tests/sim/elections/state.h"
+
+const char *check_violation_text(enum violation violation)
+{
+    static const char *const texts[VIOLATIONS] = {
+        [VIOLATION_MEMBER_LACKS] =
+            "G-ELECTION: a replica in sync or eligible lacks a committed record",
+        [VIOLATION_UNCOMMITTED_READ] = "G-READ: a high watermark is above an uncommitted record",
+        [VIOLATION_LEADER_LACKS] = "G-DURABLE: a new leader lacks a committed record",
+        [VIOLATION_TAKEOVER_LACKS] = "G-DURABLE: a takeover replaces a committed record",
+        [VIOLATION_NO_WAIT] = "G-DURABLE: an election does not wait for a complete replica",
+        [VIOLATION_SHORTER_LEADS] = "G-LONGEST: a live replica has the leader's log and more",
+        [VIOLATION_LOSS_UNRECORDED] = "G-KEPT: the metadata do not record a loss",
+        [VIOLATION_DESTROYED] = "G-KEPT: a follower destroys a committed record",
+        [VIOLATION_NOT_RESTORED] = "G-KEPT: committed records are set aside without a conflict",
+        [VIOLATION_LOSS_UNREPORTED] =
+            "G-KEPT: committed records leave the topic, and doctor passes",
+        [VIOLATION_LAST_COPY_DROPPED] = "G-DURABLE: a reassignment deletes the last copy",
+        [VIOLATION_STUCK] = "G-RECOVER: the partition does not recover",
+        [VIOLATION_ENDLESS] = "G-RECOVER: the recovery goes round in circles",
+    };
+    return texts[violation];
+}
+
+const char *check_excuse_text(enum excuse excuse)
+{
+    static const char *const texts[EXCUSES] = {
+        [EXCUSE_ALL_LOSSY] = "X-ALL-LOSSY",
+        [EXCUSE_LATE] = "X-LATE-REPLICA",
+        [EXCUSE_UNCLEAN] = "X-UNCLEAN",
+        [EXCUSE_TAKEOVER] = "X-TAKEOVER",
+        [EXCUSE_STALE_WATERMARK] = "X-STALE-WATERMARK",
+    };
+    return texts[excuse];
+}
+
+static void violate(struct move *m, enum violation violation)
+{
+    m->violation = m->violation == VIOLATION_NONE ? violation : m->violation;
+}
+
+static bool is_complete(const struct state *s, int broker)
+{
+    return log_contains(&s->replicas[broker].log, &s->committed);
+}
+
+/* ---- elections ---- */
+
+/* Returns the replicas that once had every committed record, as the metadata name them. */
+static uint8_t holders_of(const struct control *k)
+{
+    return k->isr | k->elr | k->former_elr | k->last_known;
+}
+
+static bool has_reported(const struct control *k, int broker)
+{
+    return k->reports[broker] == REPORT_ANSWERED && (k->fenced & BIT(broker)) == 0;
+}
+
+/* Returns whether fewer replicas are lossy than the guarantees tolerate. This does not depend on
+ * the controller's lists, so that a mistake in them excuses nothing. */
+static bool is_tolerated(const struct move *m, const struct control *before)
+{
+    int lossy = 0;
+    for (int b = 0; b < BROKERS; b++) {
+        lossy += (before->replicas & BIT(b)) != 0 && m->s->replicas[b].lossy;
+    }
+    return lossy < (m->config->has_elr ? m->config->min_isr : 1);
+}
+
+static void check_recorded(struct move *m)
+{
+    if (m->s->control.loss_epoch != m->s->control.epoch) {
+        violate(m, VIOLATION_LOSS_UNRECORDED);
+    }
+}
+
+/* The controller has elected a leader that lacks committed records, and no operator has asked. */
+static void check_loss(struct move *m, const struct control *before)
+{
+    const struct state *s = m->s;
+    const struct log *elected = &s->replicas[s->control.leader].log;
+    bool has_waited = false;
+    bool is_late = false;
+    for (int b = 0; b < BROKERS; b++) {
+        has_waited |= s->replicas[b].waited;
+    }
+    for (int b = 0; b < BROKERS; b++) {
+        const struct replica *r = &s->replicas[b];
+        bool is_back = has_reported(before, b);
+        bool is_promised =
+            !r->lossy && ((holders_of(before) & BIT(b)) != 0 || is_tolerated(m, before));
+        if ((s->control.replicas & BIT(b)) == 0 || !is_complete(s, b)) {
+            continue;
+        }
+        if (is_back && log_contains(&r->log, elected)) {
+            violate(m, VIOLATION_SHORTER_LEADS);
+        } else if (is_promised && (is_back || !has_waited)) {
+            violate(m, is_back ? VIOLATION_LEADER_LACKS : VIOLATION_NO_WAIT);
+        }
+        is_late |= is_promised;
+    }
+    if (!is_late && is_tolerated(m, before)) {
+        violate(m, VIOLATION_LEADER_LACKS);
+    }
+    if (!s->hidden) {
+        check_recorded(m);
+    }
+    m->excuses |= BIT(is_late ? EXCUSE_LATE : EXCUSE_ALL_LOSSY);
+}
+
+/* Records that return with a new leader are committed again, but the others have yet to copy them.
+ */
+static void note_restored(struct state *s, const struct control *before, bool is_designated)
+{
+    const struct replica *leader = &s->replicas[s->control.leader];
+    if (leader->high_watermark <= s->committed.count) {
+        return;
+    }
+    s->committed = leader->log;
+    log_truncate(&s->committed, leader->high_watermark);
+    for (int b = 0; b < BROKERS; b++) {
+        bool lacks = (s->control.replicas & BIT(b)) != 0 && !is_complete(s, b);
+        s->replicas[b].lossy |= lacks;
+        s->replicas[b].missed |= lacks && !is_designated && !has_reported(before, b);
+    }
+}
+
+static void check_election(struct move *m, const struct control *before, struct event event)
+{
+    struct state *s = m->s;
+    const struct replica *leader = &s->replicas[s->control.leader];
+    bool by_operator = event.kind == EVENT_ELECT_UNCLEAN || event.kind == EVENT_DESIGNATE;
+    s->chosen |= by_operator;
+    if (is_complete(s, s->control.leader)) {
+        /* Nothing is lost. */
+    } else if (by_operator) {
+        m->excuses |= BIT(EXCUSE_UNCLEAN);
+    } else if (leader->missed) {
+        m->excuses |= BIT(EXCUSE_LATE);
+    } else if (event.kind != EVENT_TAKEOVER) {
+        check_loss(m, before);
+    } else if (leader->raced && leader->takeover == REQUEST_CURRENT) {
+        m->excuses |= BIT(EXCUSE_TAKEOVER);
+        check_recorded(m);
+    } else {
+        violate(m, VIOLATION_TAKEOVER_LACKS);
+    }
+    for (int b = 0; b < BROKERS && event.kind == EVENT_ELECT_UNCLEAN; b++) {
+        struct replica *r = &s->replicas[b];
+        r->acknowledged = (uint8_t)min_i64(r->acknowledged, log_common(&r->log, &leader->log));
+    }
+    log_truncate(&s->committed, log_common(&s->committed, &leader->log));
+    note_restored(s, before, event.kind == EVENT_TAKEOVER || event.kind == EVENT_DESIGNATE);
+}
+
+static void check_dropped(struct move *m, const struct control *before, struct event event)
+{
+    bool was_kept = false;
+    bool is_kept = false;
+    bool is_promised = false;
+    for (int b = 0; b < BROKERS; b++) {
+        was_kept |= (before->replicas & BIT(b)) != 0 && is_complete(m->s, b);
+        is_kept |= (m->s->control.replicas & BIT(b)) != 0 && is_complete(m->s, b);
+        is_promised |= (holders_of(before) & BIT(b)) != 0 && !m->s->replicas[b].lossy;
+    }
+    if (was_kept && !is_kept && (is_promised || is_tolerated(m, before))) {
+        violate(m, VIOLATION_LAST_COPY_DROPPED);
+    }
+    /* X-ALL-LOSSY: the replicas that were behind do not make up for those that are cancelled. */
+    for (int b = 0; b < BROKERS && event.kind == EVENT_CANCEL; b++) {
+        m->s->replicas[b].lossy |= !is_complete(m->s, b);
+    }
+}
+
+void check_decision(struct move *m, const struct control *before, struct event event)
+{
+    struct state *s = m->s;
+    const struct control *now = &s->control;
+    if ((before->replicas & ~now->replicas) != 0 && event.kind != EVENT_ELECT_UNCLEAN) {
+        check_dropped(m, before, event);
+    }
+    if (now->leader != NOBODY && now->epoch != before->epoch) {
+        check_election(m, before, event);
+    }
+    /* The time that the partition has waited for an eligible replica is not the election's wait. */
+    bool restarts = now->epoch != before->epoch || now->elr != before->elr;
+    for (int b = 0; b < BROKERS; b++) {
+        struct replica *r = &s->replicas[b];
+        bool joins = event.kind == EVENT_ALTER_ISR && (now->isr & ~before->isr & BIT(b)) != 0;
+        if (joins && !is_complete(s, b)) {
+            violate(m, VIOLATION_MEMBER_LACKS);
+        }
+        if (event.kind == EVENT_WAIT_PASSES) {
+            r->waited = (holders_of(now) & BIT(b)) != 0;
+        } else if (restarts || (event.kind == EVENT_REGISTER && event.broker == b)) {
+            r->waited = false;
+        }
+    }
+}
+
+/* ---- followers ---- */
+
+void check_divergence(struct move *m, int follower, const struct divergence *d)
+{
+    const struct state *s = m->s;
+    const struct replica *r = &s->replicas[follower];
+    if (d->offset >= r->acknowledged || d->action == DIVERGENCE_HOLD ||
+        d->action == DIVERGENCE_TAKE_OVER) {
+        return;
+    }
+    if (d->action == DIVERGENCE_TRUNCATE) {
+        violate(m, VIOLATION_DESTROYED);
+    } else if (d->offset >= r->high_watermark) {
+        m->excuses |= BIT(EXCUSE_STALE_WATERMARK);
+    } else if (log_contains(&r->log, &s->replicas[s->control.leader].log)) {
+        violate(m, VIOLATION_NOT_RESTORED);
+    } else if (d->action == DIVERGENCE_SET_ASIDE && !s->chosen) {
+        violate(m, VIOLATION_LOSS_UNREPORTED);
+    }
+}
+
+/* ---- after each change ---- */
+
+static void note_committed(struct state *s)
+{
+    const struct replica *leader = &s->replicas[s->control.leader];
+    if (leader->process == PROCESS_RUNNING && leader->high_watermark > s->committed.count) {
+        s->committed = leader->log;
+        log_truncate(&s->committed, leader->high_watermark);
+        for (int b = 0; b < BROKERS; b++) {
+            s->replicas[b].raced = s->replicas[b].takeover != REQUEST_NONE;
+        }
+    }
+}
+
+void check_logs(struct move *m)
+{
+    struct state *s = m->s;
+    const struct control *k = &s->control;
+    if (k->leader != NOBODY) {
+        note_committed(s);
+    }
+    for (int b = 0; b < BROKERS; b++) {
+        struct replica *r = &s->replicas[b];
+        int common = log_common(&r->log, &s->committed);
+        r->acknowledged = (uint8_t)max_i64(r->acknowledged, common);
+        if (common < s->committed.count && !r->lossy && ((k->isr | k->elr) & BIT(b)) != 0) {
+            violate(m, VIOLATION_MEMBER_LACKS);
+        }
+        r->missed &= common < s->committed.count;
+        if (common == s->committed.count && k->leader != NOBODY && (k->isr & BIT(b)) != 0) {
+            r->lossy = false;
+        }
+        if (r->high_watermark > r->acknowledged && !s->chosen) {
+            violate(m, VIOLATION_UNCOMMITTED_READ);
+        }
+    }
+}

@@ -1,0 +1,311 @@
+/* The exhaustive search of elections: one partition, its brokers and the active controller.
+ *
+ * The product decides everything: controller/decide/ with the replay of its records, and
+ * broker/partition/. The search holds what they work on, in a form that can be hashed, and plays
+ * the disks and the network. Running brokers see the metadata at once, and a fetch is one step.
+ *
+ *     main.c        the configurations
+ *     search.c      breadth-first search, and the shortest traces
+ *     steps.c       what can happen next
+ *     controller.c  one decision of the real controller
+ *     check.c       the invariants
+ *
+ * Sets of brokers are bit masks, and brokers are numbered from 0; their ids are one higher. */
+#ifndef TESTS_SIM_ELECTIONS_STATE_H
+#define TESTS_SIM_ELECTIONS_STATE_H
+
+#include "base/buf.h"
+#include "broker/partition/divergence.h"
+
+enum { BROKERS = 4, RECORDS_MAX = 3, NOBODY = BROKERS };
+
+/* Every state has these, as only a change of them matters. */
+enum { PARTITION_EPOCH = 10, BROKER_EPOCH = 100 };
+
+#define BIT(broker) ((uint8_t)(1U << (broker)))
+
+/* What a broker finds when it starts. */
+enum disk {
+    DISK_SAME,
+    DISK_STALE_CHECKPOINT, /* after a crash: all records, but a high watermark of 0 */
+    DISK_LOST_ONE,         /* a power cut has taken the last record */
+    DISK_LOST_ALL,
+    DISK_NEW,
+    DISK_IMAGE,   /* the copy that was taken during an earlier stop */
+    DISK_EMPTIED, /* a valid clean-shutdown mark, but the partition's files are gone */
+    DISKS,
+};
+
+struct config {
+    const char *name;
+    const char *replicas; /* ids, as "123" */
+    const char *target;   /* of one reassignment, which may be cancelled; NULL: there is none */
+    int min_isr;
+    bool has_elr;
+    int writes;
+    int losses;     /* starts that find records missing */
+    unsigned disks; /* which kinds those may be, as bits */
+    bool kills;
+    bool catches_up; /* a follower fetches all that it lacks in one step */
+    bool syncs;      /* flush.messages=1 */
+    bool unclean;    /* an operator may run an unclean election at any time */
+    /* Fencing, unfencing and reports are steps of their own, and the controller can fail over. */
+    bool slow_elections;
+    /* ISR proposals and takeovers are steps of their own. Responses get lost, followers lag, and
+     * running brokers can be fenced. */
+    bool slow_fetches;
+};
+
+/* ---- the state; it has no padding, as it is hashed ---- */
+
+/* A record is known by its offset and leader epoch. */
+struct log {
+    uint8_t count;
+    uint8_t epochs[RECORDS_MAX];
+};
+
+enum report { REPORT_UNASKED, REPORT_AWAITED, REPORT_OVERDUE, REPORT_ANSWERED };
+enum wait { WAIT_NONE, WAIT_RUNNING, WAIT_OVER };
+
+/* The partition's metadata and what the active controller remembers. */
+struct control {
+    uint8_t leader;
+    uint8_t epoch;
+    uint8_t order[BROKERS]; /* of the replicas; NOBODY behind them */
+    uint8_t replicas, adding, removing, isr, elr, former_elr, last_known;
+    uint8_t recovering;
+    uint8_t loss, loss_epoch, loss_is_crash;
+    uint8_t fenced;
+    uint8_t other_disk;
+    uint8_t reports[BROKERS];
+    uint8_t wait, wait_candidate, wait_eligible;
+};
+
+enum process { PROCESS_RUNNING, PROCESS_STOPPED, PROCESS_KILLED };
+enum request { REQUEST_NONE, REQUEST_CURRENT, REQUEST_STALE };
+
+struct replica {
+    struct log log;
+    uint8_t high_watermark;
+    uint8_t process;
+    bool unconfirmed;
+    bool listed; /* as synced, by this process */
+    bool intact;
+    bool holds;
+    /* How the leader sees it. */
+    uint8_t seen; /* its fetch offset + 1 */
+    bool seen_before_restart;
+    bool silent;
+    bool behind;
+    uint8_t takeover; /* enum request */
+    /* For the checks. */
+    uint8_t acknowledged; /* so many of its records were committed at some time */
+    bool lossy;
+    bool missed; /* an election without its report has brought back records that it lacks */
+    bool raced;  /* records were committed after it asked to take over */
+    bool waited; /* this process has seen the election's whole wait pass */
+};
+
+struct image {
+    uint8_t broker; /* NOBODY: none was taken, or it was used */
+    struct log log;
+    uint8_t high_watermark;
+    uint8_t acknowledged;
+};
+
+struct state {
+    struct control control;
+    struct replica replicas[BROKERS];
+    struct image image;
+    uint8_t epoch_start;
+    uint8_t proposal;       /* the ISR that the leader has sent; 0: none */
+    uint8_t proposal_stale; /* its members that have restarted since their fetch */
+    uint8_t writes, losses, reassigned;
+    /* For the checks. */
+    struct log committed;
+    uint8_t swapped; /* some disk was new, an image or emptied */
+    uint8_t hidden;  /* one was emptied, which no registration shows */
+    uint8_t chosen;  /* an operator has chosen between two logs */
+};
+
+static inline int log_last_epoch(const struct log *log)
+{
+    return log->count == 0 ? -1 : log->epochs[log->count - 1];
+}
+
+static inline int log_common(const struct log *a, const struct log *b)
+{
+    int common = 0;
+    while (common < a->count && common < b->count && a->epochs[common] == b->epochs[common]) {
+        common++;
+    }
+    return common;
+}
+
+static inline bool log_contains(const struct log *log, const struct log *part)
+{
+    return log_common(log, part) == part->count;
+}
+
+static inline void log_truncate(struct log *log, int count)
+{
+    while (log->count > count) {
+        log->epochs[--log->count] = 0;
+    }
+}
+
+/* ---- controller.c ---- */
+
+enum event_kind {
+    EVENT_LOOK, /* the controller looks at the partitions without a leader */
+    EVENT_STOP,
+    EVENT_FENCE,
+    EVENT_REGISTER, /* `detail` is an enum mark */
+    EVENT_UNFENCE,
+    EVENT_REPORT,
+    EVENT_SESSION_PASSES,
+    EVENT_WAIT_PASSES,
+    EVENT_ALTER_ISR, /* `detail` is the ISR, with its stale members in the high half */
+    EVENT_TAKEOVER,  /* `detail` is an enum request */
+    EVENT_ELECT_UNCLEAN,
+    EVENT_DESIGNATE,
+    EVENT_REASSIGN,
+    EVENT_CANCEL,
+};
+
+enum mark { MARK_VALID, MARK_NONE, MARK_OLD, MARK_NEW_DISK };
+
+struct event {
+    uint8_t kind;
+    uint8_t broker;
+    uint8_t detail;
+};
+
+struct outcome {
+    struct control control;
+    bool has_changed; /* the partition epoch has grown */
+    int16_t error;    /* of AlterPartition */
+};
+
+struct controller;
+
+struct controller *controller_new(const struct config *config);
+void controller_free(struct controller *c);
+
+/* Decides, and replays the records. Decisions are remembered, as many states share them. */
+struct outcome controller_decide(struct controller *c, const struct state *s, struct event event);
+
+/* ---- check.c ---- */
+
+enum violation {
+    VIOLATION_NONE,
+    VIOLATION_MEMBER_LACKS,
+    VIOLATION_UNCOMMITTED_READ,
+    VIOLATION_LEADER_LACKS,
+    VIOLATION_TAKEOVER_LACKS,
+    VIOLATION_NO_WAIT,
+    VIOLATION_SHORTER_LEADS,
+    VIOLATION_LOSS_UNRECORDED,
+    VIOLATION_DESTROYED,
+    VIOLATION_NOT_RESTORED,
+    VIOLATION_LOSS_UNREPORTED,
+    VIOLATION_LAST_COPY_DROPPED,
+    VIOLATION_STUCK,
+    VIOLATION_ENDLESS,
+    VIOLATIONS,
+};
+
+/* The exceptions of guarantees.md that a step has needed, as bits. */
+enum excuse {
+    EXCUSE_ALL_LOSSY,
+    EXCUSE_LATE,
+    EXCUSE_UNCLEAN,
+    EXCUSE_TAKEOVER,
+    EXCUSE_STALE_WATERMARK,
+    EXCUSES
+};
+
+/* One step under way. */
+struct move {
+    const struct config *config;
+    struct controller *controller;
+    struct state *s;
+    enum violation violation; /* the first */
+    unsigned excuses;
+    struct buf *notes; /* what has followed from the step, in words; NULL: nobody reads it */
+};
+
+const char *check_violation_text(enum violation violation);
+const char *check_excuse_text(enum excuse excuse);
+
+/* `event` has changed the metadata from `before`. The replicas have not learned of it yet. */
+void check_decision(struct move *m, const struct control *before, struct event event);
+
+/* The follower is about to do that with its records from the offset on. */
+void check_divergence(struct move *m, int follower, const struct divergence *d);
+
+/* A log or a high watermark may have changed. */
+void check_logs(struct move *m);
+
+/* ---- steps.c ---- */
+
+struct step {
+    uint8_t kind;
+    uint8_t broker;
+    uint8_t detail;
+};
+
+enum { STEPS_MAX = 96 };
+
+struct state steps_first_state(const struct config *config);
+
+/* Lists the steps that may be possible. The first `*benign` are no faults, in the order in which a
+ * healthy cluster would take them; an operator's come last of those. */
+int steps_list(const struct config *config, const struct state *s, struct step *out, int *benign);
+
+/* Changes `m->s`, and gives its leader epochs their ranks as numbers. */
+void steps_take(struct move *m, struct step step);
+
+/* Has the partition nothing left to recover from? */
+bool steps_is_whole(const struct state *s);
+
+void steps_print(const struct config *config, struct step step, struct buf *out);
+
+/* ---- search.c ---- */
+
+struct result {
+    size_t states;
+    int depth; /* all orders of so many steps were searched */
+    bool is_complete;
+    int violations; /* kinds; the shortest trace of each is printed */
+    unsigned excuses;
+};
+
+struct search_options {
+    size_t states_max;
+    bool shows_excuses; /* also prints the shortest trace that needs each exception */
+    bool ends_at_first; /* violation */
+};
+
+struct result search_run(const struct config *config, const struct search_options *options);
+
+/* A set of byte strings of one size, numbered in the order of their addition. */
+struct table {
+    size_t size;     /* of an item */
+    size_t key_size; /* its first bytes */
+    size_t count;
+    uint8_t *items;
+    uint32_t *slots; /* item number + 1 */
+    size_t slot_count;
+};
+
+/* Returns the number of the item with that key. A new one has only its key set. */
+size_t table_add(struct table *t, const void *key, bool *is_new);
+void table_fini(struct table *t);
+
+static inline void *table_at(const struct table *t, size_t number)
+{
+    return t->items + number * t->size;
+}
+
+#endif
