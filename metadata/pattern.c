@@ -3,7 +3,10 @@
  * PCRE2 has two matchers. Backtracking is the faster one for most expressions and exponential for
  * some. The automaton (its "DFA") is linear in the name but quadratic in its active states. Neither
  * reports what a match has cost, so they take turns with growing limits, and the limits are
- * counted. The unit is a step of backtracking, which takes 20 to 50 ns. */
+ * counted. The unit is a step of backtracking, which takes 20 to 50 ns.
+ *
+ * Limits overstate the work several times. So a name for which they leave no room is not refused
+ * yet: it is matched with a callout at each item, which is slower but counts the real work. */
 #include "metadata/pattern.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
@@ -16,6 +19,12 @@ enum {
     TOTAL_STEPS =
         8000000, /* with metadata_pattern_limit_total(), and so many more for each name: */
     TOTAL_STEPS_PER_NAME = 5000,
+    BACKTRACKS_MAX = 100000, /* for one name */
+    /* In the units of count_work(). The total is over a second of backtracking without callouts. */
+    COUNTED_TOTAL = 600000000,
+    COUNTED_PER_NAME = COUNTED_TOTAL / 16,
+    COUNTED_PER_ITEM = 3,
+    COUNTED_PER_BACKTRACK = 8,
     HEAP_KIB_MAX = 32 << 10,
     STATES_MAX = 1024,
     INTS_PER_STATE = 6,  /* of the automaton's workspace */
@@ -27,9 +36,18 @@ static const struct attempt {
     uint32_t steps;
     uint32_t states;
 } attempts[] = {
-    {.steps = 512},   {.states = 16},  {.states = 32},    {.steps = 2048},
-    {.states = 64},   {.steps = 8192}, {.states = 128},   {.states = 256},
-    {.steps = 32768}, {.states = 512}, {.steps = 100000}, {.states = STATES_MAX},
+    {.steps = 512},
+    {.states = 16},
+    {.states = 32},
+    {.steps = 2048},
+    {.states = 64},
+    {.steps = 8192},
+    {.states = 128},
+    {.states = 256},
+    {.steps = 32768},
+    {.states = 512},
+    {.steps = BACKTRACKS_MAX},
+    {.states = STATES_MAX},
 };
 
 struct metadata_pattern {
@@ -37,9 +55,14 @@ struct metadata_pattern {
     pcre2_match_data *data;
     pcre2_match_context *limits;
     uint32_t groups;
-    char *automaton_text;  /* until the automaton is first needed */
-    pcre2_code *automaton; /* after that; NULL: it cannot run the expression */
+    size_t class_bytes; /* of the longest item, if classes may be lists and not bitmaps; else 0 */
+    struct buf text;
+    bool has_variants;     /* the next two are compiled when one is first needed */
+    pcre2_code *automaton; /* NULL: it cannot run the expression */
+    pcre2_code *counted;   /* has a callout at each item; NULL: that is too large */
+    bool is_total_limited;
     int64_t steps_left;
+    int64_t counted_left;
     size_t first_attempt; /* the last cheap one that has decided a name; names are often alike */
 };
 
@@ -116,14 +139,12 @@ static int rewrite_item(pcre2_callout_enumerate_block *block, void *arg)
     return 0;
 }
 
-/* Automatic callouts make PCRE2 list the items of the expression. */
-static pcre2_code *compile_automaton(const char *text)
+/* The callouts of `items` make PCRE2 list the items of the expression. */
+static pcre2_code *compile_automaton(const char *text, const pcre2_code *items)
 {
     struct rewrite r = {.text = text};
-    pcre2_code *items = compile(slice_str(text), PCRE2_AUTO_CALLOUT, NULL);
     if (items != NULL) {
         pcre2_callout_enumerate(items, rewrite_item, &r);
-        pcre2_code_free(items);
     }
     buf_put_str(&r.out, text + r.done);
     pcre2_code *code = compile(buf_slice(&r.out), 0, NULL);
@@ -131,18 +152,51 @@ static pcre2_code *compile_automaton(const char *text)
     return code;
 }
 
+static void compile_variants(struct metadata_pattern *pattern)
+{
+    if (pattern->has_variants) {
+        return;
+    }
+    struct slice given = buf_slice(&pattern->text);
+    char *text = slice_dup_str(slice_of(bytes_of(given), given.len));
+    pattern->has_variants = true;
+    pattern->counted = compile(given, PCRE2_ENDANCHORED | PCRE2_AUTO_CALLOUT, NULL);
+    if (strlen(text) == given.len && suits_automaton(text)) {
+        pattern->automaton = compile_automaton(text, pattern->counted);
+    }
+    mem_free(text);
+}
+
 static bool has_automaton(struct metadata_pattern *pattern)
 {
-    char *text = pattern->automaton_text;
-    if (text != NULL) {
-        pattern->automaton = suits_automaton(text) ? compile_automaton(text) : NULL;
-        pattern->automaton_text = NULL;
-        mem_free(text);
-    }
+    compile_variants(pattern);
     return pattern->automaton != NULL;
 }
 
 /* ---- patterns ---- */
+
+static int measure_item(pcre2_callout_enumerate_block *block, void *arg)
+{
+    size_t *longest = arg;
+    *longest = max_size(*longest, block->next_item_length);
+    return 0;
+}
+
+/* PCRE2 compares a character with each Unicode property of a class in turn. */
+static void measure_classes(struct metadata_pattern *pattern)
+{
+    static const char *const marks[] = {"\\p", "\\P", "(*U"};
+    struct slice text = buf_slice(&pattern->text);
+    for (size_t i = 0; i < ARRAY_LEN(marks) && !pattern->has_variants; i++) {
+        if (memmem(bytes_of(text), text.len, marks[i], strlen(marks[i])) != NULL) {
+            compile_variants(pattern);
+            if (pcre2_callout_enumerate(pattern->counted, measure_item, &pattern->class_bytes) !=
+                0) {
+                pattern->class_bytes = text.len; /* `counted` is NULL */
+            }
+        }
+    }
+}
 
 struct metadata_pattern *metadata_pattern_new(struct slice text, struct buf *why)
 {
@@ -158,10 +212,10 @@ struct metadata_pattern *metadata_pattern_new(struct slice text, struct buf *why
     ASSERT(pattern->limits != NULL);
     pcre2_set_heap_limit(pattern->limits, HEAP_KIB_MAX);
     pcre2_pattern_info(code, PCRE2_INFO_CAPTURECOUNT, &pattern->groups);
-    if (text.len > 0 && memchr(text.data, '\0', text.len) == NULL) {
-        pattern->automaton_text = slice_dup_str(text);
-    }
+    buf_put_slice(&pattern->text, text);
+    measure_classes(pattern);
     pattern->steps_left = INT64_MAX / 2;
+    pattern->counted_left = INT64_MAX;
     return pattern;
 }
 
@@ -172,23 +226,32 @@ void metadata_pattern_free(struct metadata_pattern *pattern)
         pcre2_match_data_free(pattern->data);
         pcre2_code_free(pattern->code);
         pcre2_code_free(pattern->automaton);
-        mem_free(pattern->automaton_text);
+        pcre2_code_free(pattern->counted);
+        buf_fini(&pattern->text);
         mem_free(pattern);
     }
 }
 
 void metadata_pattern_limit_total(struct metadata_pattern *pattern)
 {
+    pattern->is_total_limited = true;
     pattern->steps_left = TOTAL_STEPS;
+    pattern->counted_left = COUNTED_TOTAL;
 }
 
 /* ---- matching ---- */
 
 /* An estimate. A step may scan the name, and it copies the positions of all groups. */
+static size_t step_weight(const struct metadata_pattern *pattern, size_t len)
+{
+    return 1 + len / 256 + pattern->groups / 64 + pattern->class_bytes / 32 * len;
+}
+
 static int64_t cost_of(const struct metadata_pattern *pattern, struct attempt attempt, size_t len)
 {
-    size_t per_step = 1 + len / 256 + pattern->groups / 64;
-    size_t per_byte = attempt.states / 8 + attempt.states * attempt.states / 256;
+    size_t per_step = step_weight(pattern, len);
+    size_t per_byte = attempt.states / 8 + attempt.states * attempt.states / 256 +
+                      attempt.states * (pattern->class_bytes / 32);
     return (int64_t)(attempt.steps * per_step + len * per_byte);
 }
 
@@ -210,11 +273,59 @@ static int run_automaton(const struct metadata_pattern *pattern, struct slice na
     return is_partial ? PCRE2_ERROR_NOMATCH : result;
 }
 
+struct counter {
+    int64_t left;
+    size_t weight;
+    size_t per_two_bytes;
+    size_t position; /* in the name, at the last item */
+};
+
+/* Charges an item, the bytes that the last one has passed, and a return to an earlier choice. The
+ * unit is about 2 ns of matching without callouts. */
+static int count_work(pcre2_callout_block *block, void *arg)
+{
+    struct counter *counter = arg;
+    size_t at = block->current_position;
+    bool has_backtracked = (block->callout_flags & PCRE2_CALLOUT_BACKTRACK) != 0;
+    size_t passed = at > counter->position ? at - counter->position : 0;
+    size_t per_item = has_backtracked ? COUNTED_PER_BACKTRACK : COUNTED_PER_ITEM;
+    counter->left -= (int64_t)(counter->weight * per_item + passed * counter->per_two_bytes / 2);
+    counter->position = at;
+    return counter->left < 0 ? PCRE2_ERROR_CALLOUT : 0;
+}
+
+static int backtrack_counted(struct metadata_pattern *pattern, struct slice name)
+{
+    int64_t limit = min_i64(pattern->counted_left, COUNTED_PER_NAME);
+    struct counter counter = {.left = limit,
+                              .weight = step_weight(pattern, name.len),
+                              .per_two_bytes = 1 + pattern->class_bytes};
+    compile_variants(pattern);
+    if (pattern->counted == NULL) {
+        return PCRE2_ERROR_CALLOUT;
+    }
+    pcre2_set_match_limit(pattern->limits, BACKTRACKS_MAX);
+    pcre2_set_callout(pattern->limits, count_work, &counter);
+    int result = pcre2_match(pattern->counted, bytes_of(name), name.len, 0, 0, pattern->data,
+                             pattern->limits);
+    pcre2_set_callout(pattern->limits, NULL, NULL);
+    pattern->counted_left -= limit - counter.left;
+    return result;
+}
+
+static enum metadata_match match_of(int result)
+{
+    return result >= 0                     ? METADATA_MATCH_YES
+           : result == PCRE2_ERROR_NOMATCH ? METADATA_MATCH_NO
+                                           : METADATA_MATCH_TOO_COSTLY;
+}
+
 enum metadata_match metadata_pattern_match(struct metadata_pattern *pattern, struct slice name)
 {
     if (pattern == NULL) {
         return METADATA_MATCH_YES;
     }
+    bool has_backtracked_fully = false;
     pattern->steps_left += TOTAL_STEPS_PER_NAME;
     for (size_t i = 0; i < ARRAY_LEN(attempts); i++) {
         /* After the first attempt, the others follow in their order. */
@@ -225,14 +336,20 @@ enum metadata_match metadata_pattern_match(struct metadata_pattern *pattern, str
             (attempt.states > 0 && !has_automaton(pattern))) {
             continue;
         }
-        int result = attempt.states > 0 ? run_automaton(pattern, name, attempt.states)
-                                        : backtrack(pattern, name, attempt.steps);
-        if (result >= 0 || result == PCRE2_ERROR_NOMATCH) {
+        enum metadata_match match =
+            match_of(attempt.states > 0 ? run_automaton(pattern, name, attempt.states)
+                                        : backtrack(pattern, name, attempt.steps));
+        if (match != METADATA_MATCH_TOO_COSTLY) {
+            /* Backtracking is no slower with a high limit, which only a total charges for. */
+            bool is_cheap = cost / 2 <= TOTAL_STEPS_PER_NAME ||
+                            (attempt.steps > 0 && !pattern->is_total_limited);
             pattern->steps_left -= cost / 2; /* it has ended somewhere below its limit */
-            pattern->first_attempt = cost / 2 <= TOTAL_STEPS_PER_NAME ? at : 0;
-            return result >= 0 ? METADATA_MATCH_YES : METADATA_MATCH_NO;
+            pattern->first_attempt = is_cheap ? at : 0;
+            return match;
         }
         pattern->steps_left -= cost;
+        has_backtracked_fully |= attempt.steps == BACKTRACKS_MAX;
     }
-    return METADATA_MATCH_TOO_COSTLY;
+    return has_backtracked_fully ? METADATA_MATCH_TOO_COSTLY
+                                 : match_of(backtrack_counted(pattern, name));
 }

@@ -75,17 +75,22 @@ START_TEST(what_needs_backtracking_works_or_says_that_it_cannot)
 }
 END_TEST
 
-/* How many of 3,000 matches have that result before another one comes. */
-static int count_within_total(const char *text, enum metadata_match result)
+/* Counts the matches that have that result within the total, up to `max`. */
+static int count_matches(const char *text, enum metadata_match result, int max)
 {
     struct metadata_pattern *pattern = metadata_pattern_new(slice_str(text), NULL);
     int count = 0;
     metadata_pattern_limit_total(pattern);
-    while (count < 3000 && metadata_pattern_match(pattern, slice_str(topic)) == result) {
+    while (count < max && metadata_pattern_match(pattern, slice_str(topic)) == result) {
         count++;
     }
     metadata_pattern_free(pattern);
     return count;
+}
+
+static int count_within_total(const char *text, enum metadata_match result)
+{
+    return count_matches(text, result, 3000);
 }
 
 START_TEST(nested_repeats_are_cheap_and_right)
@@ -108,11 +113,55 @@ START_TEST(a_long_list_of_alternatives_meets_many_names)
 }
 END_TEST
 
+/* Backtracking takes about 0.2 ms for each of these names, and the groups make it four times that.
+ */
+START_TEST(what_backtracking_matches_in_a_second_is_within_the_total)
+{
+    static const struct {
+        const char *open;
+        const char *close;
+        int names;
+    } cases[] = {{"", "", 5000}, {"(", ")", 1000}};
+    struct arena arena = {0};
+    for (size_t k = 0; k < ARRAY_LEN(cases); k++) {
+        const char *text = "audit";
+        for (int i = 0; i < 250; i++) {
+            text = arena_printf(&arena, "%s|%s.*\\.app%d\\..*%s", text, cases[k].open, i,
+                                cases[k].close);
+        }
+        ck_assert_int_eq(count_matches(text, METADATA_MATCH_NO, cases[k].names), cases[k].names);
+    }
+    arena_fini(&arena);
+}
+END_TEST
+
+/* Each callout costs as much as 15 others because of the groups, so the total ends soon. */
 START_TEST(the_total_is_limited)
 {
-    int count = count_within_total("(.*)(.*)(.*)\\1x|y", METADATA_MATCH_NO);
-    ck_assert_int_gt(count, 100);
-    ck_assert_int_lt(count, 1000);
+    struct arena arena = {0};
+    const char *text = "(.*)(.*)(.*)\\1x|y";
+    for (int i = 0; i < 900; i++) {
+        text = arena_printf(&arena, "%s()", text);
+    }
+    int count = count_matches(text, METADATA_MATCH_NO, 3000);
+    ck_assert_int_gt(count, 50);
+    ck_assert_int_lt(count, 500);
+    arena_fini(&arena);
+}
+END_TEST
+
+START_TEST(a_class_with_many_properties_is_charged_for_them)
+{
+    struct arena arena = {0};
+    const char *properties = "";
+    for (int i = 0; i < 600; i++) {
+        properties = arena_printf(&arena, "%s\\p{Lu}", properties);
+    }
+    const char *text = arena_printf(&arena, "(?>)(?:|){12}[^%s]*+\\s", properties);
+    ck_assert_int_eq(match(text, topic), METADATA_MATCH_TOO_COSTLY);
+    ck_assert_int_eq(count_within_total("([\\p{L}\\p{N}]+[.-]?)+\\.retry", METADATA_MATCH_NO),
+                     3000);
+    arena_fini(&arena);
 }
 END_TEST
 
@@ -151,4 +200,6 @@ END_TEST
 
 UNIT_MAIN("pattern", refuses_what_is_no_expression, whole_names, what_java_writes_in_its_own_way,
           what_needs_backtracking_works_or_says_that_it_cannot, nested_repeats_are_cheap_and_right,
-          a_long_list_of_alternatives_meets_many_names, the_total_is_limited, both_matchers_agree)
+          a_long_list_of_alternatives_meets_many_names,
+          what_backtracking_matches_in_a_second_is_within_the_total, the_total_is_limited,
+          a_class_with_many_properties_is_charged_for_them, both_matchers_agree)
