@@ -40,6 +40,7 @@
 #include "broker/replica/replicas.h"
 #include "broker/tiered/tiered.h"
 #include "broker/zookeeper/zookeeper.h"
+#include "daemon/daemon.h"
 #include "daemon/own_controller.h"
 #include "daemon/http/pages.h"
 #include "health/probes.h"
@@ -98,6 +99,13 @@ static const struct metadata_image *newest_image(void *arg)
     return ((struct broker *)arg)->image;
 }
 
+/* The first image that a broker publishes has its own registration. */
+static const struct metadata_image *image_with_acls(void *arg)
+{
+    const struct broker *broker = arg;
+    return broker->image == NULL || metadata_image_offset(broker->image) < 0 ? NULL : broker->image;
+}
+
 /* A subscription by expression has the topics that its member may describe. */
 static void on_acl_groups_reloaded(void *arg)
 {
@@ -125,7 +133,8 @@ static enum err open_front(struct broker *broker, struct buf *why)
                    .offload = broker->offload},
         .door = {.elsewhere = broker_api_is_forwarded, .image = newest_image},
         .users = newest_image,
-        .acl_groups_reloaded = on_acl_groups_reloaded};
+        .acl_groups_reloaded = on_acl_groups_reloaded,
+        .acl_groups = {image_with_acls, daemon_metadata_dir(broker->settings, &server->arena)}};
     broker->codecs = server->options.socket_loop_count > 0 ? broker_codecs_new() : NULL;
     broker->front = &server->front;
     broker->door = &server->front.door;
@@ -212,6 +221,7 @@ static enum err open_http(struct broker *broker, struct buf *why)
                                            .log = broker->log,
                                            .settings = broker->settings,
                                            .secure = broker->front->secure,
+                                           .groups_file = broker->front->groups_file,
                                            .node_id = broker->id,
                                            .source = {.gather = gather_process,
                                                       .arg = &server->process_metrics,

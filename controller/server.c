@@ -376,6 +376,12 @@ static const struct metadata_image *committed_image(void *arg)
     return controller_committed(s->controller);
 }
 
+static const struct metadata_image *image_with_acls(void *arg)
+{
+    const struct controller_server *s = arg;
+    return s->has_acls ? controller_committed(s->controller) : NULL;
+}
+
 /* Clients give up and nodes exit when they are denied, so nobody is denied by ACLs that may be
  * incomplete. Migrate is: its denial tells the operator why no quorum can form. */
 static bool may_deny(void *arg, int16_t api)
@@ -401,7 +407,8 @@ static enum err make_front(struct controller_server *s, struct buf *why)
         .settings = s->options.settings,
         .server = {.log = s->options.log, .apis = apis, .api_count = count, .arg = s},
         .door = {.on_controller = true, .image = committed_image, .may_deny = may_deny},
-        .users = image_now};
+        .users = image_now,
+        .acl_groups = {image_with_acls, s->config.dir}};
     TRY(daemon_front_init(&s->front, &options, why));
     return daemon_secure_client(s->front.secure, s->config.listeners[0].name, &s->security, why);
 }
@@ -550,6 +557,7 @@ static enum err make_pages(struct controller_server *s, struct buf *why)
                                            .log = s->options.log,
                                            .settings = s->options.settings,
                                            .secure = s->front.secure,
+                                           .groups_file = s->front.groups_file,
                                            .node_id = s->config.node_id,
                                            .source = {.gather = controller_metrics_gather,
                                                       .arg = &s->metrics,

@@ -15,7 +15,7 @@
 #   scripts/deps.sh systemd  what `make test-systemd` needs beside the package
 #   scripts/deps.sh engine   what `make test-engine` needs beside the image
 #   scripts/deps.sh roots    what scripts/root.sh needs
-#   scripts/deps.sh --list sysroot|server|guest|debian13    print what root.sh puts into a root
+#   scripts/deps.sh --list sysroot|server|guest|debian13|samba    print what root.sh puts there
 #   scripts/deps.sh --missing PACKAGE...              print those that are missing; install nothing
 #
 # Silent when nothing is missing. On Debian, root installs what dpkg does not list, and nothing
@@ -35,7 +35,8 @@ clients=(kcat python3-confluent-kafka python3-kafka python3-lz4 python3-snappy p
 # clang with its runtime: the fuzzer. A Kerberos KDC. An LDAP server. Small disks that fill up.
 # Release cf807b4, which `make night` builds, links ZooKeeper's C client.
 test=("${unit[@]}" "${clients[@]}" libzookeeper-mt-dev clang libclang-rt-14-dev patch mold krb5-kdc
-      krb5-admin-server krb5-user libsasl2-modules-gssapi-mit e2fsprogs xfsprogs mount curl slapd)
+      krb5-admin-server krb5-user libsasl2-modules-gssapi-mit e2fsprogs xfsprogs mount curl slapd
+      ldap-utils)
 # The second compiler, the formatter, the linters. Tests are compiled, too.
 check=("${unit[@]}" git patch ccache clang clang-format clang-tidy mold flake8 mypy shellcheck
        eslint)
@@ -46,7 +47,8 @@ jepsen=(librdkafka-dev)
 # The package, the empty Debian of its test, the certificates in the container image.
 package=(debhelper dpkg-dev fakeroot mmdebstrap ca-certificates librdkafka-dev)
 # The test of the image loads it, reads the files that start it, and makes a network.
-image=(skopeo docker-compose python3-yaml kcat openssl procps nftables iproute2 util-linux)
+image=(skopeo docker-compose python3-yaml kcat openssl procps nftables iproute2 util-linux
+       krb5-kdc krb5-admin-server slapd python3-confluent-kafka)
 browser=(chromium chromium-driver python3-selenium)
 roots=(mmdebstrap debian-archive-keyring iproute2)
 arm64=(gcc-aarch64-linux-gnu g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user)
@@ -61,6 +63,8 @@ server=(systemd-sysv dbus openssh-server)
 # The emulated machine in which container engines run.
 guest=(linux-image-cloud-amd64 zstd docker.io crun catatonit containernetworking-plugins
        dnsmasq-base iproute2 mount kcat openssl python3)
+# A domain controller of Active Directory.
+samba=(samba-ad-dc samba-ad-provision samba-dsdb-modules samba-vfs-modules winbind)
 
 declare -A dnf_name probes
 while read -r name dnf rest; do
@@ -148,6 +152,7 @@ case $* in
 "--list sysroot") echo "${sysroot[*]}" && exit ;;
 "--list server") echo "${server[*]}" && exit ;;
 "--list guest") echo "${guest[*]}" && exit ;;
+"--list samba") echo "${samba[*]}" && exit ;;
 "--list debian13") echo "${debian13[*]}" && exit ;;
 systemd) wanted=(curl procps nftables iproute2 util-linux) ;;
 engine) wanted=(qemu-system-x86 e2fsprogs git) ;;

@@ -11,10 +11,15 @@ static void describe_groups(const struct broker *broker, struct net_request *req
 {
     struct wire_describe_acls_request request =
         *(const struct wire_describe_acls_request *)req->body;
+    int8_t permission = request.permission_type;
     const struct acl_groups *groups = acl_authorizer_groups(broker->guard->authorizer);
     for (const struct acl_principals *at = acl_groups_of(groups, user); at != NULL; at = at->next) {
+        if (at->only_denies && permission == METADATA_PERMISSION_ALLOW) {
+            continue;
+        }
         struct wire_describe_acls_response part = {0};
         request.principal_filter = at->principal;
+        request.permission_type = at->only_denies ? METADATA_PERMISSION_DENY : permission;
         metadata_describe_acls(broker->image, &request, &req->arena, &part);
         out->error_code = part.error_code;
         for (int32_t i = 0; i < part.resources_count; i++) {

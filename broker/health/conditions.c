@@ -6,7 +6,6 @@
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
 #include "daemon/front/front.h"
-#include "daemon/front/secure.h"
 #include "metadata/mirror.h"
 
 struct conditions {
@@ -32,9 +31,10 @@ static void add_connections(struct conditions *c)
         add(c, WIRE_CONDITION_LOOKUP, 0, buf_slice(&lookup));
     }
     buf_fini(&lookup);
-    struct slice refusal = daemon_secure_refusal(broker->front->secure);
-    if (refusal.len > 0) {
-        add(c, WIRE_CONDITION_CERTIFICATE_FILES, 0, refusal);
+    struct wire_condition security[DAEMON_FRONT_CONDITIONS_MAX];
+    int count = daemon_front_conditions(broker->front, security);
+    for (int i = 0; i < count; i++) {
+        add(c, (enum wire_condition_kind)security[i].kind, 0, security[i].detail);
     }
     struct net_server_shortage shortage =
         net_server_shortage(broker->front->server, net_now_ms(broker->loop));

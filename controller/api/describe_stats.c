@@ -3,19 +3,18 @@
 #include "base/version.h"
 #include "controller/api/handlers.h"
 #include "controller/server_struct.h"
-#include "daemon/front/secure.h"
+#include "daemon/front/front.h"
 #include "proto/kafka/diagnosis.h"
 
 void controller_serve_describe_stats(struct rpc *rpc)
 {
-    struct slice refusal = daemon_secure_refusal(rpc->server->front.secure);
-    struct wire_condition conditions[] = {{WIRE_CONDITION_RELEASE, 0, slice_str(CRAFT_VERSION)},
-                                          {WIRE_CONDITION_CERTIFICATE_FILES, 0, refusal}};
+    struct wire_condition conditions[1 + DAEMON_FRONT_CONDITIONS_MAX] = {
+        {WIRE_CONDITION_RELEASE, 0, slice_str(CRAFT_VERSION)}};
     struct wire_describe_broker_stats_response response;
     wire_init(&wire_msg_describe_broker_stats_response, &response);
     response.now_ms = net_wall_ms(rpc->server->options.loop);
     response.node_id = rpc->server->config.node_id;
     response.conditions = conditions;
-    response.conditions_count = refusal.len > 0 ? 2 : 1;
+    response.conditions_count = 1 + daemon_front_conditions(&rpc->server->front, conditions + 1);
     controller_rpc_reply(rpc, &response);
 }

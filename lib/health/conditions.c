@@ -63,6 +63,45 @@ static void check_limit(const struct evaluation *e, int32_t id, struct slice set
     }
 }
 
+/* The node serves as before, so it is not blamed for anything else. */
+static void check_access(const struct evaluation *e, const char *target,
+                         const struct wire_condition *c)
+{
+    switch (c->kind) {
+    case WIRE_CONDITION_GROUPS_FILE:
+        health_fail(health_add(e->report, HEALTH_AUTHORIZER, target,
+                               "it has refused its groups file: %.*s", SLICE_ARG(c->detail)),
+                    "groups_file_refused", HEALTH_NOBODY,
+                    "changes of members do not reach it, and it may not start again: correct the "
+                    "file that craft.authorizer.groups.file names");
+        break;
+    case WIRE_CONDITION_UNKNOWN_GROUP:
+        health_fail(health_add(e->report, HEALTH_AUTHORIZER, target,
+                               "a DENY names %.*s, which its groups file lacks",
+                               SLICE_ARG(c->detail)),
+                    "deny_without_group", HEALTH_NOBODY,
+                    "that DENY applies to nobody: add the group to the file, or remove the ACL");
+        break;
+    case WIRE_CONDITION_LDAP:
+        health_fail(health_add(e->report, HEALTH_LINK, target, "LDAP is unavailable: %.*s",
+                               SLICE_ARG(c->detail)),
+                    "ldap_unavailable", HEALTH_NOBODY,
+                    "the directory's users cannot connect: check its servers and their "
+                    "certificates");
+        break;
+    case WIRE_CONDITION_ISSUER_KEYS:
+        health_warn(health_add(e->report, HEALTH_LINK, target,
+                               "it cannot read the keys of the OAuth issuer: %.*s",
+                               SLICE_ARG(c->detail)),
+                    "issuer_keys_unreadable", HEALTH_NOBODY,
+                    "it refuses tokens of new keys, and would not start again: check "
+                    "sasl.oauthbearer.jwks.endpoint.url");
+        break;
+    default:
+        break;
+    }
+}
+
 /* A throttle is named where it explains a replica that is out of sync (brokers.c). */
 static void check_condition(const struct evaluation *e, int32_t id, const struct wire_condition *c)
 {
@@ -107,6 +146,7 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
                     "swapping");
         break;
     default:
+        check_access(e, target, c);
         break;
     }
 }

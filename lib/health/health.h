@@ -133,9 +133,10 @@ struct health_stop {
 struct health_stop health_may_stop(const struct health_facts *facts, int32_t node,
                                    struct arena *arena);
 
-/* A reason that a node also knows without a survey. */
+/* Reasons that a node also knows without a survey. */
 #define HEALTH_REFUSED_FILES \
     "it has refused its new certificate files, and may not come back with them"
+#define HEALTH_REFUSED_GROUPS "it has refused its groups file, and may not come back with it"
 
 /* The version of craft that a node runs. Null: it did not respond, or does not report one. */
 struct slice health_release_of(const struct health_facts *facts, int32_t id);

@@ -181,6 +181,10 @@ struct health_stop health_may_stop(const struct health_facts *facts, int32_t nod
     if (!is_voter && !is_broker && !metadata_ids_contain(facts->quorum.observers, node)) {
         return not_now("the cluster has no such node");
     }
+    if (health_find_condition(health_conditions_of(facts, node), WIRE_CONDITION_GROUPS_FILE,
+                              NULL) != NULL) {
+        return not_now(HEALTH_REFUSED_GROUPS);
+    }
     struct health_blame blame = health_blame(facts, arena);
     struct health_stop safe = {.verdict = HEALTH_STOP_SAFE};
     struct health_stop as_voter = is_voter ? judge_voter(facts, &blame, node, arena) : safe;

@@ -30,6 +30,10 @@ enum wire_condition_kind {
     /* No fault, but a reason to send DescribeMirror. Detail: its name; Value: its coordinator. */
     WIRE_CONDITION_MIRROR = 8,
     WIRE_CONDITION_RELEASE = 9, /* no fault either. Detail: the version of craft, since 0.5.0 */
+    WIRE_CONDITION_GROUPS_FILE = 10,   /* Detail: why it has refused the file */
+    WIRE_CONDITION_UNKNOWN_GROUP = 11, /* Detail: the principal of a DENY that matches nobody */
+    WIRE_CONDITION_LDAP = 12,          /* Detail: why no server has decided the latest bind */
+    WIRE_CONDITION_ISSUER_KEYS = 13,   /* Detail: why the keys for OAuth cannot be read */
 };
 
 /* Failovers.Kind: why the controller has acted against a broker. */

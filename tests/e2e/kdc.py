@@ -5,19 +5,19 @@ import socket
 import subprocess
 
 from lib import DIR, wait_for
+from manual.pages import blocks_in
 from ports import free_port
 
 HOME = os.path.join(DIR, "kerberos")
 REALM = "CRAFT.TEST"
 ENV = {**os.environ, "KRB5_CONFIG": f"{HOME}/krb5.conf", "KRB5_KDC_PROFILE": f"{HOME}/kdc.conf",
        "KRB5CCNAME": f"{HOME}/tickets"}
-CLIENT = """[libdefaults]
-default_realm = {realm}
-dns_lookup_kdc = false
-dns_canonicalize_hostname = false
+# Debian's rdns, the lines of the manual, and no search for other servers in the machine's DNS.
+[LIBRARY_SETTINGS] = [block.text for block in blocks_in("security#Kerberos")
+                      if block.text.startswith("[libdefaults]")]
+CLIENT = LIBRARY_SETTINGS + """default_realm = {realm}
 rdns = false
-qualify_shortname = ""
-udp_preference_limit = 1
+dns_lookup_kdc = false
 [realms]
 {realm} = {{
   kdc = {host}:{port}

@@ -2,29 +2,45 @@
 from __future__ import annotations
 
 import os
+import re
 import socket
 import subprocess
+import sys
 from collections.abc import Iterable
 from pathlib import Path
 
 from guarded import password_of
 from lib import Skip, free_port, wait_for
+from manual.pages import blocks_in
 from old_site import make_stores, write
 
 SLAPD = "/usr/sbin/slapd"
 
 
+def export_groups(directory: str, password: str, **values: str) -> subprocess.CompletedProcess[str]:
+    """Runs the manual's script with other values. The directory has its ldap-ca.pem."""
+    [block] = blocks_in("security#Exporting groups")
+    script = block.text
+    for name, value in {**values, "DIR": directory}.items():
+        script, count = re.subn(rf"(?m)^{name} = .*", f"{name} = {value!r}", script)
+        assert count == 1, name
+    os.chmod(write(f"{directory}/ldap.password", password), 0o600)
+    return subprocess.run([sys.executable, "-c", script], capture_output=True, text=True,
+                          timeout=120)
+
+
 class Slapd:
-    """It listens on 127.0.0.1 and 127.0.0.2, and its certificate names only the first. It accepts
+    """It listens on `host` and 127.0.0.2, and its certificate names only the first. It accepts
     an empty password as an anonymous bind, as Active Directory does."""
 
-    def __init__(self, directory: str, users: Iterable[str]) -> None:
+    def __init__(self, directory: str, users: Iterable[str], more_entries: Iterable[str] = (),
+                 host: str = "127.0.0.1") -> None:
         if not os.path.exists(SLAPD):
             raise Skip("needs Debian's slapd")
         self.dir, self.port = directory, free_port()
-        self.url = f"ldaps://127.0.0.1:{self.port}"
+        self.url = f"ldaps://{host}:{self.port}"
         self.misnamed_url = f"ldaps://127.0.0.2:{self.port}"
-        make_stores(directory)
+        make_stores(directory, [host])
         os.mkdir(f"{directory}/data")
         self.config = write(f"{directory}/slapd.conf", "\n".join([
             "include /etc/ldap/schema/core.schema", "include /etc/ldap/schema/cosine.schema",
@@ -33,7 +49,7 @@ class Slapd:
             "database ldif", "suffix o=site", f"directory {directory}/data\n"]))
         entries = ["dn: o=site\nobjectClass: organization\no: site\n", *(
             f"dn: uid={user},o=site\nobjectClass: account\nobjectClass: simpleSecurityObject\n"
-            f"uid: {user}\nuserPassword: {password_of(user)}\n" for user in users)]
+            f"uid: {user}\nuserPassword: {password_of(user)}\n" for user in users), *more_entries]
         subprocess.run([SLAPD, "-Tadd", "-f", self.config], input="\n".join(entries), text=True,
                        check=True)
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from batches import batch
 from console_client import Browser, craft, with_pages
 from guarded import Guarded
-from lib import DIR, Error, case, main, wait_for
+from lib import DIR, Error, case, http_get, main, metric, wait_for
 from wire import Connection
 
 SETTING = "craft.authorizer.groups.file"
@@ -136,11 +136,70 @@ def a_reload_reaches_open_connections_fetches_and_subscriptions() -> None:
         wait_for(is_assigned, 30, "the assignment")
 
 
+def assert_refused(node: Guarded, cause: str) -> None:
+    """The doctor, the alert's metric and both forms of may-stop know of the refused file."""
+    assert f"it has refused its groups file: {cause}" in craft(node, "doctor", status=1)
+    craft(node, "may-stop", "1", "--accept-outage", status=1)
+    status, text = http_get(node, "/health/may-stop?outage=accept")
+    assert status == 503 and "groups file" in text, text
+
+
+@case
+def a_deny_outlasts_a_file_without_its_group_and_a_restart() -> None:
+    cause = f"it leaves out {BANNED}"
+
+    def is_denied_everywhere(user: str) -> bool:
+        return produce(node.broker(user)) == DENIED and all(
+            DENIED == path.call("CreatePartitions", 3, ValidateOnly=True, Topics=[
+                {"Name": "t", "Count": 2, "Assignments": None}])["Results"][0]["ErrorCode"]
+            for path in node.paths(user))
+
+    with with_groups("left-out", "bob") as node:
+        add_topic(node)
+        node.allow("bob", ("ALL", "TOPIC", "*"))
+        replace_file(node, b"{}", cause)
+        assert is_denied_everywhere("bob") and produce(node.broker("alice")) == 0
+        assert_refused(node, cause)
+        wait_for(lambda: metric(node, "craft_health_finding", check="authorizer", severity="error",
+                                problem=""), 60, "what CraftHealthError selects")
+
+        for _ in range(2):  # the first run must not forget the group either
+            node.restart({})
+            wait_for(lambda: node.log().count(cause) == ROLES, 30, "the refusal")
+            assert is_denied_everywhere("bob") and f"deny {BANNED}" in check(node, "bob", 1)
+            assert is_denied_everywhere("alice") and "none allows it" in check(node, "alice", 1)
+        assert_refused(node, cause)
+
+        replace_file(node, b'{"banned": []}')  # no DENY names the other group
+        assert produce(node.broker("bob")) == 0 and is_denied_everywhere("alice")
+        replace_file(node, b"{}", cause)
+        loads = node.log().count("groups loaded")
+        craft(node, "acl", "remove", "deny", BANNED, "all", "topic", "*")
+        wait_for(lambda: node.log().count("groups loaded") == loads + ROLES, 30, "the same file")
+        assert "groups file" not in craft(node, "doctor")
+        craft(node, "may-stop", "1", "--accept-outage")
+
+
+@case
+def a_deny_of_an_unknown_group_is_reported_and_blocks_nothing() -> None:
+    with with_groups("unknown") as node:
+        add_topic(node)
+        node.allow("Group:absent", ("READ", "TOPIC", "t"))
+        assert "groups file" not in craft(node, "doctor")
+        node.deny("Group:typo", ("READ", "TOPIC", "t"))
+        replace_file(node, groups("bob").encode())
+        node.restart({})
+        assert (produce(node.broker("alice")), produce(node.broker("bob"))) == (0, DENIED)
+        assert "a DENY names Group:typo" in craft(node, "doctor", status=1)
+        craft(node, "may-stop", "1", "--accept-outage")
+
+
 @case
 def a_bad_file_keeps_the_last_good_one_and_stops_a_start() -> None:
     with with_groups("bad", "bob") as node:
         add_topic(node)
         replace_file(node, groups().encode()[:-5], "invalid JSON in line")
+        assert_refused(node, "invalid JSON")
         FILE.unlink()
         node.wait_for_line("No such file")
         assert (produce(node.broker("alice")), produce(node.broker("bob"))) == (0, DENIED)

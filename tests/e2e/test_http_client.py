@@ -15,10 +15,11 @@ import subprocess
 import threading
 from pathlib import Path
 
+import console_client
 from cli_lib import craft
 from guarded import MODULES, Guarded
 from issuer import ISSUER, KEYS, TRUSTED, Tokens, make_keys, openssl
-from lib import BIN, DIR, Skip, case, free_port, main
+from lib import BIN, DIR, Skip, case, free_port, main, wait_for
 from registry import Proxy
 
 MODULE = f"{MODULES}.oauthbearer.OAuthBearerLoginModule required"
@@ -228,6 +229,21 @@ def a_redirect_leads_to_no_other_protocol() -> None:
             issuer.location = location
             node.settings["sasl.oauthbearer.jwks.endpoint.url"] = issuer.url()
             assert reason in node.refuses()
+
+
+@case
+def the_doctor_warns_while_the_keys_cannot_be_read() -> None:
+    def warns() -> bool:
+        return "cannot read the keys of the OAuth issuer" in console_client.craft(node, "doctor")
+    node, keys = broker("keys"), shutil.copy(KEYS, f"{KEYS}.copy")
+    node.settings |= {"sasl.oauthbearer.jwks.endpoint.url": f"file:{keys}",
+                      "sasl.oauthbearer.jwks.endpoint.refresh.ms": 100}
+    with node:
+        assert not warns()
+        os.remove(keys)
+        wait_for(warns, 60, "the warning")
+        shutil.copy(KEYS, keys)
+        wait_for(lambda: not warns(), 60, "its end")
 
 
 for inherited in [name for name in os.environ if name.lower().endswith("_proxy")]:

@@ -2,22 +2,27 @@
 """PLAIN passwords that are checked against a real LDAP server."""
 from __future__ import annotations
 
+import base64
+import json
 import os
 import select
+import shutil
 import signal
 import socket
 import ssl
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from http import HTTPStatus
+from pathlib import Path
 from unittest.mock import patch
 
 from confluent_kafka.admin import AdminClient
 from console_client import Browser, craft, with_pages
 from guarded import Guarded, password_of
-from lib import DIR, Error, case, free_port, main, wait_for
-from slapd import Slapd
+from lib import DIR, Error, case, free_port, main, metric, wait_for
+from old_site import STORE_PASSWORD, make_stores
+from slapd import Slapd, export_groups
 from wire import Connection
 
 ACCEPTED, REFUSED, CLOSED = 0, Error.SASL_AUTHENTICATION_FAILED, -1
@@ -53,6 +58,13 @@ def result(connection: Connection) -> int:
 
 def authenticate(node: Guarded, user: str, password: str | None = None) -> int:
     return result(begin(node.port, user, password))
+
+
+def failures(node: Guarded, listener: str = "CLIENT") -> tuple[float, ...]:
+    """The refused authentications, and those that LDAP has not decided."""
+    return tuple(metric(node, name, listener=listener) for name in (
+        "kafka_server_socket_server_metrics_failed_authentication_total",
+        "craft_ldap_unavailable_total"))
 
 
 def alter(node: Guarded, name: str, value: str) -> int:
@@ -119,9 +131,12 @@ def a_directory_that_hangs_or_is_down_delays_nobody_else() -> None:
         assert {browser.result() for browser in browsers} == {HTTPStatus.SERVICE_UNAVAILABLE}
 
         node.restart({})
-        assert authenticate(node, "billing") == CLOSED
+        assert authenticate(node, "billing") == CLOSED and failures(node) == (0, 1)
+        assert f"LDAP is unavailable: {slapd.url}" in craft(node, "doctor", status=1)
         slapd.start()
-        assert authenticate(node, "billing") == ACCEPTED
+        assert authenticate(node, "billing") == ACCEPTED and failures(node) == (0, 1)
+        assert authenticate(node, "billing", "wrong") == REFUSED and failures(node) == (1, 1)
+        assert "LDAP" not in craft(node, "doctor")
 
 
 @case
@@ -184,6 +199,65 @@ def the_console_admits_the_same_users_until_they_must_authenticate_again() -> No
             connection.call("SaslHandshake", 1, Mechanism="PLAIN")
             connection.send("SaslAuthenticate", 2, AuthBytes=b"\0reports\0wrong")
             assert result(connection) == REFUSED
+
+
+@case
+def refused_handshakes_count_as_failed_authentications() -> None:
+    make_stores(stores := f"{DIR}/stores")
+    node, port = with_pages("handshakes"), free_port()
+    node.settings["listeners"] += f",MUTUAL://127.0.0.1:{port}"
+    node.settings["listener.security.protocol.map"] += ",MUTUAL:SSL"
+    node.settings |= {"ssl.keystore.location": f"{stores}/node.p12", "ssl.keystore.type": "PKCS12",
+                      "ssl.keystore.password": STORE_PASSWORD, "ssl.client.auth": "required",
+                      "ssl.truststore.location": f"{stores}/ca.pem", "ssl.truststore.type": "PEM"}
+    with node:
+        socket.create_connection(("127.0.0.1", port)).close()  # as a load balancer's probe does
+        for name in "node", "other":
+            context = ssl.create_default_context(cafile=f"{stores}/ca.pem")
+            context.load_cert_chain(f"{stores}/{name}.pem", f"{stores}/{name}.key")
+            with suppress(OSError), context.wrap_socket(
+                    socket.create_connection(("127.0.0.1", port), 60),
+                    server_hostname="127.0.0.1") as connection:
+                connection.sendall(b"\xff" * 8)  # a bad request is no failed authentication
+                connection.recv(1)
+        node.wait_for_line("certificate is refused")
+        wait_for(lambda: failures(node, "MUTUAL")[0], 30, "the count")
+        assert failures(node, "MUTUAL") == (1, 0)
+
+
+@case
+def the_manuals_script_exports_all_groups_or_leaves_the_file() -> None:
+    def group(name: str, *members: str) -> str:
+        lines = [("dn", f"cn={name},o=site"), ("cn", name), ("objectClass", "groupOfNames"),
+                 *(("member", f"{member},o=site") for member in members)]
+        return "".join(f"{key}:: {base64.b64encode(value.encode()).decode()}\n"
+                       for key, value in lines)
+    long_name = "Süd " + "x" * 80
+    entries = [group(long_name, "UID=JDoe", "cn=inner"), group("gone", "uid=deleted"),
+               group("inner", "uid=reports", f"cn={long_name}"),
+               *(group(f"team-{number}", "uid=reports") for number in range(500))]
+    slapd = Slapd(f"{DIR}/export", ["reports", "JDoe"], entries)
+    shutil.copy(f"{slapd.dir}/ca.pem", f"{slapd.dir}/ldap-ca.pem")
+    exported = Path(slapd.dir, "groups.json")
+
+    def export(password: str = password_of("reports"), people: str = "o=site") -> str:
+        run = export_groups(slapd.dir, password, URL=slapd.url, READER="uid=reports,o=site",
+                            PEOPLE=people, GROUPS="o=site")
+        assert (run.returncode == 0) == exported.exists(), run.stderr
+        return run.stderr
+    assert "Can't contact" in export()
+    with slapd:
+        assert "Size limit exceeded" in export()
+    with open(slapd.config, "a", encoding="utf-8") as config:
+        config.write("sizelimit size.prtotal=unlimited\n")
+    with slapd:
+        assert "Invalid credentials" in export("wrong")
+        assert "no group has a member" in export(people="cn=gone,o=site")
+        assert export() == ""
+    both = ["User:jdoe", "User:reports"]
+    assert json.loads(exported.read_text()) == {
+        long_name: both, "inner": both, "gone": [],
+        **{f"team-{number}": ["User:reports"] for number in range(500)}}
 
 
 main(own_clusters=True)

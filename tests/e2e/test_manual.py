@@ -39,6 +39,8 @@ NOT_RUN = [
     ("mirroring#A drill", 7, "starts clusters of its own: the_mirroring_drill"),
     ("mirroring#Moving teams one at a time", 4, "starts clusters of its own: the_move_by_teams"),
     ("security#LDAP", 1, "needs an LDAP server: test_ldap.py has such settings"),
+    ("security#Active Directory", 1, "needs a domain controller: make test-active-directory"),
+    ("security#Exporting groups", 1, "needs a directory: test_ldap.py, active_directory.py"),
     ("security#Groups in ACLs", 1, "a file's contents: test_acl_groups.py has such files"),
     ("security#OAuth", 2, "needs an issuer of tokens: logins.py has such settings"),
     ("security#SCRAM between controllers", 1,

@@ -13,6 +13,7 @@
 #include "daemon/settings/limits.h"
 #include "metadata/settings/addresses.h"
 #include "metadata/settings/settings.h"
+#include "proto/kafka/diagnosis.h"
 
 enum {
     CLIENT_POOL_BYTES = 512 << 20,   /* five full batches from each of a hundred busy producers */
@@ -37,7 +38,10 @@ enum err daemon_front_init(struct daemon_front *front, const struct daemon_front
                                                 .settings = settings,
                                                 .authorizer = front->door.guard.authorizer,
                                                 .reloaded = options->acl_groups_reloaded,
-                                                .arg = server.arg};
+                                                .state = options->acl_groups,
+                                                .arg = server.arg,
+                                                .role =
+                                                    door.on_controller ? "controller" : "broker"};
     TRY(daemon_groups_file_new(&groups, &front->groups_file, why));
 
     ASSERT(server.api_count <= WIRE_API_SLOTS);
@@ -115,4 +119,23 @@ enum err daemon_front_listen(struct daemon_front *front, const struct settings *
         net_listener_open(front->listeners[i]);
     }
     return ERR_NONE;
+}
+
+int daemon_front_conditions(const struct daemon_front *front,
+                            struct wire_condition out[DAEMON_FRONT_CONDITIONS_MAX])
+{
+    struct daemon_logins_failures failures = daemon_logins_failures(front->logins);
+    const struct wire_condition all[DAEMON_FRONT_CONDITIONS_MAX] = {
+        {WIRE_CONDITION_CERTIFICATE_FILES, 0, daemon_secure_refusal(front->secure)},
+        {WIRE_CONDITION_GROUPS_FILE, 0, daemon_groups_file_refusal(front->groups_file)},
+        {WIRE_CONDITION_UNKNOWN_GROUP, 0, daemon_groups_file_unknown_group(front->groups_file)},
+        {WIRE_CONDITION_LDAP, 0, failures.ldap},
+        {WIRE_CONDITION_ISSUER_KEYS, 0, failures.issuer}};
+    int count = 0;
+    for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+        if (all[i].detail.len > 0) {
+            out[count++] = all[i];
+        }
+    }
+    return count;
 }

@@ -23,6 +23,7 @@ struct daemon_front_options {
     struct daemon_door_options door;
     const struct metadata_image *(*users)(void *arg); /* `image` of struct daemon_logins_options */
     net_fn *acl_groups_reloaded;                      /* may be NULL */
+    struct daemon_groups_state acl_groups;
 };
 
 /* Embedded in its owner. */
@@ -55,6 +56,13 @@ enum err daemon_front_bind(struct daemon_front *front, const struct settings *se
 enum err daemon_front_listen(struct daemon_front *front, const struct settings *settings,
                              struct metadata_listener *listeners, int count,
                              struct buf *why) MUST_USE;
+
+enum { DAEMON_FRONT_CONDITIONS_MAX = 5 };
+
+/* Lists what is wrong with its security files and services (proto/kafka/diagnosis.h), and returns
+ * the count. The details are borrowed until the loop turns. */
+int daemon_front_conditions(const struct daemon_front *front,
+                            struct wire_condition out[DAEMON_FRONT_CONDITIONS_MAX]);
 
 /* A row without a max_version is served up to the newest version of its schema. */
 static inline int16_t daemon_api_max_version(const struct net_api *api)

@@ -10,23 +10,29 @@
 
 enum {
     CHECK_MS = 1000,
-    REMIND_MS = 60 * 1000,     /* of a file that stays invalid */
-    FILE_BYTES_MAX = 16 << 20, /* about half a million memberships */
+    REMIND_MS = 60 * 1000,               /* of a file that stays refused */
+    FILE_BYTES_MAX = 16 << 20,           /* about half a million memberships */
+    COPY_BYTES_MAX = 2 * FILE_BYTES_MAX, /* a text may grow as it becomes UTF-8 */
 };
 
 struct daemon_groups_file {
     struct daemon_groups_file_options options;
-    char *path;
+    struct arena arena;
+    const char *path;
+    const char *copy_path; /* NULL: no copy is kept */
     struct net_timer timer;
     struct net_work_queue *queue;
     int64_t remind_at_ms;
+    struct buf refusal; /* empty: the file is in use, or waits for the ACLs */
     bool is_closing;
 
     /* The thread owns these during a check. */
     struct stat seen;          /* of the file that was parsed last; zeroed: none could be read */
     bool has_changed;          /* `seen`, by this check */
-    struct acl_groups *groups; /* NULL: there are no new ones */
+    struct buf text;           /* of that file, until it is copied */
+    struct acl_groups *groups; /* of that file; NULL: it is invalid, or in use */
     struct buf problem;        /* empty: the file is valid */
+    bool needs_copy;           /* `text` is in use */
 };
 
 static bool is_same_version(const struct stat *a, const struct stat *b)
@@ -48,22 +54,46 @@ static const char *read_text(const char *path, const struct stat *status, struct
     return e == ERR_NONE ? NULL : strerror(errno);
 }
 
+/* Stores the accepted text. A timer may export the same groups every minute, which costs no sync.
+ */
+static void write_copy(struct daemon_groups_file *file)
+{
+    const struct store_fs *fs = store_fs_posix();
+    struct slice text = buf_slice(&file->text);
+    struct buf old = {0};
+    if ((store_fs_read_file(fs, file->copy_path, text.len, &old) != ERR_NONE ||
+         !slice_eq(buf_slice(&old), text)) &&
+        store_fs_write_file(fs, file->copy_path, text, true) != ERR_NONE) {
+        log_warn(file->options.log, "acl", "groups cannot be stored for the next start",
+                 "file=%s reason=\"%s\"", file->copy_path, strerror(errno));
+    }
+    buf_fini(&old);
+    buf_fini(&file->text);
+    file->needs_copy = false;
+}
+
+/* Parses the file if it has changed. It runs on the thread, except at the start. */
 static void check(void *arg)
 {
     struct daemon_groups_file *file = arg;
+    if (file->needs_copy) {
+        write_copy(file);
+    }
     struct stat status;
     bool exists = stat(file->path, &status) == 0;
     if (!exists || !is_same_version(&status, &file->seen)) {
-        struct buf text = {0};
-        const char *failure = exists ? read_text(file->path, &status, &text) : strerror(errno);
+        buf_reset(&file->text);
+        const char *failure =
+            exists ? read_text(file->path, &status, &file->text) : strerror(errno);
         buf_reset(&file->problem);
+        acl_groups_free(file->groups);
+        file->groups = NULL;
         if (failure == NULL) {
-            (void)!acl_groups_parse(buf_slice(&text), &file->groups, &file->problem);
+            (void)!acl_groups_parse(buf_slice(&file->text), &file->groups, &file->problem);
         } else {
             buf_put_str(&file->problem, failure);
             status = (struct stat){0}; /* the next check tries again */
         }
-        buf_fini(&text);
     }
     file->has_changed = !is_same_version(&status, &file->seen);
     file->seen = status;
@@ -73,9 +103,33 @@ static void apply(struct daemon_groups_file *file)
 {
     acl_authorizer_take_groups(file->options.authorizer, file->groups);
     file->groups = NULL;
+    file->needs_copy = file->copy_path != NULL;
     log_info(file->options.log, "acl", "groups loaded", "file=%s", file->path);
 }
 
+static const struct metadata_image *acls_of(const struct daemon_groups_file *file)
+{
+    return file->options.state.acls == NULL ? NULL : file->options.state.acls(file->options.arg);
+}
+
+/* Decides whether the parsed groups may replace the present ones, and words a refusal. */
+static bool accepts(struct daemon_groups_file *file)
+{
+    const struct acl_groups *present = acl_authorizer_groups(file->options.authorizer);
+    const struct metadata_image *image = acls_of(file);
+    if (image == NULL) {
+        return acl_groups_are_all_in(present, file->groups);
+    }
+    struct slice lost = acl_groups_lacked_by_deny(file->groups, present, image);
+    if (!slice_is_null(lost)) {
+        buf_printf(&file->refusal,
+                   "it leaves out %.*s, which a DENY names; an empty list empties a group",
+                   SLICE_ARG(lost));
+    }
+    return slice_is_null(lost);
+}
+
+/* A refused file is judged at every check, as the DENY may have been removed. */
 static void on_checked(void *arg)
 {
     struct daemon_groups_file *file = arg;
@@ -83,23 +137,66 @@ static void on_checked(void *arg)
     if (file->is_closing) {
         return;
     }
-    if (file->groups != NULL) {
+    bool is_news = file->has_changed || file->refusal.len == 0;
+    buf_reset(&file->refusal);
+    buf_put_slice(&file->refusal, buf_slice(&file->problem));
+    if (file->groups != NULL && accepts(file)) {
         apply(file);
         if (file->options.reloaded != NULL) {
             file->options.reloaded(file->options.arg);
         }
-    } else if (file->problem.len > 0 && (file->has_changed || now_ms >= file->remind_at_ms)) {
+    } else if (file->refusal.len > 0 && (is_news || now_ms >= file->remind_at_ms)) {
         file->remind_at_ms = now_ms + REMIND_MS;
         log_error(file->options.log, "acl", "groups cannot be reloaded: the present ones stay",
-                  "file=%s reason=\"%.*s\"", file->path, SLICE_ARG(buf_slice(&file->problem)));
+                  "file=%s reason=\"%.*s\"", file->path, SLICE_ARG(buf_slice(&file->refusal)));
     }
-    net_timer_set(&file->timer, CHECK_MS);
+    net_timer_set(&file->timer, file->needs_copy ? 0 : CHECK_MS);
 }
 
 static void on_timer(void *arg)
 {
     struct daemon_groups_file *file = arg;
     net_work_on(file->queue, check, on_checked, file);
+}
+
+/* Adds the DENYs of the groups that the file has lost since the last run. False: there are none. */
+static bool keep_denies(struct daemon_groups_file *file)
+{
+    struct buf text = {0};
+    struct buf why = {0};
+    struct acl_groups *old = NULL;
+    enum err e = store_fs_read_file(store_fs_posix(), file->copy_path, COPY_BYTES_MAX, &text);
+    e = e != ERR_NONE ? e : acl_groups_parse(buf_slice(&text), &old, &why);
+    if (e != ERR_NONE && e != ERR_NOT_FOUND) {
+        log_warn(file->options.log, "acl", "the groups of the last run cannot be read",
+                 "file=%s error=%s", file->copy_path, err_name(e));
+    }
+    bool has_lost = old != NULL && !acl_groups_are_all_in(old, file->groups);
+    if (has_lost) {
+        acl_groups_keep_denies(file->groups, old);
+    }
+    acl_groups_free(old);
+    buf_fini(&text);
+    buf_fini(&why);
+    return has_lost;
+}
+
+static void start(struct daemon_groups_file *file)
+{
+    const struct daemon_groups_file_options *options = &file->options;
+    if (options->state.dir != NULL) {
+        file->copy_path =
+            arena_printf(&file->arena, "%s/%s-groups.json", options->state.dir, options->role);
+    }
+    if (file->copy_path != NULL && keep_denies(file)) {
+        acl_authorizer_take_groups(options->authorizer, file->groups);
+        file->groups = NULL;
+        file->seen = (struct stat){0}; /* the next check judges the file as a reload */
+    } else {
+        apply(file);
+    }
+    file->queue = net_work_queue_new(options->loop, "groups-file", 1);
+    net_timer_set(&file->timer, CHECK_MS);
 }
 
 enum err daemon_groups_file_new(const struct daemon_groups_file_options *options,
@@ -116,7 +213,7 @@ enum err daemon_groups_file_new(const struct daemon_groups_file_options *options
     }
     struct daemon_groups_file *file = MEM_NEW(struct daemon_groups_file);
     file->options = *options;
-    file->path = mem_strdup(path);
+    file->path = arena_str(&file->arena, slice_str(path));
     net_timer_init(&file->timer, options->loop, on_timer, file);
     check(file);
     if (file->groups == NULL) {
@@ -125,11 +222,22 @@ enum err daemon_groups_file_new(const struct daemon_groups_file_options *options
         daemon_groups_file_free(file);
         return ERR_CONFIG;
     }
-    apply(file);
-    file->queue = net_work_queue_new(options->loop, "groups-file", 1);
-    net_timer_set(&file->timer, CHECK_MS);
+    start(file);
     *out = file;
     return ERR_NONE;
+}
+
+struct slice daemon_groups_file_refusal(const struct daemon_groups_file *file)
+{
+    return file == NULL ? SLICE_NULL : buf_slice(&file->refusal);
+}
+
+struct slice daemon_groups_file_unknown_group(const struct daemon_groups_file *file)
+{
+    const struct metadata_image *image = file == NULL ? NULL : acls_of(file);
+    return image == NULL ? SLICE_NULL
+                         : acl_groups_lacked_by_deny(
+                               acl_authorizer_groups(file->options.authorizer), NULL, image);
 }
 
 void daemon_groups_file_free(struct daemon_groups_file *file)
@@ -142,6 +250,8 @@ void daemon_groups_file_free(struct daemon_groups_file *file)
     net_timer_stop(&file->timer);
     acl_groups_free(file->groups);
     buf_fini(&file->problem);
-    mem_free(file->path);
+    buf_fini(&file->refusal);
+    buf_fini(&file->text);
+    arena_fini(&file->arena);
     mem_free(file);
 }

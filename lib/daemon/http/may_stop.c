@@ -2,6 +2,7 @@
 #include "daemon/http/may_stop.h"
 
 #include "base/mem.h"
+#include "daemon/front/groups_file.h"
 #include "daemon/front/secure.h"
 #include "metadata/settings/rows.h"
 #include "net/http/http_request.h"
@@ -105,6 +106,10 @@ void daemon_may_stop_handle(struct daemon_may_stop *route, struct net_http_reque
         return;
     }
     /* A controller's survey covers only the quorum. */
+    if (daemon_groups_file_refusal(route->groups_file).len > 0) {
+        respond(req, NET_HTTP_UNAVAILABLE, HEALTH_REFUSED_GROUPS);
+        return;
+    }
     if (!asked.stop.accepts_outage && daemon_secure_refusal(route->secure).len > 0) {
         respond(req, NET_HTTP_UNAVAILABLE, HEALTH_REFUSED_FILES);
         return;

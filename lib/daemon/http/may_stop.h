@@ -11,12 +11,14 @@
 
 #include "health/survey/monitor.h"
 
+struct daemon_groups_file;
 struct daemon_secure;
 
 struct daemon_may_stop {
     struct net_loop *loop;
     struct health_monitor *monitor; /* freeing it responds to the requests that wait */
     const struct daemon_secure *secure;
+    const struct daemon_groups_file *groups_file; /* may be NULL */
     bool has_authorizer;
     int32_t node_id;
     struct list questions; /* oldest first; the owner initializes it */

@@ -250,6 +250,7 @@ enum err daemon_pages_new(const struct daemon_pages_options *options, struct dae
         (struct daemon_may_stop){.loop = options->loop,
                                  .monitor = options->source.monitor,
                                  .secure = options->secure,
+                                 .groups_file = options->groups_file,
                                  .has_authorizer = authorizer != NULL && authorizer[0] != '\0',
                                  .node_id = options->node_id};
     list_init(&pages->may_stop.questions);

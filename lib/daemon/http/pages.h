@@ -8,6 +8,7 @@
 #include "base/metrics.h"
 #include "net/net.h"
 
+struct daemon_groups_file;
 struct daemon_pages;
 struct daemon_secure;
 struct health_monitor;
@@ -34,7 +35,8 @@ struct daemon_pages_options {
     struct net_loop *loop;
     const struct log *log;
     const struct settings *settings;
-    struct daemon_secure *secure; /* outlives the pages */
+    struct daemon_secure *secure;                 /* outlives the pages */
+    const struct daemon_groups_file *groups_file; /* likewise; may be NULL */
     int32_t node_id;
     struct daemon_pages_source source;
 };

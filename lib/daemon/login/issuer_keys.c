@@ -37,6 +37,7 @@ struct issuer_keys {
     struct bearer_keys *now;
     struct reading *reading; /* under way, or NULL */
     int failures;            /* in a row */
+    struct buf failure;      /* the last of them */
     struct net_timer next;
     struct missed missed[MISSED];
     int next_missed;
@@ -96,6 +97,7 @@ static void on_read(void *arg)
         return;
     }
     keys->reading = NULL;
+    buf_reset(&keys->failure);
     if (r->found != NULL) {
         bearer_keys_free(keys->now);
         keys->now = r->found;
@@ -109,6 +111,7 @@ static void on_read(void *arg)
                "reason=\"%.*s\"", SLICE_ARG(buf_slice(&r->why)));
         net_timer_set(&keys->next, retry_ms(keys));
         keys->failures++;
+        buf_put_slice(&keys->failure, buf_slice(&r->why));
     }
     reading_free(r);
 }
@@ -163,6 +166,11 @@ const struct bearer_keys *issuer_keys_now(const struct issuer_keys *keys)
     return keys->now;
 }
 
+struct slice issuer_keys_failure(const struct issuer_keys *keys)
+{
+    return buf_slice(&keys->failure);
+}
+
 /* ---- life ---- */
 
 static enum err read_now(struct issuer_keys *keys, struct buf *why)
@@ -215,6 +223,7 @@ void issuer_keys_free(struct issuer_keys *keys)
         keys->reading->keys = NULL; /* frees itself when it is done */
     }
     bearer_keys_free(keys->now);
+    buf_fini(&keys->failure);
     mem_free(keys->url);
     issuer_tls_free(keys->tls);
     mem_free(keys);

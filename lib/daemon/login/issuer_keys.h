@@ -40,6 +40,9 @@ void issuer_keys_set_tls(struct issuer_keys *keys, char *const *tls);
 /* Borrowed until the loop turns. NULL: they are not there yet. */
 const struct bearer_keys *issuer_keys_now(const struct issuer_keys *keys);
 
+/* Returns why the last reading has failed, or an empty slice. Borrowed likewise. */
+struct slice issuer_keys_failure(const struct issuer_keys *keys);
+
 /* A token names a key that is not among them. */
 void issuer_keys_miss(struct issuer_keys *keys, struct slice id);
 

@@ -15,6 +15,7 @@ enum {
     CACHE_MS = 60 * 1000,
     PASSWORD_BYTES_MAX = 1024, /* Active Directory allows 256 characters */
     LOG_INTERVAL_MS = 10 * 1000,
+    FAILURE_LASTS_MS = 60 * 1000, /* clients that wait for the directory retry sooner */
 };
 
 struct login_ldap {
@@ -28,6 +29,8 @@ struct login_ldap {
     struct list cached; /* oldest first */
     size_t pending_count;
     int64_t quiet_until_ms;
+    struct buf failure; /* of the latest bind; empty: a server has decided it */
+    int64_t failed_ms;
     bool is_closing;
 };
 
@@ -101,7 +104,10 @@ static void on_bound(void *arg)
             sasl_check_complete(check, bind->result, buf_slice(&bind->cause));
         }
     }
+    buf_reset(&ldap->failure);
     if (bind->result == ERR_BUSY) {
+        buf_put_slice(&ldap->failure, buf_slice(&bind->cause));
+        ldap->failed_ms = net_now_ms(ldap->loop);
         log_unavailable(ldap, buf_slice(&bind->cause));
         forget(bind);
     } else {
@@ -171,6 +177,12 @@ void login_ldap_check(struct login_ldap *ldap, struct sasl_check *check)
     }
 }
 
+struct slice login_ldap_failure(const struct login_ldap *ldap)
+{
+    bool is_recent = net_now_ms(ldap->loop) - ldap->failed_ms < FAILURE_LASTS_MS;
+    return is_recent ? buf_slice(&ldap->failure) : SLICE_NULL;
+}
+
 enum err login_ldap_new(const struct login_place *at, struct net_loop *loop, const struct log *log,
                         struct login_ldap **out, struct buf *why)
 {
@@ -212,6 +224,7 @@ void login_ldap_free(struct login_ldap *ldap)
     net_work_queue_free(ldap->queue);
     evict(ldap, INT64_MAX);
     map_fini(&ldap->binds);
+    buf_fini(&ldap->failure);
     acl_authorizer_free(ldap->super_users);
     sasl_ldap_free(ldap->client);
     mem_free(ldap);

@@ -23,4 +23,8 @@ void login_ldap_free(struct login_ldap *ldap);
 /* Refuses a super user, since anyone who can create an account in the directory could become it. */
 void login_ldap_check(struct login_ldap *ldap, struct sasl_check *check);
 
+/* Returns why no server has decided the latest bind, if that was within a minute; else an empty
+ * slice. Borrowed until the loop turns. */
+struct slice login_ldap_failure(const struct login_ldap *ldap);
+
 #endif

@@ -6,6 +6,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/system.h"
+#include "daemon/login/issuer_keys.h"
 #include "daemon/login/login_issuer.h"
 #include "daemon/login/login_kerberos.h"
 #include "daemon/login/login_ldap.h"
@@ -315,6 +316,22 @@ void daemon_logins_release(struct daemon_logins *logins, const char *listener)
     if (l != NULL) {
         l->is_released = true;
     }
+}
+
+struct daemon_logins_failures daemon_logins_failures(const struct daemon_logins *logins)
+{
+    struct daemon_logins_failures all = {0};
+    LIST_EACH(node, &logins->listeners)
+    {
+        const struct listener_login *l = LIST_ENTRY(node, struct listener_login, link);
+        if (!l->is_released && l->ldap != NULL && all.ldap.len == 0) {
+            all.ldap = login_ldap_failure(l->ldap);
+        }
+        if (!l->is_released && l->issuer.keys != NULL && all.issuer.len == 0) {
+            all.issuer = issuer_keys_failure(l->issuer.keys);
+        }
+    }
+    return all;
 }
 
 enum err daemon_logins_try(const struct settings *settings, const char *listener, struct buf *why)

@@ -52,6 +52,13 @@ void daemon_logins_release(struct daemon_logins *logins, const char *listener);
 enum err daemon_logins_try(const struct settings *settings, const char *listener,
                            struct buf *why) MUST_USE;
 
+/* Why a service that some listener relies on fails now; empty if it does not. */
+struct daemon_logins_failures {
+    struct slice ldap;
+    struct slice issuer;
+};
+struct daemon_logins_failures daemon_logins_failures(const struct daemon_logins *logins);
+
 /* Other settings count from now on, for connections that are open, too. What is wrong is told and
  * changes nothing. */
 void daemon_logins_renew(struct daemon_logins *logins, const struct settings *settings);

@@ -2,6 +2,7 @@
  * up.
  */
 #include "daemon/metrics/metrics.h"
+#include "net/server/failures.h"
 #include "net/loop/stalls.h"
 
 enum { NETWORK_IDLE, HANDLERS_IDLE };
@@ -69,7 +70,7 @@ void daemon_metrics_loop(struct daemon_metrics *m, struct metrics_page *page)
 
 /* ---- connections ---- */
 
-enum { OPEN, OPENED_RATE, CLOSED_RATE, OPENED };
+enum { OPEN, OPENED_RATE, CLOSED_RATE, OPENED, REFUSED, UNAVAILABLE };
 
 static const struct metric connections[] = {
     [OPEN] = {"kafka_server_socket_server_metrics_connection_count", METRIC_GAUGE,
@@ -80,6 +81,10 @@ static const struct metric connections[] = {
                      "Connections closed per second."},
     [OPENED] = {"kafka_server_socket_server_metrics_connection_creation_total", METRIC_COUNTER,
                 "Connections opened since the start."},
+    [REFUSED] = {"kafka_server_socket_server_metrics_failed_authentication_total", METRIC_COUNTER,
+                 "Authentications that TLS or SASL has refused."},
+    [UNAVAILABLE] = {"craft_ldap_unavailable_total", METRIC_COUNTER,
+                     "Authentications that failed because no LDAP server decided them."},
 };
 
 struct metrics_sheet *daemon_metrics_listeners(struct metrics_page *page)
@@ -97,6 +102,8 @@ void daemon_metrics_listener(struct metrics_sheet *sheet, const char *name,
     double *row = metrics_row(sheet);
     row[OPEN] = (double)stats.open;
     row[OPENED] = (double)stats.opened;
+    row[REFUSED] = (double)net_listener_failures(listener, NET_AUTH_REFUSED);
+    row[UNAVAILABLE] = (double)net_listener_failures(listener, NET_AUTH_UNAVAILABLE);
     row[OPENED_RATE] = metrics_rate(&rates->opened, now_ms, (double)stats.opened);
     row[CLOSED_RATE] = metrics_rate(&rates->closed, now_ms, (double)(stats.opened - stats.open));
 }

@@ -25,7 +25,7 @@ struct link {
     struct handoff *handoff;   /* NULL: the socket is here */
 };
 
-enum { CLIENT_FAILURE_MAX = 128 };
+enum { CLIENT_FAILURE_MAX = 320 }; /* an error of Kerberos names two principals */
 
 struct version_range {
     int16_t min;

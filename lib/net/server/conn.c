@@ -375,6 +375,9 @@ static void on_closed(struct stream *s, enum stream_end why, const char *reason)
 {
     struct net_conn *conn = conn_of(s);
     log_close(conn, why, reason);
+    if (why == STREAM_END_MALFORMED && conn->is_in_handshake) {
+        conn->branch->listener->failures[NET_AUTH_REFUSED]++;
+    }
     list_remove(&conn->link);
     conn->server->connections--;
     stream_linger(s);
@@ -403,8 +406,11 @@ static void on_secured(struct stream *s)
                     "no rule of ssl.principal.mapping.rules fits the name in its certificate");
     } else if (name.len > PRINCIPAL_BYTES_MAX) {
         stream_fail(s, STREAM_END_MALFORMED, "the name in its certificate is too long");
-    } else if (strcmp((const char *)name.data, SECURITY_ANONYMOUS) != 0) {
-        conn_of(s)->principal = mem_strdup((const char *)name.data); /* no request has come yet */
+    } else {
+        conn_of(s)->is_in_handshake = false;
+        if (strcmp((const char *)name.data, SECURITY_ANONYMOUS) != 0) {
+            conn_of(s)->principal = mem_strdup((const char *)name.data); /* no request has come */
+        }
     }
     buf_fini(&name);
 }
@@ -439,6 +445,7 @@ void conn_open(struct listener_branch *branch, int fd, const struct address *pee
     conn->authenticated = !has_sasl;
     login_begin(conn);
     if (branch->listener->options.tls != NULL) {
+        conn->is_in_handshake = true;
         stream_secure(&conn->stream, branch->listener->options.tls, NULL);
     }
 }

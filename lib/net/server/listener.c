@@ -22,6 +22,11 @@ struct net_listener_stats net_listener_stats(struct net_listener *listener)
     return stats;
 }
 
+int64_t net_listener_failures(const struct net_listener *listener, enum net_auth_failure kind)
+{
+    return listener->failures[kind];
+}
+
 /* ---- binding ---- */
 
 static void fill_branches(struct net_listener *listener)

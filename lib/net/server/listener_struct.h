@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 
+#include "net/server/failures.h"
 #include "net/server/held.h"
 #include "net/server/registry.h"
 #include "net/stream/stream_struct.h"
@@ -39,6 +40,7 @@ struct net_listener {
     int branch_count;
     int client_branches;
     int next_branch;
+    _Atomic int64_t failures[NET_AUTH_FAILURES];
 
     struct registry *registry; /* the server's; under its lock: */
     struct list link;          /* in registry->listeners */

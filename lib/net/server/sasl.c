@@ -87,6 +87,7 @@ static void refuse(struct conn_login *login, struct net_request *req, const void
 {
     log_info(req->server->options.log, "net", "login refused", "listener=%s peer=%s reason=\"%s\"",
              net_conn_listener(req->conn), net_conn_peer(req->conn), cause);
+    req->conn->branch->listener->failures[NET_AUTH_REFUSED]++;
     login->refused = req;
     login->refusal = refusal;
     net_request_on_close(req, on_gone, login);
@@ -183,6 +184,7 @@ static void on_checked(void *arg, enum err result)
     struct sasl_gate_answer answer = sasl_gate_take_back(
         &login->gate, check.server, result == ERR_NONE ? SASL_DONE : SASL_REFUSED, moment(login));
     if (result == ERR_BUSY) {
+        login->conn->branch->listener->failures[NET_AUTH_UNAVAILABLE]++;
         net_request_close(check.req); /* Java clients would not retry after an error */
     } else {
         end_step(login, check.req, &answer, slice_str(""), check.send);

@@ -11,9 +11,9 @@ struct subject {
 static void subject_init(struct subject *who, const struct acl_rules *rules,
                          const struct acl_client *client)
 {
-    *who = (struct subject){.own = {client->principal, &who->everybody},
-                            .everybody = {slice_str(METADATA_ACL_EVERYBODY),
-                                          acl_groups_of(rules->groups, client->principal)},
+    *who = (struct subject){.own = {.principal = client->principal, .next = &who->everybody},
+                            .everybody = {.principal = slice_str(METADATA_ACL_EVERYBODY),
+                                          .next = acl_groups_of(rules->groups, client->principal)},
                             .from = metadata_ip_parse(client->host)};
 }
 
@@ -59,10 +59,10 @@ struct search {
     const struct metadata_stored_acl *allows;
 };
 
-static void search_principal(struct search *s, struct slice principal)
+static void search_principal(struct search *s, const struct acl_principals *who)
 {
     struct metadata_acl_cover it =
-        metadata_acls_covering(s->image, principal, s->question->type, s->question->name);
+        metadata_acls_covering(s->image, who->principal, s->question->type, s->question->name);
     const struct metadata_stored_acl *stored;
     while (s->denies == NULL && (stored = metadata_acl_cover_next(&it)) != NULL) {
         if (!is_of(&stored->acl, s->question->operation) ||
@@ -71,7 +71,7 @@ static void search_principal(struct search *s, struct slice principal)
         }
         if (stored->acl.permission == METADATA_PERMISSION_DENY) {
             s->denies = stored;
-        } else if (s->allows == NULL) {
+        } else if (s->allows == NULL && !who->only_denies) {
             s->allows = stored;
         }
     }
@@ -104,7 +104,7 @@ struct acl_answer acl_rules_decide(const struct acl_rules *rules,
     subject_init(&who, rules, client);
     struct search s = {.image = image, .question = question, .from = who.from};
     for (const struct acl_principals *at = &who.own; at != NULL; at = at->next) {
-        search_principal(&s, at->principal);
+        search_principal(&s, at);
     }
     if (s.denies != NULL) {
         return (struct acl_answer){false, ACL_DENIED, s.denies};
@@ -187,7 +187,7 @@ bool acl_rules_any(const struct acl_rules *rules, const struct metadata_image *i
     struct subject who;
     subject_init(&who, rules, client);
     for (const struct acl_principals *at = &who.own; at != NULL; at = at->next) {
-        if (some_allow(image, &who, at->principal, &question)) {
+        if (!at->only_denies && some_allow(image, &who, at->principal, &question)) {
             return true;
         }
     }

@@ -7,11 +7,18 @@
 #include "base/arena.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "metadata/security/acls.h"
 
 #define REFUSE(why, ...) (buf_printf(why, __VA_ARGS__), ERR_CONFIG)
 
+struct membership {
+    struct acl_principals groups; /* of the user; this one is the first */
+    struct slice user;
+};
+
 struct acl_groups {
-    struct map by_user; /* of struct acl_principals */
+    struct map by_user; /* of struct membership */
+    struct map names;   /* of struct slice, by the group's principal */
     struct arena arena;
 };
 
@@ -32,22 +39,93 @@ void acl_groups_free(struct acl_groups *groups)
 {
     if (groups != NULL) {
         map_fini(&groups->by_user);
+        map_fini(&groups->names);
         arena_fini(&groups->arena);
         mem_free(groups);
     }
 }
 
+static struct acl_principals *add(struct acl_groups *groups, struct slice group, struct slice user)
+{
+    struct membership *first = ARENA_NEW(&groups->arena, struct membership);
+    first->user = arena_dup(&groups->arena, user);
+    first->groups.principal = group;
+    first->groups.next = map_put(&groups->by_user, first->user, first);
+    return &first->groups;
+}
+
 void acl_groups_add(struct acl_groups *groups, struct slice group, struct slice user)
 {
-    struct acl_principals *first = ARENA_NEW(&groups->arena, struct acl_principals);
-    first->principal = group;
-    first->next = map_put(&groups->by_user, arena_dup(&groups->arena, user), first);
+    (void)add(groups, group, user);
 }
 
 const struct acl_principals *acl_groups_of(const struct acl_groups *groups, struct slice user)
 {
     return groups == NULL ? NULL : map_get(&groups->by_user, user);
 }
+
+/* ---- groups that a file leaves out ---- */
+
+static struct slice add_name(struct acl_groups *groups, struct slice group)
+{
+    struct slice *name = ARENA_NEW(&groups->arena, struct slice);
+    *name = arena_dup(&groups->arena, group);
+    map_put(&groups->names, *name, name);
+    return *name;
+}
+
+static bool has(const struct acl_groups *groups, struct slice group)
+{
+    return map_get(&groups->names, group) != NULL;
+}
+
+bool acl_groups_are_all_in(const struct acl_groups *groups, const struct acl_groups *next)
+{
+    size_t at = 0;
+    for (const struct slice *name; (name = map_next(&groups->names, &at)) != NULL;) {
+        if (!has(next, *name)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void acl_groups_keep_denies(struct acl_groups *groups, const struct acl_groups *old)
+{
+    size_t at = 0;
+    for (const struct membership *m; (m = map_next(&old->by_user, &at)) != NULL;) {
+        for (const struct acl_principals *of = &m->groups; of != NULL; of = of->next) {
+            if (!has(groups, of->principal)) {
+                add(groups, arena_dup(&groups->arena, of->principal), m->user)->only_denies = true;
+            }
+        }
+    }
+    at = 0;
+    for (const struct slice *name; (name = map_next(&old->names, &at)) != NULL;) {
+        if (!has(groups, *name)) {
+            (void)add_name(groups, *name);
+        }
+    }
+}
+
+struct slice acl_groups_lacked_by_deny(const struct acl_groups *groups,
+                                       const struct acl_groups *among,
+                                       const struct metadata_image *image)
+{
+    struct metadata_iter it = metadata_acls_of(image, slice_str(ACL_GROUP_PREFIX));
+    const struct metadata_stored_acl *stored;
+    while ((stored = metadata_acl_next(&it)) != NULL &&
+           !slice_is_null(acl_principal_name(stored->acl.principal, ACL_GROUP_PREFIX))) {
+        struct slice group = stored->acl.principal;
+        if (stored->acl.permission == METADATA_PERMISSION_DENY && !has(groups, group) &&
+            (among == NULL || has(among, group))) {
+            return group;
+        }
+    }
+    return SLICE_NULL;
+}
+
+/* ---- the text ---- */
 
 /* Other names are mistakes that would silently match nobody, and so disable a DENY. */
 static bool is_exact_name(struct slice name)
@@ -67,7 +145,8 @@ static enum err read_group(struct acl_groups *groups, const char *name, const js
     if (!json_is_array(members)) {
         return REFUSE(why, "group '%s': its members are not a list", name);
     }
-    struct slice group = slice_str(arena_printf(&groups->arena, ACL_GROUP_PREFIX "%s", name));
+    struct slice group =
+        add_name(groups, slice_str(arena_printf(&groups->arena, ACL_GROUP_PREFIX "%s", name)));
     for (size_t i = 0; i < json_array_size(members); i++) {
         struct slice user = slice_str(json_string_value(json_array_get(members, i)));
         if (!is_exact_name(acl_principal_name(user, ACL_USER_PREFIX))) {

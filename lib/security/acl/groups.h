@@ -38,15 +38,31 @@ enum err acl_groups_parse(struct slice text, struct acl_groups **out, struct buf
 struct acl_principals {
     struct slice principal;
     const struct acl_principals *next;
+    bool only_denies; /* its ALLOWs do not count */
 };
 
 /* The groups of a user; NULL if it has none, or `groups` is NULL. */
 const struct acl_principals *acl_groups_of(const struct acl_groups *groups, struct slice user);
 
+/* ---- groups that a file leaves out; an empty group is not left out ---- */
+
+/* Does `next` have every group of `groups`? */
+bool acl_groups_are_all_in(const struct acl_groups *groups, const struct acl_groups *next);
+
+/* Adds those groups of `old` that `groups` lacks. Only their DENYs count. */
+void acl_groups_keep_denies(struct acl_groups *groups, const struct acl_groups *old);
+
+struct metadata_image;
+
+/* Returns the principal of the first group that a DENY names and `groups` lacks, or a null slice.
+ * Unless `among` is NULL, only its groups count. The image owns the result. */
+struct slice acl_groups_lacked_by_deny(const struct acl_groups *groups,
+                                       const struct acl_groups *among,
+                                       const struct metadata_image *image);
+
 /* ---- the groups of an authorizer (authorizer.c) ---- */
 
 struct acl_authorizer;
-struct metadata_image;
 
 /* Replaces them, and forgets all cached decisions. */
 void acl_authorizer_take_groups(struct acl_authorizer *authorizer, struct acl_groups *groups);

@@ -138,6 +138,14 @@ static enum sasl_status prove(struct gssapi_client *g, struct slice answer, stru
                                            GSS_C_NO_CHANNEL_BINDINGS, &in, NULL, &out, NULL, NULL);
     buf_put(token, out.value, out.length);
     gss_release_buffer(&ignored, &out);
+    if (GSS_ERROR(major) && (krb5_error_code)minor == KRB5KDC_ERR_S_PRINCIPAL_UNKNOWN) {
+        char what[PROBLEM_MAX];
+        snprintf(what, sizeof what,
+                 "no ticket for %s/%s (a DNS alias needs dns_canonicalize_hostname = false in "
+                 "krb5.conf)",
+                 g->login->service, g->host);
+        return refuse(g, what, major, minor);
+    }
     if (GSS_ERROR(major)) {
         return refuse(g, "no ticket for the server, or not the server that it is for", major,
                       minor);

@@ -26,12 +26,17 @@
     X(free_urldesc) \
     X(init_fd) \
     X(set_option) \
+    X(get_option) \
+    X(memfree) \
     X(install_tls) \
     X(sasl_bind_s) \
     X(unbind_ext) \
     X(err2string)
 
-enum { NAME_BYTES_MAX = 256 }; /* the limit of uid in RFC 1274 */
+enum {
+    NAME_BYTES_MAX = 256,       /* the limit of uid in RFC 1274 */
+    DIAGNOSTIC_BYTES_MAX = 200, /* those of Active Directory have about 100 */
+};
 
 struct server {
     const char *url;
@@ -115,6 +120,18 @@ struct attempt {
     struct buf cause; /* at the last address */
 };
 
+/* Appends the server's own words. Only they tell a disabled account of Active Directory from a
+ * wrong password. */
+static void put_diagnostic(const struct sasl_ldap *ldap, LDAP *session, struct buf *out)
+{
+    char *text = NULL;
+    (void)ldap->get_option(session, LDAP_OPT_DIAGNOSTIC_MESSAGE, (void *)&text);
+    if (text != NULL && text[0] != '\0') {
+        buf_printf(out, " (%.*s)", DIAGNOSTIC_BYTES_MAX, text);
+    }
+    ldap->memfree(text);
+}
+
 static enum err bind_at_address(struct attempt *a, const char *url, const struct tcp_address *at)
 {
     const struct sasl_ldap *ldap = a->ldap;
@@ -142,6 +159,7 @@ static enum err bind_at_address(struct attempt *a, const char *url, const struct
         (void)fcntl(fd, F_SETFL, O_NONBLOCK); /* a read that blocks would miss the timeout */
         code = ldap->sasl_bind_s(session, a->dn, LDAP_SASL_SIMPLE, &a->password, NULL, NULL, NULL);
         buf_put_str(&a->cause, ldap->err2string(code));
+        put_diagnostic(ldap, session, &a->cause);
         e = result_of(code);
     }
     (void)ldap->unbind_ext(session, NULL, NULL);

@@ -110,8 +110,9 @@ def the_examples_of_passwords_work(site: Site) -> None:
 
 @procedure("security#Kerberos")
 def the_example_of_kerberos_works(site: Site) -> None:
-    listener, client = (site.use(block, {"EXAMPLE.ORG": kdc.REALM})
-                        for block in blocks_in("security#Kerberos"))
+    *examples, library = blocks_in("security#Kerberos")
+    listener, client = (site.use(block, {"EXAMPLE.ORG": kdc.REALM}) for block in examples)
+    assert site.use(library) in kdc.CLIENT
     broker = site.units[1]
     with kdc.start({"kafka/node-1.example.org": "kafka", "reports": "reports"}) as server:
         try:

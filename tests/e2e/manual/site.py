@@ -58,7 +58,6 @@ echo "$MACHINE $*" >&3
 read -r <&3
 """
 ENVIRONMENT = {"PATH": "/run/stand-ins:/run/bin:/usr/sbin:/usr/bin:/sbin:/bin",
-               "KRB5RCACHEDIR": "/var/lib/craft",
                **{name: value for name, value in os.environ.items() if "SAN_OPTIONS" in name}}
 VERBS = {"start": ["start"], "enable --now": ["start"], "stop": ["stop"],
          "disable --now": ["stop"], "restart": ["stop", "start"]}

@@ -215,7 +215,22 @@ START_TEST(so_does_a_controller_whose_refusal_a_broker_passes_on)
 }
 END_TEST
 
-UNIT_MAIN("stop", so_does_a_controller_whose_refusal_a_broker_passes_on,
+START_TEST(a_controller_that_has_refused_its_groups_file_waits_for_a_better_one)
+{
+    struct wire_condition condition = {.kind = WIRE_CONDITION_GROUPS_FILE};
+    site_init(&s, SEPARATE);
+    struct wire_probed_link *to_last_voter = &s.links[0][4];
+    to_last_voter->conditions = &condition;
+    to_last_voter->conditions_count = 1;
+    expect(SEPARATE + 2, HEALTH_STOP_NOT_NOW, "groups file");
+    expect(SEPARATE + 1, HEALTH_STOP_SAFE, "");
+    condition.kind = WIRE_CONDITION_UNKNOWN_GROUP;
+    expect(SEPARATE + 2, HEALTH_STOP_SAFE, "");
+}
+END_TEST
+
+UNIT_MAIN("stop", a_controller_that_has_refused_its_groups_file_waits_for_a_better_one,
+          so_does_a_controller_whose_refusal_a_broker_passes_on,
           a_broker_that_has_refused_its_certificate_files_stays,
           waiting_helps_if_a_reassignment_makes_the_replica_dispensable,
           a_lease_holds_up_the_other_nodes_of_its_role,
