@@ -21,6 +21,7 @@ COPY --from=build /files /
 USER 1000:1000
 ENV PATH=/usr/bin:/opt/kafka/bin
 ENV HOME=/var/lib/craft
+ENV KRB5RCACHEDIR=/dev/shm
 WORKDIR /var/lib/craft
 VOLUME ["/var/lib/craft", "/var/lib/kafka/data"]
 EXPOSE 9092/tcp 9093/tcp

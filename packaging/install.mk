@@ -121,6 +121,7 @@ test-image: ## start Kafka's cluster shapes and Testcontainers' steps from the i
 	@scripts/deps.sh image
 	@$(MAKE) --no-print-directory image
 	@tests/image/run.py
+	@tests/image/secured.py
 
 .PHONY: manifest test-kubernetes
 manifest: ## generate packaging/kubernetes.yml from the chart (installs helm from conda-forge, with micromamba)

@@ -69,7 +69,8 @@ LINKS = {
 }
 CONFIG = {
     "User": f"{USER}:{USER}",
-    "Env": ["PATH=/usr/bin:/opt/kafka/bin", "HOME=/var/lib/craft"],
+    # Kerberos writes a replay cache. Engines mount /dev/shm even if the root is read-only.
+    "Env": ["PATH=/usr/bin:/opt/kafka/bin", "HOME=/var/lib/craft", "KRB5RCACHEDIR=/dev/shm"],
     "Cmd": ["craft", "run"],
     "WorkingDir": "/var/lib/craft",
     # Both must stay: at an upgrade Compose drops an anonymous volume that the new image lacks.

@@ -26,6 +26,7 @@ from harness.cases import case, main
 from harness.crashes import check_crash_report
 from harness.node import CLUSTER_ID, Node
 from isolate import must
+from kdc_and_ldap import ALIAS, listing_as, servers, variables_of
 from mock_s3 import MockS3
 from network import Network
 from old_site import write
@@ -245,6 +246,26 @@ def a_node_runs_from_kafkas_variables_and_stops_by_its_tool() -> None:
     assert not os.listdir(f"{root.path}/dev/shm")
     root.run("kafka-server-stop.sh")  # it sees only this test's processes
     node.exits(0)
+
+
+@case
+def kerberos_and_ldap_work_with_the_bundled_libraries() -> None:
+    root = OldRoot("directory")
+    write(f"{root.path}/etc/hosts", f"127.0.0.1 localhost {ALIAS}\n")
+    must("install", "-d", "-m", "1777", f"{root.path}/var/tmp")  # for the replay cache
+    with servers(f"{root.path}/etc", "/etc") as settings:
+        command = root.command("craft run")
+        at = command.index(f"HOME={HOME}")
+        settings["log.dirs"] = f"{HOME}/data"
+        command[at:at] = map("=".join, variables_of(settings).items())
+        node = Node(f"{root.home}/node", command=command)
+        node.start()
+        root.run("craft ready --timeout 60 -b localhost:9094")
+        for name in "kerberos", "ldap":
+            root.run(listing_as("/etc", name))
+        assert "uthentication failed" in root.refusal(listing_as("/etc", "wrong"))
+        assert "Invalid credentials" in node.log()
+        node.stop()
 
 
 @case

@@ -25,6 +25,7 @@ SETUP = """root=$1; hostname "$2"; mode=$3; shift 3
 mount --bind "$root" "$root"
 mount -t proc proc "$root/proc"
 mount --rbind /dev "$root/dev"
+mount -t tmpfs shm "$root/dev/shm"
 while [ "$1" != -- ]; do mount --bind "$1" "$root$2"; shift 2; done; shift
 mount -o "remount,bind,$mode" "$root"
 exec "$@"
