@@ -5,6 +5,7 @@
 #                                       cross build, and the files of the container image
 #   scripts/root.sh server              this machine's release with systemd: `make test-systemd`
 #   scripts/root.sh guest               that release with a kernel and Docker: `make test-engine`
+#   scripts/root.sh samba               Samba, only unpacked: `make test-active-directory`
 #   scripts/root.sh debian13            Debian 13, installed, for `make test-debian13`
 #   scripts/root.sh debian13 COMMAND…   runs in it, in this tree, with build/debian13 as build
 #
@@ -86,6 +87,11 @@ server | guest)
     is_current && exit
     bootstrap "$release" --variant=apt
     ;;
+samba)
+    packages=$(scripts/deps.sh --list samba)
+    is_current && exit
+    bootstrap "$release" --variant=extract
+    ;;
 debian13)
     [ $# -eq 1 ] || enter "${@:2}"
     packages=$(scripts/deps.sh --list debian13)
@@ -94,7 +100,7 @@ debian13)
     printf '127.0.0.1 localhost %s\n' "$(hostname)" > "$root/etc/hosts"
     ;;
 *)
-    sed -n '2,12s/^# \{0,1\}//p' "$0" >&2
+    sed -n '2,13s/^# \{0,1\}//p' "$0" >&2
     exit 2
     ;;
 esac

@@ -104,6 +104,7 @@ STEPS = [
     target("e2e-migrate", JAVA, hours_max=4),
     Step("migration-matrix", ["make", "e2e-migrate", "MATRIX=all"], needs=f"{JAVA} nft"),
     target("e2e-s3", "micromamba"),
+    target("test-active-directory", "root"),
     target("test-package", "root"),
     target("test-dist", "root micromamba java"),
     target("test-systemd", f"root {JAVA}"),

@@ -75,6 +75,13 @@ e2e-s3: ## tiered storage on MinIO and Ceph on loopback, or only SERVERS=minio (
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/e2e/objects
 	@tests/e2e/real_s3.py $(SERVERS)
 
+.PHONY: test-active-directory
+test-active-directory: ## the manual's settings and export script against Samba as a domain controller (needs root)
+	@scripts/deps.sh test
+	@scripts/root.sh samba
+	@$(MAKE) --no-print-directory V=opt all
+	@CRAFT_BIN=build/opt/bin tests/e2e/active_directory.py
+
 .PHONY: e2e-migrate
 e2e-migrate: ## clusters of Apache Kafka move to craft and back (needs Java, Maven Central, and Java 8 or conda-forge)
 	@scripts/deps.sh test
