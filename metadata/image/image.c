@@ -51,12 +51,8 @@ struct metadata_image *metadata_image_new(struct slice cluster_id)
 
 struct metadata_image *metadata_image_copy(const struct metadata_image *image)
 {
-    struct metadata_image *copy = mem_alloc(sizeof *copy);
-    /* Another thread may be changing the reference count, so that is not read. */
     _Static_assert(offsetof(struct metadata_image, refs) == 0, "the count comes first");
-    size_t skip = sizeof image->refs;
-    memcpy((char *)copy + skip, (const char *)image + skip, sizeof *copy - skip);
-    ref_init(&copy->refs);
+    struct metadata_image *copy = metadata_item_copy(image, sizeof *copy, sizeof *copy);
     ref_get(&copy->cluster_id->refs);
     if (copy->before_transaction != NULL) {
         ref_get(&copy->before_transaction->refs);

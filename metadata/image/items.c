@@ -17,6 +17,16 @@ static void item_unref(void *item)
     }
 }
 
+void *metadata_item_copy(const void *item, size_t used, size_t size)
+{
+    ASSERT(used >= sizeof(struct ref));
+    ASSERT(size >= used);
+    struct ref *copy = mem_alloc(size);
+    ref_init(copy);
+    memcpy(copy + 1, (const struct ref *)item + 1, used - sizeof *copy);
+    return copy;
+}
+
 static int compare_i64(int64_t a, int64_t b)
 {
     return a < b ? -1 : a > b;

@@ -291,15 +291,13 @@ static size_t chunk_size(size_t words)
     return sizeof(struct metadata_chunk) + words * sizeof(int32_t);
 }
 
-/* A chunk of our own at `slot`, with room for `words`, the old words kept. */
+/* Makes the chunk at `slot` unshared, with room for `words`. It keeps its old words. */
 static struct metadata_chunk *chunk_own(struct metadata_chunk **slot, size_t words)
 {
     struct metadata_chunk *old = *slot;
     words = max_size(words, old->used);
     if (ref_shared(&old->refs)) {
-        *slot = mem_alloc(chunk_size(words));
-        memcpy(*slot, old, chunk_size(old->used));
-        ref_init(&(*slot)->refs);
+        *slot = metadata_item_copy(old, chunk_size(old->used), chunk_size(words));
         metadata_chunk_ops.unref(old);
     } else if (words > old->used) {
         *slot = mem_realloc(old, chunk_size(words));

@@ -7,6 +7,11 @@
 #include "metadata/record/body.h"
 #include "metadata/security/users.h"
 
+/* Copies the first `used` bytes of an item, which begins with its reference count, into a new one
+ * of `size` bytes and one reference. It does not read that count, which another thread may be
+ * changing. The caller takes references to what the item points to. */
+void *metadata_item_copy(const void *item, size_t used, size_t size);
+
 /* Text that several images share. */
 struct metadata_text {
     struct ref refs;

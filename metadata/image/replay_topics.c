@@ -170,7 +170,7 @@ static enum err read_dirs(struct metadata_delta *d, const struct place *at,
     return ERR_NONE;
 }
 
-/* The topic in this image alone. */
+/* Returns the topic in a form that no other image shares. */
 static struct metadata_topic *own_topic(struct metadata_delta *d,
                                         const struct metadata_topic *topic)
 {
@@ -181,9 +181,7 @@ static struct metadata_topic *own_topic(struct metadata_delta *d,
     struct uuid id = topic->id;
     struct metadata_topic **slot = (struct metadata_topic **)pmap_edit(&d->image->topics, &id);
     if (ref_shared(&(*slot)->refs)) {
-        struct metadata_topic *copy = mem_alloc(sizeof *copy);
-        *copy = **slot;
-        ref_init(&copy->refs);
+        struct metadata_topic *copy = metadata_item_copy(*slot, sizeof *copy, sizeof *copy);
         ref_get(&copy->identity->refs);
         copy->chunks = pmap_copy(&(*slot)->chunks);
         metadata_topic_ops.unref(*slot);
