@@ -27,6 +27,7 @@ sys.path.append(os.path.join(ROOT, "jepsen"))
 from disk import cut_power  # noqa: E402
 
 PATIENCE_S = 60
+SYNCS = os.path.join(os.path.dirname(os.path.realpath(BIN)), "tests/e2e/syncs.so")
 MKFS = {"ext4": (96, ["mkfs.ext4", "-q", "-F", "-m", "0", "-b", "4096"]),
         "xfs": (304, ["mkfs.xfs", "-q", "-f"])}  # it makes none that is smaller
 
@@ -97,6 +98,20 @@ class DiskNode(Node):
                  "log.segment.delete.delay.ms": 3600000}
         super().__init__(f"{site.dir}/node-{id}", settings_of(roles, lines) | settings)
         self.format()
+        self.syncs_log = Path(self.path + ".syncs")
+        if site.logs_syncs:
+            self.options["env"] = os.environ | {
+                "LD_PRELOAD": SYNCS, "SYNCS_LOG": str(self.syncs_log),
+                "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+
+    def synced_bytes(self, file: str) -> int:
+        """How much of a file the node has synced, before any restart."""
+        syncs = [line.split(" ", 2) for line in self.syncs_log.read_text().splitlines()]
+        folder = os.path.realpath(os.path.dirname(file))
+        since = list(itertools.dropwhile(lambda sync: not sync[2].startswith(folder), syncs))
+        assert since and all(call != "syncfs" for call, _, _ in since), since
+        return max((int(size) for _, size, path in since if path == os.path.realpath(file)),
+                   default=0)
 
     def health(self) -> str:
         return http_get(self, "/health/ready")[1]
@@ -172,8 +187,9 @@ def records(size: int) -> bytes:
 
 
 class Site(ExitStack):
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, logs_syncs: bool = False) -> None:
         super().__init__()
+        self.logs_syncs = logs_syncs
         self.dir = os.path.join(DIR, name)
         self.base = free_port_base(1, 4)
         shutil.rmtree(self.dir, ignore_errors=True)
@@ -397,17 +413,19 @@ def without_a_reserve_a_node_waits_and_names_the_disk() -> None:
         node.craft("topic", "create", "new")
 
 
-def undo_writeback(segment: str) -> None:
+def undo_writeback(node: DiskNode, segment: str) -> None:
     """Leaves at most the first batch, which was synced before there was a journal. The node has not
     synced the others, but the kernel may write them back at any time."""
     with open(segment, "r+b") as file:
         header = file.read(12)
-        file.truncate(len(header) + int.from_bytes(header[8:], "big"))
+        first_batch = len(header) + int.from_bytes(header[8:], "big")
+        assert node.synced_bytes(segment) <= first_batch, "the node has synced the segment"
+        file.truncate(first_batch)
         os.fsync(file)
 
 
 def journal_on_a_full_disk(kind: str) -> None:
-    with Site("journal-" + kind) as site:
+    with Site("journal-" + kind, logs_syncs=True) as site:
         disk = site.disk(kind)
         journal = disk.path + "/data/.journal"
         segment = disk.path + "/data/synced-0/00000000000000000000.log"
@@ -431,7 +449,7 @@ def journal_on_a_full_disk(kind: str) -> None:
         write(100)
         node.kill()
         disk.lose_power()
-        undo_writeback(segment)
+        undo_writeback(node, segment)
 
         disk.fill()
         node.start()
@@ -476,7 +494,7 @@ def check_restart_has(node: DiskNode, segment: str, content: bytes) -> None:
 
 @case
 def a_partition_that_is_moved_after_a_power_cut_loses_nothing() -> None:
-    with Site("moved") as site:
+    with Site("moved", logs_syncs=True) as site:
         disk = site.disk("xfs")
         first, second = disk.path + "/data", site.dir + "/second"
         segment = "/synced-0/00000000000000000000.log"
@@ -486,7 +504,7 @@ def a_partition_that_is_moved_after_a_power_cut_loses_nothing() -> None:
         content = Path(first + segment).read_bytes()
         node.kill()
         disk.lose_power()
-        undo_writeback(first + segment)
+        undo_writeback(node, first + segment)
         shutil.move(first + "/synced-0", second)
         check_restart_has(node, second + segment, content)
         node.read_in_a_group("synced", 20)
@@ -494,7 +512,7 @@ def a_partition_that_is_moved_after_a_power_cut_loses_nothing() -> None:
 
 def failed_writeback(kind: str) -> None:
     """The image is on a tmpfs. While that is full, writes to the image's free blocks fail."""
-    with Site("writeback-" + kind) as site:
+    with Site("writeback-" + kind, logs_syncs=True) as site:
         backing = Disk(site.dir + "/backing")
         os.mkdir(backing.path)
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={MKFS[kind][0] + 1}m", "tmpfs",
@@ -512,7 +530,7 @@ def failed_writeback(kind: str) -> None:
         wait_for(lambda: all(os.path.realpath(fd) != segment for fd in descriptors.iterdir()),
                  PATIENCE_S, "the idle segment is closed")
 
-        undo_writeback(segment)
+        undo_writeback(node, segment)
         subprocess.run(["fstrim", disk.path], check=True)
         backing.fill()
         with open(segment, "ab") as file:  # dirty again, as the node left it

@@ -89,6 +89,28 @@ def calls_that_make_no_sense(cluster: Cluster) -> None:
 
 
 @case
+def a_drain_waits_for_a_move_that_is_running(cluster: Cluster) -> None:
+    """It comes before any topic with three replicas, for which there would be no room."""
+    topic = moving_to_3(cluster, cluster.stop)
+    words = [BIN + "/craft", "broker", "drain", "2", "--wait", "--bootstrap-server",
+             cluster.address("broker-1")]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as run:
+        try:
+            assert run.stderr is not None and any(" partitions have" in line for line in run.stderr)
+            assert run.poll() is None and 2 in cluster.metadata(topic).partitions[0].replicas
+            cluster.start("broker-3")
+            out, err = run.communicate(timeout=120)
+        finally:
+            run.kill()
+    assert run.returncode == 0 and "holds nothing" in out, out + err
+    with raw(cluster) as asker:
+        assert not asker.list_reassignments()
+    at(cluster, "broker", "drain", "2", "--undo")
+    at(cluster, "topic", "delete", topic)
+    cluster.settle()
+
+
+@case
 def what_is_refused_is_told_and_the_rest_moves(cluster: Cluster) -> None:
     topic = create_topic(cluster, unique("partly"), 1, 1)
     out, err = at(cluster, "rebalance", "apply", write({"version": 1, "partitions": [
