@@ -10,7 +10,7 @@ ROW = re.compile(r"^\| `([\w.]+)` \|.*? \| (broker|controller|both) \| ", re.M)
 DEFINED = re.compile(r'^ +[A-Z_]+\(\s*(?:"[^"]*",\s*)?"([\w.]+)",\s*[A-Z]+,', re.M)
 READ = re.compile(r"\b(?:settings_(?:topic_|listener_|group_)?"
                   r"(?:int|int_or|long|bool|double|str|list|is_set|has|effective)"
-                  r'|replica_log_setting|daemon_trial_names)'
+                  r'|replica_log_setting|replica_log_flag|group_setting|daemon_trial_names)'
                   r'\((?:[^"();]|\([^()]*\))*"(?:oauthbearer\.)?(\w+\.[\w.]+)"[,)]')
 SERVERS = ("broker", "controller")
 # These name a stored setting of a topic or a broker, and do not read their own file for it.
