@@ -9,7 +9,8 @@ The path analyzer (clang-analyzer-*) takes over nine tenths of the time, and run
 
 A file is skipped if it has passed with the same release, checks, text and preprocessed text, in
 another clone too: that is noted in ~/.cache/craft-clang-tidy. The comments and line numbers of the
-headers that it includes do not count.
+headers that it includes do not count. If no header has changed at all, it is not even preprocessed
+(passed.py).
 """
 import argparse
 import concurrent.futures
@@ -19,10 +20,10 @@ import os
 import shlex
 import subprocess
 
-from tree import ROOT, Report, make_values, read, tracked
+from passed import CACHE, Passed
+from tree import ROOT, Report, make_values, read, tracked, with_includes
 
 EXEMPT = "scripts/clang_tidy_exempt.txt"
-CACHE = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
 RELEASE = hashlib.sha256(subprocess.check_output(["clang-tidy", "--version"])).hexdigest()[:16]
 PASSED = os.path.join(CACHE, "craft-clang-tidy", RELEASE)
 
@@ -37,6 +38,12 @@ def exempt_files() -> set[str]:
             else:
                 files.add(folder + word)
     return files
+
+
+def system_headers() -> str:
+    """A text that changes when one of them does."""
+    return " ".join(sorted(f"{folder}/{name} {os.lstat(f'{folder}/{name}').st_mtime}"
+                           for folder, _, names in os.walk("/usr/include") for name in names))
 
 
 def fingerprint(path: str, flags: list[str]) -> str:
@@ -76,11 +83,16 @@ def main() -> None:
     flags = shlex.split(make_values("ALL_CFLAGS", V="clang")["ALL_CFLAGS"])
     flags = [flag for flag in flags if not flag.startswith("-M")] + ["-DCRAFT_VERIFY", "-x", "c"]
     os.makedirs(PASSED, exist_ok=True)
+    passed = Passed([RELEASE, read(".clang-tidy") or "", str(given.analyze), *flags,
+                     system_headers()], with_includes)
+    left = passed.left(paths)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        results = pool.map(lambda path: findings(path, flags, given.analyze), paths)
-        for path, found in zip(paths, results):
+        results = pool.map(lambda path: findings(path, flags, given.analyze), left)
+        for path, found in zip(left, results):
             if found:
                 report.error(path, "\n" + found)
+            else:
+                passed.add(path)
     report.finish(f"{len(paths)} files")
 
 

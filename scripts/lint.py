@@ -9,6 +9,7 @@ import os
 import subprocess
 import sys
 
+from passed import CACHE, all_pass
 from tree import ROOT, tracked
 
 UNTYPED = """
@@ -55,7 +56,7 @@ FLAKE8 = ["flake8", "--max-line-length=100", "--extend-ignore=E203,E402,W503,W50
 # Only Debian's own Node.js finds Debian's modules by itself.
 ESLINT = ["env", "NODE_PATH=/usr/share/nodejs", "/usr/bin/eslint", "--format=unix", "--no-ignore"]
 MYPY = ["mypy", "--disallow-untyped-defs", "--disallow-incomplete-defs", "--ignore-missing-imports",
-        "--follow-imports=silent", "--no-error-summary", "--cache-dir=build/.mypy"]
+        "--follow-imports=silent", "--no-error-summary", f"--cache-dir={CACHE}/craft-mypy"]
 
 
 def passes(command: list[str]) -> bool:
@@ -75,7 +76,7 @@ def main() -> None:
     gone = sorted(set(UNTYPED + UNLINTED) - set(tracked()))
     if gone:
         print(f"scripts/lint.py: take out of its lists what is not there: {' '.join(gone)}")
-    good = [not gone, not python or passes([*FLAKE8, *python]),
+    good = [not gone, all_pass(FLAKE8, python),
             not linted or passes([*ESLINT, *linted]),
             not shell or passes(["shellcheck", "--severity=warning", *shell])]
     # A folder at a time: programs of two folders may have the same name.

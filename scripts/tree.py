@@ -3,6 +3,7 @@
 
     scripts/tree.py .c .h      the tracked files with these endings, one a line
 """
+import functools
 import os
 import re
 import subprocess
@@ -43,6 +44,23 @@ def make_values(*names: str, V: str = "opt") -> dict[str, str]:
     run = subprocess.run(["make", "-s", "show", "V=" + V, "NAMES=" + " ".join(names)], cwd=ROOT,
                          env=env, capture_output=True, text=True, check=True)
     return dict(line.split("=", 1) for line in run.stdout.splitlines())
+
+
+@functools.cache
+def includes(path: str) -> list[str]:
+    """The files of the tree, generated ones too, that a C file includes under any condition."""
+    names = re.findall(r'^ *# *include ["<](.*?)[">]', read(path) or "", re.M)
+    places = [os.path.normpath(os.path.join(folder, name)) for name in names
+              for folder in (os.path.dirname(path), ".", "lib", "build/gen")]
+    return [place for place in places if os.path.isfile(os.path.join(ROOT, place))]
+
+
+def with_includes(path: str) -> set[str]:
+    """A C file and all that it includes from the tree, directly or not."""
+    found, new = {path}, {path}
+    while new := {header for each in new for header in includes(each)} - found:
+        found |= new
+    return found
 
 
 # Comments, strings and characters of C, in the order in which they hide each other.

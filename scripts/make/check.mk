@@ -21,13 +21,14 @@ check-style: check-ready ## of check: formatting, layers, links, and the linters
 	@$(PYTHON) scripts/lint.py
 
 # Every file is read by both compilers; no test is run.
-check-compilers: check-ready ## of check: gcc and clang with -Werror, symbols, generated pages
+check-compilers: check-ready ## of check: gcc and clang with -Werror, the tarball's headers, symbols, generated pages
 	@$(MAKE) --no-print-directory V=opt WERROR=-Werror all test-programs
 	@$(PYTHON) scripts/references.py build/opt/bin --check
 	@$(PYTHON) scripts/purity.py
 	@$(PYTHON) scripts/hardening.py
 	@$(PYTHON) scripts/circles.py
 	@$(MAKE) --no-print-directory V=clang WERROR=-Werror objects
+	@$(PYTHON) scripts/old_headers.py
 
 check-clang-tidy: check-ready ## of check: clang-tidy, without its path analyzer
 	@$(PYTHON) scripts/clang_tidy.py
@@ -55,7 +56,7 @@ docs: ## regenerate the references of commands, metrics, settings and APIs in do
 # For the scripts: every file that some target compiles, and the values of variables NAMES.
 SOURCES = $(foreach f,$(FOLDERS),$(call sources,$(f))) $(PROGRAM_SOURCES) \
           $(TESTLIB_SOURCES) $(UNIT_SOURCES) $(ON_SIM_SOURCES) $(ON_LOOPS_SOURCES) $(SIM_SOURCES) $(E2E_SOURCES) $(BENCH_SOURCES) $(SHIM_SOURCES) \
-          tests/e2e/killer/killer.c $(wildcard tests/fuzz/*.c)
+          tests/e2e/killer/killer.c tests/e2e/syncs/syncs.c $(wildcard tests/fuzz/*.c)
 show:
 	@$(foreach name,$(NAMES),echo '$(name)=$($(name))';)
 gen: $(GEN)
