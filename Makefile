@@ -2,6 +2,7 @@
 SHELL := /bin/bash
 .DELETE_ON_ERROR:
 .DEFAULT_GOAL := all
+MAKEFLAGS += --no-builtin-rules
 ifeq ($(MAKELEVEL),0) # every core, unless the command line says -j
 MAKEFLAGS += -j$(shell nproc)
 endif
@@ -25,8 +26,10 @@ help: ## this list
 	@printf '\nOther targets:\n'
 	@$(TARGET_HELP) | grep -v $(FIRST_TARGETS:%=-e '^% ') | sort
 clean: ## remove everything built (a cluster in build/cluster stays)
-	rm -rf build/{opt,arm64,dist,debian13,roots,asan,clang,fuzz,gen,bin,test,plants,mutants} build/.deps-*
+	rm -rf build/{opt,arm64,dist,debian13,roots,asan,debug,coverage,clang,fuzz,gen,bin,test,plants,mutants} build/.deps-*
 FORCE:
 .PHONY: all cluster cluster-stop help clean FORCE
 .SECONDARY:
+ifneq ($(filter-out show gen help check-ready,$(or $(MAKECMDGOALS),all)),) # these compile nothing
 -include $(shell find $(O)/obj -name '*.d' 2>/dev/null)
+endif

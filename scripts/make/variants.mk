@@ -1,5 +1,6 @@
 # Compilers and flags for each build variant.
 # V=opt: what people and `make test` run. V=asan: what `make test-all` runs.
+# V=debug: for gdb, not optimized and with VERIFY. V=coverage: debug, with counters for gcov.
 # V=clang: a second opinion, never run.
 # V=fuzz: asan by clang, with coverage for libFuzzer. V=tsan: what threads do to one another.
 # V=arm64: opt, cross-compiled against build/roots/arm64.
@@ -8,6 +9,8 @@ V ?= opt
 O := build/$(V)
 CC_opt := gcc
 CC_asan := gcc
+CC_debug := gcc
+CC_coverage := gcc
 CC_clang := clang
 CC_fuzz := clang
 CC_tsan := gcc
@@ -41,13 +44,15 @@ LINK_arm64 := $(LINK_opt) -Wl,-z,max-page-size=65536
 FLAGS_dist := $(filter-out -g,$(FLAGS_opt)) -isystem build/roots/dist/include
 LINK_dist := $(LINK_opt) -Lbuild/roots/dist/lib -Wl,-rpath,$(CURDIR)/build/roots/dist/lib
 FLAGS_asan := -O1 $(SANITIZE) -fsanitize=address,undefined
+FLAGS_debug := -O0 -g -DCRAFT_VERIFY
+FLAGS_coverage := $(FLAGS_debug) --coverage
 FLAGS_clang := -O0
 FLAGS_tsan := -O1 $(SANITIZE) -fsanitize=thread
 FLAGS_fuzz := -O1 $(SANITIZE) -fsanitize=address,undefined,fuzzer-no-link
 # CPPFLAGS, CFLAGS and LDFLAGS are the user's, and come last so that they win.
 ALL_CFLAGS := $(strip -std=gnu11 -D_GNU_SOURCE -I. -Ilib -Ibuild/gen $(FLAGS_$(V)) -MMD -MP $(CPPFLAGS) $(CFLAGS))
-# mold links in a quarter of the time; every test is a program.
-LINKER := $(if $(shell command -v mold),-fuse-ld=mold)
+# mold links in a quarter of the time; every test is a program. If it forked, its CPU time would not count.
+LINKER := $(if $(shell command -v mold),-fuse-ld=mold -Xlinker --no-fork)
 # Not for ARM's programs: only GNU ld works around erratum 843419 of the Cortex-A53. A cross
 # compiler does not find mold by its name.
 ifeq ($(V),arm64)
