@@ -92,6 +92,7 @@ STEPS = [
                             "e2e/test_released_nodes e2e/test_journal e2e/test_migrate_checks "
                             "e2e/test_old_image"],
          env={"CRAFT_ALL_RELEASES": "1"}),
+    target("test-all"),
     target("check-analyzer"),
     target("test-races"),
     target("test-prometheus"),

@@ -1,15 +1,19 @@
 """The test programs that there are, and what each asks of the machine."""
+import functools
 import glob
 import os
+import re
 import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
+import times
+
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "scripts"))
-from tree import make_values  # noqa: E402
+from tree import make_values, read, with_includes  # noqa: E402
 
 OUT = os.path.join(ROOT, "build/test")
 SCENARIOS = os.path.join(ROOT, "tests/sim/scenarios")
@@ -17,8 +21,13 @@ FUZZ_SECONDS = 10
 # Fuzzers that start from seeds (tests/fuzz/targets.h) need only about 2 s.
 FUZZ_RUNS = {"fuzz/fuzz_clients": 20000, "fuzz/fuzz_servers": 6000}
 SIM_SEEDS = {"sim_cluster": 40, "sim_raft": 1200}
+# `make test` runs the whole search. Builds that are many times slower run its beginning.
+SLOW_BUILD_ARGUMENTS = {"sim_elections": ["--states", "20000"]}
 
 UNIT_TIMEOUT_S = 120
+# What waits has a deadline of its own; Check would end what computes for 4 s, sanitizers and
+# programs beside it included.
+UNIT_CASE_TIMEOUT_S = 60
 EMULATION_SLOWDOWN = 10
 SIM_TIMEOUT_S = 300
 PLANTS_TIMEOUT_S = 1200
@@ -38,12 +47,25 @@ LONG = {"test_full_speed", "test_many_topics", "test_manual", "test_mirror_fault
 WAITING_UNITS = ("unit/raft/node/", "unit/jepsen/client/", "unit/cli/dev/",
                  "unit/broker/combined/",
                  "unit/broker/test_slow_disk", "unit/broker/test_replica_write")
+# Outside unit/sim/, a unit test with one of these in its text or its fixtures depends on real time.
+REAL_TIME = re.compile(r"net_loop_|WAIT_|pthread_|clock_gettime|system_\w+_ms|"
+                       r"\b(?:\w*sleep|alarm|poll|time|fork)\(")
+
+# A test that waits reserves somewhat more than its average use of the cores, and has room for
+# its bursts.
+HEADROOM = 1.25
+CORES_MIN = 0.25
+# A program that only computes fills the gaps if it needs at most this part of its deadline, and
+# yields to the others for as long. With a fifth of a core after that, it is still in time.
+FILLER_PART = 1 / 7
 
 # What `make test` runs: a sample of each kind, and all unit tests but the slow ones.
 SLOW_UNITS = {"unit/broker/test_slow_disk", "unit/raft/node/test_slow_disk", "unit/net/test_storm",
               "unit/net/on_loops_storm", "unit/net/on_loops_tls", "unit/sim/net/on_sim_storm",
               "unit/store/test_index"}
 QUICK_SEEDS = {"sim_cluster": 10, "sim_raft": 100}
+QUICK_SEARCHES = ["single-faults", "operator-acts --step 61", "fault-pairs --step 181",
+                  "shared-faults --step 23"]
 QUICK_SCENARIOS = ["all-lose-their-power", "disks-fill-up", "journal-and-compaction",
                    "queue-changes-leaders", "repair-of-each-kind-of-damage", "tiered-modes"]
 # The cases of each file (none: all), and the packages that it needs beside E2E_PACKAGES.
@@ -64,7 +86,11 @@ QUICK_JEPSEN = """--workload append --nemesis partition,kill --profile brief --s
 
 @dataclass
 class Test:
-    """cores: how many of them it keeps busy; a cluster of a test mostly waits.
+    """variant: the build whose programs it runs.
+    cores: how many of them it keeps busy; a cluster of a test mostly waits.
+    computes: it does not depend on real time, and so may be kept waiting.
+    sample: it is a part of the test of this name, whose times it does not tell.
+    sources: prefixes of the paths of its own files.
     alone: nothing runs beside it.
     downloads: it needs the machine's network.
     missing: the packages for lack of which it is skipped.
@@ -73,7 +99,11 @@ class Test:
     name: str
     command: list[str]
     timeout_s: float
+    variant: str = "opt"
     cores: float = 1
+    computes: bool = False
+    sample: bool = False
+    sources: tuple[str, ...] = ()
     alone: bool = False
     downloads: bool = False
     missing: list[str] = field(default_factory=list)
@@ -93,6 +123,30 @@ class Test:
     def log(self) -> str:
         return os.path.join(self.dir, "output.log")
 
+    @property
+    def expected(self) -> times.Times | None:
+        return times.expected(self.name, self.variant)
+
+    @functools.cached_property
+    def yield_s(self) -> float:
+        """For how long it runs at the lowest priority; 0 unless it fills the gaps."""
+        deadline_s = UNIT_CASE_TIMEOUT_S if self.name.startswith("unit/") else self.timeout_s
+        part_s = deadline_s * FILLER_PART
+        return part_s if self.computes and self.expected and self.expected.cpu_s <= part_s else 0
+
+
+def cores_for(name: str, variant: str, unmeasured: float) -> float:
+    """How many cores to reserve for a test that depends on real time."""
+    if known := times.expected(name, variant):
+        return min(1, max(CORES_MIN, HEADROOM * known.cpu_s / max(known.seconds, 0.1)))
+    return unmeasured
+
+
+def unit_sources(name: str) -> tuple[str, ...]:
+    """The file of a unit test, and the fixtures that it includes."""
+    path = "tests/" + re.sub(r".*/on_(?:sim|loops)_", "unit/net/test_", name) + ".c"
+    return tuple(each for each in with_includes(path) if each.startswith("tests/unit/"))
+
 
 def unit_tests(variant: str) -> Iterator[Test]:
     values = make_values("UNIT_PROGRAMS", "EMULATOR", V=variant)
@@ -101,13 +155,19 @@ def unit_tests(variant: str) -> Iterator[Test]:
     before = ["env", f"CK_TIMEOUT_MULTIPLIER={factor}", *emulator] if emulator else []
     for program in values["UNIT_PROGRAMS"].split():
         name = program.split("/tests/", 1)[1]
-        yield Test(name, [*before, program], UNIT_TIMEOUT_S * factor,
-                   cores=0.5 if name.startswith(WAITING_UNITS) and not emulator else 1)
+        test = Test(name, [*before, program], UNIT_TIMEOUT_S * factor, variant,
+                    sources=unit_sources(name))
+        waits = name.startswith(WAITING_UNITS)
+        test.computes = name.startswith("unit/sim/") or not (
+            waits or any(REAL_TIME.search(read(path) or "") for path in test.sources))
+        if not test.computes and not emulator:
+            test.cores = cores_for(name, variant, 0.5 if waits else 1)
+        yield test
 
 
 def fuzz_tests() -> Iterator[Test]:
     for program in make_values("FUZZ_PROGRAMS", V="fuzz")["FUZZ_PROGRAMS"].split():
-        test = Test(program.split("/tests/", 1)[1], [], FUZZ_SECONDS + 60)
+        test = Test(program.split("/tests/", 1)[1], [], FUZZ_SECONDS + 60, "fuzz")
         test.command = fuzz_command(program, FUZZ_SECONDS, test.dir,
                                     os.path.join(test.dir, "corpus"))
         if test.name in FUZZ_RUNS:
@@ -126,46 +186,52 @@ def sim_tests(variant: str, seeds: dict[str, int], scenarios: list[str]) -> Iter
     for program in values["SIM_PROGRAMS"].split():
         name = os.path.basename(program)
         arguments = ["--seeds", str(seeds[name])] if name in seeds else []
-        yield Test("sim/" + name, [program, *arguments], SIM_TIMEOUT_S)
+        arguments += SLOW_BUILD_ARGUMENTS.get(name, []) if variant != "opt" else []
+        yield Test("sim/" + name, [program, *arguments], SIM_TIMEOUT_S, variant, computes=True,
+                   sample=seeds.get(name) != SIM_SEEDS.get(name),
+                   sources=("tests/sim/" + name.removeprefix("sim_"),))
     cluster = values["O"] + "/tests/sim/sim_cluster"
     for name in scenarios:
         path = f"{SCENARIOS}/{name}.txt"
-        yield Test("sim/scenarios/" + name, [cluster, "--scenario", path], SIM_TIMEOUT_S)
+        yield Test("sim/scenarios/" + name, [cluster, "--scenario", path], SIM_TIMEOUT_S, variant,
+                   computes=True, sources=(os.path.relpath(path, ROOT),))
 
 
-def e2e_tests() -> Iterator[Test]:
+def e2e_tests(variant: str) -> Iterator[Test]:
     for path in sorted(glob.glob(os.path.join(ROOT, "tests/e2e/test_*.py"))):
         name = os.path.basename(path).removesuffix(".py")
         # Some go on for as long as they are told: CRAFT_EXACTLY_ONCE_S for test_exactly_once.
         asked_s = float(os.environ.get(f"CRAFT_{name.removeprefix('test_').upper()}_S", "0"))
         asked_s += E2E_EXTRA_S.get(name, 0)
-        yield Test("e2e/" + name, ["/usr/bin/python3", path], E2E_TIMEOUT_S + asked_s,
-                   cores=1 if name in BUSY else 0.5, alone=name in MEASURING, asked=name in LONG)
+        yield Test("e2e/" + name, ["/usr/bin/python3", path], E2E_TIMEOUT_S + asked_s, variant,
+                   cores=1 if name in BUSY else cores_for("e2e/" + name, variant, 0.4),
+                   sources=(os.path.relpath(path, ROOT),),
+                   alone=name in MEASURING, asked=name in LONG)
 
 
-def client_tests() -> Iterator[Test]:
+def client_tests(variant: str) -> Iterator[Test]:
     """Foreign clients and tools come from other languages' registries."""
     asked = not os.environ.get("CRAFT_FOREIGN")
     for name in "run", "java_tools", "kafka_dirs", "kafka_permissions", "streams":
         yield Test("clients" if name == "run" else name, [f"tests/clients/{name}.py"],
-                   CLIENTS_TIMEOUT_S, alone=True, downloads=True, asked=asked)
+                   CLIENTS_TIMEOUT_S, variant, alone=True, downloads=True, asked=asked)
 
 
-def all_tests() -> list[Test]:
+def all_tests(variant: str = "asan") -> list[Test]:
     scenarios = [name.removesuffix(".txt") for name in glob.glob("*.txt", root_dir=SCENARIOS)]
     plants = Test("sim/plants", ["tests/sim/plants.sh"], PLANTS_TIMEOUT_S, alone=True, asked=True)
-    return [*sim_tests("asan", SIM_SEEDS, sorted(scenarios)), plants, *fuzz_tests(),
-            *unit_tests(os.environ.get("CRAFT_VARIANT", "asan")), *e2e_tests(), *client_tests()]
+    return [*sim_tests(variant, SIM_SEEDS, sorted(scenarios)), plants, *fuzz_tests(),
+            *unit_tests(variant), *e2e_tests(variant), *client_tests(variant)]
 
 
 def quick_e2e_tests() -> Iterator[Test]:
     wanted = " ".join([E2E_PACKAGES, *(packages for _, packages in QUICK_E2E.values())]).split()
     missing = subprocess.check_output([f"{ROOT}/scripts/deps.sh", "--missing", *wanted],
                                       text=True).split()
-    tests = {test.name: test for test in e2e_tests()}
+    tests = {test.name: test for test in e2e_tests("opt")}
     for name, (cases, packages) in QUICK_E2E.items():
         test = tests["e2e/" + name]
-        yield replace(test, command=test.command + cases.split(),
+        yield replace(test, command=test.command + cases.split(), sample=bool(cases),
                       missing=[package for package in f"{E2E_PACKAGES} {packages}".split()
                                if package in missing])
 
@@ -175,14 +241,8 @@ def quick_tests() -> list[Test]:
     jepsen.command += ["--out", jepsen.dir]
     if not (shutil.which("nft") and shutil.which("ip")):
         jepsen.command.append("--proxy")
-    progress = Test("sim/single-faults", ["build/opt/tests/sim/sim_cluster", "--single-faults"],
-                    SIM_TIMEOUT_S)
-    acts = Test("sim/operator-acts", [progress.command[0], "--operator-acts", "--step", "61"],
-                SIM_TIMEOUT_S)
-    pairs = Test("sim/fault-pairs", [progress.command[0], "--fault-pairs", "--step", "181"],
-                 SIM_TIMEOUT_S)
-    shared = Test("sim/shared-faults", [progress.command[0], "--shared-faults", "--step", "23"],
-                  SIM_TIMEOUT_S)
-    return [jepsen, *quick_e2e_tests(), progress, acts, pairs, shared,
-            *sim_tests("opt", QUICK_SEEDS, QUICK_SCENARIOS),
+    searches = [Test("sim/" + search.split()[0],
+                     f"build/opt/tests/sim/sim_cluster --{search}".split(), SIM_TIMEOUT_S,
+                     computes=True) for search in QUICK_SEARCHES]
+    return [jepsen, *quick_e2e_tests(), *searches, *sim_tests("opt", QUICK_SEEDS, QUICK_SCENARIOS),
             *(test for test in unit_tests("opt") if test.name not in SLOW_UNITS)]

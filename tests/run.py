@@ -4,6 +4,7 @@
     tests/run.py                 all of them, but for those of `make night`
     tests/run.py e2e raft        only those whose names hold one of these words
     tests/run.py --quick         those of `make test`, with its optimized programs
+    tests/run.py --share         those of `make test-share` (share.py)
     tests/run.py --list          their names
 
 A test is a program: exit 0 is passed, 77 is skipped (its last line says why), anything else is
@@ -12,8 +13,11 @@ counts for as many tests. The output of test NAME is build/test/NAME/output.log.
 time as the cores are enough for; beside one that measures time nothing does (programs.py).
 Each has a network of its own, where the machine allows that. A failed test is never run again.
 
-CRAFT_BIN is where end-to-end tests find the programs (build/asan/bin), and CRAFT_VARIANT is
-the build that the unit tests are from (asan).
+The longest start first, by the list of measured times (times.py). Short programs that only
+compute fill the gaps that waiting tests leave, at the lowest priority.
+
+CRAFT_VARIANT is the build that the programs are from (asan). CRAFT_BIN is where end-to-end tests
+find theirs instead.
 
 A test's own network has only a loopback device; a test that downloads clients or has
 CRAFT_BOOTSTRAP gets none of its own. The number of tests at a time follows from CPU affinity,
@@ -32,8 +36,10 @@ from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from dataclasses import replace
 from typing import NamedTuple
 
+import share
+import times
 from cores import usable_cores
-from programs import ROOT, Test, all_tests, quick_tests
+from programs import ROOT, UNIT_CASE_TIMEOUT_S, Test, all_tests, quick_tests
 
 SKIPPED = 77
 TAIL_LINES = 40
@@ -43,9 +49,7 @@ SLOWEST = 10
 SETTINGS = {
     "ASAN_OPTIONS": "abort_on_error=1:detect_leaks=1:strict_string_checks=1",
     "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1",
-    # What waits has a deadline of its own; Check would end what computes for 4 s, sanitizers and
-    # programs beside it included.
-    "CK_DEFAULT_TIMEOUT": "60",
+    "CK_DEFAULT_TIMEOUT": str(UNIT_CASE_TIMEOUT_S),
 }
 
 
@@ -57,14 +61,14 @@ class Ran(NamedTuple):
 
 
 def supervised(command: list[str], timeout_s: float, env: dict[str, str], log: str,
-               own_network: bool = False) -> Ran:
+               own_network: bool = False, yield_s: float = 0) -> Ran:
     """Runs a program, with its output in `log`. No process of it is left."""
     report = os.path.join(os.path.dirname(log), "report.json")
     start = time.monotonic()
     with open(log, "wb") as output:
         supervisor = subprocess.run(
-            ["/usr/bin/python3", "tests/supervise.py", *["--own-network"] * own_network,
-             str(timeout_s), report, *command],
+            ["/usr/bin/python3", "-S", "tests/supervise.py", *["--own-network"] * own_network,
+             "--yield", str(yield_s), str(timeout_s), report, *command],
             cwd=ROOT, env=env, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT)
     with open(log, errors="replace", encoding="utf-8") as file:
         text = file.read()
@@ -88,9 +92,10 @@ def execute(test: Test, own_network: bool) -> Ran:
     if test.missing:
         return Ran(SKIPPED, "it needs the packages " + " ".join(test.missing))
     os.makedirs(os.path.join(test.dir, "corpus") if "fuzz" in test.name else test.dir)
-    env = {**os.environ, **SETTINGS, "CRAFT_TEST_DIR": test.dir, "PYTHONUNBUFFERED": "1"}
+    env = {"CRAFT_BIN": f"{ROOT}/build/{test.variant}/bin", **os.environ, **SETTINGS,
+           "CRAFT_TEST_DIR": test.dir, "PYTHONUNBUFFERED": "1"}
     return supervised(test.command, test.timeout_s, env, test.log,
-                      own_network and not test.downloads)
+                      own_network and not test.downloads, test.yield_s)
 
 
 CHECK_SUMMARY = re.compile(r"^\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+)$", re.M)
@@ -156,20 +161,37 @@ def show(test: Test, status: int | None, output: str, progress: str) -> None:
 
 
 def in_order(tests: list[Test]) -> list[Test]:
-    """Those that run alone, then the long kinds. Short programs fill the gaps at the end."""
-    return sorted(tests, key=lambda test: (not test.alone, test.cores, -test.timeout_s))
+    """Those that run alone, those that need a whole core, then those that wait; of each kind the
+    longest first. One that was never measured may be long: the larger its files, the earlier."""
+    def length(test: Test) -> tuple[bool, float]:
+        if test.expected:
+            return False, test.expected.cpu_s if test.computes else test.expected.seconds
+        paths = [os.path.join(ROOT, path) for path in test.sources]
+        return True, sum(map(os.path.getsize, filter(os.path.isfile, paths)))
+    return sorted(tests, key=lambda test: (test.alone, test.cores >= 1, length(test)), reverse=True)
+
+
+def next_test(waiting: list[Test], running: list[Test], cores: int) -> Test | None:
+    """The first test whose reservation fits, or else a filler. There is a filler for each core
+    that no test needs for itself."""
+    def reserved(tests: list[Test]) -> float:
+        return sum(cores if test.alone else test.cores for test in tests if not test.yield_s)
+    first = next((test for test in waiting if not test.yield_s), None)
+    if first and reserved([first, *running]) <= cores:
+        return first
+    taken = sum(cores if test.alone else 1 for test in running
+                if test.alone or test.cores >= 1 or test.yield_s)
+    return next((test for test in waiting if test.yield_s), None) if taken < cores else None
 
 
 def run_round(tests: list[Test], cores: int, own_network: bool) -> None:
     """Runs each test once, and starts the next one as soon as enough cores are free."""
-    def share(test: Test) -> float:
-        return cores if test.alone else test.cores
     waiting = in_order(tests)
     running: dict[Future[Ran], Test] = {}
     with ThreadPoolExecutor(len(tests)) as pool:
         while waiting or running:
-            while waiting and sum(map(share, [waiting[0], *running.values()])) <= cores:
-                test = waiting.pop(0)
+            while test := next_test(waiting, [*running.values()], cores):
+                waiting.remove(test)
                 running[pool.submit(execute, test, own_network)] = test
             for ended in wait(running, return_when=FIRST_COMPLETED).done:
                 test = running.pop(ended)
@@ -206,7 +228,7 @@ def show_failures(tests: list[Test]) -> None:
     for test in (test for test in tests if test.failed):
         with open(test.log, errors="replace", encoding="utf-8") as log:
             lines = log.read().rstrip().split("\n")
-        print(f"failed: {test.name}")
+        print(f"failed: {test.name} (CRAFT_VARIANT={test.variant})")
         for line in [line for line in lines if not NOISE.match(line)][-REPEATED_LINES:]:
             print("    | " + line)
 
@@ -217,6 +239,12 @@ def main() -> None:
     parser.add_argument("words", nargs="*", help="only tests whose names hold one of them")
     parser.add_argument("--list", action="store_true", help="print their names")
     parser.add_argument("--quick", action="store_true", help="the tests of `make test`")
+    parser.add_argument("--share", nargs="?", const="", metavar="N",
+                        help="the tests of `make test-share`, with share N or that of the commit")
+    parser.add_argument("--base", default="", metavar="COMMIT",
+                        help="with --share: sanitize what has changed since (HEAD^)")
+    parser.add_argument("--programs", action="store_true",
+                        help="print their unit and simulation programs, for make")
     parser.add_argument("--repeat", type=int, default=1, metavar="N",
                         help="run them N times, or until one fails")
     parser.add_argument("--cores", type=int, default=usable_cores(), metavar="N",
@@ -224,17 +252,29 @@ def main() -> None:
     given = parser.parse_args()
     if given.repeat < 1 or given.cores < 1:
         parser.error("N must be at least 1")
+    if given.share not in (None, "", *map(str, range(share.COUNT))):
+        parser.error(f"the shares are 0 to {share.COUNT - 1}")
     words = given.words
-    tests = [test for test in (quick_tests() if given.quick else all_tests())
+    if given.share is not None:
+        tests = share.tests(given.share, given.base)
+    else:
+        tests = quick_tests() if given.quick else all_tests(os.environ.get("CRAFT_VARIANT", "asan"))
+    tests = [test for test in tests
              if (any(word in test.name for word in words) if words else not test.asked)]
     if given.list:
         print("\n".join(test.name for test in tests))
         return
+    if given.programs:
+        print(*sorted({test.command[0] for test in tests if test.command[0].startswith("build/")}),
+              sep="\n")
+        return
     if not tests:
         sys.exit("no test has such a name; --list prints them")
-    os.environ.setdefault("CRAFT_BIN", f"{ROOT}/build/{'opt' if given.quick else 'asan'}/bin")
     start = time.monotonic()
     tests = run_rounds(tests, given.repeat, given.cores)
+    if "CRAFT_BIN" not in os.environ:
+        times.record({(test.name, test.variant): times.Times(test.seconds, test.cpu_s)
+                      for test in tests if test.passed and not (test.failed or test.sample)})
     if len(tests) > 1:
         show_slowest(tests)
     for line in sorted({f"{test.name}: {text}" for test in tests for text in test.skips}):
@@ -244,7 +284,8 @@ def main() -> None:
     if not words:
         print("SKIPPED  injected bugs, other clients, more seeds: make night")
     show_failures(tests)
-    print(f"{len(tests)} programs in {time.monotonic() - start:.0f} s")
+    print(f"{len(tests)} programs in {time.monotonic() - start:.0f} s, "
+          f"with {sum(test.cpu_s for test in tests):.0f} s of CPU time")
     passed = sum(test.passed for test in tests)
     failed = sum(test.failed for test in tests)
     print(f"{passed} passed, {failed} failed, {sum(test.skipped for test in tests)} skipped")

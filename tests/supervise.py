@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Runs a program for a limited time, and ends every process that it leaves behind.
 
-    tests/supervise.py [--own-network] SECONDS REPORT COMMAND…
+    tests/supervise.py [--own-network] [--yield SECONDS] SECONDS REPORT COMMAND…
 
 The daemons of a test belong to nobody when the script that started them has ended. Here they become
 children of this process, whatever their session or group, and it ends when they have. REPORT gets a
@@ -10,6 +10,9 @@ how many were left behind. The program gets SIGTERM when its time is up or when 
 signal, and 30 s to clean up.
 
 --own-network: in a network namespace that has only a loopback device. The user stays the same.
+--yield: for its first SECONDS the program gets only the CPU time that others leave (nice 19). Then
+it has its fair share again, so that it cannot starve until a deadline. This needs the kernel's
+autogroups: unlike the nice value of a process, that of a session can be restored by any user.
 """
 import ctypes
 import fcntl
@@ -61,6 +64,19 @@ class Family:
 
     def stop(self, *_: object) -> None:
         self.stopping = True
+
+    def set_nice(self, nice: int) -> None:
+        """Sets the priority of the program's session. Except for root, the kernel accepts one
+        such change in 100 ms from the whole machine: only a return to 0 waits for its turn."""
+        while self.status is None:
+            try:
+                with open(f"/proc/{self.program}/autogroup", "w", encoding="ascii") as file:
+                    file.write(str(nice))
+            except OSError as error:
+                if isinstance(error, BlockingIOError) and nice == 0:
+                    time.sleep(0.05)
+                    continue
+            return
 
     def reap(self) -> bool:
         """Takes note of everybody who has ended; False when nobody is left."""
@@ -115,9 +131,17 @@ def main() -> None:
     if words[0] == "--own-network":
         enter_own_network()
         del words[0]
+    yield_s = 0.0
+    if words[0] == "--yield":
+        yield_s = float(words[1])
+        del words[:2]
     seconds, report, command = float(words[0]), words[1], words[2:]
     family = Family(command)
-    in_time = family.wait(seconds)
+    if yield_s:
+        family.set_nice(19)
+        family.wait(yield_s)
+        family.set_nice(0)
+    in_time = family.wait(seconds - yield_s)
     if not in_time:
         os.killpg(family.program, signal.SIGTERM)
         family.stopping = False

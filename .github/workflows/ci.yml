@@ -36,7 +36,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [style, test, compilers, clang-tidy, jepsen, test-all]
+        stage: [style, test, compilers, clang-tidy, jepsen, test-share]
     container:
       image: debian:12
       # Tests create network namespaces and mount small disks. An init process reaps their orphans.
@@ -50,9 +50,9 @@ jobs:
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the tests of upgrades build the last release
+          fetch-depth: 0 # upgrades build the last release, and the commit count picks the share
           persist-credentials: false
-      - name: Restore the caches of the compiler and of clang-tidy
+      - name: Restore the caches of the compiler and of the static checks
         uses: actions/cache@v4
         with:
           path: /var/cache/craft
@@ -60,7 +60,15 @@ jobs:
           restore-keys: ${{ matrix.stage }}/
       - name: Install ccache, the clients and Java
         run: scripts/deps.sh quick
+      - name: Install micromamba, for the headers of the tarball
+        if: matrix.stage == 'compilers'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - name: Run the stage
+        env:
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
         run: |
           git config --global --add safe.directory "$PWD"
           .ci/run ${{ matrix.stage }}

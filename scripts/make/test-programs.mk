@@ -97,7 +97,8 @@ $(SIM_PROGRAMS):
 # tests/e2e/versions: the client of tests/e2e/test_versions.py.
 E2E_SOURCES := $(sort $(wildcard tests/e2e/versions/*.c tests/e2e/objects/*.c tests/e2e/settings/*.c \
                                  tests/upstream/*.c))
-E2E_PROGRAMS := $(O)/tests/e2e/versions $(O)/tests/e2e/objects $(O)/tests/e2e/killer.so
+E2E_PROGRAMS := $(O)/tests/e2e/versions $(O)/tests/e2e/objects $(O)/tests/e2e/killer.so \
+                $(O)/tests/e2e/syncs.so
 $(O)/tests/e2e/versions: $(patsubst %.c,$(O)/obj/%.o,$(filter tests/e2e/versions/%,$(E2E_SOURCES))) \
                          $(call libs_for,proto/kafka)
 	$(call link,)
@@ -112,11 +113,15 @@ $(O)/tests/upstream/recode: $(O)/obj/tests/upstream/recode.o $(call libs_for,met
 	$(call link,)
 # tests/e2e/killer: ends a command at any of its steps, for tests/e2e/test_migrate_killed.py.
 $(O)/tests/e2e/killer.so: tests/e2e/killer/killer.c
+# tests/e2e/syncs: logs what a node syncs, for tests/e2e/test_full_disk.py.
+$(O)/tests/e2e/syncs.so: tests/e2e/syncs/syncs.c
+$(O)/tests/e2e/killer.so $(O)/tests/e2e/syncs.so:
 	@mkdir -p $(@D)
 	@echo "  LD  $@"; $(CC) -std=gnu11 -D_GNU_SOURCE -O2 -g $(WARN) -shared -fPIC $< -o $@
 
-test-programs: $(foreach f,$(FOLDERS),$(call lib_of,$(f))) $(UNIT_PROGRAMS) $(SIM_PROGRAMS) $(E2E_PROGRAMS) \
-               $(JEPSEN_PROGRAMS)
+e2e-programs: $(E2E_PROGRAMS) $(JEPSEN_PROGRAMS)
+	@:
+test-programs: $(foreach f,$(FOLDERS),$(call lib_of,$(f))) $(UNIT_PROGRAMS) $(SIM_PROGRAMS) e2e-programs
 	@:
 
-.PHONY: unit unit-programs fuzz-programs test-programs
+.PHONY: unit unit-programs fuzz-programs e2e-programs test-programs

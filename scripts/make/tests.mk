@@ -13,6 +13,18 @@ test-all: ## run all unit, simulation, fuzz and end-to-end tests, with sanitizer
 	@$(MAKE) --no-print-directory V=fuzz fuzz-programs
 	@$(PYTHON) tests/run.py
 
+# Only the programs that the share runs are built with sanitizers.
+SHARED = $(PYTHON) tests/run.py --share=$(SHARE) --base=$(BASE)
+test-share: ## what CI runs after `make test`: test-all, with most heavy programs optimized (SHARE=0 to 3)
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory jepsen-ready
+	@$(PYTHON) tests/e2e/released/builds.py
+	@programs=$$($(SHARED) --programs) && for v in opt asan; do \
+	    $(MAKE) -s --no-print-directory V=$$v all e2e-programs $$(grep ^build/$$v/ <<< "$$programs") \
+	    || exit; done
+	@$(MAKE) --no-print-directory V=fuzz fuzz-programs
+	@$(SHARED)
+
 # ThreadSanitizer ends a node at the first race; its log says where.
 RACES ?= e2e/test_kcat e2e/test_topics e2e/test_transactions e2e/test_configs e2e/test_faults e2e/test_moves \
          e2e/test_cli_groups e2e/test_restart e2e/test_large_batches e2e/test_compaction e2e/test_log_dirs \
@@ -124,5 +136,5 @@ sim-mutants: ## injects known bugs; the cluster simulator must find each (tests/
 	    $(addprefix build/opt/tests/unit/sim/house/test_mirror_,stops faults history)
 	@$(PYTHON) tests/sim/mutants.py $(PLANT)
 
-.PHONY: test test-all test-races test-prometheus test-browser
+.PHONY: test test-all test-share test-races test-prometheus test-browser
 .PHONY: night e2e-clients prometheus e2e-java e2e-java-names sim sim-mutants

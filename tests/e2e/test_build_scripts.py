@@ -15,7 +15,11 @@ from lib import DIR, ROOT, Skip, case, main
 DEPS = f"{ROOT}/scripts/deps.sh"
 CI = f"{ROOT}/.ci/run"
 STAGES = {"style": "check-style", "test": "test WERROR=-Werror", "compilers": "check-compilers",
-          "clang-tidy": "check-clang-tidy", "jepsen": "jepsen-smoke", "test-all": "test-all"}
+          "clang-tidy": "check-clang-tidy", "jepsen": "jepsen-smoke", "test-share": "test-share",
+          "test-all": "test-all"}
+# The stages of a whole run; those of one step run side by side.
+STEPS = [["test"], ["jepsen", "style", "compilers", "clang-tidy"], ["test-share"]]
+WHOLE = [stage for step in STEPS for stage in step]
 ALL_BUT_KCAT_AND_LZ4 = """shift 3
 for p; do case $p in kcat | liblz4-dev) ;; *) echo "$p installed" ;; esac; done"""
 
@@ -27,7 +31,7 @@ class Machine:
         self.dir = Path(tempfile.mkdtemp(dir=DIR))
         self.env = {"PATH": str(self.dir), "HOME": str(self.dir)}
         for name in """bash sh env dirname sed mktemp rm gcc g++ as ld ar nm cmp find xargs protoc-c
-                       kcat openssl git""".split():
+                       kcat openssl git tee nice cat grep""".split():
             if name not in lacks and (path := shutil.which(name)):
                 (self.dir / name).symlink_to(path)
         self.fake("id", f"echo {uid}", logged=False)
@@ -134,35 +138,73 @@ def on_debian_only_root_installs() -> None:
         assert ("--no-install-recommends kcat\n" in output) == (status == 1), output
 
 
+def ci_with(make_script: str) -> tuple[Machine, str]:
+    """A machine with a fake make, and a copy of .ci/run that installs nothing."""
+    machine = Machine()
+    machine.fake("make", make_script)
+    machine.fake("scripts/deps.sh", logged=False)
+    (machine.dir / ".ci").mkdir()
+    return machine, shutil.copy(CI, machine.dir / ".ci")
+
+
+def calls_of(stages: list[str]) -> list[str]:
+    return sorted("make " + STAGES[stage] for stage in stages)
+
+
 @case
 def ci_runs_all_stages_or_the_named_ones() -> None:
-    machine = Machine()
-    machine.fake("make")
-    output = machine.run(CI)
-    assert machine.calls() == ["make " + target for target in STAGES.values()], machine.calls()
-    assert re.findall(r"^ci: (\S+) +\d+ s  ok$", output, re.M) == [*STAGES, *STAGES], output
+    machine, ci = ci_with('case $1 in test*) echo "20 passed, 0 failed, 1 skipped"; esac')
+    output = machine.run(ci)
+    assert sorted(machine.calls()) == calls_of(WHOLE), machine.calls()
+    assert machine.calls()[::5] == calls_of(["test", "test-share"]), machine.calls()
+    assert re.findall(r"^ci: (\S+) +\d+ s +\d+ s CPU  ok$", output, re.M) == WHOLE * 2, output
+    assert output.endswith("\n40 passed, 0 failed, 2 skipped\n"), output
     for stage, target in STAGES.items():
-        machine.run(CI, stage)
+        machine.run(ci, stage)
         assert machine.calls() == ["make " + target]
     for wrong in "styl", "", "*":
-        assert " ".join(STAGES) in machine.run(CI, "style", wrong, status=2)
+        assert " ".join(STAGES) in machine.run(ci, "style", wrong, status=2)
         assert not machine.calls()
 
 
 @case
-def ci_stops_at_the_first_failure() -> None:
+def ci_stops_at_the_first_failure_unless_it_keeps_going() -> None:
+    machine, ci = ci_with('[ "$*" != "$FAILS" ] || { echo "the reason" >&2; exit 3; }')
+    begun: list[str] = []
+    for step in STEPS:
+        begun += step
+        for stage in step:
+            for options, stages in ("", begun), ("--keep-going", WHOLE):
+                output = machine.run(ci, *options.split(), status=3, FAILS=STAGES[stage])
+                assert {*re.findall(r"^ci: (\S+) .* FAILED$", output, re.M)} == {stage}, output
+                assert "the reason" in output and sorted(machine.calls()) == calls_of(stages)
+
+
+@case
+def a_file_is_checked_again_when_it_or_the_check_changes() -> None:
     machine = Machine()
-    for count, (stage, target) in enumerate(STAGES.items(), 1):
-        machine.fake("make", f'[ "$*" != "{target}" ] || exit 3')
-        assert re.search(rf"ci: {stage} +\d+ s  FAILED\n\Z", machine.run(CI, status=3))
-        assert len(machine.calls()) == count
+    machine.fake("lint", 'case $1 in --version) echo "$RELEASE" ;; *) ! grep -q bad "$@" ;; esac')
+    files = {name: machine.dir / name for name in ("a", "b", "config")}
+
+    def checked(status: int = 0, release: str = "1", **texts: str) -> str:
+        for name, text in texts.items():
+            files[name].write_text(text)
+        machine.run("sh", "-c", f"printf '%s\\n' {files['a']} {files['b']} | "
+                    f"{ROOT}/scripts/passed.py {files['config']} lint",
+                    status=status, RELEASE=release)
+        return " ".join(Path(word).name for call in machine.calls()[1:]
+                        for word in call.split()[1:])
+    assert [checked(a="", b="", config=""), checked()] == ["a b", ""]
+    assert [checked(1, b="bad"), checked(1), checked(b="good")] == ["b"] * 3
+    assert [checked(config="stricter"), checked(release="2")] == ["a b"] * 2
 
 
 @case
 def ci_has_every_part_of_check_and_the_workflow_every_stage() -> None:
     parts = re.findall(r"^--no-print-directory (.*)", make("check", "MAKE=echo"), re.M)
     assert parts == [target for target in STAGES.values() if target.startswith("check")], parts
-    assert f"stage: [{', '.join(STAGES)}]" in Path(ROOT, ".github/workflows/ci.yml").read_text()
+    jobs = [stage for stage in STAGES if stage in WHOLE]
+    assert f"stage: [{', '.join(jobs)}]" in Path(ROOT, ".github/workflows/ci.yml").read_text()
 
 
 @case

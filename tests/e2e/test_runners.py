@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from typing import Any
 from unittest.mock import patch
 
 import ports
@@ -16,6 +17,8 @@ sys.path.append(os.path.join(ROOT, "tests"))
 import cores
 import programs
 import run
+import share
+import times
 from night import Night
 from night_steps import STEPS, Step
 from programs import Test
@@ -59,6 +62,99 @@ def all_cores_are_used_except_beside_a_measurement() -> None:
     alone = Test("alone", sh(f'test -z "$(ls {folder})"'), 60, alone=True)
     assert all(test.passed for test in rounds([*together, alone], on_cores=4)[0])
     assert rounds([Test("alone", ["true"], 60, alone=True)], on_cores=1)[0][0].passed
+
+
+def listed(**figures: tuple[float, float]) -> Any:
+    """Replaces the list of times with these, of optimized programs."""
+    return patch.object(times, "listed", lambda: {(name, "opt"): times.Times(*each)
+                                                  for name, each in figures.items()})
+
+
+@case
+def short_computations_fill_the_gaps_of_tests_that_wait() -> None:
+    with listed(long=(50, 50), f1=(3, 3), f2=(2, 2), f3=(1, 1), w1=(90, 9), w2=(80, 32), w3=(9, 1)):
+        waiting = run.in_order([
+            *(Test(name, [], 70, computes=True) for name in ("f3", "f2", "f1", "long")),
+            *(Test(name, [], 300, cores=programs.cores_for(name, "opt", 0.25))
+              for name in ("w3", "w2", "w1", "new")), Test("alone", [], 300, alone=True)])
+        running: list[Test] = []
+
+        def started_after(ended: str) -> list[str]:
+            running[:] = [test for test in running if test.name != ended]
+            before = len(running)
+            while test := run.next_test(waiting, running, 2):
+                waiting.remove(test)
+                running.append(test)
+            return [test.name for test in running[before:]]
+        assert started_after("") == ["alone"]
+        assert started_after("alone") == ["long", "new", "w1", "w2", "f1"]
+        assert started_after("long") == ["w3", "f2"]
+        assert started_after("w1") == []
+        assert started_after("f1") == ["f3"]
+
+
+@case
+def a_filler_has_its_priority_back_long_before_its_deadline() -> None:
+    if not os.path.exists("/proc/self/autogroup") or os.geteuid() != 0:
+        raise Skip("it needs root and the kernel's autogroups")
+    script = "for n in 19 0; do until grep -q \"nice $n\" /proc/self/autogroup; do sleep 0.05; " \
+        "done; done"
+    with listed(filler=(1, 1)):
+        results, _ = rounds([Test("filler", sh(script), 35, computes=True)])
+    assert results[0].passed and 5 <= results[0].seconds, results
+
+
+@case
+def times_are_kept_for_each_build() -> None:
+    with patch.object(times, "LAST_RUNS", scratch() / "times.txt"):
+        times.record({("a", "opt"): times.Times(9, 9), ("a", "asan"): times.Times(8, 7)})
+        times.record({("a", "opt"): times.Times(2, 1)})
+        assert times.load(times.LAST_RUNS) == {("a", "opt"): (2, 1), ("a", "asan"): (8, 7)}
+
+
+@case
+def ci_runs_every_test_and_four_shares_sanitize_each() -> None:
+    everything, quick = [test for test, _ in share.candidates()], programs.quick_tests()
+    shares = [{test.name: test for test in share.choose(number, [])}
+              for number in range(share.COUNT)]
+    whole_in_quick = {test.name for test in quick if not test.sample}
+    for test in everything:
+        assert all(test.name in each or test.name in whole_in_quick for each in shares), test.name
+        same = sum(each.get(test.name) == test for each in shares)
+        assert test.asked or same == (1 if share.is_heavy(test.name) else share.COUNT), test.name
+    assert not any(test.variant == "opt" and name in whole_in_quick
+                   for each in shares for name, test in each.items())
+
+
+@case
+def a_heavy_test_that_has_changed_is_sanitized_in_every_share() -> None:
+    tests = {test.name: test for test, _ in share.candidates()}
+    for name, path in (("sim/sim_raft", "tests/sim/raft/raft_sim.c"),
+                       ("sim/sim_cluster", "tests/sim/cluster/main.c"),
+                       ("sim/scenarios/disks-fill-up", "tests/sim/scenarios/disks-fill-up.txt"),
+                       ("unit/sim/house/test_crowd", "tests/unit/sim/house/test_crowd.c"),
+                       ("unit/net/on_loops_storm", "tests/unit/net/fixture.h"),
+                       ("e2e/test_harness", "tests/e2e/test_harness.py")):
+        assert os.path.exists(os.path.join(ROOT, path)), path
+        with patch.object(share, "is_heavy", lambda _: True):
+            assert [sum(share.is_sanitized(tests[name], number, changed)
+                        for number in range(share.COUNT))
+                    for changed in ([path], ["README.md"])] == [share.COUNT, 1], name
+
+
+@case
+def the_commit_decides_the_share() -> None:
+    root = str(scratch())
+    share.git(root, "init")
+    for count in range(1, 6):
+        Path(root, f"file{count}").touch()
+        share.git(root, "add", ".")
+        share.git(root, "-c", "user.name=a", "-c", "user.email=a@b", "commit", "-m", "one more")
+        assert share.of_commit(root, "HEAD^") == \
+            ((count % share.COUNT, [f"file{count}"]) if count > 1 else None)
+    assert share.of_commit(root, "HEAD~2") == (1, ["file4", "file5"])
+    share.git(root, "clone", "--depth", "2", "file://" + root, "shallow")
+    assert share.of_commit(root + "/shallow", "HEAD^") is None
 
 
 @case
