@@ -16,6 +16,9 @@ enum {
     PAUSE_MAX_MS = 500,
     /* One server that hangs must not use up the time of the others. */
     ATTEMPT_MS = 5000,
+    REQUEST_MS = 30000,
+    /* The servers share the timeout, so brokers extend their list only up to this length. */
+    SERVERS_LEARNED_MAX = 8,
     /* About a second of attempts, in which a user that was just created reaches all servers. */
     REJECTIONS_MAX = 6,
 };
@@ -26,6 +29,7 @@ struct peer {
     const char *address;
     struct metadata_address given;
     struct net_client *net;
+    struct net_client *coordinator_net; /* NULL: not needed yet */
     char *reason;   /* why it could not be reached the last time; NULL: it could */
     int rejections; /* consecutive attempts in which it rejected the credentials */
 };
@@ -49,6 +53,7 @@ struct client {
     const struct net_security *security;
     bool tells_of_waiting; /* once */
     bool controllers;
+    bool outlasts_failures;
 };
 
 /* ---- servers ---- */
@@ -60,20 +65,25 @@ const char *client_address(struct arena *arena, struct slice host, int32_t port)
                         is_v6 ? "]" : "", port);
 }
 
-static struct peer *add_peer(struct cli *cli, struct list *list, int32_t id,
-                             const struct metadata_address *address)
+static struct net_client *new_net(const struct cli *cli, const struct metadata_address *address)
 {
-    struct peer *peer = ARENA_NEW(&cli->arena, struct peer);
     struct net_client_options options = {.host = address->host,
                                          .port = address->port,
                                          .client_id = cli->client->client_id,
                                          .connect_timeout_ms = ATTEMPT_MS,
                                          .security = cli->client->security,
                                          .api_versions = true};
+    return net_client_new(cli->client->loop, &options);
+}
+
+static struct peer *add_peer(struct cli *cli, struct list *list, int32_t id,
+                             const struct metadata_address *address)
+{
+    struct peer *peer = ARENA_NEW(&cli->arena, struct peer);
     peer->id = id;
     peer->given = *address;
     peer->address = client_address(&cli->arena, slice_str(address->host), address->port);
-    peer->net = net_client_new(cli->client->loop, &options);
+    peer->net = new_net(cli, address);
     list_add_tail(list, &peer->link);
     return peer;
 }
@@ -90,6 +100,20 @@ static struct peer *find_node(const struct client *client, int32_t id)
     return NULL;
 }
 
+static void maybe_add_server(struct cli *cli, const struct metadata_address *address)
+{
+    int count = 0;
+    LIST_EACH(at, &cli->client->servers)
+    {
+        const struct metadata_address *other = &LIST_ENTRY(at, struct peer, link)->given;
+        if (++count == SERVERS_LEARNED_MAX ||
+            (other->port == address->port && strcmp(other->host, address->host) == 0)) {
+            return;
+        }
+    }
+    add_peer(cli, &cli->client->servers, CLIENT_ANY, address);
+}
+
 void client_set_node(struct cli *cli, int32_t id, struct slice host, int32_t port)
 {
     struct metadata_address address = {arena_str(&cli->arena, host), port};
@@ -97,8 +121,23 @@ void client_set_node(struct cli *cli, int32_t id, struct slice host, int32_t por
     if (peer == NULL) {
         add_peer(cli, &cli->client->nodes, id, &address);
     } else {
+        peer->given = address;
         net_client_set_address(peer->net, address.host, port);
     }
+    if (cli->client->outlasts_failures) {
+        maybe_add_server(cli, &address);
+    }
+}
+
+struct net_client *client_coordinator_net(struct cli *cli, int32_t id)
+{
+    struct peer *peer = find_node(cli->client, id);
+    ASSERT(peer != NULL);
+    if (peer->coordinator_net == NULL) {
+        peer->coordinator_net = new_net(cli, &peer->given);
+    }
+    net_client_set_address(peer->coordinator_net, peer->given.host, peer->given.port);
+    return peer->coordinator_net;
 }
 
 bool client_has_node(const struct cli *cli, int32_t id)
@@ -202,6 +241,7 @@ static void close_peers(struct list *peers)
     {
         struct peer *peer = LIST_ENTRY(at, struct peer, link);
         net_client_free(peer->net);
+        net_client_free(peer->coordinator_net);
         mem_free(peer->reason);
     }
 }
@@ -290,6 +330,22 @@ void client_restart_clock(struct cli *cli)
 {
     cli->client->deadline_ms = client_now_ms(cli) + cli->client->timeout_ms;
     cli->client->pause_ms = PAUSE_FIRST_MS;
+}
+
+void client_outlast_failures(struct cli *cli, int64_t timeout_ms)
+{
+    cli->client->outlasts_failures = true;
+    cli->client->timeout_ms = timeout_ms;
+    client_restart_clock(cli);
+    LIST_EACH(at, &cli->client->nodes)
+    {
+        maybe_add_server(cli, &LIST_ENTRY(at, struct peer, link)->given);
+    }
+}
+
+int64_t client_attempt_ms(int64_t timeout_ms, int64_t request_ms)
+{
+    return min_i64(timeout_ms / 3 + 1, request_ms > 0 ? request_ms : REQUEST_MS);
 }
 
 const char *client_why(const struct cli *cli)
@@ -422,12 +478,22 @@ static enum err fail_call(struct client *client, const struct peer *peer,
     }
 }
 
+static int64_t attempt_ms_max(const struct client *client, const struct peer *peer)
+{
+    bool has_others = server_count(client) > 1;
+    if (client->outlasts_failures && (peer->id != CLIENT_ANY || !has_others)) {
+        return max_i64(client_attempt_ms(client->timeout_ms, 0),
+                       min_i64(client->timeout_ms / 2, ATTEMPT_MS));
+    }
+    return has_others ? ATTEMPT_MS : INT64_MAX;
+}
+
 static enum err call_peer(struct cli *cli, struct peer *peer, const struct client_call *call,
                           const void **response)
 {
     struct client *client = cli->client;
     int64_t left_ms = client_left_ms(cli) / client->turns;
-    int64_t attempt_ms = server_count(client) > 1 ? min_i64(left_ms, ATTEMPT_MS) : left_ms;
+    int64_t attempt_ms = min_i64(left_ms, attempt_ms_max(client, peer));
     TRY(connect_peer(client, peer, client_now_ms(cli) + attempt_ms));
     int16_t version = version_for(peer->net, call->api, call->version);
     if (version < 0) {

@@ -48,6 +48,17 @@ int64_t client_left_ms(const struct cli *cli);
 /* Begins the time of --timeout anew, for a command that runs on and on. */
 void client_restart_clock(struct cli *cli);
 
+/* The default timeout for producing and consuming, Kafka's. It outlasts a failover. */
+enum { CLIENT_RECORDS_TIMEOUT_S = 120 };
+
+/* Prepares a command that must outlive its bootstrap servers: from now on the cluster's brokers
+ * join the list of servers, and no attempt takes the whole of the new timeout. */
+void client_outlast_failures(struct cli *cli, int64_t timeout_ms);
+
+/* How long to wait for one response, so that `timeout_ms` leaves time for another leader.
+ * `request_ms` is the upper limit, request.timeout.ms; 0: 30 s. */
+int64_t client_attempt_ms(int64_t timeout_ms, int64_t request_ms);
+
 /* ---- calls ---- */
 
 enum { CLIENT_ANY = -1 };
@@ -107,5 +118,8 @@ void client_turn(struct cli *cli);
 
 /* The connection to a known node, or to the server that CLIENT_ANY means now; NULL: not known. */
 struct net_client *client_node_net(struct cli *cli, int32_t id);
+
+/* A second connection to a known node, on which heartbeats do not wait behind fetches. */
+struct net_client *client_coordinator_net(struct cli *cli, int32_t id);
 
 #endif

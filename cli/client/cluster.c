@@ -295,7 +295,9 @@ static void ask_leader(struct cli *cli, int32_t leader, struct parts *parts,
         void *request = parts_request(&its, question->api, question->field, &arena);
         wire_field_set(wire_request(question->api), request, "timeoutMs", client_left_ms(cli));
         if (question->api == WIRE_API_LIST_OFFSETS) {
-            ((struct wire_list_offsets_request *)request)->replica_id = -1; /* no follower */
+            struct wire_list_offsets_request *list = request;
+            list->replica_id = -1; /* no follower */
+            list->isolation_level = cli->reads_committed ? 1 : 0;
         }
         const void *answer;
         enum err e = client_call_once(

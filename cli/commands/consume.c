@@ -18,6 +18,7 @@ struct consume {
     struct record_format format;
     struct consumer *consumer;
     int64_t partition; /* −1: all */
+    int64_t timeout_ms;
     int64_t since_ms;
     int64_t until_ms;
     enum share_ack ack;
@@ -71,7 +72,7 @@ static void add_topic(struct consume *c, struct slice name)
 {
     struct cli *cli = c->cli;
     const struct wire_metadata_response_topics *topic = cluster_need(cli, name, c->partition);
-    client_restart_clock(cli); /* leaders may have been waited for as long as there was time */
+    client_outlast_failures(cli, c->timeout_ms);
     bool from_begin = cli_has(cli, "from-beginning");
     bool ends = cli_has(cli, "until-end") || cli_has(cli, "until");
     struct parts starts = offsets(c, topic, from_begin || cli_has(cli, "offset"), CLUSTER_EARLIEST);
@@ -109,6 +110,7 @@ static void pull(struct consume *c, const struct slice *topics)
     for (int i = 0; i < cli->args.word_count; i++) {
         if (cli_has(cli, "group") || cli_has(cli, "queue")) {
             cluster_need(cli, topics[i], -1);
+            client_outlast_failures(cli, c->timeout_ms);
         } else {
             add_topic(c, topics[i]);
         }
@@ -129,7 +131,7 @@ static void consume(struct cli *cli)
     }
     int64_t metadata_ms = cli_number(cli, "metadata-ms", METADATA_MS);
     struct puller_options puller = {.cli = cli,
-                                    .timeout_ms = client_left_ms(cli),
+                                    .timeout_ms = c->timeout_ms,
                                     .reads_committed = cli_has(cli, "read-committed"),
                                     .reset = PULLER_NEAREST};
     struct member_options member = {.cli = cli,
@@ -245,6 +247,7 @@ static void check(struct cli *cli)
     struct consume *c = cli->state = ARENA_NEW(&cli->arena, struct consume);
     c->cli = cli;
     c->partition = cli_number(cli, "partition", -1);
+    c->timeout_ms = 1000 * cli_number(cli, "timeout", CLIENT_RECORDS_TIMEOUT_S);
     read_format(cli, &c->format);
     cli_allow_one(cli, (const char *const[]){"from-beginning", "offset", "since", NULL});
     cli_allow_one(cli, (const char *const[]){"until-end", "until", NULL});
@@ -276,7 +279,8 @@ static const struct args_option options[] = {
     ARGS_NUMBER("timeout-ms", "MS", 0, INT64_MAX, "stop after this long without a record"),
     ARGS_NUMBER("metadata-ms", "MS", 1, INT64_MAX,
                 "how often to check for new partitions; default: 60000"),
-    ARGS_FLAG("read-committed", "omit records of aborted transactions"),
+    ARGS_FLAG("read-committed", "omit records of aborted transactions; the log ends where the\n"
+ "first open transaction begins"),
     ARGS_TEXT("key-separator,K", "TEXT", "print the key and this text in front of the value"),
     ARGS_TEXT(
         "print,f", "TEMPLATE",
@@ -294,7 +298,8 @@ const struct cli_verb cli_consume = {
         "It needs no group, and commits nothing without one. By default it prints each value on a\n"
         "line. --format json prints one object per line, with key, headers, offset and timestamp. "
         "The\n"
-        "exit code is 1 if a partition is unreadable for --timeout.",
+        "exit code is 1 if a partition is unreadable for --timeout. Once the cluster is reached, the\n"
+        "default of --timeout is 120.",
     .examples =
         "craft consume greetings --from-beginning {B}\n"
         "craft consume greetings --partition 0 --offset 42 --max-messages 1 --format json {B}\n"

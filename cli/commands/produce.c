@@ -177,8 +177,9 @@ static void produce(struct cli *cli)
     struct produce *p = cli->state;
     const struct args *args = &cli->args;
     bool is_typed = args->word_count == 1 && isatty(STDIN_FILENO);
-    p->options.timeout_ms = client_left_ms(cli);
+    p->options.timeout_ms = 1000 * cli_number(cli, "timeout", CLIENT_RECORDS_TIMEOUT_S);
     p->options.topic = cluster_need(cli, slice_str(args->words[0]), p->partition);
+    client_outlast_failures(cli, p->options.timeout_ms);
     p->sender = sender_new(&p->options);
     p->progress.start_ms = client_now_ms(cli);
     /* Who types the records does not want to be interrupted. */
@@ -235,6 +236,9 @@ static void read_input(struct produce *p)
                 "--delimiter is for lines");
     cli_require(cli, p->input != INPUT_JSON || !cli_has(cli, "key-separator"),
                 "--key-separator is for lines: JSON names its keys");
+    /* `-K : FILE` would split only the first line. */
+    cli_require(cli, p->input != INPUT_WHOLE || cli_has(cli, "input") || !cli_has(cli, "key-separator"),
+                "a FILE is one record: with --key-separator, give --input lines or --input whole");
     cli_allow_one(cli, (const char *const[]){"key", "key-separator", NULL});
     read_text(cli, "delimiter", &p->end);
     read_text(cli, "key-separator", &p->format.key_separator);
@@ -279,7 +283,7 @@ static const struct args_option options[] = {
         "input,i", "lines|json|whole",
         "what the input is: a record a line, an object a line as `consume --format json`\nprints "
         "them, or one record; default: lines, and whole for files"),
-    ARGS_TEXT("delimiter,D", "TEXT", "what ends a line; default: \\n"),
+    ARGS_TEXT("delimiter,D", "TEXT", "what ends a line; default: \\n; for CRLF give '\\r\\n'"),
     ARGS_TEXT("acks", "all|1",
               "wait for all in-sync replicas, or only for the leader;\n"
               "default: all"),
@@ -293,12 +297,11 @@ const struct cli_verb cli_produce = {
     .words = "TOPIC [FILE…]",
     .uses = CLI_USES_FORMAT,
     .about = "Produces lines of the standard input, or files, to a topic",
-    .more = "A record that is not written within --timeout fails, and the exit code is 1. With "
-            "--acks 1 a\n"
-            "broken connection may duplicate records. Keys are partitioned as in the Java client. "
-            "Each\n"
-            "FILE is one record; \"-\" is the standard input. Separators accept the escapes \\n "
-            "\\r \\t \\0 \\\\ \\xNN. --format json prints the totals.",
+    .more = "If a partition accepts nothing for --timeout, it stops reading and exits with 1. Once the\n"
+            "cluster is reached, the default of --timeout is 120. With --acks 1 a retry may duplicate\n"
+            "records. Keys are partitioned as in the Java client. Each FILE is one record; \"-\" is the\n"
+            "standard input. Separators accept the escapes \\n \\r \\t \\0 \\\\ \\xNN. --format json prints\n"
+            "the totals.",
     .examples = "echo hello | craft produce greetings {B}\n"
                 "craft produce users -K : --compression zstd {B} < users.txt\n"
                 "craft produce pictures --key cat cat.jpg {B}\n"

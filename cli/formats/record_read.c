@@ -65,12 +65,26 @@ static enum err refuse(struct buf *why, const char *what)
     return ERR_INVALID_REQUEST;
 }
 
+/* Whether the object has a field that `consume` does not print. */
+static bool has_unknown_field(const json_t *root)
+{
+    static const char *const known[] = {"topic", "partition", "offset", "timestamp", "timestampType", "key", "value", "headers", "deliveryCount"};
+    size_t count = 0;
+    for (size_t i = 0; i < ARRAY_LEN(known); i++) {
+        count += json_object_get(root, known[i]) != NULL;
+    }
+    return count < json_object_size(root);
+}
+
 static enum err read_fields(const json_t *root, struct arena *arena, struct record_read *out,
                             struct buf *why)
 {
     int64_t partition = -1;
     if (!json_is_object(root)) {
         return refuse(why, "is no JSON object");
+    }
+    if (json_object_get(root, "value") == NULL && has_unknown_field(root)) {
+        return refuse(why, "has unknown fields and no \"value\"; a tombstone is \"value\": null");
     }
     if (!read_bytes(json_object_get(root, "key"), arena, &out->record.key)) {
         return refuse(why, "has a \"key\" that is no string, {\"base64\": \"…\"} or null");

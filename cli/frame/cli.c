@@ -115,8 +115,7 @@ void cli_require(struct cli *cli, bool makes_sense, const char *fmt, ...)
 
 /* ---- results ---- */
 
-/* Who stops reading, as head does, knows it. */
-static void complain_output(void)
+void cli_complain_output(void)
 {
     if (errno != EPIPE) {
         fprintf(stderr, "craft: the output could not be written: %s\n", strerror(errno));
@@ -128,7 +127,7 @@ bool cli_put(struct buf *out)
     struct slice text = buf_slice(out);
     bool is_written = fwrite(text.data, 1, text.len, stdout) == text.len && fflush(stdout) == 0;
     if (!is_written) {
-        complain_output();
+        cli_complain_output();
     }
     buf_reset(out);
     return is_written;
@@ -156,7 +155,7 @@ int cli_flush(enum cli_exit code)
 {
     bool was_told = ferror(stdout) != 0;
     if (fflush(stdout) != 0 && !was_told) {
-        complain_output();
+        cli_complain_output();
     }
     return ferror(stdout) != 0 && code == CLI_OK ? CLI_FAILED : (int)code;
 }

@@ -98,6 +98,7 @@ struct cli {
         *metadata;         /* of cli/client/cluster.h; NULL: not asked yet */
     struct map topics;     /* by name, of `metadata` */
     bool creates_topics;   /* asking for a topic creates it, if the brokers do so */
+    bool reads_committed;  /* a log ends at its last stable offset (cli/client/cluster.h) */
     struct table out;      /* printed at the end, unless it failed and has no rows */
     bool is_checked;       /* the command line makes sense (cli/kafka/tool.h) */
     bool has_printed;      /* what had to be printed; `out` is not, then */
@@ -140,6 +141,9 @@ void cli_print(struct cli *cli, struct buf *out);
 /* Prints the buffer now and empties it. False: nobody reads it any more, or the disk is full; the
  * complaint is printed. */
 bool cli_put(struct buf *out);
+
+/* Reports the errno of a write to stdout, unless the reader has left, as head does. */
+void cli_complain_output(void);
 
 /* Prints cli->out now, for a command that complains behind it. */
 void cli_print_rows(struct cli *cli);

@@ -3,7 +3,7 @@
 
 #include <strings.h>
 
-enum { DELIVERY_TIMEOUT_MS = 120000 };
+enum { DELIVERY_TIMEOUT_MS = CLIENT_RECORDS_TIMEOUT_S * 1000 };
 
 static noreturn void refuse(const struct properties *p, const char *name, const char *valid)
 {
@@ -25,6 +25,7 @@ void client_settings_open(struct properties *p, const char *client_id, int64_t t
                                          .properties = {properties_text, p},
                                          .client_id = id == NULL || id[0] == '\0' ? client_id : id,
                                          .tells_of_waiting = true});
+    client_outlast_failures(p->cli, timeout_ms);
 }
 
 void client_settings_producer(const struct properties *p, struct sender_options *sender)
@@ -40,6 +41,7 @@ void client_settings_producer(const struct properties *p, struct sender_options 
     sender->acks = tool_lists("all,-1", acks) ? -1 : 1;
     sender->timeout_ms =
         max_i64(properties_number(p, "delivery.timeout.ms", 0, DELIVERY_TIMEOUT_MS), 1);
+    sender->request_ms = properties_number(p, "request.timeout.ms", 0, 0);
 }
 
 /* Every group of Java's clients supports "range", the only assignor here. */
@@ -66,6 +68,7 @@ void client_settings_consumer(struct properties *p, struct member_options *membe
     member->rebalance_timeout_ms = properties_number(p, "max.poll.interval.ms", 1, 300000);
     member->commit_ms = properties_number(p, "auto.commit.interval.ms", 0, 5000);
     member->metadata_ms = properties_number(p, "metadata.max.age.ms", 1, 300000);
+    puller->request_ms = properties_number(p, "request.timeout.ms", 0, 0);
     struct slice level = properties_get(p, "isolation.level", "read_uncommitted");
     if (!tool_lists("read_committed,read_uncommitted", level)) {
         refuse(p, "isolation.level", "read_committed, read_uncommitted");

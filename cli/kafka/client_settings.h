@@ -11,7 +11,7 @@
  * client.id. The properties must outlive the client. */
 void client_settings_open(struct properties *p, const char *client_id, int64_t timeout_ms);
 
-/* Sets acks (0 is treated as 1), the codec and the delivery timeout. */
+/* Sets acks (0 is treated as 1), the codec and the timeouts. */
 void client_settings_producer(const struct properties *p, struct sender_options *sender);
 
 /* Calls properties_check(), and sets the timeouts and the isolation level. */

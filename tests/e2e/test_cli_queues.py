@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import select
+import signal
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -113,8 +114,10 @@ def an_expired_lock_is_reported_as_a_lost_acknowledgement(cluster: Cluster) -> N
     with subprocess.Popen(consume, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as blocked:
         try:
             assert blocked.stdout and select.select([blocked.stdout], [], [], 60)[0]
+            blocked.send_signal(signal.SIGSTOP)  # it renews its locks otherwise
             assert subprocess.run([*consume, "-f", "%d", "--ack", "release"], capture_output=True,
                                   timeout=90).stdout == b"2"
+            blocked.send_signal(signal.SIGCONT)
             assert b"may be delivered again" in blocked.communicate(timeout=60)[1]
             assert blocked.returncode == FAILED
         finally:

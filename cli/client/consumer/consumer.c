@@ -3,15 +3,22 @@
 
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "base/grow.h"
+#include "cli/client/consumer/outlet.h"
 #include "cli/frame/progress.h"
 
 enum {
     STEP_MS = 100,
-    FLUSH_BYTES = 1 << 20,
+    WRITE_MS = 50, /* the loop does not turn meanwhile */
+    /* Compressed responses may expand without limit; what is beyond this is fetched again. */
+    PENDING_BYTES_MAX = 64 << 20,
     LEAVE_MS = 5000,
+    /* After a signal, the time for pending output, and for everything. */
+    LAST_WRITE_MS = 1000,
+    STOP_MS = LAST_WRITE_MS + LEAVE_MS + 1000,
     ANSWER_MS = 30000,
 };
 
@@ -34,14 +41,17 @@ struct consumer {
     int32_t turn;      /* of the brokers, each is asked in its turn */
     int64_t follow_ms; /* when it is due again */
     bool is_asking;
-    struct buf out;
+    struct outlet out;
+    int64_t paused_ms; /* since when it waits for the output; 0: it does not */
     struct progress progress;
     int64_t count;
     int64_t bytes;
-    int64_t last_ms;    /* when a record came */
+    int64_t last_ms;    /* when the last record was written */
     int64_t revoked_ms; /* when it began to join */
     int64_t joining_ms;
-    bool is_unread; /* writing the output has failed */
+    bool is_revoking;  /* a rebalance waits for the end of a record */
+    int64_t signal_ms; /* 0: no signal has come */
+    struct net_timer stop_timer;
     bool is_ended;
     enum consumer_end end;
     const struct member_partition *given; /* to be begun with; NULL: nothing */
@@ -59,15 +69,6 @@ static void end(struct consumer *c, enum consumer_end why)
 
 /* ---- output ---- */
 
-static void flush(void *arg)
-{
-    struct consumer *c = arg;
-    if (c->out.len > 0 && !c->is_unread && !cli_put(&c->out)) {
-        c->is_unread = true;
-        end(c, CONSUMER_UNREAD);
-    }
-}
-
 /* A reader that left is found even when there is nothing to write. */
 static bool is_output_closed(void)
 {
@@ -81,23 +82,24 @@ static bool print(struct consumer *c, const struct puller_record *record)
     c->count++;
     c->bytes += (int64_t)(record->record.key.len + record->record.value.len);
     c->last_ms = net_now_ms(c->loop);
-    bool is_printed = c->options.print(c->options.arg, record, &c->out);
+    bool is_printed = c->options.print(c->options.arg, record, &c->out.text);
+    outlet_mark(&c->out, record);
     if (!is_printed && !c->options.rejects_unprintable) {
         end(c, CONSUMER_BAD);
-    } else if (c->count >= c->options.records_max) {
-        end(c, CONSUMER_DONE);
-    }
-    if (c->out.len > FLUSH_BYTES) {
-        flush(c);
     }
     return is_printed;
+}
+
+static bool wants_more(const struct consumer *c)
+{
+    return !c->is_ended && c->count < c->options.records_max;
 }
 
 static bool take_record(void *arg, const struct puller_record *record)
 {
     struct consumer *c = arg;
     (void)print(c, record);
-    return !c->is_ended;
+    return wants_more(c) && outlet_pending(&c->out) < PENDING_BYTES_MAX;
 }
 
 /* ---- the share group ---- */
@@ -105,7 +107,7 @@ static bool take_record(void *arg, const struct puller_record *record)
 static enum share_ack take_shared_record(void *arg, const struct puller_record *record)
 {
     struct consumer *c = arg;
-    if (c->is_ended) {
+    if (!wants_more(c)) {
         return SHARE_ACK_NONE;
     }
     if (print(c, record)) {
@@ -114,21 +116,22 @@ static enum share_ack take_shared_record(void *arg, const struct puller_record *
     return c->options.rejects_unprintable ? SHARE_ACK_REJECT : SHARE_ACK_NONE;
 }
 
-/* Records are acknowledged only if they have reached the output. */
-static bool confirm(void *arg)
-{
-    struct consumer *c = arg;
-    flush(c);
-    return !c->is_unread;
-}
-
 /* ---- the group ---- */
 
+static bool may_revoke(void *arg)
+{
+    struct consumer *c = arg;
+    c->is_revoking = true;
+    return !outlet_is_torn(&c->out);
+}
+
+/* The records that are not written belong to the next owner of their partition. */
 static void revoked(void *arg)
 {
     struct consumer *c = arg;
-    flush(c);
+    c->count -= outlet_drop(&c->out);
     puller_clear(c->puller);
+    c->is_revoking = false;
     c->given = NULL;
     c->revoked_ms = net_now_ms(c->loop);
 }
@@ -136,7 +139,8 @@ static void revoked(void *arg)
 static int64_t position(void *arg, struct slice topic, int32_t partition)
 {
     const struct consumer *c = arg;
-    return puller_position(c->puller, topic, partition);
+    int64_t unwritten = outlet_unwritten(&c->out, topic, partition);
+    return unwritten >= 0 ? unwritten : puller_position(c->puller, topic, partition);
 }
 
 static void assigned(void *arg, const struct member_partition *partitions, int32_t count)
@@ -257,15 +261,26 @@ static void follow(struct consumer *c)
 
 /* ---- life ---- */
 
-/* The second signal does not wait for anything. */
+/* Ends a command that is still waiting for an unreachable cluster. */
+static void stop_now(void *arg)
+{
+    struct consumer *c = arg;
+    cli_end(c->cli, consumer_exit(c->end));
+}
+
+/* A signal overrides any other reason to end. The second one does not wait for anything. */
 static void stop(struct consumer *c, enum consumer_end why, int signo)
 {
-    if (c->is_ended) {
+    if (c->signal_ms != 0) {
         struct sigaction usual = {.sa_handler = SIG_DFL};
         sigaction(signo, &usual, NULL);
         raise(signo);
     }
-    end(c, why);
+    c->is_ended = true;
+    c->end = why;
+    c->signal_ms = net_now_ms(c->loop);
+    net_timer_init(&c->stop_timer, c->loop, stop_now, c);
+    net_timer_set(&c->stop_timer, STOP_MS);
 }
 
 static void interrupted(void *arg)
@@ -284,7 +299,6 @@ struct consumer *consumer_new(const struct consumer_options *options)
     struct consumer *c = ARENA_NEW(&cli->arena, struct consumer);
     struct puller_options puller = *options->puller;
     puller.each = take_record;
-    puller.after = flush;
     puller.arg = c;
     c->options = *options;
     c->cli = cli;
@@ -293,6 +307,7 @@ struct consumer *consumer_new(const struct consumer_options *options)
     if (options->member != NULL) {
         struct member_options member = *options->member;
         member.assigned = assigned;
+        member.may_revoke = may_revoke;
         member.revoked = revoked;
         member.position = position;
         member.arg = c;
@@ -302,7 +317,6 @@ struct consumer *consumer_new(const struct consumer_options *options)
         struct share_options share = *options->share;
         share.records_max = options->records_max;
         share.each = take_shared_record;
-        share.after = confirm;
         share.arg = c;
         c->share = share_new(&share);
     }
@@ -325,7 +339,8 @@ void consumer_follow(struct consumer *c, struct slice topic, int32_t partition_c
 
 void consumer_put(struct consumer *c, struct slice text)
 {
-    buf_put_slice(&c->out, text);
+    buf_put_slice(&c->out.text, text);
+    outlet_mark(&c->out, NULL);
 }
 
 int64_t consumer_count(const struct consumer *c)
@@ -340,52 +355,91 @@ int64_t consumer_joining_ms(const struct consumer *c)
 
 /* ---- reading ---- */
 
+/* Looks for a reason to end, when all output is written. */
 static void check_end(struct consumer *c)
 {
     int64_t silence_ms = c->options.silence_ms;
-    if (c->member == NULL && c->share == NULL && puller_is_done(c->puller)) {
+    int64_t last_ms = max_i64(c->last_ms, puller_delayed_ms(c->puller));
+    if (!wants_more(c) || (c->member == NULL && c->share == NULL && puller_is_done(c->puller))) {
         end(c, CONSUMER_DONE);
-    } else if (silence_ms >= 0 && net_now_ms(c->loop) - c->last_ms >= silence_ms) {
+    } else if (silence_ms >= 0 && net_now_ms(c->loop) - last_ms >= silence_ms) {
         end(c, CONSUMER_SILENT);
     } else if (is_output_closed()) {
         end(c, CONSUMER_UNREAD);
     }
 }
 
-static void turn(struct consumer *c)
+/* Takes a turn without pending output: asks for records, and waits for them. */
+static void fetch(struct consumer *c)
 {
+    int64_t silence_ms = c->options.silence_ms;
     follow(c);
     enum err e = c->member != NULL ? step_group(c) : ERR_NONE;
-    if (e == ERR_NONE && !c->is_ended) {
+    if (e == ERR_NONE && wants_more(c) && outlet_pending(&c->out) == 0) {
         e = c->share != NULL ? share_step(c->share) : puller_step(c->puller);
     }
     if (e != ERR_NONE) {
         end(c, CONSUMER_FAILED);
     }
-    flush(c);
+    if (outlet_pending(&c->out) > 0) {
+        return; /* blocking calls turn the loop too */
+    }
     check_end(c);
     if (!c->is_ended) {
-        int64_t silence_ms = c->options.silence_ms;
         net_loop_step(c->loop, silence_ms >= 0 ? min_i64(silence_ms, STEP_MS) : STEP_MS);
-        progress_maybe_show(&c->progress, net_now_ms(c->loop), c->count, c->bytes);
     }
+}
+
+/* Takes a turn with pending output: writes, and keeps the membership. No timeout runs meanwhile. */
+static void write_out(struct consumer *c)
+{
+    c->paused_ms = c->paused_ms != 0 ? c->paused_ms : net_now_ms(c->loop);
+    outlet_write(&c->out, WRITE_MS, c->is_revoking);
+    if (outlet_pending(&c->out) > 0 && !c->out.has_failed) {
+        bool may_step = !c->is_ended || c->end == CONSUMER_BAD;
+        if (may_step && ((c->member != NULL && step_group(c) != ERR_NONE) ||
+                         (c->share != NULL && share_hold(c->share) != ERR_NONE))) {
+            end(c, CONSUMER_FAILED);
+        }
+    }
+    c->is_revoking = c->is_revoking && !c->is_ended;
+    net_loop_step(c->loop, c->is_revoking && !outlet_is_torn(&c->out) ? WRITE_MS : 0);
+    c->last_ms = net_now_ms(c->loop);
+    if (outlet_pending(&c->out) == 0) {
+        if (wants_more(c)) {
+            puller_resume(c->puller, c->last_ms - c->paused_ms);
+        }
+        c->paused_ms = 0;
+    }
+}
+
+static bool is_running(const struct consumer *c)
+{
+    bool is_late = c->signal_ms != 0 && net_now_ms(c->loop) - c->signal_ms > LAST_WRITE_MS;
+    return !c->out.has_failed && !is_late && (!c->is_ended || outlet_pending(&c->out) > 0);
 }
 
 enum consumer_end consumer_run(struct consumer *c)
 {
     c->last_ms = c->revoked_ms = net_now_ms(c->loop);
     c->progress = (struct progress){.is_shown = c->options.shows_progress, .start_ms = c->last_ms};
-    while (!c->is_ended) {
-        turn(c);
+    (void)fflush(stdout); /* what the command has printed comes first */
+    while (is_running(c)) {
+        (outlet_pending(&c->out) > 0 ? write_out : fetch)(c);
+        progress_maybe_show(&c->progress, net_now_ms(c->loop), c->count, c->bytes);
     }
-    flush(c);
+    if (c->out.has_failed) {
+        end(c, CONSUMER_UNREAD);
+        c->cli->has_failed = true;
+    }
     if (c->member != NULL) {
         member_leave(c->member, LEAVE_MS);
     }
-    bool is_confirmed = c->share == NULL || share_close(c->share, LEAVE_MS);
-    if (c->share != NULL && (!is_confirmed || c->is_unread) && consumer_exit(c->end) == CLI_OK) {
-        c->end = c->is_unread ? CONSUMER_UNREAD : CONSUMER_FAILED;
+    if (c->share != NULL && !share_close(c->share, outlet_pending(&c->out) == 0, LEAVE_MS) &&
+        consumer_exit(c->end) == CLI_OK) {
+        c->end = CONSUMER_FAILED;
     }
+    c->count -= outlet_drop(&c->out);
     progress_end(&c->progress, net_now_ms(c->loop), c->count, c->bytes);
     return c->end;
 }

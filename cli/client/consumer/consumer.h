@@ -1,7 +1,8 @@
 /* Records go to the standard output: what `craft consume` and kafka-console-consumer share.
  *
  * With a group or a share group the partitions are those that the group gives; without one they are
- * added by consumer_add(). */
+ * added by consumer_add(). While the output is slow it fetches nothing, keeps its membership, and
+ * commits or acknowledges only what has been written. */
 #ifndef CLI_CLIENT_CONSUMER_CONSUMER_H
 #define CLI_CLIENT_CONSUMER_CONSUMER_H
 

@@ -157,6 +157,7 @@ static void settle(struct member *m)
     int64_t now_ms = net_now_ms(m->loop);
     m->state = MEMBER_STABLE;
     m->is_assigned = true;
+    m->must_rejoin = false;
     m->heartbeat_ms = now_ms + m->options.heartbeat_ms;
     m->commit_ms = now_ms + m->options.commit_ms;
     m->metadata_ms = now_ms + (m->lacks_topics ? METADATA_SOON_MS : m->options.metadata_ms);
@@ -205,7 +206,7 @@ static void begin_rebalance(struct member *m)
 static enum err take_in_stable(struct member *m)
 {
     if (m->error == ERR_REBALANCE_IN_PROGRESS || (m->sent == MEMBER_METADATA && m->is_changed)) {
-        begin_rebalance(m);
+        m->must_rejoin = true;
         return ERR_NONE;
     }
     if (m->sent == MEMBER_COMMIT && m->error != ERR_NONE &&
@@ -279,7 +280,11 @@ enum err member_step(struct member *m)
         member_send_offset_fetch(m);
         return ERR_NONE;
     case MEMBER_STABLE:
-        send_due(m);
+        if (m->must_rejoin && m->options.may_revoke(m->options.arg)) {
+            begin_rebalance(m);
+        } else {
+            send_due(m);
+        }
         return ERR_NONE;
     case MEMBER_JOINING:
     case MEMBER_SYNCING:

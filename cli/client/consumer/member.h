@@ -35,6 +35,8 @@ struct member_options {
     int64_t metadata_ms;          /* how often to look for new topics and partitions */
     /* The partitions are the member's now. */
     void (*assigned)(void *arg, const struct member_partition *partitions, int32_t count);
+    /* A rebalance is due. False: the owner is amid a record; heartbeats go on meanwhile. */
+    bool (*may_revoke)(void *arg);
     /* No partition is the member's any more; nothing may be read until `assigned`. */
     void (*revoked)(void *arg);
     /* The offset to commit: that of the next record; −1: none. */

@@ -12,7 +12,7 @@ enum {
     LEAVE_VERSION = 4,
     OFFSET_FETCH_VERSION = 7,
     COMMIT_VERSION = 8,
-    ANSWER_MS = 30000,
+    RESPONSE_MS_MIN = 5000, /* offsets.commit.timeout.ms */
     /* What the coordinator needs on top of the time that it waits for others. */
     JOIN_GRACE_MS = 5000,
 };
@@ -67,7 +67,13 @@ static void send(struct member *m, enum member_call call, const void *request, i
     ASSERT(m->call == NULL);
     m->sent = call;
     m->is_answered = false;
-    m->call = net_call(client_node_net(m->options.cli, m->coordinator), &args);
+    m->call = net_call(client_coordinator_net(m->options.cli, m->coordinator), &args);
+}
+
+/* A coordinator that is silent must leave time to find its successor within the session. */
+static int64_t response_ms(const struct member *m)
+{
+    return max_i64(client_attempt_ms(m->options.session_timeout_ms, 0), RESPONSE_MS_MIN);
 }
 
 static struct slice id_of(const struct member *m)
@@ -295,7 +301,7 @@ void member_send_offset_fetch(struct member *m)
         topic->partition_indexes = &m->partitions[i].partition;
         topic->partition_indexes_count = 1;
     }
-    send(m, MEMBER_OFFSETS, &request, ANSWER_MS);
+    send(m, MEMBER_OFFSETS, &request, response_ms(m));
     arena_fini(&arena);
 }
 
@@ -342,7 +348,7 @@ void member_send_commit(struct member *m)
         topic->partitions->committed_offset = position;
         topic->partitions->committed_metadata = slice_str("");
     }
-    send(m, MEMBER_COMMIT, &request, ANSWER_MS);
+    send(m, MEMBER_COMMIT, &request, response_ms(m));
     arena_fini(&arena);
 }
 
@@ -369,7 +375,7 @@ void member_send_heartbeat(struct member *m)
     request.group_id = m->options.group;
     request.generation_id = m->generation;
     request.member_id = id_of(m);
-    send(m, MEMBER_HEARTBEAT, &request, m->options.session_timeout_ms);
+    send(m, MEMBER_HEARTBEAT, &request, response_ms(m));
 }
 
 static enum err take_heartbeat(struct member *m, const void *answer)
@@ -384,7 +390,8 @@ void member_send_metadata(struct member *m)
     int32_t count;
     const struct slice *names = unite_topics(m, &arena, &count);
     send(m, MEMBER_METADATA,
-         cluster_question(m->options.pattern == NULL ? names : NULL, count, &arena), ANSWER_MS);
+         cluster_question(m->options.pattern == NULL ? names : NULL, count, &arena),
+         response_ms(m));
     arena_fini(&arena);
 }
 
@@ -414,7 +421,7 @@ void member_send_leave(struct member *m)
     request.group_id = m->options.group;
     request.members = &row;
     request.members_count = 1;
-    send(m, MEMBER_LEAVE, &request, ANSWER_MS);
+    send(m, MEMBER_LEAVE, &request, response_ms(m));
 }
 
 static enum err take_leave(struct member *m, const void *answer)

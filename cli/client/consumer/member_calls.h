@@ -54,6 +54,7 @@ struct member {
     struct member_partition *partitions;
     int32_t partition_count;
     bool is_assigned; /* the owner knows of them */
+    bool must_rejoin; /* a rebalance waits for the owner */
 
     /* ---- when it is due ---- */
     int64_t heartbeat_ms;

@@ -14,7 +14,6 @@ enum {
     RESPONSE_BYTES = 32 << 20,
     BATCH_BYTES_MAX = 1 << 30, /* decompressed */
     PAUSE_MS = 100,
-    ANSWER_MS_MAX = 30000,
 };
 
 struct pulled {
@@ -23,7 +22,7 @@ struct pulled {
     int32_t leader;
     int64_t next;
     int64_t end;       /* read up to here */
-    int64_t good_ms;   /* when it was read last */
+    int64_t good_ms;   /* when it was read last, or when its throttling ends */
     struct pull *pull; /* the request under way; NULL: none */
     bool is_wanted;
     bool is_lost; /* the offset is not there (any more) */
@@ -35,6 +34,7 @@ struct pull {
     struct puller *puller;
     struct net_call *call;
     int32_t leader;
+    int64_t silent_ms; /* from when on the leader counts as silent */
 };
 
 struct puller {
@@ -47,6 +47,7 @@ struct puller {
     bool is_stale;
     bool is_over; /* the callback wants no more */
     int64_t refresh_ms;
+    int64_t delayed_ms;
     enum err fatal;
     char reason[256]; /* of the last failure */
 };
@@ -59,6 +60,7 @@ struct puller *puller_new(const struct puller_options *options)
     p->options = *options;
     p->loop = client_loop(options->cli);
     list_init(&p->pulls);
+    options->cli->reads_committed = options->reads_committed;
     return p;
 }
 
@@ -75,6 +77,31 @@ void puller_clear(struct puller *p)
     p->partitions = NULL;
     arena_fini(&p->arena);
     p->fatal = ERR_NONE;
+    p->is_over = false;
+}
+
+static int64_t postponed(int64_t at_ms, int64_t paused_ms, int64_t now_ms)
+{
+    return max_i64(at_ms, min_i64(at_ms + paused_ms, now_ms));
+}
+
+void puller_resume(struct puller *p, int64_t paused_ms)
+{
+    int64_t now_ms = net_now_ms(p->loop);
+    p->is_over = false;
+    for (int32_t i = 0; i < p->partition_count; i++) {
+        p->partitions[i].good_ms = postponed(p->partitions[i].good_ms, paused_ms, now_ms);
+    }
+    LIST_EACH(at, &p->pulls)
+    {
+        struct pull *pull = LIST_ENTRY(at, struct pull, link);
+        pull->silent_ms = postponed(pull->silent_ms, paused_ms, now_ms);
+    }
+}
+
+int64_t puller_delayed_ms(const struct puller *p)
+{
+    return p->delayed_ms;
 }
 
 /* ---- partitions ---- */
@@ -264,6 +291,15 @@ static void take_response(struct pull *pull, const struct wire_fetch_response *r
             }
         }
     }
+    if (response->throttle_time_ms > 0) {
+        int64_t until_ms = net_now_ms(p->loop) + response->throttle_time_ms;
+        p->delayed_ms = max_i64(p->delayed_ms, until_ms);
+        for (int32_t i = 0; i < p->partition_count; i++) {
+            if (p->partitions[i].pull == pull) {
+                p->partitions[i].good_ms = until_ms;
+            }
+        }
+    }
 }
 
 static void answered(void *arg, enum err e, const void *response, struct net_response *raw)
@@ -273,9 +309,6 @@ static void answered(void *arg, enum err e, const void *response, struct net_res
     struct puller *p = pull->puller;
     if (e == ERR_NONE) {
         take_response(pull, response);
-        if (p->options.after != NULL) {
-            p->options.after(p->options.arg);
-        }
     } else {
         struct net_client *net = client_node_net(p->options.cli, pull->leader);
         const char *failure = net == NULL ? NULL : net_client_failure(net);
@@ -319,6 +352,7 @@ static void fill(struct puller *p, struct pull *pull, struct arena *arena,
         row->partition_max_bytes =
             p->options.partition_bytes > 0 ? p->options.partition_bytes : PARTITION_BYTES;
         pulled->pull = pull;
+        pull->silent_ms = max_i64(pull->silent_ms, pulled->good_ms);
     }
 }
 
@@ -328,6 +362,7 @@ static void ask(struct puller *p, int32_t leader)
     struct pull *pull = MEM_NEW(struct pull);
     pull->puller = p;
     pull->leader = leader;
+    pull->silent_ms = net_now_ms(p->loop);
     list_add_tail(&p->pulls, &pull->link);
     struct wire_fetch_request request;
     wire_init(&wire_msg_fetch_request, &request);
@@ -340,12 +375,31 @@ static void ask(struct puller *p, int32_t leader)
     struct net_call_args args = {.api = WIRE_API_FETCH,
                                  .version = FETCH_VERSION,
                                  .request = &request,
-                                 .timeout_ms =
-                                     WAIT_MS + min_i64(p->options.timeout_ms, ANSWER_MS_MAX),
                                  .done = answered,
                                  .arg = pull};
     pull->call = net_call(client_node_net(p->options.cli, leader), &args);
     arena_fini(&arena);
+}
+
+/* Ends the requests whose leader is silent. A response may take any time while it is arriving. */
+static void drop_silent(struct puller *p)
+{
+    int64_t now_ms = net_now_ms(p->loop);
+    int64_t limit_ms = WAIT_MS + client_attempt_ms(p->options.timeout_ms, p->options.request_ms);
+    LIST_EACH(at, &p->pulls)
+    {
+        struct pull *pull = LIST_ENTRY(at, struct pull, link);
+        struct net_client *net = client_node_net(p->options.cli, pull->leader);
+        if (net_client_is_receiving(net)) {
+            pull->silent_ms = now_ms;
+            p->delayed_ms = max_i64(p->delayed_ms, now_ms);
+        } else if (now_ms - pull->silent_ms > limit_ms) {
+            net_call_cancel(pull->call);
+            answered(pull, ERR_TIMED_OUT, NULL, NULL);
+            net_client_disconnect(net);
+            return;
+        }
+    }
 }
 
 static bool is_busy(const struct puller *p, int32_t leader)
@@ -359,11 +413,13 @@ static bool is_busy(const struct puller *p, int32_t leader)
     return false;
 }
 
-static void maybe_refresh(struct puller *p)
+/* Refreshes the leaders when that is due. Returns whether they may be asked, which paces retries.
+ */
+static bool maybe_refresh(struct puller *p)
 {
     struct cli *cli = p->options.cli;
     if (!p->is_stale || p->refresh_ms > net_now_ms(p->loop)) {
-        return;
+        return !p->is_stale;
     }
     struct arena arena = {0};
     struct slice *names = ARENA_ARRAY(&arena, (size_t)p->partition_count + 1, struct slice);
@@ -376,7 +432,7 @@ static void maybe_refresh(struct puller *p)
     arena_fini(&arena);
     if (e != ERR_NONE) {
         try_again(p, client_why(cli));
-        return;
+        return false;
     }
     for (int32_t i = 0; i < p->partition_count; i++) {
         const char *why = learn_leader(p, &p->partitions[i]);
@@ -384,6 +440,7 @@ static void maybe_refresh(struct puller *p)
             try_again(p, why);
         }
     }
+    return true;
 }
 
 /* ---- offsets that are not there ---- */
@@ -457,7 +514,8 @@ static enum err check(struct puller *p, struct pulled *pulled)
 
 enum err puller_step(struct puller *p)
 {
-    maybe_refresh(p);
+    drop_silent(p);
+    bool may_ask = maybe_refresh(p);
     for (int32_t i = 0; i < p->partition_count && !p->is_over; i++) {
         struct pulled *pulled = &p->partitions[i];
         if (!pulled->is_wanted) {
@@ -465,11 +523,12 @@ enum err puller_step(struct puller *p)
         }
         TRY(p->fatal);
         TRY(check(p, pulled));
-        if (p->is_stale || pulled->pull != NULL || !pulled->is_wanted) {
+        if (!may_ask || pulled->pull != NULL || !pulled->is_wanted) {
             continue;
         }
         if (!client_has_node(p->options.cli, pulled->leader)) {
-            try_again(p, "it has no leader");
+            const char *why = learn_leader(p, pulled);
+            try_again(p, why != NULL ? why : "it has no leader");
         } else if (!is_busy(p, pulled->leader)) {
             ask(p, pulled->leader);
         }

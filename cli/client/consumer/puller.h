@@ -33,20 +33,20 @@ enum puller_reset {
 struct puller_options {
     struct cli *cli;
     int64_t timeout_ms;   /* a partition that cannot be read for this long is an error; ≥ 0 */
+    int64_t request_ms;   /* see client_attempt_ms() */
     bool reads_committed; /* leaves out what aborted transactions wrote (KIP-98) */
     enum puller_reset reset;
     int32_t partition_bytes; /* of one partition in a response; 0: 1 MiB */
     bool never_waits;        /* no long poll, which would delay other requests on the connection */
-    /* False: no more records, please. */
+    /* False: no more records until puller_resume() or puller_clear(). */
     bool (*each)(void *arg, const struct puller_record *record);
     /* NULL, or in place of `each`, as in struct wire_fetched. */
     void (*each_batch)(void *arg, struct slice topic, int32_t partition,
                        const struct wire_batch *batch);
-    void (*after)(void *arg); /* some records came, others may be waited for; or NULL */
     void *arg;
 };
 
-/* It lives as long as the command. */
+/* It lives as long as the command. Sets cli->reads_committed. */
 struct puller *puller_new(const struct puller_options *options);
 
 struct puller_range {
@@ -70,6 +70,12 @@ int64_t puller_position(const struct puller *puller, struct slice topic, int32_t
 /* Asks whoever is not being asked. Not to be called by a callback of the loop. Errors: whatever
  * makes it impossible to go on; the complaint is printed. */
 enum err puller_step(struct puller *puller) MUST_USE;
+
+/* Goes on after a pause without puller_step(), which does not count towards any timeout. */
+void puller_resume(struct puller *puller, int64_t paused_ms);
+
+/* Until when a quota or a response in transit has held records up, by net_now_ms(). */
+int64_t puller_delayed_ms(const struct puller *puller);
 
 /* Everything asked for has come, or the callback wants no more. */
 bool puller_is_done(const struct puller *puller);

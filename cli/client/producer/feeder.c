@@ -121,6 +121,7 @@ static void step(struct feeder *f, bool is_hungry)
 
 static bool run(struct feeder *f)
 {
+    bool is_cut = false;
     while (!f->is_over || f->is_reading || !sender_is_idle(f->options.sender)) {
         earn_credit(f);
         bool is_hungry = add_pieces(f);
@@ -129,6 +130,10 @@ static bool run(struct feeder *f)
             net_work(f->loop, read_input, took_input, f);
         }
         sender_step(f->options.sender);
+        if (!is_cut && sender_counts(f->options.sender).has_expired) {
+            cli_complain(f->options.cli, "stopping after %" PRId64 " records of the input, so that no later one follows a hole", f->pieces);
+            is_cut = f->is_over = true;
+        }
         step(f, is_hungry);
         if (f->options.turn != NULL) {
             f->options.turn(f->options.arg);
@@ -142,7 +147,7 @@ static bool run(struct feeder *f)
     if (f->error != 0) {
         cli_complain(f->options.cli, "the input cannot be read: %s", strerror(f->error));
     }
-    return f->error == 0;
+    return f->error == 0 && !is_cut;
 }
 
 bool feeder_run(const struct feeder_options *options)

@@ -21,7 +21,8 @@ struct feeder_options {
 };
 
 /* Returns when the input has ended, or `each` wants no more, and all records are written or given
- * up. False: the input cannot be read, or a piece is too long for a record; that is told. */
+ * up. False: the input cannot be read, a piece is too long for a record, or records have expired,
+ * after which no piece is handed over; that is told. */
 bool feeder_run(const struct feeder_options *options);
 
 #endif

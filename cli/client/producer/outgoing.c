@@ -3,11 +3,10 @@
 
 #include "base/mem.h"
 
-struct outgoing *outgoing_new(enum wire_compression compression, int64_t deadline_ms)
+struct outgoing *outgoing_new(enum wire_compression compression)
 {
     struct outgoing *batch = MEM_NEW(struct outgoing);
     struct wire_builder_options options = {.compression = compression, WIRE_BUILDER_DEFAULTS};
-    batch->deadline_ms = deadline_ms;
     wire_builder_init(&batch->builder, &options, &batch->bytes);
     return batch;
 }
@@ -43,7 +42,7 @@ void outgoing_close(struct outgoing *batch, const struct producer_id *producer, 
 
 struct outgoing *outgoing_part(const struct outgoing *whole, int part, int parts)
 {
-    struct outgoing *out = outgoing_new(whole->builder.options.compression, whole->deadline_ms);
+    struct outgoing *out = outgoing_new(whole->builder.options.compression);
     int64_t from = whole->records * part / parts;
     int64_t to = whole->records * (part + 1) / parts;
     struct arena arena = {0};

@@ -13,7 +13,6 @@ struct outgoing {
     struct wire_builder builder;
     int64_t records;
     int64_t payload; /* bytes of keys and values */
-    int64_t deadline_ms;
     int64_t producer; /* who has sent it, when it is closed */
     int32_t sequence; /* of its first record, then */
     int attempts;     /* how often it was sent */
@@ -21,7 +20,7 @@ struct outgoing {
     bool is_closed;   /* its bytes are those that are sent */
 };
 
-struct outgoing *outgoing_new(enum wire_compression compression, int64_t deadline_ms);
+struct outgoing *outgoing_new(enum wire_compression compression);
 void outgoing_free(struct outgoing *batch);
 
 /* Copies the record. The batch must not be closed. */

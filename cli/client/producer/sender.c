@@ -22,6 +22,7 @@ struct partition {
     int32_t id;
     int32_t leader;
     int32_t sequence;      /* of the next record that is sent */
+    int64_t waiting_ms;    /* from when on its timeout runs */
     struct flight *flight; /* what is under way; NULL: nothing */
 };
 
@@ -45,6 +46,8 @@ struct sender {
     struct prng prng;
     int32_t picked; /* partition for records without a key */
     size_t waiting_bytes;
+    size_t request_bytes; /* grows with each response, so that a slow link gets small requests */
+    int32_t next;         /* the partition that the next request begins with */
     struct sender_counts counts;
     bool is_stale; /* the leaders may be others */
     int64_t refresh_ms;
@@ -73,6 +76,7 @@ struct sender *sender_new(const struct sender_options *options)
     s->partition_count = options->topic->partitions_count;
     s->partitions = mem_zalloc((size_t)s->partition_count, sizeof *s->partitions);
     s->picked = -1;
+    s->request_bytes = REQUEST_BYTES_MAX;
     s->producer = options->transaction != NULL ? options->transaction->producer
                                                : (struct producer_id){-1, -1};
     s->wants_producer = options->acks == -1;
@@ -131,7 +135,10 @@ static struct outgoing *open_batch(struct sender *s, struct partition *p)
     if (batch != NULL && !batch->is_full) {
         return batch;
     }
-    batch = outgoing_new(s->options.compression, net_now_ms(s->loop) + s->options.timeout_ms);
+    if (batch == NULL) {
+        p->waiting_ms = max_i64(p->waiting_ms, net_now_ms(s->loop));
+    }
+    batch = outgoing_new(s->options.compression);
     s->waiting_bytes += batch->bytes.len;
     list_add_tail(&p->batches, &batch->link);
     return batch;
@@ -200,6 +207,7 @@ int32_t sender_partition_of(struct sender *s, struct slice key)
 static void succeed(struct sender *s, struct partition *p)
 {
     struct outgoing *batch = first_batch(p);
+    p->waiting_ms = max_i64(p->waiting_ms, net_now_ms(s->loop));
     s->counts.records += batch->records;
     s->counts.bytes += batch->payload;
     if (s->options.written != NULL) {
@@ -272,9 +280,23 @@ static void take_result(struct sender *s,
     }
 }
 
+/* Waiting for a quota, or for a turn at a leader that responds, is no failure. */
+static void restart_timeouts(const struct flight *flight, int64_t throttle_ms)
+{
+    struct sender *s = flight->sender;
+    for (int32_t i = 0; i < s->partition_count; i++) {
+        struct partition *p = &s->partitions[i];
+        if (p->leader == flight->leader && (p->flight == NULL || throttle_ms > 0)) {
+            p->waiting_ms = net_now_ms(s->loop) + throttle_ms;
+        }
+    }
+}
+
 static void take_response(struct flight *flight, const struct wire_produce_response *response)
 {
     struct sender *s = flight->sender;
+    s->request_bytes = min_size(s->request_bytes + BATCH_BYTES, REQUEST_BYTES_MAX);
+    restart_timeouts(flight, response->throttle_time_ms);
     for (int32_t i = 0; i < response->responses_count; i++) {
         for (int32_t k = 0; k < response->responses[i].partition_responses_count; k++) {
             const struct wire_produce_response_responses_partition_responses *result =
@@ -301,6 +323,7 @@ static void answered(void *arg, enum err e, const void *response, struct net_res
         struct net_client *net = client_node_net(s->options.cli, flight->leader);
         const char *failure = net == NULL ? NULL : net_client_failure(net);
         try_again(s, failure != NULL ? failure : err_text(e));
+        s->request_bytes = e == ERR_TIMED_OUT ? BATCH_BYTES : s->request_bytes;
     }
     for (int32_t i = 0; i < s->partition_count; i++) {
         if (s->partitions[i].flight == flight) {
@@ -327,14 +350,18 @@ static bool is_busy(const struct sender *s, int32_t leader)
     return false;
 }
 
-/* Puts one batch of each partition that `leader` leads into the request. */
-static void fill(struct sender *s, struct flight *flight, struct arena *arena,
+/* Puts one batch of each partition that `leader` leads into the request, as far as it has room.
+ * Returns how long the leader still throttles. */
+static int64_t fill(struct sender *s, struct flight *flight, struct arena *arena,
                  struct wire_produce_request_topic_data *topic)
 {
     size_t bytes = 0;
+    int64_t throttle_ms = 0;
+    int32_t first = s->next;
     topic->partition_data = wire_new_array(&wire_msg_produce_request_topic_data_partition_data,
                                            arena, s->partition_count);
-    for (int32_t i = 0; i < s->partition_count && bytes < REQUEST_BYTES_MAX; i++) {
+    for (int32_t k = 0; k < s->partition_count && bytes < s->request_bytes; k++) {
+        int32_t i = (first + k) % s->partition_count;
         struct partition *p = &s->partitions[i];
         struct outgoing *batch = first_batch(p);
         if (p->leader != flight->leader || p->flight != NULL || batch == NULL) {
@@ -347,7 +374,10 @@ static void fill(struct sender *s, struct flight *flight, struct arena *arena,
                 .index = i, .records = buf_slice(&batch->bytes)};
         bytes += batch->bytes.len;
         p->flight = flight;
+        s->next = i + 1;
+        throttle_ms = max_i64(throttle_ms, p->waiting_ms - net_now_ms(s->loop));
     }
+    return throttle_ms;
 }
 
 static void send_to(struct sender *s, int32_t leader)
@@ -358,27 +388,28 @@ static void send_to(struct sender *s, int32_t leader)
     flight->leader = leader;
     list_add_tail(&s->flights, &flight->link);
     struct wire_produce_request_topic_data topic = {.name = s->topic};
-    fill(s, flight, &arena, &topic);
+    int64_t throttle_ms = fill(s, flight, &arena, &topic);
+    int64_t attempt_ms = client_attempt_ms(s->options.timeout_ms, s->options.request_ms);
     struct wire_produce_request request;
     wire_init(&wire_msg_produce_request, &request);
     if (s->options.transaction != NULL) {
         request.transactional_id = slice_str(s->options.transaction->id);
     }
     request.acks = s->options.acks;
-    request.timeout_ms = (int32_t)s->options.timeout_ms;
+    request.timeout_ms = (int32_t)attempt_ms;
     request.topic_data = &topic;
     request.topic_data_count = 1;
     struct net_call_args args = {.api = WIRE_API_PRODUCE,
                                  .version = PRODUCE_VERSION,
                                  .request = &request,
-                                 .timeout_ms = s->options.timeout_ms,
+                                 .timeout_ms = throttle_ms + attempt_ms,
                                  .done = answered,
                                  .arg = flight};
     flight->call = net_call(client_node_net(s->options.cli, leader), &args);
     arena_fini(&arena);
 }
 
-/* What waited too long is given up, so that the command ends. */
+/* Gives up all batches of a partition that has made no progress, so that none follows a hole. */
 static void drop_expired(struct sender *s)
 {
     char why[256];
@@ -386,9 +417,9 @@ static void drop_expired(struct sender *s)
              s->reason[0] == '\0' ? "the partition has no leader" : s->reason);
     for (int32_t i = 0; i < s->partition_count; i++) {
         struct partition *p = &s->partitions[i];
-        struct outgoing *batch;
-        while (p->flight == NULL && (batch = first_batch(p)) != NULL &&
-               batch->deadline_ms <= net_now_ms(s->loop)) {
+        while (p->flight == NULL && first_batch(p) != NULL &&
+               net_now_ms(s->loop) - p->waiting_ms >= s->options.timeout_ms) {
+            s->counts.has_expired = true;
             give_up(s, p, why);
         }
     }
@@ -434,7 +465,8 @@ void sender_step(struct sender *s)
     bool is_ready = maybe_get_producer(s);
     maybe_refresh(s);
     drop_expired(s);
-    for (int32_t i = 0; i < s->partition_count && is_ready && !s->is_stale; i++) {
+    is_ready = is_ready && !s->is_stale;
+    for (int32_t i = 0; i < s->partition_count && is_ready; i++) {
         const struct partition *p = &s->partitions[i];
         if (first_batch(p) == NULL || p->flight != NULL) {
             continue;

@@ -23,7 +23,8 @@ struct sender_options {
     int16_t acks;                                      /* 1 or −1 */
     enum wire_compression compression;
     size_t batch_bytes; /* of one batch, before compression; 0: 128 KiB */
-    int64_t timeout_ms; /* a batch that is not written by then is given up */
+    int64_t timeout_ms; /* a partition's batches expire after so long without progress */
+    int64_t request_ms; /* see client_attempt_ms() */
     /* Told of records that were not written, in place of a complaint; may be NULL. */
     void (*failed)(void *arg, int32_t partition, int64_t records, const char *why);
     /* Reports the oldest records of a partition as written; may be NULL. */
@@ -37,6 +38,7 @@ struct sender_counts {
     int64_t records; /* written */
     int64_t bytes;   /* of their keys and values */
     int64_t failed;
+    bool has_expired; /* some of them by the timeout, so that later ones would follow a hole */
 };
 
 /* It lives as long as the command. */

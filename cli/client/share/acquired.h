@@ -13,6 +13,7 @@ enum share_ack {
     SHARE_ACK_ACCEPT = 1,
     SHARE_ACK_RELEASE = 2,
     SHARE_ACK_REJECT = 3,
+    SHARE_ACK_RENEW = 4, /* extends the lock (KIP-1222) */
 };
 
 /* Consecutive offsets with one outcome. */

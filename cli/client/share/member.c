@@ -8,7 +8,7 @@ enum {
     EPOCH_JOIN = 0,
     EPOCH_LEAVE = -1,
     PAUSE_MS = 50,
-    RESPONSE_MS = 30000,
+    RESPONSE_MS = 15000, /* a third of the default session */
 };
 
 void share_member_init(struct share_member *m)
@@ -97,7 +97,7 @@ static void send_heartbeat(struct share_member *m, int32_t epoch)
         .rack_id = SLICE_NULL,
         .subscribed_topic_names = (struct slice *)m->topics,
         .subscribed_topic_names_count = with_topics ? m->topic_count : -1};
-    m->call = net_call(client_node_net(m->cli, m->coordinator),
+    m->call = net_call(client_coordinator_net(m->cli, m->coordinator),
                        &(struct net_call_args){.api = WIRE_API_SHARE_GROUP_HEARTBEAT,
                                                .version = HEARTBEAT_VERSION,
                                                .request = &request,

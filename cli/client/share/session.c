@@ -73,7 +73,7 @@ void share_session_fini(struct share_session *s)
 /* ---- requests ---- */
 
 static struct wire_share_partition row_of(const struct share_session_partition *p,
-                                          struct arena *arena)
+                                          bool renews, struct arena *arena)
 {
     size_t count = p->acks.len / sizeof(struct share_ack_range);
     struct share_ack_range *ranges = ARENA_ARRAY(arena, count + 1, struct share_ack_range);
@@ -81,6 +81,9 @@ static struct wire_share_partition row_of(const struct share_session_partition *
         ARENA_ARRAY(arena, count + 1, struct wire_share_acknowledgement);
     for (size_t i = 0; i < count; i++) {
         memcpy(&ranges[i], p->acks.data + i * sizeof *ranges, sizeof *ranges);
+        if (renews) {
+            ranges[i].type = SHARE_ACK_RENEW;
+        }
         batches[i] = (struct wire_share_acknowledgement){.first_offset = ranges[i].first,
                                                          .last_offset = ranges[i].last,
                                                          .acknowledge_types = &ranges[i].type,
@@ -92,15 +95,14 @@ static struct wire_share_partition row_of(const struct share_session_partition *
 }
 
 /* The partitions that are wanted or have acknowledgements, with each topic once. */
-static struct wire_share_topic *take_topics(struct share_session *s, struct arena *arena,
-                                            int32_t *count)
+static struct wire_share_topic *topics_of(const struct share_session *s, bool renews, struct arena *arena, int32_t *count)
 {
     struct wire_share_topic *topics =
         ARENA_ARRAY(arena, (size_t)s->count + 1, struct wire_share_topic);
     *count = 0;
     for (int32_t i = 0; i < s->count; i++) {
         const struct share_session_partition *p = &s->partitions[i];
-        if (!p->is_wanted && p->acks.len == 0) {
+        if ((renews || !p->is_wanted) && p->acks.len == 0) {
             continue;
         }
         struct wire_share_topic *topic = topics;
@@ -110,16 +112,31 @@ static struct wire_share_topic *take_topics(struct share_session *s, struct aren
         *count += topic == topics + *count;
         topic->topic_id = p->topic_id;
         topic->partitions = GROW(arena, topic->partitions, topic->partitions_count);
-        topic->partitions[topic->partitions_count++] = row_of(p, arena);
+        topic->partitions[topic->partitions_count++] = row_of(p, renews, arena);
     }
-    share_session_drop_acks(s);
     return topics;
+}
+
+static int32_t take_epoch(struct share_session *s)
+{
+    int32_t epoch = s->epoch;
+    s->epoch = epoch == INT32_MAX ? 1 : epoch + 1;
+    return epoch;
+}
+
+void share_session_fill_renewal(struct share_session *s, struct arena *arena,
+                                struct wire_share_acknowledge_request *request)
+{
+    request->is_renew_ack = true;
+    request->topics = topics_of(s, true, arena, &request->topics_count);
+    request->share_session_epoch = take_epoch(s);
 }
 
 void share_session_fill_fetch(struct share_session *s, struct arena *arena,
                               struct wire_share_fetch_request *request)
 {
-    request->topics = take_topics(s, arena, &request->topics_count);
+    request->topics = topics_of(s, false, arena, &request->topics_count);
+    share_session_drop_acks(s);
     request->forgotten_topics_data =
         wire_new_array(&wire_msg_share_fetch_request_forgotten_topics_data, arena, s->count);
     int32_t kept = 0;
@@ -136,15 +153,14 @@ void share_session_fill_fetch(struct share_session *s, struct arena *arena,
         }
     }
     s->count = kept;
-    request->share_session_epoch = s->epoch;
-    s->epoch = s->epoch == INT32_MAX ? 1 : s->epoch + 1;
+    request->share_session_epoch = take_epoch(s);
 }
 
 void share_session_fill_close(struct share_session *s, struct arena *arena,
                               struct wire_share_acknowledge_request *request)
 {
     share_session_want_none(s);
-    request->topics = take_topics(s, arena, &request->topics_count);
+    request->topics = topics_of(s, false, arena, &request->topics_count);
     request->share_session_epoch = EPOCH_CLOSE;
     share_session_fini(s);
 }

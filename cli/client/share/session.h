@@ -41,6 +41,10 @@ void share_session_fill_fetch(struct share_session *session, struct arena *arena
 void share_session_fill_close(struct share_session *session, struct arena *arena,
                               struct wire_share_acknowledge_request *request);
 
+/* Renews the locks of the records whose acknowledgements are not sent yet, and keeps those. */
+void share_session_fill_renewal(struct share_session *session, struct arena *arena,
+                                struct wire_share_acknowledge_request *request);
+
 /* Discards the acknowledgements that are not sent. */
 void share_session_drop_acks(struct share_session *session);
 

@@ -15,7 +15,6 @@ enum {
     RESPONSE_BYTES = 32 << 20,
     WAIT_MS = 500,        /* how long a leader may wait for records */
     WAIT_IN_TURN_MS = 50, /* the same while other leaders wait for a part of records_max */
-    RESPONSE_MS = 30000,
     PAUSE_MS = 100,
     HEALED_MS = 2000, /* so long without a failure ends a series of failures */
     ACQUIRE_RECORD_LIMIT = 1,
@@ -27,6 +26,8 @@ struct leader {
     struct share_session session;
     struct net_call *call; /* in flight; NULL: none */
     int64_t sent_ms;
+    int64_t lock_ms;       /* how long it locks records */
+    int64_t throttle_ms;   /* of its last response */
     int32_t records_asked; /* by `call` */
     bool has_sent_acks;    /* in `call` */
 };
@@ -160,14 +161,28 @@ static void fetched(void *arg, enum err e, const void *body, struct net_response
         take_error(l, "ShareFetch", e);
         return;
     }
+    l->lock_ms = response->acquisition_lock_timeout_ms;
+    l->throttle_ms = response->throttle_time_ms;
     for (int32_t i = 0; i < response->responses_count; i++) {
         for (int32_t k = 0; k < response->responses[i].partitions_count; k++) {
             take_partition(l, response->responses[i].topic_id,
                            &response->responses[i].partitions[k]);
         }
     }
-    if (!s->options.after(s->options.arg)) {
+}
+
+/* A lock that has expired is reported later, when its acknowledgement fails. */
+static void renewed(void *arg, enum err e, const void *body, struct net_response *raw)
+{
+    (void)raw;
+    struct leader *l = arg;
+    const struct wire_share_acknowledge_response *response = body;
+    l->call = NULL;
+    e = e != ERR_NONE ? e : (enum err)response->error_code;
+    if (e != ERR_NONE) {
+        l->session.epoch = 0;
         share_session_drop_acks(&l->session);
+        lose_acks(l, e);
     }
 }
 
@@ -189,12 +204,13 @@ static void closed(void *arg, enum err e, const void *body, struct net_response 
 
 static void send_request(struct leader *l, int16_t api, const void *request, net_call_done *done)
 {
+    int64_t timeout_ms = WAIT_MS + l->throttle_ms + client_attempt_ms(l->share->options.timeout_ms, 0);
     l->sent_ms = client_now_ms(l->share->cli);
     l->call = net_call(client_node_net(l->share->cli, l->id),
                        &(struct net_call_args){.api = api,
                                                .version = SHARE_VERSION,
                                                .request = request,
-                                               .timeout_ms = RESPONSE_MS,
+                                               .timeout_ms = timeout_ms,
                                                .done = done,
                                                .arg = l});
 }
@@ -221,15 +237,16 @@ static void fetch(struct leader *l)
     arena_fini(&arena);
 }
 
-static void close_session(struct leader *l)
+/* Renews the locks, or else closes the session. */
+static void acknowledge(struct leader *l, bool renews)
 {
     struct arena arena = {0};
     struct wire_share_acknowledge_request request = {.group_id = slice_str(l->share->options.group),
                                                      .member_id =
                                                          slice_str(l->share->member.id.text)};
     l->has_sent_acks = share_session_has_acks(&l->session);
-    share_session_fill_close(&l->session, &arena, &request);
-    send_request(l, WIRE_API_SHARE_ACKNOWLEDGE, &request, closed);
+    (renews ? share_session_fill_renewal : share_session_fill_close)(&l->session, &arena, &request);
+    send_request(l, WIRE_API_SHARE_ACKNOWLEDGE, &request, renews ? renewed : closed);
     arena_fini(&arena);
 }
 
@@ -301,7 +318,7 @@ static void send_requests(struct share *s)
         }
         if (!share_session_wants_any(&l->session)) {
             if (l->session.epoch > 0) {
-                close_session(l);
+                acknowledge(l, false);
             }
         } else if (s->records_left > 0) {
             s->next_leader = at + 1;
@@ -331,6 +348,18 @@ enum err share_step(struct share *s)
     return ERR_NONE;
 }
 
+enum err share_hold(struct share *s)
+{
+    for (int32_t i = 0; i < s->leader_count; i++) {
+        struct leader *l = s->leaders[i];
+        if (l->call == NULL && share_session_has_acks(&l->session) &&
+            client_now_ms(s->cli) - l->sent_ms > l->lock_ms / 3) {
+            acknowledge(l, true);
+        }
+    }
+    return share_member_step(&s->member);
+}
+
 /* ---- closing ---- */
 
 /* Closes the sessions that are idle. False: none is open or busy. */
@@ -340,17 +369,20 @@ static bool close_idle_sessions(struct share *s)
     for (int32_t i = 0; i < s->leader_count; i++) {
         struct leader *l = s->leaders[i];
         if (l->call == NULL && l->session.epoch > 0) {
-            close_session(l);
+            acknowledge(l, false);
         }
         is_busy = is_busy || l->call != NULL;
     }
     return is_busy;
 }
 
-bool share_close(struct share *s, int64_t wait_ms)
+bool share_close(struct share *s, bool are_processed, int64_t wait_ms)
 {
     int64_t deadline_ms = client_now_ms(s->cli) + wait_ms;
     s->is_closing = true;
+    for (int32_t i = 0; i < s->leader_count && !are_processed; i++) {
+        share_session_drop_acks(&s->leaders[i]->session);
+    }
     while (close_idle_sessions(s) && client_now_ms(s->cli) < deadline_ms) {
         net_loop_step(client_loop(s->cli), PAUSE_MS);
     }

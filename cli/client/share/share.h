@@ -2,9 +2,10 @@
  *
  *     TRY(share_step(share));            again and again, between steps of the loop
  *     … until the caller has enough
- *     share_close(share, wait_ms);       acknowledges, releases the rest, and leaves
+ *     share_close(share, true, wait_ms); acknowledges, releases the rest, and leaves
  *
- * Delivery is at least once: a record is acknowledged only after `after` has confirmed it. */
+ * Delivery is at least once: share_step() acknowledges the records so far, so a caller that has not
+ * processed them yet calls share_hold() instead. */
 #ifndef CLI_CLIENT_SHARE_SHARE_H
 #define CLI_CLIENT_SHARE_SHARE_H
 
@@ -23,8 +24,6 @@ struct share_options {
     int64_t records_max;
     int64_t timeout_ms; /* failures that last this long are an error */
     enum share_ack (*each)(void *arg, const struct puller_record *record);
-    /* Called after each response. False: its records were not processed after all. */
-    bool (*after)(void *arg);
     void *arg;
 };
 
@@ -35,8 +34,12 @@ struct share *share_new(const struct share_options *options);
  * impossible to go on; the reason is printed. */
 enum err share_step(struct share *share) MUST_USE;
 
-/* False: some acknowledgement, now or earlier, was not confirmed, so that its record may be
- * delivered again; that is printed. */
-bool share_close(struct share *share, int64_t wait_ms);
+/* Keeps the membership and the locks of the records so far, and fetches nothing. Errors: as above. */
+enum err share_hold(struct share *share) MUST_USE;
+
+/* Releases the records since the last share_step() unless they `are_processed`. False: some
+ * acknowledgement, now or earlier, was not confirmed, so that its record may be delivered again;
+ * that is printed. */
+bool share_close(struct share *share, bool are_processed, int64_t wait_ms);
 
 #endif

@@ -57,7 +57,6 @@ static void read_numbers(struct console_producer *p)
     } ignored[] = {{"message-send-max-retries", "retries"},
                    {"retry-backoff-ms", "retry.backoff.ms"},
                    {"timeout", "linger.ms"},
-                   {"request-timeout-ms", "request.timeout.ms"},
                    {"metadata-expiry-ms", "metadata.max.age.ms"},
                    {"max-memory-bytes", "buffer.memory"}};
     for (size_t i = 0; i < ARRAY_LEN(ignored); i++) {
@@ -101,6 +100,7 @@ static void read_options(struct console_producer *p)
     properties_check(&p->client, refused);
     read_numbers(p);
     read_acks_and_codec(p);
+    p->options.request_ms = read_number(p, "request-timeout-ms", "request.timeout.ms", 0);
     read_reader(p);
 }
 
@@ -148,7 +148,7 @@ static bool each(void *arg, struct slice piece)
     return true;
 }
 
-/* Kafka's tool does not fail when records cannot be written, unless it waits for each. */
+/* Kafka's tool does not fail when a record is refused, unless it waits for each. */
 static void failed(void *arg, int32_t partition, int64_t records, const char *why)
 {
     struct console_producer *p = arg;
@@ -243,7 +243,7 @@ static const struct args_option options[] = {
     ARGS_TEXT("message-send-max-retries", "N", "has no effect; delivery.timeout.ms applies"),
     ARGS_TEXT("retry-backoff-ms", "MS", "has no effect"),
     ARGS_TEXT("timeout", "MS", "has no effect; batches are sent without lingering"),
-    ARGS_TEXT("request-timeout-ms", "MS", "has no effect; delivery.timeout.ms applies"),
+    ARGS_TEXT("request-timeout-ms", "MS", "how long to wait for one response; default: 30000"),
     ARGS_TEXT("metadata-expiry-ms", "MS", "has no effect"),
     ARGS_TEXT("max-memory-bytes", "BYTES", "has no effect"),
     ARGS_TEXT("socket-buffer-size", "BYTES", "has no effect"),

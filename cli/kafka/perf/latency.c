@@ -141,11 +141,6 @@ static bool receive(void *arg, const struct puller_record *found)
     return true;
 }
 
-static void after_response(void *arg)
-{
-    (void)arg;
-}
-
 /* All records have one key, so only its partition is read. */
 static int32_t set_up(struct latency *l)
 {
@@ -165,7 +160,6 @@ static int32_t set_up(struct latency *l)
                                                     .timeout_ms = TIMEOUT_MS,
                                                     .never_waits = true,
                                                     .each = receive,
-                                                    .after = after_response,
                                                     .arg = l});
     make_record(l);
     struct part end = {.topic = name, .partition = sender_partition_of(l->sender, l->sent.key)};

@@ -5,7 +5,7 @@
 
 static struct outgoing *batch_of(int records, enum wire_compression compression)
 {
-    struct outgoing *batch = outgoing_new(compression, 77);
+    struct outgoing *batch = outgoing_new(compression);
     for (int i = 0; i < records; i++) {
         char value[32];
         int len = snprintf(value, sizeof value, "value %d", i);
@@ -68,7 +68,6 @@ START_TEST(parts_have_all_records)
     struct outgoing *first = outgoing_part(whole, 0, 2);
     struct outgoing *second = outgoing_part(whole, 1, 2);
     ck_assert(first->is_full && !first->is_closed && first->attempts == 0);
-    ck_assert_int_eq(first->deadline_ms, 77);
     ck_assert_int_eq(same->payload, whole->payload);
     ck_assert_int_eq(first->payload + second->payload, whole->payload);
     closed(same, 0, 7);

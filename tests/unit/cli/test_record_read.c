@@ -17,6 +17,8 @@ START_TEST(wrong_lines)
         {"[]", "object"},
         {"7", "JSON"},
         {"{\"key\": 7}", "\"key\""},
+        {"{\"key\": \"k\", \"payload\": \"v\"}", "no \"value\""},
+        {"{\"order\": 1}", "no \"value\""},
         {"{\"value\": {\"base64\": \"a\"}}", "\"value\""},
         {"{\"value\": {\"base64\": \"a=bc\"}}", "\"value\""},
         {"{\"value\": {\"base64\": \"====\"}}", "\"value\""},
@@ -51,6 +53,11 @@ START_TEST(what_is_missing)
         record_read_json(slice_str("\xef\xbb\xbf{\"partition\": 3}"), &arena, &found, NULL),
         ERR_NONE);
     ck_assert_int_eq(found.partition, 3);
+    static const char *const tombstones[] = {"{\"key\": \"k\"}", "{\"value\": null, \"x\": 1}"};
+    for (size_t i = 0; i < ARRAY_LEN(tombstones); i++) {
+        ck_assert_int_eq(record_read_json(slice_str(tombstones[i]), &arena, &found, NULL), ERR_NONE);
+        ck_assert(slice_is_null(found.record.value));
+    }
     ck_assert_int_eq(record_read_json(slice_str(" {\"offset\": 7}\r"), &arena, &found, NULL),
                      ERR_NONE);
     ck_assert(slice_is_null(found.record.key) && slice_is_null(found.record.value));
