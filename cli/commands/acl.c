@@ -68,11 +68,9 @@ static void read_sentence(struct cli *cli, const char *const *words, int count,
 static void check_rule(struct cli *cli)
 {
     struct sentence *s = cli->state = ARENA_NEW(&cli->arena, struct sentence);
-    const char *host = cli_text(cli, "host");
     s->acl.permission = metadata_acl_permission_parse(slice_str(cli->args.words[0]));
     cli_require(cli, s->acl.permission >= METADATA_PERMISSION_DENY,
                 "the first word is allow or deny, not \"%s\"", cli->args.words[0]);
-    s->acl.host = slice_str(host == NULL ? METADATA_ACL_WILDCARD : host);
     read_sentence(cli, cli->args.words + 1, cli->args.word_count - 1, s);
 }
 
@@ -108,20 +106,37 @@ static const struct table_column columns[] = {{"PERMISSION", "permission", TABLE
 static const struct args_option rule_options[] = {
     ARGS_TEXT("host", "ADDRESS",
               "only from this IP address, or from a network such as\n"
-              "10.1.0.0/16"),
+              "10.1.0.0/16; may be repeated"),
     ARGS_FLAG("literal", "treat a trailing star as part of the name"),
     {0}};
 
 /* ---- add, remove ---- */
 
-static void add(struct cli *cli)
+/* Each operation of the sentence from each --host, once. */
+static struct acls rules_of(struct cli *cli)
 {
     struct sentence *s = cli->state;
     struct acls acls = {0};
-    for (int i = 0; i < s->operation_count; i++) {
-        s->acl.operation = s->operations[i];
-        acls_add(cli, &acls, &s->acl);
-        put_row(cli, &s->acl);
+    struct map seen = {0};
+    const char **hosts = cli_has(cli, "host") ? cli_texts(cli, "host") : NULL;
+    const char *any[] = {METADATA_ACL_WILDCARD, NULL};
+    for (const char **host = hosts != NULL ? hosts : any; *host != NULL; host++) {
+        s->acl.host = slice_str(*host);
+        bool is_new = map_put(&seen, s->acl.host, s) == NULL;
+        for (int i = 0; i < s->operation_count && is_new; i++) {
+            s->acl.operation = s->operations[i];
+            acls_add(cli, &acls, &s->acl);
+        }
+    }
+    map_fini(&seen);
+    return acls;
+}
+
+static void add(struct cli *cli)
+{
+    struct acls acls = rules_of(cli);
+    for (int32_t i = 0; i < acls.count; i++) {
+        put_row(cli, &acls.items[i]);
     }
     ask_need(cli, NULL, acls_create(cli, &acls));
 }
@@ -141,18 +156,18 @@ const struct cli_verb cli_acl_add = {
 
 static void remove_rules(struct cli *cli)
 {
-    struct sentence *s = cli->state;
-    struct metadata_acl_filter filters[ARRAY_LEN(s->operations)];
+    struct acls acls = rules_of(cli);
+    struct metadata_acl_filter *filters =
+        ARENA_ARRAY(&cli->arena, (size_t)acls.count, struct metadata_acl_filter);
     struct acls removed = {0};
-    for (int i = 0; i < s->operation_count; i++) {
-        s->acl.operation = s->operations[i];
-        filters[i] = acls_one(&s->acl);
+    for (int32_t i = 0; i < acls.count; i++) {
+        filters[i] = acls_one(&acls.items[i]);
     }
-    ask_need(cli, NULL, acls_delete(cli, filters, s->operation_count, &removed));
+    ask_need(cli, NULL, acls_delete(cli, filters, acls.count, &removed));
     for (int32_t i = 0; i < removed.count; i++) {
         put_row(cli, &removed.items[i]);
     }
-    if (removed.count < s->operation_count) {
+    if (removed.count < acls.count) {
         cli_print_rows(cli);
         cli_complain(cli, "there is no such ACL; `craft acl list` has those that are");
     }

@@ -17,7 +17,7 @@ struct consume {
     struct cli *cli;
     struct record_format format;
     struct consumer *consumer;
-    int64_t partition; /* −1: all */
+    const int32_t *partitions; /* of --partition, with -1 at the end */
     int64_t timeout_ms;
     int64_t since_ms;
     int64_t until_ms;
@@ -32,11 +32,13 @@ static struct parts offsets(struct consume *c, const struct wire_metadata_respon
                             bool wanted, int64_t timestamp)
 {
     struct parts parts = {0};
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        if (c->partition < 0 || c->partition == i) {
-            parts_add(&parts, &c->cli->arena, topic->name, i);
-        }
+    for (int32_t i = 0; i < topic->partitions_count && c->partitions[0] < 0; i++) {
+        parts_add(&parts, &c->cli->arena, topic->name, i);
     }
+    for (const int32_t *at = c->partitions; *at >= 0; at++) {
+        parts_add(&parts, &c->cli->arena, topic->name, *at);
+    }
+    parts_sort(&parts);
     if (wanted) {
         cluster_need_offsets(c->cli, &parts, timestamp);
     }
@@ -71,7 +73,10 @@ static int64_t begin_of(struct cli *cli, const struct part *start, int64_t end, 
 static void add_topic(struct consume *c, struct slice name)
 {
     struct cli *cli = c->cli;
-    const struct wire_metadata_response_topics *topic = cluster_need(cli, name, c->partition);
+    const struct wire_metadata_response_topics *topic = cluster_need(cli, name, c->partitions[0]);
+    for (int i = 1; c->partitions[0] >= 0 && c->partitions[i] >= 0; i++) {
+        topic = cluster_need(cli, name, c->partitions[i]);
+    }
     client_outlast_failures(cli, c->timeout_ms);
     bool from_begin = cli_has(cli, "from-beginning");
     bool ends = cli_has(cli, "until-end") || cli_has(cli, "until");
@@ -90,7 +95,7 @@ static void add_topic(struct consume *c, struct slice name)
         range.to = to >= 0 ? to : range.to;
         consumer_add(c->consumer, &range);
     }
-    if (c->partition < 0 && !ends) {
+    if (c->partitions[0] < 0 && !ends) {
         consumer_follow(c->consumer, name, topic->partitions_count);
     }
 }
@@ -246,7 +251,7 @@ static void check(struct cli *cli)
 {
     struct consume *c = cli->state = ARENA_NEW(&cli->arena, struct consume);
     c->cli = cli;
-    c->partition = cli_number(cli, "partition", -1);
+    c->partitions = cli_ids(cli, "partition");
     c->timeout_ms = 1000 * cli_number(cli, "timeout", CLIENT_RECORDS_TIMEOUT_S);
     read_format(cli, &c->format);
     cli_allow_one(cli, (const char *const[]){"from-beginning", "offset", "since", NULL});
@@ -264,13 +269,15 @@ static const struct args_option options[] = {
     ARGS_TEXT("queue", "GROUP", "as a member of this share group: each record goes to one\nmember"),
     ARGS_TEXT("ack", "KIND",
               "with --queue: accept, release or reject each printed record;\ndefault: accept"),
-    ARGS_NUMBER("partition,p", "P", 0, INT32_MAX, "only this partition"),
+    ARGS_NUMBER("partition,p", "P", 0, INT32_MAX, "only this partition; may be repeated"),
     ARGS_FLAG("from-beginning", "start at the oldest record instead of the end; in a group,\n"
                                 "only for partitions without a committed offset"),
     ARGS_NUMBER("offset,o", "N", INT64_MIN, INT64_MAX,
                 "start at this offset in every partition; -N: N records\n"
                 "before the end"),
-    ARGS_TEXT("since", "TIME", "start at this time: a date, or milliseconds since 1970"),
+    ARGS_TEXT("since", "TIME",
+              "start at this time: a date (default zone: UTC), so long ago\n"
+              "(1h, 2d, 1h30m), or milliseconds since 1970"),
     ARGS_TEXT("until", "TIME",
               "stop before the first record at this time, or at the current\n"
               "end"),
@@ -280,7 +287,7 @@ static const struct args_option options[] = {
     ARGS_NUMBER("metadata-ms", "MS", 1, INT64_MAX,
                 "how often to check for new partitions; default: 60000"),
     ARGS_FLAG("read-committed", "omit records of aborted transactions; the log ends where the\n"
- "first open transaction begins"),
+                                "first open transaction begins"),
     ARGS_TEXT("key-separator,K", "TEXT", "print the key and this text in front of the value"),
     ARGS_TEXT(
         "print,f", "TEMPLATE",
@@ -298,13 +305,15 @@ const struct cli_verb cli_consume = {
         "It needs no group, and commits nothing without one. By default it prints each value on a\n"
         "line. --format json prints one object per line, with key, headers, offset and timestamp. "
         "The\n"
-        "exit code is 1 if a partition is unreadable for --timeout. Once the cluster is reached, the\n"
+        "exit code is 1 if a partition is unreadable for --timeout. Once the cluster is reached, "
+        "the\n"
         "default of --timeout is 120.",
     .examples =
         "craft consume greetings --from-beginning {B}\n"
         "craft consume greetings --partition 0 --offset 42 --max-messages 1 --format json {B}\n"
         "craft consume greetings -o -10 -e -f '%p %o %T %k=%s\\n"
         "' -b 127.0.0.1:9092\n"
+        "craft consume greetings --since 1h --until-end {B}\n"
         "craft consume greetings orders --group readers {B}\n"
         "craft consume jobs --queue workers --max-messages 1 {B}",
     .options = options,

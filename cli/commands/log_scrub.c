@@ -119,9 +119,10 @@ static void ask(struct cli *cli)
             return;
         }
     }
-    if (cli_has(cli, "broker")) {
-        add_target(cli, &scrub, (int32_t)cli_number(cli, "broker", 0));
-    } else {
+    for (const int32_t *id = cli_ids(cli, "broker"); *id >= 0; id++) {
+        add_target(cli, &scrub, *id);
+    }
+    if (!cli_has(cli, "broker")) {
         add_all_targets(cli, &scrub);
     }
     wait_for_all(cli, &scrub);

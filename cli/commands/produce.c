@@ -237,7 +237,8 @@ static void read_input(struct produce *p)
     cli_require(cli, p->input != INPUT_JSON || !cli_has(cli, "key-separator"),
                 "--key-separator is for lines: JSON names its keys");
     /* `-K : FILE` would split only the first line. */
-    cli_require(cli, p->input != INPUT_WHOLE || cli_has(cli, "input") || !cli_has(cli, "key-separator"),
+    cli_require(cli,
+                p->input != INPUT_WHOLE || cli_has(cli, "input") || !cli_has(cli, "key-separator"),
                 "a FILE is one record: with --key-separator, give --input lines or --input whole");
     cli_allow_one(cli, (const char *const[]){"key", "key-separator", NULL});
     read_text(cli, "delimiter", &p->end);
@@ -277,8 +278,8 @@ static const struct args_option options[] = {
     ARGS_TEXT("null-marker", "TEXT", "a key or value of exactly this text is null"),
     ARGS_TEXT("header,H", "NAME=VALUE", "of every record; may be repeated"),
     ARGS_TEXT("timestamp", "TIME",
-              "the timestamp of every record: a date, or milliseconds since\n"
-              "1970; default: now"),
+              "the timestamp of every record: a date (default zone: UTC),\n"
+              "or milliseconds since 1970; default: now"),
     ARGS_TEXT(
         "input,i", "lines|json|whole",
         "what the input is: a record a line, an object a line as `consume --format json`\nprints "
@@ -297,11 +298,15 @@ const struct cli_verb cli_produce = {
     .words = "TOPIC [FILE…]",
     .uses = CLI_USES_FORMAT,
     .about = "Produces lines of the standard input, or files, to a topic",
-    .more = "If a partition accepts nothing for --timeout, it stops reading and exits with 1. Once the\n"
-            "cluster is reached, the default of --timeout is 120. With --acks 1 a retry may duplicate\n"
-            "records. Keys are partitioned as in the Java client. Each FILE is one record; \"-\" is the\n"
-            "standard input. Separators accept the escapes \\n \\r \\t \\0 \\\\ \\xNN. --format json prints\n"
-            "the totals.",
+    .more =
+        "If a partition accepts nothing for --timeout, it stops reading and exits with 1. Once "
+        "the\n"
+        "cluster is reached, the default of --timeout is 120. With --acks 1 a retry may duplicate\n"
+        "records. Keys are partitioned as in the Java client. Each FILE is one record; \"-\" is "
+        "the\n"
+        "standard input. Separators accept the escapes \\n \\r \\t \\0 \\\\ \\xNN. --format json "
+        "prints\n"
+        "the totals.",
     .examples = "echo hello | craft produce greetings {B}\n"
                 "craft produce users -K : --compression zstd {B} < users.txt\n"
                 "craft produce pictures --key cat cat.jpg {B}\n"

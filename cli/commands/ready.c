@@ -10,8 +10,8 @@ enum { PAUSE_MS = 100 };
 
 struct probe {
     struct cli *cli;
-    int64_t brokers; /* so many must serve */
-    int64_t broker;  /* this one must serve, too; −1: none in particular */
+    int64_t brokers;    /* so many must serve */
+    const int32_t *ids; /* these must serve, too; -1 at the end */
     struct quorum quorum;
     char why[512]; /* what is not ready */
 };
@@ -66,14 +66,17 @@ static bool check_brokers(struct probe *p)
         return failed(p, e);
     }
     int64_t serving = 0;
-    bool is_there = p->broker < 0;
     for (int32_t i = 0; i < response->brokers_count; i++) {
         serving += !response->brokers[i].is_fenced;
-        is_there = is_there ||
-                   (response->brokers[i].broker_id == p->broker && !response->brokers[i].is_fenced);
     }
-    if (!is_there) {
-        return no(p, "broker %" PRId64 " does not serve", p->broker);
+    for (const int32_t *id = p->ids; *id >= 0; id++) {
+        bool serves = false;
+        for (int32_t i = 0; i < response->brokers_count; i++) {
+            serves |= response->brokers[i].broker_id == *id && !response->brokers[i].is_fenced;
+        }
+        if (!serves) {
+            return no(p, "broker %" PRId32 " does not serve", *id);
+        }
     }
     return serving >= p->brokers ||
            no(p, "%" PRId64 " of %" PRId64 " brokers serve", serving, p->brokers);
@@ -136,9 +139,8 @@ static bool is_ready(struct probe *p)
 
 static void ready(struct cli *cli)
 {
-    struct probe p = {.cli = cli,
-                      .brokers = cli_number(cli, "brokers", 1),
-                      .broker = cli_number(cli, "broker", -1)};
+    struct probe p = {
+        .cli = cli, .brokers = cli_number(cli, "brokers", 1), .ids = cli_ids(cli, "broker")};
     bool is_good;
     /* An attempt without time would hide the reason of the one before. */
     while (!(is_good = is_ready(&p)) && client_left_ms(cli) > PAUSE_MS * 2) {

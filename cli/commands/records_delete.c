@@ -14,8 +14,13 @@ static void read_options(struct cli *cli)
     cli_require(cli, from_file != (cli->args.word_count > 0),
                 from_file ? "the file of --from-file says which partitions are meant"
                           : "TOPIC[:PARTITION,…] is missing");
-    cli_require(cli, date == NULL || times_parse_date(slice_str(date), time_ms),
-                "--before-datetime takes e.g. 2026-11-21T14:50:00.000Z, not \"%s\"", date);
+    if (date != NULL) {
+        cli_require(cli, times_parse_date(slice_str(date), time_ms),
+                    "--before-datetime takes e.g. 2026-11-21T14:50:00.000Z, not \"%s\"", date);
+        char instant[TIMES_DATE_BYTES];
+        times_put_date(*time_ms, instant);
+        cli_say(cli, "selecting the records before %s", instant);
+    }
 }
 
 static struct parts find_partitions(struct cli *cli)
@@ -43,7 +48,9 @@ static void tell(struct cli *cli, const struct parts *parts)
         bool is_good = part->error == ERR_NONE;
         TABLE_ROW(&cli->out, part->topic, part->partition,
                   is_good ? json_integer(part->offset) : json_null(),
-                  is_good ? "deleted" : err_name(part->error));
+                  !is_good                  ? err_name(part->error)
+                  : cli_has(cli, "dry-run") ? "planned"
+                                            : "deleted");
         failed += !is_good;
     }
     cli_print_rows(cli);
@@ -52,10 +59,34 @@ static void tell(struct cli *cli, const struct parts *parts)
     }
 }
 
+/* Sets each offset to where its log would begin. */
+static void predict(struct cli *cli, struct parts *parts)
+{
+    struct parts starts = {0};
+    struct parts ends = {0};
+    for (int32_t i = 0; i < parts->count; i++) {
+        parts_add(&starts, &cli->arena, parts->items[i].topic, parts->items[i].partition);
+        parts_add(&ends, &cli->arena, parts->items[i].topic, parts->items[i].partition);
+    }
+    cluster_need_offsets(cli, &starts, CLUSTER_EARLIEST);
+    cluster_need_offsets(cli, &ends, CLUSTER_LATEST);
+    for (int32_t i = 0; i < parts->count; i++) {
+        struct part *part = &parts->items[i];
+        int64_t offset = part->offset == CLUSTER_LATEST ? ends.items[i].offset : part->offset;
+        part->error =
+            offset < 0 || offset > ends.items[i].offset ? ERR_OFFSET_OUT_OF_RANGE : ERR_NONE;
+        part->offset = max_i64(offset, starts.items[i].offset);
+    }
+}
+
 static void delete_records(struct cli *cli)
 {
     struct parts parts = find_partitions(cli);
-    ask_need(cli, NULL, cluster_delete_records(cli, &parts));
+    if (cli_has(cli, "dry-run")) {
+        predict(cli, &parts);
+    } else {
+        ask_need(cli, NULL, cluster_delete_records(cli, &parts));
+    }
     tell(cli, &parts);
 }
 
@@ -67,9 +98,12 @@ static const struct table_column columns[] = {{"TOPIC", "topic", TABLE_TEXT},
 
 static const struct args_option options[] = {
     ARGS_NUMBER("before-offset", "N", 0, INT64_MAX, "records before this offset"),
-    ARGS_TEXT("before-datetime", "TIME", "records before the first one at or after this time"),
+    ARGS_TEXT("before-datetime", "TIME",
+              "records before the first one at or after this time;\n"
+              "default zone: UTC"),
     ARGS_FLAG("all", "all current records"),
     ARGS_TEXT("from-file", "FILE", "a JSON file in the format of kafka-delete-records"),
+    ARGS_FLAG("dry-run", "only show where the logs would begin"),
     {0}};
 
 const struct cli_verb cli_records_delete = {

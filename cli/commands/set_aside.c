@@ -52,8 +52,8 @@ static void list(struct cli *cli)
 {
     cluster_ask_brokers(cli);
     const struct wire_metadata_response *metadata = cli->metadata;
-    if (cli_has(cli, "broker")) {
-        list_broker(cli, (int32_t)cli_number(cli, "broker", 0));
+    for (const int32_t *id = cli_ids(cli, "broker"); *id >= 0; id++) {
+        list_broker(cli, *id);
     }
     for (int32_t i = 0; i < metadata->brokers_count && !cli_has(cli, "broker"); i++) {
         list_broker(cli, metadata->brokers[i].node_id);

@@ -75,10 +75,11 @@ static void check_abort(struct cli *cli)
     cli_require(cli, cli_has(cli, "hanging"), "--hanging is missing: others end by themselves");
 }
 
-static void abort_hanging(struct cli *cli)
+/* `topic` NULL: in all. */
+static void abort_in(struct cli *cli, const char *topic)
 {
     int64_t minutes = cli_number(cli, "older-than", OLDER_THAN_MINUTES);
-    struct hanging_query query = {.topic = slice_str(cli_text(cli, "topic")),
+    struct hanging_query query = {.topic = slice_str(topic),
                                   .partition = -1,
                                   .broker = -1,
                                   .older_than_ms = minutes * MS_PER_MINUTE,
@@ -100,6 +101,15 @@ static void abort_hanging(struct cli *cli)
                 arena_printf(&cli->arena, "%.*s-%" PRId32, SLICE_ARG(txn->topic), txn->partition),
                 e);
         }
+    }
+}
+
+static void abort_hanging(struct cli *cli)
+{
+    const char **topics = cli_texts(cli, "topic");
+    for (int i = 0; i == 0 || i < args_times(&cli->args, "topic"); i++) {
+        client_restart_clock(cli);
+        abort_in(cli, topics[i]);
     }
 }
 

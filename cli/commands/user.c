@@ -58,17 +58,22 @@ static struct slice read_password(struct cli *cli, char line[PASSWORD_MAX])
 /* ---- mechanisms ---- */
 
 /* Is it one of those that --mechanism names? Without it, all are. */
-static bool is_wanted(const struct cli *cli, int8_t mechanism)
+static bool is_wanted(struct cli *cli, int8_t mechanism)
 {
-    const char *only = cli_text(cli, "mechanism");
-    return only == NULL || strcasecmp(only, users_mechanism(mechanism)) == 0;
+    const char **at = cli_texts(cli, "mechanism");
+    while (*at != NULL && strcasecmp(*at, users_mechanism(mechanism)) != 0) {
+        at++;
+    }
+    return *at != NULL || !cli_has(cli, "mechanism");
 }
 
 static void check(struct cli *cli)
 {
-    cli_require(cli,
-                is_wanted(cli, METADATA_SCRAM_SHA_256) || is_wanted(cli, METADATA_SCRAM_SHA_512),
-                "--mechanism is SCRAM-SHA-256 or SCRAM-SHA-512");
+    for (const char **at = cli_texts(cli, "mechanism"); *at != NULL; at++) {
+        cli_require(cli,
+                    strcasecmp(*at, "SCRAM-SHA-256") == 0 || strcasecmp(*at, "SCRAM-SHA-512") == 0,
+                    "--mechanism is SCRAM-SHA-256 or SCRAM-SHA-512");
+    }
 }
 
 /* ---- add ---- */

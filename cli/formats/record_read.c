@@ -68,7 +68,9 @@ static enum err refuse(struct buf *why, const char *what)
 /* Whether the object has a field that `consume` does not print. */
 static bool has_unknown_field(const json_t *root)
 {
-    static const char *const known[] = {"topic", "partition", "offset", "timestamp", "timestampType", "key", "value", "headers", "deliveryCount"};
+    static const char *const known[] = {"topic",     "partition",     "offset",
+                                        "timestamp", "timestampType", "key",
+                                        "value",     "headers",       "deliveryCount"};
     size_t count = 0;
     for (size_t i = 0; i < ARRAY_LEN(known); i++) {
         count += json_object_get(root, known[i]) != NULL;

@@ -13,8 +13,8 @@ struct record_read {
 
 /* One JSON object: key, value, headers, timestamp and partition may be missing, what else there is
  * (topic, offset, timestampType) does not count. Without a value, an unknown field is an error,
- * because other programs' JSON would become tombstones. Bytes are a string, {"base64": "…"} or null, and
- * live in the arena. Errors: INVALID_REQUEST with a sentence in `why`. */
+ * because other programs' JSON would become tombstones. Bytes are a string, {"base64": "…"} or
+ * null, and live in the arena. Errors: INVALID_REQUEST with a sentence in `why`. */
 enum err record_read_json(struct slice line, struct arena *arena, struct record_read *out,
                           struct buf *why) MUST_USE;
 

@@ -125,7 +125,8 @@ static enum err take_option(struct args *args, char **argv, int *at, struct buf 
             (*at)++;
         }
     }
-    args->given[args->given_count++] = (struct args_given){option, value == NULL ? "" : value};
+    args->given[args->given_count++] =
+        (struct args_given){option, value == NULL ? "" : value, false};
     return ERR_NONE;
 }
 
@@ -160,8 +161,9 @@ const char *args_next(const struct args *args, const char *name, int *at)
     const struct args_option *option = find(args->tables, slice_str(name));
     ASSERT(option != NULL);
     while (*at < args->given_count) {
-        const struct args_given *given = &args->given[(*at)++];
+        struct args_given *given = &args->given[(*at)++];
         if (given->option == option) {
+            given->is_read = true;
             return given->value;
         }
     }
@@ -185,23 +187,27 @@ void args_add(struct args *args, struct arena *arena, const char *name, const ch
     ASSERT(option != NULL);
     struct args_given *given = ARENA_ARRAY(arena, (size_t)args->given_count + 1, struct args_given);
     memcpy(given, args->given, (size_t)args->given_count * sizeof *given);
-    given[args->given_count++] = (struct args_given){option, value};
+    given[args->given_count++] = (struct args_given){option, value, true};
     args->given = given;
 }
 
 int args_times(const struct args *args, const char *name)
 {
+    const struct args_option *option = find(args->tables, slice_str(name));
     int count = 0;
-    int at = 0;
-    while (args_next(args, name, &at) != NULL) {
-        count++;
+    ASSERT(option != NULL);
+    for (int i = 0; i < args->given_count; i++) {
+        if (args->given[i].option == option) {
+            args->given[i].is_read |= option->value == NULL;
+            count++;
+        }
     }
     return count;
 }
 
 bool args_has(const struct args *args, const char *name)
 {
-    return args_text(args, name) != NULL;
+    return args_times(args, name) > 0;
 }
 
 static enum err check_number(const struct args_given *given, struct buf *why)
@@ -260,7 +266,7 @@ bool args_parse_number(struct slice text, int64_t *out)
         return false;
     }
     memcpy(digits, text.data, text.len);
-    if (strspn(digits, "-0123456789") < text.len) {
+    if (strspn(digits, "+-0123456789") < text.len) {
         return false;
     }
     char *end;

@@ -34,6 +34,7 @@ struct args_option {
 struct args_given {
     const struct args_option *option;
     const char *value; /* "" for a flag */
+    bool is_read;      /* its value was asked for, or a flag's presence */
 };
 
 /* How options are written. */
@@ -83,7 +84,7 @@ enum err args_check_numbers(const struct args *args, struct buf *why) MUST_USE;
 /* "name=value"; false: there is no '=', or nothing in front of it. */
 bool args_pair(const char *text, struct slice *name, struct slice *value);
 
-/* A whole decimal number of 64 bits. */
+/* A whole decimal number of 64 bits, perhaps with a sign. */
 bool args_parse_number(struct slice text, int64_t *out);
 
 /* Takes the text up to `separator` (or the end) off the front of `rest`; false: nothing is left.

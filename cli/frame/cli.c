@@ -6,10 +6,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/system.h"
 #include "cli/frame/times.h"
 #include "store/fs/fs.h"
 
 enum { FILE_BYTES_MAX = 256 << 20 };
+
+/* Such a time is rather in seconds, or a date like 20280101, than in milliseconds. */
+#define DOUBTFUL_MS_MIN INT64_C(10000000)
+#define DOUBTFUL_MS_MAX INT64_C(100000000000)
 
 /* ---- complaints ---- */
 
@@ -160,11 +165,33 @@ int cli_flush(enum cli_exit code)
     return ferror(stdout) != 0 && code == CLI_OK ? CLI_FAILED : (int)code;
 }
 
+/* In test builds, appends the options that were given and never read to the file that
+ * CRAFT_UNREAD_OPTIONS names (tests/harness/unread.py). */
+static void report_unread(const struct cli *cli)
+{
+#if 1 // CRAFT_VERIFY
+    const char *path = getenv("CRAFT_UNREAD_OPTIONS");
+    for (int i = 0; path != NULL && i < cli->args.given_count && !cli_has(cli, "help"); i++) {
+        FILE *file = cli->args.given[i].is_read ? NULL : fopen(path, "ae");
+        if (file != NULL) {
+            fprintf(file, "%s --%.*s\n", cli->verb->name,
+                    SLICE_ARG(args_name(cli->args.given[i].option)));
+            (void)fclose(file);
+        }
+    }
+#else
+    (void)cli;
+#endif
+}
+
 void cli_end(struct cli *cli, enum cli_exit code)
 {
     bool is_good = code == CLI_OK && !cli->has_failed;
     if (cli->out.columns != NULL && !cli->has_printed && (is_good || cli->out.count > 0)) {
         cli_print_rows(cli);
+    }
+    if (is_good) {
+        report_unread(cli);
     }
     if (cli->temporary != NULL) {
         (void)!store_fs_remove_tree(store_fs_posix(), cli->temporary);
@@ -173,6 +200,23 @@ void cli_end(struct cli *cli, enum cli_exit code)
 }
 
 /* ---- what was given ---- */
+
+const char *cli_text(const struct cli *cli, const char *option)
+{
+    bool drops_one = false;
+    const struct args_given *last = NULL;
+    for (int i = cli->args.given_count; i-- > 0;) {
+        const struct args_given *given = &cli->args.given[i];
+        if (slice_eq_str(args_name(given->option), option)) {
+            last = last == NULL ? given : last;
+            drops_one |= !given->is_read && strcmp(given->value, last->value) != 0;
+        }
+    }
+    if (drops_one) {
+        cli_say(cli, "--%s is given more than once; only the last value counts", option);
+    }
+    return args_text(&cli->args, option);
+}
 
 const char **cli_texts(struct cli *cli, const char *option)
 {
@@ -185,9 +229,34 @@ const char **cli_texts(struct cli *cli, const char *option)
     return texts;
 }
 
+const char *cli_joined(struct cli *cli, const char *option, const char *separator)
+{
+    const char *all = NULL;
+    for (const char **at = cli_texts(cli, option); *at != NULL; at++) {
+        all = all == NULL ? *at : arena_printf(&cli->arena, "%s%s%s", all, separator, *at);
+    }
+    return all;
+}
+
+const int32_t *cli_ids(struct cli *cli, const char *option)
+{
+    int32_t *ids = ARENA_ARRAY(&cli->arena, (size_t)cli->args.given_count + 1, int32_t);
+    int count = 0;
+    for (const char **at = cli_texts(cli, option); *at != NULL; at++) {
+        int first = 0;
+        ids[count] = cli_id(cli, option, *at);
+        while (ids[first] != ids[count]) {
+            first++;
+        }
+        count += first == count;
+    }
+    ids[count] = -1;
+    return ids;
+}
+
 int64_t cli_number(const struct cli *cli, const char *name, int64_t usual)
 {
-    const char *text = args_text(&cli->args, name);
+    const char *text = cli_text(cli, name);
     bool is_number = text == NULL || args_parse_number(slice_str(text), &usual);
     ASSERT(is_number); /* args_check_numbers() */
     return usual;
@@ -196,9 +265,19 @@ int64_t cli_number(const struct cli *cli, const char *name, int64_t usual)
 int64_t cli_moment(struct cli *cli, const char *option, int64_t usual)
 {
     const char *text = cli_text(cli, option);
-    cli_require(cli, text == NULL || times_parse_moment(slice_str(text), &usual),
-                "--%s is milliseconds since 1970 or e.g. 2026-11-21T14:50:17, not \"%s\"", option,
-                text);
+    if (text == NULL) {
+        return usual;
+    }
+    cli_require(
+        cli, times_parse_moment(slice_str(text), system_wall_ms(), &usual),
+        "--%s is e.g. 2026-11-21T14:50:17 (UTC), 1h (ago), or milliseconds since 1970, not \"%s\"",
+        option, text);
+    if (args_parse_number(slice_str(text), &(int64_t){0}) && usual >= DOUBTFUL_MS_MIN &&
+        usual < DOUBTFUL_MS_MAX) {
+        char date[TIMES_DATE_BYTES];
+        times_put_date(usual, date);
+        cli_say(cli, "--%s counts milliseconds, so %s is %s", option, text, date);
+    }
     return usual;
 }
 

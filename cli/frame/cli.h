@@ -162,18 +162,25 @@ static inline bool cli_has(const struct cli *cli, const char *option)
     return args_has(&cli->args, option);
 }
 
-static inline const char *cli_text(const struct cli *cli, const char *option)
-{
-    return args_text(&cli->args, option);
-}
+/* The value of an option that takes one, or NULL. Of several the last one wins, with a warning. */
+const char *cli_text(const struct cli *cli, const char *option);
 
-/* All values of an option that may be repeated, NULL at the end. */
+/* An option that selects things accumulates: these return all its values. */
+
+/* NULL at the end. */
 const char **cli_texts(struct cli *cli, const char *option);
+
+/* With the separator between them; NULL: the option is not given. */
+const char *cli_joined(struct cli *cli, const char *option, const char *separator);
+
+/* Distinct numbers that are not negative, such as ids of brokers; -1 at the end. */
+const int32_t *cli_ids(struct cli *cli, const char *option);
 
 /* The number of an option that is declared with ARGS_NUMBER; `usual` if it is not given. */
 int64_t cli_number(const struct cli *cli, const char *name, int64_t usual);
 
-/* The time that an option names, in milliseconds since 1970; `usual` if it is not given. */
+/* The time that an option names, also as "1h" ago, in milliseconds since 1970; `usual` if it is not
+ * given. */
 int64_t cli_moment(struct cli *cli, const char *option, int64_t usual);
 
 /* At most one of the options (NULL at the end) may be given. */

@@ -60,12 +60,13 @@ static bool is_negative(const struct match *m, size_t group)
 }
 
 #define TWO "([0-9]{2})"
-#define CLOCK "(T" TWO ":" TWO "(:" TWO "(\\.([0-9]{1,9}))?)?)?"
+#define CLOCK "([T ]" TWO ":" TWO "(:" TWO "(\\.([0-9]{1,9}))?)?)?"
 
 bool times_parse_date(struct slice text, int64_t *out_ms)
 {
     struct match m;
-    if (!match(&m, "^([0-9]{4})-" TWO "-" TWO CLOCK "(Z|([+-][0-9]{2})(:?" TWO ")?)?$", 0, text)) {
+    if (!match(&m, "^([0-9]{4})-" TWO "-" TWO CLOCK " ?(Z|UTC|([+-][0-9]{2})(:?" TWO ")?)?$", 0,
+               text)) {
         return false;
     }
     struct tm tm = {.tm_year = (int)number(&m, 1) - 1900,
@@ -86,11 +87,6 @@ bool times_parse_date(struct slice text, int64_t *out_ms)
            hours < 24 && number(&m, 14) < 60;
 }
 
-bool times_parse_moment(struct slice text, int64_t *out_ms)
-{
-    return args_parse_number(text, out_ms) || times_parse_date(text, out_ms);
-}
-
 #define AMOUNT(unit) "(([+-]?[0-9]{1,10})" unit ")?"
 
 bool times_parse_duration(struct slice text, int64_t *out_ms)
@@ -108,6 +104,27 @@ bool times_parse_duration(struct slice text, int64_t *out_ms)
     int64_t ms = is_negative(&m, 10) ? -milliseconds(&m, 12) : milliseconds(&m, 12);
     *out_ms = (is_negative(&m, 1) ? -1 : 1) * (seconds * MS_PER_SECOND + ms);
     return true;
+}
+
+bool times_parse_span(struct slice text, int64_t *out_ms)
+{
+    struct match m;
+    if (!match(&m, "^(([0-9]{1,10})d)?(([0-9]{1,10})h)?(([0-9]{1,10})m)?(([0-9]{1,10})s)?$", 0,
+               text)) {
+        return times_parse_duration(text, out_ms);
+    }
+    *out_ms = MS_PER_SECOND * (number(&m, 2) * SECONDS_PER_DAY + number(&m, 4) * SECONDS_PER_HOUR +
+                               number(&m, 6) * SECONDS_PER_MINUTE + number(&m, 8));
+    return true;
+}
+
+bool times_parse_moment(struct slice text, int64_t now_ms, int64_t *out_ms)
+{
+    if (times_parse_span(text, out_ms)) {
+        *out_ms = max_i64(now_ms - *out_ms, 0); /* negative times have other meanings */
+        return true;
+    }
+    return args_parse_number(text, out_ms) || times_parse_date(text, out_ms);
 }
 
 void times_put_date(int64_t ms, char *out)

@@ -114,8 +114,9 @@ static void read_resources(struct cli *cli, int8_t type, struct targets *out)
                                                      .resource_name = names->items[k]});
         }
     }
-    if ((type == 0 || type == METADATA_RESOURCE_CLUSTER) && pattern == METADATA_PATTERN_LITERAL &&
-        tool_count(cli, "cluster,idempotent") > 0) {
+    if ((type == 0 || type == METADATA_RESOURCE_CLUSTER) &&
+        (cli_has(cli, "idempotent") ||
+         (cli_has(cli, "cluster") && pattern == METADATA_PATTERN_LITERAL))) {
         (void)find_target(
             cli, out,
             &(struct metadata_acl){.resource_type = METADATA_RESOURCE_CLUSTER,
@@ -502,6 +503,7 @@ static const struct args_option options[] = {
 
 const struct cli_verb kafka_acls = {
     .name = "kafka-acls",
+    .uses = CLI_USES_CONTROLLERS,
     .about = "This tool helps to manage acls on kafka.",
     .options = options,
     .repeats = "topic,group,transactional-id,delegation-token,user-principal,operation,"

@@ -141,6 +141,18 @@ def what_one_may_not_see_is_not_found(cluster: Cluster) -> None:
 
 
 @case
+def each_host_gets_the_rule(cluster: Cluster) -> None:
+    rule = "deny User:eve read topic hosts --host 10.0.0.1 --host 10.0.0.2 --host 10.0.0.1".split()
+    acl(cluster, "add", *rule)
+    cluster.settle()
+    listed = acl(cluster, "list", "User:eve")
+    assert listed.count("10.0.0.1") == listed.count("10.0.0.2") == 1, listed
+    acl(cluster, "remove", *rule)
+    cluster.settle()
+    assert "10.0.0" not in acl(cluster, "list", "User:eve")
+
+
+@case
 def kafka_acls_prints_what_javas_prints(cluster: Cluster) -> None:
     def run(*words: str) -> str:
         tool = f"{BIN}/kafka-acls", "--bootstrap-server", cluster.bootstrap

@@ -4,7 +4,7 @@ import json
 import os
 
 from cli_lib import FAILED, USAGE, at, craft, json_at, rows, topic_of
-from lib import DIR, case, main, new_topic, produce_all, unique, wait_for
+from lib import DIR, Cluster, case, main, new_topic, produce_all, unique, wait_for
 
 FIRST_MS = 1700000000000  # 2023-11-14T22:13:20Z
 
@@ -68,7 +68,14 @@ def records_are_deleted(cluster):
     def delete(*words):
         return {row["partition"]: row["lowWatermark"]
                 for row in json_at(cluster, "records", "delete", *words)}
+    assert delete(topic, "--all", "--dry-run") == {0: 10, 1: 10}
+    out, err = at(cluster, "records", "delete", f"{topic}:0", "--dry-run", "--before-datetime",
+                  "2023-11-14 22:13:20.004 UTC")
+    assert out.split()[-2:] == ["4", "planned"] and "2023-11-14T22:13:20.004Z" in err, out + err
     assert delete(f"{topic}:1", "--before-offset", "3") == {1: 3}
+    shown = json_at(cluster, "topic", "describe", topic, "--offsets")[0]["partitions"]
+    assert [(p["startOffset"], p["endOffset"], p["bytes"] > 0) for p in shown] == \
+        [(0, 10, True), (3, 10, True)], shown
     assert begins() == {0: 0, 1: 3}
     assert delete(topic, "--before-datetime", "2023-11-14T22:13:20.005Z") == {0: 5, 1: 5}
     path = write({"version": 1, "partitions": [{"topic": topic, "partition": 0, "offset": 7}]})
@@ -143,6 +150,40 @@ def replicas_move(cluster):
     wait_for(lambda: all(len(r) == 3 for r in replicas()), 30, "three replicas")
     at(cluster, "partition", "reassign", "status", "--wait")
     assert json_at(cluster, "partition", "reassign", "status") == []
+
+
+@case
+def options_that_select_accumulate_and_others_warn(cluster: Cluster) -> None:
+    topic, other = topic_of(cluster, "three", "--partitions", "3"), topic_of(cluster, "other")
+    produce_all(cluster, topic, [{"value": str(p), "partition": p} for p in range(3)])
+    out, err = at(cluster, "consume", topic, "--since", "1h", "-e", "-p", "2", "-p", "0", "-p", "2")
+    assert (sorted(out.split()), err) == (["0", "2"], ""), (out, err)
+    out, err = at(cluster, "consume", topic, "--since", "1h", "-c", "3", "-c", "1")
+    assert len(out.split()) == 1 and err.count("--max-messages is given more than once") == 1, err
+    assert "is 1970-01-01T05:38" in at(cluster, "consume", other, "--since", "20280101", "-e")[1]
+    assert "--input lines" in at(cluster, "produce", topic, __file__, "-K", ":", status=USAGE)[1]
+    replicas = json_at(cluster, "broker", "log-dirs", "--topic", topic, "--topic", other)
+    assert {row["topic"] for row in replicas} == {topic, other}
+    plan = json_at(cluster, "partition", "reassign", "plan", topic, "--replication-factor", "1",
+                   "--drain", "1", "--drain", "2")
+    assert [p["replicas"] for p in plan["partitions"]] == [[3]] * 3, plan
+    assert "broker 99" in at(cluster, "ready", "--broker", "99", "--broker", "1", "--timeout", "2",
+                             status=FAILED)[1]
+
+
+@case
+def a_move_shows_its_progress(cluster: Cluster) -> None:
+    topic = topic_of(cluster, "progress", "--assignment", "1", "--config",
+                     "follower.replication.throttled.replicas=*")
+    at(cluster, "produce", topic, text=("x" * 100000 + "\n") * 100)
+    at(cluster, "config", "set", "broker", "2", "follower.replication.throttled.rate=20000")
+    path = write({"partitions": [{"topic": topic, "partition": 0, "replicas": [2]}]})
+    at(cluster, "partition", "reassign", "apply", path)
+    [move] = wait_for(lambda: [row for row in json_at(cluster, "partition", "reassign", "status")
+                               if row["copiedPercent"]], 30, "a part of the copy")
+    assert move["bytes"] > 10000000 and move["copiedPercent"] < 100, move
+    at(cluster, "partition", "reassign", "cancel", path)
+    at(cluster, "config", "unset", "broker", "2", "follower.replication.throttled.rate")
 
 
 @case

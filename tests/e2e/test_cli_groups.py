@@ -4,11 +4,12 @@ import csv
 import os
 import subprocess
 import time
+from pathlib import Path
 
 from confluent_kafka import Consumer, TopicPartition
 
 from cli_lib import FAILED, USAGE, at, craft, json_at, rows, topic_of
-from lib import BIN, DIR, case, main, new_topic, produce_all, unique, wait_for
+from lib import BIN, DIR, Cluster, case, main, new_topic, produce_all, unique, wait_for
 
 FIRST_MS = 1700000000000  # 2023-11-14T22:13:20Z
 
@@ -50,7 +51,7 @@ def resets_that_make_no_sense(cluster):
             (["--to-earliest", "--dry-run"], "--all-topics"),
             (["--to-earliest", *scope, "--all-topics", "--dry-run"], "--all-topics"),
             (["--to-datetime", "now", *scope, "--dry-run"], "--to-datetime"),
-            (["--by-duration", "1h", *scope, "--dry-run"], "PT2H30M"),
+            (["--by-duration", "an hour", *scope, "--dry-run"], "PT2H30M"),
             (["--to-offset", "-1", *scope, "--dry-run"], "--to-offset"),
             (["--to-latest", "--topic", "t:x", "--dry-run"], "Invalid partition 'x'"),
             (["--from-file", "/nowhere", "--dry-run"], "/nowhere"),
@@ -75,6 +76,9 @@ def offsets_are_reset_in_every_way(cluster):
     assert planned(cluster, group, "--to-datetime", "2023-11-14T22:13:20.006Z", *here) == \
         {0: 6, 1: 6}
     assert planned(cluster, group, "--by-duration", "PT1H", *here) == {0: 10, 1: 10}
+    assert planned(cluster, group, "--by-duration", "36500d", *here) == {0: 0, 1: 0}
+    assert "2023-11-14T22:13:20.000Z" in at(cluster, "group", "reset-offsets", group, "--dry-run",
+                                            "--to-datetime", "2023-11-14 23:13:20 +01:00", *here)[1]
     table = rows(at(cluster, "group", "reset-offsets", group, "--shift-by", "3", "--dry-run",
                     *here, "--format", "tsv")[0])
     assert [row["committed"] for row in table] == ["4", "9"], table
@@ -149,6 +153,21 @@ def resets_of_what_is_not_there(cluster):
     # A group that does not exist begins where it is told.
     at(cluster, "group", "reset-offsets", group, "--to-offset", "5", "--topic", topic, "--execute")
     assert offsets_of(cluster, group) == {0: 5, 1: 5}
+
+
+@case
+def kafkas_tool_changes_only_what_it_is_asked_to(cluster: Cluster) -> None:
+    topic, group, other = orders(cluster), unique("shop"), unique("other")
+    for name in group, other:
+        commit(cluster, name, topic, {0: 4})
+    path = Path(DIR, group)
+    path.write_text(f"{topic},0,-1\n")
+    for line in (f"--reset-offsets --execute --topic {topic}:0 --shift-by +2",
+                 f"--reset-offsets --execute --from-file {path}",
+                 f"--delete-offsets --group {other} --topic {topic}", "--delete --dry-run"):
+        subprocess.run([BIN + "/kafka-consumer-groups.sh", "--bootstrap-server", cluster.bootstrap,
+                        "--group", group, *line.split()], capture_output=True, timeout=60)
+        assert (offsets_of(cluster, group), offsets_of(cluster, other)) == ({0: 6}, {0: 4}), line
 
 
 @case

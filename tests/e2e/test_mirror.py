@@ -53,7 +53,7 @@ def patterns_are_lists_and_slips_are_refused() -> None:
             OLD.commit(group, rest, 1)
         assert "quotes" in mirror.create("--exclude-topics", f"'{pii}'", "--dry-run", status=1)
         assert "spaces" in mirror.create("--groups", "g1 | g2", status=1)
-        mirror.create("--exclude-topics", f"{pii}, {pay}", "--groups", "g1,g2")
+        mirror.create("--exclude-topics", f"{pii}, {pay}", "--groups", "g1", "--groups", "g2")
         status = mirror.report("status", "--wait", str(DEADLINE_S))
         assert columns(status["topics"], "topic") == [(rest,)]
         assert [NEW.committed(group) for group in ("g1", "g2", "g3")] == [{0: 1}, {0: 1}, {}]

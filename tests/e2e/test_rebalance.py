@@ -274,6 +274,21 @@ def the_operators_throttles_outlast_every_command(cluster: Cluster) -> None:
     store(starred, LIST, None)
 
 
+@case
+def an_additional_throttle_reaches_the_brokers_of_earlier_moves(cluster: Cluster) -> None:
+    early, late = filled(cluster, 1, [1]), filled(cluster, 1, [2])
+    cluster.stop("broker-3")
+    reassign(cluster, to(3, early), "--execute", "--throttle", "88000000")
+    reassign(cluster, to(4, late), "--execute", "--additional", "--throttle", "99000000")
+    cluster.settle()
+    assert stored_throttles(cluster)["1", RATE] == "99000000"
+    cluster.start("broker-3")
+    wait_until_known(cluster, early, {0: [3]})
+    wait_until_known(cluster, late, {0: [4]})
+    at(cluster, "rebalance", "cancel")
+    wait_for(lambda: not stored_throttles(cluster, early, late), 10, "no throttle")
+
+
 def on_broker_1(cluster: Cluster, topics: list[str], config: dict[str, str]) -> list[str]:
     client = admin(cluster)
     for created in client.create_topics([NewTopic(t, 1, replica_assignment=[[1]], config=config)

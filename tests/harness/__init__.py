@@ -8,6 +8,7 @@
     metrics.py   a node's HTTP pages
     errors.py    the protocol's error codes
     cases.py     running the cases of a file
+    unread.py    options that a command was given and never read
     base.py      directories and wait_for()
 
   Node              one process of craft or Apache Kafka. An unexpected exit status fails the

@@ -10,6 +10,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any, NoReturn
 
+from harness import unread
 from harness.base import BIN, DIR, EXTERNAL, SCRIPT, SKIPPED
 from harness.cluster import Cluster, External
 from harness.node import scope
@@ -82,6 +83,7 @@ def main(needs_nodes: bool = False, own_clusters: bool = False, **options: Any) 
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError:
         sys.exit(f"another run of this test uses {DIR}: wait for it, or set CRAFT_TEST_DIR")
+    unread.begin()
     cluster = None
     if not own_clusters:
         cluster = External() if EXTERNAL else Cluster(**options)
@@ -95,6 +97,8 @@ def main(needs_nodes: bool = False, own_clusters: bool = False, **options: Any) 
         except AssertionError as error:
             print(f"FAIL after the stop: {error}")
             words.append("FAIL")
+    if not unread.check():
+        words.append("FAIL")
     print(f"{words.count('ok')} passed, {words.count('FAIL')} failed, "
           f"{words.count('skip')} skipped")
     sys.exit(1 if "FAIL" in words or "ok" not in words else 0)

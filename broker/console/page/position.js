@@ -1,6 +1,6 @@
 /* The form fields that choose a position in a log: one of its ends, an offset, or a time. */
 import { field, input, select } from "./dom.js";
-import { parseTime, time } from "./time.js";
+import { parseTime, time, ZONE } from "./time.js";
 
 function parseOffset(text) {
   if (!/^\d+$/.test(text.trim())) {
@@ -17,7 +17,7 @@ export const parsePosition = (kind, text) => PARSERS.get(kind)?.(text);
 /* A choice named `name` among `ends`, "time" and "offset", and the field `at`. That one is there
  * only while the choice reads it, so that no input is ignored. */
 export function positionFields(label, name, ends) {
-  const kind = select(name, [...ends, ["time", "a time"], ["offset", "an offset"]]);
+  const kind = select(name, [...ends, ["time", `a time in ${ZONE}`], ["offset", "an offset"]]);
   const at = input("at", { ariaLabel: "Time or offset", size: 26 });
   kind.oninput = () => {
     at.hidden = at.disabled = !PARSERS.has(kind.value);

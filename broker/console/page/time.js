@@ -3,6 +3,8 @@
 const MINUTE_MS = 60000;
 const PATTERN = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d(?:\.\d{1,3})?)?)? ?(Z|UTC|[+-]\d\d:\d\d)?$/;
 
+export const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
 function zoneAt(ms) {
   const minutes = -new Date(ms).getTimezoneOffset();
   const size = new Date(Math.abs(minutes) * MINUTE_MS).toISOString().slice(11, 16);

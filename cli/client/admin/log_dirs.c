@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "base/grow.h"
+
 enum { DESCRIBE_VERSION = 5, MOVE_VERSION = 2 };
 
 static void take_dir(const struct wire_describe_log_dirs_response_results *from,
@@ -34,12 +36,13 @@ static void take_dir(const struct wire_describe_log_dirs_response_results *from,
     qsort(out->partitions, (size_t)total, sizeof *out->partitions, parts_compare);
 }
 
-enum err log_dirs_describe(struct cli *cli, int32_t broker, struct log_dirs *out)
+static enum err describe(struct cli *cli, int32_t broker, bool once, struct log_dirs *out)
 {
     struct wire_describe_log_dirs_request request = {.topics_count = -1}; /* all */
     const void *answer;
-    TRY(ask_try(cli, NULL, CLIENT_CALL(broker, DESCRIBE_LOG_DIRS, DESCRIBE_VERSION, &request),
-                &answer));
+    const struct client_call *call =
+        CLIENT_CALL(broker, DESCRIBE_LOG_DIRS, DESCRIBE_VERSION, &request);
+    TRY(once ? client_call_once(cli, call, &answer) : ask_try(cli, NULL, call, &answer));
     const struct wire_describe_log_dirs_response *response = answer;
     size_t count = (size_t)max_i64(response->results_count, 0);
     *out = (struct log_dirs){.broker = broker,
@@ -49,6 +52,37 @@ enum err log_dirs_describe(struct cli *cli, int32_t broker, struct log_dirs *out
         take_dir(&response->results[i], &cli->arena, &out->items[i]);
     }
     return ERR_NONE;
+}
+
+enum err log_dirs_describe(struct cli *cli, int32_t broker, struct log_dirs *out)
+{
+    return describe(cli, broker, false, out);
+}
+
+int64_t log_dirs_size(struct cli *cli, struct log_dir_sizes *sizes, int32_t broker,
+                      const struct part *part)
+{
+    int32_t at = 0;
+    while (at < sizes->count && sizes->brokers[at].broker != broker) {
+        at++;
+    }
+    if (at == sizes->count) {
+        sizes->brokers = GROW(&cli->arena, sizes->brokers, sizes->count);
+        sizes->count++;
+        client_restart_clock(cli);
+        if (!cluster_has_broker(cli, broker) ||
+            describe(cli, broker, true, &sizes->brokers[at]) != ERR_NONE) {
+            sizes->brokers[at] = (struct log_dirs){.broker = broker};
+        }
+    }
+    for (int32_t i = 0; i < sizes->brokers[at].count; i++) {
+        const struct log_dir_partition *found =
+            log_dir_find(&sizes->brokers[at].items[i], part->topic, part->partition);
+        if (found != NULL && !found->is_future) {
+            return found->size;
+        }
+    }
+    return -1;
 }
 
 const struct log_dir_partition *log_dir_find(const struct log_dir *dir, struct slice topic,

@@ -35,6 +35,16 @@ enum err log_dirs_describe(struct cli *cli, int32_t broker, struct log_dirs *out
 const struct log_dir_partition *log_dir_find(const struct log_dir *dir, struct slice topic,
                                              int32_t partition);
 
+/* Sizes of replicas, for which each broker is asked once. It starts as {0}. */
+struct log_dir_sizes {
+    struct log_dirs *brokers;
+    int32_t count;
+};
+
+/* The bytes of a replica on its broker's disks; -1: the broker is down, refuses or lacks it. */
+int64_t log_dirs_size(struct cli *cli, struct log_dir_sizes *sizes, int32_t broker,
+                      const struct part *part);
+
 /* A replica, and the directory that it shall lie in. */
 struct log_dir_move {
     struct slice topic;

@@ -157,12 +157,21 @@ static bool begins_topic(const struct parts *parts, int32_t i)
     return i == 0 || slice_cmp(parts->items[i].topic, parts->items[i - 1].topic) != 0;
 }
 
-bool throttle_set(struct cli *cli, const struct parts *moves, int64_t rate, struct slice *own)
+bool throttle_set(struct cli *cli, const struct parts *moves,
+                  const struct wire_list_partition_reassignments_response *running, int64_t rate,
+                  struct slice *own)
 {
     struct plan plan = {.cli = cli, .log = read_log(cli, *own), .rate = rate};
     for (int32_t i = 0; i < moves->count; i++) {
         for (int side = 0; side < 2 && begins_topic(moves, i); side++) {
             plan_list(&plan, moves, i, side);
+        }
+    }
+    for (int32_t t = 0; running != NULL && t < running->topics_count; t++) {
+        for (int32_t i = 0; i < running->topics[t].partitions_count; i++) {
+            for (int32_t k = 0; k < running->topics[t].partitions[i].replicas_count; k++) {
+                plan_rates(&plan, running->topics[t].partitions[i].replicas[k]);
+            }
         }
     }
     *own = arena_dup(&cli->arena, buf_slice(&plan.text));

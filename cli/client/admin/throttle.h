@@ -14,9 +14,12 @@ extern const char *const throttle_rates[2];
 extern const char *const throttle_lists[2];
 
 /* Throttles the sorted `moves`, whose topics are in cli->metadata, on their old and new brokers.
+ * The brokers of the `running` moves (may be NULL) get the rate too.
  * `*own` gets the new entries; pass those of the previous call, whose rates a slow broker may still
  * show. False: they do not fit in the log, or the cluster has none, like Kafka. */
-bool throttle_set(struct cli *cli, const struct parts *moves, int64_t rate, struct slice *own);
+bool throttle_set(struct cli *cli, const struct parts *moves,
+                  const struct wire_list_partition_reassignments_response *running, int64_t rate,
+                  struct slice *own);
 
 /* Undoes the entries of the log, and `own` (may be null), that no running reassignment needs.
  * A rate that has been changed since stays. */

@@ -131,7 +131,10 @@ static bool run(struct feeder *f)
         }
         sender_step(f->options.sender);
         if (!is_cut && sender_counts(f->options.sender).has_expired) {
-            cli_complain(f->options.cli, "stopping after %" PRId64 " records of the input, so that no later one follows a hole", f->pieces);
+            cli_complain(f->options.cli,
+                         "stopping after %" PRId64
+                         " records of the input, so that no later one follows a hole",
+                         f->pieces);
             is_cut = f->is_over = true;
         }
         step(f, is_hungry);

@@ -12,7 +12,7 @@ struct outgoing {
     struct buf bytes;
     struct wire_builder builder;
     int64_t records;
-    int64_t payload; /* bytes of keys and values */
+    int64_t payload;  /* bytes of keys and values */
     int64_t producer; /* who has sent it, when it is closed */
     int32_t sequence; /* of its first record, then */
     int attempts;     /* how often it was sent */

@@ -353,7 +353,7 @@ static bool is_busy(const struct sender *s, int32_t leader)
 /* Puts one batch of each partition that `leader` leads into the request, as far as it has room.
  * Returns how long the leader still throttles. */
 static int64_t fill(struct sender *s, struct flight *flight, struct arena *arena,
-                 struct wire_produce_request_topic_data *topic)
+                    struct wire_produce_request_topic_data *topic)
 {
     size_t bytes = 0;
     int64_t throttle_ms = 0;

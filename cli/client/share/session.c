@@ -72,8 +72,8 @@ void share_session_fini(struct share_session *s)
 
 /* ---- requests ---- */
 
-static struct wire_share_partition row_of(const struct share_session_partition *p,
-                                          bool renews, struct arena *arena)
+static struct wire_share_partition row_of(const struct share_session_partition *p, bool renews,
+                                          struct arena *arena)
 {
     size_t count = p->acks.len / sizeof(struct share_ack_range);
     struct share_ack_range *ranges = ARENA_ARRAY(arena, count + 1, struct share_ack_range);
@@ -95,7 +95,8 @@ static struct wire_share_partition row_of(const struct share_session_partition *
 }
 
 /* The partitions that are wanted or have acknowledgements, with each topic once. */
-static struct wire_share_topic *topics_of(const struct share_session *s, bool renews, struct arena *arena, int32_t *count)
+static struct wire_share_topic *topics_of(const struct share_session *s, bool renews,
+                                          struct arena *arena, int32_t *count)
 {
     struct wire_share_topic *topics =
         ARENA_ARRAY(arena, (size_t)s->count + 1, struct wire_share_topic);

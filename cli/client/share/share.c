@@ -204,7 +204,8 @@ static void closed(void *arg, enum err e, const void *body, struct net_response 
 
 static void send_request(struct leader *l, int16_t api, const void *request, net_call_done *done)
 {
-    int64_t timeout_ms = WAIT_MS + l->throttle_ms + client_attempt_ms(l->share->options.timeout_ms, 0);
+    int64_t timeout_ms =
+        WAIT_MS + l->throttle_ms + client_attempt_ms(l->share->options.timeout_ms, 0);
     l->sent_ms = client_now_ms(l->share->cli);
     l->call = net_call(client_node_net(l->share->cli, l->id),
                        &(struct net_call_args){.api = api,

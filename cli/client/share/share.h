@@ -34,7 +34,8 @@ struct share *share_new(const struct share_options *options);
  * impossible to go on; the reason is printed. */
 enum err share_step(struct share *share) MUST_USE;
 
-/* Keeps the membership and the locks of the records so far, and fetches nothing. Errors: as above. */
+/* Keeps the membership and the locks of the records so far, and fetches nothing. Errors: as above.
+ */
 enum err share_hold(struct share *share) MUST_USE;
 
 /* Releases the records since the last share_step() unless they `are_processed`. False: some

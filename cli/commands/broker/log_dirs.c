@@ -43,11 +43,15 @@ static void add_dir(struct table *t, int32_t broker, const struct log_dir *dir)
 }
 
 static void add_partitions(struct table *t, int32_t broker, const struct log_dir *dir,
-                           const char *topic)
+                           const char **topics)
 {
     for (int32_t i = 0; i < dir->partition_count; i++) {
         const struct log_dir_partition *p = &dir->partitions[i];
-        if (topic == NULL || slice_eq_str(p->topic, topic)) {
+        const char **at = topics;
+        while (*at != NULL && !slice_eq_str(p->topic, *at)) {
+            at++;
+        }
+        if (*at != NULL || at == topics) {
             TABLE_ROW(t, broker, dir->path, p->topic, p->partition, p->size, p->offset_lag,
                       p->is_future);
         }
@@ -65,7 +69,7 @@ static void add_broker(struct cli *cli, int32_t id)
         if (cli->out.columns == dir_columns) {
             add_dir(&cli->out, id, &dirs.items[i]);
         } else {
-            add_partitions(&cli->out, id, &dirs.items[i], cli_text(cli, "topic"));
+            add_partitions(&cli->out, id, &dirs.items[i], cli_texts(cli, "topic"));
         }
     }
 }

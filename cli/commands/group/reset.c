@@ -38,8 +38,8 @@ static void read_way(struct cli *cli, struct reset *reset)
     const char *span = cli_text(cli, "by-duration");
     cli_require(cli, date == NULL || times_parse_date(slice_str(date), &reset->number),
                 "--to-datetime takes e.g. 2026-11-21T14:50:00.000Z, not \"%s\"", date);
-    cli_require(cli, span == NULL || times_parse_duration(slice_str(span), &reset->number),
-                "--by-duration takes e.g. P1D or PT2H30M, not \"%s\"", span);
+    cli_require(cli, span == NULL || times_parse_span(slice_str(span), &reset->number),
+                "--by-duration takes e.g. 1h, P1D or PT2H30M, not \"%s\"", span);
     reset->number = cli_number(cli, "to-offset", reset->number);
     reset->number = cli_number(cli, "shift-by", reset->number);
 }
@@ -201,7 +201,12 @@ static void reset(struct cli *cli)
 {
     struct job *job = cli->state;
     if (cli_has(cli, "by-duration")) {
-        job->reset.number = net_wall_ms(client_loop(cli)) - job->reset.number;
+        job->reset.number = max_i64(net_wall_ms(client_loop(cli)) - job->reset.number, 0);
+    }
+    if (job->reset.kind == RESET_TO_TIME) {
+        char instant[TIMES_DATE_BYTES];
+        times_put_date(job->reset.number, instant);
+        cli_say(cli, "selecting the first records at or after %s", instant);
     }
     for (int i = 0; i < cli->args.word_count; i++) {
         client_restart_clock(cli);
@@ -228,8 +233,9 @@ static const struct args_option options[] = {
     ARGS_NUMBER("shift-by", "N", INT64_MIN, INT64_MAX, "move forward by N, or back if negative"),
     ARGS_TEXT("to-datetime", "TIME",
               "the first record at or after this time, such as\n"
-              "2026-11-21T14:50:00.000Z"),
-    ARGS_TEXT("by-duration", "SPAN", "the first record from this long ago, such as P1D or PT2H30M"),
+              "2026-11-21T14:50:00.000Z; default zone: UTC"),
+    ARGS_TEXT("by-duration", "SPAN",
+              "the first record from this long ago, such as 1h, P1D or PT2H30M"),
     ARGS_TEXT("from-file", "FILE",
               "lines of topic,partition,offset; for several groups\n"
               "group,topic,…"),

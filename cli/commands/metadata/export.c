@@ -18,7 +18,7 @@ static const struct args_option options[] = {
     METADATA_SOURCE_OPTIONS,
     ARGS_TEXT("at", "OFFSET|TIME",
               "the state at this offset or time; default: the end of the\n"
-              "log"),
+              "log; default zone: UTC"),
     {0}};
 
 const struct cli_verb cli_metadata_export = {

@@ -168,7 +168,7 @@ static const struct args_option options[] = {
     METADATA_SOURCE_OPTIONS,
     ARGS_TEXT("at", "OFFSET|TIME",
               "an offset or time, such as 1234 or 2026-11-21T14:50:17Z;\n"
-              "default: the end"),
+              "default: the end; default zone: UTC"),
     METADATA_SECRETS_OPTION,
     {0}};
 

@@ -358,7 +358,7 @@ static const struct args_option options[] = {
     METADATA_SOURCE_OPTIONS,
     ARGS_TEXT("at", "OFFSET|TIME",
               "explain the state at this offset or time; default: the end\n"
-              "of the log"),
+              "of the log; default zone: UTC"),
     {0}};
 
 const struct cli_verb cli_metadata_why = {

@@ -73,7 +73,7 @@ static struct metadata_quorum_address parse_controller(struct cli *cli, struct s
 static void read_controllers(struct migration *m, struct migrate_conversion *conversion)
 {
     struct cli *cli = m->cli;
-    struct slice rest = slice_str(cli_text(cli, "controllers"));
+    struct slice rest = slice_str(cli_joined(cli, "controllers", ","));
     struct metadata_quorum_address *all =
         ARENA_ARRAY(&cli->arena, rest.len + 1, struct metadata_quorum_address);
     size_t count = 0;

@@ -15,7 +15,11 @@ enum { MARGIN = 1000000 };
 
 static bool is_chosen(struct cli *cli, const char *option, struct slice group)
 {
-    return cli_has(cli, option) && mirror_matches(cli, slice_str(cli_text(cli, option)), group);
+    const char **at = cli_texts(cli, option);
+    while (*at != NULL && !mirror_matches(cli, slice_str(*at), group)) {
+        at++;
+    }
+    return *at != NULL;
 }
 
 static void choose_sides(struct cli *cli, const MIRROR_STATUS *status,

@@ -1,5 +1,6 @@
 /* craft partition reassign apply, status, cancel: moves that are carried out. */
 #include "cli/formats/partition_file.h"
+#include "cli/client/admin/log_dirs.h"
 #include "cli/client/admin/reassignments.h"
 
 enum { PAUSE_MS = 200 };
@@ -59,7 +60,8 @@ const struct cli_verb cli_partition_reassign_apply = {
     .about = "Starts the reassignments in a file",
     .more =
         "The file is JSON from `craft partition reassign plan` or kafka-reassign-partitions. The\n"
-        "reassignments continue after the command returns; see `craft partition reassign status`.",
+        "reassignments continue after the command returns; see `craft partition reassign status`.\n"
+        "They are not throttled: for that, use `craft rebalance apply FILE --throttle BYTES`.",
     .examples = "craft partition reassign apply plan.json {B}",
     .columns = result_columns,
     .check = read_moves,
@@ -74,29 +76,51 @@ static const struct table_column status_columns[] = {{"TOPIC", "topic", TABLE_TE
                                                      {"REPLICAS", "replicas", TABLE_LIST},
                                                      {"ADDING", "adding", TABLE_LIST},
                                                      {"REMOVING", "removing", TABLE_LIST},
+                                                     {"BYTES", "bytes", TABLE_NUMBER},
+                                                     {"COPIED %", "copiedPercent", TABLE_NUMBER},
                                                      {0}};
 
 struct status {
     const struct wire_list_partition_reassignments_response *moves;
     int32_t open; /* rows that are not as they should be */
+    bool with_progress;
+    struct log_dir_sizes sizes;
 };
 
-static void add_move(struct table *t, struct slice topic, int32_t partition,
+/* The progress is the size of the smallest new replica, in percent of the leader's. */
+static void add_move(struct cli *cli, struct status *s, const struct part *part,
                      const struct reassignment_move *move)
 {
-    TABLE_ROW(t, topic, partition, "moving",
+    enum err why;
+    int64_t bytes =
+        !s->with_progress
+            ? -1
+            : log_dirs_size(cli, &s->sizes, cluster_leader(cli, part->topic, part->partition, &why),
+                            part);
+    int64_t copied = bytes;
+    for (int32_t i = 0; i < move->adding.count && copied >= 0; i++) {
+        copied = min_i64(copied, log_dirs_size(cli, &s->sizes, move->adding.ids[i], part));
+    }
+    TABLE_ROW(&cli->out, part->topic, part->partition, "moving",
               table_cell_list(move->replicas.ids, move->replicas.count),
               table_cell_list(move->adding.ids, move->adding.count),
-              table_cell_list(move->removing.ids, move->removing.count));
+              table_cell_list(move->removing.ids, move->removing.count), table_cell_known(bytes),
+              table_cell_known(copied < 0   ? -1
+                               : bytes == 0 ? 100
+                                            : copied * 100 / bytes));
 }
 
 static void add_all(struct cli *cli, struct status *s)
 {
     struct parts parts = reassignments_parts(s->moves, &cli->arena);
+    if (s->with_progress && parts.count > 0) {
+        s->with_progress =
+            cluster_refresh(cli, parts_topics(&parts, &cli->arena), parts.count) == ERR_NONE;
+    }
     for (int32_t i = 0; i < parts.count; i++) {
         struct reassignment_move move;
         (void)reassignments_find(s->moves, parts.items[i].topic, parts.items[i].partition, &move);
-        add_move(&cli->out, parts.items[i].topic, parts.items[i].partition, &move);
+        add_move(cli, s, &parts.items[i], &move);
         s->open++;
     }
 }
@@ -105,7 +129,7 @@ static void add_item(struct cli *cli, struct status *s, const struct part *item)
 {
     struct reassignment_move move;
     if (reassignments_find(s->moves, item->topic, item->partition, &move)) {
-        add_move(&cli->out, item->topic, item->partition, &move);
+        add_move(cli, s, item, &move);
         s->open++;
         return;
     }
@@ -117,7 +141,7 @@ static void add_item(struct cli *cli, struct status *s, const struct part *item)
               : p == NULL ? "unknown partition"
                           : "not moving",
               p == NULL ? json_null() : table_cell_list(p->replica_nodes, p->replica_nodes_count),
-              json_null(), json_null());
+              json_null(), json_null(), json_null(), json_null());
     s->open += !is_done;
 }
 
@@ -128,6 +152,7 @@ static void status(struct cli *cli)
     struct status s;
     for (;;) {
         s = (struct status){.moves = reassignments_need(cli)};
+        bool is_last = s.with_progress = !waits || client_left_ms(cli) <= PAUSE_MS * 2;
         if (file->count > 0) {
             cluster_ask(cli, parts_topics(file, &cli->arena), file->count);
         }
@@ -137,7 +162,7 @@ static void status(struct cli *cli)
         if (cli->args.word_count == 0) {
             add_all(cli, &s);
         }
-        if (!waits || s.open == 0 || client_left_ms(cli) <= PAUSE_MS) {
+        if (is_last || s.open == 0 || client_left_ms(cli) <= PAUSE_MS) {
             break;
         }
         table_clear(&cli->out);
@@ -157,7 +182,9 @@ const struct cli_verb cli_partition_reassign_status = {
     .name = "partition reassign status",
     .words = "[FILE]",
     .about = "Shows running reassignments, or the progress of those in a file",
-    .more = "With a file, the exit code is 1 until all its reassignments are complete.",
+    .more = "COPIED % compares the smallest new replica with the leader's BYTES. With a file, the "
+            "exit\n"
+            "code is 1 until all its reassignments are complete.",
     .examples = "craft partition reassign status {B}\n"
                 "craft partition reassign status plan.json --wait --timeout 600 {B}",
     .options = status_options,

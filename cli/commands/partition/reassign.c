@@ -5,9 +5,9 @@ enum { REPLICAS_MAX = 1000 };
 
 /* ---- brokers ---- */
 
-static bool is_listed(const struct cli *cli, const char *option, int32_t id)
+static bool is_listed(struct cli *cli, const char *option, int32_t id)
 {
-    struct slice rest = slice_str(args_text(&cli->args, option));
+    struct slice rest = slice_str(cli_joined(cli, option, ","));
     struct slice item;
     int64_t number;
     while (args_item(&rest, ',', &item)) {
@@ -21,7 +21,7 @@ static bool is_listed(const struct cli *cli, const char *option, int32_t id)
 /* Lists of ids. */
 static void check_ids(struct cli *cli, const char *option, bool must_serve)
 {
-    struct slice rest = slice_str(cli_text(cli, option));
+    struct slice rest = slice_str(cli_joined(cli, option, ","));
     struct slice item;
     int64_t id;
     while (args_item(&rest, ',', &item)) {

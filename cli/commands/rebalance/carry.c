@@ -100,7 +100,7 @@ static void throttle(struct cli *cli, const struct parts *batch, struct slice *u
     bool is_first = slice_is_null(*undo);
     client_restart_clock(cli);
     cluster_ask(cli, parts_topics(batch, &cli->arena), batch->count);
-    if (!throttle_set(cli, batch, cli_number(cli, "throttle", 0), undo) && is_first) {
+    if (!throttle_set(cli, batch, NULL, cli_number(cli, "throttle", 0), undo) && is_first) {
         cli_say(cli, "craft.throttle.undo cannot be set: after an interruption, remove the "
                      "throttles yourself");
     }

@@ -135,7 +135,7 @@ void plan_take(struct cli *cli, struct survey *out)
 {
     survey_take(cli,
                 &(struct survey_choice){.topics = cli_texts(cli, "topic"),
-                                        .brokers = cli_text(cli, "brokers"),
+                                        .brokers = cli_joined(cli, "brokers", ","),
                                         .drained = SURVEY_NOBODY},
                 out);
     survey_plan(cli, out);

@@ -97,7 +97,7 @@ static char **tls_options(const struct settings *settings, struct arena *arena)
 static void read_peers(struct poller *p, const struct settings *settings)
 {
     struct arena *arena = &p->cli->arena;
-    struct slice rest = slice_str(cli_text(p->cli, "peers"));
+    struct slice rest = slice_str(cli_joined(p->cli, "peers", ","));
     char **tls = tls_options(settings, arena);
     p->queries = ARENA_ARRAY(arena, rest.len + 1, struct query);
     p->survey->peers = ARENA_ARRAY(arena, rest.len + 1, struct run_peer);

@@ -4,6 +4,7 @@
 
 #include "base/uuid.h"
 #include "cli/client/admin/configs.h"
+#include "cli/client/admin/log_dirs.h"
 #include "cli/client/admin/topics.h"
 
 /* ---- which topics ---- */
@@ -140,6 +141,9 @@ static const struct table_column columns[] = {
     {"OFFLINE", "offlineReplicas", TABLE_LIST},
     {"ELR", "eligibleLeaderReplicas", TABLE_LIST},
     {"LAST ELR", "lastKnownElr", TABLE_LIST},
+    {"START", "startOffset", TABLE_NUMBER},
+    {"END", "endOffset", TABLE_NUMBER},
+    {"BYTES", "bytes", TABLE_NUMBER},
 };
 
 static bool is_wanted(const struct cli *cli,
@@ -157,8 +161,8 @@ static bool is_wanted(const struct cli *cli,
         table_cell_list((p)->isr_nodes, (p)->isr_nodes_count), \
         table_cell_list((p)->offline_replicas, (p)->offline_replicas_count)
 
-/* The last columns, which are there where there is something in them. */
-enum { ELR_COLUMNS = 2 };
+/* The columns that are not always there. */
+enum { ELR_COLUMN = 7, START_COLUMN = 9 };
 
 #define IDS(ids, count) table_cell_list(ids, (int32_t)max_i64(count, 0))
 #define ELR(d) \
@@ -174,6 +178,7 @@ struct described {
 
 static struct described look_at(struct cli *cli, const struct wire_metadata_response_topics *topic)
 {
+    client_restart_clock(cli); /* the leaders of the topic before may have used up the time */
     struct described d = {.topic = topic, .details = ask_details(cli, topic)};
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         d.has_elr = d.has_elr || d.details[i].eligible_leader_replicas_count > 0 ||
@@ -182,31 +187,64 @@ static struct described look_at(struct cli *cli, const struct wire_metadata_resp
     return d;
 }
 
-static int column_count(bool with_elr)
+/* Offsets and sizes need every leader, so scripts and searches for faults have to ask for them. */
+static bool shows_offsets(const struct cli *cli)
 {
-    return (int)ARRAY_LEN(columns) - (with_elr ? 0 : ELR_COLUMNS);
+    return cli_has(cli, "offsets") ||
+           (cli->format == TABLE_FOR_PEOPLE && cli->args.word_count > 0 &&
+            !cli_has(cli, "unavailable") && !cli_has(cli, "under-replicated"));
 }
 
-/* Rows of one topic; `with_name`: the first column is its name. */
-static void add_rows(struct cli *cli, struct table *t, const struct described *d, bool with_name)
+/* Asks the leaders of a topic where `timestamp` is. What they do not tell is -1. */
+static struct parts ask_offsets(struct cli *cli, const struct wire_metadata_response_topics *topic,
+                                int64_t timestamp)
 {
+    struct parts parts = {0};
+    for (const struct wire_metadata_response_topics_partitions **at =
+             cluster_partitions(cli, topic);
+         *at != NULL; at++) {
+        if ((*at)->leader_id >= 0) {
+            parts_add(&parts, &cli->arena, topic->name, (*at)->partition_index);
+        }
+    }
+    client_restart_clock(cli);
+    enum err e = parts.count == 0 ? ERR_NONE : cluster_offsets(cli, &parts, timestamp);
+    if (e != ERR_NONE) {
+        cli_say(cli, "offsets of %.*s are not shown: %s", SLICE_ARG(topic->name), err_text(e));
+    }
+    return parts;
+}
+
+/* Adds the rows of one topic, with all columns. */
+static void add_rows(struct cli *cli, struct table *t, const struct described *d)
+{
+    struct parts starts =
+        shows_offsets(cli) ? ask_offsets(cli, d->topic, CLUSTER_EARLIEST) : (struct parts){0};
+    struct parts ends =
+        shows_offsets(cli) ? ask_offsets(cli, d->topic, CLUSTER_LATEST) : (struct parts){0};
     for (const struct wire_metadata_response_topics_partitions **at =
              cluster_partitions(cli, d->topic);
          *at != NULL; at++) {
         int32_t index = (*at)->partition_index;
         bool known = index >= 0 && index < d->topic->partitions_count;
         const DETAILS *details = &d->details[known ? index : d->topic->partitions_count];
-        if (!is_wanted(cli, *at)) {
-            continue;
+        const struct part *start = parts_find(&starts, d->topic->name, index);
+        const struct part *end = parts_find(&ends, d->topic->name, index);
+        bool has_end = end != NULL && end->offset >= 0;
+        if (is_wanted(cli, *at)) {
+            int64_t bytes = has_end ? log_dirs_size(cli, cli->state, (*at)->leader_id, end) : -1;
+            TABLE_ROW(t, d->topic->name, PARTITION(*at), ELR(details),
+                      table_cell_known(start == NULL ? -1 : start->offset),
+                      table_cell_known(has_end ? end->offset : -1), table_cell_known(bytes));
         }
-        if (with_name && d->has_elr) {
-            TABLE_ROW(t, d->topic->name, PARTITION(*at), ELR(details));
-        } else if (with_name) {
-            TABLE_ROW(t, d->topic->name, PARTITION(*at));
-        } else if (d->has_elr) {
-            TABLE_ROW(t, PARTITION(*at), ELR(details));
-        } else {
-            TABLE_ROW(t, PARTITION(*at));
+    }
+}
+
+static void drop_columns(const struct cli *cli, struct table *t, bool has_elr)
+{
+    for (size_t i = ARRAY_LEN(columns); i-- > ELR_COLUMN;) {
+        if (i >= START_COLUMN ? !shows_offsets(cli) : !has_elr) {
+            table_drop(t, i);
         }
     }
 }
@@ -228,21 +266,8 @@ static void add_tier_rows(struct cli *cli, struct table *t,
     static const int64_t times[] = {CLUSTER_EARLIEST, CLUSTER_EARLIEST_LOCAL, CLUSTER_LATEST_TIERED,
                                     CLUSTER_LATEST};
     struct parts found[ARRAY_LEN(times)] = {0};
-    client_restart_clock(cli);
     for (size_t i = 0; i < ARRAY_LEN(times); i++) {
-        for (const struct wire_metadata_response_topics_partitions **at =
-                 cluster_partitions(cli, topic);
-             *at != NULL; at++) {
-            if ((*at)->leader_id >= 0) {
-                parts_add(&found[i], &cli->arena, topic->name, (*at)->partition_index);
-            }
-        }
-        enum err e = found[i].count == 0 ? ERR_NONE : cluster_offsets(cli, &found[i], times[i]);
-        if (e != ERR_NONE) {
-            cli_say(cli, "the tiers of %.*s are not shown: %s", SLICE_ARG(topic->name),
-                    err_text(e));
-            return;
-        }
+        found[i] = ask_offsets(cli, topic, times[i]);
     }
     for (int32_t k = 0; k < found[0].count; k++) {
         TABLE_ROW(t, found[0].items[k].partition, table_cell_known(found[0].items[k].offset),
@@ -298,8 +323,10 @@ static void print(struct cli *cli, struct buf *out)
             continue;
         }
         struct described d = look_at(cli, *at);
-        table_init(&t, columns + 1, (size_t)column_count(d.has_elr) - 1);
-        add_rows(cli, &t, &d, false);
+        table_init(&t, columns, ARRAY_LEN(columns));
+        add_rows(cli, &t, &d);
+        drop_columns(cli, &t, d.has_elr);
+        table_drop(&t, 0); /* the name is in the heading */
         json_t *own = configs_of(configs, (*at)->name);
         table_init(&tiers, tier_columns, ARRAY_LEN(tier_columns));
         if (is_tiered(own) && !only_faults) {
@@ -330,22 +357,17 @@ static void print(struct cli *cli, struct buf *out)
 
 static void print_tsv(struct cli *cli, struct buf *out)
 {
-    struct described *all =
-        ARENA_ARRAY(&cli->arena, (size_t)cli->metadata->topics_count + 1, struct described);
-    size_t count = 0;
+    struct table t;
+    table_init(&t, columns, ARRAY_LEN(columns));
     bool has_elr = false;
     for (const struct wire_metadata_response_topics **at = cluster_topics(cli); *at != NULL; at++) {
         if ((*at)->error_code == 0) {
-            all[count] = look_at(cli, *at);
-            has_elr = has_elr || all[count++].has_elr;
+            struct described d = look_at(cli, *at);
+            has_elr = has_elr || d.has_elr;
+            add_rows(cli, &t, &d);
         }
     }
-    struct table t;
-    table_init(&t, columns, (size_t)column_count(has_elr));
-    for (size_t i = 0; i < count; i++) {
-        all[i].has_elr = has_elr;
-        add_rows(cli, &t, &all[i], true);
-    }
+    drop_columns(cli, &t, has_elr);
     table_print(&t, TABLE_TSV, out);
     table_fini(&t);
 }
@@ -355,6 +377,7 @@ static void print_tsv(struct cli *cli, struct buf *out)
 static void describe(struct cli *cli)
 {
     struct buf out = {0};
+    cli->state = ARENA_NEW(&cli->arena, struct log_dir_sizes);
     refresh(cli);
     (cli->format == TABLE_TSV ? print_tsv : print)(cli, &out);
     cli_print(cli, &out);
@@ -363,6 +386,8 @@ static void describe(struct cli *cli)
 static const struct args_option options[] = {
     ARGS_FLAG("under-replicated", "only partitions with an out-of-sync replica"),
     ARGS_FLAG("unavailable", "only partitions without a leader"),
+    ARGS_FLAG("offsets", "also the start and end offsets, and the bytes on the\n"
+                         "leader's disk; the default in a table of named topics"),
     {0}};
 
 const struct cli_verb cli_topic_describe = {

@@ -24,12 +24,18 @@ static void set_change(struct changes *changes, struct slice name, struct slice 
     configs_add(&changes->all, name, value, &changes->cli->arena);
 }
 
-/* "k=v", "k=[a,b]": the brackets go. */
+/* "k=v", "k=[a,b]": the brackets go, but a password keeps every character. */
 static bool read_pair(struct changes *changes, struct slice pair)
 {
     const uint8_t *equals = pair.len == 0 ? NULL : memchr(pair.data, '=', pair.len);
     if (equals == NULL) {
         return false;
+    }
+    size_t len = (size_t)(equals - pair.data);
+    struct slice name = args_trim(slice_of(pair.data, len), " \t");
+    if (configs_tool_is_credential(name)) {
+        set_change(changes, name, args_trim(slice_of(equals + 1, pair.len - len - 1), " \t"));
+        return true;
     }
     struct buf value = {0};
     bool in_brackets = false;
@@ -40,7 +46,7 @@ static bool read_pair(struct changes *changes, struct slice pair)
         buf_put(&value, at, strchr("[]", *at) == NULL ? 1 : 0);
     }
     if (is_good) {
-        set_change(changes, args_trim(slice_of(pair.data, (size_t)(equals - pair.data)), " \t"),
+        set_change(changes, name,
                    args_trim(arena_dup(&changes->cli->arena, buf_slice(&value)), " \t"));
     }
     buf_fini(&value);
@@ -122,12 +128,11 @@ static void read_deleted(struct changes *changes)
     }
 }
 
-void configs_tool_alter(struct cli *cli)
+void configs_tool_read_changes(struct cli *cli)
 {
-    const struct configs_tool *tool = cli->state;
+    struct configs_tool *tool = cli->state;
     struct changes changes = {cli, {.resource = {tool->kind->type, slice_str(tool->name)}}};
     read_changes(&changes);
     read_deleted(&changes);
-    configs_alter(cli, tool->name, &changes.all);
-    configs_tool_say_altered(tool);
+    tool->changes = changes.all;
 }

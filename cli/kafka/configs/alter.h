@@ -4,6 +4,7 @@
 
 #include "cli/frame/cli.h"
 
-void configs_tool_alter(struct cli *cli);
+/* Reads --add-config, --add-config-file and --delete-config into the tool's `changes`. */
+void configs_tool_read_changes(struct cli *cli);
 
 #endif

@@ -62,6 +62,7 @@ static const char *entity_name(const struct cli *cli, int index)
         struct slice option = args_name(cli->args.given[i].option);
         bool is_default = slice_eq_str(option, "entity-default");
         if ((is_default || slice_eq_str(option, "entity-name")) && index-- == 0) {
+            cli->args.given[i].is_read = true;
             return is_default ? "" : cli->args.given[i].value;
         }
     }
@@ -84,11 +85,13 @@ static void read_entity(struct cli *cli, struct configs_tool *tool)
         add_quota_part(&tool->quotas, find_kind(cli, *at), entity_name(cli, count));
         tool->kind = types[count++] = find_kind(cli, *at);
     }
-    tool->name = cli_has(cli, "entity-default") ? "" : cli_text(cli, "entity-name");
+    tool->name = entity_name(cli, (int)max_i64(count - 1, 0));
     bool has_flag = false;
     for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
         const struct kind *kind = &kinds[i];
         bool is_default = kind->defaults != NULL && cli_has(cli, kind->defaults);
+        cli_require(cli, !is_default || !cli_has(cli, kind->option),
+                    "Duplicate entity type(s) specified: %s", kind->name);
         if (is_default || cli_has(cli, kind->option)) {
             tool->kind = types[count++] = kind;
             tool->name = is_default ? "" : cli_text(cli, kind->option);
@@ -136,6 +139,19 @@ static void check_name(struct cli *cli, const struct configs_tool *tool)
     }
 }
 
+/* Of two names for one type, or one for two, the tool would change an entity that is not meant. */
+static void check_name_count(struct cli *cli)
+{
+    int types = args_times(&cli->args, "entity-type");
+    int names = args_times(&cli->args, "entity-name") + args_times(&cli->args, "entity-default");
+    cli_require(cli, names == types, "An entity name must be specified for every entity type");
+    for (const char **at = cli_texts(cli, "entity-name"); *at != NULL; at++) {
+        cli_require(
+            cli, (*at)[0] != '\0',
+            "--entity-name cannot be empty. Use --entity-default to specify default entity");
+    }
+}
+
 /* Of users alone, and not of what their clients are called? */
 static bool is_of_users(const struct cli *cli)
 {
@@ -144,13 +160,13 @@ static bool is_of_users(const struct cli *cli)
            !cli_has(cli, "client-defaults") && args_times(&cli->args, "entity-type") < 2;
 }
 
-/* Are passwords to be changed, and no quotas? */
-static bool changes_credentials(const struct cli *cli)
+static int32_t count_credentials(const struct configs_changes *changes)
 {
-    const char *added = cli_text(cli, "add-config");
-    const char *deleted = cli_text(cli, "delete-config");
-    return cli_has(cli, "alter") && ((added != NULL && strncmp(added, "SCRAM-", 6) == 0) ||
-                                     (deleted != NULL && strncmp(deleted, "SCRAM-", 6) == 0));
+    int32_t count = 0;
+    for (int32_t i = 0; i < changes->count; i++) {
+        count += configs_tool_is_credential(changes->items[i].name);
+    }
+    return count;
 }
 
 static void check(struct cli *cli)
@@ -173,9 +189,19 @@ static void check(struct cli *cli)
                     tool_count(cli, "add-config,add-config-file,delete-config") > 0,
                 "At least one of --add-config, --add-config-file, or --delete-config must be "
                 "specified with --alter");
-    const char *added = cli_text(cli, "add-config");
-    if (!is_of_users(cli) && added != NULL && strncmp(added, "SCRAM-", 6) == 0) {
+    if (!cli_has(cli, "alter")) {
+        return;
+    }
+    check_name_count(cli);
+    configs_tool_read_changes(cli);
+    int32_t credentials = count_credentials(&tool->changes);
+    if (credentials > 0 && !is_of_users(cli)) {
         cli_fail(cli, "%s have no credentials, users do", tool->kind->name);
+    }
+    if (credentials > 0 && credentials < tool->changes.count) {
+        cli_fail(
+            cli,
+            "Cannot alter both quota and SCRAM credential configs simultaneously for 'users'.");
     }
 }
 
@@ -380,7 +406,7 @@ static void ask_quotas(struct cli *cli)
         configs_quotas_describe(cli, &tool->quotas);
         return;
     }
-    configs_quotas_alter(cli, &tool->quotas.entity);
+    configs_quotas_alter(cli, &tool->quotas.entity, &tool->changes);
     configs_tool_say_altered(tool);
 }
 
@@ -388,15 +414,18 @@ static void ask(struct cli *cli)
 {
     const struct configs_tool *tool = cli->state;
     if (tool->kind->type == 0) {
-        bool credentials = changes_credentials(cli);
+        bool credentials = count_credentials(&tool->changes) > 0;
         if (!credentials) {
             ask_quotas(cli);
         }
         if (is_of_users(cli) && (credentials || cli_has(cli, "describe"))) {
             configs_tool_users(cli);
         }
+    } else if (cli_has(cli, "alter")) {
+        configs_alter(cli, tool->name, &tool->changes);
+        configs_tool_say_altered(tool);
     } else {
-        (cli_has(cli, "alter") ? configs_tool_alter : describe)(cli);
+        describe(cli);
     }
 }
 

@@ -73,31 +73,22 @@ static void add_change(struct cli *cli, struct quota_changes *changes, struct sl
     changes->items[changes->count++] = (struct quota_change){key, value};
 }
 
-void configs_quotas_alter(struct cli *cli, const struct metadata_quota_entity *entity)
+void configs_quotas_alter(struct cli *cli, const struct metadata_quota_entity *entity,
+                          const struct configs_changes *given)
 {
     struct quota_changes changes = {.entity = *entity};
-    struct slice rest = slice_str(cli_text(cli, "add-config"));
-    struct slice item;
-    while (args_item(&rest, ',', &item)) {
-        struct slice name;
-        struct slice value;
-        char *end;
-        if (!args_pair(arena_str(&cli->arena, args_trim(item, " \t")), &name, &value)) {
-            cli_fail(cli, "Invalid entity config: all configs to be added must "
-                          "be in the format \"key=val\".");
+    for (int32_t i = 0; i < given->count; i++) {
+        struct slice value = given->items[i].value;
+        double number = 0; /* removes it */
+        if (!slice_is_null(value)) {
+            char *end;
+            number = strtod(arena_str(&cli->arena, args_trim(value, " \t")), &end);
+            if (*end != '\0' || !(number > 0)) {
+                cli_fail(cli, "Cannot parse quota configuration value for %.*s: %.*s",
+                         SLICE_ARG(given->items[i].name), SLICE_ARG(value));
+            }
         }
-        double number = strtod((const char *)value.data, &end);
-        if (*end != '\0' || value.len == 0 || !(number > 0)) {
-            cli_fail(cli, "Cannot parse quota configuration value for %.*s: %.*s", SLICE_ARG(name),
-                     SLICE_ARG(value));
-        }
-        add_change(cli, &changes, name, number);
-    }
-    for (const char **at = cli_texts(cli, "delete-config"); *at != NULL; at++) {
-        rest = slice_str(*at);
-        while (args_item(&rest, ',', &item)) {
-            add_change(cli, &changes, args_trim(item, " \t"), 0);
-        }
+        add_change(cli, &changes, given->items[i].name, number);
     }
     ask_need(cli, NULL, quotas_alter(cli, &changes));
 }

@@ -15,6 +15,11 @@ bool configs_tool_is_own(const struct kind *kind, struct slice name,
     return config->config_source == (is_default ? SETTINGS_SOURCE_CLUSTER : kind->source);
 }
 
+bool configs_tool_is_credential(struct slice name)
+{
+    return name.len > 6 && memcmp(name.data, "SCRAM-", 6) == 0;
+}
+
 void configs_tool_say_altered(const struct configs_tool *tool)
 {
     if (tool->name != NULL && tool->name[0] != '\0') {

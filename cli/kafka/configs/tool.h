@@ -18,8 +18,9 @@ struct kind {
 /* What cli->state is. */
 struct configs_tool {
     const struct kind *kind;
-    const char *name;          /* NULL: all of the kind; "": the default */
-    struct quota_query quotas; /* of users, clients and addresses */
+    const char *name;               /* NULL: all of the kind; "": the default */
+    struct quota_query quotas;      /* of users, clients and addresses */
+    struct configs_changes changes; /* of --alter */
 };
 
 /* "topic" of "topics". */
@@ -28,6 +29,9 @@ struct slice configs_tool_singular(const struct kind *kind);
 /* Was this value set for the resource itself? */
 bool configs_tool_is_own(const struct kind *kind, struct slice name,
                          const struct wire_describe_configs_response_results_configs *config);
+
+/* Whether a setting's name is that of a password for SCRAM. */
+bool configs_tool_is_credential(struct slice name);
 
 /* What Kafka's tool says when it is done. */
 void configs_tool_say_altered(const struct configs_tool *tool);

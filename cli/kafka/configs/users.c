@@ -50,53 +50,34 @@ static struct slice read_value(struct cli *cli, struct slice value, int32_t *ite
     return slice_of(value.data + strlen(last), value.len - strlen(last));
 }
 
-static void add(struct cli *cli, const char *name, struct slice pair)
+static void put(struct cli *cli, struct scram_user *user, struct slice password)
 {
-    const uint8_t *equals = pair.len == 0 ? NULL : memchr(pair.data, '=', pair.len);
-    size_t len = equals == NULL ? pair.len : (size_t)(equals - pair.data);
-    int8_t mechanism = mechanism_of(cli, slice_of(pair.data, len));
-    struct scram_user user = {
-        .name = slice_str(name),
-        .mechanism = mechanism == METADATA_SCRAM_SHA_256 ? SASL_SCRAM_SHA_256 : SASL_SCRAM_SHA_512};
     uint8_t random[SASL_RANDOM_BYTES];
     system_random(random, sizeof random);
-    struct slice value =
-        slice_of(pair.data + len + (equals != NULL), pair.len - len - (equals != NULL));
-    struct slice password = read_value(cli, value, &user.iterations);
-    scram_user_set_password(&user, password, random, &cli->arena);
-    users_put(cli, &user);
-    secret_wipe(&user, sizeof user);
+    scram_user_set_password(user, password, random, &cli->arena);
+    users_put(cli, user);
+    secret_wipe(user, sizeof *user);
 }
 
-/* Commas in brackets do not separate. */
-static bool next_pair(struct slice *rest, struct slice *pair)
+/* Checks every change, and with `sends` makes it. */
+static void alter(struct cli *cli, bool sends)
 {
-    bool in_brackets = false;
-    size_t len = 0;
-    while (len < rest->len && (in_brackets || rest->data[len] != ',')) {
-        in_brackets = rest->data[len] == '[' || (in_brackets && rest->data[len] != ']');
-        len++;
-    }
-    *pair = args_trim(slice_of(rest->data, len), " \t");
-    size_t used = min_size(rest->len, len + 1);
-    *rest = slice_of(rest->data + used, rest->len - used);
-    return len > 0;
-}
-
-static void alter(struct cli *cli, const char *name)
-{
-    struct slice rest = slice_str(cli_text(cli, "add-config"));
-    struct slice pair;
-    while (rest.len > 0 && next_pair(&rest, &pair)) {
-        add(cli, name, pair);
-    }
-    for (const char **at = cli_texts(cli, "delete-config"); *at != NULL; at++) {
-        rest = slice_str(*at);
-        while (args_item(&rest, ',', &pair)) {
-            users_remove(cli, slice_str(name), mechanism_of(cli, args_trim(pair, " \t")));
+    const struct configs_tool *tool = cli->state;
+    for (int32_t i = 0; i < tool->changes.count; i++) {
+        int8_t mechanism = mechanism_of(cli, tool->changes.items[i].name);
+        struct slice value = tool->changes.items[i].value;
+        struct scram_user user = {.name = slice_str(tool->name),
+                                  .mechanism = mechanism == METADATA_SCRAM_SHA_256
+                                                   ? SASL_SCRAM_SHA_256
+                                                   : SASL_SCRAM_SHA_512};
+        struct slice password =
+            slice_is_null(value) ? value : read_value(cli, value, &user.iterations);
+        if (sends && slice_is_null(password)) {
+            users_remove(cli, user.name, mechanism);
+        } else if (sends) {
+            put(cli, &user, password);
         }
     }
-    printf("Completed updating config for user %s.\n", name);
 }
 
 /* ---- describe ---- */
@@ -127,6 +108,8 @@ void configs_tool_users(struct cli *cli)
     } else if (tool->name == NULL || tool->name[0] == '\0') {
         cli_fail(cli, "a user has no default password: name one with --entity-name");
     } else {
-        alter(cli, tool->name);
+        alter(cli, false);
+        alter(cli, true);
+        configs_tool_say_altered(tool);
     }
 }

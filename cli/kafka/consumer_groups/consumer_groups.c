@@ -102,6 +102,8 @@ static void check_delete(struct cli *cli)
                 "group.");
     cli_require(cli, !cli_has(cli, "delete-offsets") || tool_count(cli, "group,topic") == 2,
                 "Option [delete-offsets] takes the following options: [topic], [group]");
+    cli_require(cli, !cli_has(cli, "delete-offsets") || args_times(&cli->args, "group") == 1,
+                "Found multiple arguments for option group, but you asked for only one");
 }
 
 static const struct groups_action actions[] = {

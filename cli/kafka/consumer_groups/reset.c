@@ -59,6 +59,11 @@ static void read_file(struct cli *cli, const char *path, struct reset *reset)
                        &cli->why) != ERR_NONE) {
         tool_fail(cli, "%s: %.*s", path, SLICE_ARG(buf_slice(&cli->why)));
     }
+    for (int32_t i = 0; i < reset->file.count; i++) {
+        if (reset->file.items[i].target < 0) {
+            tool_fail(cli, "Invalid negative offset");
+        }
+    }
     reset->partitions.count = reset->topics.count = 0; /* the file says which are meant */
 }
 

@@ -173,7 +173,11 @@ static void find_groups(struct cli *cli)
 void groups_run(struct cli *cli)
 {
     const struct groups_tool *tool = cli->state;
-    (void)tool_long(cli, "timeout", 0);
+    if (cli_has(cli, "timeout")) {
+        client_outlast_failures(cli, min_i64(max_i64(tool_long(cli, "timeout", 0), 1), INT32_MAX));
+    }
+    cli_require(cli, !cli_has(cli, "dry-run") || tool_count(cli, "delete,delete-offsets") == 0,
+                "Only Option [reset-offsets] accepts [dry-run]");
     if (!cli_has(cli, "list")) {
         find_groups(cli);
     }

@@ -29,7 +29,7 @@
         ARGS_FLAG("to-latest", "the end of the log"), \
         ARGS_FLAG("to-current", "the committed offset"), \
         ARGS_TEXT("shift-by", "N", "move forward by N, or back if negative"), \
-        ARGS_TEXT("timeout", "MS", "how long to wait; default: 30000")
+        ARGS_TEXT("timeout", "MS", "how long to wait; default: 60000")
 
 #define GROUPS_OPTIONS \
     GROUPS_COMMON_OPTIONS, \

@@ -156,11 +156,8 @@ static int32_t set_up(struct latency *l)
     client_settings_open(&l->properties, "e2e-latency", TIMEOUT_MS);
     sender.topic = find_topic(cli, name);
     l->sender = sender_new(&sender);
-    l->puller = puller_new(&(struct puller_options){.cli = cli,
-                                                    .timeout_ms = TIMEOUT_MS,
-                                                    .never_waits = true,
-                                                    .each = receive,
-                                                    .arg = l});
+    l->puller = puller_new(&(struct puller_options){
+        .cli = cli, .timeout_ms = TIMEOUT_MS, .never_waits = true, .each = receive, .arg = l});
     make_record(l);
     struct part end = {.topic = name, .partition = sender_partition_of(l->sender, l->sent.key)};
     cluster_need_offsets(cli, &(struct parts){&end, 1, 0}, CLUSTER_LATEST);

@@ -99,8 +99,8 @@ void reassign_set_throttles(struct cli *cli)
          "ensure the throttle is removed.");
     if (between_brokers >= 0) {
         struct slice own = SLICE_NULL;
-        if (!throttle_set(cli, &((struct reassign_tool *)cli->state)->file, between_brokers,
-                          &own)) {
+        const struct reassign_tool *tool = cli->state;
+        if (!throttle_set(cli, &tool->file, tool->moves, between_brokers, &own)) {
             cli_say(
                 cli,
                 "craft.throttle.undo cannot be set: --verify will remove earlier throttles too");

@@ -2,15 +2,16 @@
 
 Everything that a suite creates begins with {t}, so that Kafka's run and ours can share a cluster.
 """
-from names import (cluster, configs, console, consumer_groups, dump_log, offsets, perf, quorum,
-                   reassign, share_groups, storage, streams_groups, topics, transactions)
+from names import (acls, cluster, configs, console, consumer_groups, dump_log, offsets, perf,
+                   quorum, reassign, share_groups, storage, streams_groups, topics, transactions)
 
 # Of the cluster.
-OVERRIDES = ["share.coordinator.state.topic.num.partitions=1"]
+OVERRIDES = ["share.coordinator.state.topic.num.partitions=1", *acls.AUTHORIZER]
 SUITES = {
     "kafka-topics": topics.STEPS,
     "kafka-consumer-groups": consumer_groups.STEPS,
     "kafka-configs": configs.STEPS,
+    "kafka-acls": acls.STEPS,
     "kafka-reassign-partitions": reassign.STEPS,
     "kafka-get-offsets": offsets.OFFSETS,
     "kafka-delete-records": offsets.RECORDS,

@@ -7,6 +7,12 @@ def configs(*args, **options):
     return Step("kafka-configs", [*SERVER, *args], **options)
 
 
+def alter(line, file="", **options):
+    """Of quotas and passwords, which are compared afterwards."""
+    return configs("--alter", *line.split(), files={"file": file},
+                   effects=["quota list", "user list"], **options)
+
+
 ORDERS = ["--entity-type", "topics", "--entity-name", "{t}-settings"]
 STEPS = [
     # What makes no sense.
@@ -85,6 +91,32 @@ STEPS = [
     configs("--alter", "--group", "{t}-g", "--delete-config", "consumer.session.timeout.ms"),
     configs("--alter", "--group", "{t}-g", "--add-config", "consumer.session.timeout.ms=-1",
             says=True),
+    # Quotas and passwords.
+    alter("--user {t}-u --add-config-file {file}", "producer_byte_rate = 1000\n"),
+    alter("--client {t}-c --add-config-file {file}", "consumer_byte_rate=2000\n"),
+    alter("--user {t}-u --add-config-file {file}",
+          "SCRAM-SHA-256=iterations=5000,password=secret\n"),
+    alter("--user {t}-u --add-config-file {dir}/missing"),
+    alter("--user {t}-u --add-config SCRAM-SHA-512=[password=other],producer_byte_rate=7",
+          says=True),
+    alter("--user {t}-u --add-config SCRAM-SHA-512=[password=a],SCRAM-SHA-256=[iterations=1]"),
+    alter("--user {t}-u --user-defaults --add-config producer_byte_rate=7", says=True),
+    alter("--entity-type users --entity-name {t}-u --entity-name {t}-v --add-config "
+          "producer_byte_rate=7", says=True),
+    alter("--entity-type users --entity-type clients --entity-name {t}-c --add-config "
+          "producer_byte_rate=7", says=True),
+    alter("--entity-type users --entity-name {t}-u --entity-type clients --entity-name {t}-c "
+          "--add-config request_percentage=50"),
+    alter("--user {t}-u --client {t}-c --delete-config request_percentage"),
+    alter("--user {t}-u --delete-config SCRAM-SHA-256"),
+    # One name for each type.
+    configs("--alter", "--entity-type", "brokers", "--entity-name", "1", "--entity-default",
+            "--add-config", "log.cleaner.threads=3", says=True),
+    configs("--alter", "--entity-type", "brokers", "--entity-name", "", "--add-config",
+            "log.cleaner.threads=3", says=True),
+    configs("--alter", "--entity-type", "topics", "--entity-name", "{t}-nowhere", "--entity-name",
+            "{t}-settings", "--add-config", "flush.ms=3", says=True),
+    configs("--describe", *ORDERS, "--entity-name", "{t}-nowhere", drop="^  "),
     # By the controllers.
     Step("kafka-configs", ["--bootstrap-controller", "{C}", "--describe", "--broker", "1"]),
     Step("kafka-configs", ["--bootstrap-controller", "{C}", "--describe", "--broker-logger", "1"]),

@@ -2,7 +2,8 @@
 
 A step calls one tool: Apache Kafka's own (scripts/kafka-tool.sh), or `craft` by the same name.
 What depends on the run (ports, ids, times) is replaced, and the rest must be equal: standard
-output, exit code, and the first line of the standard error where the step asks for it.
+output, exit code, and where the step asks for them, the first line of the standard error and the
+effects on the cluster.
 """
 import difflib
 import os
@@ -51,7 +52,7 @@ class Peers:
     def start(self):
         pass
 
-    stop = start
+    stop = settle = start
 
 
 class Step:
@@ -61,7 +62,7 @@ class Step:
 
     def __init__(self, tool, args, text=None, files=None, says=False, sort=False, until=None,
                  before=None, drop=None, mask=(), undo=None, timeout=60, error=False,
-                 unstored=None):
+                 unstored=None, effects=()):
         self.tool = tool
         self.args = args.split() if isinstance(args, str) else args
         self.text = text          # standard input
@@ -78,6 +79,7 @@ class Step:
         self.timeout = timeout
         self.error = error        # the message after "NAME: error: " counts
         self.unstored = unstored  # a regular expression: lines that count only in one cluster
+        self.effects = effects    # commands of craft that list what the step may have changed
 
     def name(self):
         return " ".join([self.tool, *self.args])
@@ -118,7 +120,15 @@ class Runner:
                              stdin=subprocess.DEVNULL if step.text is None else None,
                              env={**os.environ, "LC_ALL": "C.UTF-8"}, encoding="utf-8",
                              capture_output=True, timeout=step.timeout)
-        return self.record(step, run)
+        return self.record(step, run) + "".join(map(self.effect, step.effects))
+
+    def effect(self, command):
+        """The rows about this runner's names that a command of craft lists after a step."""
+        self.cluster.settle()
+        rows = subprocess.run([BIN + "/craft", *command.split(), "-b", self.cluster.bootstrap,
+                               "--format", "tsv"], capture_output=True, text=True, check=True)
+        return "".join(f"[{command}] {self.clean(row).rstrip()}\n"
+                       for row in sorted(rows.stdout.splitlines()) if self.who in row)
 
     def run(self, step):
         """What the step printed, as a text that can be compared."""

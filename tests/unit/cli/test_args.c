@@ -211,6 +211,18 @@ START_TEST(an_undeclared_option)
 }
 END_TEST
 
+START_TEST(only_its_value_reads_an_option)
+{
+    struct fixture f = {0};
+    ck_assert_int_eq(parse(&f, ARGV("--force", "--config", "a=b")), ERR_NONE);
+    ck_assert(!f.args.given[0].is_read);
+    ck_assert(args_has(&f.args, "force") && f.args.given[0].is_read);
+    ck_assert(args_has(&f.args, "config") && !f.args.given[1].is_read);
+    ck_assert(args_text(&f.args, "config") != NULL && f.args.given[1].is_read);
+    fini(&f);
+}
+END_TEST
+
 UNIT_MAIN_ABORTS("args", (an_undeclared_option), refuses, options_and_words_mix,
                  values_may_look_like_options, numbers_have_a_range, pairs, items, second_names,
-                 options_of_kafka, values_that_may_be_left_out)
+                 options_of_kafka, values_that_may_be_left_out, only_its_value_reads_an_option)

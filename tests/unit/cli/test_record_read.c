@@ -55,7 +55,8 @@ START_TEST(what_is_missing)
     ck_assert_int_eq(found.partition, 3);
     static const char *const tombstones[] = {"{\"key\": \"k\"}", "{\"value\": null, \"x\": 1}"};
     for (size_t i = 0; i < ARRAY_LEN(tombstones); i++) {
-        ck_assert_int_eq(record_read_json(slice_str(tombstones[i]), &arena, &found, NULL), ERR_NONE);
+        ck_assert_int_eq(record_read_json(slice_str(tombstones[i]), &arena, &found, NULL),
+                         ERR_NONE);
         ck_assert(slice_is_null(found.record.value));
     }
     ck_assert_int_eq(record_read_json(slice_str(" {\"offset\": 7}\r"), &arena, &found, NULL),

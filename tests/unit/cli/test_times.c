@@ -39,6 +39,8 @@ START_TEST(dates)
                 {"2023-11-14T22:13:20.0059", 1700000000005},
                 {"2023-11-14T23:13:20.005+01:00", 1700000000005},
                 {"2023-11-14T23:13:20.5+0100", 1700000000500},
+                {"2023-11-14 22:13:20 UTC", 1700000000000},
+                {"2023-11-14 23:13:20 +01:00", 1700000000000},
                 {"2023-11-14T23:13+01", 1699999980000},
                 {"2024-02-29T00:00:00.000-00:30", 1709166600000}};
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -91,4 +93,23 @@ START_TEST(printed)
 }
 END_TEST
 
-UNIT_MAIN("times", refuses_what_is_no_date, dates, spans, printed)
+START_TEST(moments)
+{
+    static const char *const bad[] = {"", "h", "1w", "1m1h", "1.5h", "1h ago"};
+    static const struct {
+        const char *text;
+        int64_t ms;
+    } rows[] = {{"1h", 196400000}, {"PT1H", 196400000},     {"1d1h1m1s", 109939000}, {"9999d", 0},
+                {"7", 7},          {"1970-01-02", 86400000}};
+    int64_t ms;
+    for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
+        ck_assert_msg(!times_parse_moment(slice_str(bad[i]), 200000000, &ms), "%s", bad[i]);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        ck_assert(times_parse_moment(slice_str(rows[i].text), 200000000, &ms));
+        ck_assert_msg(ms == rows[i].ms, "%s: %" PRId64, rows[i].text, ms);
+    }
+}
+END_TEST
+
+UNIT_MAIN("times", refuses_what_is_no_date, dates, spans, moments, printed)
