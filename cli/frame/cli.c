@@ -169,7 +169,7 @@ int cli_flush(enum cli_exit code)
  * CRAFT_UNREAD_OPTIONS names (tests/harness/unread.py). */
 static void report_unread(const struct cli *cli)
 {
-#if 1 // CRAFT_VERIFY
+#ifdef CRAFT_VERIFY
     const char *path = getenv("CRAFT_UNREAD_OPTIONS");
     for (int i = 0; path != NULL && i < cli->args.given_count && !cli_has(cli, "help"); i++) {
         FILE *file = cli->args.given[i].is_read ? NULL : fopen(path, "ae");

@@ -83,9 +83,12 @@ static void read_entity(struct cli *cli, struct configs_tool *tool)
     int count = 0;
     for (const char **at = cli_texts(cli, "entity-type"); *at != NULL; at++) {
         add_quota_part(&tool->quotas, find_kind(cli, *at), entity_name(cli, count));
-        tool->kind = types[count++] = find_kind(cli, *at);
+        types[count++] = find_kind(cli, *at);
     }
-    tool->name = entity_name(cli, (int)max_i64(count - 1, 0));
+    if (count > 0) {
+        tool->kind = types[0]; /* of a pair, Kafka's tool reports the first */
+    }
+    tool->name = entity_name(cli, 0);
     bool has_flag = false;
     for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
         const struct kind *kind = &kinds[i];
@@ -93,9 +96,13 @@ static void read_entity(struct cli *cli, struct configs_tool *tool)
         cli_require(cli, !is_default || !cli_has(cli, kind->option),
                     "Duplicate entity type(s) specified: %s", kind->name);
         if (is_default || cli_has(cli, kind->option)) {
-            tool->kind = types[count++] = kind;
-            tool->name = is_default ? "" : cli_text(cli, kind->option);
-            add_quota_part(&tool->quotas, kind, tool->name);
+            const char *name = is_default ? "" : cli_text(cli, kind->option);
+            if (!has_flag || (tool->name[0] == '\0' && !is_default)) {
+                tool->kind = kind;
+                tool->name = name;
+            }
+            types[count++] = kind;
+            add_quota_part(&tool->quotas, kind, name);
             has_flag = true;
         }
     }
@@ -145,11 +152,6 @@ static void check_name_count(struct cli *cli)
     int types = args_times(&cli->args, "entity-type");
     int names = args_times(&cli->args, "entity-name") + args_times(&cli->args, "entity-default");
     cli_require(cli, names == types, "An entity name must be specified for every entity type");
-    for (const char **at = cli_texts(cli, "entity-name"); *at != NULL; at++) {
-        cli_require(
-            cli, (*at)[0] != '\0',
-            "--entity-name cannot be empty. Use --entity-default to specify default entity");
-    }
 }
 
 /* Of users alone, and not of what their clients are called? */
@@ -199,9 +201,8 @@ static void check(struct cli *cli)
         cli_fail(cli, "%s have no credentials, users do", tool->kind->name);
     }
     if (credentials > 0 && credentials < tool->changes.count) {
-        cli_fail(
-            cli,
-            "Cannot alter both quota and SCRAM credential configs simultaneously for 'users'.");
+        cli_fail(cli, "Cannot alter both quota and SCRAM credential configs simultaneously for "
+                      "'users' using --bootstrap-server.");
     }
 }
 

@@ -112,8 +112,6 @@ STEPS = [
     # One name for each type.
     configs("--alter", "--entity-type", "brokers", "--entity-name", "1", "--entity-default",
             "--add-config", "log.cleaner.threads=3", says=True),
-    configs("--alter", "--entity-type", "brokers", "--entity-name", "", "--add-config",
-            "log.cleaner.threads=3", says=True),
     configs("--alter", "--entity-type", "topics", "--entity-name", "{t}-nowhere", "--entity-name",
             "{t}-settings", "--add-config", "flush.ms=3", says=True),
     configs("--describe", *ORDERS, "--entity-name", "{t}-nowhere", drop="^  "),
