@@ -10,7 +10,7 @@ import sys
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import IO, Any
+from typing import IO, Any, cast
 
 from confluent_kafka import Producer
 
@@ -28,7 +28,7 @@ SETTINGS = {"broker.session.timeout.ms": "4000", "broker.heartbeat.interval.ms":
             "group.share.min.record.lock.duration.ms": "1000"}
 DEADLINE_S = 120
 Process = subprocess.Popen[bytes]
-site: craft.Cluster
+site = cast(craft.Cluster, None)  # run() sets it, inside the namespaces
 
 
 def records(numbers: Iterable[int], size: int = 100) -> bytes:
