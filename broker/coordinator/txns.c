@@ -148,14 +148,15 @@ static int16_t level_of(const struct broker *broker)
     return metadata_feature_level(broker->image, slice_str(METADATA_TRANSACTION_FEATURE));
 }
 
-/* The controller records no loss for a single replica, which any crash may have cost its tail. */
+/* The controller records no loss for a single replica. Any earlier process may have crashed and
+ * cost it its tail, also if the last one stopped cleanly. */
 static int32_t loss_epoch_of(const struct replica *r)
 {
     const struct metadata_partition *p = replica_in_image(r);
     if (p == NULL) {
         return -1;
     }
-    if (metadata_replicas(p).count == 1 && broker_replicas_previous_epoch(r->broker) < 0) {
+    if (metadata_replicas(p).count == 1) {
         return r->part.state.leader_epoch;
     }
     struct metadata_partition_record state = metadata_partition_unpack(p);

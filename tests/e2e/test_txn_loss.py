@@ -199,6 +199,22 @@ def ids_work_at_once_after_all_replicas_have_lost_their_tails() -> None:
 
 
 @case
+def a_clean_restart_does_not_forget_the_crash_before_it() -> None:
+    """With the lost epoch again, the successor's batch would pass for a retry."""
+    cluster = start("forgotten", "1")
+    first = [Producer(cluster, v2) for v2 in (False, True)]
+    sizes = segment_sizes(cluster, TXN_LOG)
+    for producer in first:
+        producer.successor().commit("old")
+    crash_and_truncate(cluster, sizes)
+    cluster.stop("broker-1")
+    cluster.start()
+    for producer in first:
+        producer.successor().commit("new")
+        assert committed(cluster, producer.name) == ["old", "new"]
+
+
+@case
 def a_refused_marker_shows_a_loss_that_nobody_has_recorded() -> None:
     cluster = start("refused", "1")
     for v2 in False, True:
@@ -251,8 +267,7 @@ def only_a_transaction_that_all_coordinators_disown_is_aborted() -> None:
     for producer in living:
         producer.commit("more")
         assert committed(cluster, producer.name) == ["open", "more"]
-        has_crashed = producer.coordinator_port() == cluster.port("broker-1")
-        assert (producer.successor().id != producer.id) == has_crashed
+        assert producer.successor().id != producer.id, "its coordinator's only replica restarted"
 
 
 @case
