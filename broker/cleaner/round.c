@@ -21,6 +21,7 @@ struct cleaner_round {
     struct net_work_queue *queue; /* one thread */
     struct store_cleaning *cleaning;
     struct net_timer pause;
+    struct replicas_checkpoint_wait checkpoint; /* the first slice waits for it */
     int64_t began_ms;
     bool busy; /* the thread has it */
     bool failed;
@@ -35,6 +36,7 @@ static void free_round(struct cleaner_round *round)
         round->replica->compaction.running = false;
     }
     net_timer_stop(&round->pause);
+    list_remove(&round->checkpoint.node);
     list_remove(&round->node);
     round->rounds->count--;
     store_cleaning_free(round->cleaning);
@@ -153,21 +155,42 @@ static void discarded(void *arg)
 
 /* ---- on the loop, between two slices ---- */
 
+static bool is_wanted(const struct cleaner_round *round)
+{
+    const struct replica *r = round->replica;
+    return r != NULL && replica_may_compact(r) && store_cleaning_is_of(round->cleaning, r->log);
+}
+
+/* A round must not wait for space, because retention waits for the round. */
+static void await_checkpoint(struct cleaner_round *round)
+{
+    if (!is_wanted(round) || round->checkpoint.has_failed) {
+        round->failed = true;
+        give_up(round);
+    } else {
+        net_timer_set(&round->pause, PAUSE_MS);
+    }
+}
+
 static void go_on(void *arg)
 {
     struct cleaner_round *round = arg;
     struct broker *broker = round->rounds->broker;
-    if (broker_throttle_exceeded(&round->rounds->throttle, net_now_ms(broker->loop))) {
+    if (!list_empty(&round->checkpoint.node)) {
+        await_checkpoint(round);
+    } else if (broker_throttle_exceeded(&round->rounds->throttle, net_now_ms(broker->loop))) {
         net_timer_set(&round->pause, PAUSE_MS);
     } else {
         give_slice(round);
     }
 }
 
-static bool is_wanted(const struct cleaner_round *round)
+static void checkpointed(struct replicas_checkpoint_wait *wait)
 {
-    const struct replica *r = round->replica;
-    return r != NULL && replica_may_compact(r) && store_cleaning_is_of(round->cleaning, r->log);
+    struct cleaner_round *round = container_of(wait, struct cleaner_round, checkpoint);
+    if (!round->busy) {
+        net_timer_set(&round->pause, 0);
+    }
 }
 
 static void slice_done(void *arg)
@@ -221,9 +244,13 @@ void cleaner_round_begin(struct cleaner_rounds *rounds, struct replica *r,
 {
     struct store_clean_options options = {.range = *range, .replicas_lag = may_replicas_lag(r)};
     struct cleaner_round *round = MEM_NEW(struct cleaner_round);
+    list_init(&round->checkpoint.node);
     replica_compact_options(r, &options);
     if (!may_replicas_lag(r)) {
-        r->compaction.gaps_unsafe_below = max_i64(r->compaction.gaps_unsafe_below, range->to);
+        /* A restart must know where tombstones may have gone. */
+        replica_note_unsafe_gaps(r, range->to);
+        round->checkpoint.written = checkpointed;
+        replicas_checkpoint_wait(r->dir, &round->checkpoint);
     }
     round->rounds = rounds;
     round->replica = r;

@@ -5,9 +5,10 @@
  *
  * A replica that starts with only a part of what it had (a backup, a power cut, an interrupted
  * refill) starts over if it would fetch across a gap where its leader may have removed a tombstone
- * or marker. After a restart a leader assumes that of every gap in its log. */
+ * or marker. A leader whose checkpoint does not say where assumes that of every gap in its log. */
 #include "broker/fetcher/recopy.h"
 
+#include "broker/replica/log/compact.h"
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/remote.h"
 #include "proto/kafka/batch.h"
@@ -80,7 +81,7 @@ void fetch_note_copied(struct replica *r,
                        const struct wire_fetch_response_responses_partitions *response)
 {
     int64_t unsafe_below = response->gaps_unsafe_below;
-    r->compaction.gaps_unsafe_below = max_i64(r->compaction.gaps_unsafe_below, unsafe_below);
+    replica_note_unsafe_gaps(r, unsafe_below);
     if (store_log_end_offset(r->log) >= max_i64(response->high_watermark, unsafe_below)) {
         r->copied_from = REPLICA_COPY_DONE;
     }

@@ -10,6 +10,7 @@
 #include "broker/replica/log/compact.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/journal.h"
+#include "broker/replica/log/overlap.h"
 #include "broker/replica/log/remote.h"
 #include "broker/replica/logdir/aside.h"
 #include "broker/replica/logdir/checkpoint.h"
@@ -190,14 +191,14 @@ static void flush(struct repair_attempt *a)
         wait_for(a, "the segment is still in the journal");
     } else if (r->part.high_watermark < a->options.end && must_be_committed(a)) {
         wait_for(a, "the segment is not committed yet");
-    } else if (r->compaction.running) {
+    } else if (replica_segment_turn(r, SEGMENT_JOB_REPAIR) != SEGMENT_TURN_RUN) {
         wait_for(a, "the log is being compacted");
     } else {
         if (a->options.scope == STORE_REPAIR_PREFIX) {
             replica_compacted(r, store_log_base_offset(r->log)); /* the peer's may be dirty */
-            r->compaction.gaps_unsafe_below =
-                max_i64(r->compaction.gaps_unsafe_below, a->options.end);
+            replica_note_unsafe_gaps(r, a->options.end);
         }
+        r->damage->is_copying = true;
         enter(a, CHECKPOINTS);
         replicas_checkpoint_wait(r->dir, &a->checkpoint);
     }
@@ -505,6 +506,11 @@ static void copy(struct repair_attempt *a)
 
 /* ---- steps ---- */
 
+static bool is_cancelled(const struct replica *r)
+{
+    return replica_segment_turn(r, SEGMENT_JOB_REPAIR) == SEGMENT_TURN_CANCELLED;
+}
+
 static bool is_current(const struct repair_attempt *a)
 {
     const struct replica *r = a->replica;
@@ -512,7 +518,7 @@ static bool is_current(const struct repair_attempt *a)
         return false;
     }
     bool is_closed = a->phase < CHECKPOINTS || store_log_recovery_point(r->log) >= a->options.end;
-    return a->swapped || (r->move == NULL && r->part.state.partition_epoch == a->partition_epoch &&
+    return a->swapped || (!is_cancelled(r) && r->part.state.partition_epoch == a->partition_epoch &&
                           is_closed && damage_of(a).count > 0);
 }
 
@@ -540,7 +546,7 @@ static void step(void *arg)
     } else if (a->repair != NULL) {
         discard(a, NULL);
     } else if (!is_current(a)) {
-        bool moves = a->accepts_loss && a->replica != NULL && a->replica->move != NULL;
+        bool moves = a->accepts_loss && a->replica != NULL && is_cancelled(a->replica);
         end(a, moves ? "the log is being moved to another directory; cancel that first" : NULL);
     } else if (a->phase == ROLLS) {
         roll_and_verify(a);
@@ -577,6 +583,7 @@ void repair_attempt_start(struct replica *r, int64_t segment_base)
 void repair_attempt_forget(struct broker_repairs *repairs, const struct replica *r)
 {
     if (repairs->attempt != NULL && repairs->attempt->replica == r) {
+        r->damage->is_copying = false;
         repairs->attempt->replica = NULL;
     }
 }
@@ -599,6 +606,9 @@ void repair_attempt_free(struct broker_repairs *repairs)
 {
     struct repair_attempt *a = repairs->attempt;
     if (a != NULL) {
+        if (a->replica != NULL) {
+            repair_attempt_forget(repairs, a->replica);
+        }
         repairs->attempt = NULL;
         store_repair_free(a->repair);
         replica_claim_end(a->claim);

@@ -6,6 +6,7 @@
  *   copies.h         which of several directories of a partition is the log
  *   traffic.h        its counters
  *   log/queue.h      the operations that change its log, one at a time
+ *   log/overlap.h    which jobs on its closed segments may overlap
  *   log/append.h     appends, markers and rolls
  *   log/flush.h      when appended records count
  *   log/journal.h    one sync for all replicas of a directory
@@ -156,8 +157,8 @@ struct replica {
         int64_t done_to; /* everything below was compacted; −1: the log never was */
         bool running;    /* a thread reads the log */
         bool impossible; /* it has bytes that are no records */
-        /* A gap below it may have been a tombstone or a marker (fetcher/recopy.h). It is not
-         * stored, so it begins as the end of the log that was opened. */
+        /* A gap below it may have been a tombstone or a marker (fetcher/recopy.h). If the
+         * checkpoint lacks it, it begins as the end of the log that was opened. */
         int64_t gaps_unsafe_below;
         int64_t tombstones_from; /* the last round of this process has left none below */
         struct replica_leader_compaction leader;

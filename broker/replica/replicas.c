@@ -95,6 +95,7 @@ static struct replica *add_replica(struct broker *broker, const struct metadata_
     replica_log_configure(r);
     replica_log_init(r);
     r->compaction.done_to = -1;
+    r->compaction.gaps_unsafe_below = -1;
     r->copied_from = REPLICA_COPY_UNKNOWN;
     r->rebuild.markers_epoch = -1;
     replica_follow_remote(r);

@@ -1,6 +1,7 @@
 /* The invariants of a replica; see verify.h. */
 #include "broker/replica/verify.h"
 
+#include "broker/replica/log/overlap.h"
 #include "broker/replica/log/remote.h"
 #include "broker/replica/replicas_private.h"
 
@@ -58,6 +59,7 @@ void replica_verify(const struct replica *r)
 {
     partition_verify(&r->part);
     verify_role(r);
+    replica_overlap_verify(r);
     ASSERT(r->job == NULL || !list_empty(&r->queue));
     ASSERT(r->change.claim == NULL || replica_op_is_queued(&r->change.op));
     ASSERT((r->move == NULL) == (r->future == NULL));

@@ -329,8 +329,9 @@ static void reset_compaction(struct tiered_recall *rc)
     struct replica *r = rc->replica;
     const struct metadata_remote *pointer = &r->remote->pointer;
     int64_t done_to = r->compaction.done_to;
-    r->compaction.gaps_unsafe_below =
-        max_i64(r->compaction.gaps_unsafe_below, pointer->cleaned_offset);
+    if (replica_note_unsafe_gaps(r, pointer->cleaned_offset)) {
+        unsettle(rc);
+    }
     if (done_to > pointer->start_offset || (done_to < 0 && pointer->cleaned_offset >= 0)) {
         replica_compacted(r, pointer->start_offset);
         unsettle(rc);

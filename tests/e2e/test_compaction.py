@@ -137,6 +137,10 @@ def a_follower_that_was_away_gets_tombstones_and_markers(cluster: Cluster) -> No
     producer.produce(topic, key=b"committed", value=b"committed")
     producer.commit_transaction(60)
     compact_on(cluster, topic, others, 6)
+    for node in others:  # each must remember that it has kept the tombstones
+        cluster.stop(node)
+        cluster.start(node)
+        wait_for(lambda: len(cluster.metadata(topic).partitions[0].isrs) == 2, 60, f"{node} is back")
     cluster.start(away)
     cluster.wait_until_whole()
     must(cluster, "partition", "elect", topic)

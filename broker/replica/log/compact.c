@@ -4,10 +4,10 @@
 #include "base/mem.h"
 #include "base/system.h"
 #include "broker/clock.h"
-#include "broker/replica/log/damage.h"
 #include "broker/replica/log/authority.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
+#include "broker/replica/log/overlap.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/log/remote.h"
 #include "broker/replica/log/txn.h"
@@ -43,9 +43,9 @@ void replica_claim_end(struct replica_claim *claim)
 
 bool replica_may_compact(const struct replica *r)
 {
-    return r->config.compact && !r->compaction.impossible && !replica_is_damaged(r) &&
-           r->move == NULL && !replica_is_tiered(r) && r->broker->replicas->all_open &&
-           replica_is_online(r);
+    return r->config.compact && !r->compaction.impossible && !replica_is_tiered(r) &&
+           r->broker->replicas->all_open && replica_is_online(r) &&
+           replica_segment_turn(r, SEGMENT_JOB_COMPACTION) == SEGMENT_TURN_RUN;
 }
 
 /* How far this replica may go. Under a leader that does not report, a follower has to go by its own
@@ -157,6 +157,16 @@ void replica_compacted(struct replica *r, int64_t offset)
     r->compaction.done_to = offset;
     r->compaction.tombstones_from = min_i64(r->compaction.tombstones_from, offset);
     replicas_checkpoints_hurry(r->broker);
+}
+
+bool replica_note_unsafe_gaps(struct replica *r, int64_t below)
+{
+    if (below <= r->compaction.gaps_unsafe_below) {
+        return false;
+    }
+    r->compaction.gaps_unsafe_below = below;
+    replicas_checkpoints_hurry(r->broker);
+    return true;
 }
 
 void replica_compact_cut(struct replica *r, const struct store_log *log)

@@ -10,10 +10,9 @@ struct replica_claim;
 struct replica_claim *replica_claim(const struct replica *r, struct broker_dir *dir);
 void replica_claim_end(struct replica_claim *claim);
 
-/* Not while the replica moves to another log directory: what was copied may have records, e.g. of
- * aborted transactions, that the log would forget. Nor before moves from before the start are known
- * again. Nor while it is tiered: a tombstone would go before the older values in the store, which
- * the leader compacts instead (broker/tiered/compact.c). */
+/* A round may begin or go on if the other jobs allow it (overlap.h), once the moves from before the
+ * start are known again. A tiered log has none: a tombstone would go before the older values in the
+ * store, which the leader compacts instead (broker/tiered/compact.c). */
 bool replica_may_compact(const struct replica *r);
 
 /* The topic's settings, and how far the local log is compacted and may be: up to the last stable
@@ -32,6 +31,10 @@ void replica_empty_trash_later(struct replica *r);
 
 /* Everything below was compacted: the checkpoint will say so. */
 void replica_compacted(struct replica *r, int64_t offset);
+
+/* Notes that a gap below this offset may have been a tombstone or a marker. True: that is new, and
+ * a restart knows it only after the next checkpoint. */
+bool replica_note_unsafe_gaps(struct replica *r, int64_t below);
 
 /* The log was cut: what comes now was not compacted. */
 void replica_compact_cut(struct replica *r, const struct store_log *log);

@@ -61,6 +61,7 @@ struct replica_damage {
         int64_t end;
     } replaced; /* the files of REPLICA_ASIDE_UNTIL_COPIED (cut.h) */
     bool damaged;
+    bool is_copying;   /* a repair has its turn (overlap.h), and writes segments */
     bool unrepairable; /* the last repair has failed with every replica */
     int64_t found_ms;
     struct {

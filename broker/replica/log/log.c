@@ -32,7 +32,9 @@ static struct checkpoint_entry entry_of(const struct hosted_log *h)
     return (struct checkpoint_entry){.high_watermark = r->part.high_watermark,
                                      .recovery_point = recovery_point_of(r),
                                      .log_start = replica_confirmed_start(r),
-                                     .compacted = r->compaction.done_to};
+                                     .compacted = r->compaction.done_to,
+                                     .gaps_unsafe_below =
+                                         r->config.compact ? r->compaction.gaps_unsafe_below : -1};
 }
 
 static void start_synced(struct hosted_log *h)

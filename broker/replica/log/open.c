@@ -333,7 +333,8 @@ static void done(struct replica_job *job)
         return;
     }
     struct replicas_checkpoint *known = checkpoint_in(r, job->dir);
-    r->compaction.gaps_unsafe_below = store_log_end_offset(job->log);
+    int64_t stored = known == NULL ? -1 : known->entry.gaps_unsafe_below;
+    r->compaction.gaps_unsafe_below = stored >= 0 ? stored : store_log_end_offset(job->log);
     store_log_set_owner(job->log, replica_log_rolled, r);
     partition_set_log(&r->part, store_log_start_offset(job->log), store_log_end_offset(job->log),
                       known == NULL ? 0 : known->entry.high_watermark);

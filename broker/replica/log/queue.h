@@ -9,7 +9,8 @@
  *
  * An operation starts and ends on the main loop and leaves what needs the disk to a thread, so the
  * main loop never waits for it. Reads, flushes, retention, compaction and the copying of a move are
- * not queued: they work on pinned files or closed segments, and never change the end of the log. */
+ * not queued: they work on pinned files or closed segments, and never change the end of the log.
+ * overlap.h says which of them exclude each other. */
 #ifndef BROKER_REPLICA_QUEUE_H
 #define BROKER_REPLICA_QUEUE_H
 

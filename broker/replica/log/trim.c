@@ -13,6 +13,7 @@
 #include "broker/clock.h"
 #include "broker/replica/log/authority.h"
 #include "broker/replica/log/log.h"
+#include "broker/replica/log/overlap.h"
 #include "broker/replica/log/read.h"
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/log/append.h"
@@ -118,8 +119,8 @@ enum err replica_follow_start(struct replica *r, int64_t leader_start)
 bool replica_may_lower_start(const struct replica *r)
 {
     const struct broker_replicas *replicas = r->broker->replicas;
-    return replica_is_online(r) && r->job == NULL && !r->part.suspended && r->move == NULL &&
-           !r->compaction.running && replicas->all_open && !replicas->stopped;
+    return replica_is_online(r) && r->job == NULL && !r->part.suspended && replicas->all_open &&
+           !replicas->stopped && replica_segment_turn(r, SEGMENT_JOB_RECALL) == SEGMENT_TURN_RUN;
 }
 
 void replica_lower_start(struct replica *r, int64_t offset)
@@ -265,7 +266,8 @@ static void announce_start(struct replica *r)
 
 void replica_retain(struct replica *r)
 {
-    if (!replica_is_online(r) || r->compaction.running) {
+    if (!replica_is_online(r) ||
+        replica_segment_turn(r, SEGMENT_JOB_RETENTION) != SEGMENT_TURN_RUN) {
         return;
     }
     bool trims = store_log_needs_trim(r->log);

@@ -21,6 +21,10 @@
 enum column { HIGH_WATERMARK, RECOVERY_POINT, LOG_START, COMPACTED };
 enum { COLUMNS = COMPACTED + 1 };
 
+/* The cleaner's file has `gaps_unsafe_below` under this number plus the partition's. An older
+ * release, which would not keep the value true, drops such a line at its start. */
+enum { GAPS_PARTITION = 900000000 };
+
 static int64_t *value_in(struct checkpoint_entry *entry, enum column column)
 {
     int64_t *values[] = {[HIGH_WATERMARK] = &entry->high_watermark,
@@ -42,6 +46,7 @@ static struct replicas_checkpoint *find_or_add(struct broker_dir *dir, const cha
         c = MEM_NEW(struct replicas_checkpoint);
         c->name = mem_strdup(name);
         c->entry.compacted = -1;
+        c->entry.gaps_unsafe_below = -1;
         map_put(&dir->checkpoints, slice_str(c->name), c);
     }
     return c;
@@ -50,8 +55,15 @@ static struct replicas_checkpoint *find_or_add(struct broker_dir *dir, const cha
 static void read_line(void *arg, struct slice topic, int32_t partition, int64_t offset)
 {
     struct reading *reading = arg;
-    struct store_dir_text name = store_dir_format(topic, partition);
-    *value_in(&find_or_add(reading->dir, name.text)->entry, reading->column) = offset;
+    bool is_gaps = reading->column == COMPACTED && partition >= GAPS_PARTITION;
+    struct store_dir_text name =
+        store_dir_format(topic, partition - (is_gaps ? GAPS_PARTITION : 0));
+    struct checkpoint_entry *entry = &find_or_add(reading->dir, name.text)->entry;
+    if (!is_gaps) {
+        *value_in(entry, reading->column) = offset;
+    } else if (!reading->dir->checkpoint_foreign) { /* Apache Kafka may leave the line */
+        entry->gaps_unsafe_below = offset;
+    }
 }
 
 static const char *const file_names[] = {[HIGH_WATERMARK] = STORE_HIGH_WATERMARK_FILE,
@@ -217,17 +229,28 @@ static bool is_written(enum column column, int64_t value)
     return value > 0 || (value == 0 && column == COMPACTED) || column == HIGH_WATERMARK;
 }
 
+static void add_lines(struct store_checkpoint *out, enum column column, const char *topic,
+                      int32_t index, struct checkpoint_entry entry)
+{
+    if (is_written(column, *value_in(&entry, column))) {
+        store_checkpoint_add(out, slice_str(topic), index, *value_in(&entry, column));
+    }
+    if (column == COMPACTED && entry.gaps_unsafe_below >= 0) {
+        store_checkpoint_add(out, slice_str(topic), GAPS_PARTITION + index,
+                             entry.gaps_unsafe_below);
+    }
+}
+
 /* What is known of partitions whose logs are not opened yet, or could not be, stays as it was. */
 static void add_unopened(const struct broker_dir *dir, enum column column,
                          struct store_checkpoint *out)
 {
     size_t at = 0;
     for (struct replicas_checkpoint *c; (c = map_next(&dir->checkpoints, &at)) != NULL;) {
-        int64_t value = *value_in(&c->entry, column);
-        if (!c->used && is_written(column, value)) {
+        if (!c->used) {
             struct store_dir_name name;
             store_dir_parse(c->name, &name);
-            store_checkpoint_add(out, slice_str(name.topic), name.partition, value);
+            add_lines(out, column, name.topic, name.partition, c->entry);
         }
     }
 }
@@ -240,12 +263,8 @@ static void fill_column(const struct broker_dir *dir, enum column column,
     LIST_EACH(node, &dir->hosted)
     {
         const struct hosted_log *h = LIST_ENTRY(node, struct hosted_log, node);
-        if (h->state == HOSTED_UNOPENED) {
-            continue;
-        }
-        struct checkpoint_entry now = h->owner->entry(h);
-        if (is_written(column, *value_in(&now, column))) {
-            store_checkpoint_add(out, slice_str(h->topic), h->index, *value_in(&now, column));
+        if (h->state != HOSTED_UNOPENED) {
+            add_lines(out, column, h->topic, h->index, h->owner->entry(h));
         }
     }
 }
@@ -435,6 +454,10 @@ static void job_done(void *arg)
         note_written(dir, job->gone);
         end_waits(&job->waits);
     } else {
+        LIST_EACH(node, &job->waits)
+        {
+            LIST_ENTRY(node, struct replicas_checkpoint_wait, node)->has_failed = true;
+        }
         move_waits(&job->waits, &replicas->checkpoint_waits, dir); /* for the next turn */
     }
     job_free(job);
@@ -564,6 +587,7 @@ static void note_moved(struct hosted_log *h, bool moved[COLUMNS])
     for (enum column column = HIGH_WATERMARK; column <= COMPACTED; column++) {
         moved[column] |= *value_in(&now, column) != *value_in(&h->written, column);
     }
+    moved[COMPACTED] |= now.gaps_unsafe_below != h->written.gaps_unsafe_below;
     moved[LOG_START] |= h->start.synced != now.log_start;
     h->start.writing = now.log_start;
     h->written = now;

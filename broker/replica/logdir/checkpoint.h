@@ -11,7 +11,8 @@ struct checkpoint_entry {
     int64_t high_watermark;
     int64_t recovery_point;
     int64_t log_start;
-    int64_t compacted; /* −1: never */
+    int64_t compacted;         /* −1: never */
+    int64_t gaps_unsafe_below; /* see struct replica; −1: unknown */
 };
 
 /* A log start on its way into the checkpoint file. Neither offset is above the log's own. */
@@ -36,6 +37,7 @@ struct replicas_checkpoint_wait {
     /* Only appends need the checkpoints. If those lack space the wait ends, so that the log can be
      * trimmed, and the directory counts as full until they are written. */
     bool guards_appends;
+    bool has_failed; /* an attempt to write them has failed; the wait goes on */
 };
 
 /* Has them written soon, in the background, once for all who wait. On a full disk that takes until

@@ -58,7 +58,8 @@ static struct checkpoint_entry entry_of(const struct hosted_log *h)
         .high_watermark = min_i64(move->view.end_offset, move->replica->part.high_watermark),
         .recovery_point = move->view.recovery_point,
         .log_start = min_i64(move->view.start_offset, move->replica->part.unconfirmed_from),
-        .compacted = -1};
+        .compacted = -1,
+        .gaps_unsafe_below = -1};
 }
 
 static void start_synced(struct hosted_log *h)

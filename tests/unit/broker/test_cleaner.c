@@ -1,10 +1,12 @@
 /* When logs of a broker are compacted, and what ends a round. The rules and the files are in
  * store/test_clean_…. */
 #include "broker/cleaner/cleaner.h"
+#include "broker/fetcher/recopy.h"
 #include "broker/repair/repair.h"
 #include "broker/replica/log/damage.h"
 
 #include <glob.h>
+#include <pthread.h>
 #include <stdio.h>
 
 #include "broker/replica/log/compact.h"
@@ -100,7 +102,7 @@ START_TEST(a_dirty_log_is_compacted)
     begin(&f);
     compact_once(&f);
     assert_compact(&f);
-    FIXTURE_UNTIL(&f, checkpoint_says(&f, "/data", "0\n1\nt 0 3000\n"));
+    FIXTURE_UNTIL(&f, checkpoint_says(&f, "/data", "0\n2\nt 0 3000\nt 900000000 0\n"));
     ck_assert(!f.r->compaction.running);
     /* The log goes on. */
     fixture_replicate(&f, END, RECORDS, 0);
@@ -388,15 +390,110 @@ START_TEST(what_was_compacted_moves_with_the_log)
     begin(&f);
     f.broker.tell = tell;
     compact_once(&f);
-    FIXTURE_UNTIL(&f, checkpoint_says(&f, "/data", "0\n1\nt 0 3000\n"));
+    FIXTURE_UNTIL(&f, checkpoint_says(&f, "/data", "0\n2\nt 0 3000\nt 900000000 0\n"));
     struct broker_dir *other = add_other_dir(&f);
     ck_assert_int_eq(replica_move_to(f.r, other, NULL), ERR_NONE);
     assign(&f, other->id);
     FIXTURE_UNTIL(&f, f.r->dir == other);
-    FIXTURE_UNTIL(&f, checkpoint_says(&f, "/other", "0\n1\nt 0 3000\n"));
+    FIXTURE_UNTIL(&f, checkpoint_says(&f, "/other", "0\n2\nt 0 3000\nt 900000000 0\n"));
     FIXTURE_UNTIL(&f, checkpoint_says(&f, "/data", "0\n0\n"));
     ck_assert_int_eq(f.r->compaction.done_to, END);
     assert_compact(&f);
+    end(&f);
+}
+END_TEST
+
+static void restart(struct replica_fixture *f, const char *file, const char *content)
+{
+    struct sim_disk *disk = f->disk;
+    broker_cleaner_stop(&f->broker);
+    fixture_kill(f);
+    fixture_make_on(f, disk, FIXTURE_OTHER, "log.cleanup.policy=compact");
+    if (file != NULL) {
+        ck_assert_int_eq(store_fs_write_file(f->broker.fs, file, slice_str(content), true),
+                         ERR_NONE);
+    }
+    fixture_begin(f, 0);
+}
+
+/* The round has kept all tombstones, as the other replica may lag. An older release drops the line
+ * that says so. Apache Kafka may leave it, but writes log starts without a CRC. */
+START_TEST(a_restart_knows_where_tombstones_may_be_gone)
+{
+    static const char *const files[][2] = {{NULL, NULL},
+                                           {"/data/" STORE_CLEANER_FILE, "0\n1\nt 0 3000\n"},
+                                           {"/data/" STORE_LOG_START_FILE, "0\n0\n"}};
+    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+        struct replica_fixture f;
+        begin(&f);
+        fetch_note_copied(
+            f.r, &(struct wire_fetch_response_responses_partitions){.gaps_unsafe_below = 7});
+        compact_once(&f);
+        FIXTURE_UNTIL(&f, checkpoint_says(&f, "/data", "0\n2\nt 0 3000\nt 900000000 7\n"));
+        restart(&f, files[i][0], files[i][1]);
+        ck_assert_int_eq(f.r->compaction.gaps_unsafe_below, i == 0 ? 7 : END);
+        end(&f);
+    }
+}
+END_TEST
+
+/* No replica can lag, so a round may remove tombstones. */
+static void begin_alone(struct replica_fixture *f)
+{
+    begin(f);
+    f->r->part.state.replicas_count = f->r->part.state.isr_count = 1;
+}
+
+static void pass_gate(void *arg)
+{
+    pthread_mutex_lock(arg);
+    pthread_mutex_unlock(arg);
+}
+
+static void ignore(void *arg)
+{
+    (void)arg;
+}
+
+START_TEST(a_round_that_may_remove_tombstones_waits_for_the_checkpoint)
+{
+    struct replica_fixture f;
+    pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
+    begin_alone(&f);
+    uint64_t size = store_log_size(f.r->log);
+    struct net_work_queue *usual = f.r->dir->queue;
+    FIXTURE_UNTIL(&f, f.r->dir->checkpoint_job == NULL);
+    f.r->dir->queue = net_work_queue_new(f.broker.loop, "held", 1);
+    pthread_mutex_lock(&gate);
+    net_work_on(f.r->dir->queue, pass_gate, ignore, &gate);
+    broker_cleaner_start(&f.broker);
+    FIXTURE_UNTIL(&f, f.r->compaction.running);
+    for (int i = 0; i < 200; i++) {
+        turn(&f);
+    }
+    ck_assert_uint_eq(store_log_size(f.r->log), size);
+    pthread_mutex_unlock(&gate);
+    FIXTURE_UNTIL(&f, checkpoint_says(&f, "/data", "0\n2\nt 0 3000\nt 900000000 3000\n"));
+    assert_compact(&f);
+    struct net_work_queue *held = f.r->dir->queue;
+    f.r->dir->queue = usual;
+    FIXTURE_UNTIL(&f, f.r->dir->checkpoint_job == NULL);
+    net_work_queue_free(held);
+    end(&f);
+}
+END_TEST
+
+/* Retention, which could make room, waits for the round. */
+START_TEST(a_round_does_not_wait_for_a_checkpoint_on_a_full_disk)
+{
+    struct replica_fixture f;
+    begin_alone(&f);
+    sim_disk_set_rule(f.disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, UINT32_MAX);
+    broker_cleaner_start(&f.broker);
+    FIXTURE_UNTIL(&f, f.r->compaction.running);
+    FIXTURE_UNTIL(&f, !f.r->compaction.running);
+    sim_disk_heal(f.disk);
+    FIXTURE_UNTIL(&f, f.r->compaction.done_to == END);
     end(&f);
 }
 END_TEST
@@ -449,5 +546,7 @@ UNIT_MAIN("cleaner", a_dirty_log_is_compacted, the_next_round_runs_on_the_same_t
           a_round_ends_with_its_policy, a_cut_ends_the_round, a_cut_lowers_what_was_compacted,
           a_cut_after_the_exchange_counts, a_partition_that_goes_ends_its_round,
           what_was_compacted_moves_with_the_log, a_move_ends_the_round,
-          the_broker_stops_in_the_middle, a_damaged_log_is_left_alone,
-          a_full_disk_ends_the_round_and_no_more)
+          a_restart_knows_where_tombstones_may_be_gone,
+          a_round_that_may_remove_tombstones_waits_for_the_checkpoint,
+          a_round_does_not_wait_for_a_checkpoint_on_a_full_disk, the_broker_stops_in_the_middle,
+          a_damaged_log_is_left_alone, a_full_disk_ends_the_round_and_no_more)
