@@ -2,6 +2,8 @@
 import argparse
 from dataclasses import dataclass
 
+from nemesis.blackout import BLACKOUT
+
 PROFILES = ("jepsen", "storm", "brief")
 BROKERS_MIN = 3
 
@@ -24,6 +26,14 @@ ALLOWED = {
 }
 
 
+def blackout_kinds(workloads: list[str], brokers: int) -> list[str]:
+    """`new-disk` needs a replica of each partition on each broker. Without eligible replicas it
+    also needs idle partitions, but a coordinator writes the aborts of expired transactions."""
+    return [kind for kind in BLACKOUT.draws
+            if (brokers == BROKERS_MIN or not kind.startswith("new-disk")) and
+            ("txn" not in workloads or kind != "new-disk-no-elr")]
+
+
 def conflict(arguments: argparse.Namespace, features: list[str]) -> str | None:
     """Why this command line cannot be run with these features."""
     for name in sorted(ALLOWED.keys() & set(arguments.nemesis)):
@@ -40,4 +50,8 @@ def conflict(arguments: argparse.Namespace, features: list[str]) -> str | None:
                 return f"--nemesis {name}: not with --{switch}"
         if arguments.brokers < BROKERS_MIN:
             return f"--nemesis {name} needs at least {BROKERS_MIN} brokers"
+    if "blackout" in arguments.nemesis:
+        known_kinds = blackout_kinds(arguments.workload, arguments.brokers)
+        for kind in sorted({*arguments.kinds} - {*known_kinds}):
+            return f"--nemesis blackout: not with --kinds {kind}, only {', '.join(known_kinds)}"
     return None

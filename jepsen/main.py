@@ -71,8 +71,10 @@ def parse() -> tuple[argparse.Namespace, Site]:
     add("--profile", choices=[*PROFILES, kinds.PROFILE], default="jepsen",
         help="how often they come (jepsen); lasting: each kind once, with checks of progress and "
         "of craft doctor")
-    add("--kinds", default=[], metavar="NAME,…", help="with --profile lasting: only these kinds",
-        type=names_of(dict.fromkeys(kind for _, kind in kinds.select(list(FAMILIES), []))))
+    add("--kinds", default=[], metavar="NAME,…",
+        help="with --profile lasting or --nemesis blackout: only these kinds",
+        type=names_of(dict.fromkeys([*(kind for _, kind in kinds.select(list(FAMILIES), [])),
+                                     *NAMED_ONLY["blackout"].draws])))
     add("--time-limit", type=at_least(1), default=60, metavar="S",
         help="of each test, with faults (60)")
     add("--final-time-limit", type=at_least(1), default=200, metavar="S",
@@ -123,8 +125,8 @@ def parse() -> tuple[argparse.Namespace, Site]:
     check_programs()
     if arguments.profile == kinds.PROFILE:
         plan_lasting(parser, arguments)
-    elif arguments.kinds:
-        parser.error("--kinds needs --profile lasting")
+    elif arguments.kinds and "blackout" not in arguments.nemesis:
+        parser.error("--kinds needs --profile lasting or --nemesis blackout")
     return arguments, sites.choose(parser, arguments)
 
 

@@ -41,7 +41,8 @@ DRAWN = ("--profile brief --time-limit 40 --final-time-limit 60 --rate 500 "
 # A test with --draw has a --seed of its own, for all tries: one that draws the features it needs.
 APPEND = "--workload append --nemesis kill,partition,pause"
 QUEUE = "--workload queue --nemesis= --rate 100 --time-limit 20"
-BLACKOUT = "--nemesis blackout --rate 40 --time-limit 70 --set craft.unclean.recovery.wait.ms=5000"
+BLACKOUT = ("--nemesis blackout --kinds late-broker --rate 40 --time-limit 70 "
+            "--set craft.unclean.recovery.wait.ms=5000")
 MISTAKES = {
     "partition_plants/07-acknowledges-before-the-isr": APPEND,
     "partition_plants/16-cuts-too-little": "quick-elections",

@@ -56,7 +56,7 @@ class Options:
     features: list[str] = field(default_factory=list)
     if_possible: bool = False  # a family that this machine cannot have is left out
     file_systems: list[str] = field(default_factory=list)  # none: ext4, if that is possible
-    kinds: list[str] = field(default_factory=list)  # of the profile `lasting`; none: all
+    kinds: list[str] = field(default_factory=list)  # of `lasting` or `blackout`; none: all
     command: str = ""  # that repeats it
 
 
