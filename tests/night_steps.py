@@ -86,11 +86,16 @@ STEPS = [
     partition_test("admin", "--nemesis admin --workload append,txn --draw --bin build/asan/bin"),
     partition_test("admin-kills", "--nemesis admin,kill,term --workload append,txn,compact,queue "
                    "--draw --bin build/asan/bin"),
-    partition_test("blackout", "--nemesis blackout --workload append,txn --with java", JAVA),
+    partition_test("blackout", "--nemesis blackout --workload append,txn --with java "
+                   "--kinds late-broker,late-broker-no-elr", JAVA),
+    partition_test("blackout-idle", "--nemesis blackout --workload append,txn "
+                   "--kinds idle,idle-no-elr"),
+    partition_test("blackout-disk", "--nemesis blackout --workload append "
+                   "--kinds new-disk,new-disk-no-elr"),
 
     Step("older-releases", ["sh", "-c", "tests/e2e/released/builds.py && tests/run.py "
                             "e2e/test_released_nodes e2e/test_journal e2e/test_migrate_checks "
-                            "e2e/test_old_image"],
+                            "e2e/test_old_image e2e/test_migrate_rolling e2e/test_mirror"],
          env={"CRAFT_ALL_RELEASES": "1"}),
     target("test-all"),
     target("check-analyzer"),

@@ -428,7 +428,7 @@ def an_idle_group_below_both_log_starts_refuses_no_change_of_direction() -> None
         assert NEW.committed("dormant") == OLD.committed("dormant") == {0: 6}
 
 
-@case_with("efee0bc8")
+@case_with("efee0bc8", "49ba8717")
 def a_drill_says_what_is_not_checked_on_a_primary_of(commit: str) -> None:
     old = Site("released")
     old.command = [f"{bin_of(commit)}/craft-broker", "--config", old.properties]
@@ -442,7 +442,7 @@ def a_drill_says_what_is_not_checked_on_a_primary_of(commit: str) -> None:
         mirror.run("reverse", "--source", old.bootstrap)
         assert mirror.is_equal(topic)
         assert ["cannot compare" in Path(site.dir, "transcript.txt").read_text()
-                for site in (old, NEW)] == [True, False]
+                for site in (old, NEW)] == [commit == "efee0bc8", False]
 
 
 @case

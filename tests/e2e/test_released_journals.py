@@ -1,7 +1,9 @@
 """Like test_released.py, for the releases that also stored journals, buckets, moves and mirrors."""
+from pathlib import Path
+
 import tiers
 from lib import Cluster, case, enter_own_network, main, wait_for
-from released import contents, expected, sites, unpack
+from released import contents, expected, losses, sites, unpack
 from released.clusters import compare, opened
 
 
@@ -41,15 +43,19 @@ def a_cluster_of_efee0bc8_that_was_killed_during_a_move_between_log_directories(
 
 
 @case
-def a_mirror_of_efee0bc8_goes_on_and_its_held_records_come_back() -> None:
+def a_cluster_of_49ba8717_that_was_killed_during_a_move_between_log_directories() -> None:
+    its_move_between_log_directories_ends(opened("49ba8717", "killed"))
+
+
+def its_mirror_goes_on_and_its_held_records_come_back(commit: str) -> None:
     clusters = sites.clusters()
     for name, cluster in clusters.items():
-        unpack("efee0bc8-sites", f"stored-{name}", cluster.dir)
+        unpack(f"{commit}-sites", f"stored-{name}", cluster.dir)
     primary, standby = clusters.values()
     standby.start()
     assert sites.read(standby, "orders") == sites.MIRRORED
     assert sites.read(standby, "own") == sites.OLD + sites.SINCE
-    wait_for(lambda: sites.conflicts(standby) == expected("efee0bc8-sites")["conflicts"], 60,
+    wait_for(lambda: sites.conflicts(standby) == expected(f"{commit}-sites")["conflicts"], 60,
              "broker 1 to hold again")
     contents.craft(standby, "partition", "recover", "--all")
     standby.wait_until_whole()
@@ -60,6 +66,30 @@ def a_mirror_of_efee0bc8_goes_on_and_its_held_records_come_back() -> None:
     contents.craft(standby, "mirror", "promote", "dr")
     sites.produce(standby, "orders", [b"here"])
     assert sites.read(standby, "orders") == sites.MIRRORED * 2 + [b"here"]
+
+
+@case
+def a_mirror_of_efee0bc8_goes_on_and_its_held_records_come_back() -> None:
+    its_mirror_goes_on_and_its_held_records_come_back("efee0bc8")
+
+
+@case
+def a_mirror_of_49ba8717_goes_on_and_its_held_records_come_back() -> None:
+    its_mirror_goes_on_and_its_held_records_come_back("49ba8717")
+
+
+@case
+def losses_that_49ba8717_has_accepted_hold_no_late_replica() -> None:
+    cluster = losses.new_cluster()
+    unpack("49ba8717-losses", "stopped", cluster.dir)
+    cluster.start()
+    cluster.wait_until_whole()
+    for topic in losses.FLUSH_MESSAGES:
+        assert sites.read(cluster, topic) == sites.OLD + sites.SINCE
+        for node in "broker-1", "broker-2":
+            files = Path(cluster.dir, node, f"{topic}-0").iterdir()
+            kept = b"".join(file.read_bytes() for file in files if ".log." in file.name)
+            assert kept.count(b"held") == len(sites.HELD), (node, topic)
 
 
 enter_own_network()

@@ -6,6 +6,7 @@
     COMMIT.json         what their clients saw (contents.py) before the stop and before the kill
     COMMIT-bucket.*     the same for the object store of a cluster with tiered topics (bucket.py)
     COMMIT-sites.*      the same for a mirror, and a replica that holds records (sites.py)
+    COMMIT-losses.*     the same for losses that a crash or an operator has accepted (losses.py)
     make.py             makes the files anew with the programs of a commit
     builds.py           builds those
     cases.py            test cases that run them

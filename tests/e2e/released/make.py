@@ -4,6 +4,7 @@
     tests/e2e/released/make.py [COMMIT]       (the last release)
     tests/e2e/released/make.py COMMIT bucket
     tests/e2e/released/make.py COMMIT sites
+    tests/e2e/released/make.py COMMIT losses
 """
 import glob
 import json
@@ -80,6 +81,16 @@ def make_sites(commit: str) -> None:
     store(f"{commit}-sites", [f"stored-{name}" for name in clusters], seen)
 
 
+def make_losses(commit: str) -> None:
+    from released import losses
+    cluster = losses.new_cluster()
+    cluster.start()
+    seen = losses.fill(cluster)
+    cluster.stop()
+    keep(cluster, "stopped")
+    store(f"{commit}-losses", ["stopped"], seen)
+
+
 def main() -> None:
     commit = sys.argv[1] if len(sys.argv) > 1 else RELEASES[-1]
     if not build(commit):
@@ -91,7 +102,7 @@ def main() -> None:
     from released import PORT_BASE, contents
     enter_own_network()
     if sys.argv[2:]:
-        {"bucket": make_bucket, "sites": make_sites}[sys.argv[2]](commit)
+        {"bucket": make_bucket, "sites": make_sites, "losses": make_losses}[sys.argv[2]](commit)
         return
     cluster = Cluster("cluster", overrides=[*contents.settings(commit), *OVERRIDES],
                       port_base=PORT_BASE, log_dirs=contents.log_dirs(commit))
