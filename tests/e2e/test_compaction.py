@@ -140,7 +140,7 @@ def a_follower_that_was_away_gets_tombstones_and_markers(cluster: Cluster) -> No
     for node in others:  # each must remember that it has kept the tombstones
         cluster.stop(node)
         cluster.start(node)
-        wait_for(lambda: len(cluster.metadata(topic).partitions[0].isrs) == 2, 60, f"{node} is back")
+        wait_for(lambda: len(cluster.metadata(topic).partitions[0].isrs) == 2, 60, "its return")
     cluster.start(away)
     cluster.wait_until_whole()
     must(cluster, "partition", "elect", topic)
