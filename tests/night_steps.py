@@ -98,6 +98,8 @@ STEPS = [
                             "e2e/test_old_image e2e/test_migrate_rolling e2e/test_mirror"],
          env={"CRAFT_ALL_RELEASES": "1"}),
     target("test-all"),
+    Step("restart-orders", ["tests/run.py", "e2e/test_restart_orders"],
+         env={"CRAFT_ALL_ORDERS": "1"}),
     target("check-analyzer"),
     target("test-races"),
     target("test-prometheus"),
