@@ -132,6 +132,14 @@ static bool may_pass(enum err e)
     }
 }
 
+/* Apache Kafka on ZooKeeper says this for each topic or partition of some requests. */
+static bool says_not_controller(const struct client_call *call, const void *answer)
+{
+    struct slice message = SLICE_NULL;
+    return call->node == ASK_ACTIVE &&
+           wire_error(wire_response(call->api), answer, true, &message) == ERR_NOT_CONTROLLER;
+}
+
 enum err ask_try(struct cli *cli, const char *about, const struct client_call *call,
                  const void **answer)
 {
@@ -150,7 +158,8 @@ enum err ask_try(struct cli *cli, const char *about, const struct client_call *c
         }
         if (e == ERR_NONE) {
             cli->node = to.node;
-            e = wire_error(wire_response(call->api), *answer, about != NULL, &cli->message);
+            e = wire_error(wire_response(call->api), *answer,
+                           about != NULL || says_not_controller(call, *answer), &cli->message);
         }
         if (e != ERR_NONE && client_why(cli)[0] == '\0') {
             client_turn(cli); /* another server may know more */
