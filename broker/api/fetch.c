@@ -9,6 +9,7 @@
  * (broker/replica/log/read.h). The request waits for all its lookups, beyond max.wait if need be,
  * and then makes the pass again. It does not wait so for the object store (fetch_remote.c). */
 #include "base/mem.h"
+#include "broker/api/fetch_inherited.h"
 #include "broker/api/api.h"
 #include "broker/api/fetch_private.h"
 #include "broker/clients/client.h"
@@ -124,6 +125,29 @@ static enum err check_without_epoch(struct fetch *fetch, struct fetch_result *re
     return ERR_NONE;
 }
 
+/* Compares a follower whose last epoch is above the listed one; see fetch_inherited.h. */
+static enum err has_unlisted_epoch(struct fetch *fetch, const struct fetch_result *result,
+                                   bool *has)
+{
+    const struct fetch_entry *entry = result->entry;
+    struct store_log *log = result->replica->log;
+    struct replica_read last = {.query = {.offset = entry->fetch_offset - 1,
+                                          .end_offset = store_log_end_offset(log),
+                                          .min_one = true}};
+    *has = false;
+    if (!fetch_is_follower(fetch) || last.query.offset >= last.query.end_offset ||
+        last.query.offset < store_log_start_offset(log) ||
+        store_log_epoch_at(log, last.query.offset) >= entry->last_fetched_epoch) {
+        return ERR_NONE;
+    }
+    struct store_read batch = {0};
+    enum err e = read_or_look_up(fetch, result, &fetch->epoch_lookups, &last, &batch);
+    *has = e == ERR_NONE && fetch_inherited_agrees(result->replica, &batch, last.query.offset,
+                                                   entry->last_fetched_epoch);
+    store_read_done(&batch);
+    return e == ERR_WOULD_BLOCK ? e : ERR_NONE;
+}
+
 /* Where the fetcher's log and ours part, if they do (KIP-595's form of KIP-101). */
 static enum err check_divergence(struct fetch *fetch, struct fetch_result *result)
 {
@@ -135,6 +159,12 @@ static enum err check_divergence(struct fetch *fetch, struct fetch_result *resul
     }
     struct store_epoch_end end =
         store_log_epoch_end(result->replica->log, entry->last_fetched_epoch);
+    bool is_inherited = false;
+    TRY(end.epoch == entry->last_fetched_epoch ? ERR_NONE
+                                               : has_unlisted_epoch(fetch, result, &is_inherited));
+    if (is_inherited) {
+        return ERR_NONE;
+    }
     if (end.epoch < 0 || end.end_offset < 0) {
         return ERR_OFFSET_OUT_OF_RANGE;
     }

@@ -68,15 +68,28 @@ bool fetch_response_has_good_crcs(const void *decoded)
     return true;
 }
 
+/* Leader epochs rise in a log, up to the present one, unless Apache Kafka has reset them: then a
+ * run of higher ones ends with a fall. Old message formats, and the batches that compaction makes
+ * of them, have no epoch. */
+static bool continues_epochs(const struct replica *r, int32_t before, int32_t epoch)
+{
+    int32_t present = r->part.state.leader_epoch;
+    return epoch < 0 || epoch == before ||
+           (epoch <= present && (epoch > before || before > present));
+}
+
 /* Walks the whole batches in `records` (the last one may be cut off by the byte limit) and checks
  * what a broken leader or wire could have done outside of their CRCs. `*len` is where the whole
  * ones end.
  *
- * Leader epochs never fall in a log. They can in a response: a leader that becomes a follower
- * truncates and rewrites the file that it is still sending. Old message formats, and the batches
- * that compaction makes of them, have no epoch. */
-static enum err check_batches(const struct replica *r, struct slice records, size_t *len)
+ * Any other epoch is refused above the high watermark, where a leader that becomes a follower may
+ * truncate and rewrite the file that it is still sending. Below it, such an epoch is inherited,
+ * unless the next batch shows it to be an outlier, as for store_verify. */
+static enum err check_batches(const struct replica *r, const RESPONSE_PARTITION *answer,
+                              size_t *len)
 {
+    struct slice records = answer->records;
+    int32_t left_epoch = -1; /* from which the last batch has jumped */
     int64_t next = r->part.log_end_offset;
     int32_t epoch = fetch_last_epoch(r);
     struct wire_batches it = wire_batches_of(records);
@@ -88,19 +101,21 @@ static enum err check_batches(const struct replica *r, struct slice records, siz
             *len = records.len - it.rest.len;
             return ERR_NONE;
         }
-        bool falls = batch.leader_epoch >= 0 && batch.leader_epoch < epoch;
-        if (batch.base_offset < next || falls || batch.leader_epoch > r->part.state.leader_epoch) {
+        bool jumps = !continues_epochs(r, epoch, batch.leader_epoch);
+        if (batch.base_offset < next || (left_epoch >= 0 && batch.leader_epoch == left_epoch) ||
+            (jumps && batch.base_offset >= answer->high_watermark)) {
             return ERR_CORRUPT_MESSAGE;
         }
-        /* Only the next batch shows whether a gap is a damaged base offset. The last one is
+        /* Only the next batch shows whether a gap or a jump is damage. The last one is
          * fetched again as the first, which the leader checks. */
         size_t position = (size_t)(batch.bytes.data - records.data);
         bool is_last = it.rest.len < WIRE_BATCH_PREFIX || wire_batch_size(it.rest) > it.rest.len;
-        if (batch.base_offset > next && is_last && position > 0 && batch.leader_epoch >= 0 &&
-            !r->config.compact) {
+        bool has_gap = batch.base_offset > next && batch.leader_epoch >= 0 && !r->config.compact;
+        if ((has_gap || jumps) && is_last && position > 0) {
             *len = position;
             return ERR_NONE;
         }
+        left_epoch = jumps ? epoch : -1;
         epoch = batch.leader_epoch >= 0 ? batch.leader_epoch : epoch;
         next = wire_batch_last_offset(&batch) + 1;
     }
@@ -299,7 +314,7 @@ static enum err admit(struct fetch_partition *p, const RESPONSE_PARTITION *answe
     }
     replica_sync_cut_before(p->replica, first.leader_epoch);
     TRY(p->halted ? ERR_NONE : begin_with_batch(p->replica, answer, &first));
-    return p->halted ? ERR_NONE : check_batches(p->replica, answer->records, &batches->len);
+    return p->halted ? ERR_NONE : check_batches(p->replica, answer, &batches->len);
 }
 
 static void take_records(struct fetch_partition *p, const RESPONSE_PARTITION *answer,

@@ -285,6 +285,11 @@ static void add_epochs(struct tiered_build *build)
     const struct store_log *log = build->replica->log;
     int64_t end = build->built.segment.end_offset;
     struct remote_epoch last = {-1, -1};
+    /* Apache Kafka has reset the epochs, and the next write takes the higher ones off the list. */
+    if (store_log_latest_epoch(log) > build->replica->part.state.leader_epoch) {
+        build->built.end_epoch = -1;
+        return;
+    }
     if (build->epochs.len > 0) {
         memcpy(&last, build->epochs.data + build->epochs.len - sizeof last, sizeof last);
     }

@@ -252,7 +252,8 @@ static enum err copy_batch(struct remote_compaction *c, const struct wire_batch 
     struct clean_kept kept;
     buf_reset(&c->filtered);
     TRY(clean_filter_batch(&c->filter, batch, &c->batch_memory, &c->filtered, &kept));
-    c->filter.leader_epoch = (int32_t)max_i64(c->filter.leader_epoch, batch->leader_epoch);
+    c->filter.leader_epoch =
+        batch->leader_epoch >= 0 ? batch->leader_epoch : c->filter.leader_epoch;
     output->changed = output->changed || kept.bytes.data != stored.data;
     buf_put_slice(&output->object, kept.bytes);
     if (kept.aborted != NULL) {

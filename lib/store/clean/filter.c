@@ -191,7 +191,7 @@ static struct wire_builder_options options_of(const struct wire_batch *batch, in
  * first one it would, as a leader, let a follower keep records that were never committed. */
 static bool begins_epoch(const struct clean_filter *filter, const struct wire_batch *batch)
 {
-    return batch->leader_epoch > filter->leader_epoch;
+    return batch->leader_epoch >= 0 && batch->leader_epoch != filter->leader_epoch;
 }
 
 /* Of no producer and no transaction, so that it brings neither back. */

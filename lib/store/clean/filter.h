@@ -43,7 +43,7 @@ struct clean_filter {
     size_t producers_count;
     struct clean_evicted evicted;
     int64_t high_watermark;
-    int32_t leader_epoch; /* the highest of the batches before; at first 0 */
+    int32_t leader_epoch; /* of the last batch that had one; at first 0 */
     int64_t now_ms;       /* −1: unknown, so no horizon is set or reached */
     int64_t delete_retention_ms;
     bool replicas_lag; /* another replica may not have them yet: no tombstone or marker goes */

@@ -238,7 +238,7 @@ static enum err copy_batch(struct store_cleaning *c, const struct wire_batch *ba
     struct clean_kept kept;
     buf_reset(&c->made);
     TRY(clean_filter_batch(&c->filter, batch, &c->arena, &c->made, &kept));
-    if (batch->leader_epoch > c->filter.leader_epoch) {
+    if (batch->leader_epoch >= 0) {
         c->filter.leader_epoch = batch->leader_epoch;
     }
     if (!slice_is_null(kept.bytes)) {

@@ -103,7 +103,10 @@ struct store_epoch_end store_log_epoch_end(const struct store_log *log, int32_t 
     }
     int64_t end = log->end;
     while (i > 0 && epochs_get(x, i - 1).epoch > epoch) {
-        end = epochs_get(x, --i).start;
+        struct epoch_entry later = epochs_get(x, --i);
+        /* An epoch above the one that is led is from before a reset, and ends none since then. */
+        bool is_inherited = x->leads && later.epoch > x->led.epoch && epoch <= x->led.epoch;
+        end = is_inherited ? end : later.start;
     }
     return (struct store_epoch_end){i == 0 ? epoch : epochs_get(x, i - 1).epoch, end};
 }

@@ -92,7 +92,11 @@ struct first_epochs {
 static bool note_first_epoch(void *arg, const struct store_batch *batch)
 {
     struct first_epochs *first = arg;
-    if (batch->base_offset >= first->known.start || batch->leader_epoch > first->known.epoch) {
+    if (batch->base_offset >= first->known.start) {
+        return false;
+    }
+    if (batch->leader_epoch > first->known.epoch) {
+        first->found.count = 0; /* Apache Kafka has reset the epochs, and the list begins there */
         return false;
     }
     if (batch->leader_epoch >= 0) {

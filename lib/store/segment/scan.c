@@ -165,9 +165,11 @@ static const char *out_of_order(const struct store_log *log, const struct segmen
     if (batch->last_offset >= scan->limit) {
         return "segments overlap";
     }
-    /* Kafka restarts its list of epochs where those of a partition were reset. */
-    bool was_reset = !log->contiguous && scan->known->count > 0 &&
-                     batch->base_offset <= scan->known->at[0].start;
+    /* Kafka restarts its list of epochs where those of a partition were reset. If nothing
+     * was written since, the epoch falls with the first batch behind the recovery point. */
+    bool was_reset = !log->contiguous &&
+                     (batch->base_offset == scan->verified_to ||
+                      (scan->known->count > 0 && batch->base_offset <= scan->known->at[0].start));
     if (batch->leader_epoch >= 0 && batch->leader_epoch < scan->epoch && !was_reset &&
         batch->last_offset >= scan->verified_to) {
         return "leader epoch goes back";
