@@ -65,7 +65,9 @@ static void add(struct builder *b, enum settings_source source, const struct set
 static void add_dynamic(struct builder *b, enum settings_source source, int8_t type,
                         struct slice resource, const struct setting *row)
 {
-    if (b->view->image == NULL || is_done(b)) {
+    if (b->view->image == NULL || is_done(b) ||
+        (type == METADATA_CONFIG_BROKER &&
+         !settings_applies_if_stored(row, source == SETTINGS_SOURCE_CLUSTER))) {
         return;
     }
     struct slice value = metadata_config_get(b->view->image, type, resource, slice_str(row->name));

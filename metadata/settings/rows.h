@@ -63,6 +63,13 @@ bool settings_value_allowed(const struct setting *row, struct slice value);
 /* Whether a value that is in a file or in the metadata already counts. */
 bool settings_value_counts(const struct setting *row, struct slice value);
 
+/* Whether a value in the metadata takes effect for that server setting, if it is stored for one
+ * broker or `for_all`. Apache Kafka ignores the same ones. */
+static inline bool settings_applies_if_stored(const struct setting *row, bool for_all)
+{
+    return row->mode != SETTINGS_READ_ONLY && !(for_all && row->mode == SETTINGS_PER_BROKER);
+}
+
 /* Whether `value` is within `range`, of an item of a valid "@ranges" for that row. */
 bool settings_value_within(const struct setting *row, struct slice range, struct slice value);
 

@@ -252,8 +252,8 @@ static void overlay(struct settings *s, const struct metadata_config_resource *d
         struct slice value = settings_trim(dynamic->entries[i].value);
         const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, name);
         bool of_all = dynamic->key.name.len == 0;
-        if (row == NULL || row->mode == SETTINGS_READ_ONLY ||
-            (row->mode == SETTINGS_PER_BROKER && (of_all || settings_is_ignored(ignored, name))) ||
+        if (row == NULL || !settings_applies_if_stored(row, of_all) ||
+            (row->mode == SETTINGS_PER_BROKER && settings_is_ignored(ignored, name)) ||
             !settings_value_counts(row, value)) {
             continue;
         }
