@@ -17,6 +17,7 @@ struct migrate_broker {
     struct settings *settings;   /* with the placeholders replaced that can be on this machine */
     int32_t id; /* of its settings, or else of its directories; −1: neither says it */
     const char *protocol_version; /* that it runs with, also by default; NULL: not queried */
+    const char *message_format;   /* the same */
     char **log_dirs;              /* NULL at the end */
     struct arena arena;
 };

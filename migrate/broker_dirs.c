@@ -3,11 +3,13 @@
 
 #include <stdio.h>
 
-#include "base/map.h"
+#include "metadata/metadata.h"
+#include "migrate/census.h"
 #include "migrate/tree/topic_ids.h"
 #include "store/store.h"
 
 #define METADATA_LOG "__cluster_metadata"
+#define DEAD_DISK "If the disk is dead, remove it from log.dirs and restart Apache Kafka"
 
 struct checking {
     const struct store_fs *fs;
@@ -16,7 +18,9 @@ struct checking {
     struct migrate_findings *findings;
     enum migrate_when when;
     struct arena arena;
-    struct map found; /* names of partitions that are there */
+    struct migrate_census census;
+    struct map ids; /* of the log directories, to their paths */
+    bool has_cluster_id;
     size_t good;
 };
 
@@ -31,7 +35,8 @@ static void check_owner(struct checking *c, const char *dir)
     if (e == ERR_NOT_FOUND) {
         migrate_find(c->findings, MIGRATE_STOP, slice_str(dir),
                      "there is no " STORE_META_FILE ": the volume is not mounted, or it is a new "
-                     "one and the data lie elsewhere. If this broker is on another machine, name "
+                     "one and the data lie elsewhere. " DEAD_DISK
+                     ". If this broker is on another machine, name "
                      "its file with --zookeeper-config in place of --broker");
         return;
     }
@@ -48,6 +53,16 @@ static void check_owner(struct checking *c, const char *dir)
         migrate_find(c->findings, MIGRATE_STOP, slice_str(dir),
                      "it is of broker %" PRId32 ", but %s says %" PRId32, meta.node_id,
                      c->broker->file, c->broker->id);
+    }
+    c->has_cluster_id |= meta.cluster_id[0] != '\0';
+    const char *twin =
+        uuid_is_zero(meta.directory_id)
+            ? NULL
+            : map_put(&c->ids, arena_dup(&c->arena, MAP_KEY(meta.directory_id)), (void *)dir);
+    if (twin != NULL) {
+        migrate_find(c->findings, MIGRATE_STOP, slice_str(dir),
+                     "it has the directory.id of %s: remove that line from its " STORE_META_FILE,
+                     twin);
     }
     store_meta_fini(&meta);
     const char *mark = arena_printf(&c->arena, "%s/" STORE_CLEAN_FILE, dir);
@@ -92,6 +107,7 @@ static void check_partition(void *arg, const char *path, const struct store_dir_
         check_metadata_log(c, path);
         return;
     }
+    bool is_first = migrate_census_add(&c->census, name);
     const struct metadata_topic *topic = metadata_topic_by_name(c->image, slice_str(name->topic));
     const struct metadata_partition *p =
         topic == NULL ? NULL : metadata_partition(topic, name->partition);
@@ -104,9 +120,12 @@ static void check_partition(void *arg, const char *path, const struct store_dir_
     }
     enum err e = store_partition_meta_read(c->fs, path, &id, NULL);
     if (e == ERR_NONE && !uuid_eq(id, topic->id)) {
-        migrate_find(c->findings, MIGRATE_STOP, slice_str(path),
-                     "it is of topic id %s, but the topic of that name has %s", uuid_text(id).text,
-                     uuid_text(topic->id).text);
+        migrate_find(
+            c->findings, MIGRATE_STOP, slice_str(path),
+            "it is of topic id %s, which its topic does not have. If a tool has dropped or changed "
+            "the id, write \"topic_id\":\"%s\" into the znode /brokers/topics/%s. If the topic was "
+            "created again, move this directory away while the broker is stopped",
+            uuid_text(id).text, uuid_text(id).text, name->topic);
         return;
     }
     if (e != ERR_NONE && e != ERR_NOT_FOUND) {
@@ -115,9 +134,7 @@ static void check_partition(void *arg, const char *path, const struct store_dir_
                      uuid_text(topic->id).text);
         return;
     }
-    struct store_dir_text text = store_dir_format(slice_str(name->topic), name->partition);
-    struct slice key = arena_dup(&c->arena, slice_str(text.text));
-    if (map_put(&c->found, key, (void *)topic) != NULL) {
+    if (!is_first) {
         migrate_find(c->findings, MIGRATE_STOP, slice_str(path),
                      "another log directory has this partition, too");
         return;
@@ -134,16 +151,18 @@ static void check_missing(struct checking *c)
     const struct metadata_partition *p;
     while ((p = metadata_partition_set_next(&it)) != NULL) {
         struct store_dir_text text = store_dir_format(it.topic->name, it.index);
-        if (map_get(&c->found, slice_str(text.text)) != NULL) {
+        enum migrate_presence presence = migrate_census_judge(&c->census, it.topic, it.index);
+        if (presence == MIGRATE_LOG_FOUND) {
             continue;
         }
         if (c->when == MIGRATE_RUNNING && p->leader_epoch == 0) {
             continue; /* it is being created: ZooKeeper has it before the broker does */
         }
-        bool counts = metadata_ids_contain(metadata_isr(p), c->broker->id);
+        bool counts = presence == MIGRATE_LOG_MISSING;
         migrate_find(c->findings, counts ? MIGRATE_STOP : MIGRATE_NOTE, slice_str(text.text),
                      counts ? "broker %" PRId32 " is in sync, but has no directory of it: the "
-                              "volume may be another one"
+                              "volume may be another one. Mount it; if the records are lost, "
+                              "restart Apache Kafka"
                             : "broker %" PRId32 " has no directory of it, and will copy it",
                      c->broker->id);
     }
@@ -153,16 +172,35 @@ size_t migrate_broker_check(const struct store_fs *fs, const struct migrate_brok
                             const struct metadata_image *image, enum migrate_when when,
                             struct migrate_findings *findings)
 {
-    struct checking c = {
-        .fs = fs, .broker = broker, .image = image, .findings = findings, .when = when};
+    struct checking c = {.fs = fs,
+                         .broker = broker,
+                         .image = image,
+                         .findings = findings,
+                         .when = when,
+                         .census = {.image = image, .broker_id = broker->id}};
     for (char **dir = broker->log_dirs; *dir != NULL; dir++) {
         check_owner(&c, *dir);
         if (store_dir_scan(fs, *dir, check_partition, &c) != ERR_NONE) {
-            migrate_find(findings, MIGRATE_STOP, slice_str(*dir), "it cannot be read");
+            migrate_find(findings, MIGRATE_STOP, slice_str(*dir), "it cannot be read. " DEAD_DISK);
         }
     }
+    const char *apart = settings_str(broker->settings, "metadata.log.dir");
+    const char *old_log = apart == NULL || metadata_names_contain(broker->log_dirs, apart)
+                              ? NULL
+                              : arena_printf(&c.arena, "%s/" METADATA_LOG "-0", apart);
+    if (old_log != NULL && store_fs_exists(fs, old_log)) {
+        check_metadata_log(&c, old_log);
+    }
     check_missing(&c);
-    map_fini(&c.found);
+    if (!c.has_cluster_id && migrate_census_is_unrelated(&c.census)) {
+        migrate_find(findings, MIGRATE_STOP, slice_str(broker->log_dirs[0]),
+                     "the cluster knows none of this broker's logs, and " STORE_META_FILE
+                     " does not name the cluster. If it is the right one, add the line "
+                     "cluster.id=%.*s there",
+                     SLICE_ARG(metadata_image_cluster_id(image)));
+    }
+    migrate_census_fini(&c.census);
+    map_fini(&c.ids);
     arena_fini(&c.arena);
     return c.good;
 }

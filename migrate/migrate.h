@@ -6,12 +6,13 @@
  * The brokers are stopped. What ZooKeeper holds is read as a value (tree/tree.h, zookeeper.h) and
  * becomes the metadata that a quorum of craft begins with (tree/image.h, copy.h); what cannot come
  * along, or stands in the way, is said (tree/findings.h, tree/check.h, tree/support.h). The
- * brokers' directories stay as they are; broker.h compares them, and their settings files, of which
- * convert.h makes those of craft's nodes and start_check.h checks them. How far a migration is
- * stands in a znode that also keeps Apache Kafka out (guard.h); a small file on each machine
- * remembers the options (state.h). The way back takes the log that would win an election
- * (retire.h), once no node listens any more (dial.h). With `craft migrate run` the machines do all
- * of this together (protocol/member.h), and agree on each step by cutover.h.
+ * brokers' directories stay as they are; broker.h compares them (by census.h, as a starting broker
+ * does), and their settings files, of which convert.h makes those of craft's nodes and
+ * start_check.h checks them. How far a migration is stands in a znode that also keeps Apache Kafka
+ * out (guard.h); a small file on each machine remembers the options (state.h). The way back takes
+ * the log that would win an election (retire.h), once no node listens any more (dial.h). With
+ * `craft migrate run` the machines do all of this together (protocol/member.h), and agree on each
+ * step by cutover.h.
  *
  * A rolling migration replaces one broker at a time instead; rolling/bridge.h describes it. Its
  * servers reach ZooKeeper through session.h and credentials.h, and its controllers begin by
@@ -38,6 +39,7 @@
 #include "migrate/running.h"
 #include "migrate/start_check.h"
 #include "migrate/state.h"
+#include "migrate/tree/absent.h"
 #include "migrate/tree/back.h"
 #include "migrate/tree/check.h"
 #include "migrate/tree/drift.h"

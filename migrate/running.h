@@ -21,6 +21,19 @@ void migrate_adopt_running(struct migrate_broker *broker,
                            const struct settings_lines *of_craft, const char *ignored,
                            struct migrate_findings *findings);
 
+/* Adds a MIGRATE_STOP for each dynamic setting of `image` that craft would apply, and that the
+ * running broker does not. `ignored` names exceptions. */
+void migrate_check_stored(const struct migrate_broker *broker,
+                          const struct wire_describe_configs_response_results *described,
+                          const struct metadata_image *image, const char *ignored,
+                          struct migrate_findings *findings);
+
+/* Sets advertised.listeners to the endpoints of the registration if craft would advertise others,
+ * such as the short name of a machine for which Java has found the qualified one. */
+void migrate_adopt_endpoints(struct migrate_broker *broker,
+                             const struct migrate_znode *registration,
+                             const struct metadata_image *image, struct migrate_findings *findings);
+
 /* craft needs its key stores and credentials before it has metadata. So if a password is only among
  * the broker's dynamic settings, `broker` gets all of those for TLS and SASL. */
 void migrate_adopt_passwords(struct migrate_broker *broker, const struct metadata_image *image,

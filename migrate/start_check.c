@@ -9,6 +9,7 @@
 #include "metadata/settings/addresses.h"
 #include "metadata/metadata.h"
 #include "metadata/settings/rows.h"
+#include "migrate/census.h"
 #include "migrate/tree/support.h"
 #include "net/client/client.h"
 #include "net/net.h"
@@ -17,6 +18,7 @@
 #include "security/sasl/kerberos_rules.h"
 #include "security/security.h"
 #include "security/tls/tls.h"
+#include "store/store.h"
 
 struct checking {
     const struct migrate_start_check *check;
@@ -24,6 +26,7 @@ struct checking {
     struct arena arena;
     struct settings *settings;
     struct acl_authorizer *authorizer; /* NULL: there is none */
+    bool is_dynamic;                   /* the settings include those in the metadata */
     struct buf why;
     struct slice last; /* the last reason that was reported */
 };
@@ -33,8 +36,9 @@ static bool passes(struct checking *c, enum err e)
 {
     if (e != ERR_NONE && !slice_eq(c->last, buf_slice(&c->why))) {
         c->last = arena_dup(&c->arena, buf_slice(&c->why));
-        migrate_find(c->findings, MIGRATE_STOP, slice_str(c->check->about),
-                     "craft would not start: %.*s", SLICE_ARG(c->last));
+        migrate_find(
+            c->findings, MIGRATE_STOP, slice_str(c->check->about), "craft would not start%s: %.*s",
+            c->is_dynamic ? " with the settings in /config/brokers" : "", SLICE_ARG(c->last));
     }
     buf_reset(&c->why);
     return e == ERR_NONE;
@@ -176,7 +180,7 @@ static void check_security(struct checking *c, const struct metadata_listener *l
             (void)passes(c, daemon_secure_client(secure, dialed[i], &security, &c->why));
         }
     }
-    if (c->check->checks_principal && needs_super_user(c) && dialed[0] != NULL) {
+    if (c->check->checks_principal && !c->is_dynamic && needs_super_user(c) && dialed[0] != NULL) {
         check_principal(c, secure, dialed[0]);
     }
     struct daemon_groups_file *groups;
@@ -187,6 +191,35 @@ static void check_security(struct checking *c, const struct metadata_listener *l
     daemon_logins_free(logins);
     daemon_secure_free(secure);
     net_loop_free(loop);
+}
+
+/* Apache Kafka on ZooKeeper ignores this setting, which an attempt at KRaft may have left. */
+static enum err check_metadata_dir(struct checking *c)
+{
+    const char *dir = settings_str(c->settings, "metadata.log.dir");
+    if (dir == NULL ||
+        store_fs_exists(store_fs_posix(), arena_printf(&c->arena, "%s/" STORE_META_FILE, dir))) {
+        return ERR_NONE;
+    }
+    buf_printf(&c->why,
+               "%s has no " STORE_META_FILE
+               ". To keep the metadata log in log.dirs, give --ignore metadata.log.dir",
+               dir);
+    return ERR_CONFIG;
+}
+
+static enum err check_limits(struct checking *c, int listener_count)
+{
+    int dir_count = 0;
+    for (char **dir = settings_list(c->settings, "log.dirs", &c->arena); *dir != NULL; dir++) {
+        dir_count++;
+    }
+    if (dir_count > MIGRATE_DIRS_MAX || listener_count > MIGRATE_LISTENERS_MAX) {
+        buf_printf(&c->why, "a broker can have at most %d log directories and %d listeners",
+                   MIGRATE_DIRS_MAX, MIGRATE_LISTENERS_MAX);
+        return ERR_CONFIG;
+    }
+    return ERR_NONE;
 }
 
 static void check_node(struct checking *c)
@@ -205,9 +238,25 @@ static void check_node(struct checking *c)
         if (is_broker) {
             (void)passes(c, metadata_inter_broker_listener(c->settings, listeners, count,
                                                            &dialed[0], &c->why));
+            (void)passes(c, check_metadata_dir(c));
+            (void)passes(c, check_limits(c, count));
         }
         check_security(c, listeners, count, dialed);
     }
+}
+
+/* A broker that cannot apply its dynamic settings waits, and does not serve. */
+static void check_dynamic(struct checking *c)
+{
+    struct settings *given = c->settings;
+    c->settings = settings_in_effect(given, c->check->image, settings_int(given, "node.id"));
+    c->is_dynamic = true;
+    acl_authorizer_free(c->authorizer);
+    c->authorizer = NULL;
+    if (passes(c, providers_resolve_dynamic(c->settings, given, given, &c->why))) {
+        check_node(c);
+    }
+    settings_free(given);
 }
 
 void migrate_check_start(const struct migrate_start_check *check, struct migrate_findings *findings)
@@ -215,6 +264,9 @@ void migrate_check_start(const struct migrate_start_check *check, struct migrate
     struct checking c = {.check = check, .findings = findings, .settings = settings_new()};
     if (load(&c)) {
         check_node(&c);
+    }
+    if (check->image != NULL && slice_is_null(c.last)) {
+        check_dynamic(&c);
     }
     acl_authorizer_free(c.authorizer);
     settings_free(c.settings);

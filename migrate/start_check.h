@@ -3,6 +3,7 @@
 #ifndef MIGRATE_START_CHECK_H
 #define MIGRATE_START_CHECK_H
 
+#include "metadata/image/image.h"
 #include "metadata/settings/lines.h"
 #include "migrate/tree/findings.h"
 
@@ -10,6 +11,7 @@ struct migrate_start_check {
     const struct settings_lines *lines; /* of a broker or a controller */
     const char *about;                  /* of the findings */
     const char *jvm_options;            /* KAFKA_OPTS, or NULL */
+    const struct metadata_image *image; /* with a broker's dynamic settings, or NULL */
     /* Lines with a wrong value are skipped: the operator was told to change them. */
     bool skips_wrong_values;
     bool checks_principal; /* of a broker: that the controllers, made from it, accept each other */

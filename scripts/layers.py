@@ -134,7 +134,7 @@ PUBLIC = {
     "lib/daemon/front": ["door.h", "front.h", "groups_file.h", "secure.h"],
     "lib/daemon/metrics": ["metrics.h"],
     "lib/daemon/http": ["pages.h", "quorum_report.h"],
-    "migrate": "migrate.h principals.h",
+    "migrate": "migrate.h census.h principals.h",
     "migrate/tree": "*",
     "migrate/protocol": "agreement.h member.h",
     "migrate/rolling": ["bridge.h", "progress.h", "registration.h", "claim.h"],

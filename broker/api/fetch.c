@@ -9,8 +9,8 @@
  * (broker/replica/log/read.h). The request waits for all its lookups, beyond max.wait if need be,
  * and then makes the pass again. It does not wait so for the object store (fetch_remote.c). */
 #include "base/mem.h"
-#include "broker/api/fetch_inherited.h"
 #include "broker/api/api.h"
+#include "broker/api/fetch_inherited.h"
 #include "broker/api/fetch_private.h"
 #include "broker/clients/client.h"
 #include "broker/permit.h"

@@ -7,8 +7,10 @@
 #include "daemon/settings/limits.h"
 #include "daemon/settings/trial.h"
 #include "metadata/settings/rows.h"
+#include "migrate/census.h"
 
 enum { LISTENERS_MAX = 8 };
+_Static_assert((int)MIGRATE_LISTENERS_MAX == (int)LISTENERS_MAX, "plan checks the same limit");
 
 struct broker_listening {
     struct arena arena; /* what was read from the settings */

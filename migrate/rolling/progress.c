@@ -5,6 +5,19 @@
 
 #define BROKER struct wire_migrate_response_brokers
 
+static bool has_active_member(const struct metadata_image *image, struct metadata_ids ids)
+{
+    for (size_t i = 0; i < ids.count; i++) {
+        const struct metadata_broker *broker = metadata_broker(image, ids.items[i]);
+        if (broker != NULL && metadata_broker_is_active(broker)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A broker that is up cannot catch up in a partition whose whole ISR is down, so that does not
+ * count. */
 static BROKER describe(const struct metadata_image *image, const struct metadata_broker *broker)
 {
     BROKER out = {.broker_id = broker->id,
@@ -18,7 +31,9 @@ static BROKER describe(const struct metadata_image *image, const struct metadata
         }
         bool is_in_sync = metadata_ids_contain(metadata_isr(p), broker->id);
         out.replicas++;
-        out.out_of_sync += !is_in_sync || p->leader == METADATA_NO_LEADER;
+        out.out_of_sync += p->leader == METADATA_NO_LEADER
+                               ? !out.is_up || has_active_member(image, metadata_isr(p))
+                               : !is_in_sync;
     }
     return out;
 }

@@ -27,6 +27,9 @@ struct migrate_image_options {
     bool is_unmarked;
     /* For the same reason: releases up to aac41f76 did not convert migrate_time_limits. */
     bool keeps_time_difference;
+    /* The findings include what a rolling migration would wait for. The image is not for a quorum.
+     */
+    bool plans_rolling;
     /* Of `craft migrate run`, or null. The image then has the stage and names the old leaders. */
     struct slice attempt;
     /* Of a rolling migration, or NULL: the quorum's image. Topics then keep the ids that they have

@@ -69,9 +69,12 @@ static bool is_good(struct reading *r, const struct source *from, const char *na
         const struct setting *row =
             settings_find(from->type == METADATA_CONFIG_TOPIC ? SETTINGS_TOPIC : SETTINGS_SERVER,
                           slice_str(name));
-        bool stops = r->is_live && row != NULL && row->has_effect;
+        bool stops = (r->is_live || r->options->plans_rolling) && row != NULL && row->has_effect &&
+                     (from->type == METADATA_CONFIG_TOPIC ||
+                      settings_applies_if_stored(row, from->name.len == 0));
         migrate_find(r->findings, stops ? MIGRATE_STOP : MIGRATE_LOSS, from->znode->path,
-                     "%s is not moved: %.*s", name, SLICE_ARG(buf_slice(&why)));
+                     "%s is not moved: %.*s%s", name, SLICE_ARG(buf_slice(&why)),
+                     stops ? ". Change or delete it under Apache Kafka" : "");
     }
     buf_fini(&why);
     return e == ERR_NONE;
@@ -147,9 +150,12 @@ void reading_topic_settings(struct reading *r)
     const struct migrate_znode *all = migrate_tree_at(r->tree, "/config/topics");
     const struct migrate_znode *topics = migrate_tree_at(r->tree, "/brokers/topics");
     for (const struct migrate_znode *z = migrate_first(all); z != NULL; z = z->next) {
-        if (metadata_topic_by_name(r->image, z->name) != NULL) {
+        bool exists = migrate_tree_child(r->tree, topics, z->name) != NULL;
+        /* The bridge follows a topic until its deletion is complete. */
+        if (metadata_topic_by_name(r->image, z->name) != NULL ||
+            (exists && r->options->plans_rolling)) {
             reading_settings_of_topic(r, z);
-        } else if (migrate_tree_child(r->tree, topics, z->name) == NULL) {
+        } else if (!exists) {
             migrate_find(r->findings, MIGRATE_NOTE, z->path,
                          "these settings belong to no topic, and are not migrated");
         }

@@ -6,7 +6,7 @@
 
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
-#include "migrate/tree/image.h"
+#include "migrate/tree/reading.h"
 
 enum { NAMES_SHOWN = 10 };
 
@@ -273,7 +273,10 @@ static void check_setting(struct survey *s, const struct dynamic_setting *settin
                                          s->ignored)) {
             count_setting(s, &s->idle, setting);
         }
-    } else if (!row->has_effect) {
+    } else if (!row->has_effect ||
+               (setting->scope == SETTINGS_SERVER &&
+                !settings_applies_if_stored(row,
+                                            slice_eq_str(setting->znode->name, READING_DEFAULT)))) {
         count_setting(s, &s->idle, setting);
     } else if (settings_value_counts(row, value) && !settings_value_allowed(row, value)) {
         count_setting(s, &s->out_of_range, setting);

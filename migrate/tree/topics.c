@@ -43,6 +43,11 @@ static bool read_state(struct reading *r, const struct migrate_znode *znode,
         const json_t *recovery = json_object_get(doc.root, "leader_recovery_state");
         out->isr = (struct metadata_ids){isr.items, isr.count};
         struct metadata_ids assigned = reading_common_ids(out->isr, out->replicas, &r->arena);
+        if (r->options->plans_rolling && assigned.count < out->isr.count) {
+            migrate_find(r->findings, MIGRATE_NOTE, znode->path,
+                         "a member of its ISR is not assigned. Until a broker of craft leads it, "
+                         "`replace` needs --force");
+        }
         if (!r->is_live &&
             assigned.count > 0) { /* Kafka neither waits for others nor elects them */
             out->isr = assigned;

@@ -107,6 +107,7 @@ else
 	    tests/clients/rolling_secured.py --tarball build/dist/packages/*.tar.gz; \
 	else tests/clients/rolling_secured.py; fi
 	@tests/clients/rolling_mistakes.py
+	@tests/clients/rolling_past.py
 	@tests/clients/rolling_released.py
 	@tests/clients/rolling_containers.py
 	@tests/clients/kafka_migrate.py $(RELEASE)

@@ -3,7 +3,7 @@ Apache Kafka.
 
 `systemctl` is a script that sends its arguments to this process, which starts and stops craft's
 nodes. Apache Kafka is what the command can see of it: the lock on its log directories, its
-ephemeral znodes, and its response to DescribeConfigs.
+ephemeral znodes, and its response to DescribeConfigs. It reads its dynamic settings when it starts.
 """
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ read -r status <&3
 exit "$status"
 """
 NEW, OLD = "stopped.tar.xz", "kafka-2.1.1.tar.xz"
-STATIC_SOURCE = 4
+BROKER_SOURCE, CLUSTER_SOURCE, STATIC_SOURCE = 2, 3, 4
 HIDDEN = ("super.users", "allow.everyone.if.no.acl.found", "authorizer.zookeeper.url")
 
 
@@ -79,6 +79,17 @@ class Unit(Node):
         return (-signal.SIGTERM, 0, *REFUSALS)
 
 
+class KafkaServer(socketserver.ThreadingTCPServer):
+    """It has the broker's address for as long as Apache Kafka runs."""
+
+    allow_reuse_address = True
+    daemon_threads = True
+
+    def close(self) -> None:
+        self.shutdown()
+        self.server_close()
+
+
 class Machines:
     """`network` tells the loopback addresses of several of them apart. `lines` are added to each
     server.properties. `owner` is the user and group id of craft's processes."""
@@ -99,7 +110,9 @@ class Machines:
         self.faults: list[str] = []
         self.changes = 0  # of units
         self.overrides: dict[str, str] = {}  # of the next start of Apache Kafka
-        self.running: dict[int, dict[str, str]] = {}  # its settings
+        self.running: dict[int, dict[int, dict[str, str]]] = {}  # its settings, by source
+        self.servers: dict[int, KafkaServer] = {}
+        self.hidden = set(HIDDEN)
         self.describe_error = 0
         self.private_keys: list[int] = []  # of another vendor's APIs
         self.compares_meta = True  # of its log directories, as 2.8 to 3.6 do
@@ -110,7 +123,6 @@ class Machines:
         unpack(self.dir, *(f"broker-{n}" for n in self.brokers if stored == NEW), stored=stored)
         self.client: KazooClient = self.stack.enter_context(server.client())
         self.load_tree(load("tree.json") if stored == NEW else self.json("tree.json"))
-        self.kafka_ports = {n: self.serve_kafka(n) for n in self.brokers}
         for n in self.brokers:
             write(self.server(n), f"broker.id={n}\nlog.dirs={','.join(self.log_dirs(n))}\n"
                   f"zookeeper.connect={server.address}{self.root}\nlog.retention.ms=-1\n"
@@ -130,6 +142,8 @@ class Machines:
             event.set()
         self.units.shutdown()
         self.units.server_close()
+        for kafka in self.servers.values():
+            kafka.close()
         with self.stack:
             end_nodes(self.nodes.values(), kill=True)
         assert failure is not None or not self.faults, self.faults
@@ -185,9 +199,13 @@ class Machines:
         if any(meta["version"] != "0" or (self.compares_meta and meta != metas[0])
                for meta in metas):
             self.faults.append(f"Apache Kafka on {n} rejects meta.properties")
-        self.running[n] = properties(self.server(n)) | self.overrides
+        self.running[n] = {
+            BROKER_SOURCE: (self.znode(f"/config/brokers/{n}") or {}).get("config", {}),
+            CLUSTER_SOURCE: (self.znode("/config/brokers/<default>") or {}).get("config", {}),
+            STATIC_SOURCE: properties(self.server(n)) | self.overrides}
+        self.servers[n] = self.serve_kafka(n)
         self.client.create(f"{self.root}/brokers/ids/{n}", ephemeral=True, value=json.dumps(
-            {"endpoints": [f"PLAINTEXT://{self.host}:{self.kafka_ports[n]}"]}).encode())
+            {"endpoints": [f"PLAINTEXT://{self.address(n)}"]}).encode())
         with contextlib.suppress(NodeExistsError):
             self.client.create(f"{self.root}/controller", b'{"version":1,"brokerid":%d}' % n,
                                ephemeral=True)
@@ -195,6 +213,7 @@ class Machines:
     def stop_kafka(self, n: int) -> None:
         if n in self.locks:
             self.client.delete(f"{self.root}/brokers/ids/{n}")
+            self.servers.pop(n).close()
             for file in self.locks.pop(n):
                 file.close()
 
@@ -206,14 +225,19 @@ class Machines:
             return bytes(encode_struct(APIS["ApiVersions"].response, version, {
                 "ApiKeys": [{"ApiKey": offered, "MaxVersion": 2}
                             for offered in (describe.key, *self.private_keys)]}))
-        shown = [{"Name": name, "Value": None if name in HIDDEN else value}
-                 for name, value in self.running[n].items()]
+        shown: dict[str, list[dict[str, Any]]] = {}
+        for source, settings in self.running[n].items():
+            for name, value in settings.items():
+                shown.setdefault(name, []).append(
+                    {"Name": name, "Value": None if name in self.hidden else value,
+                     "Source": source})
         return bytes(encode_struct(describe.response, version, {"Results": [{
             "ErrorCode": self.describe_error,
-            "Configs": [{**entry, "IsSensitive": entry["Value"] is None,
-                         "Synonyms": [{**entry, "Source": STATIC_SOURCE}]} for entry in shown]}]}))
+            "Configs": [{"Name": name, "Value": synonyms[0]["Value"], "Synonyms": synonyms,
+                         "IsSensitive": name in self.hidden}
+                        for name, synonyms in shown.items()]}]}))
 
-    def serve_kafka(self, n: int) -> int:
+    def serve_kafka(self, n: int) -> KafkaServer:
         machines = self
 
         class Handler(socketserver.StreamRequestHandler):
@@ -221,10 +245,9 @@ class Machines:
                 while frame := self.rfile.read(int.from_bytes(self.rfile.read(4), "big")):
                     response = frame[4:8] + machines.respond(n, *struct.unpack(">hh", frame[:4]))
                     self.wfile.write(struct.pack(">i", len(response)) + response)
-        kafka = self.stack.enter_context(socketserver.TCPServer((self.host, 0), Handler))
+        kafka = KafkaServer((self.host, 9190 + n), Handler)
         threading.Thread(target=kafka.serve_forever, args=(0.1,), daemon=True).start()
-        self.stack.callback(kafka.shutdown)
-        return kafka.server_address[1]
+        return kafka
 
     # ---- craft ----
     def runs(self, unit: str) -> bool:
@@ -232,7 +255,7 @@ class Machines:
 
     def listens(self, n: int) -> bool:
         with socket.socket() as probe:
-            return probe.connect_ex((self.host, 9190 + n)) == 0
+            return n not in self.locks and probe.connect_ex((self.host, 9190 + n)) == 0
 
     def craft_serves(self) -> bool:
         """A broker binds its port when it starts, and accepts clients once it is unfenced."""

@@ -2,27 +2,21 @@
 #include "broker/replica/logdir/dirs.h"
 
 #include "metadata/way_back.h"
+#include "migrate/census.h"
 #include "store/fs/cause.h"
 
 enum { NAMED_MAX = 10 }; /* partitions in a message */
 
+_Static_assert((int)MIGRATE_DIRS_MAX == (int)BROKER_DIRS_MAX, "plan checks the same limit");
+
 struct takeover {
     struct broker *broker;
     const struct metadata_image *image;
-    struct arena arena;
-    struct map found;       /* the names of the partitions that have a directory */
-    size_t user_logs;       /* those of them that are of no internal topic */
-    size_t user_logs_known; /* of these, replicas of this broker in the metadata */
-    size_t missing;         /* replicas in an ISR that were not served yet and have no directory */
+    struct migrate_census census;
+    size_t missing; /* replicas in an ISR that were not served yet and have no directory */
     struct buf missing_names;
     bool is_foreign; /* meets_foreign_metadata(), and no directory is_of_this_cluster() */
 };
-
-/* Every cluster has the same internal topics. */
-static bool is_user_topic(struct slice topic)
-{
-    return topic.len < 2 || memcmp(topic.data, "__", 2) != 0;
-}
 
 /* A name proves nothing, since a client may have auto-created the topic in another cluster.
  * A directory without a topic id counts if its replica was copied and has not served since. */
@@ -38,7 +32,7 @@ static bool is_of_this_cluster(const struct takeover *t, const char *path,
     }
     return store_partition_meta_read(t->broker->fs, path, &id, NULL) == ERR_NONE
                ? uuid_eq(id, topic->id)
-               : is_user_topic(topic->name) &&
+               : migrate_is_user_topic(name->topic) &&
                      metadata_ids_contain(metadata_replicas(p), t->broker->id) &&
                      uuid_eq(metadata_directory_of(t->image, p, t->broker->id),
                              METADATA_DIR_MIGRATING);
@@ -48,9 +42,7 @@ static void note_dir(void *arg, const char *path, const struct store_dir_name *n
 {
     struct takeover *t = arg;
     if (name->kind == STORE_DIR_PARTITION) {
-        struct store_dir_text text = store_dir_format(slice_str(name->topic), name->partition);
-        map_put(&t->found, arena_dup(&t->arena, slice_str(text.text)), t);
-        t->user_logs += is_user_topic(slice_str(name->topic));
+        (void)migrate_census_add(&t->census, name);
         t->is_foreign = t->is_foreign && !is_of_this_cluster(t, path, name);
     }
 }
@@ -69,16 +61,14 @@ static enum err list_dirs(struct takeover *t, struct buf *why)
     return ERR_NONE;
 }
 
-static void count_replicas(struct takeover *t)
+static void count_missing(struct takeover *t)
 {
     int32_t id = t->broker->id;
     struct metadata_partition_iter it = metadata_partition_set(t->image, METADATA_SET_BROKER(id));
     for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
-        struct store_dir_text name = store_dir_format(it.topic->name, it.index);
-        if (map_get(&t->found, slice_str(name.text)) != NULL) {
-            t->user_logs_known += is_user_topic(it.topic->name);
-        } else if (metadata_replica_is_migrating(t->image, p, id) &&
-                   metadata_ids_contain(metadata_isr(p), id) && ++t->missing <= NAMED_MAX) {
+        if (migrate_census_judge(&t->census, it.topic, it.index) == MIGRATE_LOG_MISSING &&
+            metadata_replica_is_migrating(t->image, p, id) && ++t->missing <= NAMED_MAX) {
+            struct store_dir_text name = store_dir_format(it.topic->name, it.index);
             buf_printf(&t->missing_names, "%s%s", t->missing == 1 ? "" : ", ", name.text);
         }
     }
@@ -88,7 +78,7 @@ static enum err check(struct takeover *t, struct buf *why)
 {
     const struct broker *broker = t->broker;
     TRY(list_dirs(t, why));
-    count_replicas(t);
+    count_missing(t);
     if (t->missing > 0) {
         buf_printf(
             why,
@@ -102,23 +92,23 @@ static enum err check(struct takeover *t, struct buf *why)
             t->missing > NAMED_MAX ? " and others" : "");
         return ERR_CONFIG;
     }
-    if (broker->dirs->cluster_id_is_unconfirmed && t->user_logs > 0 && t->user_logs_known == 0) {
+    if (broker->dirs->cluster_id_is_unconfirmed && migrate_census_is_unrelated(&t->census)) {
         buf_printf(why,
                    "meta.properties has no cluster.id, and cluster %s knows none of the %zu "
                    "partitions in log.dirs. If these are the wrong controllers, name the right "
                    "ones and remove %s/__cluster_metadata-0. Otherwise add the line cluster.id=%s "
                    "to meta.properties",
-                   broker->dirs->cluster_id, t->user_logs, broker->metadata_dir,
+                   broker->dirs->cluster_id, t->census.user_logs, broker->metadata_dir,
                    broker->dirs->cluster_id);
         return ERR_CONFIG;
     }
-    if (t->is_foreign && t->user_logs > 0) {
+    if (t->is_foreign && t->census.user_logs > 0) {
         buf_printf(why,
                    "log.dirs has %zu partitions of a cluster on ZooKeeper, but the controllers' "
                    "metadata did not come from a migration and have none of them. No partition was "
                    "changed. To keep them, remove %s/__cluster_metadata-0 and see `craft migrate "
                    "--help`; to give them up, empty log.dirs",
-                   t->user_logs, broker->metadata_dir);
+                   t->census.user_logs, broker->metadata_dir);
         return ERR_CONFIG;
     }
     return ERR_NONE;
@@ -207,8 +197,10 @@ enum err broker_dirs_take_over(struct broker *broker, const struct metadata_imag
                                struct buf *why)
 {
     broker->waits = "the first start after a migration: the broker is not serving yet";
-    struct takeover t = {
-        .broker = broker, .image = image, .is_foreign = meets_foreign_metadata(broker, image)};
+    struct takeover t = {.broker = broker,
+                         .image = image,
+                         .census = {.image = image, .broker_id = broker->id},
+                         .is_foreign = meets_foreign_metadata(broker, image)};
     bool is_first =
         t.is_foreign || broker->dirs->lacks_cluster_id || broker_dirs_are_migrating(broker, image);
     /* A disk that was formatted since the cutover may go back to Apache Kafka as well. */
@@ -220,7 +212,6 @@ enum err broker_dirs_take_over(struct broker *broker, const struct metadata_imag
     }
     broker->waits = NULL;
     buf_fini(&t.missing_names);
-    map_fini(&t.found);
-    arena_fini(&t.arena);
+    migrate_census_fini(&t.census);
     return e;
 }

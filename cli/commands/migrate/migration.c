@@ -345,6 +345,7 @@ struct metadata_image *migration_image(struct migration *m, const struct migrate
         .decrypt = decrypt,
         .arg = m,
         .is_unmarked = !slice_is_null(m->guard.attempt) && slice_is_null(m->guard.quorum),
+        .plans_rolling = m->plans_rolling,
         .keeps_time_difference = m->guard.keeps_time_difference,
         .attempt = m->guard.is_run ? m->guard.attempt : SLICE_NULL};
     return migrate_image(tree, &options, findings);

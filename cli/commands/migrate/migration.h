@@ -18,7 +18,8 @@ struct migration {
     /* This machine has no state of a migration under way, and the options name a ZooKeeper: the
      * migration is the one that guards it. */
     bool is_joining;
-    bool is_rolling; /* the command is for a rolling migration */
+    bool is_rolling;    /* the command is for a rolling migration */
+    bool plans_rolling; /* see migrate_image_options */
     struct migrate_credentials credentials;
     const char *connect; /* of the ZooKeeper, or NULL */
     struct migrate_zookeeper *zookeeper;

@@ -257,9 +257,10 @@ static struct new_settings write_files(struct cli *cli, const struct node_file *
 /* ---- all of it ---- */
 
 static void check_start(struct migration *m, const char *about, const struct settings_lines *lines,
-                        bool writes)
+                        const struct metadata_image *image, bool writes)
 {
     struct migrate_start_check check = {.lines = lines,
+                                        .image = image,
                                         .about = about,
                                         .jvm_options =
                                             jvm_options_of_environment(JVM_OF_NODE, &m->cli->arena),
@@ -299,7 +300,7 @@ static size_t add_controllers(struct migration *m, const struct migrate_conversi
             metadata_image_cluster_id(m->image));
     }
     if (is_checked) {
-        check_start(m, path_of(cli, next), &next->lines, true);
+        check_start(m, path_of(cli, next), &next->lines, NULL, true);
     }
     return m->broker_count + conversion->controller_count;
 }
@@ -335,7 +336,7 @@ static struct new_settings make(struct migration *m, bool writes)
                                       migrate_convert_broker(&conversion, broker)};
         add_jvm_options(m, &files[i]);
         size_t stops = m->findings.stops;
-        check_start(m, broker->file, &files[i].lines, writes);
+        check_start(m, broker->file, &files[i].lines, m->image, writes);
         do_brokers_start &= stops == m->findings.stops;
         check_ports(m, broker, &conversion);
     }

@@ -8,6 +8,7 @@
 #include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/running.h"
 #include "metadata/metadata.h"
+#include "metadata/settings/unsupported.h"
 #include "migrate/principals.h"
 #include "store/store.h"
 #include "cli/commands/migrate/rolling/rolling.h"
@@ -172,6 +173,18 @@ static void print_json(struct plan *plan, struct buf *out)
     table_put_json(root, out);
 }
 
+/* `replace` would wait for them, while `run` has --absent. Once the controllers follow ZooKeeper,
+ * `status` reports them. */
+static void check_absent(struct migration *m)
+{
+    if (migration_rolling_has_begun(m)) {
+        return;
+    }
+    bool stops =
+        m->is_rolling && !settings_is_ignored(migration_ignored(m), slice_str("absent-brokers"));
+    migrate_find_absent(&m->tree, m->image, stops ? MIGRATE_STOP : MIGRATE_NOTE, &m->findings);
+}
+
 static void check_stopped(struct plan *plan)
 {
     struct migration *m = &plan->m;
@@ -192,6 +205,7 @@ static void check_stopped(struct plan *plan)
         }
     }
     migration_check_support(m);
+    check_absent(m);
     const char *dir = cli_has(m->cli, "write") ? cli_text(m->cli, "write") : REMOTE_CONFIG_DIR;
     for (size_t i = 0; i < m->broker_count; i++) {
         (void)running_adopt(m, &m->brokers[i], remote_broker_file(m, dir, m->brokers[i].id));
@@ -229,9 +243,9 @@ static void run_plan(struct cli *cli)
     cli_allow_one(cli, (const char *const[]){"rolling", "online", NULL});
     migration_read_brokers(m);
     migration_connect(m);
+    m->plans_rolling = cli_has(cli, "rolling") || cli_has(cli, "container");
     migration_read(m);
-    m->is_rolling =
-        cli_has(cli, "rolling") || cli_has(cli, "container") || migration_rolling_has_begun(m);
+    m->is_rolling = m->plans_rolling || migration_rolling_has_begun(m);
     if (m->image != NULL && cli_has(cli, "online")) {
         migration_check_online(m);
     } else if (m->image != NULL) {

@@ -83,6 +83,7 @@ static void check_start(struct machine *machine, struct migrate_findings *findin
     struct migrate_start_check check = {
         .lines = &fresh.lines,
         .about = file,
+        .image = machine->m->image,
         .jvm_options = machine->craft.unit != NULL
                            ? NULL
                            : jvm_options_of_environment(JVM_OF_NODE, &cli->arena)};

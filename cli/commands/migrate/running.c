@@ -23,6 +23,7 @@ static void adopt(struct migration *m, struct migrate_broker *broker, const char
         buf_reset(&m->cli->why);
     }
     migrate_adopt_running(broker, described, &of_craft.lines, migration_ignored(m), &m->findings);
+    migrate_check_stored(broker, described, m->image, migration_ignored(m), &m->findings);
     migrate_broker_fini(&of_craft);
     migrate_findings_fini(&of_file);
 }
@@ -140,6 +141,8 @@ bool running_adopt(struct migration *m, struct migrate_broker *broker, const cha
         migrate_find(&m->findings, MIGRATE_NOTE, slice_str(broker->file),
                      "no running broker was found for it, so only the file was read. If Apache "
                      "Kafka is started with --override, give the same here");
+    } else {
+        migrate_adopt_endpoints(broker, registration, m->image, &m->findings);
     }
     migrate_adopt_passwords(broker, m->image, &m->findings);
     migrate_tree_fini(&now);

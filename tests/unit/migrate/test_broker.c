@@ -112,7 +112,7 @@ static const struct {
     {"/d/meta.properties", "broker.id=2\nversion=0\ncluster.id=1Q5dovxRSKKneSW-mWyJbw\n", "/d",
      "it is of broker 2"},
     {"/d/t-0/partition.metadata", "version: 0\ntopic_id: 9xp2U3b7Q4q9wP8MMazfoA", "/d/t-0",
-     "the topic of that name has " TOPIC_ID},
+     "write \"topic_id\":\"9xp2U3b7Q4q9wP8MMazfoA\" into the znode /brokers/topics/t"},
     {"/d/t-0/partition.metadata", "?", "/d/t-0", "write it with topic_id: " TOPIC_ID},
     {"/d/__cluster_metadata-0", NULL, "/d/__cluster_metadata-0", "remove the directory"},
 };
@@ -160,6 +160,26 @@ START_TEST(a_running_broker_may_lack_only_a_new_partition)
         {0}});
     (void)migrate_broker_check(f.fs, &f.broker, f.z.image, MIGRATE_RUNNING, &f.findings);
     check_says(&f, "t-0", "is in sync, but has no directory");
+    end(&f);
+}
+END_TEST
+
+/* The starting broker refuses the same states. */
+START_TEST(directories_that_a_broker_would_refuse)
+{
+    struct fixture f = begin("broker.id=1\nlog.dirs=/e,/f\nmetadata.log.dir=/d\n");
+    make(&f, "/d/__cluster_metadata-0");
+    make(&f, "/e");
+    make(&f, "/f");
+    make(&f, "/f/stray-0");
+    put(&f, "/e/meta.properties", "broker.id=1\nversion=0\ndirectory.id=" TOPIC_ID "\n");
+    put(&f, "/f/meta.properties", "broker.id=1\nversion=0\ndirectory.id=" TOPIC_ID "\n");
+    put(&f, "/e/.kafka_cleanshutdown", "");
+    read_broker(&f);
+    (void)migrate_broker_check(f.fs, &f.broker, f.z.image, MIGRATE_BEFORE, &f.findings);
+    check_says(&f, "/e", "add the line cluster.id=1Q5dovxRSKKneSW-mWyJbw");
+    check_says(&f, "/f", "it has the directory.id of /e");
+    check_says(&f, "/d/__cluster_metadata-0", "remove the directory");
     end(&f);
 }
 END_TEST
@@ -221,6 +241,7 @@ int main(void)
     tcase_add_test(tc, directories_as_they_should_be);
     tcase_add_loop_test(tc, directories_that_are_not, 0, ARRAY_LEN(broken));
     tcase_add_test(tc, an_empty_directory);
+    tcase_add_test(tc, directories_that_a_broker_would_refuse);
     tcase_add_test(tc, a_running_broker_may_lack_only_a_new_partition);
     tcase_add_loop_test(tc, only_logs_of_present_replicas_go_back, 0, ARRAY_LEN(returning));
     return unit_run(suite_create("broker"), tc);
