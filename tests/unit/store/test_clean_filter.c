@@ -578,11 +578,30 @@ START_TEST(the_longest_retention_keeps_tombstones_and_markers)
 }
 END_TEST
 
-UNIT_MAIN("clean_filter", the_example_of_apache_kafka, the_bytes_of_apache_kafka,
-          records_without_key_go, compressed_batches_stay_compressed,
-          the_last_batch_of_a_producer_stays_empty, so_does_every_batch_that_it_may_retry,
-          so_do_those_of_an_evicted_producer, the_marker_with_a_producers_epoch_stays,
-          the_end_of_what_is_replicated_stays, one_producer_aborts_and_commits,
-          a_markers_key_is_no_key, a_round_ends_where_the_map_is_full,
-          a_deletion_counts_from_when_what_it_deletes_is_gone, a_copied_horizon_is_set_anew,
-          records_that_are_none_are_an_error, the_longest_retention_keeps_tombstones_and_markers)
+/* The filter looks up 32 keys at a time: these lie at both sides of two such boundaries. */
+START_TEST(a_batch_with_many_records_keeps_the_last_of_each_key)
+{
+    struct world w = {.now_ms = WRITTEN_MS, .high_watermark = 99};
+    struct buf text = {0};
+    for (int i = 0; i < 70; i++) {
+        bool is_unique = i == 31 || i == 32 || i == 63 || i == 64;
+        buf_printf(&text, "k%d=%d ", is_unique ? i : 0, i);
+    }
+    buf_put(&text, "", 1);
+    put(&w, (struct batch){0, 0, 0, 0, (const char *)text.data});
+    clean(&w, 0, 70);
+    expect(&w, "0-69 31:k31=31 32:k32=32 63:k63=63 64:k64=64 69:k0=69\n");
+    buf_fini(&text);
+    finish(&w);
+}
+END_TEST
+
+UNIT_MAIN("clean_filter", a_batch_with_many_records_keeps_the_last_of_each_key,
+          the_example_of_apache_kafka, the_bytes_of_apache_kafka, records_without_key_go,
+          compressed_batches_stay_compressed, the_last_batch_of_a_producer_stays_empty,
+          so_does_every_batch_that_it_may_retry, so_do_those_of_an_evicted_producer,
+          the_marker_with_a_producers_epoch_stays, the_end_of_what_is_replicated_stays,
+          one_producer_aborts_and_commits, a_markers_key_is_no_key,
+          a_round_ends_where_the_map_is_full, a_deletion_counts_from_when_what_it_deletes_is_gone,
+          a_copied_horizon_is_set_anew, records_that_are_none_are_an_error,
+          the_longest_retention_keeps_tombstones_and_markers)

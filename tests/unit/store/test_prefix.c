@@ -399,6 +399,33 @@ START_TEST(renaming_the_first_segment_does_not_raise_the_log_start)
 }
 END_TEST
 
+START_TEST(a_missing_segment_that_cannot_be_created_leaves_the_log_as_it_was)
+{
+    int failures = 0;
+    for (uint32_t after = 0;; after++) {
+        struct log_bench b;
+        open_new(&b, 1);
+        ck_assert_int_eq(store_log_truncate_fully(b.log, 30), ERR_NONE);
+        fill_to(&b, 36, 1);
+        sim_disk_set_rule(b.disk, SIM_OP_OPEN, after, ERR_BUSY, 1);
+        enum err e = store_log_prepend_missing(b.log, 0);
+        sim_disk_heal(b.disk);
+        ck_assert_uint_eq(store_log_segment_count(b.log), e == ERR_NONE ? 2 : 1);
+        ck_assert_int_eq(store_log_start_offset(b.log), e == ERR_NONE ? 0 : 30);
+        log_bench_close(&b);
+        ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+        ck_assert_uint_eq(store_log_segment_count(b.log), e == ERR_NONE ? 2 : 1);
+        ck_assert_int_eq(store_log_end_offset(b.log), 36);
+        log_bench_fini(&b);
+        if (e == ERR_NONE) {
+            break;
+        }
+        failures++;
+    }
+    ck_assert_int_ge(failures, 2); /* the seal and the segment */
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {old_epochs_are_dropped_if_the_file_may_lack_some,
@@ -410,6 +437,7 @@ int main(void)
     TCase *tc = tcase_create("prefix");
     tcase_set_timeout(tc, 120);
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
+    tcase_add_test(tc, a_missing_segment_that_cannot_be_created_leaves_the_log_as_it_was);
     tcase_add_loop_test(tc, a_restart_that_is_interrupted_never_looks_complete, 1, SEEDS + 1);
     tcase_add_loop_test(tc, a_prepended_segment_is_there_whole_or_not_at_all, 1, SEEDS + 1);
     tcase_add_loop_test(tc, opening_names_the_first_segment_after_its_first_batch, 1, SEEDS + 1);

@@ -210,8 +210,63 @@ START_TEST(segments_roll_and_outlive_the_process)
 }
 END_TEST
 
-UNIT_MAIN("write", offsets_below_the_log_end_are_refused,
-          a_segment_behind_a_large_gap_does_not_stay_empty,
+static enum err append_at(int64_t offset, bool in_steps)
+{
+    if (in_steps) {
+        ck_assert_int_eq(begin_at(offset), ERR_NONE);
+        store_write_run(&step);
+        return store_log_write_done(b.log, &step);
+    }
+    buf_reset(&bytes);
+    batch_put(&bytes, &(struct batch_spec){offset, RECORDS, 1, NOW_MS, 20});
+    part = buf_slice(&bytes);
+    return store_log_append(b.log, &part, 1, NOW_MS);
+}
+
+/* The last write of such an append is that of its records, into the new segment. */
+START_TEST(a_segment_behind_a_large_gap_is_removed_whichever_write_fails)
+{
+    const int64_t far = (int64_t)1 << 32;
+    for (int in_steps = 0; in_steps < 2; in_steps++) {
+        bool struck = true;
+        for (uint32_t after = 0; struck; after++) {
+            start();
+            sim_disk_set_rule(b.disk, SIM_OP_WRITE, after, ERR_NO_SPACE, 1);
+            enum err e = append_at(far, in_steps);
+            struck = sim_disk_struck(b.disk) > 0;
+            sim_disk_heal(b.disk);
+            if (e != ERR_NONE) {
+                ck_assert_int_eq(e, ERR_NO_SPACE);
+                ck_assert_int_eq(store_log_end_offset(b.log), RECORDS);
+                ck_assert_int_le(store_log_active_base(b.log), RECORDS);
+                ck_assert(!store_fs_exists(b.fs, LOG_BENCH_DIR "/00000000004294967296.log"));
+                ck_assert_int_eq(append_at(far, in_steps), ERR_NONE);
+            }
+            ck_assert(log_ends_with_the_write(far));
+            stop();
+        }
+    }
+}
+END_TEST
+
+START_TEST(a_truncation_below_the_first_segment_empties_the_log)
+{
+    start();
+    ck_assert_int_eq(store_log_truncate_fully(b.log, 100), ERR_NONE);
+    ck_assert_int_eq(append_at(100, true), ERR_NONE);
+    ck_assert_int_eq(store_log_truncate_to(b.log, 40), ERR_NONE);
+    ck_assert_int_eq(store_log_start_offset(b.log), 40);
+    ck_assert_int_eq(store_log_end_offset(b.log), 40);
+    ck_assert(!store_fs_exists(b.fs, LOG_BENCH_DIR "/00000000000000000100.log"));
+    ck_assert_int_eq(append_at(40, true), ERR_NONE);
+    ck_assert(log_ends_with_the_write(40));
+    stop();
+}
+END_TEST
+
+UNIT_MAIN("write", a_segment_behind_a_large_gap_is_removed_whichever_write_fails,
+          a_truncation_below_the_first_segment_empties_the_log,
+          offsets_below_the_log_end_are_refused, a_segment_behind_a_large_gap_does_not_stay_empty,
           rolls_and_indexes_are_written_by_the_thread_whichever_call_fails,
           a_write_that_fails_is_taken_back, a_log_that_went_offline_meanwhile_does_not_take_it,
           it_is_neither_read_nor_promised_before_it_is_done,
