@@ -1,7 +1,8 @@
 /* The findings of lib/health, from the facts that the viewer could get as a client.
  *
  *     {"complete": true, "findings": [{"check": …, "severity": "error" or "warning", "target": …,
- *                                      "finding": …, "advice": …, "nodes": […]}, …]}
+ *                                      "finding": …, "advice": …, "commands": […],
+ *                                      "nodes": […]}, …]}
  *
  * `complete` is false if a check could not run. A rolling migration adds "migrationProblems": […]
  * and, while it has a broker to replace, "next": {"broker": …, "mayStop": true or false, "reason":
@@ -137,7 +138,12 @@ static void put_finding(const struct health_finding *f, struct buf *out)
     buf_put_str(out, ",\"advice\":");
     metadata_quote(out, slice_str(health_advice_line(f, &arena)));
     arena_fini(&arena);
-    buf_put_str(out, ",\"nodes\":[");
+    buf_put_str(out, ",\"commands\":[");
+    for (size_t i = 0; i < f->step_count; i++) {
+        buf_put_str(out, i == 0 ? "" : ",");
+        metadata_quote(out, slice_str(f->steps[i].command));
+    }
+    buf_put_str(out, "],\"nodes\":[");
     for (int32_t i = 0; i < f->node_count; i++) {
         buf_printf(out, "%s%" PRId32, i == 0 ? "" : ",", f->nodes[i]);
     }

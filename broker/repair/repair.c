@@ -8,6 +8,7 @@
 #include "broker/replica/log/cut.h"
 #include "proto/kafka/wire.h"
 #include "raft/node/scrub.h"
+#include "base/hint.h"
 
 enum {
     TICK_MS = 250,
@@ -75,11 +76,15 @@ static void end_round(struct replica *r, int64_t now_ms)
     struct replica_damage *d = r->damage;
     if (d->retry.failure != NULL && !d->unrepairable && now_ms - d->found_ms >= SETTLE_MS) {
         d->unrepairable = true;
+        struct arena arena = {0};
+        struct slice partition = slice_str(arena_printf(&arena, "%s:%d", r->topic, r->index));
         log_error(r->broker->log, "repair", "damaged log is kept and cannot be repaired now",
                   "partition=%s-%d offset=%" PRId64 " reason=\"%s\" hint=\"if no replica has the "
-                  "records, give them up for good: craft log repair %s:%d --accept-loss\"",
+                  "records, give them up for good: %s\"",
                   r->topic, r->index, store_log_damage(r->log, 0).ranges[0].from, d->retry.failure,
-                  r->topic, r->index);
+                  hint_text(&arena, HINT("log repair", .names = {partition},
+                                         .options = {"--accept-loss"})));
+        arena_fini(&arena);
     }
     int64_t most_ms = max_i64(BACKOFF_MAX_MS, (int64_t)d->retry.bytes / RETRY_BYTES_PER_MS);
     d->retry.backoff_ms = min_i64(2 * d->retry.backoff_ms + TICK_MS, most_ms);

@@ -1,6 +1,8 @@
 /* Questions and answers; see ask.h. */
 #include "cli/client/ask.h"
 
+#include "cli/frame/hints.h"
+
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2 };
 enum { METADATA_VERSION = 7, FIND_VERSION = 3, KEY_GROUP = 0, KEY_TRANSACTION = 1 };
 
@@ -190,8 +192,11 @@ void ask_complain(struct cli *cli, const char *about, enum err e)
     } else if (about == NULL) {
         cli_complain(cli, "the cluster refuses: %s (%s)", err_text(e), err_name(e));
     } else {
-        cli_complain(cli, "%s: %s%s%s", about, has_text ? err_name(e) : err_text(e),
-                     has_text ? ": " : "", has_text ? text : "");
+        /* A message that repeats the name would add the lines that the name has. */
+        has_text &= strchr(about, '\n') == NULL;
+        cli_complain(cli, "%s: %s%s%s", hints_name(cli, slice_str(about)),
+                     has_text ? err_name(e) : err_text(e), has_text ? ": " : "",
+                     has_text ? text : "");
     }
 }
 

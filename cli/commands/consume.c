@@ -4,6 +4,7 @@
 #include "cli/client/consumer/consumer.h"
 #include "cli/frame/escapes.h"
 #include "cli/formats/record_print.h"
+#include "cli/frame/hints.h"
 
 enum {
     SESSION_TIMEOUT_MS = 45000,
@@ -239,9 +240,10 @@ static void check_queue(struct cli *cli)
     }
     cli_require(cli, queue[0] != '\0', "--queue must not be empty");
     cli_require(cli, !cli_has(cli, "from-beginning"),
-                "a share group has one position for all members; set it with: craft group "
-                "reset-offsets %s --queue --topic %s --to-earliest --execute",
-                queue, cli->args.words[0]);
+                "a share group has one position for all members; set it with: %s",
+                hints_text(cli, HINT("group reset-offsets", .names = {slice_str(queue)},
+                                     .options = {"--queue", "--topic", cli->args.words[0],
+                                                 "--to-earliest", "--execute"})));
     cli_require(cli, !cli_has(cli, "read-committed"),
                 "a share group has one isolation level for all members: its setting "
                 "share.isolation.level");

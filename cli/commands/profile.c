@@ -5,6 +5,7 @@
 
 #include "cli/client/client.h"
 #include "cli/frame/profiles.h"
+#include "base/hint.h"
 
 enum { NAME_BYTES_MAX = 64 };
 
@@ -44,7 +45,8 @@ static void add(struct cli *cli)
     json_object_set_new(json_object_get(file, "profiles"), name, profile);
     profiles_save(cli, file);
     json_decref(file);
-    printf("Saved profile %s. Select it with: craft profile use %s\n", name, name);
+    printf("Saved profile %s. Select it with: %s\n", name,
+           hint_text(&cli->arena, HINT("profile use", .names = {slice_str(name)})));
 }
 
 static const struct args_option add_options[] = {

@@ -39,8 +39,21 @@ static void say(const struct cli *cli, bool with_name, const char *fmt, va_list 
         put_name(cli);
         fputs(": ", stderr);
     }
-    vfprintf(stderr, fmt, args);
-    fputc('\n', stderr);
+    va_list again;
+    va_copy(again, args);
+    size_t len = (size_t)max_i64(vsnprintf(NULL, 0, fmt, again), 0);
+    va_end(again);
+    struct buf text = {0};
+    (void)vsnprintf((char *)buf_room(&text, len + 1), len + 1, fmt, args);
+    struct buf line = {0};
+    for (size_t i = 0; i < len; i++) { /* it may quote what a client has chosen */
+        uint8_t c = text.data[i];
+        bool is_control = (c < 0x20 && c != '\n' && c != '\t') || c == 0x7f;
+        buf_printf(&line, is_control ? "\\x%02x" : "%c", c);
+    }
+    fprintf(stderr, "%.*s\n", SLICE_ARG(buf_slice(&line)));
+    buf_fini(&line);
+    buf_fini(&text);
 }
 
 void cli_say(const struct cli *cli, const char *fmt, ...)

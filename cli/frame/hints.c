@@ -1,4 +1,4 @@
-/* Adds the cluster to a hint; see hints.h. */
+/* Names and hints in messages; see hints.h. */
 #include "cli/frame/hints.h"
 
 const char *const *hints_connection(struct cli *cli)
@@ -20,4 +20,13 @@ const char *hints_text(struct cli *cli, struct hint hint)
 {
     hint.connection = hints_connection(cli);
     return hint_text(&cli->arena, hint);
+}
+
+const char *hints_name(struct cli *cli, struct slice name)
+{
+    struct buf out = {0};
+    table_put_escaped(&out, name);
+    const char *text = arena_str(&cli->arena, buf_slice(&out));
+    buf_fini(&out);
+    return text;
 }

@@ -12,6 +12,7 @@
 #
 # Every rule aggregates and joins by the label `cluster`, which the scrape configuration must set if
 # one Prometheus watches several clusters.
+# Clients choose the ids of groups. So a text quotes them, and a command has only a plain one.
 groups:
   - name: craft
     rules:
@@ -47,7 +48,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} brokers are fenced"
-          action: "craft broker list shows which, since when and why; run craft broker unregister for a decommissioned one"
+          action: "craft broker list shows which, since when and why; craft doctor says how to drain and unregister one that is gone for good"
       - alert: CraftPartitionsOffline
         expr: >-
           max by (cluster) (craft_health_finding{problem="offline"}) > 0
@@ -140,8 +141,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}"
-          action: "craft group describe {{ $labels.consumergroup }}: check that all members are running, or add more"
+          summary: '{{ printf "%q" $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}'
+          action: 'check that all members are running, or add more: craft group describe {{ if match "^[A-Za-z0-9_][A-Za-z0-9._-]*$" $labels.consumergroup }}{{ $labels.consumergroup }}{{ else }}GROUP{{ end }}'
       - alert: CraftQueueLags
         expr: >-
           label_replace(max by (cluster, group, topic) (craft_share_oldest_record_age_seconds) > 300, "target", "$1", "group", "(.*)")
@@ -150,8 +151,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "a record has waited minutes for the share group {{ $labels.target }}"
-          action: "craft group describe {{ $labels.target }}: check that its members are running, or add more"
+          summary: 'a record has waited minutes for the share group {{ printf "%q" $labels.target }}'
+          action: 'check that its members are running, or add more: craft group describe {{ if match "^[A-Za-z0-9_][A-Za-z0-9._-]*$" $labels.target }}{{ $labels.target }}{{ else }}GROUP{{ end }}'
       - alert: CraftDeadLettersWait
         expr: >-
           label_replace(sum by (cluster, group, topic) (craft_share_dead_letters_waiting) > 0, "target", "$1", "group", "(.*)")
@@ -160,7 +161,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "dead letters of {{ $labels.target }} are not being written"
+          summary: 'dead letters of {{ printf "%q" $labels.target }} are not being written'
           action: "the leader's log names the cause under 'dead letters not written'; the queue stops when too many wait"
       - alert: CraftTransactionHangs
         expr: max by (cluster) (craft_health_finding{problem="hanging_transaction"}) > 0
@@ -388,14 +389,14 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "the check '{{ $labels.check }}' fails for {{ $labels.target }}"
+          summary: "the check '{{ $labels.check }}' fails for {{ printf `%q` $labels.target }}"
           action: "craft doctor has the cause and the fix"
       - alert: CraftHealthWarning
         expr: max by (cluster, check, target) (craft_health_finding{severity!="error", problem=""}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "the check '{{ $labels.check }}' warns or cannot run for {{ $labels.target }}"
+          summary: "the check '{{ $labels.check }}' warns or cannot run for {{ printf `%q` $labels.target }}"
           action: "craft doctor has the cause and the fix"
       - alert: CraftHealthUnknown
         expr: >-

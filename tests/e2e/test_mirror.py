@@ -352,7 +352,7 @@ def a_reverse_is_refused_if_it_cannot_keep_the_tail() -> None:
         refusal = back.run("reverse", "--source", NEW.bootstrap, status=1)
         assert "offsets 10 to 12" in refusal and "is compacted" in refusal
         assert "log now begins after them" in refusal
-        assert "grow until craft mirror alter --accept-loss" in refusal
+        assert f"grow until craft mirror alter {back.name} --accept-loss" in refusal
         assert not back.exists() and OLD.append(long) == 13
         OLD.delete_topics(long, compacted, purged)
         NEW.append(long)

@@ -126,6 +126,17 @@ def every_alert_has_a_scenario_and_is_documented() -> None:
 
 
 @case
+def no_annotation_has_a_group_id_as_it_is() -> None:
+    """The target of a finding about a group, and so of the general alerts, is its id."""
+    of_groups = [rule for rule in RULES.split("- alert: ")
+                 if re.match(r"Craft(Group|Queue|DeadLetters|Health(Error|Warning))", rule)]
+    assert len(of_groups) >= 5
+    for rule in of_groups:
+        unguarded = re.sub(r"{{ if match .*?{{ else }}", "", rule)
+        assert not re.search(r"{{ \$labels\.(consumergroup|group|target) }}", unguarded), rule
+
+
+@case
 def limits_that_the_rules_repeat_are_those_of_the_servers() -> None:
     [minutes] = re.findall(r"HEALTH_GROUP_LAG_MS = (\d+) \* 60 \* 1000",
                            Path(ROOT, "lib/health/health.h").read_text())

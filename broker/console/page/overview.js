@@ -33,6 +33,17 @@ function subjectOf({ check, target }) {
 
 const levelOf = ({ severity }) => severity === "error" ? "bad" : "warn";
 
+/* Each command keeps its blanks, and one click selects it. */
+function adviceOf({ advice, commands }) {
+  const parts = [];
+  for (const command of commands) {
+    const at = advice.indexOf(`: ${command}`) + 2;
+    parts.push(advice.slice(0, at), h("code.command", {}, command));
+    advice = advice.slice(at + command.length);
+  }
+  return note([...parts, advice]);
+}
+
 function showHealth(parent, { findings: found, complete }) {
   const level = found.length > 0 ? levelOf(found[0]) : complete ? "good" : "";
   parent.className = `health ${level}`;
@@ -42,7 +53,7 @@ function showHealth(parent, { findings: found, complete }) {
     !complete && note("Some checks need DESCRIBE and DESCRIBE_CONFIGS on the cluster, or a broker has not responded yet."),
     h("ul", {}, found.slice(0, FINDINGS_MAX).map((one) => h("li", {},
       badge(levelOf(one), one.severity), " ", subjectOf(one), ": ", one.finding,
-      note(one.advice)))),
+      adviceOf(one)))),
     found.length > FINDINGS_MAX && note(`craft doctor lists the other ${found.length - FINDINGS_MAX}.`));
 }
 

@@ -73,13 +73,6 @@ static void examine_consumers(struct doctor *d)
     }
 }
 
-/* Appends a line in which a client may have chosen some words. */
-static void put_line(struct buf *out, const char *line)
-{
-    table_put_escaped(out, slice_str(line));
-    buf_put_str(out, "\n");
-}
-
 static void print_finding(struct cli *cli, const struct health_finding *f, int64_t took_ms)
 {
     static const struct {
@@ -97,10 +90,10 @@ static void print_finding(struct cli *cli, const struct health_finding *f, int64
         return;
     }
     struct buf out = {0}; /* a table with sentences is too wide */
-    put_line(&out, arena_printf(&cli->arena, "%-8s  %s %s: %s", results[f->severity].for_people,
-                                check, f->target, f->text));
+    buf_printf(&out, "%-8s  %s %s: %s\n", results[f->severity].for_people, check,
+               hints_name(cli, slice_str(f->target)), hints_name(cli, slice_str(f->text)));
     if (f->advice != NULL) {
-        put_line(&out, arena_printf(&cli->arena, "          -> %s", f->advice));
+        buf_printf(&out, "          -> %s\n", hints_name(cli, slice_str(f->advice)));
     }
     for (size_t i = 0; i < f->step_count; i++) {
         buf_printf(&out, "             %s:\n               %s\n", f->steps[i].text,

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cli/client/admin/groups.h"
+#include "cli/frame/hints.h"
 
 /* ---- groups ---- */
 
@@ -11,7 +12,7 @@ static void delete_groups(struct cli *cli)
         const char *name = cli->args.words[i];
         enum err e = group_delete(cli, name);
         if (e == ERR_NONE) {
-            printf("deleted %s\n", name);
+            printf("deleted %s\n", hints_name(cli, slice_str(name)));
         } else if (e != ERR_GROUP_ID_NOT_FOUND || !cli_has(cli, "if-exists")) {
             ask_complain(cli, name, e);
         }

@@ -110,11 +110,13 @@ static void print_for_people(const struct group *group, const struct table *memb
                              const struct table *offsets, struct buf *out)
 {
     bool is_plain = !group_is_share(group) && strcmp(group->type, "streams") != 0;
-    buf_printf(out, "%s%sgroup %.*s, state %.*s, coordinator %" PRId32, is_plain ? "" : group->type,
-               is_plain ? "" : " ", SLICE_ARG(group->name), SLICE_ARG(group->state),
+    buf_printf(out, "%s%sgroup ", is_plain ? "" : group->type, is_plain ? "" : " ");
+    table_put_escaped(out, group->name);
+    buf_printf(out, ", state %.*s, coordinator %" PRId32, SLICE_ARG(group->state),
                group->coordinator);
     if (group->assignor.len > 0) {
-        buf_printf(out, ", assigned by %.*s", SLICE_ARG(group->assignor));
+        buf_put_str(out, ", assigned by ");
+        table_put_escaped(out, group->assignor);
     }
     buf_put_str(out, "\n");
     if (members != NULL && members->count > 0) {

@@ -1,5 +1,6 @@
 /* craft mirror pause, resume, recopy, delete and thaw. */
 #include "cli/commands/mirror/mirror.h"
+#include "cli/frame/hints.h"
 
 static void add_topics(struct cli *cli, struct wire_alter_mirror_request *request, int first_word)
 {
@@ -61,9 +62,9 @@ static void recopy(struct cli *cli)
         }
         if (!is_at_source) {
             cli_fail(cli,
-                     "the source does not show topic %.*s now; to discard it all the same, run "
-                     "craft topic delete",
-                     SLICE_ARG(request->topics[i]));
+                     "the source does not show topic %.*s now; to discard it all the same, run: %s",
+                     SLICE_ARG(request->topics[i]),
+                     hints_text(cli, HINT("topic delete", .names = {request->topics[i]})));
         }
         if (!mirror_matches(cli, status->options.topics, request->topics[i]) ||
             mirror_matches(cli, status->options.excluded_topics, request->topics[i])) {

@@ -3,6 +3,7 @@
 #include "cli/commands/mirror/mirror.h"
 #include "metadata/mirror_reverse.h"
 #include "metadata/settings/rows.h"
+#include "cli/frame/hints.h"
 
 #include <inttypes.h>
 
@@ -34,6 +35,12 @@ static const char *tail_obstacle(const struct metadata_reversed_log *log)
                                        : "the source's log now begins after them";
 }
 
+static const char *accept_loss_hint(struct cli *cli, const char *verb)
+{
+    return hints_text(
+        cli, HINT(verb, .names = {slice_str(cli->args.words[0])}, .options = {"--accept-loss"}));
+}
+
 /* `retained` has the first offset that this cluster's own retention.ms keeps, or -1. */
 static void check_log(struct check *c, const struct part *retained,
                       const struct metadata_reversed_log *log)
@@ -50,8 +57,8 @@ static void check_log(struct check *c, const struct part *retained,
     if (failure == METADATA_MIRROR_OVERTAKEN) {
         cli_say(cli,
                 "%s: the source has deleted records below %" PRId64 " that were never copied. With "
-                "--accept-loss it fails and keeps its own, until craft mirror resume --accept-loss",
-                name, log->source_start);
+                "--accept-loss it fails and keeps its own, until %s",
+                name, log->source_start, accept_loss_hint(cli, "mirror resume"));
         cli->has_failed |= !cli_has(cli, "accept-loss");
     } else {
         c->logs = GROW(&cli->arena, c->logs, c->log_count);
@@ -158,9 +165,9 @@ void mirror_check_reverse(struct cli *cli, const struct wire_mirror_options *opt
     }
     if (out->tails.count > 0 && !lacks_starts) {
         cli_say(cli, "export the records that only this cluster has: they are never copied, and %s",
-                c.has_own_retention
-                    ? "its retention deletes them"
-                    : "their partitions grow until craft mirror alter --accept-loss");
+                c.has_own_retention ? "its retention deletes them"
+                                    : arena_printf(&cli->arena, "their partitions grow until %s",
+                                                   accept_loss_hint(cli, "mirror alter")));
     }
     if (out->deleted.count > 0 && !cli_has(cli, "accept-loss")) {
         cli_complain(cli, "this cluster has older records than the source, which following its log "

@@ -2,6 +2,7 @@
  * waits and reports. */
 #include "base/grow.h"
 #include "cli/commands/mirror/mirror.h"
+#include "cli/frame/hints.h"
 
 enum { MARGIN = 1000000 };
 
@@ -213,11 +214,13 @@ static const MIRROR_STATUS *await_stop(struct cli *cli, const MIRROR_STATUS *bef
     cli->state = (void *)before;
     const MIRROR_STATUS *status = mirror_wait(cli, unstopped);
     if (status == NULL) {
-        cli_fail(
-            cli, "%s. Run this again to wait for it",
-            is_failover
-                ? "the failover goes on; each partition that has stopped takes writes"
-                : "the promotion goes on until it ends, or until craft mirror resume gives it up");
+        cli_fail(cli, "%s. Run this again to wait for it%s%s",
+                 is_failover ? "the failover goes on; each partition that has stopped takes writes"
+                             : "the promotion goes on",
+                 is_failover ? "" : ", or give it up: ",
+                 is_failover ? ""
+                             : hints_text(cli, HINT("mirror resume",
+                                                    .names = {slice_str(cli->args.words[0])})));
     }
     if (status->is_failover && !is_failover) {
         cli_complain(cli, "the mirror has failed over instead");

@@ -8,6 +8,7 @@
 #include "store/journal/journal.h"
 #include "store/journal/journal_target.h"
 #include "store/dir/meta.h"
+#include "base/hint.h"
 
 #define DAMAGE_ADVICE \
     "Empty the log directory so that the broker copies its replicas again, or keep what is intact"
@@ -49,10 +50,11 @@ static enum err damaged(struct replaying *r, const char *what, const char *advic
 {
     r->out->damaged = true;
     if (!r->out->skip_damage) {
-        return store_fail(
-            r->why, ERR_CORRUPT,
-            "%s %s; acknowledged records may be lost. %s with `craft log replay --skip-damage %s`",
-            r->reader.path, what, advice, r->root);
+        return store_fail(r->why, ERR_CORRUPT,
+                          "%s %s; acknowledged records may be lost. %s with: %s", r->reader.path,
+                          what, advice,
+                          hint_text(&r->arena, HINT("log replay", .names = {slice_str(r->root)},
+                                                    .options = {"--skip-damage"})));
     }
     if (r->out->skipped != NULL) {
         r->out->skipped(r->out->arg, arena_printf(&r->arena, "%s %s", r->reader.path, what));

@@ -249,7 +249,7 @@ START_TEST(damage_before_the_last_commit_stops_the_replay)
     uint64_t writes = sim_disk_calls(w->disk, SIM_OP_WRITE);
     ck_assert_int_eq(start(w), ERR_CORRUPT);
     ck_assert_ptr_nonnull(strstr(w->why.text, "damaged"));
-    ck_assert_ptr_nonnull(strstr(w->why.text, "craft log replay --skip-damage " ROOT));
+    ck_assert_ptr_nonnull(strstr(w->why.text, "craft log replay " ROOT " --skip-damage"));
     ck_assert_uint_eq(sim_disk_calls(w->disk, SIM_OP_WRITE), writes);
     w->replay.skip_damage = true;
     for (int i = 0; i < LOGS; i++) {
