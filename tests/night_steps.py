@@ -130,6 +130,8 @@ STEPS = [
     Step("planted-rolling", ["tests/sim/plants.sh", "rolling"]),
     Step("planted-cluster", ["make", "sim-mutants"]),
     target("jepsen-mutants", "root"),
+    end_to_end("advice", CRAFT_ALL_ADVICE="1"),
+    end_to_end("advice-mirrors", CRAFT_ALL_ADVICE="1"),
     end_to_end("many-topics"),
     end_to_end("manual", "root"),
     end_to_end("mirror-faults"),

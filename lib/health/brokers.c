@@ -1,6 +1,9 @@
 /* Findings about brokers that are fenced, silent or out of sync. */
 #include "health/private.h"
 
+#define LEADER_RATE "leader.replication.throttled.rate"
+#define FOLLOWER_RATE "follower.replication.throttled.rate"
+
 /* Partitions whose ISR lacks a broker. */
 struct absence {
     int64_t partitions;
@@ -49,8 +52,8 @@ static struct absence *count_absences(const struct evaluation *e)
                 absence->replicas_max = max_size(absence->replicas_max, p->replicas.count);
                 absence->partitions++;
                 absence->own += !is_leader_suspect(e, p, broker->id);
-                find_throttle(e, broker->id, "follower.replication.throttled.rate", absence);
-                find_throttle(e, p->leader, "leader.replication.throttled.rate", absence);
+                find_throttle(e, broker->id, FOLLOWER_RATE, absence);
+                find_throttle(e, p->leader, LEADER_RATE, absence);
             }
         }
     }
@@ -134,11 +137,13 @@ static void report_throttled(const struct evaluation *e, int32_t id, struct abse
                            "limits it to %" PRId64 " bytes a second",
                            absence.partitions, throttle->value),
                 "throttled", absence.throttler, "leave the throttle if a reassignment needs it");
+    struct slice leader = slice_str(LEADER_RATE);
+    struct slice follower = slice_str(FOLLOWER_RATE);
     struct slice owner = slice_str(health_number(e, absence.throttler));
     health_advise(e->report, "otherwise remove it from the broker",
-                  HINT("config unset broker", .names = {owner, throttle->detail}));
+                  HINT("config unset broker", .names = {owner, leader, follower}));
     health_advise(e->report, "and from the defaults of all brokers",
-                  HINT("config unset defaults", .names = {throttle->detail}));
+                  HINT("config unset defaults", .names = {leader, follower}));
 }
 
 static void check_unfenced(const struct evaluation *e, const struct health_broker *broker,

@@ -50,7 +50,8 @@ static void check_queues(const struct evaluation *e, bool of_dead_letters, struc
                                        q->oldest_age_ms / 60000),
                             "queue_lags", HEALTH_NOBODY, "start or add consumers");
                 health_advise(e->report,
-                              "or, if it is unused, delete the group, and with it its progress",
+                              "or, if it is unused, delete the group with its progress; this "
+                              "warning then ends within a minute",
                               HINT("group delete", .names = {q->group_id}));
                 health_name_problem(e->report, "queue_lags");
             }

@@ -63,7 +63,8 @@ class Site(Guarded):
 
     def craft(self, *words: str, status: int = 0, typed: str = "") -> str:
         """Its standard output; or its standard error, if it is to fail."""
-        run = subprocess.run([f"{BIN}/craft", *words, "--bootstrap-server", self.bootstrap],
+        end = words.index("--") if "--" in words else len(words)
+        run = subprocess.run([f"{BIN}/craft", *words[:end], "-b", self.bootstrap, *words[end:]],
                              input=typed, capture_output=True, text=True, timeout=2 * DEADLINE_S)
         with Path(self.dir, "transcript.txt").open("a") as transcript:
             transcript.write(f"$ craft {' '.join(words)}\n{run.stdout}{run.stderr}\n")

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import tiers
+from advice import follow
 from cli_lib import FAILED, USAGE, at, json_at
 from lib import Cluster, case, main, metric, produce_all, read_all, wait_for
 
@@ -68,7 +69,10 @@ def lost_objects_are_repaired_or_given_up(cluster: Cluster) -> None:
     at(cluster, "archive", "repair", "--accept-loss", status=USAGE)
     give_up = ["repair", "t", "--accept-loss"]
     assert rows(cluster, *give_up) == [("lost", 2, 2, "1?")]
-    assert rows(cluster, *give_up, "--force", status=0) == [("given up", 2, 2, None)]
+
+    def force() -> None:
+        assert rows(cluster, *give_up, "--force", status=0) == [("given up", 2, 2, None)]
+    follow(cluster.bootstrap, "objects_lost", lambda: True, then=force)
     append(cluster, "t", 3)
     assert [m.offset() for m in read_all(cluster, "t")[0]] == [0, 1, 3]
     assert status_of(cluster)["damagedPartitions"] == 0
@@ -89,7 +93,8 @@ def a_stranger_holds_local_copies_and_a_release_verifies_first(cluster: Cluster)
     assert "--yes" in at(cluster, "archive", "release", status=FAILED)[1]
     append(cluster, topic, 1)
     segment.unlink()
-    at(cluster, "archive", "release", "--yes")
+    follow(cluster.bootstrap, "archive_held", lambda: len(read_all(cluster, topic)[0]) == 2,
+           leaves=["objects_lost"])  # until the leader has copied the segment again
     tiers.wait_until_local_start(cluster, topic, 0, 2)
     assert len(read_all(cluster, topic)[0]) == 2
     assert status_of(cluster)["hold"] is None

@@ -18,6 +18,7 @@ from typing import Any
 
 from confluent_kafka import Consumer
 
+from advice import follow
 from batches import batch
 from lib import (BIN, DIR, ROOT, SKIPPED, Error, Node, case, free_port_base, http_get, main, metric,
                  settings_of, wait_for)
@@ -243,6 +244,39 @@ def one_node(kind: str) -> None:
 @case
 def one_node_on_ext4() -> None:
     one_node("ext4")
+
+
+@case
+def the_advice_for_a_filling_and_a_full_disk_frees_space() -> None:
+    with Site("advice") as site:
+        disk = site.disk("ext4")
+        node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
+                         log_initial_task_delay_ms=0, log_retention_check_interval_ms=100,
+                         log_segment_delete_delay_ms=0)
+        node.wait_until_ready()
+        node.craft("topic", "create", "small")
+        assert node.produce("small") == Error.NONE
+
+        def has_start(topic: str) -> bool:
+            response = node.call("ListOffsets", 7, ReplicaId=-1, Topics=[
+                {"Name": topic, "Partitions": [{"Timestamp": -2}]}])
+            return bool(response["Topics"][0]["Partitions"][0]["Offset"] == 0)
+
+        def fill(topic: str, free_bytes: int) -> None:
+            node.call("CreateTopics", 7, timeoutMs=60000, Topics=[
+                {"Name": topic, "NumPartitions": 1, "ReplicationFactor": 1}])
+            node.produce_megabytes(topic, 24)
+            disk.fill()
+            os.truncate(disk.filler, os.path.getsize(disk.filler) - free_bytes)
+
+        address, values = f"127.0.0.1:{node.port}", {"MS": "1"}
+        fill("-filling", 12 << 20)
+        follow(address, "low_space", lambda: has_start("-filling"), values=values, loses=True)
+        disk.empty()
+        fill("-full", 0)
+        node.fill(disk)
+        follow(address, "disk_full", lambda: has_start("-full"), values=values, loses=True)
+        assert has_start("small") and node.produce("small") == Error.NONE
 
 
 @case

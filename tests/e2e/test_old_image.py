@@ -3,6 +3,7 @@ import json
 import shutil
 from pathlib import Path
 
+from advice import follow
 from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
 from harness.metrics import metric
 from moves import move
@@ -166,9 +167,12 @@ def late_replicas_take_over_or_hold_until_an_operator_chooses() -> None:
 
     assert recover("given-up:0", "--accept-loss") == [("given-up", 10, 90, 5, "given up")]
     wait_for(lambda: recover("--all", "--dry-run") == held[1:], 30, "the holders to follow")
-    assert recover("--all") == [("restored", 10, 90, 5, "restored")]
-    cluster.wait_until_whole()
-    assert read(cluster, "restored") == OLD + NEWER
+
+    def restore() -> None:
+        assert recover("--all") == [("restored", 10, 90, 5, "restored")]
+        cluster.wait_until_whole()
+    follow(cluster.bootstrap, "leader_lacks_records",
+           lambda: read(cluster, "restored") == OLD + NEWER, then=restore)
     assert set_aside(cluster, "broker-3", "restored").count(b"since") == len(SINCE)
     assert read(cluster, "given-up") == OLD + SINCE
     for node in "broker-1", "broker-2":

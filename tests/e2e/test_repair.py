@@ -8,6 +8,7 @@ import re
 import shutil
 import struct
 
+from advice import follow
 from lib import Cluster, Error, case, main, metric, new_topic, produce_all, read_all, wait_for
 from wire import Connection
 
@@ -187,6 +188,16 @@ def a_reassignment_ends_once_the_loss_in_an_only_replica_is_accepted(cluster: Cl
     assert segment(cluster, other, topic).read_bytes() == path.read_bytes()
     assert offsets(cluster, topic) == [i for i in range(RECORDS) if i != 10]
     assert scrub(cluster, topic) == (0, [])
+
+
+@case
+def the_advice_for_a_damaged_last_copy_loses_only_that_record(cluster: Cluster) -> None:
+    topic, leader, _ = filled_topic(cluster, 1)
+    damage(segment(cluster, leader, topic), 10)
+    assert scrub(cluster, topic) == (1, [(10, 11, "damaged")])
+    follow(cluster.bootstrap, "damaged", lambda: len(offsets(cluster, topic)) == RECORDS,
+           loses=True)
+    assert offsets(cluster, topic) == [i for i in range(RECORDS) if i != 10]
 
 
 @case

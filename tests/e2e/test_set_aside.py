@@ -7,6 +7,7 @@ from typing import Any
 
 from confluent_kafka.admin import NewTopic
 
+from advice import follow
 from cli_lib import FAILED, USAGE, at, craft, json_at
 from lib import (Cluster, admin, case, http_get, main, produce_all, read_all, scrape, unique,
                  wait_for)
@@ -107,10 +108,11 @@ def lost_records_outlive_their_replica_and_fail_the_verdict(cluster: Cluster) ->
     assert finding["result"] == "FAILED", finding
     said = at(cluster, "set-aside", "delete", *ON_1, "--all", status=FAILED)[1]
     assert "accept-loss first" in said, said
-    at(cluster, *finding["advice"].split("run: craft ")[1].split()[:-2])
+    follow(cluster.bootstrap, "records_lost", lambda: len(read_all(cluster, topic)[0]) == 3)
     assert [row["result"] for row in findings(cluster)] == ["doubtful"]
     assert [path.read_bytes() for _, path, _ in listed(cluster)] == [records] * 2
-    delete_all(cluster)
+    follow(cluster.bootstrap, "set_aside", lambda: bool(listed(cluster)), loses=True)
+    assert not list(Path(cluster.dir).glob("broker-1*/**/*-stray"))
 
 
 @case

@@ -5,6 +5,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+from advice import follow
 from batches import batch
 from lib import Cluster, Error, case, main, unique, wait_for
 from own_nodes import must, tool
@@ -303,9 +304,8 @@ def doctor_reports_a_prepare_state_that_lasts() -> None:
     doctor = "craft", "doctor", "--bootstrap-server", cluster.address("broker-1")
     report = tool(*doctor).stdout
     assert "stays in PrepareCommit and waits for away-0" in report, report
-    cluster.start("broker-2")
-    assert committed(cluster, "away") == ["x"]
-    assert "PrepareCommit" not in tool(*doctor).stdout
+    follow(cluster.address("broker-1"), "transaction_stuck",
+           lambda: committed(cluster, "away") == ["x"], then=lambda: cluster.start("broker-2"))
 
 
 @case
