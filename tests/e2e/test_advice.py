@@ -218,8 +218,9 @@ class SiteOfAnOldRelease(Site):
 
 @case
 def features_are_raised(_: Cluster) -> None:
-    with SiteOfAnOldRelease("old", {"remote.log.storage.system.enable": "true",
-                                    "craft.remote.directory": fresh_dir("store")}) as site:
+    site = SiteOfAnOldRelease("old", {"remote.log.storage.system.enable": "true",
+                                      "craft.remote.directory": fresh_dir("store")})
+    with site:
         site.create_topic("t")
         site.append("t")
         follow(site.bootstrap, "static_voters", lambda: len(site.read("t")) == 1)

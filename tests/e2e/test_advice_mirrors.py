@@ -87,7 +87,8 @@ def a_tail_in_the_way_needs_no_recopy() -> None:
         topic = keep_a_tail(mirror, back)
         overtake(back, topic)
         assert "cannot be kept" in back.await_failure(topic)
-        follow(OLD.bootstrap, "mirror_failed", is_copied(back, topic), steps=3, loses=True)
+        follow(OLD.bootstrap, "mirror_failed", is_copied(back, topic), steps=3, loses=True,
+               then=lambda: OLD.await_offset(topic, EARLIEST, NEW.offset(topic, EARLIEST)))
 
 
 @case
