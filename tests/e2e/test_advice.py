@@ -25,6 +25,8 @@ NO_COMMAND = {
     "a node's file must change, and the node must restart":
         "wrong_address loopback_address anonymous_super_user no_authorizer directory_failed "
         "store_missing controller_without_store",
+    "the groups file, the directory or the issuer of tokens needs attention":
+        "groups_file_refused deny_without_group ldap_unavailable issuer_keys_unreadable",
     "a process must be started":
         "broker_silent controller_down no_controller mirror_stop_stuck",
     "a machine, its disk, its limits or its clock need attention":
