@@ -6,12 +6,13 @@ import re
 import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
 import ports
-from lib import DIR, ROOT, Skip, case, main
+from lib import DIR, ROOT, Skip, case, main, wait_for
 
 sys.path.append(os.path.join(ROOT, "tests"))
 import cores
@@ -97,11 +98,19 @@ def short_computations_fill_the_gaps_of_tests_that_wait() -> None:
 def a_filler_has_its_priority_back_long_before_its_deadline() -> None:
     if not os.path.exists("/proc/self/autogroup") or os.geteuid() != 0:
         raise Skip("it needs root and the kernel's autogroups")
-    script = "for n in 19 0; do until grep -q \"nice $n\" /proc/self/autogroup; do sleep 0.05; " \
-        "done; done"
-    with listed(filler=(1, 1)):
-        results, _ = rounds([Test("filler", sh(script), 35, computes=True)])
-    assert results[0].passed and 5 <= results[0].seconds, results
+    done = scratch() / "done"
+    command = sh(f"until [ -e {done} ]; do sleep 0.05; done")
+
+    def find() -> list[str]:
+        found = subprocess.run(["pgrep", "-of", f"^sh -c until . -e {done} "], capture_output=True)
+        return found.stdout.decode().split()
+    with listed(filler=(1, 1)), ThreadPoolExecutor() as pool:
+        ran = pool.submit(rounds, [Test("filler", command, 70, computes=True)])
+        autogroup = Path("/proc", *wait_for(find, 30, "the filler starts"), "autogroup")
+        wait_for(lambda: autogroup.read_text().endswith(" 19\n"), 30, "it yields")
+        wait_for(lambda: autogroup.read_text().endswith(" 0\n"), 30, "it has its share again")
+        done.touch()
+        assert ran.result()[0][0].passed
 
 
 @case
