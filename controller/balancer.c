@@ -27,8 +27,9 @@ struct balancer {
     struct net_timer timer;
     struct balancer_round round;
     bool is_active;
-    bool is_running;  /* a round is */
-    bool is_outdated; /* it began before this controller last stopped being active */
+    bool is_running;        /* a round is */
+    bool is_outdated;       /* it began before this controller last stopped being active */
+    _Atomic bool interrupt; /* its plan shall end early */
     int64_t active_since_ms;
     struct balance_reports fresh; /* since the last round began */
     /* Each broker is asked for one report after each of these times; -1: none is. */
@@ -201,6 +202,12 @@ static struct metadata_ids starting_brokers(const struct balancer *b,
     return (struct metadata_ids){ids, count};
 }
 
+/* Runs on the round's thread. */
+static bool is_interrupted(const void *arg)
+{
+    return ((const struct balancer *)arg)->interrupt;
+}
+
 static void begin_round(void *arg)
 {
     struct balancer *b = arg;
@@ -213,7 +220,9 @@ static void begin_round(void *arg)
         .active_since_ms = b->active_since_ms,
         .now_ms = net_now_ms(b->options.loop),
         .wall_ms = net_wall_ms(b->options.loop),
+        .interrupt = {is_interrupted, b},
     };
+    b->interrupt = false;
     balance_reports_take(&round->balance.reports, &b->fresh);
     maybe_ask_again(b, &round->input.config);
     if (b->queue == NULL) {
@@ -223,8 +232,26 @@ static void begin_round(void *arg)
     net_work_on(b->queue, run_round, end_round, b);
 }
 
+/* A repair or a cancellation becomes due by a change of a broker or of the cluster's settings.
+ * Images share what has not changed. */
+static bool may_be_urgent(const struct metadata_image *old, const struct metadata_image *now)
+{
+    struct metadata_iter it = metadata_brokers(old);
+    for (const struct metadata_broker *broker; (broker = metadata_broker_next(&it)) != NULL;) {
+        if (broker != metadata_broker(now, broker->id)) {
+            return true;
+        }
+    }
+    return metadata_config_resource(old, METADATA_CONFIG_BROKER, slice_str("")) !=
+           metadata_config_resource(now, METADATA_CONFIG_BROKER, slice_str(""));
+}
+
 void controller_balancer_poke(struct balancer *b)
 {
+    const struct metadata_image *image = controller_latest(b->options.controller);
+    if (b->is_running && image != NULL && may_be_urgent(b->round.input.image, image)) {
+        b->interrupt = true;
+    }
     if (b->is_active && !b->is_running && !net_timer_is_set(&b->timer) && has_work(b)) {
         net_timer_set(&b->timer, 0);
     }
@@ -252,6 +279,7 @@ void controller_balancer_stop(struct balancer *b)
 {
     b->is_active = false;
     b->is_outdated = b->is_running;
+    b->interrupt = true;
     b->status = (struct balance_status){0};
     net_timer_stop(&b->timer);
     ask_for_reports(b, -1);

@@ -1,7 +1,8 @@
 /* Drives the balancer (balance/balance.h) on the active controller.
  *
  * Rounds run on a thread, on an immutable image, so the main loop never waits for a plan. It only
- * copies the brokers' reports and decides the few steps of each round. While the balancer is off
+ * copies the brokers' reports and decides the few steps of each round. A stop, and any change of a
+ * broker or of the cluster's settings, interrupts the plan under way. While the balancer is off
  * and has no move to clean up, there is no timer and no thread. */
 #ifndef CONTROLLER_BALANCER_H
 #define CONTROLLER_BALANCER_H

@@ -27,6 +27,7 @@
 
 #include "base/map.h"
 #include "controller/decide/decision.h"
+#include "planner/plan.h"
 #include "proto/kafka/messages.h"
 
 /* ---- settings ---- */
@@ -129,6 +130,7 @@ struct balance_input {
     int64_t active_since_ms;
     int64_t now_ms;
     int64_t wall_ms;
+    struct move_interrupt interrupt; /* of a plan */
 };
 
 struct balance_step {

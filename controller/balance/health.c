@@ -236,11 +236,11 @@ static bool check_space(const struct balance_survey *s, struct balance_status *s
     }
     for (size_t i = 0; i < s->broker_count; i++) {
         const struct balance_broker *broker = &s->brokers[i];
-        if (broker->is_open && balance_free_bytes(s, broker, BALANCE_FILL_POINTS) < 0) {
+        if (broker->is_open && balance_free_bytes(s, broker, METADATA_DISK_FILL_POINTS) < 0) {
             return balance_set_status(
                 status, BALANCE_NO_SPACE,
                 "broker %" PRId32 " gets no replicas: a disk is more than %" PRId64 " %% full",
-                broker->registration->id, s->in->config.disk_percent - BALANCE_FILL_POINTS);
+                broker->registration->id, s->in->config.disk_percent - METADATA_DISK_FILL_POINTS);
         }
     }
     return true;

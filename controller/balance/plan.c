@@ -59,7 +59,7 @@ static void add_brokers(struct planning *p)
             int32_t at = p->plan.broker_count++;
             brokers[at] =
                 (struct move_broker){broker->registration->id, broker->registration->rack};
-            spaces[at].free_bytes = balance_free_bytes(s, broker, BALANCE_FILL_POINTS);
+            spaces[at].free_bytes = balance_free_bytes(s, broker, METADATA_DISK_FILL_POINTS);
             spaces[at].excess_bytes =
                 p->goal == BALANCE_RELIEVE ? balance_excess_bytes(s, broker) : 0;
             p->plan.closed_count += closed;
@@ -260,10 +260,11 @@ static void add_moves(const struct planning *p, struct balance_plan *out)
 static void plan_moves(const struct balance_survey *s, enum balance_goal goal, bool only_steady,
                        struct balance_plan *out)
 {
-    struct planning p = {.survey = s,
-                         .goal = goal,
-                         .only_steady = only_steady,
-                         .plan.only_needed = goal != BALANCE_EVEN};
+    struct planning p = {
+        .survey = s,
+        .goal = goal,
+        .only_steady = only_steady,
+        .plan = {.only_needed = goal != BALANCE_EVEN, .interrupt = s->in->interrupt}};
     add_partitions(&p);
     if (p.movable_count > 0) {
         add_brokers(&p);

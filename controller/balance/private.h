@@ -3,10 +3,7 @@
 #define CONTROLLER_BALANCE_PRIVATE_H
 
 #include "controller/balance/balance.h"
-
-/* Points below craft.balancer.disk.percent: where a relief ends, and how far a plan fills a disk.
- */
-enum { BALANCE_RELIEF_POINTS = 5, BALANCE_FILL_POINTS = 10 };
+#include "metadata/disk_limits.h"
 
 /* ---- reports.c ---- */
 

@@ -152,6 +152,11 @@ static void plan(struct round *r, bool may_even)
     for (int goal = BALANCE_REPAIR; goal >= least; goal--) {
         struct balance_plan next;
         balance_plan_make(&r->survey, (enum balance_goal)goal, &next);
+        if (goal == BALANCE_EVEN && move_is_interrupted(r->in->interrupt)) {
+            balance_plan_clear(&next); /* it is unfinished, so the next round plans again */
+            drop_plan(b);
+            return;
+        }
         if (next.count > 0) {
             balance_plan_clear(&b->plan);
             b->plan = next;
@@ -179,7 +184,7 @@ static bool reserve_space(struct round *r, struct balance_partition p,
         }
         struct balance_broker *broker = balance_broker(&r->survey, move->target.items[i]);
         if (broker == NULL || !balance_can_receive(broker) ||
-            balance_free_bytes(&r->survey, broker, BALANCE_RELIEF_POINTS) < bytes) {
+            balance_free_bytes(&r->survey, broker, METADATA_DISK_RELIEF_POINTS) < bytes) {
             return false;
         }
         receivers[count++] = broker;

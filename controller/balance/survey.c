@@ -132,7 +132,7 @@ static struct balance_disk *disk_of(const struct balance_survey *s, struct balan
 
 static bool ignores_space(const struct balance_survey *s)
 {
-    return s->in->config.disk_percent == 100;
+    return s->in->config.disk_percent == METADATA_DISK_NO_LIMIT;
 }
 
 static int64_t bytes_at(const struct balance_survey *s, const struct balance_disk *disk, int points)
@@ -182,7 +182,7 @@ int64_t balance_excess_bytes(const struct balance_survey *s, const struct balanc
         const struct balance_disk *disk = &broker->disks[i];
         if (is_full(s, disk)) {
             int64_t staying = disk->used_bytes - disk->leaving_bytes;
-            bytes += max_i64(staying - bytes_at(s, disk, BALANCE_RELIEF_POINTS), 0);
+            bytes += max_i64(staying - bytes_at(s, disk, METADATA_DISK_RELIEF_POINTS), 0);
         }
     }
     return bytes;

@@ -1,8 +1,15 @@
 /* Findings about disks that have failed, hang or run full, and about damaged replicas. */
 #include "health/private.h"
+#include "metadata/disk_limits.h"
 #include "metadata/topic_name.h"
 
-enum { LOW_PERCENT = 15, FULL_PERCENT = 3 };
+/* Returns the used percentage above which a disk is reported, also if plans ignore the space. */
+static int64_t limit_of(const struct health_broker *broker)
+{
+    int64_t limit = metadata_disk_limit(broker->settings);
+    return limit == METADATA_DISK_NO_LIMIT ? METADATA_DISK_DEFAULT_PERCENT
+                                           : min_i64(limit, METADATA_DISK_CRITICAL_PERCENT);
+}
 
 /* Adds the command that shrinks the largest topic in a directory, if the sizes were requested. */
 static void advise_retention(const struct evaluation *e,
@@ -26,9 +33,10 @@ static void advise_retention(const struct evaluation *e,
                   HINT("config set topic", .names = {largest, slice_str("retention.ms=MS")}));
 }
 
-static void check_dir(const struct evaluation *e, int32_t id,
+static void check_dir(const struct evaluation *e, const struct health_broker *broker,
                       const struct wire_describe_log_dirs_response_results *dir)
 {
+    int32_t id = broker->id;
     const char *target =
         arena_printf(e->arena, "broker %" PRId32 ", %.*s", id, SLICE_ARG(dir->log_dir));
     if (dir->error_code != ERR_NONE) {
@@ -52,14 +60,15 @@ static void check_dir(const struct evaluation *e, int32_t id,
         int percent = (int)((double)dir->usable_bytes * 100 / (double)dir->total_bytes);
         struct health_finding *f =
             health_add(e->report, HEALTH_DISK, target, "%d %% are free", percent);
-        if (percent < LOW_PERCENT) {
+        if (100 - percent > limit_of(broker)) {
             health_warn(f, "low_space", id,
                         "when it is full, producers are refused: grow the disk, move replicas, or "
                         "keep less");
             health_advise(e->report, "see what other brokers can take", HINT("rebalance plan"));
             advise_retention(e, dir);
             f->problem = "low_space";
-            f->severity = percent < FULL_PERCENT ? HEALTH_ERROR : HEALTH_WARNING;
+            f->severity =
+                100 - percent > METADATA_DISK_CRITICAL_PERCENT ? HEALTH_ERROR : HEALTH_WARNING;
         }
     }
 }
@@ -150,7 +159,7 @@ void health_check_disks(const struct evaluation *e)
         const struct health_broker *broker = &e->facts->brokers[i];
         health_note_missing(e, HEALTH_DISK, broker, broker->dirs_error);
         for (int32_t k = 0; broker->dirs != NULL && k < broker->dirs->results_count; k++) {
-            check_dir(e, broker->id, &broker->dirs->results[k]);
+            check_dir(e, broker, &broker->dirs->results[k]);
         }
         if (broker->stats != NULL) {
             check_stats(e, broker->id, broker->stats);

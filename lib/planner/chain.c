@@ -1,6 +1,13 @@
 /* A breadth-first search for a chain of steps; see chain.h. */
 #include "planner/chain.h"
 
+enum {
+    /* With more partitions, every step for the total of replicas must keep its topic even by
+     * itself. Relays through a topic cost the most time, and gain a few percent between racks. */
+    LARGE = 5000,
+    WINDOW = 128, /* partitions of each broker in a narrow search */
+};
+
 /* A broker that has received a partition, and passes another one on. */
 struct move_chain_node {
     int32_t broker;
@@ -71,6 +78,7 @@ static bool offer(struct move_chain *c, int32_t parent, int32_t rank, int64_t lo
     int32_t below =
         shares != NULL && from.topic == NULL ? shares[from.broker].counts[c->what] : from.below;
     int32_t open = mover_open(c->m);
+    bool may_relay = !c->is_narrow && (c->what == MOVE_LEADERS || c->m->movable_count <= LARGE);
     for (int32_t i = 0; i < (c->what == MOVE_LEADERS ? part->target_count : open); i++) {
         int32_t to = c->what == MOVE_LEADERS ? part->target[i] : i;
         struct move_step step = {c->what, from.broker, to};
@@ -78,8 +86,8 @@ static bool offer(struct move_chain *c, int32_t parent, int32_t rank, int64_t lo
             continue;
         }
         bool may_keep = !c->reached[to] && (shares == NULL || shares[to].counts[c->what] < below);
-        bool may_pass =
-            shares != NULL && shares[to].counts[c->what] > 0 && shares[to].searched_below < below;
+        bool may_pass = may_relay && shares != NULL && shares[to].counts[c->what] > 0 &&
+                        shares[to].searched_below < below;
         if (!(may_keep || may_pass) || !mover_may_step(c->m, step, rank)) {
             continue;
         }
@@ -101,7 +109,9 @@ static bool expand(struct move_chain *c, int32_t index, int64_t load_max)
     const struct move_chain_node node = c->queue[index];
     const struct move_topic *topic = c->topic != NULL ? c->topic : node.topic;
     const struct move_shelf *shelf = topic != NULL ? &topic->movable : &c->m->shelves[node.broker];
-    for (int32_t i = 0; i < shelf->count; i++) {
+    int32_t first = c->is_narrow ? c->window : 0;
+    int64_t end = c->is_narrow ? min_i64(first + WINDOW, shelf->count) : shelf->count;
+    for (int32_t i = first; i < end; i++) {
         int32_t rank = shelf->ranks[i];
         if (mover_may_give(c->m, c->what, node.broker, rank) && offer(c, index, rank, load_max)) {
             return true;
@@ -110,7 +120,7 @@ static bool expand(struct move_chain *c, int32_t index, int64_t load_max)
     return false;
 }
 
-bool move_chain_shift(struct move_chain *c, int32_t from, int64_t load_max)
+static bool search(struct move_chain *c, int32_t from, int64_t load_max)
 {
     memset(c->reached, 0, (size_t)mover_open(c->m) * sizeof *c->reached);
     c->queue_count = 0;
@@ -125,4 +135,21 @@ bool move_chain_shift(struct move_chain *c, int32_t from, int64_t load_max)
         }
     }
     return is_found;
+}
+
+/* A large cluster needs many chains, so a full search for each would take quadratic time. Narrow
+ * searches come first. Their window moves from the small partitions to the large ones, and stays
+ * where it has chains. */
+bool move_chain_shift(struct move_chain *c, int32_t from, int64_t load_max)
+{
+    int32_t count = c->topic != NULL ? c->topic->movable.count : c->m->shelves[from].count;
+    c->is_narrow = c->m->movable_count > LARGE && count > WINDOW;
+    for (; c->is_narrow && c->window < count; c->window += WINDOW) {
+        if (search(c, from, load_max)) {
+            return true;
+        }
+    }
+    c->window = 0;
+    c->is_narrow = false;
+    return search(c, from, load_max);
 }

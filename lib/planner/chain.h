@@ -15,6 +15,10 @@ struct move_chain {
     struct move_chain_node *queue;
     int32_t queue_count;
     int32_t queue_capacity;
+    /* A narrow search uses no relays, and only the partitions in a window, which begins at this
+     * place of each broker's shelf. */
+    bool is_narrow;
+    int32_t window;
 };
 
 static inline int64_t move_chain_load(const struct move_chain *c, int32_t broker)
@@ -28,7 +32,7 @@ static inline unsigned move_chain_reason(const struct move_chain *c)
     return c->what == MOVE_LEADERS ? MOVE_FOR_LEADERS : MOVE_FOR_REPLICAS;
 }
 
-/* Applies the shortest chain from a broker to any that has at most `load_max`. If it returns false,
+/* Applies a short chain from a broker to any that has at most `load_max`. If it returns false,
  * there is none, and `reached` marks the brokers to which chains lead. */
 bool move_chain_shift(struct move_chain *c, int32_t from, int64_t load_max);
 

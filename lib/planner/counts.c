@@ -3,8 +3,9 @@
 
 #include "planner/chain.h"
 
-/* A step takes the best of so many partitions that are near the wanted size. */
-enum { CANDIDATES_MAX = 20 };
+/* A step takes the best of so many candidates, among so many partitions near the wanted size. The
+ * search for a chain covers the others. */
+enum { CANDIDATES_MAX = 20, NEAREST_MAX = 1000 };
 
 struct move_counts {
     struct move_chain chain;
@@ -63,7 +64,9 @@ static bool give(const struct move_chain *c, struct move_step step)
     struct move_walk walk = mover_walk(m, shelf, wanted_bytes(c, step));
     int32_t best = -1;
     int best_cost = 0;
-    for (int32_t seen = 0, rank; seen < CANDIDATES_MAX && (rank = mover_walk_next(&walk)) >= 0;) {
+    int32_t seen = 0;
+    for (int32_t i = 0, rank;
+         i < NEAREST_MAX && seen < CANDIDATES_MAX && (rank = mover_walk_next(&walk)) >= 0; i++) {
         if (mover_may_step(m, step, rank) && mover_topic_gap(m, step, rank) > 0) {
             int cost = cost_of(m, step, rank);
             if (seen++ == 0 || cost < best_cost) {
@@ -122,7 +125,8 @@ static bool level(struct move_counts *counts)
     struct move_chain *c = &counts->chain;
     bool has_changed = false;
     counts->call++;
-    for (int32_t from; (from = extreme(counts, counts->exhausted, 1)) >= 0;) {
+    for (int32_t from; !move_is_interrupted(c->m->plan->interrupt) &&
+                       (from = extreme(counts, counts->exhausted, 1)) >= 0;) {
         int64_t load_max = move_chain_load(c, from) - 2;
         int32_t to = extreme(counts, blocked_from(counts, from), -1);
         struct move_step step = {c->what, from, to};
@@ -145,12 +149,10 @@ static bool level(struct move_counts *counts)
 static bool level_cheaply(struct move_counts *counts, const struct move_topic *topic)
 {
     struct move_chain *c = &counts->chain;
-    const struct move_plan *plan = c->m->plan;
     c->topic = topic;
     c->m->may_copy = false;
     bool has_changed = level(counts);
-    if (c->what == MOVE_REPLICAS &&
-        (!plan->only_needed || (topic != NULL && plan->spreads_topics))) {
+    if (c->what == MOVE_REPLICAS && !c->m->plan->only_needed) {
         c->m->may_copy = true;
         has_changed |= level(counts);
     }

@@ -179,7 +179,7 @@ bool move_exchange_level(struct mover *m, enum move_measure measure, bool *stuck
     for (int32_t i = 0; i < count * count; i++) {
         stuck[i] = !mover_connects(m, (struct move_step){MOVE_REPLICAS, i / count, i % count});
     }
-    while (widest(m, stuck, &pair)) {
+    while (!move_is_interrupted(m->plan->interrupt) && widest(m, stuck, &pair)) {
         if (exchange(m, &pair)) {
             has_changed = true;
         } else {

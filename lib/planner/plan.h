@@ -19,6 +19,7 @@ struct move_broker {
 /* The disks of a broker. */
 struct move_space {
     int64_t free_bytes;   /* what it may gain; negative: it gets no replica, however small */
+    int64_t spare_bytes;  /* and this more, for a replica that has no other broker or rack */
     int64_t excess_bytes; /* what it should give away, of replicas that are `on_full_disk` */
 };
 
@@ -46,6 +47,17 @@ struct move_partition {
     uint32_t lost;         /* likewise, with `spaces`: it leaves, though its broker is listed */
 };
 
+/* Once this returns true, the evening out ends early. The targets are still valid. */
+struct move_interrupt {
+    bool (*is_set)(const void *arg); /* NULL: never */
+    const void *arg;
+};
+
+static inline bool move_is_interrupted(struct move_interrupt interrupt)
+{
+    return interrupt.is_set != NULL && interrupt.is_set(interrupt.arg);
+}
+
 struct move_plan {
     const struct move_broker *brokers; /* where replicas may live; different ids */
     int32_t broker_count;
@@ -54,7 +66,6 @@ struct move_plan {
     int32_t partition_count;
     int32_t replication_factor; /* 0: as many as each partition has now */
     bool only_needed;           /* what may stay where it is does, however uneven that is */
-    bool spreads_topics;        /* with `only_needed`: but for what makes a topic uneven */
     /* Beside each broker; NULL: disks are endless. With them, a target is short of the replicas
      * that no broker can take. */
     const struct move_space *spaces;
@@ -62,6 +73,7 @@ struct move_plan {
      * arrives. A second plan may then use that space. */
     bool frees_no_space;
     int64_t ignored_bytes; /* a difference up to this is no reason to even out bytes */
+    struct move_interrupt interrupt;
 };
 
 /* Replicas leave brokers that are not in the list, disks that are too full, and racks that they
@@ -69,7 +81,7 @@ struct move_plan {
  * one:
  *
  *     1. each topic's replicas    to a difference of one, as far as racks and disks allow
- *     2. all replicas             likewise
+ *     2. all replicas             likewise; in a large cluster racks may differ by more
  *     3. each topic's leaders     to a difference of one, as far as its replicas allow
  *     4. all leaders              likewise; beyond that, two brokers exchange replicas
  *     5. bytes                    from a difference of a fifth, towards a tenth

@@ -6,8 +6,8 @@
          "The balancer replaces the replicas of a broker that has been down this long, "
          "and those of a failed disk at once; -1: neither."),
     ACTS("craft.balancer.disk.percent", INT, "85", "20..100", CLUSTER_WIDE, NULL,
-         "The balancer moves replicas off a disk that is this full, and fills none beyond 10 "
-         "points less; 100: it ignores free space."),
+         "`craft doctor` warns of a disk that is this full. The balancer and `craft rebalance` move "
+         "replicas off it, and fill none beyond 10 points less; 100: the balancer ignores free space."),
     ACTS("craft.balancer.enable", BOOLEAN, "false", NULL, CLUSTER_WIDE, NULL,
          "The active controller moves replicas by itself: to new brokers, off disks that fill, "
          "and in place of those of dead brokers and failed disks."),

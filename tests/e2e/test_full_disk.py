@@ -612,11 +612,11 @@ def the_balancer_relieves_a_disk_before_it_is_full() -> None:
 
 
 @case
-def a_rebalance_sends_nothing_to_a_nearly_full_disk() -> None:
+def a_rebalance_relieves_the_disk_that_doctor_warns_of_and_does_not_refill_it() -> None:
     with Site("rebalance") as site:
         disk = site.disk("ext4")
         first = site.node(1, "broker,controller", log_dirs=site.disk("xfs").path + "/data")
-        second = site.node(2, "broker", log_dirs=disk.path + "/data")
+        second = site.node(2, "broker", log_dirs=disk.path + "/data", log_segment_delete_delay_ms=0)
         first.wait_until_ready()
         second.wait_until_ready()
         first.craft("topic", "create", "t", "--assignment", "1,1")
@@ -626,15 +626,34 @@ def a_rebalance_sends_nothing_to_a_nearly_full_disk() -> None:
                 [f"{BIN}/craft", "rebalance", "plan", "-b", f"127.0.0.1:{first.port}"],
                 stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S)
         wait_for(lambda: "1 partitions change" in plan(), PATIENCE_S, "broker 2 would get one")
+        first.craft("topic", "create", "big", "--assignment", "2")
+        second.produce_megabytes("big", 9)
         with open(disk.filler, "wb") as filler:
             usage = shutil.disk_usage(disk.path)
-            os.posix_fallocate(filler.fileno(), 0, usage.free - usage.total // 25)
-        wait_for(lambda: "broker 2 may get less" in (said := plan()) and "nothing moves" in said,
-                 PATIENCE_S, "broker 2 gets none, and the plan says why")
+            os.posix_fallocate(filler.fileno(), 0, usage.free - usage.total * 13 // 100)
+
+        def doctor_warns() -> bool:
+            return "low_space" in subprocess.run(
+                [f"{BIN}/craft", "doctor", "-b", f"127.0.0.1:{first.port}", "--format", "json"],
+                capture_output=True, text=True, timeout=PATIENCE_S).stdout
+        wait_for(doctor_warns, PATIENCE_S, "the warning")
+        first.craft("rebalance", "apply")
+        wait_for(lambda: not doctor_warns(), PATIENCE_S, "the relief")
+        assert first.partitions("big") == [(1, [1])]
+        assert [leader for leader, _ in first.partitions("t")] == [1, 1]
+        assert "broker 2 may get less" in (said := plan()) and "nothing moves" in said, said
+
+        first.craft("config", "set", "defaults", "craft.balancer.disk.percent=70")
+        wait_for(doctor_warns, PATIENCE_S, "the warning at the lower limit")
+        wait_for(lambda: "cannot free enough space on broker 2" in plan(), PATIENCE_S, "a reason")
+        first.craft("config", "set", "defaults", "craft.balancer.disk.percent=95")
+        wait_for(lambda: "\nt " in plan(), PATIENCE_S, "broker 2 would get a partition of t")
+        first.craft("config", "set", "defaults", "craft.balancer.disk.percent=85")
+        wait_for(lambda: "nothing moves" in plan(), PATIENCE_S, "broker 2 gets none")
         drain = subprocess.run([f"{BIN}/craft", "broker", "drain", "1", "-b",
                                 f"127.0.0.1:{first.port}"], capture_output=True, text=True,
                                timeout=PATIENCE_S)
-        assert "2 partitions leave" in drain.stdout and "short of space" in drain.stderr, drain
+        assert "partitions leave" in drain.stdout and "short of space" in drain.stderr, drain
 
 
 @case

@@ -61,24 +61,23 @@ def by_generate(cluster: Cluster) -> None:
 
 
 @case
-def by_a_drain_which_leaves_other_topics_alone(cluster: Cluster) -> None:
-    """Broker 3 has all that broker 4 has, so it must get its share from the others."""
-    topic, other = only_topics(cluster, "1:2,3:4", "1:2,1:2")
+def but_a_drain_moves_only_the_replicas_of_its_broker(cluster: Cluster) -> None:
+    """Broker 3 has all that broker 4 has, so an even spread would move the other partitions."""
+    topic, = only_topics(cluster, "1:2,3:4")
     at(cluster, "broker", "drain", "4", "--wait")
     at(cluster, "broker", "drain", "4", "--undo")
-    wait_until_spread(cluster, [topic], (1, 2, 3))
-    assert all(p.replicas == [1, 2] for p in cluster.metadata(other).partitions.values())
+    for index, p in cluster.metadata(topic).partitions.items():
+        assert set(p.replicas) in ([{1, 3}, {2, 3}] if index % 2 else [{1, 2}]), p.replicas
 
 
 @case
 def by_the_balancer(cluster: Cluster) -> None:
     topics = in_halves(cluster)
     at(cluster, "config", "set", "defaults", "craft.balancer.interval.ms=200",
-       "craft.balancer.disk.percent=100", "craft.balancer.max.moves=20",
-       "craft.balancer.enable=true")
+       "craft.balancer.max.moves=20", "craft.balancer.enable=true")
     wait_until_spread(cluster, topics, EVERY_BROKER)
     wait_for(lambda: json_at(cluster, "rebalance", "status")["state"] == "balanced", 60,
              "the balancer finds no more moves")
 
 
-main(needs_nodes=True, brokers=4)
+main(needs_nodes=True, brokers=4, overrides=["craft.balancer.disk.percent=100"])

@@ -5,7 +5,7 @@
 #include "cli/client/admin/throttle.h"
 #include "cli/commands/rebalance/carry.h"
 #include "cli/commands/rebalance/drained.h"
-#include "cli/commands/rebalance/survey.h"
+#include "cli/commands/rebalance/space.h"
 
 enum { PAUSE_MS = 200 };
 
@@ -181,7 +181,7 @@ static void wait_until_empty(struct cli *cli, int32_t id)
 
 static void begin(struct cli *cli, struct parts *moves, const struct survey *survey)
 {
-    int32_t leaving = 0; /* other moves only spread a topic */
+    int32_t leaving = 0; /* the others were moving already */
     for (int32_t i = 0; i < survey->plan.partition_count; i++) {
         const struct move_partition *part = &survey->plan.partitions[i];
         const struct wire_metadata_response_topics_partitions *now = survey->now[i];
@@ -195,9 +195,7 @@ static void begin(struct cli *cli, struct parts *moves, const struct survey *sur
            "empty\n",
            leaving, survey->drained);
     if (moves->count > leaving) {
-        cli_say(cli,
-                "%" PRId32 " more partitions move to spread their topics, or were already moving",
-                moves->count - leaving);
+        cli_say(cli, "%" PRId32 " more partitions were already moving", moves->count - leaving);
     }
 }
 
@@ -231,6 +229,7 @@ static void drain(struct cli *cli)
         kept = survey_broker(cli, id, &survey); /* with what was created until now */
     }
     struct parts moves = survey_moves(cli, &survey);
+    space_explain(cli, &survey);
     move_leaders(cli, &survey);
     if (!cli_has(cli, "wait") && moves.count > 0) {
         begin(cli, &moves, &survey);

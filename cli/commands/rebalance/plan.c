@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "cli/commands/rebalance/space.h"
+
 static const struct table_column columns[] = {
     {"TOPIC", "topic", TABLE_TEXT},     {"PARTITION", "partition", TABLE_NUMBER},
     {"NOW", "current", TABLE_LIST},     {"THEN", "replicas", TABLE_LIST},
@@ -139,6 +141,7 @@ void plan_take(struct cli *cli, struct survey *out)
                                         .drained = SURVEY_NOBODY},
                 out);
     survey_plan(cli, out);
+    space_explain(cli, out);
 }
 
 static void plan(struct cli *cli)

@@ -1,14 +1,9 @@
 /* Reading a cluster for a plan; see survey.h. */
 #include "cli/commands/rebalance/survey.h"
 
-#include <stdlib.h>
-
 #include "base/grow.h"
-#include "cli/client/admin/log_dirs.h"
 #include "cli/commands/rebalance/drained.h"
-
-/* Spreading a topic can add bytes to the fullest broker, which must still be able to write. */
-enum { KEPT_FREE_PERCENT = 5 };
+#include "cli/commands/rebalance/space.h"
 
 /* ---- brokers ---- */
 
@@ -190,30 +185,14 @@ static void name_absent(struct cli *cli, const struct wire_describe_cluster_resp
     }
 }
 
-static bool must_leave(const struct survey *survey, const struct move_partition *part)
+/* A drain moves the broker's replicas, and no others. */
+static void limit_to_drain(struct survey *survey)
 {
-    return move_plan_contains(part->replicas, part->replica_count, survey->drained);
-}
-
-/* A drain moves the broker's replicas, and others only to spread the topics of those. If the broker
- * is down, no such move may delay the repair. */
-static void limit_to_drain(struct survey *survey, bool is_up)
-{
-    struct move_partition *parts = survey->plan.partitions;
-    int32_t count = survey->plan.partition_count;
-    for (int32_t first = 0, end = 0; first < count; first = end) {
-        bool topic_moves = false;
-        for (; end < count && slice_eq(parts[end].topic, parts[first].topic); end++) {
-            topic_moves |= must_leave(survey, &parts[end]) && survey->now[end]->leader_id >= 0;
-        }
-        for (int32_t i = first; i < end; i++) {
-            bool may_move =
-                is_up && topic_moves && !parts[i].is_fixed && survey->now[i]->leader_id >= 0;
-            parts[i].is_fixed = !may_move && !must_leave(survey, &parts[i]);
-        }
+    for (int32_t i = 0; i < survey->plan.partition_count; i++) {
+        struct move_partition *part = &survey->plan.partitions[i];
+        part->is_fixed = !move_plan_contains(part->replicas, part->replica_count, survey->drained);
     }
     survey->plan.only_needed = true;
-    survey->plan.spreads_topics = is_up;
 }
 
 static void add_partitions(struct cli *cli, const struct survey_choice *choice,
@@ -238,89 +217,6 @@ static void add_partitions(struct cli *cli, const struct survey_choice *choice,
     }
 }
 
-/* ---- sizes ---- */
-
-static int compare_partitions(const void *a, const void *b)
-{
-    const struct move_partition *x = a;
-    const struct move_partition *y = b;
-    int order = slice_cmp(x->topic, y->topic);
-    return order != 0 ? order : x->partition - y->partition;
-}
-
-/* The largest replica counts: others may not have all of it yet. */
-static void add_sizes(struct move_plan *plan, const struct log_dir *dir)
-{
-    for (int32_t i = 0; i < dir->partition_count; i++) {
-        const struct log_dir_partition *log = &dir->partitions[i];
-        struct move_partition key = {.topic = log->topic, .partition = log->partition};
-        struct move_partition *part = bsearch(&key, plan->partitions, (size_t)plan->partition_count,
-                                              sizeof key, compare_partitions);
-        if (part != NULL && !log->is_future) {
-            part->bytes = max_i64(part->bytes, log->size);
-        }
-    }
-}
-
-/* The broker chooses the directory of a new replica, so the fullest one counts for all. */
-static int64_t free_bytes(const struct log_dirs *dirs)
-{
-    int64_t least = INT64_MAX / 2; /* Kafka before 3.3 reports no capacity */
-    int64_t count = 0;
-    for (int32_t i = 0; i < dirs->count; i++) {
-        const struct log_dir *dir = &dirs->items[i];
-        if (dir->error == ERR_NONE && !dir->is_cordoned && dir->total_bytes > 0) {
-            least = min_i64(least, dir->usable_bytes - dir->total_bytes / 100 * KEPT_FREE_PERCENT);
-            count++;
-        }
-    }
-    return min_i64(least, INT64_MAX / 2 / max_i64(count, 1)) * max_i64(count, 1);
-}
-
-static void name_full(struct cli *cli, const struct move_plan *plan)
-{
-    int64_t largest = 0;
-    for (int32_t i = 0; i < plan->partition_count; i++) {
-        largest = max_i64(largest, plan->partitions[i].bytes);
-    }
-    for (int32_t i = 0; i < plan->broker_count - plan->closed_count; i++) {
-        if (plan->spaces[i].free_bytes < largest) {
-            cli_say(cli,
-                    "broker %" PRId32
-                    " may get less than its share: a plan leaves %d %% of its disks free",
-                    plan->brokers[i].id, KEPT_FREE_PERCENT);
-        }
-    }
-}
-
-/* Returns the free space of the plan's brokers. */
-static const struct move_space *read_sizes(struct cli *cli,
-                                           const struct wire_describe_cluster_response *brokers,
-                                           struct move_plan *plan)
-{
-    struct move_space *spaces =
-        ARENA_ARRAY(&cli->arena, (size_t)plan->broker_count + 1, struct move_space);
-    for (int32_t i = 0; i < brokers->brokers_count && plan->partition_count > 0; i++) {
-        struct log_dirs dirs = {0};
-        if (brokers->brokers[i].is_fenced) {
-            continue;
-        }
-        enum err e = log_dirs_describe(cli, brokers->brokers[i].broker_id, &dirs);
-        if (e != ERR_NONE) {
-            ask_fail(cli, "sizes of logs", e);
-        }
-        for (int32_t k = 0; k < dirs.count; k++) {
-            add_sizes(plan, &dirs.items[k]);
-        }
-        for (int32_t k = 0; k < plan->broker_count; k++) {
-            if (plan->brokers[k].id == brokers->brokers[i].broker_id) {
-                spaces[k].free_bytes = free_bytes(&dirs);
-            }
-        }
-    }
-    return spaces;
-}
-
 /* ---- the survey ---- */
 
 static void check_names(struct cli *cli, const struct survey_choice *choice)
@@ -343,13 +239,11 @@ void survey_take(struct cli *cli, const struct survey_choice *choice, struct sur
     check_names(cli, choice);
     add_brokers(cli, choice, brokers, &out->plan);
     add_partitions(cli, choice, brokers, moves, out);
-    out->plan.spaces = read_sizes(cli, brokers, &out->plan);
-    out->plan.frees_no_space = true;
+    space_read(cli, out);
     if (choice->drained != SURVEY_NOBODY) {
-        limit_to_drain(out, is_serving(brokers, choice->drained));
+        limit_to_drain(out);
     } else {
         name_absent(cli, brokers, &out->plan);
-        name_full(cli, &out->plan);
     }
 }
 
@@ -368,9 +262,7 @@ void survey_plan(struct cli *cli, struct survey *survey)
     struct move_plan *plan = &survey->plan;
     enum err e = move_plan_make(plan, &cli->arena, &cli->why);
     if (e == ERR_NONE && lacks_replicas(plan)) { /* a drain must place every replica */
-        cli_say(cli, "the other brokers are short of space, and their disks may fill");
         plan->spaces = NULL;
-        plan->spreads_topics = false;
         e = move_plan_make(plan, &cli->arena, &cli->why);
     }
     if (e != ERR_NONE) {

@@ -15,6 +15,7 @@ struct survey_choice {
 
 struct survey {
     int32_t drained;
+    int64_t disk_percent;  /* craft.balancer.disk.percent */
     struct move_plan plan; /* its partitions are sorted; not made yet */
     /* Beside each of its partitions: what the cluster says of it. */
     const struct wire_metadata_response_topics_partitions **now;

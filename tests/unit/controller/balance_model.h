@@ -37,6 +37,7 @@ struct model {
     int32_t starting; /* the fenced one that sends heartbeats */
     int32_t lagging;  /* the one whose replicas never catch up */
     bool is_stalled;  /* no replica catches up */
+    bool interrupt;
     int32_t moves_max;
     int begun;
     int copied;
@@ -269,6 +270,11 @@ static inline void take_step(struct model *m, const struct balance_step *step)
     ck_assert_int_ge(count_racks(m, step->target), count_racks(m, step->origin));
 }
 
+static inline bool is_interrupted(const void *arg)
+{
+    return ((const struct model *)arg)->interrupt;
+}
+
 static inline void run_round(struct model *m)
 {
     struct arena arena = {0};
@@ -285,7 +291,8 @@ static inline void run_round(struct model *m)
                                .starting = {&m->starting, 1},
                                .active_since_ms = m->active_since_ms,
                                .now_ms = m->now_ms,
-                               .wall_ms = m->now_ms};
+                               .wall_ms = m->now_ms,
+                               .interrupt = {is_interrupted, m}};
     struct balance_outcome outcome;
     balance_round(&m->balance, &in, &arena, &outcome);
     for (size_t i = 0; i < outcome.step_count; i++) {

@@ -45,6 +45,26 @@ static void run_with(struct model *m, enum trouble trouble)
     }
 }
 
+START_TEST(an_interrupted_plan_still_repairs_and_calls_nothing_balanced)
+{
+    struct model m;
+    init(&m, 4, 0, 1);
+    assign(&m, "1,2;1,2;1,2;1,2;1,2;1,4");
+    m.interrupt = true;
+    run(&m, 3 * INTERVAL);
+    ck_assert_int_eq(m.begun, 0);
+    ck_assert_int_eq(m.status.state, BALANCE_PENDING);
+    world_fence(&m.w, 4);
+    run(&m, 2 * DEAD);
+    ck_assert_int_eq(count_on(&m, 4), 0);
+    ck_assert_int_eq(m.copied, 1);
+    m.interrupt = false;
+    run_round(&m);
+    ck_assert_int_eq(m.status.state, BALANCE_MOVING);
+    fini(&m);
+}
+END_TEST
+
 START_TEST(a_dead_broker_is_replaced_while_another_is_unwell)
 {
     struct model m;
@@ -216,7 +236,8 @@ int main(void)
                                   only_the_replicas_of_a_failed_directory_leave_its_broker,
                                   a_broker_with_a_failed_directory_takes_replicas_if_no_other_can,
                                   one_of_two_lost_replicas_is_replaced_if_only_one_can_be,
-                                  a_broker_that_returns_keeps_what_has_not_begun_to_move};
+                                  a_broker_that_returns_keeps_what_has_not_begun_to_move,
+                                  an_interrupted_plan_still_repairs_and_calls_nothing_balanced};
     TCase *tc = tcase_create("repair");
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
     tcase_add_loop_test(tc, a_dead_broker_is_replaced_while_another_is_unwell, 0, TROUBLES);

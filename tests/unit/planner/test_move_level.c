@@ -1,4 +1,6 @@
 /* What every plan of moves keeps to: random clusters with partitions of all sizes. */
+#include <errno.h>
+#include <stdlib.h>
 #include <time.h>
 
 #include "base/prng.h"
@@ -313,8 +315,55 @@ START_TEST(ten_thousand_partitions_are_planned_at_once)
 }
 END_TEST
 
-UNIT_MAIN("move_level", counts_are_even_and_nothing_gets_worse,
-          replicas_are_on_different_brokers_and_racks, what_is_as_planned_stays,
-          as_few_as_can_be_are_copied, sizes_are_spread_when_counts_are_even,
-          closed_brokers_get_nothing_and_keep_what_they_have, fixed_partitions_stay_and_count,
-          only_what_must_leave_does, ten_thousand_partitions_are_planned_at_once)
+/* Like the controller, this puts a topic on adjacent brokers of each rack. */
+static void add_striped_topic(struct fixture *f, int32_t factor)
+{
+    struct slice name = slice_str(arena_printf(&f->arena, "t%d", f->plan.partition_count));
+    int64_t bytes = INT64_C(1) << draw(f, 20, 32);
+    int32_t next = draw(f, 0, f->plan.broker_count - 1);
+    for (int32_t i = 0, count = draw(f, 1, 50); i < count; i++) {
+        int32_t *replicas = ARENA_ARRAY(&f->arena, FACTOR_MAX, int32_t);
+        for (int32_t k = 0; k < factor; k++) {
+            replicas[k] = 1 + next++ % f->plan.broker_count;
+        }
+        struct move_partition part = {.topic = name,
+                                      .partition = i,
+                                      .replicas = replicas,
+                                      .replica_count = factor,
+                                      .bytes = prng_range(&f->prng, bytes / 2, bytes)};
+        move_plan_add(&f->plan, &part, &f->arena);
+    }
+}
+
+/* The racks have 11, 10 and 10 brokers, and a fifth of the topics have two replicas. A build with
+ * sanitizers plans fewer partitions. */
+START_TEST(uneven_racks_and_mixed_factors_are_planned_in_time)
+{
+    struct fixture f;
+    init(&f, 1, 31, 3);
+    bool is_optimized = strstr(program_invocation_name, "opt/tests/") != NULL;
+    while (f.plan.partition_count < (is_optimized ? 100000 : 10000)) {
+        add_striped_topic(&f, draw(&f, 0, 4) == 0 ? 2 : 3);
+    }
+    clock_t start = clock();
+    make(&f);
+    double seconds = (double)(clock() - start) / CLOCKS_PER_SEC;
+    ck_assert_msg(seconds < 15, "%.1f s", seconds);
+    struct spread s = spread_of(&f, true);
+    ck_assert_int_le(s.gap[MOVE_LEADERS], 1);
+    for (int32_t i = 3; i < f.plan.broker_count; i++) {
+        ck_assert_int_le(llabs(s.loads[i][MOVE_REPLICAS] - s.loads[i % 3][MOVE_REPLICAS]), 1);
+    }
+    carry_out(&f);
+    make(&f);
+    ck_assert_int_eq(changes(&f), 0);
+    fini(&f);
+}
+END_TEST
+
+UNIT_MAIN("move_level", uneven_racks_and_mixed_factors_are_planned_in_time,
+          counts_are_even_and_nothing_gets_worse, replicas_are_on_different_brokers_and_racks,
+          what_is_as_planned_stays, as_few_as_can_be_are_copied,
+          sizes_are_spread_when_counts_are_even, closed_brokers_get_nothing_and_keep_what_they_have,
+          fixed_partitions_stay_and_count, only_what_must_leave_does,
+          ten_thousand_partitions_are_planned_at_once)

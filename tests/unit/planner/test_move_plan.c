@@ -120,6 +120,59 @@ START_TEST(a_broker_is_drained)
 }
 END_TEST
 
+/* Broker 9 leaves. Brokers 1 and 3 are in rack a, 2 and 4 in rack b. */
+START_TEST(spare_bytes_are_used_only_for_want_of_a_broker_or_a_rack)
+{
+    static const struct {
+        int64_t free_bytes[4];
+        int32_t chosen; /* beside broker 1; 0: none */
+    } cases[] = {
+        {{100, 9, 100, 10}, 4},    {{100, 10, 100, 9}, 2},    {{100, -5, 100, 0}, 4},
+        {{100, 0, 100, -5}, 2},    {{100, -11, 100, -11}, 3}, {{100, -11, -10, -11}, 3},
+        {{100, -11, -11, -11}, 0},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct fixture f;
+        struct move_space spaces[4];
+        init(&f, 4, 2);
+        for (int k = 0; k < 4; k++) {
+            spaces[k] =
+                (struct move_space){.free_bytes = cases[i].free_bytes[k], .spare_bytes = 20};
+        }
+        ADD(&f, 1, 9);
+        f.partitions[0].bytes = 10;
+        f.plan.spaces = spaces;
+        f.plan.only_needed = true;
+        make(&f);
+        int32_t chosen = f.partitions[0].target_count == 2 ? f.partitions[0].target[1] : 0;
+        ck_assert_msg(chosen == cases[i].chosen, "case %zu: broker %d", i, chosen);
+        fini(&f);
+    }
+}
+END_TEST
+
+static bool always(const void *arg)
+{
+    (void)arg;
+    return true;
+}
+
+START_TEST(an_interrupted_plan_places_what_must_move_and_no_more)
+{
+    struct fixture f;
+    init(&f, 4, 0);
+    for (int i = 0; i < 8; i++) {
+        ADD(&f, 1, 2);
+    }
+    ADD(&f, 1, 9);
+    f.plan.interrupt.is_set = always;
+    make(&f);
+    ck_assert_int_eq(copies(&f), 1);
+    ck_assert_int_eq(f.partitions[8].target_count, 2);
+    fini(&f);
+}
+END_TEST
+
 START_TEST(a_new_broker_gets_its_share)
 {
     struct fixture f;
@@ -260,5 +313,7 @@ START_TEST(leaders_are_spread)
 END_TEST
 
 UNIT_MAIN("move_plan", fewer_brokers_than_replicas, what_is_good_stays, a_broker_is_drained,
-          a_new_broker_gets_its_share, replicas_are_added_and_removed, random_clusters,
-          new_replicas_spread_over_racks, leaders_are_spread)
+          spare_bytes_are_used_only_for_want_of_a_broker_or_a_rack,
+          an_interrupted_plan_places_what_must_move_and_no_more, a_new_broker_gets_its_share,
+          replicas_are_added_and_removed, random_clusters, new_replicas_spread_over_racks,
+          leaders_are_spread)

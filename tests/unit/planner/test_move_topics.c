@@ -211,7 +211,7 @@ static void check(struct fixture *f)
         check_topic(f, topic, LEADERS);
         EXPECT(f, f->full != 0 || gap_of(f, topic, LEADERS) <= 1);
     }
-    for (int32_t a = 0; a < f->plan.broker_count && !f->plan.only_needed; a++) {
+    for (int32_t a = 0; a < f->plan.broker_count; a++) {
         for (int32_t b = 0; b < f->plan.broker_count; b++) {
             if (slice_eq(f->brokers[a].rack, f->brokers[b].rack) && !has(f->full, b)) {
                 EXPECT(f, count_on(f, ALL, REPLICAS, a) - count_on(f, ALL, REPLICAS, b) <= 1);
@@ -273,10 +273,8 @@ static void a_drain(struct fixture *f)
     apply(f);
     int32_t leaving = count_on(f, ALL, REPLICAS, --f->plan.broker_count);
     f->plan.only_needed = true;
-    f->plan.spreads_topics = true;
-    int32_t copies = apply(f).copies;
-    EXPECT(f, copies <= 2 * leaving);
-    check(f);
+    EXPECT(f, apply(f).copies == leaving);
+    EXPECT(f, apply(f).changes == 0);
 }
 
 /* What the new brokers get must be copied, and hardly more is. */

@@ -1,0 +1,162 @@
+/* Sizes and space, within the limits of metadata/disk_limits.h; see space.h. */
+#include "cli/commands/rebalance/space.h"
+
+#include <stdlib.h>
+
+#include "cli/client/admin/configs.h"
+#include "cli/client/admin/log_dirs.h"
+#include "metadata/disk_limits.h"
+
+static int compare_partitions(const void *a, const void *b)
+{
+    const struct move_partition *x = a;
+    const struct move_partition *y = b;
+    int order = slice_cmp(x->topic, y->topic);
+    return order != 0 ? order : x->partition - y->partition;
+}
+
+static struct move_partition *find(const struct move_plan *plan, struct slice topic, int32_t index)
+{
+    struct move_partition key = {.topic = topic, .partition = index};
+    return bsearch(&key, plan->partitions, (size_t)plan->partition_count, sizeof key,
+                   compare_partitions);
+}
+
+/* The largest replica counts: others may not have all of it yet. */
+static void add_sizes(struct move_plan *plan, const struct log_dir *dir)
+{
+    for (int32_t i = 0; i < dir->partition_count; i++) {
+        const struct log_dir_partition *log = &dir->partitions[i];
+        struct move_partition *part = find(plan, log->topic, log->partition);
+        if (part != NULL && !log->is_future) {
+            part->bytes = max_i64(part->bytes, log->size);
+        }
+    }
+}
+
+/* A principal that may not read the setting gets its default. */
+static int64_t ask_limit(struct cli *cli, int32_t id)
+{
+    struct configs_resource broker = {METADATA_CONFIG_BROKER,
+                                      slice_str(arena_printf(&cli->arena, "%" PRId32, id))};
+    struct slice name = slice_str(METADATA_DISK_SETTING);
+    const struct wire_describe_configs_response *response;
+    enum err e = configs_describe(cli, METADATA_DISK_SETTING,
+                                  &(struct configs_question){&broker, 1, .only = &name}, &response);
+    return metadata_disk_limit(e == ERR_NONE ? response->results : NULL);
+}
+
+static int64_t fill_percent(const struct survey *survey)
+{
+    return survey->disk_percent == METADATA_DISK_NO_LIMIT
+               ? METADATA_DISK_CRITICAL_PERCENT
+               : survey->disk_percent - METADATA_DISK_FILL_POINTS;
+}
+
+static int64_t bytes_until(const struct log_dir *dir, int64_t percent)
+{
+    return dir->usable_bytes - dir->total_bytes / 100 * (100 - percent);
+}
+
+/* The broker chooses the directory of a new replica, so the fullest one counts for all. */
+static int64_t free_bytes(const struct log_dirs *dirs, int64_t percent)
+{
+    int64_t least = INT64_MAX / 2; /* Kafka before 3.3 reports no capacity */
+    int64_t count = 0;
+    for (int32_t i = 0; i < dirs->count; i++) {
+        const struct log_dir *dir = &dirs->items[i];
+        if (dir->error == ERR_NONE && !dir->is_cordoned && dir->total_bytes > 0) {
+            least = min_i64(least, bytes_until(dir, percent));
+            count++;
+        }
+    }
+    return min_i64(least, INT64_MAX / 2 / max_i64(count, 1)) * max_i64(count, 1);
+}
+
+/* Marks the replicas on a disk that is over the limit, and returns the bytes that should leave. */
+static int64_t mark_if_full(struct survey *survey, const struct log_dir *dir, int32_t id)
+{
+    if (dir->total_bytes <= 0 || bytes_until(dir, survey->disk_percent) >= 0) {
+        return 0;
+    }
+    int64_t excess = -bytes_until(dir, survey->disk_percent - METADATA_DISK_RELIEF_POINTS);
+    for (int32_t i = 0; i < dir->partition_count; i++) {
+        const struct log_dir_partition *log = &dir->partitions[i];
+        struct move_partition *part = find(&survey->plan, log->topic, log->partition);
+        for (int32_t k = 0; part != NULL && k < min_i64(part->replica_count, 32); k++) {
+            part->on_full_disk |= (uint32_t)(part->replicas[k] == id) << k;
+        }
+        if (part == NULL || !move_plan_contains(part->replicas, part->replica_count, id)) {
+            excess -= log->size; /* it is leaving already */
+        }
+    }
+    return max_i64(excess, 0);
+}
+
+void space_read(struct cli *cli, struct survey *survey)
+{
+    struct move_plan *plan = &survey->plan;
+    struct move_space *spaces =
+        ARENA_ARRAY(&cli->arena, (size_t)plan->broker_count + 1, struct move_space);
+    plan->spaces = spaces;
+    plan->frees_no_space = true;
+    for (int32_t i = 0; i < cli->metadata->brokers_count && plan->partition_count > 0; i++) {
+        int32_t id = cli->metadata->brokers[i].node_id;
+        struct log_dirs dirs = {0};
+        ask_need(cli, "sizes of logs", log_dirs_describe(cli, id, &dirs));
+        survey->disk_percent = i == 0 ? ask_limit(cli, id) : survey->disk_percent;
+        struct move_space space = {.free_bytes = free_bytes(&dirs, fill_percent(survey))};
+        space.spare_bytes = free_bytes(&dirs, METADATA_DISK_CRITICAL_PERCENT) - space.free_bytes;
+        for (int32_t k = 0; k < dirs.count; k++) {
+            add_sizes(plan, &dirs.items[k]);
+            space.excess_bytes +=
+                survey->drained == SURVEY_NOBODY ? mark_if_full(survey, &dirs.items[k], id) : 0;
+        }
+        for (int32_t k = 0; k < plan->broker_count - plan->closed_count; k++) {
+            spaces[k] = plan->brokers[k].id == id ? space : spaces[k];
+        }
+    }
+}
+
+static void explain_broker(struct cli *cli, const struct survey *survey, int32_t id,
+                           const struct move_space *space)
+{
+    int64_t largest = 0;
+    int64_t arriving = -1; /* no replica, not even an empty one */
+    int64_t leaving = 0;
+    for (int32_t i = 0; i < survey->plan.partition_count; i++) {
+        const struct move_partition *part = &survey->plan.partitions[i];
+        bool had = move_plan_contains(part->replicas, part->replica_count, id);
+        bool has = move_plan_contains(part->target, part->target_count, id);
+        largest = max_i64(largest, part->bytes);
+        arriving = has && !had ? max_i64(arriving, 0) + part->bytes : arriving;
+        leaving += had && !has ? part->bytes : 0;
+    }
+    if (arriving >= 0 && arriving > space->free_bytes) {
+        cli_say(cli,
+                "broker %" PRId32 " is short of space, and may get more than %" PRId64 " %% full",
+                id, fill_percent(survey));
+    } else if (survey->drained == SURVEY_NOBODY && largest > space->free_bytes) {
+        cli_say(cli,
+                "broker %" PRId32 " may get less than its share: a plan fills no disk beyond "
+                "%" PRId64 " %%",
+                id, fill_percent(survey));
+    }
+    if (leaving < space->excess_bytes) {
+        cli_say(cli,
+                "the plan cannot free enough space on broker %" PRId32
+                ": grow its disk, add a broker, or keep less",
+                id);
+    }
+}
+
+void space_explain(struct cli *cli, const struct survey *survey)
+{
+    const struct move_plan *plan = &survey->plan;
+    if (plan->spaces == NULL) {
+        cli_say(cli, "the other brokers are short of space, and their disks may fill");
+    }
+    for (int32_t i = 0; plan->spaces != NULL && i < plan->broker_count - plan->closed_count; i++) {
+        explain_broker(cli, survey, plan->brokers[i].id, &plan->spaces[i]);
+    }
+}

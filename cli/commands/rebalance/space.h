@@ -1,0 +1,13 @@
+/* The sizes of partitions and the space on brokers' disks, for a plan. */
+#ifndef CLI_COMMANDS_REBALANCE_SPACE_H
+#define CLI_COMMANDS_REBALANCE_SPACE_H
+
+#include "cli/commands/rebalance/survey.h"
+
+/* Asks the brokers that serve, and fills in the plan's sizes and spaces. */
+void space_read(struct cli *cli, struct survey *survey);
+
+/* Says where the disks have limited the plan that was made, or where it exceeds their limits. */
+void space_explain(struct cli *cli, const struct survey *survey);
+
+#endif
