@@ -206,15 +206,24 @@ static void add_source(const struct mirror_coordinator *c, struct arena *arena, 
     }
 }
 
-/* Names the group in each topic that it reads and that is outside of the checkpoint. */
-static void add_reader(const struct mirror_group *g, struct arena *arena, RESPONSE *out)
+/* Names the group in each topic where the checkpoint lacks its position: the topic is outside of
+ * it, or the group has committed here and this coordinator knows no offset of the source's. */
+static void add_reader(const struct mirror_coordinator *c, const struct mirror_group *g,
+                       bool is_contested, struct arena *arena, RESPONSE *out)
 {
     size_t at = 0;
     for (const struct mirror_offset *o; (o = map_next(&g->offsets, &at)) != NULL;) {
         struct wire_mirror_topic key = {.name = o->topic};
         struct wire_mirror_topic *t =
             bsearch(&key, out->topics, (size_t)out->topics_count, sizeof key, compare_topics);
-        if (t != NULL && !t->is_covered && (o->is_mirrored || g->is_share) &&
+        if (t == NULL) {
+            continue;
+        }
+        bool is_known = t->is_covered &&
+                        (o->is_mirrored || (c->checkpoint != NULL &&
+                                            mirror_groups_get(&c->checkpoint->groups, g->id,
+                                                              o->topic, o->partition) != NULL));
+        if (!is_known && (o->is_mirrored || is_contested || (g->is_share && !t->is_covered)) &&
             (t->groups_count == 0 || !slice_eq(t->groups[t->groups_count - 1], g->id))) {
             t->groups = GROW(arena, t->groups, t->groups_count);
             t->groups[t->groups_count++] = g->id;
@@ -267,10 +276,12 @@ static void add_stop(const struct mirror_coordinator *c, struct arena *arena, RE
         out->differences_count = newest->difference_count;
     }
     for (const struct mirror_group *g; (g = map_next(&c->groups.by_id, &at)) != NULL;) {
+        bool is_contested =
+            mirror_group_is_contested(g, survey) || mirror_group_is_contested(g, newest);
         if (out->topics_count > 0) {
-            add_reader(g, arena, out);
+            add_reader(c, g, is_contested, arena, out);
         }
-        if (mirror_group_is_contested(g, survey) || mirror_group_is_contested(g, newest)) {
+        if (is_contested) {
             out->contested_groups = GROW(arena, out->contested_groups, out->contested_groups_count);
             out->contested_groups[out->contested_groups_count++] =
                 (struct wire_describe_mirror_response_contested_groups){

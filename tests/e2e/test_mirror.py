@@ -184,10 +184,33 @@ def a_group_that_has_consumed_on_both_sides_needs_a_choice() -> None:
             assert mirror.report("status")["contestedGroups"] == ["ended", "running"]
             refusal = mirror.run("failover", "--reset-groups", "running", status=1)
             assert "running has members" in refusal and "ended has consumed" in refusal
-            mirror.run("failover", "--keep-groups", "running", "--reset-groups", "ended")
+            report = mirror.report("failover", "--keep-groups", "running",
+                                   "--reset-groups", "ended")
+            assert columns(report["resets"], "group", "offset") == [("ended", 4)], report
         finally:
             trial.close()
         assert (NEW.committed("running"), NEW.committed("ended")) == ({0: 3}, {0: 4})
+
+
+@case
+def a_reset_without_the_offsets_of_the_source_needs_consent() -> None:
+    """They are only in the coordinator's memory, and a paused mirror takes no checkpoint."""
+    with Mirror(OLD, NEW) as mirror:
+        topic = mirror.topic()
+        OLD.commit("forgotten", topic, 8)
+        mirror.start()
+        NEW.commit("forgotten", topic, 9)
+        mirror.await_checkpoint()
+        mirror.run("pause")
+        reset = "failover", "--reset-groups", "forgotten"
+        mirror.run(*reset, "--dry-run")
+        NEW.restart({})
+        for refusal in mirror.run(*reset, status=1), mirror.run(*reset, "--dry-run", status=1):
+            assert f"group forgotten is reset to the log start of {topic}" in refusal, refusal
+        assert NEW.committed("forgotten") == {0: 9}
+        mirror.run("failover", "--keep-groups", "forgotten", "--dry-run")
+        report = mirror.report(*reset, "--accept-loss")
+        assert columns(report["resets"], "group", "topic", "offset") == [("forgotten", topic, 0)]
 
 
 @case

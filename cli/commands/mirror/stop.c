@@ -1,6 +1,7 @@
 /* craft mirror promote and failover. The cluster carries them out; a command that is run again only
  * waits and reports. */
 #include "base/grow.h"
+#include "cli/client/admin/groups.h"
 #include "cli/commands/mirror/mirror.h"
 #include "cli/frame/hints.h"
 
@@ -81,6 +82,26 @@ static int32_t check_skips(struct cli *cli, struct wire_mirror_skip *skips, int3
             SLICE_ARG(skips[0].group_id), SLICE_ARG(skips[0].topic));
     }
     return count;
+}
+
+/* A failover resets a group to the log start where it knows no offset of the source's. */
+static void check_resets(struct cli *cli, const MIRROR_STATUS *status,
+                         const struct wire_alter_mirror_request *r)
+{
+    for (int32_t t = 0; t < status->topics_count; t++) {
+        const struct wire_mirror_topic *topic = &status->topics[t];
+        for (int32_t i = 0; i < topic->groups_count; i++) {
+            if (is_among(r->reset_groups, r->reset_groups_count, topic->groups[i])) {
+                cli_say(
+                    cli,
+                    "group %.*s is reset to the log start of %.*s where the source's offsets are "
+                    "not known%s",
+                    SLICE_ARG(topic->groups[i]), SLICE_ARG(topic->name),
+                    r->accept_loss ? "" : ": use --keep-groups, or add --accept-loss");
+                cli->has_failed |= !r->accept_loss;
+            }
+        }
+    }
 }
 
 /* A promotion that cannot end would leave both clusters read-only. */
@@ -189,6 +210,34 @@ static void add_retention(struct mirror_report *report, const MIRROR_STATUS *sta
                         "retention", &table);
 }
 
+/* Reads where the groups really are, since the coordinator may have changed after the checks. */
+static void add_resets(struct mirror_report *report, const struct wire_alter_mirror_request *r)
+{
+    static const struct table_column columns[] = {{"GROUP", "group", TABLE_TEXT},
+                                                  {"TOPIC", "topic", TABLE_TEXT},
+                                                  {"PARTITION", "partition", TABLE_NUMBER},
+                                                  {"OFFSET", "offset", TABLE_NUMBER}};
+    struct cli *cli = report->cli;
+    struct table table;
+    table_init(&table, columns, ARRAY_LEN(columns));
+    client_restart_clock(cli);
+    for (int32_t i = 0; i < r->reset_groups_count; i++) {
+        struct group group = {0};
+        enum err e = group_describe_any(cli, r->reset_groups[i], &group);
+        e = e == ERR_NONE ? group_add_offsets(cli, &group) : e;
+        if (e != ERR_NONE) {
+            cli_say(cli, "check the offsets of group %.*s, which cannot be read: %s",
+                    SLICE_ARG(r->reset_groups[i]), err_name(e));
+        }
+        for (int32_t k = 0; k < group.offset_count; k++) {
+            const struct group_offset *o = &group.offsets[k];
+            TABLE_ROW(&table, r->reset_groups[i], o->topic, o->partition,
+                      table_cell_known(o->committed));
+        }
+    }
+    mirror_report_table(report, "Where the groups that were reset go on", "resets", &table);
+}
+
 /* ---- both commands ---- */
 
 static struct slice unstopped(struct cli *cli, const MIRROR_STATUS *status)
@@ -243,6 +292,9 @@ static void stop(struct cli *cli, struct wire_alter_mirror_request *request)
     }
     before = before != NULL ? before : mirror_status(cli, request->name);
     choose_sides(cli, before, request);
+    if (is_failover) {
+        check_resets(cli, before, request);
+    }
     mirror_check_old_tails(cli, before);
     struct wire_mirror_skip *skips = is_failover ? before->skips : before->promotion_skips;
     int32_t skip_count = check_skips(
@@ -271,6 +323,9 @@ static void stop(struct cli *cli, struct wire_alter_mirror_request *request)
     add_retention(&report, before);
     if (is_failover) {
         mirror_report_uncovered(&report, before);
+    }
+    if (is_failover && !request->validate_only && !is_refused) {
+        add_resets(&report, request);
     }
     if (is_failover && (request->validate_only || !is_refused)) { /* it reads the logs */
         mirror_report_transactions(&report, status);
@@ -327,8 +382,8 @@ const struct cli_verb cli_mirror_failover = {
         (const struct args_option[]){
             ARGS_NUMBER("margin", "N", 0, 1000000000,
                         "offsets left unused beyond the known lag; default: 1000000"),
-            ARGS_FLAG("accept-loss",
-                      "also if a topic is failed, incomplete or missing, or a group skips records"),
+            ARGS_FLAG("accept-loss", "also if a topic is failed, incomplete or missing, or a group "
+                                     "skips\nrecords or loses its position"),
             STOP_OPTIONS,
             {0}},
     .ask = fail_over,

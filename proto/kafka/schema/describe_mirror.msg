@@ -58,7 +58,7 @@ response 0 flexible 0+
             KeptBelow int64 tag 0            # a tail below it holds back the log start; 0: none
         CompleteMs int64 tag 0 default -1    # unless covered: its last checkpoint
         Problem string nullable tag 1 default null   # coordinator: why it is not covered
-        Groups []string tag 2                # coordinator, unless covered: those that read it
+        Groups []string tag 2                # coordinator: those with offsets that no checkpoint has
 
     # The rest is the coordinator's.
     HasProgress bool
