@@ -73,6 +73,8 @@ settings:
 # Hooks move the replicas off the brokers that an upgrade or rollback removes.
 drain: true
 drainThrottle: 50000000 # bytes per second and broker; 0: no limit
+# Another of these hooks refuses an upgrade while a node is down or a replica is out of sync.
+checkBeforeUpgrade: true
 
 # broker.rack is the pod's label topology.kubernetes.io/zone, and pods spread over the zones.
 # Kubernetes copies that label from the node since 1.35, and since 1.33 with the feature gate

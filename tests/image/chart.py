@@ -235,6 +235,8 @@ def check_disruption_budget(site: Site) -> None:
     site.wait(lambda: evict("craft-broker-0") == 201, "one eviction is allowed")
     assert evict("craft-broker-1") == 429
     site.wait(lambda: "craft-broker-0" not in site.kubelet.pods, "the eviction")
+    site.shell(UPGRADE, refused="pre-upgrade hooks failed")
+    site.shell(f"{UPGRADE} --set checkBeforeUpgrade=false")
     site.start("craft-broker-0")
     site.settle()
 
@@ -285,8 +287,9 @@ def secured_with_updates_and_scaling(world: World) -> None:
 
 
 def check_scaling(site: Site) -> None:
-    site.shell(f"{UPGRADE} --set brokers.replicas=5")
+    site.shell(f"{UPGRADE} --set brokers.replicas=5,checkBeforeUpgrade=true")
     site.settle()
+    site.craft("config set defaults craft.balancer.disk.percent=100")  # whatever the host's disk
     site.craft("rebalance apply")
     assert all(row["partitions"] > 0 for row in site.table("broker log-dirs 3 4"))
     site.shell(manual("scale"))
@@ -332,7 +335,7 @@ def sync(site: Site, values: str, refused: str = "") -> str:
         notes = each["metadata"].get("annotations", {})
         hook = notes.get("helm.sh/hook", "")
         return (("post-upgrade" in hook) - ("pre-upgrade" in hook),
-                int(notes.get("argocd.argoproj.io/sync-wave", 0)))
+                int(notes.get("argocd.argoproj.io/sync-wave", notes.get("helm.sh/hook-weight", 0))))
     rendered = site.shell(f"helm template craft packaging/chart --kubeconfig /dev/null "
                           f"--namespace {site.namespace} {values}")
     objects = [each for each in yaml.safe_load_all(rendered) if each]

@@ -1,6 +1,7 @@
 #!/bin/bash
 # scale.sh drain|unregister COUNT THROTTLE: the steps before and after the brokers from COUNT on are
-# removed. INSTALLED_CLUSTER and INSTALLED_BROKERS are from the release's ConfigMap, if it exists.
+# removed. With `check` it is the step before the pods restart.
+# INSTALLED_CLUSTER and INSTALLED_BROKERS are from the release's ConfigMap, if it exists.
 set -euo pipefail
 step=$1 count=$2
 throttle=()
@@ -39,11 +40,20 @@ if [ "$step" = unregister ]; then
     ids=$(leaving)
     [ -z "$ids" ] || { drain $ids && admin broker unregister $ids; }
 elif [ -z "${INSTALLED_CLUSTER-}" ]; then
-    echo "nothing to drain: this is the first installation"
+    echo "nothing to $step: this is the first installation"
 elif ! ids=$(leaving); then
     # The update may be what repairs the cluster.
     [ -n "${INSTALLED_BROKERS-}" ] && [ "$INSTALLED_BROKERS" -le "$count" ] || exit 1
     echo "the cluster does not respond, but this update removes no broker"
+elif [ "$step" = check ]; then
+    # A StatefulSet restarts the pods with higher ordinals even if a lower one is down.
+    until why=$(admin upgrade plan 2>&1 > /dev/null); do
+        if [ "$SECONDS" -ge 30 ]; then
+            printf '%s\n' "$why" "If this update is the repair, set checkBeforeUpgrade=false." >&2
+            exit 1
+        fi
+        sleep 2
+    done
 elif [ -n "$ids" ] && ! drain $ids; then
     for id in $ids; do
         admin broker drain "$id" --undo

@@ -2,11 +2,16 @@
 {{- /* Argo CD runs the pre-upgrade hook before the first sync too, when nothing exists yet. */}}
 {{- $role := dict "root" . "name" "broker" "values" .Values.brokers "optional" true }}
 {{- $throttle := dig "drainThrottle" 50000000 (.Values | toJson | fromJson) | int64 }}
-{{- range $step, $when := dict "drain" "pre" "unregister" "post" }}
+{{- $steps := dict "drain" "pre-upgrade,pre-rollback" "unregister" "post-upgrade,post-rollback" }}
+{{- /* The check follows the drain, which may remove the broker that is down. A rollback has none, since it cannot set a value. */}}
+{{- if dig "checkBeforeUpgrade" true (.Values | toJson | fromJson) }}
+{{- $_ := set $steps "check" "pre-upgrade" }}
+{{- end }}
+{{- range $step, $when := $steps }}
 ---
 apiVersion: batch/v1
 kind: Job
-{{- $hook := dict "helm.sh/hook" (printf "%s-upgrade,%s-rollback" $when $when) "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- $hook := dict "helm.sh/hook" $when "helm.sh/hook-weight" (ternary "1" "0" (eq $step "check")) "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{ include "craft.metadata" (list $ (printf "%s-%s" $.Release.Name $step) $hook) }}
 spec:
   backoffLimit: 0
