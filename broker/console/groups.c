@@ -66,8 +66,9 @@ static void begin_group(struct telling *t, struct slice id, struct slice type, s
     }
     end_group(t);
     t->groups = GROW(t->arena, t->groups, t->group_count);
-    t->groups[t->group_count++] = (struct health_group){.id = id, .member_count = (int32_t)members};
     t->is_empty = slice_eq_str(state, "Empty");
+    t->groups[t->group_count++] =
+        (struct health_group){.id = id, .member_count = t->is_empty ? 0 : (int32_t)members};
     t->in_group = true;
     t->in_offsets = false;
     t->topic = SLICE_NULL;
@@ -94,7 +95,8 @@ static bool may_show(struct telling *t, struct slice topic)
         t->topic = topic;
         t->topic_hidden =
             !viewer_may(t->viewer, WIRE_API_OFFSET_FETCH, "Groups.Topics.Name", topic) ||
-            (t->facts != NULL && t->is_empty && health_topic_is_mirrored(t->facts, topic));
+            (t->facts != NULL && t->is_empty &&
+             health_offset_is_mirrored(t->facts, t->groups[t->group_count - 1].id, topic));
     }
     return !t->topic_hidden;
 }
@@ -122,6 +124,7 @@ static void put_offset(void *arg, const struct group_committed *committed)
     const struct log_end *end = broker_log_end(t->ends, committed->topic, committed->partition);
     if (end == NULL) {
         t->lacks_ends = true;
+        t->groups[t->group_count - 1].unknown++;
     } else {
         t->groups[t->group_count - 1].lag +=
             max_i64(end->samples[end->count - 1].offset - max_i64(committed->offset, 0), 0);

@@ -1,25 +1,55 @@
 /* Findings about groups that are behind, and about transactions that block consumers. */
 #include "base/map.h"
+#include "health/mirrors.h"
 #include "health/private.h"
+
+/* Returns "; WHAT in N partitions", or nothing for 0. */
+static const char *note(const struct evaluation *e, const char *what, int32_t count)
+{
+    return count == 0 ? ""
+                      : arena_printf(e->arena, "; %s in %" PRId32 " partition%s", what, count,
+                                     count == 1 ? "" : "s");
+}
 
 static void check_group(const struct evaluation *e, const struct health_group *group)
 {
-    const char *id = arena_str(e->arena, group->id);
     bool is_behind = group->lag_ms >= HEALTH_GROUP_LAG_MS;
+    bool is_unknown = group->lag == 0 && group->uncommitted + group->unknown > 0;
     struct health_finding *f =
-        health_add(e->report, HEALTH_GROUP, id, "%" PRId64 " records behind%s", group->lag,
+        health_add(e->report, HEALTH_GROUP, arena_str(e->arena, group->id), "%s%s%s%s",
+                   is_unknown ? "lag unknown"
+                              : arena_printf(e->arena, "%" PRId64 " records behind", group->lag),
                    is_behind ? arena_printf(e->arena, ", some for over %" PRId64 " minutes",
                                             group->lag_ms / 60000)
-                             : "");
-    if (is_behind && group->member_count == 0) {
+                             : "",
+                   note(e, "assigned, but no commit", group->uncommitted),
+                   note(e, "no end offset", group->unknown));
+    if (is_behind && group->member_count == 0 && health_group_is_contested(e->facts, group->id)) {
+        health_warn(f, "group_idle", HEALTH_NOBODY,
+                    "it has consumed here, so its offsets are no longer mirrored, and a failover "
+                    "may lose its position. It has no active members: start its consumers");
+        health_advise(e->report,
+                      "or, if it runs at the source, delete its offsets here so that they are "
+                      "copied again",
+                      HINT("group delete", .names = {group->id}));
+    } else if (is_behind && group->member_count == 0) {
         health_warn(f, "group_idle", HEALTH_NOBODY,
                     "it has no active members: start its consumers");
         health_advise(e->report, "or, if it is not needed any more, delete its committed offsets",
                       HINT("group delete", .names = {group->id}));
+    } else if (is_behind && group->blocked_in != NULL) {
+        health_warn(f, "group_blocked", HEALTH_NOBODY,
+                    arena_printf(e->arena,
+                                 "an open transaction in %s blocks read_committed consumers: have "
+                                 "its producer commit or abort",
+                                 group->blocked_in));
+        health_advise(e->report, "find that producer", HINT("txn list"));
     } else if (is_behind) {
         health_warn(f, "group_slow", HEALTH_NOBODY, "its consumers do not keep up: add some");
         health_advise(e->report, "or see which one stalls",
                       HINT("group describe", .names = {group->id}));
+        health_advise(e->report, "or look for an open transaction that blocks them",
+                      HINT("txn list"));
     }
 }
 

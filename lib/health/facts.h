@@ -83,6 +83,11 @@ struct health_group {
     int32_t member_count; /* −1: not known */
     int64_t lag;          /* records */
     int64_t lag_ms;       /* the oldest of them has waited for at least this long */
+    /* Partitions that `lag` leaves out. */
+    int32_t uncommitted; /* assigned to a member, with records but without a commit */
+    int32_t unknown;     /* the end of the log is not known */
+    /* NULL, or a partition in which an old open transaction is ahead of the group. */
+    const char *blocked_in;
 };
 
 /* As its coordinator describes it; if that does not respond, as another broker does. */

@@ -81,9 +81,31 @@ static const struct health_mirror *mirror_of(const struct health_facts *facts, s
     return NULL;
 }
 
-bool health_topic_is_mirrored(const struct health_facts *facts, struct slice topic)
+static bool is_contested(const STATUS *status, struct slice group)
 {
-    return mirror_of(facts, topic) != NULL;
+    for (int32_t i = 0; i < status->contested_groups_count; i++) {
+        if (slice_eq(status->contested_groups[i].group_id, group)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool health_offset_is_mirrored(const struct health_facts *facts, struct slice group,
+                               struct slice topic)
+{
+    const struct health_mirror *mirror = mirror_of(facts, topic);
+    return mirror != NULL && !is_contested(mirror->status, group);
+}
+
+bool health_group_is_contested(const struct health_facts *facts, struct slice group)
+{
+    for (size_t i = 0; i < facts->mirror_count; i++) {
+        if (facts->mirrors[i].status != NULL && is_contested(facts->mirrors[i].status, group)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- findings ---- */

@@ -35,8 +35,12 @@ static inline int64_t health_checkpoint_age_ms(int64_t checkpoint_ms, int64_t si
 /* What the next checkpoint, the promotion or the stop waits for; empty if nothing. */
 struct slice health_mirror_obstacle(const struct wire_describe_mirror_response *status);
 
-/* The topic is part of a mirror that has not stopped. A group without members is not behind in such
- * a topic, since its consumers run at the source. */
-bool health_topic_is_mirrored(const struct health_facts *facts, struct slice topic);
+/* Does a mirror that has not stopped copy the group's offsets of that topic? Then the group is not
+ * behind there while it has no members, since its consumers run at the source. */
+bool health_offset_is_mirrored(const struct health_facts *facts, struct slice group,
+                               struct slice topic);
+
+/* Has the group consumed a mirrored topic here, so that its offsets are no longer copied? */
+bool health_group_is_contested(const struct health_facts *facts, struct slice group);
 
 #endif

@@ -2,12 +2,13 @@
 """The advice of craft doctor works when it is pasted.
 
 Every kind of finding has a call of advice.follow() in some test, or a reason in this file."""
+import json
 import re
 import time
 from collections.abc import Callable
 from pathlib import Path
 
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer, TopicPartition
 
 from advice import DEADLINE_S, await_finding, doctor, follow, night_case, paste, printed_steps
 from batches import batch
@@ -16,6 +17,7 @@ from lib import (DIR, ROOT, Cluster, case, fresh_dir, main, produce_all, read_al
                  require_free_space, unique, wait_for)
 from mirrors import Site
 from queues import Queue
+from txn import producer_of
 from wire import Connection
 
 NO_COMMAND = {
@@ -142,6 +144,37 @@ def only_the_idle_group_is_deleted_whatever_its_name(cluster: Cluster) -> None:
         [(_, line)] = printed_steps(cluster.bootstrap, finding)
         assert paste(line).returncode == 0 and {"payroll", group} <= groups(cluster), line
         commit(cluster, group, topic, 10)
+    delete(cluster, topic)
+
+
+@case
+def a_missing_commit_and_an_open_transaction_are_named(cluster: Cluster) -> None:
+    def finding(group: str) -> str:
+        rows = json.loads(doctor(cluster.bootstrap, "--format", "json"))
+        return "".join(row["finding"] for row in rows if row["target"] == group)
+    topic, is_intact = filled(cluster, "1:2:3")
+    group = unique("stuck")
+    member = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group,
+                       "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+    member.subscribe([topic])
+    wait_for(lambda: member.poll(1), DEADLINE_S, "a record")
+    assert finding(group) == "lag unknown; assigned, but no commit in 1 partition"
+    top = at(cluster, "top", "--interval", "1")[0]
+    assert re.search(rf"^{group} +1 +- +\S+ +1$", top, re.M), top
+    member.commit(offsets=[TopicPartition(topic, 0, 10)], asynchronous=False)
+    assert finding(group) == "0 records behind"
+
+    producer = producer_of(cluster, "left open", 600000)
+    producer.begin_transaction()
+    producer.produce(topic, b"open", timestamp=int(time.time() - 360) * 1000)
+    assert producer.flush(DEADLINE_S) == 0
+
+    def end_it() -> None:
+        producer.commit_transaction(DEADLINE_S)
+        await_finding(cluster.bootstrap, "group_slow", group)
+        member.commit(offsets=[TopicPartition(topic, 0, 12)], asynchronous=False)
+    assert "left open" in follow(cluster.bootstrap, "group_blocked", is_intact, then=end_it)
+    member.close()
     delete(cluster, topic)
 
 

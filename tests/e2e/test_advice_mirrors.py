@@ -61,6 +61,19 @@ def a_topic_that_was_created_again_is_copied_again() -> None:
         follow(NEW.bootstrap, "mirror_failed", is_copied(mirror, topic), loses=True)
 
 
+@case
+def a_group_that_has_consumed_here_by_mistake_is_copied_again() -> None:
+    with Mirror(OLD, NEW) as mirror:
+        topic = mirror.topic(records=0)
+        OLD.append(topic, 10, age_ms=3_600_000)
+        OLD.commit("billing", topic, 8)
+        mirror.start()
+        NEW.commit("billing", topic, 2)
+        assert "no longer mirrored" in await_finding(NEW.bootstrap, "group_idle")["advice"]
+        follow(NEW.bootstrap, "group_idle", is_copied(mirror, topic))
+        assert NEW.committed("billing") == {0: 8}
+
+
 def keep_a_tail(mirror: Mirror, back: Mirror) -> str:
     topic = mirror.topic()
     mirror.start()

@@ -100,6 +100,13 @@ def topics_and_lag_are_seen_and_names_stay_text(cluster: Cluster) -> None:
         browser.wait_for_text(f"{topic}-0")
         assert browser.rows("Offsets") == [[f"{topic}-0", "34", "1,234", "1,200"]]
         assert not browser.has("main img"), "the name of a group became an element"
+        member = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group,
+                           "enable.auto.commit": False})
+        member.subscribe([topic])
+        wait_for(lambda: member.poll(1), 60, "a record")
+        wait_for(lambda: [f"{topic}-1", "no commit", "–", "–"] in browser.rows("Offsets"), 60,
+                 "an assigned partition without a commit")
+        member.close()
         browser.click(f"{topic}-0")
         browser.wait_for_text("CreateTopics")
 
@@ -206,7 +213,8 @@ def a_search_misses_nothing_and_says_what_it_covered(cluster: Cluster) -> None:
                                  {"partition": 2, "headers": [("trace", b"rare")]},
                                  {"partition": 3, "value": registry.order(registry.LARGEST)},
                                  {"partition": 3, "value": registry.order(1)[:-3]}])
-    page, whole = f"/topics/{topic}/messages", "Searched all 60,004 offsets in 17 partitions."
+    page = f"/topics/{topic}/messages"
+    whole = "Searched all 60,004 committed offsets in 17 partitions."
     with Browser(place(cluster, "broker-1")) as browser:
         for query, wanted in [("key=rare", "16:101"), ("text=rare&scope=value&from=oldest", "1:0"),
                               ("text=rare&scope=headers", "2:0"), ("text=PAID", "3:0")]:
@@ -226,7 +234,7 @@ def a_search_misses_nothing_and_says_what_it_covered(cluster: Cluster) -> None:
 
         with browser.holding("/console/messages"):
             browser.driver.get(f"{browser.origin}/#{page}?text=rare")
-            browser.wait_for_text("0 messages so far. Searched 0 of 60,004 offsets")
+            browser.wait_for_text("0 messages so far. Searched 0 of 60,004 committed offsets")
             browser.press("Stop")
         browser.wait_for_text("Stopped.")
         assert whole not in browser.text()

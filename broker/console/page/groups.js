@@ -7,6 +7,17 @@ import { resetOffsets } from "./reset.js";
 import { table } from "./table.js";
 
 const TRUNCATED = "A broker coordinates more groups than are listed here. Its own console shows them all.";
+const NO_COMMIT = "no commit";
+
+const hasNoCommit = (g) => g.kind !== "share" && g.offsets.length === 0;
+
+/* Returns a row for each partition that a consumer is assigned, and that has no committed offset. */
+function uncommitted({ kind, offsets }, members) {
+  const committed = new Set(offsets.map((o) => `${o.topic}-${o.partition}`));
+  return (kind === "consumer" ? members : []).flatMap(({ assigned }) => assigned)
+    .flatMap(([topic, ids]) => ids.map((partition) => ({ topic, partition })))
+    .filter((o) => !committed.has(`${o.topic}-${o.partition}`));
+}
 
 export function groups() {
   const list = table({ label: "Groups", empty: "No groups.", sort: ~4, columns: [
@@ -14,8 +25,8 @@ export function groups() {
     { title: "State", value: (g) => g.state, show: stateBadge },
     { title: "Kind", value: (g) => g.kind },
     { title: "Topics", value: (g) => [...new Set(g.offsets.map((one) => one.topic))].join(", ") },
-    { title: "Lag", numeric: true, value: (g) => g.lag },
-    { title: "Lag in time", numeric: true, value: (g) => g.lagSeconds, format: duration }] });
+    { title: "Lag", numeric: true, value: (g) => g.lag, show: (g) => hasNoCommit(g) ? NO_COMMIT : null },
+    { title: "Lag in time", numeric: true, value: (g) => hasNoCommit(g) ? undefined : g.lagSeconds, format: duration }] });
   const omitted = note("");
   return {
     title: "Groups", elements: [h("h1", {}, "Groups"), omitted, list.element],
@@ -92,7 +103,7 @@ export function group([id], cluster) {
       value: (m) => m.assigned.map(([topic, ids]) => `${topic}: ${ids.join(", ")}`).join("; ") }] });
   const offsets = table({ label: "Offsets", empty: "No committed offsets.", sort: ~3, columns: [
     { title: "Partition", value: (o) => `${o.topic}-${o.partition}`, show: (o) => partitionLink(o.topic, o.partition) },
-    { title: "Committed", numeric: true, value: (o) => o.committed },
+    { title: "Committed", numeric: true, value: (o) => o.committed, format: (offset) => offset === undefined ? NO_COMMIT : number(offset) },
     { title: "End offset", numeric: true, value: (o) => o.end },
     { title: "Lag", numeric: true, value: (o) => o.lag }] });
   const shares = sharePartitions();
@@ -123,14 +134,16 @@ export function group([id], cluster) {
       const { value, error } = await attempt(MEMBERS[current.kind](current));
       const isQueue = current.kind === "share";
       const queues = isQueue ? (await getQueues(cluster)).filter((q) => q.groupId === id) : [];
+      const open = uncommitted(current, value ?? []);
+      const isUnknown = hasNoCommit(current) || (open.length > 0 && current.lag === 0);
       fill(facts, tiles([["Kind", current.kind], ["State", stateBadge(current)], ["Members", number(value?.length)],
-        ["Lag", number(current.lag)],
-        isQueue ? ["Oldest waiting", duration(totals(queues).oldestSeconds)] : ["Lag in time", duration(current.lagSeconds)],
+        ["Lag", isUnknown ? NO_COMMIT : number(current.lag)],
+        isQueue ? ["Oldest waiting", duration(totals(queues).oldestSeconds)] : ["Lag in time", duration(isUnknown ? undefined : current.lagSeconds)],
         ["Coordinator", brokerLink(current.coordinator)]]));
       members.update(value ?? [], error?.message ?? "No members.");
       sections.offsets.hidden = isQueue;
       sections.shares.hidden = !isQueue;
-      offsets.update(isQueue ? [] : current.offsets);
+      offsets.update(isQueue ? [] : [...current.offsets, ...open]);
       shares.update(isQueue ? current.offsets : [], queues);
       return current.lag === null;
     },

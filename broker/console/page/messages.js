@@ -149,7 +149,8 @@ function summary({ query, ranges }, running) {
   const whole = ranges.every((range) => !range.problem && covered(range) === range.end - range.start);
   return [running && all > 0 && [progress(done, all), " · "],
     `${count(sum(ranges.map(({ found }) => found.length)), "message")}${running ? " so far" : ""}. `,
-    `${query.text === "" ? "Read" : "Searched"} ${whole ? "all" : `${number(done)} of`} ${count(all, "offset")} `,
+    `${query.text === "" ? "Read" : "Searched"} ${whole ? "all" : `${number(done)} of`} `,
+    `${count(all, query.uncommitted ? "offset" : "committed offset")} `,
     `in ${count(ranges.length, "partition")}${query.from === "time" ? `, starting at ${time(query.at)}` : ""}. `,
     failed.length > 0 && h("strong.bad", {},
       `${count(failed.length, "partition")} failed. Partition ${failed[0].id}: ${failed[0].problem} `),

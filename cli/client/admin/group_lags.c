@@ -18,7 +18,7 @@ enum {
 
 struct entry {
     const struct group_listing *listing;
-    struct group group; /* from a batch, only `member_count` and the committed offsets */
+    struct group group;
     bool was_batched;
     bool has_members;
     bool has_offsets;
@@ -41,15 +41,6 @@ struct batch {
     struct map entries; /* by name */
 };
 
-static void take_members(const struct batch *batch, struct slice name, int16_t error, int32_t count)
-{
-    struct entry *entry = map_get(&batch->entries, name);
-    if (entry != NULL && error == ERR_NONE) {
-        entry->group.member_count = count;
-        entry->has_members = true;
-    }
-}
-
 static enum err describe_classic(struct cli *cli, struct batch *batch)
 {
     struct wire_describe_groups_request request = {.groups = batch->names,
@@ -59,8 +50,11 @@ static enum err describe_classic(struct cli *cli, struct batch *batch)
         cli, CLIENT_CALL(batch->coordinator, DESCRIBE_GROUPS, DESCRIBE_VERSION, &request), &body));
     const struct wire_describe_groups_response *response = body;
     for (int32_t i = 0; i < response->groups_count; i++) {
-        const struct wire_describe_groups_response_groups *group = &response->groups[i];
-        take_members(batch, group->group_id, group->error_code, group->members_count);
+        struct entry *entry = map_get(&batch->entries, response->groups[i].group_id);
+        if (entry != NULL && response->groups[i].error_code == ERR_NONE) {
+            group_take_classic(&response->groups[i], &cli->arena, &entry->group);
+            entry->has_members = true;
+        }
     }
     return ERR_NONE;
 }
@@ -76,8 +70,11 @@ static enum err describe_consumers(struct cli *cli, struct batch *batch)
                          &body));
     const struct wire_consumer_group_describe_response *response = body;
     for (int32_t i = 0; i < response->groups_count; i++) {
-        const struct wire_consumer_group_describe_response_groups *group = &response->groups[i];
-        take_members(batch, group->group_id, group->error_code, group->members_count);
+        struct entry *entry = map_get(&batch->entries, response->groups[i].group_id);
+        if (entry != NULL && response->groups[i].error_code == ERR_NONE) {
+            group_take_consumer(&response->groups[i], &cli->arena, &entry->group);
+            entry->has_members = true;
+        }
     }
     return ERR_NONE;
 }
@@ -98,6 +95,7 @@ static void take_offsets(struct entry *entry, const struct wire_offset_fetch_res
                                       .committed = topic->partitions[i].committed_offset};
         }
     }
+    group_add_assigned(group, arena);
 }
 
 static enum err fetch_offsets(struct cli *cli, const struct batch *batch)
@@ -163,8 +161,10 @@ static enum err query_first(struct cli *cli, struct entry *entries, int32_t coun
 /* Offsets of the partitions that groups read, sorted. */
 struct positions {
     struct parts ends;
-    struct parts young; /* the first record that is not old; only where some group lags */
+    struct parts young;  /* the first record that is not old; only where some group lags */
+    struct parts stable; /* the last stable offset, likewise */
     const struct health_facts *facts;
+    struct arena *arena;
 };
 
 static const struct part *find_part(const struct parts *parts, const struct group_offset *offset)
@@ -182,9 +182,9 @@ static struct parts partitions_of(const struct entry *entries, int32_t count, st
     for (int32_t g = 0; g < count; g++) {
         for (int32_t i = 0; i < entries[g].group.offset_count; i++) {
             const struct group_offset *offset = &entries[g].group.offsets[i];
-            if (offset->committed >= 0) {
+            if (offset->committed >= 0 || offset->member != NULL) {
                 parts_add(&parts, arena, offset->topic, offset->partition)->offset =
-                    offset->committed;
+                    offset->committed >= 0 ? offset->committed : INT64_MAX;
             }
         }
     }
@@ -221,10 +221,19 @@ static enum err query_logs(struct cli *cli, struct parts *read, int64_t old_befo
         const struct part *end = &out->ends.items[i];
         if (end->offset > parts_find(read, end->topic, end->partition)->offset) {
             parts_add(&out->young, &cli->arena, end->topic, end->partition);
+            parts_add(&out->stable, &cli->arena, end->topic, end->partition);
         }
     }
     client_restart_clock(cli);
-    return out->young.count == 0 ? ERR_NONE : cluster_offsets(cli, &out->young, old_before_ms);
+    if (out->young.count == 0) {
+        return ERR_NONE;
+    }
+    TRY(cluster_offsets(cli, &out->young, old_before_ms));
+    ASSERT(!cli->reads_committed); /* the ends above are high watermarks */
+    cli->reads_committed = true;
+    enum err e = cluster_offsets(cli, &out->stable, CLUSTER_LATEST);
+    cli->reads_committed = false;
+    return e;
 }
 
 static enum err add_partition(struct group_lag *lag, const struct group *group,
@@ -232,7 +241,12 @@ static enum err add_partition(struct group_lag *lag, const struct group *group,
 {
     const struct part *end = find_part(&positions->ends, offset);
     lag->committed += max_i64(offset->committed, 0);
-    if (offset->committed < 0 || end == NULL) {
+    if (offset->committed < 0) {
+        lag->uncommitted += offset->member != NULL && (end == NULL || end->offset != 0);
+        return ERR_NONE;
+    }
+    if (end == NULL || (group_is_share(group) && offset->lag < 0)) {
+        lag->unknown++;
         return ERR_NONE;
     }
     TRY(end->error);
@@ -240,10 +254,16 @@ static enum err add_partition(struct group_lag *lag, const struct group *group,
     const struct part *young = find_part(&positions->young, offset);
     lag->records += max_i64(records, 0);
     bool runs_at_source = group->member_count == 0 && positions->facts != NULL &&
-                          health_topic_is_mirrored(positions->facts, offset->topic);
+                          health_offset_is_mirrored(positions->facts, lag->name, offset->topic);
     if (records > 0 && young != NULL && !runs_at_source) {
         TRY(young->error);
+        int64_t old_below = young->offset < 0 ? end->offset : young->offset;
+        const struct part *stable = find_part(&positions->stable, offset);
         lag->has_old |= young->offset < 0 || young->offset > offset->committed;
+        if (offset->committed <= stable->offset &&
+            stable->offset < min_i64(old_below, end->offset)) {
+            lag->blocked_in = part_name(stable, positions->arena);
+        }
     }
     return ERR_NONE;
 }
@@ -284,7 +304,7 @@ void group_lags_of(struct cli *cli, const struct group_list *list, struct group_
     }
     lags->skipped = count - done;
     struct parts read = partitions_of(entries, lags->count, &cli->arena);
-    struct positions positions = {.facts = lags->facts};
+    struct positions positions = {.facts = lags->facts, .arena = &cli->arena};
     enum err e = query_logs(cli, &read, lags->old_before_ms, &positions);
     lags->items = ARENA_ARRAY(&cli->arena, (size_t)lags->count + 1, struct group_lag);
     for (int32_t i = 0; i < lags->count; i++) {

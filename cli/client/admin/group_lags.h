@@ -13,6 +13,10 @@ struct group_lag {
     int64_t committed; /* summed over its partitions */
     int64_t records;   /* not processed yet, in partitions that have a leader */
     bool has_old;      /* some of those are from before `old_before_ms` */
+    /* As in struct health_group; `blocked_in` only with `old_before_ms`. */
+    int32_t uncommitted;
+    int32_t unknown;
+    const char *blocked_in;
 };
 
 struct group_lags {

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "base/grow.h"
+
 enum {
     CONSUMER_DESCRIBE_VERSION = 1,
     DESCRIBE_VERSION = 6,
@@ -67,8 +69,8 @@ static void take_member(const struct wire_consumer_group_describe_response_group
     }
 }
 
-static void take_consumer_group(const struct wire_consumer_group_describe_response_groups *from,
-                                struct arena *arena, struct group *out)
+void group_take_consumer(const struct wire_consumer_group_describe_response_groups *from,
+                         struct arena *arena, struct group *out)
 {
     out->type = "consumer";
     out->state = from->group_state;
@@ -85,8 +87,8 @@ static void take_consumer_group(const struct wire_consumer_group_describe_respon
 
 /* ---- classic groups ---- */
 
-static void take_classic_group(const struct wire_describe_groups_response_groups *from,
-                               struct arena *arena, struct group *out)
+void group_take_classic(const struct wire_describe_groups_response_groups *from,
+                        struct arena *arena, struct group *out)
 {
     bool is_of_consumers = slice_eq_str(from->protocol_type, "consumer");
     out->type = "classic";
@@ -131,12 +133,12 @@ enum err group_describe(struct cli *cli, struct slice name, struct group *out)
         cli->message = message.len > 0 ? message : cli->message;
         const struct wire_describe_groups_response *response = answer;
         if (e == ERR_NONE && response->groups_count == 1) {
-            take_classic_group(response->groups, &cli->arena, out);
+            group_take_classic(response->groups, &cli->arena, out);
         }
     } else if (e == ERR_NONE) {
         const struct wire_consumer_group_describe_response *response = answer;
         if (response->groups_count == 1) {
-            take_consumer_group(response->groups, &cli->arena, out);
+            group_take_consumer(response->groups, &cli->arena, out);
         }
     }
     out->coordinator = cli->node;
@@ -145,21 +147,8 @@ enum err group_describe(struct cli *cli, struct slice name, struct group *out)
 
 /* ---- offsets ---- */
 
-/* Room for every committed offset and every assigned partition. */
-static int32_t count_rows(const struct group *group,
-                          const struct wire_offset_fetch_response *fetched)
-{
-    int32_t count = 0;
-    for (int32_t i = 0; i < fetched->topics_count; i++) {
-        count += fetched->topics[i].partitions_count;
-    }
-    for (int32_t m = 0; m < group->member_count; m++) {
-        count += group->members[m].assigned.count;
-    }
-    return count;
-}
-
-static void add_committed(struct group *group, const struct wire_offset_fetch_response *fetched)
+static void add_committed(struct group *group, const struct wire_offset_fetch_response *fetched,
+                          struct arena *arena)
 {
     for (int32_t i = 0; i < fetched->topics_count; i++) {
         const struct wire_offset_fetch_response_topics *topic = &fetched->topics[i];
@@ -168,6 +157,7 @@ static void add_committed(struct group *group, const struct wire_offset_fetch_re
             if (p->committed_offset < 0) {
                 continue;
             }
+            group->offsets = GROW(arena, group->offsets, group->offset_count);
             group->offsets[group->offset_count++] =
                 (struct group_offset){.topic = topic->name,
                                       .partition = p->partition_index,
@@ -178,12 +168,19 @@ static void add_committed(struct group *group, const struct wire_offset_fetch_re
                                       .metadata = p->metadata};
         }
     }
-    qsort(group->offsets, (size_t)group->offset_count, sizeof *group->offsets, parts_compare);
+}
+
+static void sort_offsets(struct group *group)
+{
+    if (group->offset_count > 0) {
+        qsort(group->offsets, (size_t)group->offset_count, sizeof *group->offsets, parts_compare);
+    }
 }
 
 /* A partition that a member was given has its row already if an offset was committed. */
-static void add_assigned(struct group *group)
+void group_add_assigned(struct group *group, struct arena *arena)
 {
+    sort_offsets(group);
     int32_t committed_count = group->offset_count;
     for (int32_t m = 0; m < group->member_count; m++) {
         const struct parts *assigned = &group->members[m].assigned;
@@ -196,15 +193,18 @@ static void add_assigned(struct group *group)
                                        .lag = -1,
                                        .metadata = SLICE_NULL};
             struct group_offset *found =
-                bsearch(&row, group->offsets, (size_t)committed_count, sizeof row, parts_compare);
+                committed_count == 0 ? NULL
+                                     : bsearch(&row, group->offsets, (size_t)committed_count,
+                                               sizeof row, parts_compare);
             if (found == NULL) {
+                group->offsets = GROW(arena, group->offsets, group->offset_count);
                 found = &group->offsets[group->offset_count++];
                 *found = row;
             }
             found->member = &group->members[m];
         }
     }
-    qsort(group->offsets, (size_t)group->offset_count, sizeof *group->offsets, parts_compare);
+    sort_offsets(group);
 }
 
 enum err group_add_offsets(struct cli *cli, struct group *group)
@@ -219,11 +219,10 @@ enum err group_add_offsets(struct cli *cli, struct group *group)
     struct client_call call = {ASK_GROUP, WIRE_API_OFFSET_FETCH, OFFSET_FETCH_VERSION, &request, 0};
     const void *answer;
     TRY(ask_try(cli, arena_str(&cli->arena, group->name), &call, &answer));
-    group->offsets =
-        ARENA_ARRAY(&cli->arena, (size_t)count_rows(group, answer) + 1, struct group_offset);
+    group->offsets = NULL;
     group->offset_count = 0;
-    add_committed(group, answer);
-    add_assigned(group);
+    add_committed(group, answer, &cli->arena);
+    group_add_assigned(group, &cli->arena);
     return ERR_NONE;
 }
 

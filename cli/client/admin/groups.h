@@ -64,6 +64,14 @@ bool group_is_share(const struct group *group);
 enum err group_add_offsets(struct cli *cli, struct group *group) MUST_USE;
 enum err group_add_log_ends(struct cli *cli, struct group *group) MUST_USE;
 
+/* These are the steps of the above, for a caller that queries several groups at once. The last one
+ * sorts `offsets`, which GROW() has built, and adds the assigned partitions without a commit. */
+void group_take_classic(const struct wire_describe_groups_response_groups *from,
+                        struct arena *arena, struct group *out);
+void group_take_consumer(const struct wire_consumer_group_describe_response_groups *from,
+                         struct arena *arena, struct group *out);
+void group_add_assigned(struct group *group, struct arena *arena);
+
 /* ---- lists ---- */
 
 struct group_listing {

@@ -52,8 +52,11 @@ void doctor_groups(struct doctor *d)
     for (int32_t i = 0; i < lags.count; i++) {
         const struct group_lag *lag = &lags.items[i];
         if (lag->failure == NULL) {
-            d->facts.groups[d->facts.group_count++] = (struct health_group){
-                lag->name, lag->member_count, lag->records, lag->has_old ? HEALTH_GROUP_LAG_MS : 0};
+            d->facts.groups[d->facts.group_count++] =
+                (struct health_group){lag->name,        lag->member_count,
+                                      lag->records,     lag->has_old ? HEALTH_GROUP_LAG_MS : 0,
+                                      lag->uncommitted, lag->unknown,
+                                      lag->blocked_in};
         } else {
             health_add_unchecked(&d->report, HEALTH_GROUP, arena_str(&d->cli->arena, lag->name),
                                  lag->failure);

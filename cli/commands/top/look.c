@@ -113,6 +113,8 @@ static void look_at_groups(struct cli *cli, json_t *look)
         add(item, "members", lag->member_count);
         add(item, "committed", lag->committed);
         add(item, "lag", lag->records);
+        add(item, "uncommitted", lag->uncommitted);
+        add(item, "unknown", lag->unknown);
     }
 }
 

@@ -142,6 +142,7 @@ static const struct table_column group_columns[] = {{"GROUP", "group", TABLE_TEX
                                                     {"MEMBERS", "members", TABLE_NUMBER},
                                                     {"LAG", "lag", TABLE_NUMBER},
                                                     {"COMMITS/S", "rate", TABLE_NUMBER},
+                                                    {"NO COMMIT", "uncommitted", TABLE_NUMBER},
                                                     {0}};
 
 static int64_t weigh_group(const json_t *before, const json_t *now, const char *key)
@@ -153,8 +154,11 @@ static int64_t weigh_group(const json_t *before, const json_t *now, const char *
 static void add_group(const json_t *before, const json_t *now, const char *key, struct table *table)
 {
     const json_t *item = json_object_get(json_object_get(now, "groups"), key);
-    TABLE_ROW(table, key, number(item, "members"), number(item, "lag"),
-              table_cell_known(rate(before, now, "groups", key, "committed")));
+    int64_t lag = number(item, "lag");
+    bool is_unknown = lag == 0 && number(item, "uncommitted") + number(item, "unknown") > 0;
+    TABLE_ROW(table, key, number(item, "members"), table_cell_known(is_unknown ? -1 : lag),
+              table_cell_known(rate(before, now, "groups", key, "committed")),
+              number(item, "uncommitted"));
 }
 
 void top_print(const json_t *before, const json_t *now, int rows, struct buf *out)

@@ -3,7 +3,8 @@
  *     {"at_ms": …, "controller": …, "missing": …, "unled": …, "unlisted": …, "unread": …,
  *      "brokers": {"1": {"leaders": …, "replicas": …, "bytes": …, "free": …, "fenced": …}, …},
  *      "topics": {"orders": {"partitions": …, "end": …, "bytes": …}, …},
- *      "groups": {"billing": {"members": …, "lag": …, "committed": …}, …}} */
+ *      "groups": {"billing": {"members": …, "lag": …, "committed": …,
+ *                             "uncommitted": …, "unknown": …}, …}} */
 #ifndef CLI_COMMANDS_TOP_TOP_H
 #define CLI_COMMANDS_TOP_TOP_H
 

@@ -133,10 +133,10 @@ END_TEST
 START_TEST(only_late_writes_count_once_it_has_stopped)
 {
     init(METADATA_MIRROR_PAUSED);
-    ck_assert(health_topic_is_mirrored(&s.facts, slice_str("b")));
-    ck_assert(!health_topic_is_mirrored(&s.facts, slice_str("orders")));
+    ck_assert(health_offset_is_mirrored(&s.facts, slice_str("g"), slice_str("b")));
+    ck_assert(!health_offset_is_mirrored(&s.facts, slice_str("g"), slice_str("orders")));
     status.state = METADATA_MIRROR_STOPPED;
-    ck_assert(!health_topic_is_mirrored(&s.facts, slice_str("b")));
+    ck_assert(!health_offset_is_mirrored(&s.facts, slice_str("g"), slice_str("b")));
     status.checkpoint_ms = 0;
     partitions[0][0].failure = METADATA_MIRROR_DIVERGED;
     expect(HEALTH_OK, NULL, "stopped");
@@ -186,7 +186,7 @@ START_TEST(a_mirror_that_was_not_described_is_not_called_well)
     mirror.status = NULL;
     mirror.error = ERR_TIMED_OUT;
     expect(HEALTH_UNCHECKED, NULL, err_text(ERR_TIMED_OUT));
-    ck_assert(!health_topic_is_mirrored(&s.facts, slice_str("b")));
+    ck_assert(!health_offset_is_mirrored(&s.facts, slice_str("g"), slice_str("b")));
     mirror.error = ERR_RESOURCE_NOT_FOUND;
     expect(HEALTH_OK, NULL, "");
 }
