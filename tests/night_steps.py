@@ -63,6 +63,7 @@ STEPS = [
     # A run is long enough to need every aimed fault (SIM_LONG_SEARCH_RUNS).
     Step("clusters", ["build/opt/tests/sim/sim_cluster", *SEEDS, *JOBS], 3000),
     Step("clusters-asan", [ASAN + "sim/sim_cluster", *SEEDS, *JOBS], 200),
+    Step("elections", ["build/opt/tests/sim/sim_elections", "--states", "5000000"]),
     Step("single-faults", ["build/opt/tests/sim/sim_cluster", "--single-faults", *SEEDS, *JOBS],
          1000),
     Step("fault-pairs", ["build/opt/tests/sim/sim_cluster", "--fault-pairs", *SEEDS, *JOBS], 18000),

@@ -38,7 +38,7 @@ HOURS ?= 8
 night: ## for HOURS, every test outside CI and long searches; prints where each last passed (ONLY="words")
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=asan all test-programs
-	@$(MAKE) --no-print-directory V=opt all build/opt/tests/sim/sim_cluster \
+	@$(MAKE) --no-print-directory V=opt all build/opt/tests/sim/sim_cluster build/opt/tests/sim/sim_elections \
 	    $(addprefix build/opt/tests/unit/sim/house/test_mirror_,stops history)
 	@$(MAKE) --no-print-directory V=fuzz fuzz-programs
 	@$(MAKE) --no-print-directory jepsen-ready
