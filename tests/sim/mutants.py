@@ -162,7 +162,9 @@ def search_elections(program: str, arguments: list[str]) -> tuple[str, str] | No
         return None
     found = re.search(r"^(\S+): FAILED: (.*)", run.stdout, re.M)
     steps = len(re.findall(r"^ +\d+\. ", run.stdout, re.M))
-    return (f"{found[1]}, {steps} steps", found[2]) if found else (ELECTIONS, failure_of(run.stderr))
+    if found is None:
+        return ELECTIONS, failure_of(run.stderr)
+    return f"{found[1]}, {steps} steps", found[2]
 
 
 def count(seeds):
