@@ -118,6 +118,7 @@ def a_directory_that_hangs_or_is_down_delays_nobody_else() -> None:
         node.restart(slapd.settings(*[slapd.url] * 20))  # so that a bind outlasts the test
         assert authenticate(node, "reports") == ACCEPTED
         slapd.process.send_signal(signal.SIGSTOP)
+        os.waitpid(slapd.process.pid, os.WUNTRACED)  # until then its threads still serve binds
         begin(node.port, "billing").socket.close()
         browsers = [pool.submit(Browser(node).log_in, "billing") for _ in range(8)]
         waiting = [begin(node.port, f"user-{number}") for number in range(PENDING_MAX + 1)]
