@@ -17,6 +17,16 @@ class BlackoutTrial(Trial):
         super().__init__(options)
         self.workload = self.workload.with_removals()
 
+    def inject(self, nemesis: Nemesis) -> None:
+        """The floors of operations count only the time in which the clients could run."""
+        super().inject(nemesis)
+        limit_s, floors = self.options.load.time_limit_s, self.options.floors
+        idle_s = sum(min(fault.to_s, limit_s) - min(fault.value["idle_from_s"], limit_s)
+                     for fault in nemesis.past if "idle_from_s" in fault.value)
+        share = 1 - idle_s / limit_s
+        self.options.floors = replace(floors, acks=math.ceil(floors.acks * share),
+                                      polls=math.ceil(floors.polls * share))
+
     def removal_flags(self, nemesis: Nemesis, stopped_s: float) -> list[str]:
         """A transaction is durable only when its coordinator's log is, too. Brokers that
         shut down have synced everything, and one lost disk excuses nothing."""

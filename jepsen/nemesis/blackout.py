@@ -89,6 +89,11 @@ def set_elr(scene: Scene, is_on: bool) -> None:
                     "-b", driver.bootstrap)
 
 
+def begin_idling(scene: Scene, value: Value) -> None:
+    value["idle_from_s"] = scene.history.now_s()
+    signal_clients(scene, signal.SIGSTOP)
+
+
 def sync_unevenly(scene: Scene, value: Value) -> None:
     wait_until(lambda: sync_all(scene, value))
     time.sleep(STEP_S)
@@ -96,7 +101,7 @@ def sync_unevenly(scene: Scene, value: Value) -> None:
     must("sync", *(path for broker in scene.driver.brokers for path in segments(broker)))
     time.sleep(STEP_S)
     if value.get("idle"):
-        signal_clients(scene, signal.SIGSTOP)
+        begin_idling(scene, value)
     sync_disks([scene.node(value["late"])])
 
 
@@ -106,7 +111,7 @@ def shut_down_in_turn(scene: Scene, value: Value) -> None:
     process.hold(scene, value)
     scene.driver.term(first)
     time.sleep(STEP_S)
-    signal_clients(scene, signal.SIGSTOP)
+    begin_idling(scene, value)
     time.sleep(STEP_S)  # the followers learn the high watermarks
     for node in late, last:
         scene.driver.term(node)
