@@ -9,6 +9,7 @@
 #include "controller/decide/drained.h"
 #include "controller/health.h"
 #include "controller/server_struct.h"
+#include "daemon/format/format_logs.h"
 #include "raft/node/change.h"
 #include "raft/node/scrub.h"
 #include "raft/node/space.h"
@@ -449,6 +450,19 @@ static void watch_space(struct controller_server *s)
     }
 }
 
+/* Refuses to start on an empty log while another directory has the real one. */
+static enum err check_logs(struct controller_server *s, struct buf *why)
+{
+    struct node_glance own;
+    node_glance(s->node, &own);
+    struct format_logs node = {s->options.fs, s->options.settings, s->config.node_id, false, false};
+    const struct node_voter *voters;
+    for (int i = node_voters(s->node, &voters); i-- > 0;) {
+        node.votes = node.votes || voters[i].id == node.node_id;
+    }
+    return own.log_end_offset > 0 ? ERR_NONE : format_logs_check(&node, why);
+}
+
 static enum err make_node(struct controller_server *s, struct buf *why)
 {
     s->fs = *s->options.fs;
@@ -493,7 +507,7 @@ static enum err make_node(struct controller_server *s, struct buf *why)
     }
     node_scrub_configure(s->node,
                          settings_long(s->options.settings, "craft.log.scrub.interval.ms"));
-    return ERR_NONE;
+    return check_logs(s, why);
 }
 
 static enum err make_archive(struct controller_server *s, struct buf *why)

@@ -40,6 +40,9 @@ static void send_fetch(struct raft *raft, int32_t to)
                     .high_watermark = raft->high_watermark,
                     .wait_ms_max = fetch_wait_ms(raft)},
     };
+    if (raft->voters.count > 0) {
+        request.u.fetch.voters = *raft_voters(raft);
+    }
     raft_send(raft, to, &request);
 }
 
@@ -318,8 +321,9 @@ void raft_on_fetch_snapshot_response(struct raft *raft, int32_t from,
     bool wanted =
         raft_wants_piece(raft) && raft->role == RAFT_ROLE_FOLLOWER && from == raft->hard.leader_id;
     if (wanted && (response->error == ERR_SNAPSHOT_NOT_FOUND ||
-                   response->error == ERR_POSITION_OUT_OF_RANGE)) {
-        /* It has a newer one then. */
+                   response->error == ERR_POSITION_OUT_OF_RANGE ||
+                   response->leader_epoch > raft->hard.epoch)) {
+        /* The next fetch learns of the newer snapshot or epoch. */
         raft_drop_download(raft);
         raft_peers_back_off(&raft->peers, from, raft->now_ms);
         return;

@@ -57,6 +57,12 @@ static bool is_live(const struct raft *raft, struct raft_key key, int64_t now_ms
            now_ms - replica->last_fetch_ms <= patience_ms(raft);
 }
 
+bool raft_is_silent(const struct raft *raft, struct raft_key key, int64_t now_ms)
+{
+    return raft->role == RAFT_ROLE_LEADER && now_ms - raft->lead.elected_ms > patience_ms(raft) &&
+           !is_live(raft, key, now_ms);
+}
+
 bool raft_has_live_majority(const struct raft *raft, const struct raft_voter_set *set,
                             int64_t now_ms)
 {

@@ -64,7 +64,11 @@ static void back_off(struct raft *raft)
 int64_t raft_poll_campaign(struct raft *raft)
 {
     if (!raft_may_campaign(raft)) {
-        raft_become_unattached(raft, raft->hard.epoch);
+        if (raft->role == RAFT_ROLE_PROSPECTIVE) {
+            raft_give_up_campaign(raft); /* it may still know its leader */
+        } else {
+            raft_become_unattached(raft, raft->hard.epoch);
+        }
         return RAFT_NEVER;
     }
     enum raft_verdict verdict = raft_ballot_verdict(&raft->ballot);

@@ -3,7 +3,7 @@
  * They are layers; each calls only those below it, which tell by the state and by the update what
  * there is to do.
  *
- *   raft.c dispatches events
+ *   raft.c dispatches events; foreign.c keeps out the requests of another history
  *   election.c asks for votes, vote.c gives them; append.c is the follower; beat.c is the leader by
  *     the clock (heartbeats, check-quorum), and hands over
  *   role.c changes roles
@@ -83,6 +83,7 @@ struct raft_loading {
 struct raft_lead {
     struct raft_progress_table replicas;
     int64_t epoch_start; /* offset of this epoch's leader-change record */
+    int64_t elected_ms;
     int64_t check_quorum_ms;
     int64_t disk_ms; /* it must have synced something by then; RAFT_NEVER: there is nothing */
     int64_t flushed; /* when that was set */
@@ -187,6 +188,11 @@ bool raft_learn(struct raft *raft, int32_t epoch, int32_t leader_id) MUST_USE;
 
 /* [timeout, 2 × timeout) from now. */
 int64_t raft_draw_election_ms(struct raft *raft);
+
+/* ---- foreign.c ---- */
+
+/* False: the request is foreign, and has been refused or has broken the core. */
+bool raft_admit(struct raft *raft, uint64_t token, const struct raft_request *request);
 
 /* ---- election.c, vote.c ---- */
 

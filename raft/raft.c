@@ -10,6 +10,9 @@ enum { POLLS_MAX = 8 };
 
 static void on_request(struct raft *raft, uint64_t token, const struct raft_request *request)
 {
+    if (!raft_admit(raft, token, request)) {
+        return;
+    }
     switch (request->rpc) {
     case RAFT_RPC_VOTE:
         raft_on_vote_request(raft, token, request);
@@ -29,14 +32,48 @@ static void on_request(struct raft *raft, uint64_t token, const struct raft_requ
     }
 }
 
+static void on_failed(struct raft *raft, int32_t peer, uint64_t id, bool closed)
+{
+    if (!raft_peers_failed(&raft->peers, peer, id, raft->now_ms)) {
+        return;
+    }
+    switch (raft_peers_get(&raft->peers, peer)->rpc) {
+    case RAFT_RPC_VOTE:
+        raft_on_vote_failed(raft, peer, closed);
+        break;
+    case RAFT_RPC_BEGIN_EPOCH:
+        raft_on_begin_failed(raft, peer);
+        break;
+    case RAFT_RPC_END_EPOCH:
+        break; /* told again after the backoff */
+    case RAFT_RPC_FETCH:
+    case RAFT_RPC_FETCH_SNAPSHOT:
+        raft_on_fetch_failed(raft, peer, closed);
+        break;
+    }
+}
+
+/* Epochs and leaders are facts, however late they come, unless another history may have responded:
+ * as another replica than was meant, to FetchSnapshot, which names no voters, or to a fetch from
+ * before this node knew any. */
+static bool is_fact(const struct raft_response *response, bool expected)
+{
+    return response->error != ERR_INVALID_VOTER_KEY && response->rpc != RAFT_RPC_FETCH_SNAPSHOT &&
+           (expected || response->rpc != RAFT_RPC_FETCH);
+}
+
 static void on_response(struct raft *raft, int32_t peer, uint64_t id,
                         const struct raft_response *response)
 {
+    if (response->error == ERR_INCONSISTENT_CLUSTER_ID) {
+        on_failed(raft, peer, id, true); /* a stranger has the peer's address */
+        return;
+    }
     bool expected = raft_peers_succeeded(&raft->peers, peer, id);
     enum raft_role role = raft->role;
     int32_t epoch = raft->hard.epoch;
-    /* Epochs and leaders are facts, however late they come. */
-    if (!raft_learn(raft, response->leader_epoch, response->leader_id)) {
+    if (is_fact(response, expected) &&
+        !raft_learn(raft, response->leader_epoch, response->leader_id)) {
         raft_break(raft, "two leaders of one epoch");
         return;
     }
@@ -65,27 +102,6 @@ static void on_response(struct raft *raft, int32_t peer, uint64_t id,
         if (same) {
             raft_on_end_response(raft, peer, response);
         }
-        break;
-    }
-}
-
-static void on_failed(struct raft *raft, int32_t peer, uint64_t id, bool closed)
-{
-    if (!raft_peers_failed(&raft->peers, peer, id, raft->now_ms)) {
-        return;
-    }
-    switch (raft_peers_get(&raft->peers, peer)->rpc) {
-    case RAFT_RPC_VOTE:
-        raft_on_vote_failed(raft, peer, closed);
-        break;
-    case RAFT_RPC_BEGIN_EPOCH:
-        raft_on_begin_failed(raft, peer);
-        break;
-    case RAFT_RPC_END_EPOCH:
-        break; /* told again after the backoff */
-    case RAFT_RPC_FETCH:
-    case RAFT_RPC_FETCH_SNAPSHOT:
-        raft_on_fetch_failed(raft, peer, closed);
         break;
     }
 }
@@ -227,6 +243,7 @@ enum err raft_step(struct raft *raft, const struct raft_event *event, struct raf
 {
     raft_update_reset(update);
     if (raft->broken != NULL) {
+        update->why = raft->broken;
         return ERR_UNKNOWN_SERVER_ERROR;
     }
     raft->update = update;
@@ -238,6 +255,7 @@ enum err raft_step(struct raft *raft, const struct raft_event *event, struct raf
 
     dispatch(raft, event);
     if (raft->broken != NULL) {
+        update->why = raft->broken;
         return ERR_UNKNOWN_SERVER_ERROR;
     }
     poll(raft);

@@ -28,6 +28,8 @@
  *   - A leader changes the voter set by one voter at a time, after it has committed a record of its
  *     own epoch and the set before; the new set counts as soon as it stands in the log. The first
  *     set of static voters that become records has the same ids.
+ *   - No epoch, leader or record passes between two histories whose requests show that they have no
+ *     voter in common (raft_judge_sender()).
  *
  * Ownership: events are borrowed for the step; an update belongs to the caller and is valid until
  * it is used for the next step. */
@@ -125,6 +127,7 @@ struct raft_fetch_request {
     int32_t last_epoch;     /* of the record before `offset`, 0 if there is none */
     int64_t high_watermark; /* the follower's; INT64_MAX from callers that do not say */
     int32_t wait_ms_max;
+    struct raft_voter_set voters; /* its newest record of them; empty: none, or it does not say */
 };
 
 struct raft_fetch_snapshot_request {
@@ -182,7 +185,7 @@ struct raft_fetch_snapshot_response {
 struct raft_response {
     enum raft_rpc rpc;
     enum err error;
-    int32_t leader_epoch;
+    int32_t leader_epoch; /* −1: the sender is refused as foreign, and is told only the error */
     int32_t leader_id;
     union {
         struct {
@@ -456,7 +459,8 @@ struct raft_boot {
     struct raft_position snapshot;         /* the newest; {0, 0}: none */
     const struct raft_epoch_start *epochs; /* ascending; the first begins at the log's start */
     int epoch_count;
-    const struct raft_voters_at *voters; /* ascending; a snapshot's count as of its last record */
+    /* Ascending; a snapshot's count as of its last record. All of a log that begins at 0. */
+    const struct raft_voters_at *voters;
     int voters_count;
 };
 
@@ -476,8 +480,9 @@ enum err raft_new(const struct raft_options *options, const struct raft_boot *bo
 void raft_free(struct raft *raft);
 
 /* Errors: UNKNOWN_SERVER_ERROR: an invariant of the protocol is broken by this node or a peer
- * (truncation below the high watermark, two leaders of one epoch). Nothing of the update may be
- * obeyed, the process must stop, and further steps fail the same way. */
+ * (truncation below the high watermark, two leaders of one epoch, RAFT_SENDER_PREVAILS), and
+ * update->why says which. Nothing of the update may be obeyed, the process must stop, and further
+ * steps fail the same way. */
 enum err raft_step(struct raft *raft, const struct raft_event *event,
                    struct raft_update *update) MUST_USE;
 
@@ -505,6 +510,20 @@ bool raft_is_voter(const struct raft *raft);
 /* Where the record of the set in force stands; −1: in the bootstrap snapshot. False: there is no
  * record, the voters are static (kraft.version 0). */
 bool raft_voters_offset(const struct raft *raft, int64_t *offset);
+
+/* A request is foreign if it names voters, and this node knows none of their directories. It is
+ * refused without effect. A fetch that may be older than the beginning of the log is not judged. */
+enum raft_sender {
+    RAFT_SENDER_OURS,     /* as far as the request shows */
+    RAFT_SENDER_FOREIGN,  /* its quorum may exist beside this one */
+    RAFT_SENDER_REPLACED, /* foreign, and voters here have the ids that its majority needs */
+    RAFT_SENDER_PREVAILS, /* foreign, and this quorum is the second: the step fails */
+};
+
+enum raft_sender raft_judge_sender(const struct raft *raft, const struct raft_request *request);
+
+/* Whether this node has led for 1.5 fetch timeouts without a fetch from that replica. */
+bool raft_is_silent(const struct raft *raft, struct raft_key key, int64_t now_ms);
 
 /* Would CHANGE be taken at this time? Nothing changes. Errors, as of AddRaftVoter and the like:
  * NOT_LEADER_OR_FOLLOWER, UNSUPPORTED_VERSION (the voters are static), REQUEST_TIMED_OUT (not now:

@@ -28,6 +28,7 @@ void raft_lead_init(struct raft *raft)
     }
     raft_progress_reset(&lead->replicas, raft_voters(raft));
     lead->epoch_start = base;
+    lead->elected_ms = raft->now_ms;
     lead->last_read = 0;
     lead->check_quorum_ms = raft->now_ms + raft->options.fetch_timeout_ms * 3 / 2;
     lead->disk_ms = RAFT_NEVER;
@@ -210,6 +211,18 @@ static bool answer_diverging(struct raft *raft, uint64_t token,
     return true;
 }
 
+/* A node with this leader's id is refused, but listed among the observers for the operator. */
+static void note_duplicate(struct raft *raft, struct raft_key key)
+{
+    if (raft->role == RAFT_ROLE_LEADER && key.id == raft->options.self.id &&
+        !raft_key_matches(key, raft->options.self)) {
+        struct raft_progress *replica = raft_progress_track(&raft->lead.replicas, key);
+        if (replica != NULL) {
+            raft_note_seen(raft, replica);
+        }
+    }
+}
+
 void raft_on_fetch_request(struct raft *raft, uint64_t token, const struct raft_request *request)
 {
     const struct raft_fetch_request *fetch = &request->u.fetch;
@@ -220,6 +233,7 @@ void raft_on_fetch_request(struct raft *raft, uint64_t token, const struct raft_
         error = replica == NULL ? ERR_BROKER_NOT_AVAILABLE : ERR_NONE;
     }
     if (error != ERR_NONE) {
+        note_duplicate(raft, fetch->replica);
         raft_answer(raft, token, RAFT_RPC_FETCH, error);
         return;
     }

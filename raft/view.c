@@ -96,7 +96,7 @@ bool raft_replica_at(const struct raft *raft, int index, struct raft_replica *ou
     *out = (struct raft_replica){replica->key, replica->end_offset, replica->last_fetch_ms,
                                  replica->last_caught_up_ms};
     *voter = replica->voter;
-    if (replica->key.id == raft->options.self.id) {
+    if (raft_key_matches(replica->key, raft->options.self)) {
         out->end_offset = raft->log_end;
         out->last_fetch_ms = raft->now_ms;
         out->last_caught_up_ms = raft->now_ms;

@@ -124,12 +124,13 @@ PUBLIC = {
     "lib/health/survey": "survey.h",
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
                   "history.h", "scrub.h", "space.h"],
-    "lib/daemon": "daemon.h format/format_state.h front/front.h front/groups_file.h isr_log.h "
+    "lib/daemon": "daemon.h format/format_logs.h format/format_state.h front/front.h "
+                  "front/groups_file.h isr_log.h "
                   "settings/jvm_options.h migration.h login/node_login.h settings/providers.h "
                   "http/quorum_report.h settings/settings_load.h",
     "lib/daemon/settings": ["alter.h", "jvm_options.h", "limits.h", "loggers.h", "providers.h",
                             "settings_load.h", "trial.h"],
-    "lib/daemon/format": ["format.h", "format_state.h"],
+    "lib/daemon/format": ["format.h", "format_logs.h", "format_state.h"],
     "lib/daemon/login": ["logins.h", "node_login.h"],
     "lib/daemon/front": ["door.h", "front.h", "groups_file.h", "secure.h"],
     "lib/daemon/metrics": ["metrics.h"],

@@ -36,6 +36,11 @@ static void unregister_all(struct cli *cli, const char *kind, int16_t api)
             ask_try(cli, name, &(struct client_call){ASK_ACTIVE, api, 0, request, 0}, &answer);
         if (e == ERR_NONE) {
             printf("unregistered %s\n", name);
+        } else if (api == WIRE_API_UNREGISTER_CONTROLLER && e == ERR_UNSUPPORTED_VERSION &&
+                   answer != NULL) {
+            printf("%s stays registered: metadata.version is below 4.4-IV2. Once it is stopped, "
+                   "it blocks nothing\n",
+                   name);
         } else {
             ask_complain(cli, name, e);
         }
@@ -70,10 +75,11 @@ const struct cli_verb cli_quorum_unregister = {
     .words = "ID…",
     .uses = CLI_USES_CONTROLLERS | CLI_DESTROYS,
     .about = "Unregisters decommissioned controllers",
-    .more = "A registered controller limits feature levels to those that it supports. Remove it "
-            "from the\n"
-            "voters first (craft quorum remove) and stop it, or it registers again. Needs\n"
-            "metadata.version 4.4-IV2.",
+    .more = "Remove it from the voters first (craft quorum remove) and stop it, or it registers "
+            "again.\n"
+            "Below metadata.version 4.4-IV2 the registration stays, and the command says so and "
+            "succeeds:\n"
+            "a controller that neither votes nor runs limits no feature level.",
     .examples = "craft quorum unregister 3004 {B}",
     .check = read_controllers,
     .ask = unregister_controllers,

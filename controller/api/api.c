@@ -36,7 +36,6 @@ DECIDES(alter_partition)
 DECIDES(assign_replicas_to_dirs)
 DECIDES(allocate_producer_ids)
 DECIDES(unregister_broker)
-DECIDES(unregister_controller)
 DECIDES(register_controller)
 DECIDES(alter_quotas)
 DECIDES(commit_remote)
@@ -186,7 +185,7 @@ static const struct rpc_api rows[] = {
     {.key = WIRE_API_UPDATE_RAFT_VOTER, .serve = controller_serve_voters},
     {.key = WIRE_API_UNREGISTER_CONTROLLER,
      .forwarded = true,
-     .decide = decide_unregister_controller_rpc},
+     .decide = controller_decide_unregister},
     {.key = WIRE_API_DESCRIBE_BROKERS,
      .forwarded = true,
      .serve = controller_serve_describe_brokers,

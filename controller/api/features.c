@@ -1,7 +1,7 @@
-/* UpdateFeatures: a decision on the metadata, which asks the quorum for the level that is its own.
- */
+/* UpdateFeatures and UnregisterController: decisions on the metadata that also ask the quorum. */
 #include "controller/decide/features.h"
 #include "controller/api/handlers.h"
+#include "controller/decide/brokers.h"
 #include "controller/server_struct.h"
 #include "raft/node/change.h"
 
@@ -17,6 +17,15 @@ void controller_read_voters(struct controller_server *server, struct arena *aren
         ids[i] = voters[i].id;
     }
     out->voters = ids;
+    out->observer_count = node_live_observers(server->node, arena, &out->observers);
+}
+
+void controller_decide_unregister(struct rpc *rpc, const struct decide_input *in,
+                                  struct decision *out)
+{
+    struct decide_quorum quorum = {0};
+    controller_read_voters(rpc->server, in->arena, &quorum);
+    decide_unregister_controller(in, &quorum, rpc->body, out);
 }
 
 void controller_decide_features(struct rpc *rpc, const struct decide_input *in,

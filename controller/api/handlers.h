@@ -17,6 +17,8 @@ bool controller_standby_describes_configs(const struct rpc *rpc); /* its own */
 struct decide_quorum;
 void controller_read_voters(struct controller_server *server, struct arena *arena,
                             struct decide_quorum *out);
+void controller_decide_unregister(struct rpc *rpc, const struct decide_input *in,
+                                  struct decision *out);
 void controller_decide_features(struct rpc *rpc, const struct decide_input *in,
                                 struct decision *out);
 

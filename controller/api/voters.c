@@ -74,6 +74,7 @@ void controller_serve_voters(struct rpc *rpc)
                                        .arena = controller_rpc_arena(rpc),
                                        .reply = reply,
                                        .arg = rpc,
+                                       .client_id = rpc->header.client_id,
                                        .accepted = accepted,
                                    });
 }

@@ -484,8 +484,9 @@ static void decide_first(struct archive_task *task, const struct decide_input *i
     for (int i = 0; i < count; i++) {
         ids[i] = voters[i].id;
     }
-    r->refusal = decide_archive_create(
-        in, &(struct decide_quorum){.voters = ids, .voter_count = count}, r->archive.id, out);
+    struct decide_quorum quorum = {.voters = ids, .voter_count = count};
+    quorum.observer_count = node_live_observers(r->owner->node, in->arena, &quorum.observers);
+    r->refusal = decide_archive_create(in, &quorum, r->archive.id, out);
 }
 
 /* The archive is recorded before its claim is written, so a crash leaves nothing in the store that

@@ -287,17 +287,24 @@ void decide_register_controller(const struct decide_input *in,
     }
 }
 
-/* A controller that is gone holds the levels of features down for as long as it is registered. */
-static enum err check_unregister(const struct decide_input *in, int32_t id, struct slice *why)
+/* Refuses a voter at every level: without its registration no feature could change (KAFKA-20865).
+ */
+static enum err check_unregister(const struct decide_input *in, const struct decide_quorum *quorum,
+                                 int32_t id, struct slice *why)
 {
+    if (id == in->node_id) {
+        *why = slice_str("Controller cannot unregister itself while it is active.");
+        return ERR_INVALID_REQUEST;
+    }
+    if (decide_is_voter(quorum, id)) {
+        *why = decide_text(in->arena, "Controller %d is a voter; remove it from the voters first.",
+                           id);
+        return ERR_INVALID_REQUEST;
+    }
     if (decide_level(in->image) < METADATA_LEVEL_4_4_IV2) {
         *why = slice_str("The current MetadataVersion is too old to support controller "
                          "unregistration.");
         return ERR_UNSUPPORTED_VERSION;
-    }
-    if (id == in->node_id) {
-        *why = slice_str("Controller cannot unregister itself while it is active.");
-        return ERR_INVALID_REQUEST;
     }
     if (metadata_controller(in->image, id) == NULL) {
         *why = decide_text(in->arena, "Controller ID %d is not currently registered.", id);
@@ -306,7 +313,7 @@ static enum err check_unregister(const struct decide_input *in, int32_t id, stru
     return ERR_NONE;
 }
 
-void decide_unregister_controller(const struct decide_input *in,
+void decide_unregister_controller(const struct decide_input *in, const struct decide_quorum *quorum,
                                   const struct wire_unregister_controller_request *request,
                                   struct decision *out)
 {
@@ -314,7 +321,7 @@ void decide_unregister_controller(const struct decide_input *in,
         ARENA_NEW(in->arena, struct wire_unregister_controller_response);
     out->response = response;
     response->error_message = SLICE_NULL;
-    enum err e = check_unregister(in, request->controller_id, &response->error_message);
+    enum err e = check_unregister(in, quorum, request->controller_id, &response->error_message);
     response->error_code = err_wire(e);
     if (e == ERR_NONE) {
         decision_add(out, METADATA_RECORD_UNREGISTER_CONTROLLER)

@@ -17,6 +17,7 @@
 #define CONTROLLER_DECIDE_BROKERS_H
 
 #include "controller/decide/decision.h"
+#include "controller/decide/quorum.h"
 #include "proto/kafka/messages.h"
 
 enum decide_broker_state {
@@ -64,8 +65,8 @@ void decide_register_controller(const struct decide_input *in,
                                 struct decision *out);
 
 /* One that is gone for good (KIP-1312). Errors in the response: UNSUPPORTED_VERSION,
- * INVALID_REQUEST (this one, which is active), CONTROLLER_ID_NOT_REGISTERED. */
-void decide_unregister_controller(const struct decide_input *in,
+ * INVALID_REQUEST (this one, or a voter), CONTROLLER_ID_NOT_REGISTERED. */
+void decide_unregister_controller(const struct decide_input *in, const struct decide_quorum *quorum,
                                   const struct wire_unregister_controller_request *request,
                                   struct decision *out);
 

@@ -18,7 +18,8 @@ static void name(struct names *names, const char *kind, int32_t id)
     }
 }
 
-static void name_registered(const struct decide_input *in, struct names *names)
+static void name_registered(const struct decide_input *in, const struct decide_quorum *quorum,
+                            struct names *names)
 {
     struct slice feature = slice_str(METADATA_ENCODING_FEATURE);
     struct metadata_iter it = metadata_brokers(in->image);
@@ -31,7 +32,8 @@ static void name_registered(const struct decide_input *in, struct names *names)
     it = metadata_controllers(in->image);
     const struct metadata_controller *controller;
     while ((controller = metadata_controller_next(&it)) != NULL) {
-        if (!metadata_ranges_contain(controller->record.features, feature,
+        if (decide_controller_is_present(in, quorum, controller->record.controller_id) &&
+            !metadata_ranges_contain(controller->record.features, feature,
                                      METADATA_ENCODING_OURS)) {
             name(names, "controller", controller->record.controller_id);
         }
@@ -60,18 +62,19 @@ enum err decide_encoding_check(const struct decide_input *in, const struct decid
                         METADATA_LEVEL_SECURITY, metadata_level_name(METADATA_LEVEL_SECURITY));
         return ERR_INVALID_UPDATE_VERSION;
     }
-    name_registered(in, &names);
+    name_registered(in, quorum, &names);
     name_unregistered(in, quorum, &names);
     if (names.count > NAMED_MAX) {
         buf_printf(&names.text, " and %d more", names.count - NAMED_MAX);
     }
     if (names.count > 0) {
-        *why =
-            decide_text(in->arena,
-                        "Nodes of Apache Kafka, or of a release without " METADATA_ENCODING_FEATURE
-                        ", cannot read our encoding: %.*s. Replace them first; those that are gone "
-                        "are forgotten with craft broker unregister and craft quorum unregister.",
-                        SLICE_ARG(buf_slice(&names.text)));
+        *why = decide_text(
+            in->arena,
+            "Nodes of Apache Kafka, or of a release without " METADATA_ENCODING_FEATURE
+            ", cannot read our encoding: %.*s. Replace them first. For a broker that is "
+            "gone, run craft broker unregister. A controller stops counting a few "
+            "seconds after craft quorum remove and its stop.",
+            SLICE_ARG(buf_slice(&names.text)));
     }
     buf_fini(&names.text);
     return names.count > 0 ? ERR_INVALID_UPDATE_VERSION : ERR_NONE;

@@ -30,9 +30,9 @@ enum err decide_features_check(const struct decide_input *in, struct metadata_fe
     return ERR_NONE;
 }
 
-/* Every registered node must support the level. */
-static enum err check_nodes(const struct decide_input *in, struct slice name, int16_t level,
-                            struct slice *why)
+/* Every registered broker, and every controller that is present, must support the level. */
+static enum err check_nodes(const struct decide_input *in, const struct decide_quorum *quorum,
+                            struct slice name, int16_t level, struct slice *why)
 {
     struct metadata_iter it = metadata_brokers(in->image);
     const struct metadata_broker *broker;
@@ -48,7 +48,8 @@ static enum err check_nodes(const struct decide_input *in, struct slice name, in
     it = metadata_controllers(in->image);
     const struct metadata_controller *controller;
     while ((controller = metadata_controller_next(&it)) != NULL) {
-        if (!metadata_ranges_contain(controller->record.features, name, level)) {
+        if (decide_controller_is_present(in, quorum, controller->record.controller_id) &&
+            !metadata_ranges_contain(controller->record.features, name, level)) {
             *why =
                 decide_text(in->arena, "Controller %d does not support version %d of feature %.*s.",
                             controller->record.controller_id, level, SLICE_ARG(name));
@@ -141,7 +142,7 @@ enum err decide_features_check_remote(const struct decide_input *in,
         return ERR_INVALID_UPDATE_VERSION;
     }
     TRY(check_range(in, name, level, why));
-    TRY(check_nodes(in, name, level, why));
+    TRY(check_nodes(in, quorum, name, level, why));
     return check_voters_known(in, quorum, level, why);
 }
 
@@ -179,7 +180,7 @@ enum err decide_features_check_mirror(const struct decide_input *in,
         return ERR_INVALID_UPDATE_VERSION;
     }
     TRY(check_range(in, name, level, why));
-    TRY(check_nodes(in, name, level, why));
+    TRY(check_nodes(in, quorum, name, level, why));
     return check_voters_known(in, quorum, level, why);
 }
 
@@ -332,7 +333,7 @@ static enum err update_one(struct update *u,
     if (slice_eq_str(update->feature, METADATA_ENCODING_FEATURE)) {
         return update_encoding(u, level, why);
     }
-    TRY(check_nodes(in, update->feature, level, why));
+    TRY(check_nodes(in, u->quorum, update->feature, level, why));
     if (slice_eq_str(update->feature, METADATA_KRAFT_FEATURE)) {
         return update_kraft_version(u, level, why);
     }

@@ -4,6 +4,7 @@
 #define CONTROLLER_DECIDE_FEATURES_H
 
 #include "controller/decide/decision.h"
+#include "controller/decide/quorum.h"
 #include "metadata/record/format.h"
 #include "proto/kafka/messages.h"
 
@@ -11,14 +12,6 @@
  * 0..0. Errors: ERR_UNSUPPORTED_VERSION. */
 enum err MUST_USE decide_features_check(const struct decide_input *in,
                                         struct metadata_feature_ranges ranges, struct slice *why);
-
-/* What the quorum says of itself. */
-struct decide_quorum {
-    int16_t kraft_version; /* the level that is its own */
-    struct slice refusal;  /* why it cannot be raised now; null: it can be */
-    const int32_t *voters; /* ids */
-    int voter_count;
-};
 
 /* Can every node have METADATA_REMOTE_FEATURE raised? Errors: ERR_INVALID_UPDATE_VERSION. */
 enum err MUST_USE decide_features_check_remote(const struct decide_input *in,

@@ -57,6 +57,8 @@ struct health_quorum {
     size_t voter_count;
     bool has_static_voters; /* kraft.version is 0; known only from a node of craft */
     struct metadata_ids observers;
+    struct metadata_ids duplicates;   /* voters with whose id a second node fetches */
+    bool may_have_duplicates;         /* a longer observation can tell */
     struct metadata_ids full_disks;   /* members whose metadata log is on one */
     struct metadata_ids damaged_logs; /* members whose metadata log is damaged */
 };

@@ -35,6 +35,12 @@ static void check_controller(const struct evaluation *e, const struct health_nod
     if (voter != NULL && voter->id != quorum->leader_id && quorum->now_ms >= 0) {
         state = health_voter_state(voter, quorum->now_ms, HEALTH_VOTER_LATE_MS);
     }
+    if (metadata_ids_contain(quorum->duplicates, node->id)) {
+        health_warn(health_add(e->report, HEALTH_CONTROLLER, target,
+                               "two running nodes have this node.id, and only one of them votes"),
+                    "controller_duplicate", node->id,
+                    "stop one of them, or give it another node.id");
+    }
     if (node->fault == FAULT_DOWN) {
         health_fail(
             health_add(e->report, HEALTH_CONTROLLER, target, "no broker gets a response from it"),

@@ -87,6 +87,12 @@ void node_answer(struct node *node, const struct raft_answer *answer)
     ASSERT(parked != NULL);
     const struct raft_response *response = &answer->response;
     struct slice records = SLICE_NULL;
+    if (response->leader_epoch < 0) {
+        /* Apache Kafka backs off only if the error is at the top. */
+        node_reply_error(parked->request, response->error);
+        mem_free(parked);
+        return;
+    }
     if (response->rpc == RAFT_RPC_FETCH_SNAPSHOT && response->error == ERR_NONE) {
         answer_piece(node, parked, response);
         mem_free(parked);

@@ -73,6 +73,7 @@ enum err node_bootstrap_read(struct node *node, struct node_boot *boot, struct s
 struct scan {
     struct node *node;
     struct node_boot *boot;
+    int64_t from; /* voters before this offset come from the snapshot */
 };
 
 static bool scan_batch(void *arg, const struct store_batch *head)
@@ -94,7 +95,7 @@ static bool scan_batch(void *arg, const struct store_batch *head)
     if (e == ERR_NONE) {
         e = node_voters_find(&batch, &voters, &value, &arena);
     }
-    if (!slice_is_null(value) && voters.offset >= scan->boot->boot.snapshot.offset) {
+    if (!slice_is_null(value) && voters.offset >= scan->from) {
         add_voters(scan->boot, voters.offset, &voters.set);
         node_voters_take(scan->node, voters.offset, value);
     }
@@ -119,12 +120,13 @@ enum err node_boot_scan(struct node *node, struct node_boot *boot, struct store_
     boot->boot.epochs = boot->epochs;
     boot->boot.epoch_count = (int)count;
     boot->boot.log_end = store_log_end_offset(store);
-    if (boot->snapshot_voters.count > 0) {
+    struct scan scan = {node, boot,
+                        boot->boot.log_start.offset == 0 ? 0 : boot->boot.snapshot.offset};
+    if (scan.from > 0 && boot->snapshot_voters.count > 0) {
         int64_t last = boot->boot.snapshot.offset - 1;
         add_voters(boot, last, &boot->snapshot_voters);
         node_voters_take(node, last, buf_slice(&boot->snapshot_voters_value));
     }
-    struct scan scan = {node, boot};
     enum err e = store_log_scan(store, store_log_start_offset(store), scan_batch, &scan);
     if (e == ERR_NONE) {
         e = boot->error;

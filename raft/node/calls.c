@@ -136,8 +136,12 @@ static void on_response(struct node *node, const struct node_call *call, const v
         }
     }
     if (response.error == ERR_INCONSISTENT_CLUSTER_ID || response.error == ERR_CORRUPT_MESSAGE) {
-        log_warn(node->options.log, "raft", "peer's response rejected", "node=%d peer=%d error=%s",
-                 node->options.node_id, call->peer->id, err_name(response.error));
+        const char *hint = " hint=\"the peer has another cluster id, or knows none of this node's "
+                           "voters. If that lasts, one of them has a quorum of its own: see 'A "
+                           "second quorum' in nodes.md\"";
+        log_warn(node->options.log, "raft", "peer's response rejected",
+                 "node=%d peer=%d error=%s%s", node->options.node_id, call->peer->id,
+                 err_name(response.error), response.error == ERR_CORRUPT_MESSAGE ? "" : hint);
     }
     struct raft_event event = {.type = RAFT_EVENT_RESPONSE,
                                .u.response = {call->peer->id, call->id, &response}};

@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/grow.h"
 #include "base/mem.h"
 #include "raft/node/private.h"
 
@@ -33,6 +34,22 @@ int16_t node_kraft_version(const struct node *node)
 {
     int64_t offset;
     return raft_voters_offset(node->raft, &offset) ? NODE_KRAFT_VERSION_MAX : 0;
+}
+
+int node_live_observers(const struct node *node, struct arena *arena, const int32_t **out)
+{
+    struct raft_replica replica;
+    bool voter;
+    int32_t *ids = NULL;
+    int count = 0;
+    for (int i = 0; raft_replica_at(node->raft, i, &replica, &voter); i++) {
+        if (!voter && !raft_is_silent(node->raft, replica.key, net_now_ms(node->options.loop))) {
+            ids = GROW(arena, ids, count);
+            ids[count++] = replica.key.id;
+        }
+    }
+    *out = ids;
+    return count;
 }
 
 /* ---- answers ---- */
@@ -346,6 +363,19 @@ static enum err check_request(const struct node *node, const struct node_change_
     return check_epoch(node, call);
 }
 
+/* Auto-join takes the voter with its id for a lost disk. Two running controllers with one id would
+ * remove each other without end. Only the client id shows that a controller asks. */
+static bool evicts_live_voter(const struct node_change_op *op)
+{
+    const struct node *node = op->node;
+    struct slice id = op->call.client_id;
+    struct slice of_kafka = slice_str("raft-client-"); /* and its node id */
+    bool is_auto_join = slice_eq_str(id, "craft-raft") ||
+                        slice_eq(slice_of(id.data, min_size(id.len, of_kafka.len)), of_kafka);
+    return op->change.kind == RAFT_CHANGE_REMOVE && is_auto_join &&
+           !raft_is_silent(node->raft, op->change.voter, net_now_ms(node->options.loop));
+}
+
 static void begin(struct node_change_op *op, int64_t timeout_ms)
 {
     struct node *node = op->node;
@@ -353,6 +383,11 @@ static void begin(struct node_change_op *op, int64_t timeout_ms)
     enum err e = raft_check_change(node->raft, &op->change, net_now_ms(node->options.loop), &why);
     if (e != ERR_NONE) {
         finish(op, e, "%s", why);
+        return;
+    }
+    if (evicts_live_voter(op)) {
+        finish(op, ERR_REQUEST_TIMED_OUT,
+               "it may still run; if two controllers have this node.id, stop one of them");
         return;
     }
     if (op->change.kind == RAFT_CHANGE_UPDATE && !node_change_is_news(node, &op->entry)) {

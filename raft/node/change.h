@@ -39,6 +39,7 @@ struct node_change_call {
      * is the struct wire_…_response *, `e` the error in it. */
     void (*reply)(void *arg, const void *response, enum err e);
     void *arg;
+    struct slice client_id; /* of the request; it tells auto-join from an operator */
     /* The change is about to be appended, and nothing stands against it any more: `what` is e.g.
      * "adds voter 4 (directory …)". Here the owner may append a record that says who wants it; the
      * record of the voters, which is Kafka's, has no room for that. May be NULL. */
@@ -48,6 +49,9 @@ struct node_change_call {
 /* Serves AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter. Not only from a connection: they may
  * come inside an Envelope. */
 void node_change(struct node *node, const struct node_change_call *call);
+
+/* The ids of the replicas that fetch from this leader and do not vote. Returns how many. */
+int node_live_observers(const struct node *node, struct arena *arena, const int32_t **out);
 
 /* The level of the feature kraft.version: 0, the voters are static; 1, they are records. Levels up
  * to NODE_KRAFT_VERSION_MAX are supported, and ApiVersions must say so. */

@@ -29,6 +29,12 @@ const void *codec_fetch_request(struct node *node, const struct raft_request *re
     struct node_seekers_query query = {request->epoch, net_now_ms(node->options.loop),
                                        node->options.timers.fetch_timeout_ms};
     wire->seekers_count = node_seekers_list(&node->seekers, query, arena, &wire->seekers);
+    wire->voters = wire_new_array(&wire_msg_fetch_request_voters, arena, fetch->voters.count);
+    wire->voters_count = fetch->voters.count;
+    for (int i = 0; i < fetch->voters.count; i++) {
+        wire->voters[i].voter_id = fetch->voters.voters[i].id;
+        wire->voters[i].directory_id = fetch->voters.voters[i].directory_id;
+    }
     if (node->history.expects) {
         struct node_mark mark = node_mark(node);
         wire->committed.end_offset = mark.end_offset;
@@ -78,6 +84,11 @@ enum err codec_fetch_request_read(struct node *node, const struct net_request *r
         .high_watermark = partition->high_watermark,
         .wait_ms_max = wire->max_wait_ms,
     };
+    struct raft_voter_set *voters = &out->u.fetch.voters;
+    for (int i = 0; i < wire->voters_count && i < RAFT_VOTERS_MAX; i++) {
+        voters->voters[voters->count++] =
+            (struct raft_key){wire->voters[i].voter_id, wire->voters[i].directory_id};
+    }
     /* Apache Kafka's controllers and brokers leave the partition's at 0, and mean the request's. */
     int32_t of_partition = partition->partition_max_bytes;
     bool is_said = of_partition > 0 && of_partition < wire->max_bytes;

@@ -174,7 +174,7 @@ static void step_once(struct node *node, struct raft_event *event, struct slice 
     event->now_ms = net_now_ms(node->options.loop);
     enum err e = raft_step(node->raft, event, &node->update);
     if (e != ERR_NONE) {
-        node_break(node, e, "an invariant of the quorum is broken");
+        node_break(node, e, node->update.why);
         return;
     }
     struct node_effect *effect = MEM_NEW(struct node_effect);

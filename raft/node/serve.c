@@ -58,13 +58,16 @@ static void on_leadership_confirmed(void *arg, enum err e)
 }
 
 /* A mark may be ahead because this leader is new or deposed, which a read rules out. A voter's
- * fetch cannot wait for that, since the read may need it. */
+ * fetch cannot wait for that, since the read may need it. A refused mark ends a broker, so that of
+ * another history is left to the core while its own quorum may exist. */
 static void check_mark(const struct incoming *in)
 {
     struct node *node = in->node;
-    enum node_mark_verdict verdict = raft_role(node->raft) == RAFT_ROLE_LEADER
-                                         ? node_history_judge(node, in->mark)
-                                         : NODE_MARK_ACCEPTED;
+    enum raft_sender sender = raft_judge_sender(node->raft, &in->decoded);
+    bool judges = raft_role(node->raft) == RAFT_ROLE_LEADER &&
+                  (sender == RAFT_SENDER_OURS || sender == RAFT_SENDER_REPLACED);
+    enum node_mark_verdict verdict =
+        judges ? node_history_judge(node, in->mark) : NODE_MARK_ACCEPTED;
     if (verdict == NODE_MARK_LOST) {
         refuse_mark(in);
     } else if (verdict == NODE_MARK_AHEAD &&

@@ -182,6 +182,27 @@ def joining_voters(release: str) -> None:
     cluster.end()
 
 
+@case
+def removed_under_kafka(_: str) -> None:
+    """Its registration stays, and 3.9 has no record that would remove it."""
+    cluster: Any = Nodes("removed-controller", "3.9.1", controller_count=2, dynamic=True)
+    cluster.start()
+    first, gone = cluster.controllers
+    change(cluster, "add", [gone])
+    change(cluster, "remove", [gone])
+    gone.stop()
+    cluster.craft("topic", "create", "kept")
+    for node in *cluster.brokers, first:
+        cluster.replace(node, OURS)
+    assert "stays registered" in cluster.craft("quorum", "unregister", str(gone.id))
+    cluster.craft("migrate", "finalize", "--yes")
+    cluster.craft("feature", "upgrade", "--latest")
+    print(cluster.craft("feature", "describe"), flush=True)
+    assert "unregistered" in cluster.craft("quorum", "unregister", str(gone.id))  # needs the latest
+    assert "kept" in cluster.craft("topic", "list")
+    cluster.end()
+
+
 if __name__ == "__main__":
     finish([run(RELEASE, function, function.__name__) for function in CASES
             if len(sys.argv) == 1 or any(word in function.__name__ for word in sys.argv[1:])])

@@ -2,6 +2,7 @@
 #include "daemon/format/format.h"
 
 #include "base/system.h"
+#include "daemon/format/format_logs.h"
 #include "daemon/format/format_state.h"
 #include "daemon/format/format_users.h"
 #include "daemon/format/format_voters.h"
@@ -223,6 +224,16 @@ static enum err look_at(struct plan *plan, int i)
     return e;
 }
 
+static enum err check_logs(struct plan *plan)
+{
+    struct format_logs node = {.fs = plan->fs,
+                               .settings = plan->settings,
+                               .node_id = plan->node_id,
+                               .votes = plan->options->quorum != DAEMON_FORMAT_JOIN,
+                               .writes_voters = plan->voters.count > 0};
+    return plan->options->state != NULL ? ERR_NONE : format_logs_check(&node, plan->why);
+}
+
 /* ---- writing ---- */
 
 static enum err sync_parent(struct plan *plan, const char *path)
@@ -366,6 +377,7 @@ static enum err format_all(struct plan *plan)
     if (plan->is_controller && !plan->is_done[0]) {
         TRY(format_voters_read(plan->options, plan->node_id, &plan->arena, &plan->voters,
                                plan->why));
+        TRY(check_logs(plan));
     }
     for (int i = 0; i < plan->dir_count; i++) {
         if (plan->is_done[i]) {

@@ -54,8 +54,8 @@ struct daemon_format_options {
 };
 
 /* Errors: ERR_CONFIG (settings, cluster id or voters), ERR_EXISTS (a directory of another cluster
- * or node, or a half-formatted one), ERR_IO, ERR_NO_SPACE, ERR_CORRUPT; `why` has a sentence that
- * says what, where and how to mend it. */
+ * or node, a half-formatted one, or a metadata log that would be overlooked), ERR_IO, ERR_NO_SPACE,
+ * ERR_CORRUPT; `why` has a sentence that says what, where and how to mend it. */
 enum err daemon_format(const struct daemon_format_options *options, struct buf *why) MUST_USE;
 
 /* The directories of a node, each once, the metadata log's first. NULL ends the list. */

@@ -245,6 +245,34 @@ static bool fill_quorum(struct visit *visit, void *body)
     return true;
 }
 
+/* A replaced disk is listed for a while too, so both must fetch during the observation. A leader's
+ * former disk cannot have fetched from it. */
+static void find_duplicates(struct health_quorum *quorum,
+                            const struct wire_describe_quorum_response_topics_partitions *p,
+                            struct arena *arena)
+{
+    int32_t *ids = ARENA_ARRAY(arena, quorum->voter_count + 1, int32_t);
+    quorum->duplicates.items = ids;
+    for (size_t i = 0; i < quorum->voter_count && quorum->now_ms >= 0; i++) {
+        const struct health_voter *voter = &quorum->voters[i];
+        int64_t other_ms = -1;
+        for (int32_t k = 0; k < p->observers_count; k++) {
+            if (p->observers[k].replica_id == voter->id) {
+                other_ms = max_i64(other_ms, p->observers[k].last_fetch_timestamp);
+            }
+        }
+        int64_t both_ms = min_i64(other_ms, voter->fetched_ms);
+        if (both_ms < 0 || quorum->now_ms - both_ms > HEALTH_VOTER_LATE_MS) {
+            continue;
+        }
+        if (voter->id == quorum->leader_id || both_ms > quorum->watched_ms) {
+            ids[quorum->duplicates.count++] = voter->id;
+        } else {
+            quorum->may_have_duplicates = true;
+        }
+    }
+}
+
 static struct health_quorum
 read_quorum(const struct visit *visit,
             const struct wire_describe_quorum_response_topics_partitions *p)
@@ -267,7 +295,7 @@ read_quorum(const struct visit *visit,
         observers[i] = p->observers[i].replica_id;
     }
     bool is_same = visit->quorum.error == ERR_NONE && visit->quorum.epoch == p->leader_epoch;
-    return (struct health_quorum){
+    struct health_quorum quorum = {
         .leader_id = p->leader_id,
         .epoch = p->leader_epoch,
         .now_ms = now_ms,
@@ -278,6 +306,8 @@ read_quorum(const struct visit *visit,
         .observers = {observers, observer_count},
         .full_disks = {p->full_disks, (size_t)max_i64(p->full_disks_count, 0)},
         .damaged_logs = {p->damaged_logs, (size_t)max_i64(p->damaged_logs_count, 0)}};
+    find_duplicates(&quorum, p, arena_of(visit));
+    return quorum;
 }
 
 static enum survey_next take_quorum(struct visit *visit, enum err e, const void *body)
@@ -308,7 +338,8 @@ static enum survey_next take_watch(struct visit *visit, enum err e, const void *
         bool is_gone =
             voter->fetched_ms >= 0 &&
             health_voter_state(voter, quorum->now_ms, HEALTH_VOTER_LATE_MS) == HEALTH_VOTER_SILENT;
-        if (!is_gone && !health_voter_is_confirmed(quorum, voter)) {
+        if (quorum->may_have_duplicates ||
+            (!is_gone && !health_voter_is_confirmed(quorum, voter))) {
             return SURVEY_REPEAT;
         }
     }

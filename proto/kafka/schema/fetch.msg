@@ -46,6 +46,10 @@ request 0-18 flexible 12+
         EpochTimestamp int64
     # craft's own, from a voter: replicas that reach it, but not the leader (raft/node/seekers.h).
     Seekers []int32 12+ tag 140 ignorable
+    # craft's own: the newest voters in the sender's metadata log, which identify its history.
+    Voters []struct 12+ tag 179 ignorable
+        VoterId int32
+        DirectoryId uuid
 
 response 0-18 flexible 12+
     ThrottleTimeMs int32 1+ ignorable

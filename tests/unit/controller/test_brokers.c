@@ -366,7 +366,7 @@ static int16_t unregister(struct world *w, int32_t id)
     struct wire_unregister_controller_request request = {.controller_id = id};
     struct decision *out = world_begin(w);
     struct decide_input in = world_input(w);
-    decide_unregister_controller(&in, &request, out);
+    decide_unregister_controller(&in, &w->quorum, &request, out);
     const struct wire_unregister_controller_response *response = out->response;
     ck_assert(slice_is_null(response->error_message) == (response->error_code == 0));
     ck_assert_uint_eq(world_apply(w), response->error_code == 0);
@@ -388,7 +388,11 @@ START_TEST(a_controller_that_is_gone_is_unregistered)
     ck_assert_int_eq(unregister(&w, 3002), ERR_CONTROLLER_ID_NOT_REGISTERED);
     world_level(&w, METADATA_LEVEL_4_4_IV2 - 1);
     ck_assert_int_eq(unregister(&w, 3001), ERR_UNSUPPORTED_VERSION);
+    w.quorum = (struct decide_quorum){.voters = (const int32_t[]){3000, 3001}, .voter_count = 2};
+    ck_assert_int_eq(unregister(&w, 3001), ERR_INVALID_REQUEST);
     world_level(&w, METADATA_LEVEL_4_4_IV2);
+    ck_assert_int_eq(unregister(&w, 3001), ERR_INVALID_REQUEST);
+    w.quorum.voter_count = 1;
     ck_assert_int_eq(unregister(&w, 3001), ERR_NONE);
     ck_assert_ptr_null(metadata_controller(w.image, 3001));
     world_fini(&w);

@@ -357,6 +357,32 @@ static void register_controller(struct world *w, int32_t id, bool ours)
     ck_assert_uint_eq(world_apply(w), 1);
 }
 
+START_TEST(a_controller_counts_while_it_votes_or_fetches)
+{
+    struct world w;
+    const int32_t ids[] = {3001};
+    const struct update up = {ENCODING, 1, UPGRADE, 0, true};
+    world_init(&w, 0);
+    speak_kafka(&w);
+    register_controller(&w, 3001, false);
+    w.quorum = (struct decide_quorum){.voters = ids, .voter_count = 1};
+    ck_assert_int_eq(try_update(&w, up), ERR_INVALID_UPDATE_VERSION);
+    w.quorum = (struct decide_quorum){.observers = ids, .observer_count = 1};
+    ck_assert_int_eq(try_update(&w, up), ERR_INVALID_UPDATE_VERSION);
+    ck_assert(says(&w, ": controller 3001."));
+    world_broker(&w, 3001, NULL); /* it is the broker that fetches */
+    ck_assert_int_eq(try_update(&w, up), ERR_INVALID_UPDATE_VERSION);
+    ck_assert(says(&w, ": broker 3001."));
+    world_fini(&w);
+
+    world_init(&w, 0);
+    speak_kafka(&w);
+    register_controller(&w, 3001, false);
+    ck_assert_int_eq(try_update(&w, up), 0);
+    world_fini(&w);
+}
+END_TEST
+
 START_TEST(nodes_of_kafka_hold_the_encoding)
 {
     struct world w;
@@ -437,5 +463,6 @@ UNIT_MAIN("features", nodes_of_kafka_hold_the_encoding, the_encoding_changes_wit
           what_cannot_be_is_refused, levels_go_down_and_up,
           a_node_of_an_older_release_holds_the_level_down, a_downgrade_must_not_lose_anything,
           nothing_is_written_above_the_level, unknown_features_are_at_level_0,
-          the_quorum_has_a_level_of_its_own, voters_as_records_need_3_9,
-          voters_as_records_hold_the_level_up, voters_as_records_need_a_level_that_is_granted)
+          a_controller_counts_while_it_votes_or_fetches, the_quorum_has_a_level_of_its_own,
+          voters_as_records_need_3_9, voters_as_records_hold_the_level_up,
+          voters_as_records_need_a_level_that_is_granted)

@@ -277,6 +277,38 @@ START_TEST(test_damaged)
 }
 END_TEST
 
-RUN_SUITE("download", test_loads_in_pieces, test_offers_that_cannot_be, test_pieces_that_do_not_fit,
-          test_snapshot_is_gone, test_another_leader, test_signs_of_life_while_checking,
-          test_answer_for_the_log_before, test_damaged)
+/* It asks for pre-votes while it checks a snapshot whose voters lack it. */
+START_TEST(test_a_removed_voter_keeps_its_leader)
+{
+    struct core core;
+    load_all(&core);
+    core_wait_for(&core, RAFT_ROLE_PROSPECTIVE);
+    checked(&core, ERR_NONE, &(struct raft_voter_set){2, {key_of(2), key_of(3)}});
+    ck_assert(core.update.install);
+    ck_assert_int_eq(raft_leader(core.raft), 2);
+    core_fini(&core);
+}
+END_TEST
+
+/* FetchSnapshot names no voters, so a founder of another quorum would respond too. */
+START_TEST(test_only_a_fetch_learns_of_a_newer_epoch)
+{
+    struct core core;
+    uint64_t id = boot_loading(&core);
+    struct raft_response fenced = piece(0, 0, 0);
+    fenced.error = ERR_FENCED_LEADER_EPOCH;
+    fenced.leader_epoch = 9;
+    core_respond(&core, 2, id, fenced);
+    ck_assert_int_eq(core.update.download.kind, RAFT_DOWNLOAD_DROP);
+    ck_assert_int_eq(raft_epoch(core.raft), 6);
+    core_wait(&core);
+    ck_assert_ptr_nonnull(core_sent(&core, 2, RAFT_RPC_FETCH));
+    core_fini(&core);
+}
+END_TEST
+
+RUN_SUITE("download", test_a_removed_voter_keeps_its_leader,
+          test_only_a_fetch_learns_of_a_newer_epoch, test_loads_in_pieces,
+          test_offers_that_cannot_be, test_pieces_that_do_not_fit, test_snapshot_is_gone,
+          test_another_leader, test_signs_of_life_while_checking, test_answer_for_the_log_before,
+          test_damaged)

@@ -129,7 +129,8 @@ START_TEST(fetch_with_tagged_fields)
            "HighWatermark=70, DiskFull=false, Recalled=false, PointerVersion=0, "
            "UnsyncedStart=0, "
            "LogDamaged=false}]}], ForgottenTopicsData=[], "
-           "RackId=\"r\", Committed={EndOffset=0, Epoch=0, EpochTimestamp=0}, Seekers=[]}");
+           "RackId=\"r\", Committed={EndOffset=0, Epoch=0, EpochTimestamp=0}, Seekers=[], "
+           "Voters=[]}");
     golden(&wire_msg_fetch_response, 16,
            "00000000000000000000020000000000000000000000000000000102000000000006ffffffffffffffffff"
            "ffffffffffffffffffffffffffffff01ffffffff010101090000000200000008000001000d0200000002"

@@ -55,7 +55,7 @@ static inline void begin_add_within(struct member *leader, const struct node_vot
     const void *request = new_add(voter, listener, timeout_ms, &out->arena);
     node_change(leader->node,
                 &(struct node_change_call){WIRE_API_ADD_RAFT_VOTER, request, &out->arena, answered,
-                                           out, note_accepted});
+                                           out, SLICE_NULL, note_accepted});
 }
 
 static inline void begin_add(struct member *leader, const struct node_voter *voter,
@@ -75,7 +75,7 @@ static inline void begin_remove(struct member *leader, const struct node_voter *
     request->voter_directory_id = voter->directory_id;
     node_change(leader->node,
                 &(struct node_change_call){WIRE_API_REMOVE_RAFT_VOTER, request, &out->arena,
-                                           answered, out, note_accepted});
+                                           answered, out, SLICE_NULL, note_accepted});
 }
 
 static inline void expect(struct quorum *q, struct answer *answer, enum err error, const char *why)

@@ -207,7 +207,7 @@ static inline void serve_change(void *arg, struct net_request *request)
     struct member *member = arg;
     node_change(member->node,
                 &(struct node_change_call){request->header.api_key, request->body, &request->arena,
-                                           reply_change, request, NULL});
+                                           reply_change, request, SLICE_NULL, NULL});
 }
 
 static const struct net_api apis[] = {

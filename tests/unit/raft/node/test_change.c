@@ -263,7 +263,7 @@ START_TEST(test_the_answer_waits_for_the_commit_if_told_to)
     request->ack_when_committed = _i == 1;
     node_change(asked->node,
                 &(struct node_change_call){WIRE_API_ADD_RAFT_VOTER, request, &answer.arena,
-                                           note_commit, &answer, note_accepted});
+                                           note_commit, &answer, SLICE_NULL, note_accepted});
     expect(&q, &answer, ERR_NONE, NULL);
     ck_assert_int_eq(was_committed, _i == 1);
     UNTIL(&q, all_count(&q, 2));

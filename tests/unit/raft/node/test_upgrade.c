@@ -241,8 +241,9 @@ static enum err report(struct quorum *q, const struct report *what, uint16_t por
     wire->listeners[0].port = port;
     wire->kraft_version_feature.min_supported_version = what->min;
     wire->kraft_version_feature.max_supported_version = what->max;
-    node_change(leader(q)->node, &(struct node_change_call){WIRE_API_UPDATE_RAFT_VOTER, wire,
-                                                            &arena, reported, &error, NULL});
+    node_change(leader(q)->node,
+                &(struct node_change_call){WIRE_API_UPDATE_RAFT_VOTER, wire, &arena, reported,
+                                           &error, SLICE_NULL, NULL});
     UNTIL(q, error != ERR_UNKNOWN_SERVER_ERROR);
     arena_fini(&arena);
     return error;
