@@ -9,6 +9,7 @@ enum { S_MS = 1000, QUEUE_EVERY = 5, TIERED_EVERY = 5, TIERED_FIRST = 2 };
 enum { BALANCER_EVERY = 7, BALANCER_FIRST = 3, AIMED_FIRST = 4 };
 enum { CLEANUP_EVERY = 20, CLEANUP_FIRST = 11, LASTING_EVERY = 20, LASTING_FIRST = 8 };
 enum { TAKEOVERS_EVERY = 20, TAKEOVERS_FIRST = 13 };
+enum { FOUNDER_EVERY = 20, FOUNDER_FIRST = 6 };
 enum { THROTTLED_EVERY = 9, THROTTLED_FIRST = 1, LATE_JOBS_EVERY = 11, LATE_JOBS_FIRST = 5 };
 
 static void draw_settings(struct draw *d)
@@ -90,6 +91,20 @@ static void draw_power_cuts(struct draw *d)
     draw_blackouts(d);
 }
 
+/* X-VOTERS-LOSSY: no other node loses its metadata log meanwhile, and the founder's stays whole. */
+static void draw_second_quorum(struct draw *d)
+{
+    d->s->combined = false;
+    d->s->voters = d->s->controllers = chance(d, 70) ? 3 : 5;
+    d->end_ms = WARM_UP_MS + 30 * S_MS;
+    draw_plain_load(d);
+    AT(d, 2000, "load client-1 quorum every=100ms..500ms");
+    if (chance(d, 50)) {
+        sim_scenario_set(d->s, "controllers", "controller.quorum.auto.join.enable=true");
+    }
+    draw_founders(d);
+}
+
 /* Brokers disagree about what to delete of the topics `a` and `k`, and about the time. */
 static void draw_disagreement(struct draw *d)
 {
@@ -150,6 +165,8 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
         draw_disagreement(&d);
     } else if (seed % TAKEOVERS_EVERY == TAKEOVERS_FIRST) {
         draw_takeovers(&d);
+    } else if (seed % FOUNDER_EVERY == FOUNDER_FIRST) {
+        draw_second_quorum(&d);
     } else if (chance(&d, 2)) {
         draw_bystanders(&d);
     } else if (chance(&d, 4)) {

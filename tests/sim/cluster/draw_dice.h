@@ -75,6 +75,9 @@ void draw_outages(struct draw *d);
 /* all brokers lose their power at once; */
 void draw_blackouts(struct draw *d);
 
+/* a voter founds a quorum again, while others restart or do not reach it; */
+void draw_founders(struct draw *d);
+
 /* one broker at a time is paused, too briefly to be fenced. */
 void draw_stalls(struct draw *d);
 

@@ -493,6 +493,26 @@ void draw_blackouts(struct draw *d)
     }
 }
 
+void draw_founders(struct draw *d)
+{
+    static const char *const cut_from[] = {"others", "others", "controllers", "brokers"};
+    for (d->now_ms = WARM_UP_MS; d->now_ms < d->end_ms; d->now_ms += between(d, 5000, 15000)) {
+        struct name name = controller(d);
+        AT(d, 0, "cut %s - %s", name.text,
+           cut_from[between(d, 0, (int64_t)ARRAY_LEN(cut_from) - 1)]);
+        AT(d, 0, "disk %s found", name.text);
+        for (int64_t restarts = chance(d, 50) ? between(d, 1, 3) : 0; restarts > 0; restarts--) {
+            d->now_ms += between(d, 3000, 6000); /* each raises its epoch */
+            AT(d, 0, "crash %s kill", name.text);
+        }
+        d->now_ms += some(d, 500, 8000);
+        if (chance(d, 50)) { /* those that restart ask first */
+            AT(d, 0, "crash %s kill", node(d).text);
+        }
+        AT(d, between(d, 0, 3000), "mend all - all");
+    }
+}
+
 void draw_stalls(struct draw *d)
 {
     for (d->now_ms = WARM_UP_MS; d->now_ms < d->end_ms; d->now_ms += between(d, 3500, 5000)) {

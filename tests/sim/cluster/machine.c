@@ -132,6 +132,7 @@ enum err sim_machine_format(struct sim_machine *m, struct buf *why)
         options.quorum = is_first ? DAEMON_FORMAT_INITIAL : DAEMON_FORMAT_JOIN;
         put_first_voters(m->world, &voters);
         buf_put(&voters, "", 1);
+        options.quorum = m->founder ? DAEMON_FORMAT_STANDALONE : options.quorum;
         options.initial_controllers = is_first ? (const char *)voters.data : NULL;
     }
     sim_host_enter(m->host);
@@ -199,6 +200,10 @@ static void on_failed(void *arg, const char *what)
     }
     m->end = SIM_END_FAILED;
     m->failed_starts += !m->has_started;
+    if (m->founder && strstr(what, "--no-initial-controllers") != NULL) {
+        m->replacing = true; /* the operator does as it says */
+        return;
+    }
     check_reason_to_end(m, slice_str(what));
 }
 

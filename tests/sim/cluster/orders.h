@@ -35,6 +35,7 @@
  *     disk M zero|shorten|remove TEXT   4 KiB of it become zeroes; it loses its end; it is gone
  *     disk M spoil TEXT                 4 KiB of it cannot be read until they are written
  *     disk M swap                       kills it, and it begins again with a new disk
+ *     disk M found                      the same for a voter, which is formatted --standalone
  *     disk M replace                    takes it down; it comes back with a new disk when it may
  *     exhaust MM                        the disk is full and its reserve used up; it keeps that
  *                                       size through crashes and `heal`

@@ -265,6 +265,8 @@ void sim_order_disk(struct sim_world *world, const struct sim_order *order)
         sim_disk_heal(m->disk);
     } else if (strcmp(what, "swap") == 0) {
         sim_machine_swap_disk(m);
+    } else if (strcmp(what, "found") == 0) {
+        sim_machine_found(m);
     } else if (strcmp(what, "replace") == 0) {
         sim_machine_replace(m);
     } else {

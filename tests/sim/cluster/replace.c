@@ -273,6 +273,22 @@ void sim_machine_swap_disk(struct sim_machine *m)
     sim_machine_restart_later(m);
 }
 
+void sim_machine_found(struct sim_machine *m)
+{
+    if (m->kind != SIM_CONTROLLER || is_doubtful(m) || uuid_is_zero(voter_directory(m)) ||
+        !sim_may_lose(m)) {
+        sim_net_trace(m->world->net, "%s keeps its disk", m->name);
+        return;
+    }
+    struct uuid directory = voter_directory(m);
+    sim_machine_crash(m, SIM_CRASH_KILL);
+    m->founder = true;
+    renew(m);
+    m->old_directory = directory; /* it may have led, and nobody does now */
+    sim_tally(m->world->report, "quorums founded again", 1);
+    sim_machine_start(m);
+}
+
 void sim_machine_join(struct sim_machine *m)
 {
     m->held = false;
@@ -335,6 +351,7 @@ void sim_replace_all(struct sim_world *world)
             sim_machine_replace(m);
         }
         if (m->replacing && sim_may_be_new(m, false)) {
+            m->founder = false;
             renew(m);
             sim_machine_start(m);
         } else if (m->replacing && !m->unsound && m->kind == SIM_BROKER &&
@@ -343,7 +360,7 @@ void sim_replace_all(struct sim_world *world)
             m->replacing = false;
             sim_machine_start(m);
         }
-        if (m->renewed && !m->tainted && (!m->votes || has_caught_up(m))) {
+        if (m->renewed && !m->founder && !m->tainted && (!m->votes || has_caught_up(m))) {
             m->renewed = false;
         }
     }

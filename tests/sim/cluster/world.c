@@ -94,6 +94,14 @@ struct sim_machine *sim_machine_of_node(struct sim_world *world, int32_t node_id
 
 struct node *sim_machine_quorum_node(const struct sim_machine *m)
 {
+    if (m->founder && m->controller != NULL) {
+        /* Its history is its own, until it follows somebody. */
+        struct node_glance glance;
+        node_glance(controller_server_node(m->controller), &glance);
+        if (glance.leader_id < 0 || glance.leader_id == m->node_id) {
+            return NULL;
+        }
+    }
     return m->controller != NULL ? controller_server_node(m->controller)
            : m->broker != NULL   ? broker_server_node(m->broker)
                                  : NULL;
@@ -106,7 +114,7 @@ struct sim_machine *sim_active_controller(struct sim_world *world)
     for (int i = 0; i < world->count; i++) {
         struct sim_machine *m = &world->machines[i];
         struct node_glance glance;
-        if (m->controller == NULL || !controller_server_is_active(m->controller)) {
+        if (m->controller == NULL || m->founder || !controller_server_is_active(m->controller)) {
             continue;
         }
         node_glance(controller_server_node(m->controller), &glance);

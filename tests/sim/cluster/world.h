@@ -100,6 +100,7 @@ struct sim_machine {
     bool replacing;  /* it stays down until it may be given a new disk */
     struct uuid old_directory; /* a voter: that of its disk before; zero: it was none */
     bool renewed; /* its disk is new, and it has not got everything from the others yet */
+    bool founder; /* that disk was formatted with it as the only voter; the checks leave it out */
     bool is_full; /* its disk was filled up, and not healed since */
     uint32_t disks_replaced;
     int64_t replaced_at_offset;    /* of the metadata: later registrations are with this disk */
@@ -341,6 +342,9 @@ bool sim_may_fail_sync(const struct sim_machine *m);
 
 /* Kills it and gives it a new disk at once, if it may have one so soon. */
 void sim_machine_swap_disk(struct sim_machine *m);
+
+/* A voter loses its disk, and founds a quorum on the next. When that stops, it joins on a third. */
+void sim_machine_found(struct sim_machine *m);
 
 /* A machine that is down and is needed by nobody starts with a new disk; else with its old one. */
 void sim_machine_join(struct sim_machine *m);

@@ -91,11 +91,12 @@ static struct raft_key draw_voter(struct sim_world *world, const struct raft_vot
 
 void sim_change(struct sim_world *world)
 {
+    sim_grow_founder(world);
     struct sim_node *node = sim_leader(world);
     if (sim_chance(world, 1, 10)) {
         node = &world->nodes[sim_draw(world, 0, world->count - 1)];
     }
-    if (node == NULL || node->raft == NULL || node->paused_us > world->now_us) {
+    if (node == NULL || node->raft == NULL || node->foreign || node->paused_us > world->now_us) {
         return;
     }
     if (is_static(node) && sim_chance(world, 2, 3)) {
@@ -115,7 +116,9 @@ void sim_change(struct sim_world *world)
         }
     } else {
         struct raft_key voter = world->nodes[sim_draw(world, 0, world->swarm.controllers - 1)].key;
-        ask(node, RAFT_CHANGE_ADD, voter);
+        if (!world->nodes[voter.id].foreign) {
+            ask(node, RAFT_CHANGE_ADD, voter);
+        }
     }
 }
 

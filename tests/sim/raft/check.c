@@ -38,7 +38,7 @@ static void check_visible(struct sim_node *node)
 
 void check_step(struct sim_node *node)
 {
-    if (node->raft == NULL || node->world->failed) {
+    if (node->raft == NULL || node->foreign || node->world->failed) {
         return;
     }
     check_monotonic_epoch(node);
@@ -67,7 +67,12 @@ void check_boot(struct sim_node *node)
 
 void check_appended(struct sim_node *node, const struct sim_batch *batch)
 {
-    check_log_matching(node, batch);
+    if (!batch->foreign) {
+        check_log_matching(node, batch); /* also where a founder takes it */
+    } else if (!node->foreign) {
+        sim_fail(node->world, "OneHistory: node %d takes %" PRId64 " from a founder", node->index,
+                 batch->base_offset);
+    }
 }
 
 void check_message(struct sim_node *node, const struct raft_message *message)

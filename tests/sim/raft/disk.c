@@ -49,7 +49,9 @@ static void start_flush(struct sim_node *node)
 
 static void truncate(struct sim_node *node, int64_t to)
 {
-    check_truncate(node, to);
+    if (!node->foreign) {
+        check_truncate(node, to);
+    }
     ASSERT(!node->flushing);
     node->world->stats.truncations++;
     /* Only the oldest state of the disk can come back. */
@@ -135,6 +137,7 @@ void sim_disk_wipe(struct sim_node *node)
     node->synced = 0;
     node->saved = (struct raft_hard_state){0, RAFT_NOBODY, {RAFT_NOBODY, UUID_ZERO}};
     node->snapshot_count = 0;
+    node->founder = node->foreign = false;
     node->disk = world->disks++;
     node->key.directory_id.lo = (uint64_t)node->disk + 1;
 }
@@ -160,7 +163,7 @@ static int collect_voters(const struct sim_node *node, struct raft_voters_at *vo
         voters[count++] = (struct raft_voters_at){-1, first};
     }
     int64_t from = 0;
-    if (node->snapshot_count > 0) {
+    if (node->log.start.offset > 0) {
         const struct sim_snapshot *snapshot = &node->snapshots[node->snapshot_count - 1];
         from = snapshot->place.offset;
         if (snapshot->voters > 0) {

@@ -167,22 +167,123 @@ static void slow_disk(struct sim_world *world)
             node->slow_disk_us / SIM_MS);
 }
 
-/* A controller loses its disk and comes back with an empty one. */
-static void wipe(struct sim_world *world)
+/* A controller loses its disk, if the quorum can stand that, and is down for at most `down_us`. */
+static bool lose_disk(struct sim_node *node, int64_t down_us)
 {
-    struct sim_node *node = draw_node(world);
-    if (world->swarm.change_every_us == 0 || world->disks == SIM_DISKS_MAX ||
+    struct sim_world *world = node->world;
+    if (world->swarm.change_every_us == 0 || !sim_has_spare_disk(world) ||
         !sim_is_controller(node) || !sim_may_wipe(world, node->disk)) {
-        return;
+        return false;
     }
     if (node->raft != NULL) {
         sim_node_crash(node, sim_chance(world, world->swarm.silent_percent, 100));
-        sim_schedule(world, sim_draw(world, 1 * SIM_MS, 4000 * SIM_MS), SIM_EVENT_START,
-                     node->index);
+        sim_schedule(world, sim_draw(world, 1 * SIM_MS, down_us), SIM_EVENT_START, node->index);
     }
     world->stats.wipes++;
     sim_say(world, "node %d loses disk %d", node->index, node->disk);
     sim_disk_wipe(node);
+    return true;
+}
+
+static void wipe(struct sim_world *world)
+{
+    lose_disk(draw_node(world), 4000 * SIM_MS);
+}
+
+/* Often the leader, which the others still call. */
+static void found(struct sim_world *world)
+{
+    struct sim_node *leader = sim_leader(world);
+    struct sim_node *node = leader != NULL && sim_chance(world, 1, 2) ? leader : draw_node(world);
+    if (lose_disk(node, sim_chance(world, 1, 2) ? 5 * SIM_MS : 4000 * SIM_MS)) {
+        sim_found(node);
+    }
+}
+
+/* ---- faults that wait for the next leader ---- */
+
+/* Mends all links, and cuts those between the nodes of `side` and the others. */
+static void cut_off(struct sim_world *world, uint32_t side)
+{
+    for (int i = 0; i < world->count; i++) {
+        for (int j = 0; j < world->count; j++) {
+            world->cut[i][j] = (side >> i & 1) != (side >> j & 1);
+        }
+    }
+    sim_say(world, "nodes %02x are cut off", side);
+}
+
+/* The leader writes records that at most one other gets. Then it dies, or stays isolated. */
+static void depose(struct sim_node *leader)
+{
+    struct sim_world *world = leader->world;
+    world->stats.deposed++;
+    cut_off(world,
+            1u << leader->index | (sim_chance(world, 1, 4) ? 1u << draw_node(world)->index : 0));
+    for (int64_t i = sim_draw(world, 0, 3); i > 0 && leader->raft != NULL; i--) {
+        struct raft_event event = {
+            .type = RAFT_EVENT_APPEND,
+            .u.append = {.epoch = raft_epoch(leader->raft), .count = (int)sim_draw(world, 1, 5)}};
+        sim_node_step(leader, &event, NULL);
+    }
+    if (sim_chance(world, 2, 3)) {
+        int64_t us = sim_draw(world, 0, 4 * world->swarm.disk_max_us);
+        sim_schedule(world, us, SIM_EVENT_CRASH, leader->index);
+        sim_schedule(world, us, SIM_EVENT_HEAL, 0);
+    } else {
+        heal_after(world, 500 * SIM_MS, 7000 * SIM_MS);
+    }
+}
+
+static void depose_in_a_row(struct sim_world *world)
+{
+    struct sim_node *leader = sim_leader(world);
+    world->to_depose = (int)sim_draw(world, 2, 5);
+    if (leader != NULL && leader->paused_us <= world->now_us) {
+        depose(leader);
+    }
+}
+
+static void replace_beside_deposed(struct sim_world *world)
+{
+    struct sim_node *leader = sim_leader(world);
+    if (leader != NULL && world->swarm.change_every_us > 0) {
+        world->deposed = leader;
+        cut_off(world, 1u << leader->index);
+        heal_after(world, 3000 * SIM_MS, 7000 * SIM_MS);
+    }
+}
+
+/* Gives one of the old leader's voters a new disk, and connects it to that leader alone. */
+static void replace_voter(struct sim_node *old, const struct sim_node *successor)
+{
+    struct sim_world *world = old->world;
+    const struct raft_voter_set *voters = raft_voters(old->raft);
+    for (int i = 0; i < voters->count; i++) {
+        struct sim_node *node = &world->nodes[voters->voters[i].id];
+        if (node != old && node != successor && lose_disk(node, 5 * SIM_MS)) {
+            world->stats.replaced++;
+            cut_off(world, 1u << old->index | 1u << node->index);
+            return;
+        }
+    }
+}
+
+void sim_nemesis_elected(struct sim_node *node)
+{
+    struct sim_world *world = node->world;
+    struct sim_node *old = world->deposed;
+    world->deposed = NULL;
+    if (world->healed || node->raft == NULL || node->paused_us > world->now_us) {
+        return;
+    }
+    if (old != NULL && old != node && old->raft != NULL &&
+        raft_role(old->raft) == RAFT_ROLE_LEADER) {
+        replace_voter(old, node);
+    } else if (world->to_depose > 0) {
+        world->to_depose--;
+        depose(node);
+    }
 }
 
 /* Late, not lost: what was said long ago arrives when nobody counts on it any more. */
@@ -190,7 +291,7 @@ static void clog_links(struct sim_world *world)
 {
     struct sim_node *leader = sim_leader(world);
     struct sim_node *node = leader != NULL && sim_chance(world, 2, 3) ? leader : draw_node(world);
-    int64_t us = sim_draw(world, 100 * SIM_MS, 5000 * SIM_MS);
+    int64_t us = sim_draw(world, 100 * SIM_MS, SIM_CLOG_MS_MAX * SIM_MS);
     bool in = sim_chance(world, 2, 3);
     for (int i = 0; i < world->count; i++) {
         if (in) {
@@ -217,6 +318,9 @@ void sim_nemesis(struct sim_world *world)
         [SIM_SLOW_DISK] = slow_disk,
         [SIM_WIPE] = wipe,
         [SIM_CLOG] = clog_links,
+        [SIM_FOUND] = found,
+        [SIM_DEPOSE_IN_A_ROW] = depose_in_a_row,
+        [SIM_REPLACE_BESIDE_DEPOSED] = replace_beside_deposed,
     };
     int fault = (int)sim_draw(world, 0, SIM_FAULTS - 1);
     if (world->swarm.faults[fault] && faults[fault] != NULL) {

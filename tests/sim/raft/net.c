@@ -51,6 +51,7 @@ void sim_net_send(struct sim_node *from, const struct raft_message *message)
         event->id = message->id;
         event->token = (uint64_t)(int64_t)message->to;
         event->request = message->request;
+        event->foreign = from->foreign;
     }
 }
 
@@ -94,6 +95,9 @@ static void deliver_request(struct sim_world *world, struct sim_event *event)
         return;
     }
     const struct raft_request *request = &event->request;
+    if (event->foreign && request->rpc == RAFT_RPC_BEGIN_EPOCH) {
+        sim_note_foreign_word(node);
+    }
     bool fetches = request->rpc == RAFT_RPC_FETCH || request->rpc == RAFT_RPC_FETCH_SNAPSHOT;
     if (fetches && request->epoch == raft_epoch(node->raft)) {
         struct raft_key replica = request->rpc == RAFT_RPC_FETCH
@@ -144,6 +148,7 @@ void sim_net_answer(struct sim_node *from, const struct raft_answer *answer)
         event->peer = token->addressed;
         event->id = token->message_id;
         event->response = *response;
+        event->foreign = from->foreign;
         if (response->rpc == RAFT_RPC_FETCH_SNAPSHOT && response->error == ERR_NONE) {
             sim_snapshot_serve(from, &event->response, &event->piece);
         }
@@ -157,6 +162,9 @@ void sim_net_answer(struct sim_node *from, const struct raft_answer *answer)
 static void deliver_response(struct sim_node *node, struct sim_event *event)
 {
     struct raft_batch *batches = NULL;
+    if (event->foreign && event->response.leader_epoch >= 0) {
+        sim_note_foreign_word(node);
+    }
     if (event->response.rpc == RAFT_RPC_FETCH) {
         batches = mem_zalloc((size_t)event->batches.count + 1, sizeof *batches);
         for (int i = 0; i < event->batches.count; i++) {

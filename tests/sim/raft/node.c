@@ -86,7 +86,7 @@ struct sim_node *sim_leader(struct sim_world *world)
     struct sim_node *leader = NULL;
     for (int i = 0; i < world->count; i++) {
         struct sim_node *node = &world->nodes[i];
-        if (node->raft != NULL && raft_role(node->raft) == RAFT_ROLE_LEADER &&
+        if (node->raft != NULL && !node->foreign && raft_role(node->raft) == RAFT_ROLE_LEADER &&
             (leader == NULL || raft_epoch(node->raft) > raft_epoch(leader->raft))) {
             leader = node;
         }
@@ -125,6 +125,7 @@ static void copy_append(struct sim_node *node, const struct raft_append *append,
                                                                append->end_offset - 1)
                                                  : 0,
                                 .made_us = node->world->now_us,
+                                .foreign = node->foreign,
                             });
     }
 }
@@ -204,17 +205,26 @@ void sim_node_step(struct sim_node *node, struct raft_event *event, const struct
 {
     event->now_ms = sim_node_ms(node);
     enum err e = raft_step(node->raft, event, &node->update);
+    if (e != ERR_NONE && node->foreign) {
+        sim_foreign_stops(node);
+        return;
+    }
     if (e != ERR_NONE) {
         sim_fail(node->world, "Step: node %d is broken", node->index);
         return;
     }
     note_step(node, event);
     /* It may have resigned in the same step. */
-    bool leads = raft_role(node->raft) == RAFT_ROLE_LEADER;
+    bool leads = !node->foreign && raft_role(node->raft) == RAFT_ROLE_LEADER;
     if (leads && node->update.append.kind == RAFT_APPEND_VOTERS) {
         check_change(node, &node->update.append.voters);
     } else if (leads && node->update.append.kind == RAFT_APPEND_UPGRADE) {
         check_upgrade(node, &node->update.append.voters);
+    } else if (leads && node->update.append.kind == RAFT_APPEND_LEADER_CHANGE) {
+        struct sim_world *world = node->world;
+        int64_t us =
+            sim_draw(world, 0, 2 * world->swarm.disk_max_us + 4 * world->swarm.latency_max_us);
+        sim_schedule(world, us, SIM_EVENT_ELECTED, node->index);
     }
     node->tick_us = when_us(node, raft_deadline(node->raft));
     bool through = node->update.shutdown_done;

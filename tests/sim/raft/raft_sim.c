@@ -65,6 +65,9 @@ static void add_stats(struct sim_stats *sum, const struct sim_stats *one)
     sum->changes += one->changes;
     sum->upgrades += one->upgrades;
     sum->wipes += one->wipes;
+    sum->founders += one->founders;
+    sum->deposed += one->deposed;
+    sum->replaced += one->replaced;
     sum->crashes += one->crashes;
     sum->truncations += one->truncations;
     sum->faults += one->faults;
@@ -108,11 +111,13 @@ static bool run_seed(struct sim_world *world, const struct settings *settings, u
 static bool is_vacuous(const struct sim_stats *sum, uint64_t seeds)
 {
     int64_t n = (int64_t)seeds;
-    return seeds >= 100 && (sum->commits < 20 * n || sum->reads < 20 * n || sum->leaders < 2 * n ||
-                            sum->crashes < 2 * n || sum->truncations < n / 10 ||
-                            sum->failovers < n / 2 || sum->silences < n || sum->changes < n ||
-                            sum->upgrades < n / 40 || sum->wipes < n / 20 || sum->snapshots < n ||
-                            sum->trims < n / 2 || sum->installs < n / 4 || sum->torn < n / 50);
+    return seeds >= 100 &&
+           (sum->commits < 20 * n || sum->reads < 20 * n || sum->leaders < 2 * n ||
+            sum->crashes < 2 * n || sum->truncations < n / 10 || sum->failovers < n / 2 ||
+            sum->silences < n || sum->changes < n || sum->upgrades < n / 40 ||
+            sum->wipes < n / 20 || sum->snapshots < n || sum->trims < n / 2 ||
+            sum->installs < n / 4 || sum->torn < n / 50 || sum->founders < n / 20 ||
+            sum->deposed < n / 2 || sum->replaced < n / 100);
 }
 
 static int run_all(const struct settings *settings)
@@ -133,6 +138,9 @@ static int run_all(const struct settings *settings)
     printf("%" PRId64 " snapshots taken, %" PRId64 " logs trimmed, %" PRId64
            " snapshots loaded, %" PRId64 " torn\n",
            sum.snapshots, sum.trims, sum.installs, sum.torn);
+    printf("%" PRId64 " founders, %" PRId64 " leaders deposed in a row, %" PRId64
+           " voters replaced beside a deposed leader\n",
+           sum.founders, sum.deposed, sum.replaced);
     printf("failover after kill: mean %" PRId64 " ms, worst %" PRId64 " ms of %" PRId64 "\n",
            sum.failovers == 0 ? 0 : sum.failover_ms_sum / sum.failovers, sum.failover_ms_max,
            sum.failovers);

@@ -38,7 +38,7 @@ void sim_read_someone(struct sim_world *world)
     if (sim_chance(world, 7, 8)) {
         node = draw_leader(world);
     }
-    if (node != NULL && node->raft != NULL && node->paused_us <= world->now_us) {
+    if (node != NULL && node->raft != NULL && !node->foreign && node->paused_us <= world->now_us) {
         sim_read(world, node);
     }
 }

@@ -109,7 +109,8 @@ void sim_snapshot_event(struct sim_world *world)
         node = leader; /* what it has no more, the others must load */
     }
     /* A state machine knows of what is committed when everything before that is done. */
-    if (node->raft == NULL || node->paused_us > world->now_us || !list_empty(&node->effects)) {
+    if (node->raft == NULL || node->foreign || node->paused_us > world->now_us ||
+        !list_empty(&node->effects)) {
         return;
     }
     if (sim_chance(world, 1, 3)) {

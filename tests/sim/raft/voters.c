@@ -34,6 +34,11 @@ bool sim_has_majority(const struct sim_world *world, const struct raft_voter_set
 
 struct raft_voter_set sim_first_voters(const struct sim_world *world, int disk)
 {
+    for (int i = 0; i < world->count; i++) {
+        if (world->nodes[i].founder && world->nodes[i].disk == disk) {
+            return (struct raft_voter_set){1, {world->nodes[i].key}};
+        }
+    }
     struct raft_voter_set set = {0};
     bool formatted = !world->swarm.static_voters && disk < world->swarm.voters;
     for (int i = 0; i < world->swarm.voters && formatted; i++) {
@@ -92,6 +97,11 @@ static bool all_know_records(const struct sim_world *world)
         }
     }
     return true;
+}
+
+bool sim_has_spare_disk(const struct sim_world *world)
+{
+    return world->disks < SIM_DISKS_MAX - SIM_NODES_MAX;
 }
 
 bool sim_may_wipe(const struct sim_world *world, int disk)

@@ -173,6 +173,9 @@ static void dispatch(struct sim_world *world, struct sim_event *event)
                          SIM_EVENT_NEMESIS, 0);
         }
         break;
+    case SIM_EVENT_ELECTED:
+        sim_nemesis_elected(&world->nodes[event->node]);
+        break;
     case SIM_EVENT_CRASH:
         sim_nemesis_crash(&world->nodes[event->node]);
         break;

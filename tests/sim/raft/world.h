@@ -13,8 +13,8 @@
  *
  * Files: swarm.c draws the options; queue.c keeps the events; net.c and disk.c carry out what the
  * cores want; voters.c knows the voter sets, change.c changes them; nemesis.c breaks things,
- * majority.c for long;
- * phases.c runs; raft_sim.c is the command. */
+ * majority.c for long, founder.c with a second history; phases.c runs; raft_sim.c is the command.
+ */
 #ifndef TESTS_SIM_RAFT_WORLD_H
 #define TESTS_SIM_RAFT_WORLD_H
 
@@ -24,8 +24,10 @@
 #include "raft/raft.h"
 
 enum {
-    SIM_NODES_MAX = 9,                 /* 5 voters, 2 other controllers and 2 brokers */
-    SIM_DISKS_MAX = SIM_NODES_MAX + 7, /* each is a replica of its own; so many may be lost */
+    SIM_NODES_MAX = 9, /* 5 voters, 2 other controllers and 2 brokers */
+    /* Each is a replica of its own. Nine may be lost, and one more of each node in the end. */
+    SIM_DISKS_MAX = 2 * SIM_NODES_MAX + 9,
+    SIM_CLOG_MS_MAX = 5000,
     SIM_LINE_MAX = 256,
     SIM_LINES_KEPT = 80, /* of the trace, shown when a seed fails */
 };
@@ -43,6 +45,7 @@ struct sim_batch {
     uint64_t prefix; /* hash of this batch and all before it */
     int voters;      /* holds a KRaftVoters record, at last_offset: a number, see sim_set(); or 0 */
     int64_t made_us; /* when it was appended by a leader */
+    bool foreign;    /* that leader was; see founder.c */
 };
 
 struct sim_log {
@@ -104,8 +107,11 @@ enum sim_fault {
     SIM_BLIP,   /* connections drop, nobody died */
     SIM_RESIGN, /* the state machine gives up, or the process is shut down in order */
     SIM_SLOW_DISK,
-    SIM_WIPE, /* a controller loses its disk */
-    SIM_CLOG, /* what is sent to or by a node takes seconds */
+    SIM_WIPE,                   /* a controller loses its disk */
+    SIM_CLOG,                   /* what is sent to or by a node takes seconds */
+    SIM_FOUND,                  /* a controller loses its disk, and is formatted as a founder */
+    SIM_DEPOSE_IN_A_ROW,        /* several new leaders, each with records that few others have */
+    SIM_REPLACE_BESIDE_DEPOSED, /* a new disk reaches only a leader that has a successor */
     SIM_FAULTS,
 };
 
@@ -168,7 +174,9 @@ struct sim_effect {
 struct sim_node {
     struct sim_world *world;
     int index;
-    int disk; /* its number; the first ones are those of the nodes */
+    int disk;     /* its number; the first ones are those of the nodes */
+    bool founder; /* that disk was formatted with itself as the only voter */
+    bool foreign; /* see founder.c */
     struct raft_key key;
     struct raft *raft; /* NULL: down */
     struct raft_update update;
@@ -229,6 +237,7 @@ enum sim_event_kind {
     SIM_EVENT_CHANGE,
     SIM_EVENT_READ,
     SIM_EVENT_NEMESIS,
+    SIM_EVENT_ELECTED, /* a moment ago, and a fault waits for that */
     SIM_EVENT_CRASH,
     SIM_EVENT_START,
     SIM_EVENT_HEAL,
@@ -244,6 +253,7 @@ struct sim_event {
     uint64_t id; /* of the message, or the offset flushed */
     uint64_t token;
     bool closed;
+    bool foreign; /* its sender is */
     struct raft_request request;
     struct raft_response response;
     struct sim_log batches; /* of a fetch response */
@@ -299,8 +309,11 @@ struct sim_stats {
     int64_t changes;  /* of voters, appended */
     int64_t upgrades; /* static voters became records */
     int64_t wipes;
-    int64_t reads;   /* confirmed */
-    int64_t commits; /* offsets */
+    int64_t founders;
+    int64_t deposed;  /* new leaders, in a row */
+    int64_t replaced; /* voters, beside a deposed leader */
+    int64_t reads;    /* confirmed */
+    int64_t commits;  /* offsets */
     int64_t leaders;
     int64_t crashes;
     int64_t truncations;
@@ -330,7 +343,9 @@ struct sim_world {
     int set_cap;
     bool cut[SIM_NODES_MAX][SIM_NODES_MAX];        /* [from][to] */
     int64_t clog_us[SIM_NODES_MAX][SIM_NODES_MAX]; /* up to this much later */
-    uint32_t silent; /* bit i: node i, by a fault that lasts (majority.c) */
+    uint32_t silent;          /* bit i: node i, by a fault that lasts (majority.c) */
+    int to_depose;            /* so many of the next leaders */
+    struct sim_node *deposed; /* isolated; its successor's election costs a voter its disk */
     bool healed;
     uint64_t values; /* handed out to appends */
     struct sim_token *tokens;
@@ -405,6 +420,24 @@ const struct sim_voters *sim_log_voters(const struct sim_world *world, const str
  * that is lost is lost as in a static quorum, which takes the next one for the same replica. */
 bool sim_may_wipe(const struct sim_world *world, int disk);
 
+/* Whether a fault may use up a disk. */
+bool sim_has_spare_disk(const struct sim_world *world);
+
+/* ---- founder.c ---- */
+
+/* Formats the node's new disk as a founder's. */
+void sim_found(struct sim_node *node);
+
+/* The node is about to hear an epoch from a foreign one. */
+void sim_note_foreign_word(struct sim_node *node);
+void sim_foreign_stops(struct sim_node *node);
+
+/* Founders add the controllers that follow them. */
+void sim_grow_founder(struct sim_world *world);
+
+/* Founders must stop. Then all foreign nodes get empty disks. */
+void sim_founder_phase(struct sim_world *world);
+
 /* ---- change.c ---- */
 
 /* An operator wants something of the voters. */
@@ -477,6 +510,7 @@ bool sim_read_through(struct sim_world *world, int64_t until_us);
 void sim_nemesis(struct sim_world *world);
 /* The node has voted for another. */
 void sim_nemesis_voted(struct sim_node *node, int candidate);
+void sim_nemesis_elected(struct sim_node *node);
 void sim_nemesis_crash(struct sim_node *node);
 void sim_heal(struct sim_world *world);
 
