@@ -1,9 +1,13 @@
 """craft's own controllers and brokers. --bin says which build: build/opt/bin, build/asan/bin, or
 two with a comma: versions side by side."""
 import os
+import subprocess
+from contextlib import suppress
 
 from drivers.driver import CRAFT, Driver, Node
 from isolate import must
+
+FOUNDER_STOPS_S = 15  # other faults may hide it from the quorum for longer
 
 
 class Cluster(Driver):
@@ -43,6 +47,28 @@ class Cluster(Driver):
 
     def format(self, node: Node, founds: bool) -> None:
         must(os.path.join(self.bin_of(node), "craft"), *self.format_words(node, founds))
+
+    def can_found_again(self) -> bool:
+        own = must(CRAFT, "--version").strip()
+        return all(self.version(node) == own for node in self.nodes)
+
+    def found_again(self, node: Node) -> bool:
+        node.disk.erase()
+        words = ["--standalone" if word == "--no-initial-controllers" else word
+                 for word in self.format_words(node, founds=False)]
+        must(os.path.join(self.bin_of(node), "craft"), *words)
+        node.ending = True  # so that reap() leaves its exit to this function
+        self.start(node)
+        process = node.process
+        assert process is not None
+        with suppress(subprocess.TimeoutExpired):
+            process.wait(FOUNDER_STOPS_S)
+        if process.poll() != 1 or b"--no-initial-controllers" not in node.output():
+            self.kill(node)  # which notes any other exit as a death
+            return False
+        with self.lock:
+            node.process, node.ending = None, False
+        return True
 
     def command(self, node: Node) -> list[str]:
         program = "craft-broker" if node.is_broker else "craft-controller"

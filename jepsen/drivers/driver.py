@@ -394,6 +394,15 @@ class Driver(ABC):
         node.disk.erase()
         self.format(node, founds=False)
 
+    def can_found_again(self) -> bool:
+        """Whether all nodes keep a second quorum out: only this release of craft does."""
+        return False
+
+    def found_again(self, node: Node) -> bool:
+        """Runs the first controller's start script on an empty disk of a stopped node, and ends the
+        process. Returns whether it had stopped by itself, with the advice to join."""
+        raise Refused("it has no such script")
+
     def add_controller(self, node: Node) -> None:
         self.tell("quorum", "add", str(node.id), "--bootstrap-controller",
                   self.bootstrap_controllers, timeout_s=20)

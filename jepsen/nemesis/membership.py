@@ -1,6 +1,7 @@
 """Who belongs to the cluster changes while it works: spare nodes join and leave again, or another
-one leaves in their place, a controller comes back with an empty disk, partitions move, and features
-that the cluster begins without are raised, one level after the other.
+one leaves in their place, a controller comes back with an empty disk, on which it may first found a
+quorum again, partitions move, and features that the cluster begins without are raised, one level
+after the other.
 
 Each is a request to the cluster, which may refuse it or take long while other faults are on. So
 threads make them, and what was refused is no anomaly, but written into the history, and
@@ -51,6 +52,12 @@ def empty_disk(scene: Scene, rng: Random) -> Value | None:
     return {"what": "empty-disk", "nodes": [rng.choice(found)]} if leader and found else None
 
 
+def founder(scene: Scene, rng: Random) -> Value | None:
+    """The same, but the first controller's start script formats that disk."""
+    value = empty_disk(scene, rng)
+    return {**value, "founds": True} if value and scene.driver.can_found_again() else None
+
+
 def move(scene: Scene, rng: Random) -> Value | None:
     """A partition goes to other brokers, or at least to another order of them."""
     names = sorted(name for name in scene.watcher.now if name != CONTROLLER)
@@ -89,17 +96,20 @@ def leave(scene: Scene, node: Node) -> None:
     NO_VOTERS.discard(node.name)
 
 
-def replace_disk(scene: Scene, node: Node) -> None:
+def replace_disk(scene: Scene, node: Node, founds: bool) -> None:
     """Only while a majority of the voters keeps its log (X-VOTERS-LOSSY). Much may have happened
     since the fault was drawn."""
     quorum = scene.driver.quorum(node)
     if NO_VOTERS or not node.member or not quorum["healthy"] or len(quorum["voters"]) < 3:
         raise Refused("the quorum cannot spare a disk now")
     scene.driver.kill(node)
+    was_reached = not founds or scene.driver.found_again(node)
     scene.driver.renew(node)
     scene.driver.start(node)
     NO_VOTERS.add(node.name)
     take_place(scene, node)
+    if not was_reached:
+        raise Refused("the founder did not stop by itself")
 
 
 def take_place(scene: Scene, node: Node) -> None:
@@ -141,7 +151,7 @@ def begin(scene: Scene, value: Value) -> None:
         elif value["what"] in ("join", "replace"):
             join(scene, scene.nodes(value)[0])
         else:
-            replace_disk(scene, scene.nodes(value)[0])
+            replace_disk(scene, scene.nodes(value)[0], value.get("founds", False))
     in_background(scene, value, work, after=False)
 
 
@@ -175,4 +185,5 @@ def finish_replacements(scene: Scene) -> None:
 MEMBERSHIP = Family("membership", {"controller-joins": spare("controller"),
                                    "broker-joins": spare("broker"),
                                    "controller-replaced": replacement, "empty-disk": empty_disk,
-                                   "move": move, "feature": higher_level}, begin, end)
+                                   "founder": founder, "move": move, "feature": higher_level},
+                    begin, end)
