@@ -210,6 +210,7 @@ static struct decide_unclean_candidates candidates_of(const struct decide_input 
     const struct metadata_partition *p = change->partition;
     int32_t *alive = ARENA_ARRAY(in->arena, change->replicas.count, int32_t);
     int32_t *fenced = ARENA_ARRAY(in->arena, change->replicas.count, int32_t);
+    struct metadata_partition_record state = metadata_partition_unpack(p);
     struct decide_unclean_candidates found = {
         /* While somebody leads, logs grow, so no report counts. */
         .partition = {.topic_id = change->topic->id,
@@ -220,6 +221,7 @@ static struct decide_unclean_candidates candidates_of(const struct decide_input 
         .eligible = change->isr.count > 0 ? change->isr : t->elr,
         .former_elr = t->former_elr,
         .candidate = candidate,
+        .loss_epoch = state.loss == METADATA_LOSS_NONE ? -1 : state.loss_epoch,
         .recovery = change->election != DECIDE_ELECT_UNCLEAN,
     };
     for (size_t i = 0; i < change->replicas.count; i++) {

@@ -35,8 +35,10 @@ static int32_t epoch_at(const struct decide_unclean_log *log, int64_t offset)
 
 /* Has `log` every record of `part`? The epochs cannot tell if retention or compaction has removed
  * the record to compare, or if the report does not reach back to it. The log must then have
- * committed that offset. Releases that report no epochs are believed. */
-static bool contains(const struct decide_unclean_log *log, const struct decide_unclean_log *part)
+ * committed that offset, which proves nothing if it has `missed_loss`. Releases that report no
+ * epochs are believed. */
+static bool contains(const struct decide_unclean_log *log, const struct decide_unclean_log *part,
+                     bool missed_loss)
 {
     if (log->end_offset < part->end_offset ||
         (log->last_epoch >= 0 && log->last_epoch < part->last_epoch)) {
@@ -51,7 +53,7 @@ static bool contains(const struct decide_unclean_log *log, const struct decide_u
             return epoch == part->last_epoch;
         }
     }
-    return log->high_watermark >= part->end_offset;
+    return log->high_watermark >= part->end_offset && (part->last_epoch < 0 || !missed_loss);
 }
 
 /* ---- the reports of one election ---- */
@@ -95,17 +97,26 @@ static bool once_had_all(const struct decide_unclean_candidates *among, int32_t 
            metadata_ids_contain(among->eligible, id);
 }
 
+/* A loss lets a partition use offsets again. Returns whether that replica, which has reported, may
+ * still have the records that were at those offsets before. */
+static bool has_missed_loss(const struct decide_input *in,
+                            const struct decide_unclean_candidates *among, int32_t id)
+{
+    return !once_had_all(among, id) && report_of(in, among, id).log->last_epoch < among->loss_epoch;
+}
+
 /* ---- the one choice of a leader ---- */
 
 /* Everything below the end of a log that retention has emptied was committed. A replica that ends
  * earlier is behind it, whatever its epoch. One that a full disk had no space for ends at -1. */
 static int64_t least_end(const struct decide_input *in,
-                         const struct decide_unclean_candidates *among)
+                         const struct decide_unclean_candidates *among, bool of_all)
 {
     int64_t end = 0;
     for (size_t i = 0; i < among->alive.count; i++) {
-        const struct decide_unclean_log *log = report_of(in, among, among->alive.items[i]).log;
-        if (log != NULL && log->last_epoch < 0) {
+        int32_t id = among->alive.items[i];
+        const struct decide_unclean_log *log = report_of(in, among, id).log;
+        if (log != NULL && log->last_epoch < 0 && (of_all || once_had_all(among, id))) {
             end = max_i64(end, log->end_offset);
         }
     }
@@ -130,13 +141,14 @@ static struct decide_unclean_choice best_containing(const struct decide_input *i
                                                     struct decide_unclean_choice base, bool of_all)
 {
     struct decide_unclean_choice best = base;
-    int64_t least = least_end(in, among);
+    int64_t least = least_end(in, among, of_all);
     for (size_t i = 0; i < among->alive.count; i++) {
         int32_t id = among->alive.items[i];
         struct decide_unclean_choice other = {id, report_of(in, among, id).log};
-        bool counts = other.log != NULL && other.log->end_offset >= least &&
-                      (of_all || once_had_all(among, id)) &&
-                      (base.log == NULL || contains(other.log, base.log));
+        bool counts =
+            other.log != NULL && other.log->end_offset >= least &&
+            (of_all || once_had_all(among, id)) &&
+            (base.log == NULL || contains(other.log, base.log, has_missed_loss(in, among, id)));
         if (counts && (best.log == NULL || is_better(in, &among->partition, other, best))) {
             best = other;
         }
@@ -229,7 +241,7 @@ static struct tally count_reports(const struct decide_input *in,
         if (report.log != NULL) {
             t.reported_complete += once_had_all(among, id);
             t.is_refuted |= own != NULL && report.log->high_watermark > own->end_offset &&
-                            contains(report.log, own);
+                            !has_missed_loss(in, among, id) && contains(report.log, own, false);
         } else {
             t.missing++;
             t.missing_complete += report.may_answer && once_had_all(among, id);

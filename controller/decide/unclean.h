@@ -189,6 +189,7 @@ struct decide_unclean_candidates {
     /* One of `alive`: eligible or intact, else the last leader. METADATA_NO_LEADER: there is none,
      * which a recovery does not allow. */
     int32_t candidate;
+    int32_t loss_epoch; /* of the last recorded loss; -1: there is none */
     bool recovery;
 };
 

@@ -279,6 +279,35 @@ START_TEST(a_crash_does_not_explain_a_conflict_from_before_it)
 }
 END_TEST
 
+/* Broker 3 has led since a power cut that broker 1 has missed, and was eligible beside broker 2. */
+START_TEST(a_replica_that_has_missed_a_loss_proves_nothing_by_its_offsets)
+{
+    static const struct {
+        struct decide_unclean_log of_1;
+        int32_t leader;
+    } cases[] = {{{-1, 200, 200, {{0, 0}}, 0, false, true}, 3}, /* retention has emptied it */
+                 {{2, 200, 200, {{0, 0}, {2, 150}}, 2, false, true}, 3},
+                 {{1, 200, 200, {{1, 0}}, 1, false, true}, 1}}; /* and no wait for broker 2 */
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct asking a;
+        cut_power(&a, true);
+        ck_assert_int_eq(return_alone(&a), METADATA_LOSS_ACCEPTED);
+        unfence(&a, 2);
+        ck_assert_int_eq(world_alter_isr(&a.w, a.t, 0, "3,2"), 0);
+        world_fence(&a.w, 2);
+        world_fence(&a.w, 3);
+        unfence(&a, 1);
+        unfence(&a, 3);
+        ck_assert(told_by(&a, 1, metadata_broker(a.w.image, 1)->epoch, cases[i].of_1));
+        ck_assert(told_by(&a, 3, metadata_broker(a.w.image, 3)->epoch,
+                          (struct decide_unclean_log){1, 100, 100, {{1, 0}}, 1, false, true}));
+        decide_unclean_expire(&a.unclean, a.now_ms + FENCED_WAIT_MS);
+        ck_assert_msg(leader_now(&a) == cases[i].leader, "case %zu", i);
+        tear_down(&a);
+    }
+}
+END_TEST
+
 /* ---- followers that have records which their leader lacks ---- */
 
 /* 1 leads alone, 2 is live, 3 is fenced. */
@@ -363,5 +392,6 @@ UNIT_MAIN("restarts", after_a_stop_of_all_a_short_log_leads_in_no_start_order,
           a_registration_shows_a_new_disk_or_an_old_image,
           an_accepted_loss_excuses_no_other_once_all_replicas_were_in_sync,
           a_crash_does_not_explain_a_conflict_from_before_it,
+          a_replica_that_has_missed_a_loss_proves_nothing_by_its_offsets,
           a_takeover_needs_a_live_replica_and_the_present_partition_epoch,
           an_operator_designates_a_live_replica_in_the_present_leader_epoch)

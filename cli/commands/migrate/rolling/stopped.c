@@ -48,7 +48,7 @@ static int32_t last_epoch(const char *path, int64_t end)
 static bool is_loss_accepted(const struct metadata_partition *p, int32_t epoch)
 {
     struct metadata_partition_record state = metadata_partition_unpack(p);
-    return state.loss_epoch > epoch &&
+    return state.loss_epoch > epoch && state.crash_epoch != state.loss_epoch &&
            (state.loss == METADATA_LOSS_UNCLEAN || state.loss == METADATA_LOSS_ACCEPTED);
 }
 

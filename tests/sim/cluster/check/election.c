@@ -307,9 +307,11 @@ static void check_longest(struct sim_checks *checks, const struct metadata_parti
     }
     struct log_end trusted = {0};
     bool has_trusted = find_trusted(checks, d, least, &trusted);
+    /* After a loss, the end of an emptied log does not show what it contained. */
+    bool had_loss = metadata_partition_unpack(d->before).loss != METADATA_LOSS_NONE;
     for (size_t i = 0; i < replicas.count; i++) {
         if (find_end(checks, replicas.items[i], d, &other) && has_more(other, leader, least) &&
-            !(has_trusted && has_diverged(other, trusted))) {
+            !(has_trusted && (has_diverged(other, trusted) || (had_loss && other.epoch < 0)))) {
             sim_fail(checks->world, "UncleanLeaderHasMost",
                      "%.*s-%d: broker %d (epoch %d, offset %" PRId64
                      ") leads, broker %d has more (epoch %d, offset %" PRId64 ")",
