@@ -277,7 +277,8 @@ struct counter {
     int64_t left;
     size_t weight;
     size_t per_two_bytes;
-    size_t position; /* in the name, at the last item */
+    size_t position;     /* in the name, at the last item */
+    const uint8_t *text; /* of the pattern */
 };
 
 /* Charges an item, the bytes that the last one has passed, and a return to an earlier choice. The
@@ -288,6 +289,13 @@ static int count_work(pcre2_callout_block *block, void *arg)
     size_t at = block->current_position;
     bool has_backtracked = (block->callout_flags & PCRE2_CALLOUT_BACKTRACK) != 0;
     size_t passed = at > counter->position ? at - counter->position : 0;
+    const uint8_t *item = counter->text + block->pattern_position;
+    size_t len = block->next_item_length;
+    /* A counted repeat or a back reference may scan the rest of the name, and then fail. */
+    if (memchr(item, '{', len) != NULL ||
+        (len > 1 && item[0] == '\\' && strchr("123456789gk", item[1]) != NULL)) {
+        passed += block->subject_length - at;
+    }
     size_t per_item = has_backtracked ? COUNTED_PER_BACKTRACK : COUNTED_PER_ITEM;
     counter->left -= (int64_t)(counter->weight * per_item + passed * counter->per_two_bytes / 2);
     counter->position = at;
@@ -299,7 +307,8 @@ static int backtrack_counted(struct metadata_pattern *pattern, struct slice name
     int64_t limit = min_i64(pattern->counted_left, COUNTED_PER_NAME);
     struct counter counter = {.left = limit,
                               .weight = step_weight(pattern, name.len),
-                              .per_two_bytes = 1 + pattern->class_bytes};
+                              .per_two_bytes = 1 + pattern->class_bytes,
+                              .text = bytes_of(buf_slice(&pattern->text))};
     compile_variants(pattern);
     if (pattern->counted == NULL) {
         return PCRE2_ERROR_CALLOUT;

@@ -373,6 +373,7 @@ static enum err read_partition(struct fetch *fetch, struct fetch_result *result,
     }
     result->remote = replica_is_remote(r, result->entry->fetch_offset) && !fetch_is_follower(fetch);
     enum err e = result->remote ? ERR_NONE : check_divergence(fetch, result);
+    result->is_unchecked = e == ERR_WOULD_BLOCK;
     if (e != ERR_NONE || result->diverging) {
         return e == ERR_WOULD_BLOCK ? ERR_NONE : e;
     }
@@ -584,8 +585,15 @@ static bool read_changed(struct fetch *fetch)
  * back and replicas may have gone since. */
 static void answer_late(void *arg)
 {
-    read_all(arg, false);
-    answer(arg);
+    struct fetch *fetch = arg;
+    read_all(fetch, false);
+    /* Without an error, the follower would take the high watermark for its own records. */
+    for (size_t i = 0; i < fetch->count; i++) {
+        if (fetch->results[i].is_unchecked) {
+            fetch->results[i].error = ERR_KAFKA_STORAGE_ERROR;
+        }
+    }
+    answer(fetch);
 }
 
 static void on_gone(void *arg)

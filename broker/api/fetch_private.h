@@ -22,6 +22,7 @@ struct fetch_result {
     enum err error;
     enum fetch_rank rank;
     bool follows_records; /* it has records, but others were read before them */
+    bool is_unchecked;    /* a lookup must still tell whether it is diverging */
     bool diverging;
     bool remote; /* the consumer's offset is only in the object store */
     bool is_cut; /* `read` ends at a placeholder, so waiting would not add to it */

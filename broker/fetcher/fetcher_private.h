@@ -82,6 +82,7 @@ struct fetch_partition {
     int64_t added_ms;    /* it is added anew in each leader epoch */
     int64_t sent_offset; /* as the session knows; −1 never sent */
     int64_t sent_start;
+    int64_t jump_doubted_until_ms; /* 0: no batch is refused for its leader epoch alone */
     int64_t leader_lacks_from; /* while resolving: its unconfirmed start (log/start.h); INT64_MAX */
     int32_t sent_epoch;
     uint64_t sent_in; /* the request that named it last, by its number */

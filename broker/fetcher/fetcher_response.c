@@ -15,6 +15,7 @@ enum {
     REFUSED_LONG_MS = 10 * 1000, /* longer than a new leader needs to learn that it leads */
     REFUSED_LOG_INTERVAL_MS = 60 * 1000,
     RETRY_SLACK_MS = 1000,
+    LONE_JUMP_MS = 5000, /* a leader checks a batch that is fetched again and again (served.h) */
 };
 
 /* wire_batch_next() for all formats. An old message is not decompressed: it counts as a batch of
@@ -78,6 +79,18 @@ static bool continues_epochs(const struct replica *r, int32_t before, int32_t ep
            (epoch <= present && (epoch > before || before > present));
 }
 
+/* No later batch shows whether this jump of the epoch is damage, so the leader gets time to check.
+ */
+static bool doubts_lone_jump(const struct replica *r)
+{
+    struct fetch_partition *p = r->fetcher_state;
+    int64_t now_ms = net_now_ms(r->broker->loop);
+    if (p->jump_doubted_until_ms == 0) {
+        p->jump_doubted_until_ms = now_ms + LONE_JUMP_MS;
+    }
+    return now_ms < p->jump_doubted_until_ms;
+}
+
 /* Walks the whole batches in `records` (the last one may be cut off by the byte limit) and checks
  * what a broken leader or wire could have done outside of their CRCs. `*len` is where the whole
  * ones end.
@@ -114,6 +127,9 @@ static enum err check_batches(const struct replica *r, const RESPONSE_PARTITION 
         if ((has_gap || jumps) && is_last && position > 0) {
             *len = position;
             return ERR_NONE;
+        }
+        if (jumps && is_last && doubts_lone_jump(r)) {
+            return ERR_CORRUPT_MESSAGE;
         }
         left_epoch = jumps ? epoch : -1;
         epoch = batch.leader_epoch >= 0 ? batch.leader_epoch : epoch;
@@ -187,6 +203,7 @@ static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer
     struct replica *r = p->replica;
     if (e == ERR_NONE) {
         p->backoff_ms = 0;
+        p->jump_doubted_until_ms = 0;
         replica_end_conflict(r);
         fetch_partition_count_throttled(p, (int64_t)answer->records.len);
         return;
