@@ -46,7 +46,8 @@ static bool contains(const struct decide_unclean_log *log, const struct decide_u
     }
     if (part->last_epoch >= 0) {
         int32_t epoch = epoch_at(log, part->end_offset - 1);
-        if (log->last_epoch == part->last_epoch || log->epoch_count == 0) {
+        if (log->last_epoch == part->last_epoch ||
+            (log->last_epoch >= 0 && log->epoch_count == 0)) {
             return true;
         }
         if (epoch >= part->last_epoch) {
