@@ -29,19 +29,26 @@ static bool knows(const struct raft *raft, struct raft_key key)
     return found;
 }
 
+/* A sender with an empty log has no history, only the voters that it was formatted with. So it
+ * makes no node yield, and only a quorum that looks like a founder's refuses its fetch. */
 static struct evidence evidence_of(const struct raft *raft, const struct raft_request *request)
 {
     struct evidence out = {0};
     const struct raft_vote_request *vote = &request->u.vote;
     const struct raft_fetch_request *fetch = &request->u.fetch;
     if (request->rpc == RAFT_RPC_VOTE && vote->voter.id >= 0) {
-        out = (struct evidence){{2, {vote->candidate, vote->voter}}, CANDIDATE_VOTERS_MIN, 0};
+        int size_min = vote->last_offset > 0 ? CANDIDATE_VOTERS_MIN : 0;
+        out = (struct evidence){{2, {vote->candidate, vote->voter}}, size_min, 0};
     } else if (request->rpc == RAFT_RPC_BEGIN_EPOCH && request->u.begin.voter.id >= 0) {
         out = (struct evidence){{1, {request->u.begin.voter}}, LEADER_VOTERS_MIN, 0};
     } else if (request->rpc == RAFT_RPC_END_EPOCH) {
         out.voters.count = request->u.end.successor_count;
         memcpy(out.voters.voters, request->u.end.successors, sizeof out.voters.voters);
         out.size_min = out.voters.count + 1;
+    } else if (request->rpc == RAFT_RPC_FETCH && fetch->offset == 0) {
+        bool may_be_founder =
+            raft_voters(raft)->count < min_i64(fetch->voters.count, LEADER_VOTERS_MIN);
+        out.voters = may_be_founder ? fetch->voters : out.voters;
     } else if (request->rpc == RAFT_RPC_FETCH &&
                (has_whole_log(raft) || fetch->last_epoch > raft->snapshot.epoch)) {
         /* Otherwise its voters may be older than all that this node still knows. */
@@ -100,11 +107,13 @@ bool raft_admit(struct raft *raft, uint64_t token, const struct raft_request *re
         return true;
     }
     if (sender == RAFT_SENDER_PREVAILS) {
-        raft_break(raft, "this controller is in a quorum that was founded again, and the cluster's "
-                         "own still exists. To join that, move this controller's metadata "
-                         "directory away, format it with --no-initial-controllers, start it, and "
-                         "run craft quorum replace (or add). If the other quorum is lost for good, "
-                         "see runbook-quorum-lost.md");
+        raft_break(raft,
+                   "this controller is in a quorum that was founded again, and the cluster's "
+                   "own still exists. To join that, move this controller's metadata "
+                   "directory away, format it with --no-initial-controllers, start it, and "
+                   "run craft quorum replace (or add). If this controller has the cluster's real "
+                   "metadata, keep it and stop the other quorum. If that is lost for good, "
+                   "see runbook-quorum-lost.md");
         return false;
     }
     /* A new disk has no history to protect, and may know no other way to the leader. */

@@ -23,6 +23,7 @@ const struct wire_list_rule wire_list_rules[] = {
     RULE(FETCH, PASS, BY("Topics", "Topic"), EACH("Partitions")),
     RULE(FETCH, PASS, BY("ForgottenTopicsData", "Topic"), EACH("Partitions")),
     AT_MOST(IDS_MAX, FETCH, PASS, EACH("Seekers")),
+    AT_MOST(FILTERS_MAX, FETCH, PASS, EACH("Voters")),
     RULE(LIST_OFFSETS, PASS, BY("Topics", "Name"), EACH("Partitions")),
     RULE(METADATA, FIRST, BY("Topics", "TopicId", "Name")),
     /* These three come from the controller during a migration, and describe the whole cluster. */

@@ -138,6 +138,26 @@ START_TEST(test_a_quorum_of_the_same_size_neither_stops_nor_follows)
 }
 END_TEST
 
+/* As after a template has formatted it with more --initial-controllers, and new directory ids. */
+START_TEST(test_a_node_with_an_empty_log_stops_nobody_and_may_follow)
+{
+    for (int32_t voters = 1; voters <= 3; voters += 2) {
+        struct core core;
+        boot_with(&core, voters, 0);
+        if (voters > 1) {
+            core_elect(&core);
+        }
+        struct raft_request fetch = fetch_of(set_of(other_key, 1, 5), 0, 0);
+        ck_assert_int_eq(raft_judge_sender(core.raft, &fetch),
+                         voters > 1 ? RAFT_SENDER_OURS : RAFT_SENDER_FOREIGN);
+        struct raft_request vote = foreign_request(0, EPOCH);
+        vote.u.vote.last_offset = 0;
+        expect_refusal(&core, vote);
+        core_fini(&core);
+    }
+}
+END_TEST
+
 /* As after `craft quorum recover`, or the removal of all others. */
 START_TEST(test_former_voters_are_not_foreign)
 {
@@ -217,6 +237,7 @@ RUN_SUITE("foreign", test_a_founder_stops_whoever_speaks_and_whatever_the_epoch,
           test_a_founder_that_has_grown_stops_when_it_leads,
           test_a_founder_that_was_removed_stops_for_a_longer_log,
           test_a_quorum_of_the_same_size_neither_stops_nor_follows,
+          test_a_node_with_an_empty_log_stops_nobody_and_may_follow,
           test_former_voters_are_not_foreign, test_a_log_that_begins_at_a_snapshot_never_stops,
           test_an_empty_disk_learns_the_leader_and_tells_nobody,
           test_the_epoch_of_another_replica_does_not_count,

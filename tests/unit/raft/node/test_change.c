@@ -163,7 +163,7 @@ START_TEST(test_a_change_before_the_owner_claims)
     ck_assert_msg(early.error == ERR_NONE, "%s", early.why);
     arena_fini(&early.arena);
     commit(&q, "b");
-    UNTIL(&q, voter_count(&q, leader(&q)->index) == 2);
+    UNTIL(&q, leader(&q) != NULL && voter_count(&q, leader(&q)->index) == 2);
     quorum_close(&q);
 }
 END_TEST

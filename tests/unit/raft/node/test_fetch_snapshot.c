@@ -49,7 +49,7 @@ static bool same_lines(const struct member *a, const struct member *b)
 static void expect_loaded(struct quorum *q, struct member *member, int loads)
 {
     commit(q, "after");
-    UNTIL(q, member->next == leader(q)->next);
+    UNTIL(q, leader(q) != NULL && member->next == leader(q)->next);
     ck_assert_int_eq(member->loads, loads);
     ck_assert(same_lines(member, leader(q)));
 }
@@ -71,7 +71,7 @@ START_TEST(test_follower_that_was_away)
     drop(away);
     start(away);
     commit(&q, "once more");
-    UNTIL(&q, away->next == leader(&q)->next);
+    UNTIL(&q, leader(&q) != NULL && away->next == leader(&q)->next);
     ck_assert(same_lines(away, leader(&q)));
     quorum_close(&q);
 }
@@ -360,7 +360,7 @@ START_TEST(test_damaged_at_the_leader)
     ck_assert_int_eq(away->loads, 0);
     ck_assert_int_eq(count_snapshots(away), 0);
     int64_t offset = append(&q, "news");
-    UNTIL(&q, leader(&q)->next > offset);
+    UNTIL(&q, leader(&q) != NULL && leader(&q)->next > offset);
     take(leader(&q));
     expect_loaded(&q, away, 1);
     quorum_close(&q);
