@@ -176,6 +176,15 @@ def no_record_follows_a_hole() -> None:
                 assert "follows a hole" in pipe.ends(producer, 1)  # although the input is open
 
 
+@case
+def the_silence_of_an_unreadable_partition_is_a_failure() -> None:
+    with Pipeline() as pipe:
+        pipe.fill(b"x\n")
+        consumer = pipe.blocked("consume --from-beginning --timeout-ms 15000")
+        site.tell("topic", "delete", pipe.topic, "-b", site.bootstrap)
+        assert "could not be read" in pipe.ends(consumer, 1)
+
+
 def trickle(pipe: Pipeline, count: int) -> None:
     """The records need longer than --timeout in each direction."""
     data = records(range(count))

@@ -359,11 +359,12 @@ int64_t consumer_joining_ms(const struct consumer *c)
 static void check_end(struct consumer *c)
 {
     int64_t silence_ms = c->options.silence_ms;
-    int64_t last_ms = max_i64(c->last_ms, puller_delayed_ms(c->puller));
+    int64_t last_ms = max_i64(c->last_ms, c->share != NULL ? share_delayed_ms(c->share)
+                                                           : puller_delayed_ms(c->puller));
     if (!wants_more(c) || (c->member == NULL && c->share == NULL && puller_is_done(c->puller))) {
         end(c, CONSUMER_DONE);
     } else if (silence_ms >= 0 && net_now_ms(c->loop) - last_ms >= silence_ms) {
-        end(c, CONSUMER_SILENT);
+        end(c, puller_complain_of_unread(c->puller) ? CONSUMER_FAILED : CONSUMER_SILENT);
     } else if (is_output_closed()) {
         end(c, CONSUMER_UNREAD);
     }

@@ -312,6 +312,7 @@ void member_leave(struct member *m, int64_t wait_ms)
         return;
     }
     if (m->state == MEMBER_STABLE && m->options.commit_ms >= 0 && m->partition_count > 0) {
+        m->error = ERR_TIMED_OUT; /* unless a response comes */
         member_send_commit(m);
         wait_for_call(m, until_ms);
         if (m->error != ERR_NONE) {

@@ -498,18 +498,36 @@ static enum err find_again(struct puller *p, struct pulled *pulled)
     return pulled->next < start || pulled->next > end ? reset(p, pulled, start, end) : ERR_NONE;
 }
 
+static void complain(const struct puller *p, const struct pulled *pulled, int64_t for_ms)
+{
+    cli_say(p->options.cli, "%.*s-%" PRId32 " could not be read for %" PRId64 " s: %s",
+            SLICE_ARG(pulled->topic), pulled->id, for_ms / 1000,
+            p->reason[0] == '\0' ? "it has no leader" : p->reason);
+}
+
 static enum err check(struct puller *p, struct pulled *pulled)
 {
     if (pulled->is_lost && pulled->pull == NULL) {
         TRY(find_again(p, pulled));
     }
     if (pulled->pull == NULL && net_now_ms(p->loop) - pulled->good_ms > p->options.timeout_ms) {
-        cli_say(p->options.cli, "%.*s-%" PRId32 " could not be read for %" PRId64 " s: %s",
-                SLICE_ARG(pulled->topic), pulled->id, p->options.timeout_ms / 1000,
-                p->reason[0] == '\0' ? "it has no leader" : p->reason);
+        complain(p, pulled, p->options.timeout_ms);
         return ERR_TIMED_OUT;
     }
     return ERR_NONE;
+}
+
+bool puller_complain_of_unread(const struct puller *p)
+{
+    enum { UNREAD_MS = 10000 }; /* longer than a failover */
+    for (int32_t i = 0; i < p->partition_count && p->options.timeout_ms < INT64_MAX; i++) {
+        const struct pulled *pulled = &p->partitions[i];
+        if (pulled->is_wanted && net_now_ms(p->loop) - pulled->good_ms > UNREAD_MS) {
+            complain(p, pulled, net_now_ms(p->loop) - pulled->good_ms);
+            return true;
+        }
+    }
+    return false;
 }
 
 enum err puller_step(struct puller *p)

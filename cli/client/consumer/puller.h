@@ -77,6 +77,10 @@ void puller_resume(struct puller *puller, int64_t paused_ms);
 /* Until when a quota or a response in transit has held records up, by net_now_ms(). */
 int64_t puller_delayed_ms(const struct puller *puller);
 
+/* Returns true, and says so, if a silence comes from a partition that cannot be read. A puller
+ * without a timeout never does, as in Apache Kafka's tools. */
+bool puller_complain_of_unread(const struct puller *puller);
+
 /* Everything asked for has come, or the callback wants no more. */
 bool puller_is_done(const struct puller *puller);
 

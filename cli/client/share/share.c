@@ -43,6 +43,8 @@ struct share {
     bool is_stale;        /* the leaders may be others */
     int64_t failed_ms;    /* the last failure */
     int64_t failing_ms;   /* the first of its series */
+    int64_t delayed_ms;   /* until when a quota holds records back */
+    int64_t delivered;    /* records so far */
     char reason[256];
     bool is_closing;
     bool has_lost_acks;
@@ -121,6 +123,7 @@ static enum share_ack deliver(void *arg, const struct wire_batch *batch,
                                   .record = *record,
                                   .delivery_count = delivery_count};
     s->records_left--;
+    s->delivered++;
     return s->is_closing ? SHARE_ACK_NONE : s->options.each(s->options.arg, &found);
 }
 
@@ -163,6 +166,9 @@ static void fetched(void *arg, enum err e, const void *body, struct net_response
     }
     l->lock_ms = response->acquisition_lock_timeout_ms;
     l->throttle_ms = response->throttle_time_ms;
+    if (l->throttle_ms > 0) {
+        s->delayed_ms = max_i64(s->delayed_ms, client_now_ms(s->cli) + l->throttle_ms);
+    }
     for (int32_t i = 0; i < response->responses_count; i++) {
         for (int32_t k = 0; k < response->responses[i].partitions_count; k++) {
             take_partition(l, response->responses[i].topic_id,
@@ -330,8 +336,14 @@ static void send_requests(struct share *s)
     }
 }
 
+int64_t share_delayed_ms(const struct share *s)
+{
+    return s->delayed_ms;
+}
+
 enum err share_step(struct share *s)
 {
+    int64_t delivered = s->delivered;
     TRY(s->fatal);
     TRY(share_member_step(&s->member));
     if (s->is_stale && s->failed_ms - s->failing_ms > s->options.timeout_ms) {
@@ -345,7 +357,10 @@ enum err share_step(struct share *s)
     if (s->is_stale || s->member.is_reassigned) {
         route_all(s);
     }
-    send_requests(s);
+    /* The calls above turn the loop, and the caller has not processed what has come meanwhile. */
+    if (s->delivered == delivered) {
+        send_requests(s);
+    }
     return ERR_NONE;
 }
 

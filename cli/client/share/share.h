@@ -30,6 +30,9 @@ struct share_options {
 /* It lives as long as the command. */
 struct share *share_new(const struct share_options *options);
 
+/* Returns until when a quota holds records back; it may be past. */
+int64_t share_delayed_ms(const struct share *share);
+
 /* Sends what is due. Not to be called by a callback of the loop. Errors: whatever makes it
  * impossible to go on; the reason is printed. */
 enum err share_step(struct share *share) MUST_USE;
