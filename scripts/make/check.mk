@@ -17,6 +17,7 @@ check-style: check-ready ## of check: formatting, layers, links, and the linters
 	@$(PYTHON) scripts/layers.py
 	@$(PYTHON) tests/sim/mutants.py --fit
 	@$(PYTHON) scripts/setting_roles.py
+	@$(PYTHON) scripts/error_events.py
 	@$(PYTHON) scripts/links.py
 	@$(PYTHON) scripts/lint.py
 

@@ -216,7 +216,7 @@ def check_changed_takes_committed_edited_and_new_files() -> None:
     machine.fake("clang-format", 'exit "${FORMAT_STATUS:-0}"')
     clone = machine.dir / "clone"
     for name in ("scripts/tidy scripts/lint scripts/clang_tidy scripts/layers scripts/links "
-                 "scripts/setting_roles tests/sim/mutants").split():
+                 "scripts/setting_roles scripts/error_events tests/sim/mutants").split():
         (clone / name).parent.mkdir(parents=True, exist_ok=True)
         (clone / f"{name}.py").write_text("import sys; print(*sys.argv)")
     for name in "check_changed.py", "tree.py":
@@ -249,6 +249,43 @@ def check_changed_takes_committed_edited_and_new_files() -> None:
     output = machine.run(check, "HEAD", status=1, FORMAT_STATUS="1")
     assert "scripts/tidy.py edited.h new.c\n" in output and "failed: clang-format" in output, output
     assert "no common commit with mian" in machine.run(check, "mian", status=1)
+
+
+@case
+def every_error_event_needs_a_row_and_every_row_an_event() -> None:
+    machine = Machine("git")
+    machine.fake("git", "exit 128")  # no clone, so the check reads the files that are there
+    for folder in "scripts", "docs/reference", "broker", "tests":
+        (machine.dir / folder).mkdir(parents=True)
+    for name in "error_events.py", "tree.py":
+        shutil.copy(f"{ROOT}/scripts/{name}", machine.dir / "scripts")
+    (machine.dir / "tests/test.c").write_text('log_error(log, "test", "needs no row", "");')
+
+    def check(source: str, rows: list[str], status: int = 1, cells: str = "No. | Wait.") -> str:
+        (machine.dir / "broker/a.c").write_text(source)
+        (machine.dir / "docs/reference/errors.md").write_text(
+            "".join(f"| `{event}` | {cells} |\n" for event in rows))
+        return machine.run(str(machine.dir / "scripts/error_events.py"), status=status)
+
+    source = """/* log_error(log, "a", "comment", ""); */
+        const struct log log = {.level = LOG_ERROR};
+        log_warn(log, "a", "warning", "LOG_ERROR");
+        log_error(log_of(x, y), "a",
+                  "split, " "(twice", "n=%d", n);
+        log_error(log, "a", x ? "one" : "other", "");
+        LOG_AT(log, late ? LOG_WARN : LOG_ERROR, "b", late ? "mild" : "grave", "");
+        snprintf(line, sizeof line, "ERROR c: whole line n=%d", n);
+        log_to_stderr(NULL, LOG_ERROR, line);"""
+    events = ["a: split, (twice", "a: one", "a: other", "b: grave", "c: whole line"]
+    assert "5 events, ok" in check(source, events, status=0)
+    for event in events:
+        assert f"broker/a.c: `{event}` has no row" in check(source, [*set(events) - {event}])
+    assert "`b: mild` is not logged at ERROR" in check(source, [*events, "b: mild"])
+    assert "`a: one` has two rows" in check(source, [*events, "a: one"])
+    assert "`a: one` must say" in check(source, events, cells="No. | ")
+    for computed in ('log_error(log, "a", event, "");',
+                     'enum log_level level = LOG_ERROR; LOG_AT(log, level, "a", "hidden", "");'):
+        assert "computed level or event" in check(source + computed, events)
 
 
 @case
