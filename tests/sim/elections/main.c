@@ -78,7 +78,9 @@ static bool run(const struct options *o, const struct config *config)
            (double)(clock() - start) / CLOCKS_PER_SEC);
     printf(r.is_complete ? "complete" : "depth %2d", r.depth);
     for (enum excuse e = 0; e < EXCUSES; e++) {
-        printf((r.excuses & BIT(e)) != 0 ? " %s" : "", check_excuse_text(e));
+        if ((r.excuses & BIT(e)) != 0) {
+            printf(" %s", check_excuse_text(e));
+        }
     }
     printf("\n");
     fflush(stdout);
