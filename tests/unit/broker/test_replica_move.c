@@ -508,6 +508,100 @@ START_TEST(a_truncation_under_a_read_does_not_end_the_move)
 }
 END_TEST
 
+/* ---- disk errors ---- */
+
+static void fail_in(const char *path, uint32_t ops, enum err e)
+{
+    struct sim_rule rule = {.ops = ops, .times = SIM_FOR_EVER, .error = e, .path = path};
+    ck_assert(sim_disk_fail(f.disk, &rule));
+}
+
+/* Waits until the move has failed, and checks that the log still serves from its old directory. */
+static void expect_log_stays(void)
+{
+    FIXTURE_UNTIL(&f, f.r->move == NULL);
+    ck_assert_uint_gt(sim_disk_struck(f.disk), 0);
+    ck_assert(f.r->dir == dir(FIRST) && wants(FIRST) && replica_is_online(f.r));
+    produce();
+    fixture_settle(&f);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), 2 * RECORDS);
+}
+
+START_TEST(a_full_destination_ends_the_move_and_stays_online)
+{
+    start(NULL);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), NULL), ERR_NONE);
+    fail_in("-future/", SIM_OP_WRITE, ERR_NO_SPACE);
+    expect_log_stays();
+    ck_assert(dir(SECOND)->online);
+    sim_disk_heal(f.disk);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), NULL), ERR_NONE);
+    turn_until_in(SECOND);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), 2 * RECORDS);
+    stop();
+}
+END_TEST
+
+START_TEST(a_destination_that_cannot_be_written_fails_alone)
+{
+    start(NULL);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), NULL), ERR_NONE);
+    fail_in("-future/", SIM_OP_WRITE, ERR_IO);
+    expect_log_stays();
+    ck_assert(!dir(SECOND)->online);
+    stop();
+}
+END_TEST
+
+START_TEST(a_source_that_cannot_be_read_ends_the_move_and_spares_the_destination)
+{
+    start(NULL);
+    ck_assert_int_eq(replica_move_to(f.r, dir(SECOND), NULL), ERR_NONE);
+    fail_in("/data/t-0/", SIM_OP_READ, ERR_IO);
+    FIXTURE_UNTIL(&f, f.r->move == NULL);
+    ck_assert_uint_gt(sim_disk_struck(f.disk), 0);
+    ck_assert(f.r->dir == dir(FIRST) && dir(SECOND)->online);
+    ck_assert(exists("/data/t-0") && !exists("/second/t-0"));
+    stop();
+}
+END_TEST
+
+/* Makes the only batch a segment of its own, which a trim to RECORDS removes. */
+static void roll_and_produce(void)
+{
+    ck_assert_int_eq(store_log_roll(f.r->log, net_wall_ms(f.broker.loop)), ERR_NONE);
+    produce();
+    fixture_settle(&f);
+}
+
+START_TEST(a_destination_that_cannot_be_trimmed_fails_alone)
+{
+    start(NULL);
+    roll_and_produce();
+    copy_to(SECOND);
+    FIXTURE_UNTIL(&f, !f.r->move->busy);
+    ck_assert_int_eq(store_log_roll(f.r->move->log, net_wall_ms(f.broker.loop)), ERR_NONE);
+    fail_in("-future/", SIM_OP_RENAME | SIM_OP_UNLINK, ERR_IO);
+    ck_assert_int_eq(replica_lead_start(f.r, 2 * RECORDS), ERR_NONE);
+    FIXTURE_UNTIL(&f, f.r->move == NULL);
+    ck_assert(!dir(SECOND)->online);
+    ck_assert(f.r->dir == dir(FIRST) && replica_is_online(f.r));
+    ck_assert_int_eq(store_log_start_offset(f.r->log), 2 * RECORDS);
+    stop();
+}
+END_TEST
+
+START_TEST(a_trim_that_the_disk_fails_is_not_acknowledged)
+{
+    start(NULL);
+    roll_and_produce();
+    fail_in("/data/t-0/", SIM_OP_RENAME | SIM_OP_UNLINK, ERR_IO);
+    ck_assert_int_eq(replica_lead_start(f.r, RECORDS), ERR_KAFKA_STORAGE_ERROR);
+    ck_assert(!replica_is_online(f.r));
+    stop();
+}
+END_TEST
+
 UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
           the_copy_does_not_inherit_the_checkpoints_of_the_old_log,
           a_move_that_waits_for_the_checkpoints_can_be_cancelled,
@@ -523,4 +617,9 @@ UNIT_MAIN("replica_move", back_to_where_it_was, on_to_a_third_directory,
           the_moved_log_begins_with_its_first_batch,
           a_log_that_is_emptied_while_its_move_waits_is_moved,
           aborted_transactions_are_copied_with_their_records,
-          they_are_durable_before_the_old_log_goes, a_truncation_under_a_read_does_not_end_the_move)
+          they_are_durable_before_the_old_log_goes, a_truncation_under_a_read_does_not_end_the_move,
+          a_full_destination_ends_the_move_and_stays_online,
+          a_destination_that_cannot_be_written_fails_alone,
+          a_source_that_cannot_be_read_ends_the_move_and_spares_the_destination,
+          a_destination_that_cannot_be_trimmed_fails_alone,
+          a_trim_that_the_disk_fails_is_not_acknowledged)

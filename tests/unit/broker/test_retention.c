@@ -266,6 +266,30 @@ START_TEST(closed_segments_go_though_there_is_no_space_for_a_new_one)
 }
 END_TEST
 
+START_TEST(a_trim_ends_at_the_high_watermark_and_needs_the_delete_policy)
+{
+    enum { COMMITTED = SEGMENTS * RECORDS };
+    struct replica_fixture f;
+    int64_t offset;
+    follow(&f, "log.retention.ms=-1");
+    take_over(&f);
+    ck_assert_int_eq(fixture_produce(&f, COMMITTED, RECORDS, &offset), ERR_NONE);
+    fixture_settle(&f);
+    offset = COMMITTED + 1;
+    ck_assert_int_eq(replica_trim(f.r, &offset), ERR_OFFSET_OUT_OF_RANGE);
+    f.r->config.delete = false;
+    offset = REPLICA_TRIM_TO_HIGH_WATERMARK;
+    ck_assert_int_eq(replica_trim(f.r, &offset), ERR_POLICY_VIOLATION);
+    ck_assert_int_eq(store_log_start_offset(f.r->log), 0);
+    f.r->config.delete = true;
+    ck_assert_int_eq(replica_trim(f.r, &offset), ERR_NONE);
+    ck_assert_int_eq(offset, COMMITTED);
+    ck_assert_int_eq(store_log_start_offset(f.r->log), COMMITTED);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), COMMITTED + RECORDS);
+    fixture_stop(&f);
+}
+END_TEST
+
 UNIT_MAIN("retention", what_is_too_old_goes,
           neither_a_follower_nor_a_leader_in_doubt_applies_retention,
           retention_by_time_waits_until_the_controller_offers_a_time_or_none, what_is_too_much_goes,
@@ -273,4 +297,5 @@ UNIT_MAIN("retention", what_is_too_old_goes,
           the_broker_looks_again_and_again, many_expired_segments_go_a_few_at_a_time,
           the_log_start_moves_at_once_and_its_segments_follow,
           a_very_long_flush_interval_does_not_postpone_an_earlier_flush,
-          closed_segments_go_though_there_is_no_space_for_a_new_one)
+          closed_segments_go_though_there_is_no_space_for_a_new_one,
+          a_trim_ends_at_the_high_watermark_and_needs_the_delete_policy)

@@ -361,6 +361,51 @@ START_TEST(switching_on_makes_one_number_of_many)
 }
 END_TEST
 
+/* Returns whether a log that begins with this setting, on a controller whose file has a minimum of
+ * 2, gets `expected` as the cluster's minimum. */
+static bool begins_with(struct metadata_config_record config, const char *expected)
+{
+    struct world w;
+    struct buf value = {0};
+    world_init_with(&w, 1, true);
+    world_set(&w, "min.insync.replicas=2");
+    metadata_record_encode(
+        &(struct metadata_record){.type = METADATA_RECORD_CONFIG, .config = config}, &value);
+    struct slice record = buf_slice(&value);
+    const struct metadata_image *empty = metadata_image_new(slice_str(CLUSTER_ID));
+    struct decision *out = world_begin(&w);
+    struct decide_input in = world_input(&w);
+    in.image = empty;
+    decide_begin(&in, &(struct decide_beginning){.records = &record, .count = 1, .cut_off = empty},
+                 out);
+    struct slice last = SLICE_NULL;
+    for (size_t i = 0; i < out->count; i++) {
+        const struct metadata_record *r = &out->records[i];
+        if (r->type == METADATA_RECORD_CONFIG && r->config.resource_name.len == 0 &&
+            slice_eq_str(r->config.name, DECIDE_MIN_ISR)) {
+            last = r->config.value;
+        }
+    }
+    bool is_expected = slice_eq_str(last, expected);
+    metadata_image_unref(empty);
+    buf_fini(&value);
+    world_fini(&w);
+    return is_expected;
+}
+
+START_TEST(the_minimum_of_the_bootstrap_snapshot_wins_over_the_file)
+{
+    struct metadata_config_record config = {METADATA_CONFIG_BROKER, slice_str(""),
+                                            slice_str(DECIDE_MIN_ISR), slice_str("3")};
+    ck_assert(begins_with(config, "3"));
+    config.resource_name = slice_str("1");
+    ck_assert(begins_with(config, "2"));
+    config.resource_name = slice_str("");
+    config.name = slice_str("num.io.threads");
+    ck_assert(begins_with(config, "2"));
+}
+END_TEST
+
 START_TEST(a_partition_of_before_survives_a_crash)
 {
     struct world w;
@@ -725,6 +770,7 @@ UNIT_MAIN("elr", who_has_everything_is_waited_for, with_nobody_eligible_the_last
           enough_members_need_nobody_else, who_is_unregistered_is_not_eligible,
           another_number_ends_eligibility, without_an_isr_they_stay_eligible,
           the_number_is_that_of_the_cluster, switching_on_makes_one_number_of_many,
+          the_minimum_of_the_bootstrap_snapshot_wins_over_the_file,
           a_partition_of_before_survives_a_crash, switching_off, a_partition_without_an_isr_moves,
           who_has_everything_is_not_let_go, a_leader_is_not_given_up_for_a_dead_replica,
           a_last_leader_without_its_disk_does_not_lead,

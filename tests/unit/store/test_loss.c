@@ -87,8 +87,8 @@ static void damage(struct fixture *f, int64_t from, int64_t to)
     ck_assert_int_eq(verify(f), 1);
 }
 
-/* A peer has the batch at `kept` and nothing else. */
-static void accept_loss(struct fixture *f, int64_t kept)
+/* A peer has `batch` at `kept` and nothing else. */
+static void accept_loss_with(struct fixture *f, int64_t kept, struct slice batch)
 {
     struct store_aborted_txn open = {.producer_id = OPEN, .first_offset = 6};
     struct store_repair_options options = {.scope = STORE_REPAIR_LOSS,
@@ -100,8 +100,6 @@ static void accept_loss(struct fixture *f, int64_t kept)
         } else if (state == STORE_REPAIR_SWAPS) {
             store_repair_swap(r, f->b.log);
         } else if (store_repair_wanted(r) == kept) {
-            struct slice batch = slice_of(f->good.data + f->positions[kept],
-                                          f->positions[kept + 1] - f->positions[kept]);
             store_repair_give(r, &(struct store_fetched){.batches = batch, .high_watermark = END});
         } else {
             store_repair_give_up(r, store_repair_wanted(r) < kept ? kept : INT64_MAX);
@@ -112,6 +110,15 @@ static void accept_loss(struct fixture *f, int64_t kept)
     store_repair_free(r);
     store_trash_empty(store_log_take_trash(f->b.log));
     ck_assert_int_eq(verify(f), 0);
+}
+
+/* The peer's batch is the one that was written there; -1: it has none. */
+static void accept_loss(struct fixture *f, int64_t kept)
+{
+    struct slice batch = kept < 0 ? SLICE_NULL
+                                  : slice_of(f->good.data + f->positions[kept],
+                                             f->positions[kept + 1] - f->positions[kept]);
+    accept_loss_with(f, kept, batch);
 }
 
 /* What the log has at each offset; the producer of a filler is 0. */
@@ -208,6 +215,22 @@ START_TEST(what_a_peer_has_of_the_range_is_kept)
 }
 END_TEST
 
+/* The peer has lost more than this replica, so its filler reaches over intact records. */
+START_TEST(the_filler_of_a_peer_replaces_only_the_damaged_offsets)
+{
+    struct fixture f;
+    struct buf filler = {0};
+    set_up(&f);
+    damage(&f, 8, 9);
+    wire_filler_build(8, 10, 2, &filler);
+    accept_loss_with(&f, 8, buf_slice(&filler));
+    expect_endings(&f, 8, 9, false);
+    ck_assert_int_eq(read_contents(&f).producers[8], 0);
+    buf_fini(&filler);
+    tear_down(&f);
+}
+END_TEST
+
 START_TEST(without_its_index_an_aborted_transaction_stays_aborted)
 {
     for (int64_t from = 0; from + 3 <= ROLL; from++) {
@@ -254,5 +277,6 @@ END_TEST
 
 UNIT_MAIN("loss", every_transaction_ends_as_before_whatever_range_is_lost,
           what_a_peer_has_of_the_range_is_kept,
+          the_filler_of_a_peer_replaces_only_the_damaged_offsets,
           without_its_index_an_aborted_transaction_stays_aborted,
           a_missing_segment_expires_with_the_next_one_also_once_it_is_given_up)

@@ -200,6 +200,33 @@ START_TEST(below_the_recovery_point_nothing_is_read)
 }
 END_TEST
 
+/* The epoch file is that of an earlier run. Recovery reads only the last segment. */
+START_TEST(an_epoch_file_older_than_the_trusted_segments_is_rebuilt)
+{
+    const char *file = LOG_BENCH_DIR "/leader-epoch-checkpoint";
+    struct log_bench b;
+    struct buf old = {0};
+    open_new(&b, 1);
+    fill(&b, 1);
+    log_bench_close(&b);
+    ck_assert_int_eq(store_fs_read_file(b.fs, file, FAR, &old), ERR_NONE);
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    ck_assert_int_eq(log_bench_append(&b, 3, 2, 1000), ERR_NONE);
+    ck_assert_int_eq(store_log_roll(b.log, 1000), ERR_NONE);
+    ck_assert_int_eq(log_bench_append(&b, 3, 3, 1000), ERR_NONE);
+    ck_assert_int_eq(store_log_flush(b.log), ERR_NONE);
+    log_bench_crash(&b, SIM_DISK_KILL, store_log_recovery_point(b.log));
+    ck_assert_int_eq(store_fs_write_file(b.fs, file, buf_slice(&old), false), ERR_NONE);
+    ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
+    ck_assert_uint_eq(store_log_recovery(b.log)->segments_scanned, 1);
+    for (int64_t offset = 0; offset < 9; offset++) {
+        ck_assert_int_eq(store_log_epoch_at(b.log, offset), 1 + offset / 3);
+    }
+    buf_fini(&old);
+    log_bench_fini(&b);
+}
+END_TEST
+
 /* It was the active one at the flush, so that its indexes were not synced. A time index of zeroes
  * would make its records as old as 1970. */
 START_TEST(the_segment_that_ends_at_the_recovery_point_gets_new_indexes)
@@ -587,6 +614,7 @@ int main(void)
     tcase_add_loop_test(tc, a_power_cut_while_it_is_emptied_looks_like_no_damage, 0, 40);
     tcase_add_test(tc, below_the_recovery_point_nothing_is_read);
     tcase_add_test(tc, the_segment_that_ends_at_the_recovery_point_gets_new_indexes);
+    tcase_add_test(tc, an_epoch_file_older_than_the_trusted_segments_is_rebuilt);
     tcase_add_test(tc, clean_and_yet_torn_is_recovered);
     tcase_add_loop_test(tc, broken_side_files_are_rebuilt, 0, 6);
     tcase_add_loop_test(tc, a_recovery_cut_short_leaves_no_snapshot_without_its_index, 0, 2);

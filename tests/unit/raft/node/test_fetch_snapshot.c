@@ -1,5 +1,6 @@
 /* Those who lag behind the beginning of their leader's log get its snapshot. */
 #include "base/prng.h"
+#include "raft/node/private.h"
 #include "tests/unit/raft/node/take.h"
 
 /* Keeps next to nothing: two snapshots and the first is gone, with the log before the second. */
@@ -73,6 +74,34 @@ START_TEST(test_follower_that_was_away)
     commit(&q, "once more");
     UNTIL(&q, leader(&q) != NULL && away->next == leader(&q)->next);
     ck_assert(same_lines(away, leader(&q)));
+    quorum_close(&q);
+}
+END_TEST
+
+/* The test acts as the writer of a snapshot that is done only after the leader's was loaded. */
+START_TEST(test_overtaken_snapshot_is_removed)
+{
+    struct quorum q;
+    char own[512];
+    char loaded[512];
+    open_quorum(&q, 3, 0);
+    struct member *away = follower_of(&q, 0);
+    struct node_kept late = {.place = {away->next, away->last_epoch}};
+    drop(away);
+    trim_leader(&q);
+    start(away);
+    expect_loaded(&q, away, 1);
+    struct raft_position newest = raft_snapshot(away->node->raft);
+    snapshot_path(away, newest.offset, newest.epoch, loaded);
+    snapshot_path(away, late.place.offset, late.place.epoch, own);
+    ck_assert_int_eq(store_fs_write_file(store_fs_posix(), own, slice_str("late"), false),
+                     ERR_NONE);
+    node_snapshots_add(away->node, &late);
+    UNTIL(&q, access(own, F_OK) != 0);
+    ck_assert_int_eq(access(loaded, F_OK), 0);
+    ck_assert_int_eq(away->node->snapshots.count, 1);
+    ck_assert_int_eq(raft_snapshot(away->node->raft).offset, newest.offset);
+    expect_loaded(&q, away, 1);
     quorum_close(&q);
 }
 END_TEST
@@ -373,6 +402,7 @@ int main(void)
     TCase *tcase = tcase_create("fetch_snapshot");
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, test_follower_that_was_away);
+    tcase_add_test(tcase, test_overtaken_snapshot_is_removed);
     tcase_add_test(tcase, test_small_fetches);
     tcase_add_test(tcase, test_fetches_of_apache_kafka);
     tcase_add_test(tcase, test_disk_was_replaced);
