@@ -218,6 +218,8 @@ struct sim_node {
     int64_t disk_moved_us;             /* or had nothing to do, while leading */
     int64_t busy_ms;
     int busy_steps;
+    int busy_wakes;   /* milliseconds of that window in which the deadline was the next one */
+    int64_t woken_ms; /* the last of them */
 };
 
 /* ---- the rest of the world ---- */
