@@ -1,6 +1,7 @@
 /* See absent.h. */
 #include "migrate/tree/absent.h"
 
+#include "base/hint.h"
 #include "metadata/metadata.h"
 #include "migrate/tree/check.h"
 
@@ -35,18 +36,21 @@ static void find_offline(struct search *s, const struct metadata_topic *topic)
         }
     }
     if (electable.len > 0) {
+        struct slice partitions = slice_str(arena_printf(
+            &s->arena, "%.*s:%.*s", SLICE_ARG(topic->name), SLICE_ARG(buf_slice(&electable))));
+        struct hint hint = HINT("partition elect", .names = {partitions}, .options = {"--unclean"});
         migrate_find(s->findings, s->severity, topic->name,
                      "it has partitions without a leader. Start a broker of their ISR, or give up "
-                     "the records that the other replicas lack: `craft partition elect %.*s:%.*s "
-                     "--unclean`",
-                     SLICE_ARG(topic->name), SLICE_ARG(buf_slice(&electable)));
+                     "the records that the other replicas lack: `%s`",
+                     hint_text(&s->arena, hint));
     }
     if (stranded > 0) {
         migrate_find(s->findings, s->severity, topic->name,
                      "%" PRId32 " of its %" PRId32 " partitions have no replica on a running "
                      "broker. Start one, if need be with empty log directories, or give up the "
-                     "whole topic: `craft topic delete %.*s`",
-                     stranded, topic->partition_count, SLICE_ARG(topic->name));
+                     "whole topic: `%s`",
+                     stranded, topic->partition_count,
+                     hint_text(&s->arena, HINT("topic delete", .names = {topic->name})));
     }
     buf_fini(&electable);
 }

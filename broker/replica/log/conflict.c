@@ -2,6 +2,7 @@
 #include "broker/replica/log/conflict.h"
 
 #include "base/grow.h"
+#include "base/hint.h"
 #include "base/mem.h"
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/remote.h"
@@ -87,11 +88,16 @@ static void hold(struct replica *r, int64_t offset, int64_t leader_high_watermar
                  state->leader, offset, r->part.log_end_offset);
         broker->tell(broker, BROKER_NEWS_HEARTBEAT, NULL);
     } else if (has_changed) {
+        struct arena arena = {0};
+        struct slice partition = slice_str(arena_printf(&arena, "%s:%d", r->topic, r->index));
+        struct hint hint =
+            HINT("partition recover", .names = {partition}, .options = {"--dry-run"});
         log_error(broker->log, "replica", "the leader lacks committed records, which are kept",
                   "partition=%s-%d leader=%d from=%" PRId64 " to=%" PRId64
-                  " hint=\"compare the logs: craft partition recover %s:%d --dry-run\"",
-                  r->topic, r->index, state->leader, offset, r->part.high_watermark, r->topic,
-                  r->index);
+                  " hint=\"compare the logs: %s\"",
+                  r->topic, r->index, state->leader, offset, r->part.high_watermark,
+                  hint_text(&arena, hint));
+        arena_fini(&arena);
     }
 }
 
