@@ -159,7 +159,9 @@ static void note_metadata(struct move *m)
             buf_printf(m->notes, "%s%s", lists[i].name, lists[i].mask == 0 ? " none" : "");
         }
         for (int b = 0; b < BROKERS; b++) {
-            buf_printf(m->notes, has(lists[i].mask, b) ? " %d" : "", b + 1);
+            if (has(lists[i].mask, b)) {
+                buf_printf(m->notes, " %d", b + 1);
+            }
         }
     }
     buf_put_str(m->notes, k->loss_is_crash ? ", loss by a crash" : losses[k->loss]);
