@@ -15,4 +15,8 @@ if [ ! -x "$bin/craft" ]; then
     exit 1
 fi
 [ $# -gt 0 ] || exec -a cluster.sh "$bin/craft"
-exec -a cluster.sh "$bin/craft" "$1" --dir "$ROOT/build/cluster" "${@:2}"
+dir=(--dir "$ROOT/build/cluster")
+for word in "$@"; do
+    [[ $word != --dir && $word != --dir=* ]] || dir=()
+done
+exec -a cluster.sh "$bin/craft" "$1" "${dir[@]}" "${@:2}"

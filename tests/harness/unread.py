@@ -13,6 +13,7 @@ STRICT = {"test_names", "test_cli_golden", "test_cli_admin"}
 EXPECTED = {
     "cluster start --quiet": "a single node starts without output",
     "broker log-dirs --partitions": "--topic implies it",
+    "kafka-configs --entity-name": "--describe takes the first name of a type, as Kafka's does",
     "kafka-console-producer --topic": "the input is empty",
     "kafka-consumer-groups --bootstrap-server": "--validate-regex needs no cluster",
 }
