@@ -129,7 +129,7 @@ static enum err check_batches(const struct replica *r, const RESPONSE_PARTITION 
             return ERR_NONE;
         }
         if (jumps && is_last && doubts_lone_jump(r)) {
-            return ERR_CORRUPT_MESSAGE;
+            return ERR_WOULD_BLOCK;
         }
         left_epoch = jumps ? epoch : -1;
         epoch = batch.leader_epoch >= 0 ? batch.leader_epoch : epoch;
@@ -208,7 +208,8 @@ static void conclude(struct fetch_partition *p, const RESPONSE_PARTITION *answer
         fetch_partition_count_throttled(p, (int64_t)answer->records.len);
         return;
     }
-    if (replica_append_was_cut_off(e) || replica_note_no_space(r, e, answer->records.len)) {
+    if (e == ERR_WOULD_BLOCK || replica_append_was_cut_off(e) ||
+        replica_note_no_space(r, e, answer->records.len)) {
         fetch_partition_back_off(p);
         return;
     }
