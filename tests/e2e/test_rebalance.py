@@ -525,4 +525,4 @@ def a_broker_that_was_unregistered_is_named_by_a_plan_and_can_be_drained(cluster
     at(cluster, "topic", "create", unique("successor"), "--assignment", "4")
 
 
-main(needs_nodes=True, brokers=4, racks=RACKS, overrides=["craft.balancer.disk.percent=100"])
+main(needs_nodes=True, brokers=4, racks=RACKS, cluster_wide="craft.balancer.disk.percent=100")

@@ -80,4 +80,4 @@ def by_the_balancer(cluster: Cluster) -> None:
              "the balancer finds no more moves")
 
 
-main(needs_nodes=True, brokers=4, overrides=["craft.balancer.disk.percent=100"])
+main(needs_nodes=True, brokers=4, cluster_wide="craft.balancer.disk.percent=100")

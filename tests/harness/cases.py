@@ -65,9 +65,11 @@ def require_free_space() -> None:
         os.execvp(on_tmpfs[0], [*on_tmpfs, sys.executable, *sys.argv])
 
 
-def main(needs_nodes: bool = False, own_clusters: bool = False, **options: Any) -> NoReturn:
+def main(needs_nodes: bool = False, own_clusters: bool = False, cluster_wide: str = "",
+         **options: Any) -> NoReturn:
     """Runs the cases; words on the command line choose those whose names hold one of them.
     needs_nodes: they take nodes down. own_clusters: they bring up theirs. options go to Cluster().
+    cluster_wide: a dynamic setting, as NAME=VALUE, that is set before the first case.
     Never returns."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that clusters are stopped
     if not EXTERNAL and not os.access(BIN + "/craft-broker", os.X_OK):
@@ -90,6 +92,10 @@ def main(needs_nodes: bool = False, own_clusters: bool = False, **options: Any) 
         start = time.monotonic()
         cluster.start()
         print(f"cluster up after {time.monotonic() - start:.1f} s", flush=True)
+        if cluster_wide:
+            status, _, said = cluster.craft("config", "set", "defaults", cluster_wide,
+                                            "-b", cluster.bootstrap, timeout=60)
+            assert status == 0, said
     words = [run_case(function, cluster, needs_nodes) for function in chosen]
     if cluster:
         try:
