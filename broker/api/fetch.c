@@ -131,15 +131,15 @@ static enum err has_unlisted_epoch(struct fetch *fetch, const struct fetch_resul
 {
     const struct fetch_entry *entry = result->entry;
     struct store_log *log = result->replica->log;
+    *has = false;
+    if (!fetch_is_follower(fetch) || entry->fetch_offset <= store_log_start_offset(log) ||
+        entry->fetch_offset > store_log_end_offset(log) ||
+        store_log_epoch_at(log, entry->fetch_offset - 1) >= entry->last_fetched_epoch) {
+        return ERR_NONE;
+    }
     struct replica_read last = {.query = {.offset = entry->fetch_offset - 1,
                                           .end_offset = store_log_end_offset(log),
                                           .min_one = true}};
-    *has = false;
-    if (!fetch_is_follower(fetch) || last.query.offset >= last.query.end_offset ||
-        last.query.offset < store_log_start_offset(log) ||
-        store_log_epoch_at(log, last.query.offset) >= entry->last_fetched_epoch) {
-        return ERR_NONE;
-    }
     struct store_read batch = {0};
     enum err e = read_or_look_up(fetch, result, &fetch->epoch_lookups, &last, &batch);
     *has = e == ERR_NONE && fetch_inherited_agrees(result->replica, &batch, last.query.offset,
