@@ -68,6 +68,7 @@ MANY = 10_000
 
 class Craft(Cluster):
     has_main_loop = True
+    controllers = 0  # 0: as many as brokers
 
     def __init__(self, bin_dir, name="craft"):
         self.name = name
@@ -94,7 +95,8 @@ class Craft(Cluster):
         self.stop()
         shutil.rmtree(self.dir, ignore_errors=True)
         began = time.monotonic()
-        nodes = ["--controllers", str(self.size), "--brokers", str(self.size), *self.layout]
+        nodes = ["--controllers", str(self.controllers or self.size), "--brokers", str(self.size),
+                 *self.layout]
         self.sh("start", *nodes, *self.overrides(), *(["--certificates"] if self.secure else []))
         return time.monotonic() - began
 

@@ -5,6 +5,7 @@ speaks Kafka's protocol; what only one kind of cluster can do is a method of its
 """
 import contextlib
 import glob
+import itertools
 import json
 import os
 import platform
@@ -16,6 +17,7 @@ import subprocess
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -565,7 +567,7 @@ class FullPageCache:
     into pages taken from an old file. A virtual machine that was just started, or that gave memory
     back to its host, pays some 10 us for the first touch of each page instead, more than all the
     rest of a write. The removal of a topic gives memory back, too, so `refill` before each load.
-    `gib` None: all memory; 0: none.
+    `gib` None: all memory; 0: none. A partial fill leaves untouched memory for writes to pay for.
     """
 
     FREE = 400 << 20  # as much as the kernel keeps free by itself
@@ -575,6 +577,9 @@ class FullPageCache:
         os.makedirs(BENCH_DIR, exist_ok=True)
         self.path = os.path.join(BENCH_DIR, "filling")
         self.size = memory_bytes("MemTotal") if gib is None else int(gib * GIB)
+        self.is_partial = 0 < self.size < memory_bytes("MemAvailable")
+        self.blocks = range(0, self.size, self.BLOCK)
+        self.oldest = itertools.cycle(self.blocks)
 
     def __enter__(self):
         if not self.size:
@@ -592,15 +597,16 @@ class FullPageCache:
             os.unlink(self.path)
 
     def refill(self):
-        """Reads back what was evicted, until no memory is free or all of it is there. Twice, as
-        some hosts take back what was idle for seconds, also during the first time."""
-        if not self.size:
-            return
-        with open(self.path, "rb") as f, open(os.devnull, "wb") as nowhere:
-            for at in [*range(0, self.size, self.BLOCK)] * 2:
-                if memory_bytes("MemFree") <= self.FREE:
-                    return
-                os.sendfile(nowhere.fileno(), f.fileno(), at, self.BLOCK)
+        """Reads back what was evicted, on all cores, until no memory is free or all of it is there.
+        It goes on where it stopped, as the oldest blocks are evicted first. It makes two rounds at
+        most, as some hosts take back what was idle for seconds, also during the first."""
+        def read_oldest(_):
+            if memory_bytes("MemFree") > self.FREE:
+                with open(self.path, "rb") as f, open(os.devnull, "wb") as nowhere:
+                    os.sendfile(nowhere.fileno(), f.fileno(), next(self.oldest), self.BLOCK)
+
+        with ThreadPoolExecutor(min(os.cpu_count(), 8)) as pool:
+            list(pool.map(read_oldest, range(2 * len(self.blocks))))
 
 
 def show(load, name, samples, base=None):

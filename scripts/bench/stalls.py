@@ -1,13 +1,46 @@
 #!/usr/bin/python3
 """Does background work stall writes? Measures this build, and the previous release beside it.
 
-Two steady acks=all producers, one with flush.messages=1, run beside each job in a cluster with
-3,000 partitions whose syncs take 3 ms longer. docs/reference/benchmarks.md has the method.
---only takes the jobs of stalls_jobs.py, and these parts, which have clusters of their own:
+The builds' clusters stay up and take turns. Each has one controller and three brokers with two log
+directories, all on one disk, and a preloaded library adds 3 ms to every sync. The journals have
+16 MiB, retention is checked every second, and the periodic scrub is off. All processes are in one
+session, so that priorities count between them.
 
-  distant  a reassignment with a round trip of 30 ms between brokers
-  stop     the device flushes of a clean stop with 1,500 logs; nothing else may use that device
-  resume   the age of resume points with 3,000 active logs
+Two producers each send 200 single records of 1 KiB a second with acks=all: one to 960 partitions,
+the other to 30 with flush.messages=1, whose segments roll every 10 to 200 s. Every write that is
+due during a job counts, from the time when it was due. A job fails unless files or metrics show
+that its work was done. No job has a throttle. Jobs, for --only:
+
+  none          no job, for 3 s; it runs before any other job; none-again: after them
+  backfill      batches of 250 KiB to 24 partitions for 2 s, with acks=all and 24 MB in flight
+  mirror        the cluster copies 210 MB from another node, to three replicas
+  roll          a log of one replica takes 60 MB/s, from a second before its segment of 512 MiB
+                rolls; it was filled at 210 MB/s
+  create        1,500 partitions of three replicas, until a broker has flushed its new logs; the
+                job's time ends when all replicas exist and all leaders serve
+  busy-none, busy-backfill, busy-mirror, busy-create
+                the same beside two processes that never wait; busy-create has 300 partitions
+  cpu           no job: small batches to the 960 partitions at full speed, for the CPU time
+  cold, scrub, move, reassign, retention
+                310 MB in 24 partitions, not in the page cache, are read at 78 MB/s, verified,
+                moved between disks, given a second replica, or expired
+  compaction    160 MB with 200,000 keys on each broker
+  checkpoint    2,010 more partitions with flush.messages=1 get a record each; until the journals'
+                next checkpoint; full-journal: they take 6 MB/s for 8 s
+  delete        1,500 partitions, until their files are removed
+
+These parts have clusters of their own. The first three need a network namespace, which this program
+makes, and change no other network.
+
+  link      the backfill between two brokers, whose connections share a link of 100 MB/s equally
+  catch-up  acks=1 writes to 8 partitions use 65 % of such a link, and 2 other partitions with 17 MB
+            get a second replica. To save time the link has 4 MB/s, fetches have a tenth of their
+            default sizes, and replica.lag.time.max.ms is 4 s. The builds run at the same time
+  distant   a reassignment with a round trip of 30 ms between brokers
+  crash     kill -9 of a broker with 1,000 logs that has just taken 210 MB: from its start until
+            each log has acknowledged a write; busy-crash: beside two busy processes
+  stop      the device flushes of a clean stop with 1,500 logs; nothing else may use that device
+  resume    the age of resume points while 3,000 logs each take 5.5 kB a second; one round
 
 A part that fails is reported and the others go on; the exit status is then 1.
 """
@@ -19,22 +52,32 @@ import signal
 import sys
 import tempfile
 import time
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from itertools import pairwise
 from pathlib import Path
 from statistics import median
 
-from stalls_cluster import DEADLINE_S, FLUSHED, JOURNALED, PLAIN, SYNC_MS, SlowCluster, Topic
-from stalls_jobs import JOBS, nothing, reassign
+from stalls_cluster import (DEADLINE_S, FLUSHED, GLANCE_S, PLAIN, SlowCluster, Topic,
+                            busy_processes, poll)
+from stalls_jobs import JOBS, backfill, beside_busy, nothing, reassign
+from stalls_link import (BACKFILL_LINK_RATE, CATCH_UP_LINK_RATE, CatchUpPair, DistantCluster, Pair,
+                         can_limit, catch_up, narrow_links)
 
 import mirror
-from fleet import Figures
+from fleet import Figures, pump_fleet
 from lib import enter_own_network, wait_for
 from measure import BENCH_DIR, Cluster, FullPageCache, machine, save
-from rows import Results, Row, digits, markdown, value_of
+from rows import Row, markdown
 from table import BASELINE, Report, build_baseline, line_of
 
-PARTS = [*JOBS, "distant", "stop", "resume"]
+Clusters = dict[str, SlowCluster]  # by build
+Measurement = Callable[[SlowCluster], Figures]
+
+PARTS = [*JOBS, "link", "catch-up", "distant", "crash", "busy-crash", "stop", "resume"]
+CRASHED = Topic("crashed", 1000, 1)
+CRASHED_RECORDS = 200_000
 STOPPED = Topic("stopped", 1500, 1)
 ACTIVE = Topic("active", 3000, 1)
 ACTIVE_BYTES = 5500  # a second, to each log: in 50 s that is the 256 KiB that a resume point needs
@@ -42,7 +85,31 @@ SAMPLE_S = 10  # less than the time between two resume points
 # With larger ones a copy saturates the process that delays packets, and all packets queue there.
 SOCKET_BYTES = 1 << 20
 FLUSHES_FIELD = 15  # of a block device's stat file
+JOB_FIGURES = {"plain_p50_ms": "median, ms", "plain_p99_ms": "p99, ms",
+               "flushed_p99_ms": "p99 with `flush.messages=1`, ms",
+               "plain_max_ms": "longest, ms", "MB/s": "the job's rate, MB/s",
+               "job_s": "the job's time, s"}
 ROWS = [
+    *(row for name, job in JOBS.items() if job.title for row in (
+        Row(f"Writes beside {job.title}"),
+        *(Row(label, name, figure) for figure, label in JOB_FIGURES.items()))),
+    Row("Server CPU time"),
+    Row("per record at 400 records/s, µs", "none", "cpu_us"),
+    Row("per record of small batches at full speed, µs", "cpu", "cpu_us"),
+    Row("per GB of a backfill, s", "backfill", "cpu_s/GB"),
+    Row("A link of 100 MB/s between brokers"),
+    Row("median write, ms", "link-none", "plain_p50_ms"),
+    Row("– beside a backfill", "link", "plain_p50_ms"),
+    Row("– relative to no job", "link", "plain_p50_ms", "link-none"),
+    Row("p99 beside a backfill, ms", "link", "plain_p99_ms"),
+    Row("the backfill's rate, MB/s", "link", "MB/s"),
+    Row("A catch-up on a link that is 65 % used"),
+    Row("in-sync replicas that leave the ISR, of 8", "catch-up", "left_isr"),
+    Row("their greatest lag together, MB", "catch-up", "lag_MB"),
+    Row("the catch-up's time, s", "catch-up", "job_s"),
+    Row(f"A start after kill -9 with {CRASHED.partitions:,} logs"),
+    Row("seconds", "crash", "s"),
+    Row("– beside two busy processes", "busy-crash", "s"),
     Row("A round trip of 30 ms between brokers"),
     Row("median write, ms", "distant-none", "plain_p50_ms"),
     Row("– beside a reassignment", "distant", "plain_p50_ms"),
@@ -69,12 +136,31 @@ def clean_stop(node: SlowCluster) -> Figures:
     os.sync()
     node.add(STOPPED)
     node.write_to_each(STOPPED)
-    [pid], mark = node.pids("broker"), Path(node.log_dirs(1)[0], ".kafka_cleanshutdown")
+    [broker], mark = node.nodes, Path(node.log_dirs(1)[0], ".kafka_cleanshutdown")
     before, began = device_flushes(node.dir), time.monotonic()
-    os.kill(pid, signal.SIGTERM)
-    wait_for(lambda: not os.path.exists(f"/proc/{pid}/exe"), DEADLINE_S, "the exit")
+    broker.terminate()
+    wait_for(lambda: not broker.runs(), DEADLINE_S, "the exit")
+    figures = {"s": time.monotonic() - began, "flushes": device_flushes(node.dir) - before}
+    broker.reap(0)
     assert mark.exists(), "the stop was unclean"
-    return {"s": time.monotonic() - began, "flushes": device_flushes(node.dir) - before}
+    return figures
+
+
+def start_after_crash(node: SlowCluster) -> Figures:
+    def serves() -> bool:
+        with contextlib.suppress(RuntimeError):
+            node.write_to_each(CRASHED)
+            return True
+        return False
+
+    [broker] = node.nodes
+    pump_fleet(node, CRASHED.name, DEADLINE_S, "--records", 20, "--total", CRASHED_RECORDS)
+    broker.kill()
+    with busy_processes(node.busy):
+        began = time.monotonic()
+        node.launch(broker)
+        poll(serves, "writes after the start", GLANCE_S / 2)
+        return {"s": time.monotonic() - began}
 
 
 def resume_points(node: SlowCluster, seconds: int) -> Figures:
@@ -102,85 +188,110 @@ class Bench(Report):
         self.programs = programs  # by build
 
     def record(self, part: str, build: str, figures: Figures) -> None:
-        self.results.setdefault(part, {})[build] = [figures]
+        self.results.setdefault(part, {}).setdefault(build, []).append(figures)
         save(self.options.json, self.results)
-        self.say(f"{part:12} {build:8} {line_of(figures)}")
+        self.say(f"{part:13} {build:8} {line_of(figures)}")
 
-    def jobs(self, build: str) -> None:
-        with SlowCluster(self.programs[build], build) as cluster:
-            cluster.delay_syncs(0)  # only to shorten the preparation
-            cluster.add_and_sync(PLAIN)
-            for topic in FLUSHED, JOURNALED:
-                cluster.add(topic)
-            for topic in PLAIN, FLUSHED, JOURNALED:
-                cluster.write_to_each(topic)
-            cluster.delay_syncs(SYNC_MS)
+    @contextlib.contextmanager
+    def running(self, new: Callable[[str, str], SlowCluster], name: str) -> Iterator[Clusters]:
+        with contextlib.ExitStack() as undo:
+            yield {build: undo.enter_context(new(programs, f"{build}-{name}"))
+                   for build, programs in self.programs.items()}
+
+    def turns(self) -> list[str]:
+        """The builds, once for each round. They take turns at being first."""
+        builds = list(self.programs)
+        return [build for n in range(self.options.rounds) for build in builds[::-1 if n % 2 else 1]]
+
+    def in_turn(self, part: str, clusters: Clusters, measure: Measurement) -> None:
+        """The first failure ends the part, as it may leave a job running."""
+        with self.surviving(part):
+            for build in self.turns():
+                os.sync()
+                self.page_cache.refill()
+                self.record(part, build, measure(clusters[build]))
+
+    def at_once(self, part: str, clusters: Clusters, measure: Measurement) -> None:
+        """For figures that timers and links decide, and not the cores."""
+        with ThreadPoolExecutor() as pool:
+            for build, figures in zip(clusters, pool.map(measure, clusters.values())):
+                self.record(part, build, figures)
+
+    def jobs(self) -> None:
+        with self.running(SlowCluster, "jobs") as clusters:
+            for cluster in clusters.values():
+                cluster.add_measured(PLAIN, FLUSHED)
             for name, job in JOBS.items():
                 if name in ("none", *self.options.only):
-                    with self.surviving(f"{name} on {build}"):
-                        os.sync()
-                        self.page_cache.refill()
-                        self.record(name, build, job.run(cluster))
+                    self.in_turn(name, clusters, job.run)
 
-    def distant(self, build: str) -> None:
-        if not mirror.can_delay():
-            self.say("SKIPPED distant: it needs a network namespace and /dev/net/tun")
-            return
-        with mirror.long_link(SOCKET_BYTES), \
-                SlowCluster(self.programs[build], f"{build}-distant") as cluster:
-            cluster.replicate_over_long_link()
-            for topic in PLAIN._replace(partitions=30), FLUSHED:
-                cluster.add(topic)
-                cluster.write_to_each(topic)
-            usual = nothing(cluster)
-            assert usual["plain_p50_ms"] >= mirror.ROUND_TRIP_S * 1000, "the link is not used"
-            self.record("distant-none", build, usual)
-            self.record("distant", build, reassign(cluster))
+    @contextlib.contextmanager
+    def pairs(self, new: type[Pair], name: str, rate: int) -> Iterator[Clusters]:
+        with self.running(new, name) as pairs, \
+                narrow_links([pair.replication_port(1) for pair in pairs.values()], rate):
+            yield pairs
 
-    def stop(self, build: str) -> None:
-        with SlowCluster(self.programs[build], f"{build}-stop", is_single=True) as node:
-            self.record("stop", build, clean_stop(node))
+    def link(self) -> None:
+        def limited_backfill(pair: SlowCluster) -> Figures:
+            figures = backfill(pair)
+            assert figures["MB/s"] * 1e6 < 1.02 * BACKFILL_LINK_RATE, "the link is not limited"
+            return figures
+
+        with self.pairs(Pair, "link", BACKFILL_LINK_RATE) as pairs:
+            for pair in pairs.values():
+                pair.add_measured(PLAIN._replace(partitions=30, replicas=2))
+            self.in_turn("link-none", pairs, partial(nothing, seconds=1))
+            self.in_turn("link", pairs, limited_backfill)
+
+    def catch_up(self) -> None:
+        with self.pairs(CatchUpPair, "catch-up", CATCH_UP_LINK_RATE) as pairs:
+            for _ in range(self.options.rounds):
+                self.at_once("catch-up", pairs, catch_up)
+
+    def distant(self) -> None:
+        def usual(cluster: SlowCluster) -> Figures:
+            figures = nothing(cluster)
+            assert figures["plain_p50_ms"] >= mirror.ROUND_TRIP_S * 1000, "the link is not used"
+            return figures
+
+        with mirror.long_link(SOCKET_BYTES), self.running(DistantCluster, "distant") as clusters:
+            for cluster in clusters.values():
+                cluster.add_measured(PLAIN._replace(partitions=30), FLUSHED)
+            self.in_turn("distant-none", clusters, usual)
+            self.in_turn("distant", clusters, reassign)
+
+    def crash(self) -> None:
+        with self.running(partial(SlowCluster, size=1), "crash") as nodes:
+            for node in nodes.values():
+                node.add_measured(CRASHED)
+            for part, run in (("crash", start_after_crash),
+                              ("busy-crash", beside_busy(start_after_crash))):
+                if part in self.options.only:
+                    self.in_turn(part, nodes, run)
+
+    def stop(self) -> None:
+        for n, build in enumerate(self.turns()):
+            with SlowCluster(self.programs[build], f"{build}-stop-{n}", size=1) as node:
+                self.record("stop", build, clean_stop(node))
 
     def resume(self) -> None:
-        """Timers decide this figure, so the builds run at the same time."""
-        with ThreadPoolExecutor() as pool, contextlib.ExitStack() as undo:
-            runs = {}
-            for build, programs in self.programs.items():
-                node = undo.enter_context(SlowCluster(programs, f"{build}-resume", is_single=True))
-                runs[build] = pool.submit(resume_points, node, self.options.resume_seconds)
-            for build, run in runs.items():
-                self.record("resume", build, run.result())
+        with self.running(partial(SlowCluster, size=1), "resume") as nodes:
+            self.at_once("resume", nodes,
+                         partial(resume_points, seconds=self.options.resume_seconds))
 
     def run(self) -> None:
-        wanted = {"jobs" if name in JOBS else name for name in self.options.only}
-        for name, part in ("stop", self.stop), ("jobs", self.jobs), ("distant", self.distant):
-            for build in self.programs if name in wanted else ():
-                with self.surviving(f"{name} on {build}"):
-                    part(build)
-        if "resume" in wanted:
-            with self.surviving("resume"):
-                self.resume()
-
-
-def latency_table(results: Results, titles: dict[str, str], topic: Topic, heading: str) -> str:
-    columns = [f"{title}: median | p99 | p99 against none | longest" for title in titles.values()]
-    lines = [f"| {heading} | {' | '.join(columns)} |", "|---|" + "---:|" * 4 * len(titles)]
-    for name, job in JOBS.items():
-        if name in results:
-            rows = [Row("", name, f"{topic.name}_{figure}_ms", base)
-                    for figure, base in (("p50", ""), ("p99", ""), ("p99", "none"), ("max", ""))]
-            values = [value_of(results, row, build) for build in titles for row in rows]
-            cells = ["" if value is None else digits(value) for value in values]
-            lines.append(f"| {job.title} | {' | '.join(cells)} |")
-    return "\n".join(lines)
-
-
-def show(results: Results, titles: dict[str, str]) -> None:
-    if results.keys() & JOBS.keys():
-        for topic, heading in (PLAIN, "`acks=all`, ms"), (FLUSHED, "with `flush.messages=1`, ms"):
-            print("\n" + latency_table(results, titles, topic, heading))
-    if results.keys() - JOBS.keys():
-        print("\n" + markdown(results, titles, ROWS))
+        wanted = {"jobs" if name in JOBS else name.removeprefix("busy-")
+                  for name in self.options.only}
+        parts = {"link": self.link, "catch-up": self.catch_up, "crash": self.crash,
+                 "stop": self.stop, "jobs": self.jobs, "distant": self.distant,
+                 "resume": self.resume}
+        possible = {"link": can_limit(), "catch-up": can_limit(), "distant": mirror.can_delay()}
+        for name, part in parts.items():
+            if name in wanted and not possible.get(name, True):
+                self.say(f"SKIPPED {name}: it needs a network namespace; distant also /dev/net/tun")
+            elif name in wanted:
+                with self.surviving(name):
+                    part()
 
 
 def read_options() -> argparse.Namespace:
@@ -191,6 +302,7 @@ def read_options() -> argparse.Namespace:
                         f"to build release {BASELINE}")
     parser.add_argument("--only", type=lambda text: text.split(","), default=PARTS,
                         help=f"with commas between them: {', '.join(PARTS)}")
+    parser.add_argument("--rounds", type=int, default=5, help="runs of each build, in turn")
     parser.add_argument("--resume-seconds", type=int, default=130, help="of the part resume")
     parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")
     parser.add_argument("--data", default=BENCH_DIR, help="a directory with 12 GB of free space")
@@ -217,7 +329,7 @@ def main() -> None:
             bench.run()
     except KeyboardInterrupt:
         bench.failed.append("interrupted")
-    show(bench.results, {build: build for build in programs})
+    print("\n" + markdown(bench.results, {build: build for build in programs}, ROWS))
     if bench.failed:
         sys.exit(f"\nFAILED: {'; '.join(bench.failed)}. The clusters are in {Cluster.data}")
     print(f"\n# removing {Cluster.data}", flush=True)

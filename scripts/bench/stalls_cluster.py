@@ -3,6 +3,7 @@ import contextlib
 import os
 import struct
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -10,25 +11,28 @@ from typing import NamedTuple
 
 from confluent_kafka.admin import NewTopic
 
-import mirror  # first: it finds the modules of tests/e2e and jepsen
+import measure
+import mirror  # noqa: F401  # it finds the modules of tests/e2e and jepsen
 from bench import Craft
 from fleet import SYNCED, Client, Figures, pump_consume, pump_fleet
 from lib import Node, Samples, scrape, wait_for
 from measure import PUMP
 from nemesis import preload
-from raw import TOPIC, Raw
+from raw import BROKER, TOPIC, Raw
 
 SLOW_DISK = os.path.join(os.path.dirname(PUMP), "slow_disk.so")
 SYNC_MS = 3
 RATE = 200  # of each measured producer, in requests a second
 DEADLINE_S = 120
 POLL_S = 0.5  # polling shares the cores with what is measured
+GLANCE_S = 0.1  # for conditions that cost little, and whose time is a figure
 SCRAPE_S = 2  # a scrape holds up a main loop for milliseconds
 SETTINGS = {"craft.journal.bytes": 16 << 20, "log.retention.check.interval.ms": 1000,
             "log.initial.task.delay.ms": 1000, "craft.http.listener": "127.0.0.1:0",
             "craft.metrics.partitions": "false", "craft.log.scrub.interval.ms": 0}
 # The first write to a segment is synced outside the journal, so it can wait for other work.
 ROLLING = {"segment.ms": "200000", "segment.jitter.ms": "190000"}
+BUSY = f"import time\nend = time.time() + {2 * DEADLINE_S}\nwhile time.time() < end: pass"
 
 
 class Topic(NamedTuple):
@@ -51,26 +55,56 @@ def poll(condition: Callable[[], object], what: str, interval_s: float = POLL_S)
         time.sleep(interval_s)
 
 
-class SlowCluster(Craft):
-    """Three controllers and three brokers with two log directories each, or one of everything."""
+@contextlib.contextmanager
+def busy_processes(count: int) -> Iterator[None]:
+    with contextlib.ExitStack() as undo:
+        for _ in range(count):
+            undo.callback(undo.enter_context(subprocess.Popen([sys.executable, "-c", BUSY])).kill)
+        yield
 
-    def __init__(self, programs: str, name: str, is_single: bool = False) -> None:
-        self.size = 1 if is_single else 3
+
+class SlowCluster(Craft):
+    """One controller, and brokers that have two log directories each if there are three.
+
+    The nodes run in the session of this program. With autogroups Linux shares out the cores by
+    session, and priorities count only within one.
+    """
+
+    controllers = 1
+
+    def __init__(self, programs: str, name: str, size: int = 3) -> None:
+        self.size = size
         super().__init__(programs, name)
         self.address = self.bootstrap.split(",")[0]
-        self.layout = [] if is_single else ["--log-dirs", "2"]
+        self.layout = ["--log-dirs", "2"] if size == 3 else []
         self.settings = dict(SETTINGS)
         self.environment = {"LD_PRELOAD": SLOW_DISK, "JEPSEN_FAULTS": self.dir + ".faults"}
-        self.nodes = [Node(f"{self.dir}/broker-{n}") for n in self.numbers]
+        self.controller = self.node("controller", 1)
+        self.nodes = [self.node("broker", n) for n in self.numbers]
         self.topics: set[str] = set()  # all that were ever added
+        self.measured: list[Topic] = []  # each has a producer during a window
+        self.busy = 0  # processes during a window
+
+    def node(self, role: str, number: int) -> Node:
+        path = f"{self.dir}/{role}-{number}"
+        return Node(path, command=[f"{self.bin}/craft-{role}", "--config", f"{path}.properties"],
+                    env=os.environ | self.environment)
 
     def __enter__(self) -> "SlowCluster":
         Path(self.environment["JEPSEN_FAULTS"]).write_bytes(bytes(preload.SIZE))
-        self.delay_syncs(SYNC_MS)
         try:
-            self.fresh()
+            self.fresh()  # `craft cluster` formats them, but gives each node a session
+            self.stop()
+            self.launch(self.controller)
+            for n, node in zip(self.numbers, self.nodes):
+                settings = measure.SETTINGS | self.settings | self.listeners(n)
+                with open(node.properties, "a") as file:
+                    file.writelines(f"{key}={value}\n" for key, value in settings.items())
+                self.launch(node)
+            self.wait_whole()
             for pid in self.pids("broker"):
                 assert ".faults" in Path(f"/proc/{pid}/maps").read_text(), f"no {SLOW_DISK}"
+            self.delay_syncs(SYNC_MS)
         except BaseException:
             self.__exit__()
             raise
@@ -78,25 +112,37 @@ class SlowCluster(Craft):
 
     def __exit__(self, *_: object) -> None:
         self.sh("kill", check=False)
+        for node in self.controller, *self.nodes:
+            node.kill()
+
+    def overrides(self) -> list[str]:
+        return []  # they would go to the controller too
+
+    def launch(self, node: Node) -> None:
+        node.launch()
+        Path(f"{node.path}.pid").write_text(f"{node.pid}\n")
+        node.wait_for_line(": listening")
+
+    def listeners(self, broker: int) -> dict[str, str]:
+        return {}
+
+    def replication_port(self, broker: int) -> int:
+        return int(self.port_base + 2000 + broker)
+
+    def replication_listener(self, broker: int, bound: str, advertised: str) -> dict[str, str]:
+        """Settings for a second listener, which only the other brokers use."""
+        near = f"PLAINTEXT://127.0.0.1:{self.port_base + broker}"
+        port = self.replication_port(broker)
+        return {"listeners": f"{near},FAR://{bound}:{port}",
+                "advertised.listeners": f"{near},FAR://{advertised}:{port}",
+                "inter.broker.listener.name": "FAR",
+                "listener.security.protocol.map":
+                    "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,FAR:PLAINTEXT"}
 
     def delay_syncs(self, ms: int) -> None:
         offset, kind = preload.FIELDS["sync_delay_ms"]
         with open(self.environment["JEPSEN_FAULTS"], "r+b") as faults:
             os.pwrite(faults.fileno(), struct.pack(kind, ms), offset)
-
-    def replicate_over_long_link(self) -> None:
-        """Needs mirror.long_link(). Clients and controllers stay near."""
-        for n in self.numbers:
-            near, port = f"PLAINTEXT://127.0.0.1:{self.port_base + n}", self.port_base + 2000 + n
-            self.settings |= {
-                "listeners": f"{near},FAR://{mirror.HERE}:{port}",
-                "advertised.listeners": f"{near},FAR://{mirror.THERE}:{port}",
-                "inter.broker.listener.name": "FAR",
-                "listener.security.protocol.map":
-                    "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,FAR:PLAINTEXT"}
-            self.sh("stop", f"broker-{n}")
-            self.sh("start", f"broker-{n}", *self.overrides())
-        self.wait_whole()
 
     def command(self, *words: str) -> None:
         done = subprocess.run([self.craft, *words, "--bootstrap-server", self.address],
@@ -123,26 +169,88 @@ class SlowCluster(Craft):
         return [[self.numbers[(p + i) % self.size] for i in range(topic.replicas)]
                 for p in range(topic.partitions)]
 
+    def renamed(self, topic: Topic) -> Topic:
+        """Gives it a name that is new here, so that a job can run again."""
+        return topic._replace(name=f"{topic.name}{len(self.topics)}")
+
     def add(self, topic: Topic) -> None:
         """Returns when all replicas exist."""
+        def logs_exist() -> bool:
+            while missing and self.log_of(topic, *missing[-1]):
+                missing.pop()
+            return not missing
+
         def leaders_serve() -> bool:
             with pump_consume(self, topic.name):
                 return True
 
-        admin = self.admin()
+        admin, missing = self.admin(), self.replicas(topic)
         new = NewTopic(topic.name, topic.partitions, replica_assignment=self.placement(topic),
                        config={"min.insync.replicas": str(min(topic.replicas, 2)), **topic.config})
         admin.create_topics([new], request_timeout=DEADLINE_S)[topic.name].result()
         self.topics.add(topic.name)
-        poll(lambda: len(self.logs(topic)) == topic.partitions * topic.replicas,
-             f"the logs of {topic.name}")
+        poll(logs_exist, f"the logs of {topic.name}", GLANCE_S)
         wait_for(leaders_serve, DEADLINE_S, f"the leaders of {topic.name}")
 
-    def add_and_sync(self, topic: Topic) -> None:
-        """Also waits for the background flush that each new log gets."""
+    def add_and_sync(self, topic: Topic) -> float:
+        """Also waits for the background flush that each new log gets. Returns the seconds that
+        add() took."""
         expected = self.log_flushes() + topic.partitions * topic.replicas // self.size
+        began = time.monotonic()
         self.add(topic)
+        seconds = time.monotonic() - began
         poll(lambda: self.log_flushes() >= expected, f"the first flushes of {topic.name}", SCRAPE_S)
+        return seconds
+
+    def add_measured(self, *topics: Topic) -> None:
+        self.delay_syncs(0)  # only to shorten the preparation
+        for topic in topics:
+            if topic.partitions > FLUSHED.partitions:
+                self.add_and_sync(topic)
+            else:
+                self.add(topic)
+            self.write_to_each(topic)
+        self.measured += topics
+        self.delay_syncs(SYNC_MS)
+
+    def remove(self, topic: Topic) -> None:
+        """Returns when its files are gone."""
+        self.delete(topic.name)
+        poll(lambda: not self.logs(topic), f"the removal of {topic.name}")
+
+    def retire(self, topic: Topic) -> None:
+        """Deletes it but leaves its files, as ext4 creates files slowly after a large removal."""
+        def set_delay(ms: int) -> None:
+            with Raw(self.address) as admin:
+                admin.set_config(BROKER, "", "log.segment.delete.delay.ms", str(ms))
+
+        set_delay(24 * 3600 * 1000)
+        self.delete(topic.name)
+        poll(lambda: all(log.endswith("-delete") for log in self.logs(topic)), "the deletion")
+        set_delay(1000)
+
+    @contextlib.contextmanager
+    def temporary(self, topic: Topic) -> Iterator[Topic]:
+        topic = self.renamed(topic)
+        self.add(topic)
+        yield topic
+        self.remove(topic)
+
+    def replicas(self, topic: Topic) -> list[tuple[int, int]]:
+        """The partition and the broker of each."""
+        return [(p, n) for p, brokers in enumerate(self.placement(topic)) for n in brokers]
+
+    def log_of(self, topic: Topic, partition: int, broker: int) -> str | None:
+        paths = (f"{directory}/{topic.name}-{partition}" for directory in self.log_dirs(broker))
+        return next((path for path in paths if os.path.isdir(path)), None)
+
+    def segments(self, topic: Topic, broker: int) -> list[Path]:
+        logs = (self.log_of(topic, p, broker) for p in range(topic.partitions))
+        return [segment for log in logs if log for segment in Path(log).glob("*.log")]
+
+    def size_on(self, topic: Topic, broker: int) -> int:
+        """Unlike stored_bytes(), this costs little beside thousands of other logs."""
+        return sum(segment.stat().st_size for segment in self.segments(topic, broker))
 
     def log_dirs(self, broker: int) -> list[str]:
         first = f"{self.dir}/broker-{broker}"
@@ -164,10 +272,10 @@ class SlowCluster(Craft):
                    "--batches", topic.partitions // self.size,
                    "--record-bytes", record_bytes, "--total", topic.partitions)
 
-    def fill(self, topic: Topic, records: int) -> None:
+    def fill(self, topic: Topic, records: int, *options: object) -> None:
         """With records of 1 KiB."""
         pump_fleet(self, topic.name, DEADLINE_S, "--connections", 1, "--batches", 1,
-                   "--records", 250, "--total", records)
+                   "--records", 250, "--total", records, *options)
 
     # ---- the measurement ----
 
@@ -181,14 +289,17 @@ class SlowCluster(Craft):
         """Measures all writes that are due while the block runs. The figures are added at its end.
         """
         figures: Figures = {}
-        topics = PLAIN, FLUSHED
-        self.write_to_each(FLUSHED)  # or the rolls that came due since the last window would count
+        topics = self.measured
+        if FLUSHED in topics:
+            self.write_to_each(FLUSHED)  # or the rolls that came due since the last window count
         with contextlib.ExitStack() as undo:
+            undo.enter_context(busy_processes(self.busy))
             producers = [undo.enter_context(self.producer(topic, RATE)) for topic in topics]
             began, cpu_s = time.monotonic(), self.cpu_s()
             yield figures
             figures["s"] = time.monotonic() - began
             figures["server_cores"] = (self.cpu_s() - cpu_s) / figures["s"]
+            figures["cpu_us"] = figures["server_cores"] * 1e6 / (RATE * len(topics))
             for producer in producers:
                 producer.send("stop")
             for topic, producer in zip(topics, producers):

@@ -3,19 +3,33 @@
 Each prepares its work, then starts it and awaits its end inside a window of the measured producers.
 It fails unless the brokers' files or metrics show that the work was done there.
 """
+import contextlib
 import os
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import NamedTuple
 
-from stalls_cluster import DEADLINE_S, JOURNALED, SCRAPE_S, SlowCluster, Topic, poll
+from stalls_cluster import (DEADLINE_S, GLANCE_S, JOURNALED, PLAIN, SCRAPE_S, SlowCluster, Topic,
+                            poll)
 
 import compaction
-from fleet import BACKLOG, SYNCED, Figures, disk_read_bytes, evict, pump_consume, stored_bytes
+from fleet import (BACKLOG, SYNCED, Figures, disk_read_bytes, evict, produce, pump_consume,
+                   pump_fleet, stored_bytes)
+from measure import memory_bytes
 from raw import Raw
 from wire import Connection
 
-IDLE_S = 6
+IDLE_S = 3
+BULK = Topic("bulk", 24)
+BULK_S = 2
+# 24 MB are in flight, so that followers get responses of the greatest size.
+BULK_REQUESTS = 24
+SATURATED_S = 1.5
+SEGMENT_BYTES = 512 << 20
+ROLLED = Topic("rolled", 1, 1, {"segment.bytes": str(SEGMENT_BYTES)})
+ROLL_FILL_RATE, ROLL_RATE = 200_000, 58_000  # records of 1 KiB a second
+STORED_BYTES = 1042  # of such a record in a large batch
 LARGE = Topic("large", 1500)
 OLD = Topic("old", 24, 1, BACKLOG)
 OLD_RECORDS = 300_000
@@ -27,13 +41,54 @@ FILLING_S, FILLING_RATE, FILLING_BYTES = 8, 1000, 6000
 ENTRY_BYTES = 3000
 
 
-def nothing(cluster: SlowCluster) -> Figures:
+def nothing(cluster: SlowCluster, seconds: float = IDLE_S) -> Figures:
     with cluster.window() as figures:
-        time.sleep(IDLE_S)
+        time.sleep(seconds)
+    return figures
+
+
+def saturated(cluster: SlowCluster) -> Figures:
+    """No job: the CPU time per record when small batches come as fast as the brokers take them."""
+    return produce(cluster, PLAIN.name, SATURATED_S)
+
+
+# ---- bulk writes ----
+
+
+def backfill(cluster: SlowCluster) -> Figures:
+    with cluster.temporary(BULK._replace(replicas=cluster.size)) as bulk:
+        leaders = len({brokers[0] for brokers in cluster.placement(bulk)})
+        with cluster.window() as figures:
+            done = pump_fleet(cluster, bulk.name, BULK_S, "--connections", BULK_REQUESTS // leaders,
+                              "--in-flight", 1, "--batches", 4, "--records", 250)
+        size = cluster.size_on(bulk, cluster.size)
+        assert size >= done["records"] * 1024, "the backfill was not replicated"
+    return figures | {"MB/s": size / done["seconds"] / 1e6,
+                      "cpu_s/GB": figures["server_cores"] * figures["s"] * 1e9 / size}
+
+
+def roll(cluster: SlowCluster) -> Figures:
+    """The window begins a second before the roll, and lasts until the segment is on the disk."""
+    def is_written() -> bool:
+        return memory_bytes("Dirty") + memory_bytes("Writeback") < SEGMENT_BYTES
+
+    with cluster.temporary(ROLLED) as topic:
+        cluster.fill(topic, SEGMENT_BYTES // STORED_BYTES - ROLL_RATE, "--rate", ROLL_FILL_RATE)
+        assert len(cluster.segments(topic, 1)) == 1, "the segment has rolled too early"
+        with cluster.window() as figures:
+            cluster.fill(topic, 3 * ROLL_RATE, "--rate", ROLL_RATE)
+            poll(is_written, "the sync of the segment")
+        assert len(cluster.segments(topic, 1)) == 2, "the segment has not rolled"
     return figures
 
 
 # ---- the journal ----
+
+
+def add_journaled(cluster: SlowCluster) -> None:
+    if JOURNALED.name not in cluster.topics:
+        cluster.add(JOURNALED)
+        cluster.write_to_each(JOURNALED)
 
 
 def empty_journals(cluster: SlowCluster) -> None:
@@ -64,6 +119,7 @@ def checkpoint(cluster: SlowCluster) -> Figures:
         cluster.write_to_each(JOURNALED, ENTRY_BYTES)
         return dict(checkpoints(cluster)) == before
 
+    add_journaled(cluster)
     before: dict[str, float] = {}
     poll(fill_journals, "entries of all logs in the journals")
     used = cluster.total("craft_journal_used_bytes")
@@ -74,6 +130,7 @@ def checkpoint(cluster: SlowCluster) -> Figures:
 
 
 def full_journal(cluster: SlowCluster) -> Figures:
+    add_journaled(cluster)
     before = dict(checkpoints(cluster))
     with cluster.window() as figures, \
             cluster.producer(JOURNALED, FILLING_RATE, "--record-bytes", FILLING_BYTES,
@@ -89,110 +146,134 @@ def full_journal(cluster: SlowCluster) -> Figures:
 # ---- a large topic ----
 
 
-def create(cluster: SlowCluster) -> Figures:
+def create(cluster: SlowCluster, partitions: int = LARGE.partitions) -> Figures:
+    topic = cluster.renamed(LARGE._replace(partitions=partitions))
     with cluster.window() as figures:
-        cluster.add_and_sync(LARGE)
-    return figures | {"logs": len(cluster.logs(LARGE))}
+        figures["job_s"] = cluster.add_and_sync(topic)
+    logs = len(cluster.logs(topic))
+    cluster.retire(topic)
+    return figures | {"logs": logs}
 
 
 def delete(cluster: SlowCluster) -> Figures:
-    if LARGE.name not in cluster.topics:
-        cluster.add_and_sync(LARGE)
-    logs = len(cluster.logs(LARGE))
+    topic = cluster.renamed(LARGE)
+    cluster.add_and_sync(topic)
+    logs = len(cluster.logs(topic))
     with cluster.window() as figures:
-        cluster.delete(LARGE.name)
-        poll(lambda: not cluster.logs(LARGE), "the removal of the logs")
+        cluster.remove(topic)
     return figures | {"logs": logs}
 
 
 # ---- old records ----
 
 
-def prepare_old(cluster: SlowCluster) -> int:
-    """Leaves the topic OLD on the disk and not in the page cache. Returns its size."""
-    if OLD.name not in cluster.topics:
-        cluster.add(OLD)
-        cluster.fill(OLD, OLD_RECORDS)
-    os.sync()
-    evict(cluster, OLD.name)
-    return stored_bytes(cluster, OLD.name)
+@contextlib.contextmanager
+def old_records(cluster: SlowCluster) -> Iterator[tuple[Topic, int]]:
+    """Yields a topic that is on the disk and not in the page cache, and its size."""
+    with cluster.temporary(OLD) as old:
+        cluster.fill(old, OLD_RECORDS)
+        os.sync()
+        evict(cluster, old.name)
+        yield old, stored_bytes(cluster, old.name)
 
 
 def cold_consumer(cluster: SlowCluster) -> Figures:
-    size, before = prepare_old(cluster), disk_read_bytes(cluster)
-    with cluster.window() as figures, \
-            pump_consume(cluster, OLD.name, "--rate", READ_RATE) as consumer:
-        consumer.request(OLD_RECORDS)
-    read = disk_read_bytes(cluster) - before
+    with old_records(cluster) as (old, size):
+        before = disk_read_bytes(cluster)
+        with cluster.window() as figures, \
+                pump_consume(cluster, old.name, "--rate", READ_RATE) as consumer:
+            consumer.request(OLD_RECORDS)
+        read = disk_read_bytes(cluster) - before
     assert read > 0.9 * size, f"only {read} of {size} bytes came from the disk"
     return figures | {"MB": read / 1e6}
 
 
 def scrub(cluster: SlowCluster) -> Figures:
-    size, before = prepare_old(cluster), cluster.total("craft_log_scrub_bytes_total")
-    with cluster.window() as figures:
-        cluster.command("log", "scrub", OLD.name)
-    read = cluster.total("craft_log_scrub_bytes_total") - before
+    with old_records(cluster) as (old, size):
+        before = cluster.total("craft_log_scrub_bytes_total")
+        with cluster.window() as figures:
+            cluster.command("log", "scrub", old.name)
+        read = cluster.total("craft_log_scrub_bytes_total") - before
     assert read >= size, f"only {read} of {size} bytes were verified"
     return figures | {"MB": read / 1e6}
 
 
 def move(cluster: SlowCluster) -> Figures:
-    size, logs, moved = prepare_old(cluster), cluster.logs(OLD), set()
-    with cluster.window() as figures:
+    with old_records(cluster) as (old, size), cluster.window() as figures:
+        logs, moved = cluster.logs(old), set()
         for n in cluster.numbers:
             first, second = cluster.log_dirs(n)
             for source, target in (first, second), (second, first):
-                indexes = [p for p in range(OLD.partitions) if f"{source}/{OLD.name}-{p}" in logs]
-                moved |= {f"{target}/{OLD.name}-{p}" for p in indexes}
+                indexes = [p for p in range(old.partitions) if f"{source}/{old.name}-{p}" in logs]
+                moved |= {f"{target}/{old.name}-{p}" for p in indexes}
                 with Connection("127.0.0.1", cluster.port_base + n) as broker:
                     broker.call("AlterReplicaLogDirs", 2, Dirs=[
-                        {"Path": target, "Topics": [{"Name": OLD.name, "Partitions": indexes}]}])
-        poll(lambda: set(cluster.logs(OLD)) == moved, "the moves")
+                        {"Path": target, "Topics": [{"Name": old.name, "Partitions": indexes}]}])
+        poll(lambda: set(cluster.logs(old)) == moved, "the moves")
     return figures | {"MB": size / 1e6}
 
 
+def add_second_replicas(cluster: SlowCluster, admin: Raw, topic: Topic) -> None:
+    targets = cluster.placement(topic._replace(replicas=2))
+    admin.alter_reassignments({(topic.name, p): target for p, target in enumerate(targets)})
+
+
 def reassign(cluster: SlowCluster) -> Figures:
-    size, targets = prepare_old(cluster), cluster.placement(OLD._replace(replicas=2))
-    with Raw(cluster.address, DEADLINE_S) as admin, cluster.window() as figures:
-        admin.alter_reassignments({(OLD.name, p): target for p, target in enumerate(targets)})
-        poll(lambda: not admin.list_reassignments(), "the reassignment")
-    copied = stored_bytes(cluster, OLD.name) - size
+    with old_records(cluster) as (old, size):
+        with Raw(cluster.address, DEADLINE_S) as admin, cluster.window() as figures:
+            add_second_replicas(cluster, admin, old)
+            poll(lambda: not admin.list_reassignments(), "the reassignment")
+        copied = stored_bytes(cluster, old.name) - size
     assert copied == size, f"{copied} of {size} bytes were copied"
     return figures | {"MB": copied / 1e6}
 
 
 def retention(cluster: SlowCluster) -> Figures:
-    size = prepare_old(cluster)
-    with cluster.window() as figures:
-        cluster.configure(OLD, "retention.ms", "1")
-        poll(lambda: stored_bytes(cluster, OLD.name) == 0, "the removal of the segments")
+    with old_records(cluster) as (old, size), cluster.window() as figures:
+        cluster.configure(old, "retention.ms", "1")
+        poll(lambda: stored_bytes(cluster, old.name) == 0, "the removal of the segments")
     return figures | {"MB": size / 1e6}
 
 
 def compact(cluster: SlowCluster) -> Figures:
-    cluster.add(COMPACTED)
-    cluster.generate("produce", COMPACTED.name, 600_000, 250, "acks=all", "keys=200000")
-    os.sync()
-    size, logs = stored_bytes(cluster, COMPACTED.name), cluster.logs(COMPACTED)
-    with cluster.window() as figures:
-        cluster.configure(COMPACTED, "min.compaction.lag.ms", "0")
-        poll(lambda: all(map(compaction.is_compacted, logs)), "the compaction")
-        poll(lambda: stored_bytes(cluster, COMPACTED.name) < size / 2, "smaller logs")
+    with cluster.temporary(COMPACTED) as topic:
+        cluster.generate("produce", topic.name, 600_000, 250, "acks=all", "keys=200000")
+        os.sync()
+        size, logs = stored_bytes(cluster, topic.name), cluster.logs(topic)
+        with cluster.window() as figures:
+            cluster.configure(topic, "min.compaction.lag.ms", "0")
+            poll(lambda: all(map(compaction.is_compacted, logs)), "the compaction")
+            poll(lambda: stored_bytes(cluster, topic.name) < size / 2, "smaller logs")
     return figures | {"MB": size / 1e6}
 
 
 def mirror(cluster: SlowCluster) -> Figures:
-    with SlowCluster(cluster.bin, cluster.name + "-source", is_single=True) as source:
-        source.add(MIRRORED)
-        source.fill(MIRRORED, MIRRORED_RECORDS)
+    topic = cluster.renamed(MIRRORED)
+    cluster.topics.add(topic.name)
+    with SlowCluster(cluster.bin, cluster.name + "-source", size=1) as source:
+        source.add(topic)
+        source.fill(topic, MIRRORED_RECORDS)
         os.sync()
-        size = stored_bytes(source, MIRRORED.name)
+        size = source.size_on(topic, 1)
         with cluster.window() as figures:
-            cluster.command("mirror", "create", "bench", "--source", source.address)
-            poll(lambda: stored_bytes(cluster, MIRRORED.name) >= 3 * size, "the mirror's copy")
-        cluster.command("mirror", "pause", "bench")
-    return figures | {"MB": size / 1e6}
+            cluster.command("mirror", "create", topic.name, "--source", source.address)
+            poll(lambda: all(cluster.size_on(topic, n) >= size for n in cluster.numbers),
+                 "the mirror's copy", GLANCE_S)
+        cluster.command("mirror", "failover", topic.name, "--accept-loss")
+        cluster.command("mirror", "delete", topic.name)
+    cluster.remove(topic)
+    return figures | {"MB": size / 1e6, "job_s": figures["s"]}
+
+
+def beside_busy(run: Callable[[SlowCluster], Figures]) -> Callable[[SlowCluster], Figures]:
+    def busy_run(cluster: SlowCluster) -> Figures:
+        cluster.busy = 2
+        try:
+            return run(cluster)
+        finally:
+            cluster.busy = 0
+
+    return busy_run
 
 
 class Job(NamedTuple):
@@ -200,19 +281,28 @@ class Job(NamedTuple):
     run: Callable[[SlowCluster], Figures]
 
 
-# In the order in which they run. The deletion is late, as ext4 creates files slowly after it.
+# In the order in which they run. The jobs of the journal are late, as they leave 2,010 partitions,
+# and so is the deletion, as ext4 creates files slowly after it.
 JOBS = {
     "none": Job("no job", nothing),
-    "checkpoint": Job("a journal checkpoint", checkpoint),
-    "full-journal": Job("synced writes that fill the journal", full_journal),
+    "backfill": Job("a backfill", backfill),
+    "mirror": Job("a mirror", mirror),
+    "roll": Job("the roll of a 512 MiB segment", roll),
+    "busy-none": Job("two busy processes", beside_busy(nothing)),
+    "busy-backfill": Job("two busy processes and a backfill", beside_busy(backfill)),
+    "busy-mirror": Job("two busy processes and a mirror", beside_busy(mirror)),
+    "create": Job("creating 1,500 partitions", create),
+    "busy-create": Job("two busy processes and creating 300 partitions",
+                       beside_busy(partial(create, partitions=300))),
+    "cpu": Job("", saturated),
     "cold": Job("a cold consumer", cold_consumer),
     "scrub": Job("the scrub", scrub),
     "move": Job("a move between disks", move),
     "reassign": Job("a reassignment", reassign),
     "retention": Job("retention", retention),
     "compaction": Job("compaction", compact),
-    "mirror": Job("a mirror", mirror),
-    "create": Job("creating a large topic", create),
-    "delete": Job("deleting it", delete),
+    "checkpoint": Job("a journal checkpoint", checkpoint),
+    "full-journal": Job("synced writes that fill the journal", full_journal),
+    "delete": Job("deleting 1,500 partitions", delete),
     "none-again": Job("no job, again", nothing),
 }

@@ -9,6 +9,7 @@
  *     --record-bytes N    of a value: 1024
  *     --rate N            records a second; without it, as many as the brokers take
  *     --total N           ends after so many records, if that is earlier
+ *     --acks 1            only the leader acknowledges
  *     --until-input       with --rate: prints "ready", and ends when the standard input has a line.
  *                         Requests that were due by then are still sent and measured
  *
@@ -47,6 +48,7 @@ struct fleet {
     size_t record_bytes;
     size_t rate; /* 0: no limit */
     size_t total;
+    size_t acks; /* 0: all */
     bool until_input;
 
     struct topic topic;
@@ -94,8 +96,10 @@ static void send_request(struct fleet *f, struct producer *p, int64_t due_ns)
     struct wire_produce_request_topic_data topic = {.name = slice_str(f->topic.name),
                                                     .partition_data = f->partitions,
                                                     .partition_data_count = (int32_t)f->batches};
-    struct wire_produce_request request = {
-        .acks = -1, .timeout_ms = TIMEOUT_MS, .topic_data = &topic, .topic_data_count = 1};
+    struct wire_produce_request request = {.acks = f->acks == 1 ? 1 : -1,
+                                           .timeout_ms = TIMEOUT_MS,
+                                           .topic_data = &topic,
+                                           .topic_data_count = 1};
     p->due_ns[p->sent++ % IN_FLIGHT_MAX] = due_ns;
     f->sent += f->batches * f->records;
     connection_send(&p->connection, produce_api, &request);
@@ -205,17 +209,14 @@ static void watch_input(struct fleet *f, int epoll)
 
 static void read_options(struct fleet *f, int argc, char **argv)
 {
-    static const struct option options[] = {{"connections", required_argument, NULL, 0},
-                                            {"in-flight", required_argument, NULL, 0},
-                                            {"batches", required_argument, NULL, 0},
-                                            {"records", required_argument, NULL, 0},
-                                            {"record-bytes", required_argument, NULL, 0},
-                                            {"rate", required_argument, NULL, 0},
-                                            {"total", required_argument, NULL, 0},
-                                            {"until-input", no_argument, NULL, 0},
-                                            {NULL, 0, NULL, 0}};
+    static const struct option options[] = {
+        {"connections", required_argument, NULL, 0},  {"in-flight", required_argument, NULL, 0},
+        {"batches", required_argument, NULL, 0},      {"records", required_argument, NULL, 0},
+        {"record-bytes", required_argument, NULL, 0}, {"rate", required_argument, NULL, 0},
+        {"total", required_argument, NULL, 0},        {"acks", required_argument, NULL, 0},
+        {"until-input", no_argument, NULL, 0},        {NULL, 0, NULL, 0}};
     size_t *values[] = {&f->connections,  &f->in_flight, &f->batches, &f->records,
-                        &f->record_bytes, &f->rate,      &f->total};
+                        &f->record_bytes, &f->rate,      &f->total,   &f->acks};
     int which = 0;
     int got = 0;
     while ((got = getopt_long(argc, argv, "", options, &which)) == 0) {
@@ -225,7 +226,7 @@ static void read_options(struct fleet *f, int argc, char **argv)
             *values[which] = number(optarg, INT32_MAX);
         }
     }
-    if (got != -1 || argc - optind != 3 || f->in_flight > IN_FLIGHT_MAX ||
+    if (got != -1 || argc - optind != 3 || f->in_flight > IN_FLIGHT_MAX || f->acks > 1 ||
         f->record_bytes < sizeof(int64_t)) {
         die("usage", "see the head of tests/bench/pump/fleet.c");
     }
