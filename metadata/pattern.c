@@ -25,6 +25,7 @@ enum {
     COUNTED_PER_NAME = COUNTED_TOTAL / 16,
     COUNTED_PER_ITEM = 3,
     COUNTED_PER_BACKTRACK = 8,
+    COUNTED_PER_CALLOUT_MIN = 8, /* counting a simple item takes longer than matching it */
     HEAP_KIB_MAX = 32 << 10,
     STATES_MAX = 1024,
     INTS_PER_STATE = 6,  /* of the automaton's workspace */
@@ -292,12 +293,13 @@ static int count_work(pcre2_callout_block *block, void *arg)
     const uint8_t *item = counter->text + block->pattern_position;
     size_t len = block->next_item_length;
     /* A counted repeat or a back reference may scan the rest of the name, and then fail. */
-    if (memchr(item, '{', len) != NULL ||
+    if (memchr(item, '{', len) != NULL || (len > 4 && memcmp(item, "(?P=", 4) == 0) ||
         (len > 1 && item[0] == '\\' && strchr("123456789gk", item[1]) != NULL)) {
         passed += block->subject_length - at;
     }
     size_t per_item = has_backtracked ? COUNTED_PER_BACKTRACK : COUNTED_PER_ITEM;
-    counter->left -= (int64_t)(counter->weight * per_item + passed * counter->per_two_bytes / 2);
+    size_t cost = max_size(counter->weight * per_item, COUNTED_PER_CALLOUT_MIN + len / 256);
+    counter->left -= (int64_t)(cost + passed * counter->per_two_bytes / 2);
     counter->position = at;
     return counter->left < 0 ? PCRE2_ERROR_CALLOUT : 0;
 }

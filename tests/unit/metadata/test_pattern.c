@@ -165,6 +165,45 @@ START_TEST(a_class_with_many_properties_is_charged_for_them)
 }
 END_TEST
 
+static const char *repeat(struct arena *arena, const char *text, size_t count)
+{
+    size_t len = strlen(text);
+    char *out = ARENA_ARRAY(arena, len * count + 1, char);
+    for (size_t i = 0; i < count; i++) {
+        memcpy(out + i * len, text, len);
+    }
+    out[len * count] = '\0';
+    return out;
+}
+
+/* The first letter of a name selects the items, which are passed 2^13 times. They are counted once
+ * the topic's name has used up the total of the limits. */
+START_TEST(counting_is_charged_for_what_it_takes)
+{
+    struct arena arena = {0};
+    const char *loop = "(?:|){13}";
+    const char *text =
+        arena_printf(&arena, "p(?:|){15}\\s|(?<n>)(?:a%s%s|b%s%s|c%s%s|d%s%s)\\s", loop,
+                     repeat(&arena, "\\B", 300), loop, repeat(&arena, "\\B", 900), loop,
+                     repeat(&arena, "(?P=n)", 60), loop,
+                     arena_printf(&arena, "(?:[%s]?+){30}", repeat(&arena, "z", 60000)));
+    struct metadata_pattern *pattern = metadata_pattern_new(slice_str(text), NULL);
+    metadata_pattern_limit_total(pattern);
+    for (int i = 0; i < 120; i++) {
+        ck_assert_int_eq(metadata_pattern_match(pattern, slice_str(topic)), METADATA_MATCH_NO);
+    }
+    static const char *const letters[] = {"a", "b", "c", "d"};
+    for (size_t i = 0; i < ARRAY_LEN(letters); i++) {
+        struct slice name = slice_str(repeat(&arena, letters[i], 249));
+        ck_assert_msg(metadata_pattern_match(pattern, name) ==
+                          (i == 0 ? METADATA_MATCH_NO : METADATA_MATCH_TOO_COSTLY),
+                      "%s", letters[i]);
+    }
+    metadata_pattern_free(pattern);
+    arena_fini(&arena);
+}
+END_TEST
+
 /* A first alternative that fails after 2^20 steps leaves the second one to the automaton. */
 START_TEST(both_matchers_agree)
 {
@@ -202,4 +241,5 @@ UNIT_MAIN("pattern", refuses_what_is_no_expression, whole_names, what_java_write
           what_needs_backtracking_works_or_says_that_it_cannot, nested_repeats_are_cheap_and_right,
           a_long_list_of_alternatives_meets_many_names,
           what_backtracking_matches_in_a_second_is_within_the_total, the_total_is_limited,
-          a_class_with_many_properties_is_charged_for_them, both_matchers_agree)
+          a_class_with_many_properties_is_charged_for_them, counting_is_charged_for_what_it_takes,
+          both_matchers_agree)
