@@ -9,6 +9,7 @@
 #include "metadata/kafka/kafka.h"
 #include "metadata/image/load.h"
 #include "metadata/way_back.h"
+#include "raft/node/change.h"
 
 /* An image that becomes the committed one when its offset commits. */
 struct version {
@@ -624,4 +625,16 @@ void controller_on_resign(struct controller *c, int32_t epoch)
     }
     log_info(c->options.log, "controller", "not active any more", "epoch=%d", epoch);
     deactivate(c);
+}
+
+void controller_read_voters(struct node *node, struct arena *arena, struct decide_quorum *out)
+{
+    const struct node_voter *voters;
+    out->voter_count = node_voters(node, &voters);
+    int32_t *ids = ARENA_ARRAY(arena, (size_t)out->voter_count, int32_t);
+    for (int i = 0; i < out->voter_count; i++) {
+        ids[i] = voters[i].id;
+    }
+    out->voters = ids;
+    out->observer_count = node_live_observers(node, arena, &out->observers);
 }

@@ -15,7 +15,7 @@
 #ifndef CONTROLLER_CONTROLLER_H
 #define CONTROLLER_CONTROLLER_H
 
-#include "controller/decide/decision.h"
+#include "controller/decide/quorum.h"
 #include "controller/deferred.h"
 #include "raft/node/node.h"
 
@@ -121,6 +121,9 @@ const struct metadata_image *controller_latest(const struct controller *c); /* N
 /* The committed image with what an open metadata transaction has done in it; what snapshots are
  * made of, when there is none. */
 const struct metadata_image *controller_replayed(const struct controller *c);
+
+/* Fills in the voters and the live observers. */
+void controller_read_voters(struct node *node, struct arena *arena, struct decide_quorum *out);
 
 /* Appends made since the controller became active; for finding out whether the log is idle. */
 uint64_t controller_append_count(const struct controller *c);

@@ -7,24 +7,11 @@
 
 _Static_assert((int)METADATA_KRAFT_VERSION_MAX == (int)NODE_KRAFT_VERSION_MAX, "as registered");
 
-void controller_read_voters(struct controller_server *server, struct arena *arena,
-                            struct decide_quorum *out)
-{
-    const struct node_voter *voters;
-    out->voter_count = node_voters(server->node, &voters);
-    int32_t *ids = ARENA_ARRAY(arena, (size_t)out->voter_count, int32_t);
-    for (int i = 0; i < out->voter_count; i++) {
-        ids[i] = voters[i].id;
-    }
-    out->voters = ids;
-    out->observer_count = node_live_observers(server->node, arena, &out->observers);
-}
-
 void controller_decide_unregister(struct rpc *rpc, const struct decide_input *in,
                                   struct decision *out)
 {
     struct decide_quorum quorum = {0};
-    controller_read_voters(rpc->server, in->arena, &quorum);
+    controller_read_voters(rpc->server->node, in->arena, &quorum);
     decide_unregister_controller(in, &quorum, rpc->body, out);
 }
 
@@ -43,6 +30,6 @@ void controller_decide_features(struct rpc *rpc, const struct decide_input *in,
         quorum.refusal = slice_str(err_text(e));
     }
     buf_fini(&why);
-    controller_read_voters(server, in->arena, &quorum);
+    controller_read_voters(server->node, in->arena, &quorum);
     decide_update_features(in, &quorum, rpc->body, out);
 }

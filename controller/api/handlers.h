@@ -14,9 +14,6 @@ void controller_serve_describe_quotas(struct rpc *rpc);
 bool controller_standby_describes_configs(const struct rpc *rpc); /* its own */
 
 /* features.c */
-struct decide_quorum;
-void controller_read_voters(struct controller_server *server, struct arena *arena,
-                            struct decide_quorum *out);
 void controller_decide_unregister(struct rpc *rpc, const struct decide_input *in,
                                   struct decision *out);
 void controller_decide_features(struct rpc *rpc, const struct decide_input *in,

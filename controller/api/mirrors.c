@@ -7,7 +7,7 @@ void controller_decide_alter_mirror(struct rpc *rpc, const struct decide_input *
                                     struct decision *out)
 {
     struct decide_quorum quorum = {0};
-    controller_read_voters(rpc->server, in->arena, &quorum);
+    controller_read_voters(rpc->server->node, in->arena, &quorum);
     decide_alter_mirror(in, &quorum, net_wall_ms(rpc->server->options.loop), rpc->body, out);
 }
 

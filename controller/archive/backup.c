@@ -22,7 +22,6 @@
 #include "base/mem.h"
 #include "controller/archive/private.h"
 #include "controller/decide/archive.h"
-#include "raft/node/change.h"
 
 struct round {
     struct archive_task task;
@@ -478,14 +477,8 @@ static void decide_first(struct archive_task *task, const struct decide_input *i
                          struct decision *out)
 {
     struct round *r = round_of(task);
-    const struct node_voter *voters;
-    int count = node_voters(r->owner->node, &voters);
-    int32_t *ids = ARENA_ARRAY(in->arena, (size_t)count, int32_t);
-    for (int i = 0; i < count; i++) {
-        ids[i] = voters[i].id;
-    }
-    struct decide_quorum quorum = {.voters = ids, .voter_count = count};
-    quorum.observer_count = node_live_observers(r->owner->node, in->arena, &quorum.observers);
+    struct decide_quorum quorum = {0};
+    controller_read_voters(r->owner->node, in->arena, &quorum);
     r->refusal = decide_archive_create(in, &quorum, r->archive.id, out);
 }
 
