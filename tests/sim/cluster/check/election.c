@@ -140,52 +140,6 @@ static bool resolves_conflict(const struct metadata_partition_diff *d)
            after.loss != METADATA_LOSS_UNCLEAN && d->before->isr_count > 0;
 }
 
-/* G-ELECTION: a replica is not eligible beside a new leader whose committed records it lacks. */
-static bool may_lack_what_leader_has(struct sim_checks *checks,
-                                     const struct metadata_partition_diff *d, int32_t id)
-{
-    const struct check_partition *p = check_partition_find(checks, d->topic->id, d->index);
-    bool is_compared = d->before->leader < 0 && d->after->leader >= 0;
-    return resolves_conflict(d) ||
-           (is_compared && (p->standing != CHECK_KEPT ||
-                            check_is_lossy(p, sim_machine_of_node(checks->world, id))));
-}
-
-/* While the ISR is too small to acknowledge anything, no replica that has everything is forgotten
- * (KIP-966). Otherwise X-ALL-LOSSY would excuse a controller by its own mistake. */
-static void check_eligible(struct sim_checks *checks, const struct metadata_image *before,
-                           const struct metadata_partition_diff *d)
-{
-    struct metadata_ids replicas = metadata_replicas(d->after);
-    int64_t min_isr = check_topic_number(checks, d->topic, "min.insync.replicas", 1);
-    if (!has_elr(checks) || d->after->isr_count >= min_i64(min_isr, (int64_t)replicas.count)) {
-        return;
-    }
-    if (d->after->isr_count > 0 && has_new_min_isr(checks, before, d->topic)) {
-        return; /* KIP-966 clears the ELR then */
-    }
-    /* A former ELR stays in the metadata when a lower minimum lets the ISR commit without it. */
-    bool could_commit = d->before->isr_count >= min_i64(min_isr, d->before->replica_count);
-    for (size_t i = 0; i < replicas.count; i++) {
-        int32_t id = replicas.items[i];
-        if (may_lack_what_leader_has(checks, d, id)) {
-            continue;
-        }
-        if (check_is_candidate(d->before, id) && !check_is_candidate(d->after, id) &&
-            !may_be_doubted(checks, before, id)) {
-            sim_fail(checks->world, "EligibleStays: a replica that has everything may not lead",
-                     "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);
-        }
-        bool had_all = could_commit ? check_is_candidate(d->before, id) : is_holder(d->before, id);
-        if (had_all && !is_holder(d->after, id)) {
-            sim_fail(checks->world, "FormerElrStays: a replica that had everything is forgotten",
-                     "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);
-        }
-    }
-}
-
-/* ---- unclean elections ---- */
-
 struct log_end {
     int32_t epoch;
     int64_t offset;
@@ -210,6 +164,80 @@ static bool find_end(const struct sim_checks *checks, int32_t id,
                             view.state->high_watermark, view.log};
     return true;
 }
+
+/* Does the log lack a record below the leader's high watermark? */
+static bool lacks_committed(struct log_end own, struct log_end leader)
+{
+    if (own.offset < leader.high_watermark) {
+        return true;
+    }
+    int32_t epoch = store_log_epoch_at(own.log, leader.high_watermark - 1);
+    int32_t committed = store_log_epoch_at(leader.log, leader.high_watermark - 1);
+    return epoch >= 0 && committed >= 0 && epoch != committed;
+}
+
+static bool is_active(const struct metadata_image *image, int32_t id)
+{
+    const struct metadata_broker *broker = metadata_broker(image, id);
+    return broker != NULL && metadata_broker_is_active(broker);
+}
+
+/* G-ELECTION: no replica stays eligible if a conflict is resolved for a log outside the ISR. After
+ * a comparison, only a live one that lacks committed records of the winner does not. */
+static bool may_be_dropped(struct sim_checks *checks, const struct metadata_image *before,
+                           const struct metadata_partition_diff *d, int32_t id)
+{
+    struct log_end own;
+    struct log_end leader;
+    if (resolves_conflict(d)) {
+        return !metadata_ids_contain(metadata_isr(d->before), d->after->leader);
+    }
+    if (d->before->leader >= 0 || d->after->leader < 0 ||
+        !(is_active(before, id) || is_active(checks->image, id))) {
+        return false;
+    }
+    if (find_end(checks, id, d, &own) && find_end(checks, d->after->leader, d, &leader)) {
+        return lacks_committed(own, leader);
+    }
+    /* One of the two has stopped since its report, so its log cannot be read here. */
+    const struct check_partition *p = check_partition_find(checks, d->topic->id, d->index);
+    return p->standing != CHECK_KEPT || check_is_lossy(p, sim_machine_of_node(checks->world, id));
+}
+
+/* While the ISR is too small to acknowledge anything, no replica that has everything is forgotten
+ * (KIP-966). Otherwise X-ALL-LOSSY would excuse a controller by its own mistake. */
+static void check_eligible(struct sim_checks *checks, const struct metadata_image *before,
+                           const struct metadata_partition_diff *d)
+{
+    struct metadata_ids replicas = metadata_replicas(d->after);
+    int64_t min_isr = check_topic_number(checks, d->topic, "min.insync.replicas", 1);
+    if (!has_elr(checks) || d->after->isr_count >= min_i64(min_isr, (int64_t)replicas.count)) {
+        return;
+    }
+    if (d->after->isr_count > 0 && has_new_min_isr(checks, before, d->topic)) {
+        return; /* KIP-966 clears the ELR then */
+    }
+    /* A former ELR stays in the metadata when a lower minimum lets the ISR commit without it. */
+    bool could_commit = d->before->isr_count >= min_i64(min_isr, d->before->replica_count);
+    for (size_t i = 0; i < replicas.count; i++) {
+        int32_t id = replicas.items[i];
+        if (may_be_dropped(checks, before, d, id)) {
+            continue;
+        }
+        if (check_is_candidate(d->before, id) && !check_is_candidate(d->after, id) &&
+            !may_be_doubted(checks, before, id)) {
+            sim_fail(checks->world, "EligibleStays: a replica that has everything may not lead",
+                     "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);
+        }
+        bool had_all = could_commit ? check_is_candidate(d->before, id) : is_holder(d->before, id);
+        if (had_all && !is_holder(d->after, id)) {
+            sim_fail(checks->world, "FormerElrStays: a replica that had everything is forgotten",
+                     "%.*s-%d: broker %d", SLICE_ARG(d->topic->name), d->index, id);
+        }
+    }
+}
+
+/* ---- unclean elections ---- */
 
 /* A log without an epoch is empty; all below its end was committed. */
 static bool has_more(struct log_end a, struct log_end b, int64_t least)
