@@ -1,5 +1,5 @@
 /* Followers pull: num.replica.fetchers fetch loops per leader, each with an incremental session.
- * Replicas outside the ISR have as many again, so that their backlog delays no acks=all write.
+ * Bulk has as many again, so that it delays no small acks=all write.
  *
  * A partition is given to its leader's fetcher when this broker becomes its follower and taken away
  * when that ends. A response's batches are appended straight from the received frame. Divergence is

@@ -1,10 +1,11 @@
-/* A replica outside the ISR fetches in a lane of its own. Broker 1 leads "t", which is in sync, and
- * "old", of which broker 2 gets one batch in each round trip. All times are simulated. */
+/* Bulk is fetched in a lane of its own, and a catch-up yields to in-sync replicas. Broker 1 leads
+ * "t", which is in sync, and "old", of which broker 2 gets one batch in each round trip. All times
+ * are simulated. */
 #include "broker/fetcher/fetcher_private.h"
 #include "tests/lib/batches.h"
 #include "tests/unit/sim/house/links_fixture.h"
 
-enum { BACKLOG_BATCHES = 80, WRITES = 20, ONE_WAY_US = 50 * 1000 };
+enum { BACKLOG_BATCHES = 80, WRITES = 20, ONE_WAY_US = 50 * 1000, SMALL = 10, LARGE = 1000 };
 
 static int32_t both[] = {1, 2};
 
@@ -59,10 +60,10 @@ static bool has_own_lane(void)
     return lane_of("old") != NULL && lane_of("old") != lane_of("t");
 }
 
-static void produce(const char *name, int16_t acks)
+static void produce(const char *name, int16_t acks, uint32_t size)
 {
     struct buf bytes = {0};
-    batch_put(&bytes, &(struct batch_spec){0, 1, -1, net_wall_ms(w.client_loop), 1000});
+    batch_put(&bytes, &(struct batch_spec){0, 1, -1, net_wall_ms(w.client_loop), size});
     struct wire_produce_request_topic_data_partition_data data = {0, buf_slice(&bytes)};
     struct wire_produce_request_topic_data topic = {
         .name = slice_str(name), .partition_data = &data, .partition_data_count = 1};
@@ -115,7 +116,7 @@ static void begin_with_backlog(void (*configure)(void), int32_t replicas)
     sim_net_link(w.net, broker(1)->host, broker(2)->host)->delay = delay;
     sim_net_link(w.net, broker(2)->host, broker(1)->host)->delay = delay;
     for (int i = 0; i < BACKLOG_BATCHES; i++) {
-        produce("old", 1);
+        produce("old", 1, LARGE);
     }
 }
 
@@ -124,10 +125,10 @@ static void expect_quick_writes_beside_the_backlog(const char *topic)
 {
     int64_t began_us = sim_net_now_us(w.net);
     for (int i = 0; i < WRITES; i++) {
-        produce(topic, -1);
+        produce(topic, -1, SMALL);
     }
     ck_assert_int_lt((sim_net_now_us(w.net) - began_us) / WRITES, (int64_t)3 * ONE_WAY_US);
-    ck_assert(!is_in_sync());
+    ck_assert_int_lt(replica_at(2, "old")->part.log_end_offset, BACKLOG_BATCHES);
 }
 
 static void wait_for_the_copy_to_begin(void)
@@ -140,7 +141,7 @@ static void end_in_one_lane(int lane_changes)
 {
     WATCH_UNTIL(is_in_sync() && !has_own_lane());
     WATCH_UNTIL(!net_client_is_open(lane_of("t")->twin->client));
-    produce("old", -1);
+    produce("old", -1, SMALL);
     ck_assert_int_eq(replica_at(2, "old")->part.log_end_offset, BACKLOG_BATCHES + 1);
     ck_assert_int_eq(seen.lane_changes, lane_changes);
     ck_assert(!has_words(&warnings[2], "unreachable"));
@@ -172,14 +173,14 @@ END_TEST
 
 static void leave_the_isr_and_return(void)
 {
-    WATCH_UNTIL(!is_in_sync());
-    ck_assert_int_eq(seen.lane_changes, 0);
     WATCH_UNTIL(has_own_lane());
+    ck_assert(is_in_sync());
     expect_quick_writes_beside_the_backlog("t");
+    WATCH_UNTIL(!is_in_sync());
     end_in_one_lane(2);
 }
 
-START_TEST(a_replica_changes_lanes_with_the_isr)
+START_TEST(a_backlog_in_the_isr_delays_no_write)
 {
     begin_with_backlog(configure_follower, 2);
     leave_the_isr_and_return();
@@ -199,7 +200,7 @@ START_TEST(a_throttled_replica_changes_lanes_and_keeps_its_rate)
     begin_with_backlog(configure_follower, 2);
     set_config(METADATA_CONFIG_TOPIC, "old", "follower.replication.throttled.replicas", "*");
     set_config(METADATA_CONFIG_BROKER, "2", "follower.replication.throttled.rate", "1000");
-    WATCH_UNTIL(has_own_lane());
+    WATCH_UNTIL(has_own_lane() && !is_in_sync());
     int64_t before = replica_at(2, "old")->part.log_end_offset;
     run_s(10);
     ck_assert_int_le(replica_at(2, "old")->part.log_end_offset, before + 11);
@@ -236,10 +237,184 @@ START_TEST(it_shares_the_connection_also_in_the_protocol_of_a_leader_on_zookeepe
 }
 END_TEST
 
+/* ---- what is bulk ---- */
+
+static void watch_for_ms(int64_t ms)
+{
+    int64_t until_us = sim_net_now_us(w.net) + ms * 1000;
+    WATCH_UNTIL(sim_net_now_us(w.net) >= until_us);
+}
+
+/* For a minute, bursts of so many large writes to "old". Returns how often it has changed lanes. */
+static int lane_changes_with(void (*configure)(void), int burst, int64_t pause_ms)
+{
+    begin(configure);
+    create("old", 2);
+    for (int64_t ms = 0; ms < 60000; ms += pause_ms) {
+        for (int i = 0; i < burst; i++) {
+            produce("old", -1, LARGE);
+            watch_lanes();
+        }
+        watch_for_ms(pause_ms);
+    }
+    end();
+    return seen.lane_changes;
+}
+
+START_TEST(lone_large_batches_are_no_bulk)
+{
+    ck_assert_int_eq(lane_changes_with(configure_follower, 1, 12000), 0);
+}
+END_TEST
+
+START_TEST(bursts_do_not_make_a_partition_flap)
+{
+    ck_assert_int_eq(lane_changes_with(configure_follower, 3, 6000), 1);
+}
+END_TEST
+
+START_TEST(the_same_bursts_are_no_bulk_with_larger_fetches)
+{
+    ck_assert_int_eq(lane_changes_with(NULL, 3, 6000), 0);
+}
+END_TEST
+
+/* ---- a catch-up on a slow link ---- */
+
+enum { LINK_BYTES = 50 * LARGE, BACKLOGS = 4, LINK_BACKLOG_BATCHES = 150 };
+
+static const char *const backlogs[BACKLOGS] = {"old", "old1", "old2", "old3"};
+
+static void configure_slow_link(void)
+{
+    restart(broker(1), "replica.lag.time.max.ms=10000");
+    restart(broker(2), "replica.fetch.max.bytes=8000\nreplica.fetch.response.max.bytes=30000");
+}
+
+static void configure_slow_link_without_sessions(void)
+{
+    configure_slow_link();
+    restart(broker(1), "max.incremental.fetch.session.cache.slots=0");
+}
+
+static void configure_slow_link_with_four_fetchers(void)
+{
+    configure_slow_link();
+    restart(broker(2), "num.replica.fetchers=4");
+}
+
+static void begin_catch_up(void (*configure)(void), int batches)
+{
+    begin(configure);
+    for (int t = 0; t < BACKLOGS; t++) {
+        create(backlogs[t], 1);
+        for (int i = 0; i < batches; i++) {
+            produce(backlogs[t], 1, LARGE);
+        }
+    }
+    sim_net_link(w.net, broker(1)->host, broker(2)->host)->bytes_per_second = LINK_BYTES;
+    for (int t = 0; t < BACKLOGS; t++) {
+        add_replica(backlogs[t]);
+    }
+}
+
+static bool has_caught_up(void)
+{
+    for (int t = 0; t < BACKLOGS; t++) {
+        if (!partition_in_isr(&replica_at(1, backlogs[t])->part, 2)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Writes so many percent of the link to "t" until the catch-up ends. Returns the seconds. */
+static int64_t write_beside_catch_up(int64_t percent)
+{
+    int64_t began_us = sim_net_now_us(w.net);
+    int64_t ms = 0;
+    for (int64_t written = 0; !has_caught_up(); ms = (sim_net_now_us(w.net) - began_us) / 1000) {
+        for (; written < ms * LINK_BYTES / 1000 * percent / 100; written += LARGE + 70) {
+            produce("t", 1, LARGE);
+        }
+        house_run_for(&w, 10000);
+        ck_assert(partition_in_isr(&replica_at(1, "t")->part, 2));
+        ck_assert_int_lt(ms, 100000);
+    }
+    return ms / 1000;
+}
+
+/* The backlogs alone would take 13 s, and 37 s at the 35 % that are left. */
+static void catch_up_beside_in_sync_writes(void (*configure)(void))
+{
+    begin_catch_up(configure, LINK_BACKLOG_BATCHES);
+    ck_assert_int_lt(write_beside_catch_up(65), 75);
+    end();
+}
+
+START_TEST(a_catch_up_pushes_no_replica_out_of_the_isr)
+{
+    catch_up_beside_in_sync_writes(configure_slow_link);
+}
+END_TEST
+
+START_TEST(it_pushes_none_out_without_fetch_sessions)
+{
+    catch_up_beside_in_sync_writes(configure_slow_link_without_sessions);
+}
+END_TEST
+
+START_TEST(it_pushes_none_out_of_another_fetchers_lanes)
+{
+    catch_up_beside_in_sync_writes(configure_slow_link_with_four_fetchers);
+}
+END_TEST
+
+START_TEST(it_pushes_none_out_on_a_single_connection)
+{
+    begin_catch_up(configure_slow_link, LINK_BACKLOG_BATCHES);
+    sim_host_fail_accepts(broker(1)->host, UINT32_MAX);
+    ck_assert_int_lt(write_beside_catch_up(65), 75);
+    ck_assert(!net_client_is_open(lane_of("t")->twin->client));
+    end();
+}
+END_TEST
+
+START_TEST(a_catch_up_takes_what_small_writes_leave)
+{
+    begin_catch_up(configure_slow_link, LINK_BACKLOG_BATCHES);
+    ck_assert_int_lt(write_beside_catch_up(5), 18);
+    end();
+}
+END_TEST
+
+static void configure_endless_lag(void)
+{
+    configure_slow_link();
+    restart(broker(1), "replica.lag.time.max.ms=3600000");
+}
+
+/* These backlogs would take 3 s alone, and 30 s at a ninth of the link. */
+START_TEST(a_catch_up_ends_although_in_sync_replicas_fill_the_link)
+{
+    begin_catch_up(configure_endless_lag, LINK_BACKLOG_BATCHES / 4);
+    int64_t seconds = write_beside_catch_up(100);
+    ck_assert_int_gt(seconds, 15);
+    ck_assert_int_lt(seconds, 45);
+    end();
+}
+END_TEST
+
 UNIT_MAIN("fetch_lanes", a_new_replica_delays_no_write,
           an_idle_replica_that_joins_the_isr_leaves_the_backlog_behind,
-          a_replica_changes_lanes_with_the_isr, a_replica_changes_lanes_without_fetch_sessions,
+          a_backlog_in_the_isr_delays_no_write, a_replica_changes_lanes_without_fetch_sessions,
           a_throttled_replica_changes_lanes_and_keeps_its_rate,
           a_replica_stays_in_its_lane_if_the_other_cannot_connect,
           a_new_replica_shares_the_connection_if_the_leader_accepts_no_more,
-          it_shares_the_connection_also_in_the_protocol_of_a_leader_on_zookeeper)
+          it_shares_the_connection_also_in_the_protocol_of_a_leader_on_zookeeper,
+          lone_large_batches_are_no_bulk, bursts_do_not_make_a_partition_flap,
+          the_same_bursts_are_no_bulk_with_larger_fetches,
+          a_catch_up_pushes_no_replica_out_of_the_isr, it_pushes_none_out_without_fetch_sessions,
+          it_pushes_none_out_of_another_fetchers_lanes, it_pushes_none_out_on_a_single_connection,
+          a_catch_up_takes_what_small_writes_leave,
+          a_catch_up_ends_although_in_sync_replicas_fill_the_link)

@@ -1,0 +1,77 @@
+/* Which lane fetches a partition, and when a replica that catches up yields: see struct fetch_lane.
+ */
+#include "broker/fetcher/fetcher_private.h"
+
+enum {
+    /* Fractions of a partition's fetch size. Their gap and the time keep it from flapping. */
+    LARGE_SHARE = 4,
+    STILL_LARGE_SHARE = 16,
+    LARGE_MS = 10 * 1000,
+    /* While in-sync replicas are behind, they copy so many bytes for each byte of a catch-up. */
+    IN_SYNC_WEIGHT = 8,
+};
+
+/* Above the high watermark the leader may count it as in sync before this broker learns that. */
+static bool is_catching_up(const struct fetch_partition *p)
+{
+    return !fetch_partition_is_in_sync(p) &&
+           p->replica->part.log_end_offset < p->replica->leader_hw;
+}
+
+static bool has_recent_large(const struct fetch_partition *p)
+{
+    return net_now_ms(p->replica->broker->loop) < p->large_until_ms;
+}
+
+/* No producer waits for a mirrored partition. */
+static bool is_bulk(const struct fetch_partition *p)
+{
+    return !fetch_partition_is_in_sync(p) || p->replica->mirror.is_mirrored ||
+           (p->repeats_large && has_recent_large(p));
+}
+
+bool fetch_partition_is_misplaced(const struct fetch_partition *p)
+{
+    return is_bulk(p) != fetch_source_is_bulk(p->source);
+}
+
+static int64_t partition_limit(const struct fetch_source *source)
+{
+    return min_i64(source->limits.partition_bytes_max, source->limits.bytes_max);
+}
+
+/* ---- what responses show ---- */
+
+void fetch_lanes_count(struct fetch_partition *p, int64_t bytes, struct fetch_copied *copied)
+{
+    int64_t limit = partition_limit(p->source);
+    copied->all += bytes;
+    if (!fetch_partition_is_in_sync(p)) {
+        copied->catch_up += is_catching_up(p) ? bytes : 0;
+        return;
+    }
+    copied->in_sync += bytes;
+    copied->is_cut_off |= bytes >= limit;
+    if (bytes > limit / (is_bulk(p) ? STILL_LARGE_SHARE : LARGE_SHARE)) {
+        p->repeats_large = has_recent_large(p);
+        p->large_until_ms = net_now_ms(p->replica->broker->loop) + LARGE_MS;
+    }
+}
+
+void fetch_lanes_note(struct fetch_source *source, struct fetch_copied copied)
+{
+    struct fetch_link *link = source->link;
+    int64_t bytes_max = source->limits.bytes_max;
+    bool is_full = copied.all > bytes_max - min_i64(partition_limit(source), bytes_max / 2);
+    bool is_behind = copied.is_cut_off || (is_full && (copied.in_sync > 0 || source->has_in_sync));
+    link->lanes_behind += is_behind - source->is_behind;
+    source->is_behind = is_behind;
+    int64_t owed = link->owed_bytes + copied.catch_up * IN_SYNC_WEIGHT - copied.in_sync;
+    link->owed_bytes = min_i64(max_i64(owed, 0), bytes_max * IN_SYNC_WEIGHT);
+}
+
+bool fetch_partition_must_yield(const struct fetch_partition *p)
+{
+    const struct fetch_link *link = p->source->link;
+    return link->lanes_behind > 0 && link->owed_bytes > 0 && is_catching_up(p);
+}
