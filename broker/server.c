@@ -4,7 +4,10 @@
  *
  *   craft-io         num.io.threads per log directory: appends
  *   craft-journal    1 per log directory: group commit for topics that ask for syncs
- *   craft-flush      up to 36 per log directory: flushes of logs, also for the journal
+ *   craft-flush      up to 32 per log directory: flushes that are awaited, also the journal's
+ *   craft-sync       up to 4 per log directory, at low priority: the other flushes
+ *   craft-writeback  1 per log directory, at low priority: writing active segments back
+ *   craft-create     2 per log directory, at low priority: opening new logs
  *   craft-disk       1 per log directory: checkpoint files, renaming deleted partitions
  *   craft-logs       2 per log directory: opening, truncating and swapping logs; loading
  *                    coordinators
@@ -14,9 +17,9 @@
  *                    dead letters
  *   craft-locate     4 per log directory: the same for followers and coordinators
  *   cold-read        4 for the main loop, 4 for all others: uncached records of a fetch response
- *   craft-cleaner    1 per running compaction; 1 stays: compaction
+ *   craft-cleaner    1 per running compaction, at low priority; 1 stays
  *   craft-scrub      up to 3: verifying and repairing segments
- *   craft-move       1: copying replicas between directories
+ *   craft-move       1, at low priority: copying replicas between directories
  *   craft-remove     1: the first scan, removals, and the list of set-aside files
  *   craft-space      1 per directory: free space, the disk reserve
  *   craft-tiered     2: building, merging and compacting remote segments

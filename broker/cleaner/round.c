@@ -2,6 +2,7 @@
 #include "broker/cleaner/round.h"
 
 #include "base/mem.h"
+#include "base/system.h"
 #include "broker/link/lifecycle.h"
 #include "broker/replica/log/damage.h"
 #include "broker/replica/logdir/dirs.h"
@@ -59,6 +60,7 @@ static void end(struct cleaner_round *round)
 static void run_slice(void *arg)
 {
     struct cleaner_round *round = arg;
+    system_lower_thread_priority();
     round->moved = store_cleaning_run(round->cleaning, round->slice);
 }
 

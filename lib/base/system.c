@@ -58,17 +58,25 @@ int64_t system_now_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+int64_t system_thread_cpu_us(void)
+{
+    struct timespec used;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return (int64_t)used.tv_sec * 1000000 + used.tv_nsec / 1000;
+}
+
 int system_process_id(void)
 {
     return getpid();
 }
 
-/* On Linux the nice value is a thread's. At 10 it gets a tenth of what another gets. */
+/* On Linux the nice value is a thread's. At 10 it gets a tenth of what another gets. The main
+ * thread runs a job if no other can be started, and could never raise its priority again. */
 void system_lower_thread_priority(void)
 {
     enum { NICE = 10 };
     id_t thread = (id_t)syscall(SYS_gettid);
-    if (getpriority(PRIO_PROCESS, thread) < NICE) {
+    if (thread != (id_t)getpid() && getpriority(PRIO_PROCESS, thread) < NICE) {
         (void)setpriority(PRIO_PROCESS, thread, NICE);
     }
 }

@@ -14,6 +14,9 @@ int64_t system_wall_ms(void);
 /* Milliseconds on a clock that nobody sets, for the same. */
 int64_t system_now_ms(void);
 
+/* The CPU time that the calling thread has used. */
+int64_t system_thread_cpu_us(void);
+
 /* The number of this process, for people. */
 int system_process_id(void);
 

@@ -2,6 +2,7 @@
 """Nodes on small ext4 and XFS images that are filled to the last block.
 
 The test runs in a mount namespace of its own, so that nothing stays mounted however it ends."""
+import ctypes
 import errno
 import itertools
 import json
@@ -11,7 +12,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -544,16 +545,21 @@ def a_partition_that_is_moved_after_a_power_cut_loses_nothing() -> None:
         node.read_in_a_group("synced", 20)
 
 
+def thin_disk(site: Site, kind: str) -> tuple[Disk, Disk]:
+    """An image, and the tmpfs that it is on. While that is full, writes to trimmed blocks fail."""
+    backing = Disk(site.dir + "/backing")
+    os.mkdir(backing.path)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={MKFS[kind][0] + 1}m", "tmpfs",
+                    backing.path], check=True)
+    site.callback(subprocess.check_call, ["umount", "--lazy", backing.path])
+    disk = site.enter_context(mounted(kind, backing.path + "/disk"))
+    subprocess.run(["fallocate", "-l", f"{MKFS[kind][0]}M", disk.path + ".img"], check=True)
+    return disk, backing
+
+
 def failed_writeback(kind: str) -> None:
-    """The image is on a tmpfs. While that is full, writes to the image's free blocks fail."""
     with Site("writeback-" + kind, logs_syncs=True) as site:
-        backing = Disk(site.dir + "/backing")
-        os.mkdir(backing.path)
-        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={MKFS[kind][0] + 1}m", "tmpfs",
-                        backing.path], check=True)
-        site.callback(subprocess.check_call, ["umount", "--lazy", backing.path])
-        disk = site.enter_context(mounted(kind, backing.path + "/disk"))
-        subprocess.run(["fallocate", "-l", f"{MKFS[kind][0]}M", disk.path + ".img"], check=True)
+        disk, backing = thin_disk(site, kind)
         segment = disk.path + "/data/synced-0/00000000000000000000.log"
         node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
                          metadata_log_dir=site.dir + "/metadata",
@@ -585,6 +591,48 @@ def failed_writeback_of_a_closed_segment_on_ext4() -> None:
 @case
 def failed_writeback_of_a_closed_segment_on_xfs() -> None:
     failed_writeback("xfs")
+
+
+def threads_of(node: DiskNode) -> set[tuple[str, int]]:
+    """The names of its threads, with their nice values."""
+    return {((task / "comm").read_text().strip(), os.getpriority(os.PRIO_PROCESS, int(task.name)))
+            for task in Path(f"/proc/{node.pid}/task").iterdir()}
+
+
+def has_failed_writeback(fd: int) -> bool:
+    """Writes nothing, and takes only this descriptor's report."""
+    wait_before = 1
+    return bool(ctypes.CDLL(None).sync_file_range(fd, ctypes.c_int64(0), ctypes.c_int64(0),
+                                                  wait_before))
+
+
+@case
+def early_writeback_yields_and_hides_no_error_from_the_sync() -> None:
+    with Site("early-writeback") as site:
+        disk, backing = thin_disk(site, "xfs")
+        node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
+                         metadata_log_dir=site.dir + "/metadata")
+        node.wait_until_ready()
+        node.craft("topic", "create", "t", "--config", f"segment.bytes={10 << 20}")
+        wait_for(lambda: node.produce("t") == Error.NONE, PATIENCE_S, "a write")
+        usual = os.getpriority(os.PRIO_PROCESS, node.pid)
+        low = max(usual, 10)
+        wait_for(lambda: ("craft-sync", low) in threads_of(node), PATIENCE_S, "the first flush")
+        subprocess.run(["sync", "--file-system", disk.path], check=True)
+        subprocess.run(["fstrim", disk.path], check=True)
+        backing.fill()
+        with open(disk.path + "/data/t-0/00000000000000000000.log", "rb") as segment:
+            node.produce_megabytes("t", 9)
+            wait_for(lambda: ("craft-writeback", low) in threads_of(node) and
+                     has_failed_writeback(segment.fileno()), PATIENCE_S, "the writeback fails")
+        assert {name for name, nice in threads_of(node) if nice != usual} <= \
+            {"craft-sync", "craft-create", "craft-writeback"}
+        assert ("craft-create", low) in threads_of(node)
+        backing.empty()
+        with suppress(OSError):  # the node exits, as it has no other log directory
+            for _ in range(2):  # the second write rolls the segment, which is then synced
+                node.produce("t", 900_000)
+        assert "a flush failed" in node.exits(1)
 
 
 @case

@@ -466,6 +466,7 @@ static enum err note_write(struct write *w)
         return write_failed(r, e == ERR_NONE ? ERR_IO : e, w->io.bytes);
     }
     r->failing.append = false;
+    dir_io_write_back(r->dir, r->log, w->store.position, w->io.bytes);
     LIST_EACH(node, &w->taken)
     {
         struct replica_append *append = LIST_ENTRY(node, struct replica_append, node);

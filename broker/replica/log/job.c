@@ -77,7 +77,8 @@ static void submit(struct replica_job *job, struct net_work_queue *queue)
     job->task = (struct dir_task){.op = {name, run, completed, is_awaited}, .arg = job};
     if (deletes) {
         dir_task_add(job->dir, &job->task, DIR_TASK_DELETION, job->name.text);
-    } else if (opens && queue == job->dir->log_queue) {
+    } else if (opens && queue == job->dir->log_queue &&
+               replicas_checkpoint_find(job->dir, job->name.text) == NULL) { /* no recovery */
         dir_task_add(job->dir, &job->task, DIR_TASK_OPEN, job->name.text);
     } else {
         disk_watchdog_run(job->dir, queue, job->task.op, job);
@@ -498,6 +499,7 @@ void replica_jobs_end(struct broker *broker)
     atomic_store(&replicas->stopped, true);
     for (size_t i = 0; i < broker->dirs->count; i++) {
         struct broker_dir *dir = broker->dirs->items[i];
+        dir_scheduler_end_opens(dir);
         net_work_queue_free(dir->log_queue);
         dir->log_queue = NULL;
     }

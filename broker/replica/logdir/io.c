@@ -1,8 +1,13 @@
 /* The I/O threads of a log directory; see io.h. */
 #include "broker/replica/logdir/io.h"
 
+#include <stdatomic.h>
+
 #include "base/mem.h"
+#include "base/system.h"
 #include "broker/replica/logdir/watchdog.h"
+#include "store/fs/writeback.h"
+#include "store/log/log.h"
 
 enum {
     /* What a thread gets at once: enough that waking it costs a tenth of the writes. */
@@ -14,6 +19,7 @@ enum {
     /* After a round that took this long, so many rounds go to threads whatever their size. */
     SLOW_ROUND_US = 10 * 1000,
     SLOW_ROUNDS = 256,
+    IN_USE_MS = 1000,
 };
 
 struct dir_io {
@@ -25,6 +31,9 @@ struct dir_io {
     struct list ready;  /* struct dir_write */
     struct list rounds; /* struct io_round that threads have */
     bool dispatch_deferred;
+    int64_t in_use_until_ms;
+    struct net_work_queue *writeback;
+    atomic_bool has_stopped;
 };
 
 /* Writes that one thread makes one after the other. */
@@ -128,6 +137,7 @@ static void dispatch(void *arg)
 {
     struct dir_io *io = arg;
     io->dispatch_deferred = false;
+    io->in_use_until_ms = net_now_ms(io->dir->broker->loop) + IN_USE_MS;
     while (io->threads_free > 0 && !list_empty(&io->ready)) {
         struct io_round *round = take_round(io);
         if (is_inline(io, round)) {
@@ -163,6 +173,49 @@ bool dir_io_withdraw(struct dir_write *write)
     return !write->with_thread;
 }
 
+bool dir_io_is_in_use(const struct broker *broker)
+{
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        const struct dir_io *io = broker->dirs->items[i]->io;
+        if (io != NULL && net_now_ms(broker->loop) < io->in_use_until_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- writeback ---- */
+
+struct piece {
+    const struct dir_io *io;
+    char *log_dir;
+    int64_t base;
+    uint64_t from;
+};
+
+static void write_back(void *arg)
+{
+    struct piece *piece = arg;
+    if (!piece->io->has_stopped) {
+        system_lower_thread_priority();
+        store_fs_write_back(piece->io->dir->broker->fs, piece->log_dir, piece->base, piece->from);
+    }
+    mem_free(piece->log_dir);
+    mem_free(piece);
+}
+
+void dir_io_write_back(struct broker_dir *dir, const struct store_log *log, uint64_t position,
+                       size_t bytes)
+{
+    for (uint64_t from = position - position % STORE_WRITEBACK_BYTES;
+         from + STORE_WRITEBACK_BYTES <= position + bytes; from += STORE_WRITEBACK_BYTES) {
+        struct piece *piece = MEM_NEW(struct piece);
+        *piece = (struct piece){dir->io, mem_strdup(store_log_dir(log)), store_log_active_base(log),
+                                from};
+        net_work_on(dir->io->writeback, write_back, NULL, piece);
+    }
+}
+
 /* ---- start and end ---- */
 
 void dir_io_start(struct broker_dir *dir)
@@ -172,6 +225,7 @@ void dir_io_start(struct broker_dir *dir)
     io->dir = dir;
     io->threads_free = settings_int(broker->given, "num.io.threads");
     io->threads = net_work_queue_new(broker->loop, "craft-io", io->threads_free);
+    io->writeback = net_work_queue_new(broker->loop, "craft-writeback", 1);
     io->inline_bytes_max = (size_t)settings_int(broker->given, "craft.log.inline.write.bytes");
     list_init(&io->ready);
     list_init(&io->rounds);
@@ -184,7 +238,9 @@ void dir_io_stop(struct broker_dir *dir)
     if (io == NULL) {
         return;
     }
+    io->has_stopped = true;
     net_work_queue_free(io->threads);
+    net_work_queue_free(io->writeback);
     ASSERT(list_empty(&io->ready));
     net_undefer(dir->broker->loop, dispatch, io);
     mem_free(io);

@@ -15,6 +15,7 @@
 #include "broker/replica/logdir/dirs.h"
 
 struct dir_write;
+struct store_log;
 
 struct dir_write_type {
     /* On the main loop, when a thread is free: decides what to write; sets `bytes` and `plain`. */
@@ -43,6 +44,14 @@ void dir_io_add(struct broker_dir *dir, struct dir_write *write);
 /* True: `run` and `end` will not be called, though `begin` may have been. False: a thread has the
  * write, and `end` follows. */
 bool dir_io_withdraw(struct dir_write *write);
+
+/* Has any log directory been written to in the last second? */
+bool dir_io_is_in_use(const struct broker *broker);
+
+/* The log has appended `bytes` at `position` of its active segment. A thread of low priority writes
+ * back the pieces that are now complete (store/fs/writeback.h), one at a time. */
+void dir_io_write_back(struct broker_dir *dir, const struct store_log *log, uint64_t position,
+                       size_t bytes);
 
 void dir_io_start(struct broker_dir *dir);
 

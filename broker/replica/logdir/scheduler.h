@@ -7,6 +7,10 @@
  * queue a batch at a time. So a topic of thousands of partitions does not get ahead of a sync, a
  * truncation or a checkpoint that a client waits for.
  *
+ * Background flushes and new logs yield to the rest of the broker. Their threads have a low
+ * priority, and while records are being written they share an eighth of the cores. The pauses for
+ * that lie before a task starts, so they hold up no other task.
+ *
  * A log has one running task, because a flush writes files by their names, and because a failed
  * sync is reported only once: the next flush must not overtake that report.
  *
@@ -19,7 +23,7 @@
 enum dir_task_class {
     DIR_TASK_URGENT_FLUSH,     /* a client, a setting or the journal waits for it */
     DIR_TASK_BACKGROUND_FLUSH, /* of a new, rolled, recovered or aged log */
-    DIR_TASK_OPEN,             /* on `log_queue`; job.h orders it with other logs of its name */
+    DIR_TASK_OPEN,             /* of a new log; job.h orders it with other logs of its name */
     DIR_TASK_DELETION,         /* on `queue` */
     DIR_TASK_CLASSES
 };
@@ -41,6 +45,7 @@ struct dir_task {
     struct list node;
     struct dir_scheduler *scheduler;
     uint32_t log_hash;
+    int64_t cpu_us;
 };
 
 /* `log_name` is that of the partition's directory. `begin` may be called before this returns. */
@@ -56,8 +61,12 @@ bool dir_has_waiting_tasks(const struct broker_dir *dir, enum dir_task_class cls
 
 void dir_scheduler_start(struct broker_dir *dir);
 
-/* No background flush begins any more. This and the next ignore a directory without a scheduler. */
+/* No background flush begins any more. This and the next two ignore a directory without a
+ * scheduler. */
 void dir_scheduler_hold_background(struct broker_dir *dir);
+
+/* Completes all opens. Later ones go to `log_queue`. */
+void dir_scheduler_end_opens(struct broker_dir *dir);
 
 /* After `log_queue` was freed: completes all tasks, and frees `queue`. */
 void dir_scheduler_stop(struct broker_dir *dir);

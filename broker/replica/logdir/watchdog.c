@@ -16,7 +16,7 @@ enum {
     PROBATION_MS = 1000,
     LOG_INTERVAL_MS = 60 * 1000,   /* of the stalls of a disk that is slow all the time */
     SLOW_BYTES_PER_MS = 20 * 1000, /* a sixth of a small cloud volume */
-    DIR_QUEUES_MAX = 6,            /* appends, journal, flushes, checkpoints, logs, loading */
+    DIR_QUEUES_MAX = 8, /* appends, journal, two of flushes, checkpoints, two of logs, loading */
 };
 
 struct progress {
@@ -41,6 +41,7 @@ struct disk_op {
     struct progress progress;
     int64_t submitted_ms;
     int64_t allowed_ms;
+    bool is_flush;
 };
 
 struct disk {
@@ -134,6 +135,7 @@ struct disk_op *disk_watchdog_run(struct broker_dir *dir, struct net_work_queue 
 
 void disk_op_allow_for(struct disk_op *op, uint64_t unsynced_bytes)
 {
+    op->is_flush = true;
     op->allowed_ms = (int64_t)(unsynced_bytes / SLOW_BYTES_PER_MS);
 }
 
@@ -183,7 +185,7 @@ static const struct disk_op *oldest_large_sync(const struct disk_watchdog *w, st
 static bool shares_sync_time(const struct disk_op *op, const struct disk_op *sync)
 {
     return sync != NULL && sync->submitted_ms <= op->progress.moved_ms &&
-           (op->queue == sync->queue || op->queue->queue == op->dir->queue);
+           (op->is_flush || op->queue->queue == op->dir->queue);
 }
 
 /* Threads take a queue's operations in order, so those that run come before those that wait. */

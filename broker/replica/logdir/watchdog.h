@@ -32,7 +32,7 @@ struct disk_op_type {
 struct disk_op *disk_watchdog_run(struct broker_dir *dir, struct net_work_queue *queue,
                                   struct disk_op_type type, void *arg);
 
-/* One of its syncs may have about so much to write, and shows no progress meanwhile. Its calls
+/* It is a flush, whose sync may have so much to write and shows no progress meanwhile. Its calls
  * count as progress for as long as a slow disk would need for that. */
 void disk_op_allow_for(struct disk_op *op, uint64_t unsynced_bytes);
 

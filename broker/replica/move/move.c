@@ -2,6 +2,7 @@
 #include "broker/replica/move/move.h"
 
 #include "base/mem.h"
+#include "base/system.h"
 #include "broker/clock.h"
 #include "broker/replica/log/damage.h"
 #include "broker/replica/log/job.h"
@@ -94,6 +95,12 @@ struct replica_move *move_new(struct replica *r, struct broker_dir *to)
     return move;
 }
 
+static void lower_priority(void *arg)
+{
+    (void)arg;
+    system_lower_thread_priority();
+}
+
 void move_begin(struct replica_move *move, struct store_log *take_log)
 {
     struct broker *broker = move->broker;
@@ -106,6 +113,7 @@ void move_begin(struct replica_move *move, struct store_log *take_log)
     move->aborted_to = store_log_base_offset(take_log);
     if (broker->replicas->move_queue == NULL) {
         broker->replicas->move_queue = net_work_queue_new(broker->loop, "craft-move", 1);
+        net_work_on(broker->replicas->move_queue, lower_priority, NULL, NULL);
     }
     move_note_log(move);
     log_info(broker->log, "move", "begun", "partition=%s-%d from=%s to=%s", r->topic, r->index,

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "base/system.h"
 #include "net/loop/loop_struct.h"
 
 enum {
@@ -43,7 +44,7 @@ void net_loop_watch_stalls(struct net_loop *loop)
 {
     ASSERT(loop->stall_watch == NULL);
     loop->stall_watch = MEM_NEW(struct stall_watch);
-    loop->stall_watch->cpu_us = os_thread_cpu_us();
+    loop->stall_watch->cpu_us = system_thread_cpu_us();
     clear_cause(loop->stall_watch);
 }
 
@@ -115,7 +116,7 @@ void stall_watch_end_iteration(struct net_loop *loop, int64_t busy_us)
     int64_t cpu_before_us = watch->cpu_us;
     if (now_ms - watch->cpu_read_ms >= CPU_READ_INTERVAL_MS) {
         watch->cpu_read_ms = now_ms;
-        watch->cpu_us = os_thread_cpu_us();
+        watch->cpu_us = system_thread_cpu_us();
     }
     if (busy_us / 1000 >= NET_STALL_MS) {
         charge(loop, now_ms);

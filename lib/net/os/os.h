@@ -57,9 +57,6 @@ int64_t os_now_us(const struct os_poll *poll);
 /* Milliseconds since 1970. Any thread. */
 int64_t os_wall_ms(const struct os_poll *poll);
 
-/* The CPU time that the calling thread has used. */
-int64_t os_thread_cpu_us(void);
-
 /* ---- watched descriptors ---- */
 
 enum os_ready {

@@ -214,11 +214,6 @@ int64_t os_wall_ms(const struct os_poll *poll)
     return read_clock_us(CLOCK_REALTIME) / 1000;
 }
 
-int64_t os_thread_cpu_us(void)
-{
-    return read_clock_us(CLOCK_THREAD_CPUTIME_ID);
-}
-
 /* ---- watches ---- */
 
 static void on_ready(evutil_socket_t fd, short what, void *arg)

@@ -77,6 +77,12 @@ int64_t system_now_ms(void)
     return sim_host_now_us(sim_here()) / 1000;
 }
 
+/* Computing takes no simulated time. */
+int64_t system_thread_cpu_us(void)
+{
+    return 0;
+}
+
 int system_process_id(void)
 {
     return 1000 + sim_here()->index;

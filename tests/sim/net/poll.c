@@ -172,12 +172,6 @@ int64_t os_now_us(const struct os_poll *poll)
     return sim_host_now_us(poll->host);
 }
 
-/* Computing takes no simulated time. */
-int64_t os_thread_cpu_us(void)
-{
-    return 0;
-}
-
 int64_t os_wall_ms(const struct os_poll *poll)
 {
     return sim_host_wall_ms(poll->host);

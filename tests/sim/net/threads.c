@@ -89,7 +89,7 @@ struct os_threads *os_threads_new(struct os_poll *poll, const char *name, int co
     threads->last = &threads->first;
     threads->count = count;
     threads->are_for_lookups = strcmp(name, "lookup") == 0;
-    threads->are_for_flushes = strcmp(name, "craft-flush") == 0;
+    threads->are_for_flushes = strcmp(name, "craft-flush") == 0 || strcmp(name, "craft-sync") == 0;
     threads->all = mem_zalloc((size_t)count, sizeof(struct thread));
     for (int i = 0; i < count; i++) {
         struct thread *thread = &threads->all[i];

@@ -2,6 +2,7 @@
  */
 #include <semaphore.h>
 
+#include "base/system.h"
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/journal.h"
@@ -430,6 +431,68 @@ START_TEST(a_disk_stays_hung_until_a_call_returns_in_time)
 }
 END_TEST
 
+/* ---- tasks that yield ---- */
+
+struct probe {
+    struct dir_task task;
+    int64_t cpu_us;
+    bool is_done;
+};
+
+static struct probe probes[DIR_TASK_CLASSES];
+static bool has_waited[DIR_TASK_CLASSES];
+
+static void run_probe(void *arg)
+{
+    const struct probe *probe = arg;
+    for (int64_t end_us = system_thread_cpu_us() + probe->cpu_us;
+         system_thread_cpu_us() < end_us;) {
+    }
+}
+
+static void end_probe(void *arg)
+{
+    ((struct probe *)arg)->is_done = true;
+}
+
+static void add_probe(struct probe *probe, enum dir_task_class cls, net_fn *done)
+{
+    static const char *const logs[DIR_TASK_CLASSES] = {"a-0", "b-0", "c-0", "d-0"};
+    probe->task =
+        (struct dir_task){.op = {"probe", run_probe, done, disk_op_always_awaited}, .arg = probe};
+    dir_task_add(f.r->dir, &probe->task, cls, logs[cls]);
+}
+
+static void add_one_of_each_class(void *arg)
+{
+    (void)arg;
+    for (enum dir_task_class cls = 0; cls < DIR_TASK_CLASSES; cls++) {
+        add_probe(&probes[cls], cls, end_probe);
+        has_waited[cls] = dir_has_waiting_tasks(f.r->dir, cls);
+    }
+}
+
+static void end_heavy_probe(void *arg)
+{
+    net_defer(f.broker.loop, add_one_of_each_class, arg);
+}
+
+/* In the second run, records are being written. */
+START_TEST(only_background_tasks_pause_and_only_beside_writes)
+{
+    struct probe heavy = {.cpu_us = (int64_t)system_cores() * 10 * 1000};
+    start(FIXTURE_ME, NULL, false);
+    add_probe(&heavy, DIR_TASK_OPEN, end_heavy_probe);
+    FIXTURE_UNTIL(&f, (_i == 1 ? append() : (void)0, probes[DIR_TASK_OPEN].is_done));
+    for (enum dir_task_class cls = 0; cls < DIR_TASK_CLASSES; cls++) {
+        bool yields = cls == DIR_TASK_BACKGROUND_FLUSH || cls == DIR_TASK_OPEN;
+        ck_assert(has_waited[cls] == (yields && _i == 1));
+        FIXTURE_UNTIL(&f, probes[cls].is_done);
+    }
+    fixture_stop(&f);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("watchdog");
@@ -450,5 +513,6 @@ int main(void)
     tcase_add_test(tc, one_call_hangs_while_others_of_its_queue_end);
     tcase_add_test(tc, a_disk_stays_hung_when_nobody_waits_any_more);
     tcase_add_test(tc, a_disk_stays_hung_until_a_call_returns_in_time);
+    tcase_add_loop_test(tc, only_background_tasks_pause_and_only_beside_writes, 0, 2);
     return unit_run(suite_create("disk_watchdog"), tc);
 }
