@@ -317,7 +317,7 @@ static enum err add_sasl(struct run_draft *d)
 
 enum err run_bitnami_secure(struct run_draft *d)
 {
-    if (run_listeners_use_tls(d)) {
+    if (run_listeners_any(d, metadata_protocol_has_tls)) {
         TRY(add_tls(d));
     }
     if (run_draft_exists(d, run_bitnami_path(d, JAAS_FILE))) {

@@ -192,10 +192,10 @@ enum metadata_security_protocol run_listeners_protocol(const struct run_draft *d
                                                                               : METADATA_PLAINTEXT;
 }
 
-bool run_listeners_use_tls(const struct run_draft *d)
+bool run_listeners_any(const struct run_draft *d, bool (*has)(enum metadata_security_protocol))
 {
     for (const char **name = run_listeners_names(d); *name != NULL; name++) {
-        if (metadata_protocol_has_tls(run_listeners_protocol(d, *name))) {
+        if (has(run_listeners_protocol(d, *name))) {
             return true;
         }
     }
@@ -204,10 +204,6 @@ bool run_listeners_use_tls(const struct run_draft *d)
 
 bool run_listeners_are_secured(const struct run_draft *d)
 {
-    for (const char **name = run_listeners_names(d); *name != NULL; name++) {
-        if (run_listeners_protocol(d, *name) != METADATA_PLAINTEXT) {
-            return true;
-        }
-    }
-    return false;
+    return run_listeners_any(d, metadata_protocol_has_tls) ||
+           run_listeners_any(d, metadata_protocol_has_sasl);
 }

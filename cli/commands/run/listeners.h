@@ -26,7 +26,8 @@ bool run_listeners_is_controller(const struct run_draft *d, const char *name);
 /* PLAINTEXT if the settings name no valid one; the node reports that. */
 enum metadata_security_protocol run_listeners_protocol(const struct run_draft *d, const char *name);
 
-bool run_listeners_use_tls(const struct run_draft *d);
+/* Whether the protocol of any listener passes the test, such as metadata_protocol_has_tls(). */
+bool run_listeners_any(const struct run_draft *d, bool (*has)(enum metadata_security_protocol));
 
 /* Whether any has TLS or SASL. */
 bool run_listeners_are_secured(const struct run_draft *d);

@@ -408,7 +408,7 @@ enum err run_plan_make(const struct run_container *container, struct arena *aren
     } else {
         add_defaults(&d);
     }
-    if (run_listeners_use_tls(&d)) {
+    if (run_listeners_any(&d, metadata_protocol_has_tls)) {
         TRY(add_secrets(&d));
         TRY(need_trust_store(&d));
     }

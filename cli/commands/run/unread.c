@@ -159,11 +159,17 @@ static bool misses_listener(struct run_draft *d, const struct settings_line *lin
     return false;
 }
 
+/* A setting of SASL restricts nothing unless a listener has SASL, however it is spelled. */
+static bool can_apply(const struct run_draft *d, const char *name)
+{
+    return !begins(name, "sasl.") || run_listeners_any(d, metadata_protocol_has_sasl);
+}
+
 static void check_unknown(struct run_draft *d, const struct settings_line *line, const char *shown)
 {
     bool is_of_bitnami = d->is_bitnami && run_bitnami_has_variable(shown);
     const char *intended = is_of_bitnami ? NULL : intended_name(d, line->name);
-    if (intended != NULL && restricts(d, intended, line->value) &&
+    if (intended != NULL && can_apply(d, intended) && restricts(d, intended, line->value) &&
         is_lost(d, intended, line->value)) {
         refuse(d, shown, arena_printf(d->arena, "is not read, and %s is not set", intended));
     } else if (misses_listener(d, line)) {

@@ -397,6 +397,11 @@ START_TEST(a_restriction_that_is_not_read_stops_the_node)
     starts(LIST(TLS, "KAFKA_SECURITY_PROTOCOL=SSL", "KAFKA_SASL_MECHANISM=PLAIN",
                 "ALLOW_PLAINTEXT_LISTENER=no"),
            NONE);
+    const char *stray = "KAFKA_SSL_ENABLED_MECHANISMS=PLAIN";
+    starts(LIST(TLS, stray), NONE);
+    does_not_start(stray, LIST("/mnt/shared/config/server.properties", "listeners=SASL_SSL://:1"),
+                   "KAFKA_SSL_ENABLED_MECHANISMS");
+    does_not_start(stray, NONE, "KAFKA_SSL_ENABLED_MECHANISMS");
     starts(LIST("KAFKA_NUM_PARTITION=3", "KAFKA_ZOOKEEPER_SASL_ENABLED=false",
                 "KAFKA_TLS_SERVICE_HOST=10.0.0.2"),
            NONE);
