@@ -27,4 +27,4 @@ VOLUME ["/var/lib/craft", "/var/lib/kafka/data"]
 EXPOSE 9092/tcp 9093/tcp
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["craft", "run", "--health"]
-CMD ["craft", "run"]
+CMD ["sh", "-c", "exec craft run 2>&1"]

@@ -54,10 +54,11 @@ roots=(mmdebstrap debian-archive-keyring iproute2)
 arm64=(gcc-aarch64-linux-gnu g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user)
 # What programs and unit tests link, and the shell and the utilities of the container image.
 sysroot=("${libraries[@]}" check libsubunit-dev librdkafka-dev bash busybox netcat-openbsd)
-# The build, the unit tests, and the clients of the end-to-end tests that run there.
+# The build, the unit tests, the clients of the end-to-end tests that run there, and the image.
 debian13=("${build[@]}" make ccache mold check libsubunit-dev librdkafka-dev kcat openssl procps
           python3-confluent-kafka python3-kafka python3-lz4 python3-snappy python3-zstandard
-          krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit)
+          krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit busybox netcat-openbsd
+          ca-certificates mount)
 # A machine before craft is installed.
 server=(systemd-sysv dbus openssh-server)
 # The emulated machine in which container engines run.

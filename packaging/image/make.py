@@ -36,24 +36,26 @@ APPLETS = """awk basename cat chmod chown cp cut date df dirname du echo env exp
     head hostname id kill ln ls mkdir mktemp mv netstat printf ps readlink rm sed seq sleep sort
     stat tail tar tee test timeout touch tr true uname wc wget which whoami xargs""".split()
 # Loaded at run time: by OpenSSL for the PKCS #12 files of older Java, by the S3 store, for LDAP.
-MODULES = ["ossl-modules/legacy.so", "libcurl.so.4", "libldap-2.5.so.0"]
+# The last is libldap-2.5.so.0 on Debian 12, and libldap.so.2 on Debian 13.
+MODULES = ["ossl-modules/legacy.so", "libcurl.so.4", "libldap*.so.[0-9]"]
 USER = 1000
 CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
 # The group root may write too: that is the group of a container that is given an arbitrary user.
 WRITABLE = ["var/lib/kafka", "var/lib/kafka/data", "etc/kafka", "etc/kafka/secrets",
             "mnt/shared/config", "etc/confluent/docker", "bitnami", "bitnami/kafka",
-            "opt/kafka/logs"]
-RUN = 'exec craft run "$@"'
+            "bitnami/kafka/data", "opt/kafka", "opt/kafka/logs"]
+# Kafka's images log to standard output, and scripts wait there for the line that a node is ready.
+RUN = 'exec craft run "$@" 2>&1'
 CONFLUENT_FILE = "/etc/kafka/kafka.properties"
+CONFIGURE = "etc/confluent/docker/configure"
 # Testcontainers for Go and Python edit Confluent's three steps and run them one by one.
 SCRIPTS = {
     "etc/kafka/docker/run": RUN,
-    "etc/confluent/docker/run": RUN,
     "etc/confluent/docker/bash-config": "",
-    "etc/confluent/docker/configure": f"craft run --write {CONFLUENT_FILE} || exit",
+    CONFIGURE: f"craft run --write {CONFLUENT_FILE} || exit",
     "etc/confluent/docker/ensure":
         f'exec kafka-storage format --ignore-formatted -t "$CLUSTER_ID" -c {CONFLUENT_FILE}',
-    "etc/confluent/docker/launch": f"exec kafka-server-start {CONFLUENT_FILE}",
+    "etc/confluent/docker/launch": f"exec kafka-server-start {CONFLUENT_FILE} 2>&1",
     "opt/bitnami/scripts/kafka/entrypoint.sh": 'exec "$@"',
     "opt/bitnami/scripts/kafka/setup.sh": "",  # craft run does that work
     "opt/bitnami/scripts/kafka/run.sh": RUN,
@@ -63,6 +65,7 @@ LINKS = {
     "etc/ssl/certs/ca-certificates.crt": "/usr/lib/ssl/cert.pem",  # for libcurl
     "opt/bitnami/kafka/bin": "/opt/kafka/bin",
     "entrypoint.sh": "opt/bitnami/scripts/kafka/entrypoint.sh",
+    "__cacert_entrypoint.sh": "opt/bitnami/scripts/kafka/entrypoint.sh",  # of Apache's image
     "run.sh": "opt/bitnami/scripts/kafka/run.sh",
     # Apache's image works in /, and health checks run ./opt/kafka/bin/….
     "var/lib/craft/opt": "/opt",
@@ -71,7 +74,8 @@ CONFIG = {
     "User": f"{USER}:{USER}",
     # Kerberos writes a replay cache. Engines mount /dev/shm even if the root is read-only.
     "Env": ["PATH=/usr/bin:/opt/kafka/bin", "HOME=/var/lib/craft", "KRB5RCACHEDIR=/dev/shm"],
-    "Cmd": ["craft", "run"],
+    # Not /etc/kafka/docker/run, which a volume at /etc/kafka would hide.
+    "Cmd": ["sh", "-c", "exec craft run 2>&1"],
     "WorkingDir": "/var/lib/craft",
     # Both must stay: at an upgrade Compose drops an anonymous volume that the new image lacks.
     "Volumes": {"/var/lib/craft": {}, "/var/lib/kafka/data": {}},
@@ -198,6 +202,10 @@ def add_kafka_paths(root: Archive, unpacked: str) -> None:
         add_example(root, f"opt/kafka/config/{os.path.basename(path)}", path, 0o664, USER)
     for path, command in SCRIPTS.items():
         root.file(path, f"#!/bin/bash\n{command}\n".encode(), 0o775, USER)
+    root.file(f"usr/share/craft/originals/{CONFIGURE}",
+              f"#!/bin/bash\n{SCRIPTS[CONFIGURE]}\n".encode())
+    root.file("etc/confluent/docker/run", read(f"{HERE}/confluent-run.sh"), 0o775, USER)
+    root.file("usr/bin/cub", read(f"{HERE}/cub.sh"), 0o755)
 
 
 def layer(unpacked: str, debian: Debian) -> bytes:

@@ -27,11 +27,13 @@ test-arm64: ## under qemu-user: unit tests, a cluster with real clients, files o
 
 # These depend on the version of OpenSSL.
 TLS_UNITS := $(filter tests/unit/security/% tests/unit/net/test_tls,$(UNIT_SOURCES:.c=))
-test-debian13: ## build with -Werror in a Debian 13 root; real clients, TLS and SASL there (needs root)
+test-debian13: ## build with -Werror in a Debian 13 root; real clients, TLS, SASL and the image's files there (needs root)
 	@scripts/root.sh debian13
 	@mkdir -p build/debian13; touch build/debian13/.deps-unit
 	@scripts/root.sh debian13 make WERROR=-Werror all $(TLS_UNITS:%=build/opt/%)
 	@scripts/root.sh debian13 env CRAFT_VARIANT=opt CRAFT_BIN=build/bin tests/run.py \
 	    unit/security/ unit/net/test_tls e2e/test_security $(MAIN_JOB)
+	@scripts/root.sh debian13 make WERROR=-Werror install PREFIX=/usr DESTDIR=build/installed
+	@scripts/root.sh debian13 tests/image/own_debian.sh build/installed
 
 .PHONY: test-arm64 test-debian13

@@ -78,10 +78,12 @@ class Service:
     env: dict[str, str] = field(default_factory=dict)
     command: list[str] = field(default_factory=list)
     mounts: dict[str, str] = field(default_factory=dict)  # path inside: directory outside
+    volumes: list[str] = field(default_factory=list)  # paths of new, named volumes
     ports: dict[int, int] = field(default_factory=dict)  # on the harness's loopback: inside
     health: list[str] = field(default_factory=list)
     user: str = ""
     is_read_only: bool = False
+    logs_stderr: bool = True
 
 
 def copy_stream(source: socket.socket, sink: socket.socket) -> None:
@@ -118,7 +120,8 @@ class Container:
         self.root = isolate.scratch(f"root-{place}")
         must("cp", "-a", image.root, self.root)
         # An empty volume is given the owner and the files of its directory in the image.
-        self.mounts = {path: self.root + path for path in image.config["Volumes"]} | service.mounts
+        volumes = [*image.config["Volumes"], *service.volumes]
+        self.mounts = {path: self.root + path for path in volumes} | service.mounts
         if image.is_foreign:
             self.mounts |= {path: path for path in EMULATOR_NEEDS}
         for path in "/proc", "/dev", *self.mounts:
@@ -152,7 +155,8 @@ class Container:
                  "ro" if self.service.is_read_only else "rw",
                  *(word for path, source in self.mounts.items() for word in (source, path)), "--",
                  *self.entering(self.service.command or self.image.config["Cmd"])],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                stdin=subprocess.DEVNULL, stdout=log,
+                stderr=log if self.service.logs_stderr else subprocess.DEVNULL)
 
     def pid(self) -> str:
         return must("pgrep", "-P", str(self.process.pid)).strip()

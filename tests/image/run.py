@@ -11,6 +11,7 @@ import contextlib
 import glob
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -18,6 +19,7 @@ import tempfile
 import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "jepsen"))
@@ -42,6 +44,9 @@ TLS_CLIENT = (f"security.protocol=SSL\nssl.truststore.location={STORES}/trust.jk
               "ssl.endpoint.identification.algorithm=\n")
 TLS_CLIENT_KEY = (f"ssl.keystore.location={STORES}/node.jks\nssl.keystore.password=secret1\n"
                   "ssl.key.password=keypass1\n")
+KEY_STORE = {"KAFKA_SSL_KEYSTORE_LOCATION": f"{SECRETS}/node.jks",
+             "KAFKA_SSL_KEYSTORE_PASSWORD": "secret1", "KAFKA_SSL_KEY_PASSWORD": "keypass1"}
+CONFLUENT = "/etc/confluent/docker"
 
 
 class Skip(Exception):
@@ -131,6 +136,10 @@ def folder_of(texts: dict[str, str], *stores: str) -> str:
     return folder
 
 
+def waiting_for(path: str, command: str) -> str:
+    return f"while [ ! -f {path} ]; do sleep 0.1; done; {command}"
+
+
 def check_kcat(port: int, *options: str) -> None:
     """A real client on the host, with a consumer group."""
     kcat = ["timeout", str(DEADLINE_S), "kcat", "-b", f"localhost:{port}",
@@ -144,6 +153,15 @@ def libcurl_finds_the_public_cas(world: World) -> None:
     [library] = glob.glob(f"{world.image.root}/usr/lib/*/libcurl.so.4")
     [default] = [text for text in must("strings", library).splitlines() if text.endswith(".crt")]
     assert "BEGIN CERTIFICATE" in must("chroot", world.image.root, "/usr/bin/cat", default)
+
+
+@case
+def the_libraries_that_a_broker_opens_by_name_are_there(world: World) -> None:
+    """The name of libldap depends on the release of Debian."""
+    program = Path(world.image.root, "usr/bin/craft-broker").read_bytes()
+    for library in b"libcurl", b"libldap":
+        [name] = set(re.findall(library + rb"[-.\d]*so\.\d", program))
+        assert glob.glob(f"{world.image.root}/usr/lib/*/{name.decode()}"), name
 
 
 # ---- the shapes of Kafka's examples ----
@@ -335,6 +353,75 @@ def bitnami_with_pem_files(world: World) -> None:
 
 
 @case
+def a_named_volume_at_bitnamis_data_directory(world: World) -> None:
+    for user in "", "1001:0":
+        service = Service(["kafka"], {"KAFKA_CFG_NODE_ID": "0"}, volumes=["/bitnami/kafka/data"],
+                          user=user)
+        with world.running([service]) as (container,):
+            container.must("ls", "/bitnami/kafka/data/meta.properties")
+
+
+@case
+def every_start_command_logs_to_standard_output(world: World) -> None:
+    for command in ([], ["/__cacert_entrypoint.sh", "/etc/kafka/docker/run"], [f"{CONFLUENT}/run"],
+                    ["/entrypoint.sh", "/run.sh"],
+                    ["sh", "-ec", f"cd {CONFLUENT}; ./configure; ./ensure; exec ./launch"]):
+        service = single_node("PLAINTEXT")
+        service.command, service.logs_stderr = command, False
+        with world.running([service]) as (container,):
+            container.wait_for_log("Kafka Server started")
+
+
+@case
+def a_volume_at_etc_kafka_does_not_hide_the_default_command(world: World) -> None:
+    with world.running([Service(["kafka"], mounts={"/etc/kafka": folder_of({})})]):
+        pass
+
+
+@case
+def an_init_container_waits_with_cub(world: World) -> None:
+    broker = single_node("PLAINTEXT")
+    broker.command = ["sh", "-c", waiting_for("/tmp/go", "exec craft run")]
+    init = Service(["init"], command=[
+        "bash", "-c", f"echo waiting; cub kafka-ready -b broker:19092 1 {DEADLINE_S} && "
+        "kafka-topics --create --topic made --bootstrap-server broker:19092"])
+    with world.started([broker, init]) as (kafka, waiter):
+        waiter.wait_for_log("waiting")
+        assert kafka.execute("cub", "kafka-ready", "-b", "broker:19092", "1", "1").returncode == 1
+        assert waiter.process.poll() is None, waiter.logged()
+        kafka.write("/tmp/go", "")
+        assert waiter.process.wait(DEADLINE_S) == 0, waiter.logged()
+        assert "made" in kafka.must("craft", "topic", "list", "-b", "broker:19092")
+
+        kafka.write("/tmp/plain", "security.protocol=PLAINTEXT\n")
+        kafka.write("/tmp/tls", "security.protocol=SSL\n")
+        for words, status in (
+                ("kafka-ready 1 60 -b PLAINTEXT://broker:19092 -s PLAINTEXT -c /tmp/plain", 0),
+                ("kafka-ready --bootstrap_broker_list=broker:19092 1 60", 0),
+                ("kafka-ready -b broker:19092 --config /tmp/tls 1 1", 1),
+                ("kafka-ready -b broker:19092 2 1", 1), ("kafka-ready -z broker:2181 1 1", 2),
+                ("kafka-ready 1 1 -b", 2), ("kafka-ready -b broker:19092 1", 2),
+                ("zk-ready broker:2181 1", 2)):
+            run = kafka.execute("cub", *words.split())
+            assert run.returncode == status, run
+
+
+@case
+def a_stray_variable_of_sasl_matters_only_with_sasl(world: World) -> None:
+    service = single_node("SSL")
+    service.mounts[SECRETS] = folder_of({}, "node.jks", "trust.jks")
+    service.env |= KEY_STORE | {"KAFKA_SSL_TRUSTSTORE_LOCATION": f"{SECRETS}/trust.jks",
+                                "KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM": "",
+                                "KAFKA_SSL_ENABLED_MECHANISMS": "PLAIN"}
+    with world.running([service]):
+        world.check_round_trip(29091, TLS_CLIENT)
+    service.env |= single_node("SASL_SSL").env
+    with world.started([service]) as (container,):
+        assert container.process.wait(DEADLINE_S) == 2, container.logged()
+        assert "sasl.enabled.mechanisms is not set" in container.logged()
+
+
+@case
 def a_restricted_pod_restarts_with_its_data(world: World) -> None:
     volume = folder_of({})
     os.mkdir(f"{volume}/lost+found", 0o700)
@@ -374,7 +461,7 @@ def arm64_under_qemu(world: World) -> None:
 def check_testcontainers(world: World, path: str, runner: str, script: list[str],
                          wanted: str = READY, **env: str) -> None:
     """The container waits for a script, which is copied in once the published port is known."""
-    command = ["sh", "-c", f"while [ ! -f {path} ]; do sleep 0.1; done; {runner}{path}"]
+    command = ["sh", "-c", waiting_for(path, runner + path)]
     service = Service(["3f2a9c01b7de"], command=command, ports={32771: 9092}, env={
         "KAFKA_LISTENERS":
             "PLAINTEXT://0.0.0.0:9092,BROKER://0.0.0.0:9093,CONTROLLER://0.0.0.0:9094",
@@ -394,7 +481,6 @@ def check_testcontainers(world: World, path: str, runner: str, script: list[str]
 
 
 ADVERTISE = "export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:32771,BROKER://{}:9093"
-CONFLUENT = "/etc/confluent/docker"
 
 
 def format_in_configure(cluster_id: str) -> list[str]:
@@ -425,6 +511,64 @@ def testcontainers_for_python(world: World) -> None:
         *format_in_configure(CLUSTER_ID), ADVERTISE.format("$(hostname -i)"),
         f". {CONFLUENT}/bash-config", f"{CONFLUENT}/configure", f"{CONFLUENT}/launch"],
         "Kafka Server started", CLUSTER_ID=CLUSTER_ID, KAFKA_BROKER_ID="1")
+
+
+@case
+def testcontainers_for_rust(world: World) -> None:
+    """The container's own user writes the script, and the module reads only standard output."""
+    path, service = "/opt/kafka/start.sh", single_node("PLAINTEXT")
+    service.command = ["bash", "-c", "echo waiting; " + waiting_for(path, f"bash {path}")]
+    service.logs_stderr = False
+    with world.started([service]) as (container,):
+        container.wait_for_log("waiting")
+        container.must("sh", "-c", f"cat > {path}.new && mv {path}.new {path}",
+                       text="#!/usr/bin/env bash\n/etc/kafka/docker/run\n")
+        container.wait_for_log("Kafka Server started")
+        check_kcat(29091)
+
+
+def formatting_in_configure(cluster_id: str, options: str = "") -> list[str]:
+    """A container's command, which appends to Confluent's first step and then runs them all."""
+    line = f"kafka-storage format -g -t {cluster_id} -c /etc/kafka/kafka.properties {options}"
+    return ["bash", "-c", f"echo '{line}' >> {CONFLUENT}/configure; exec {CONFLUENT}/run"]
+
+
+@case
+def testcontainers_for_node_adds_a_user(world: World) -> None:
+    service = single_node("PLAINTEXT")
+    service.mounts[SECRETS] = folder_of({}, "node.jks")
+    module = "org.apache.kafka.common.security.scram.ScramLoginModule required"
+    service.env |= KEY_STORE | {
+        "KAFKA_LISTENERS": "INNER-1://:19092,SECURE://:9092,CONTROLLER://:9093",
+        "KAFKA_ADVERTISED_LISTENERS": "INNER-1://broker:19092,SECURE://localhost:29091",
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP":
+            "CONTROLLER:PLAINTEXT,INNER-1:PLAINTEXT,SECURE:SASL_SSL",
+        "KAFKA_SASL_ENABLED_MECHANISMS": "SCRAM-SHA-512",
+        "KAFKA_LISTENER_NAME_SECURE_SCRAM-SHA-512_SASL_JAAS_CONFIG": f"{module};"}
+    service.command = formatting_in_configure(
+        CLUSTER_ID, '--add-scram "SCRAM-SHA-512=[name=ann,password=hunter2]"')
+    client = (f"{TLS_CLIENT}security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n"
+              f'sasl.jaas.config={module} username="ann" password="{{}}";\n')
+    with world.running([service]):
+        world.check_round_trip(29091, client.format("hunter2"))
+        world.check_refused(29091, client.format("hunter1"))
+
+
+@case
+def a_failed_edit_of_configure_stops_only_a_new_node(world: World) -> None:
+    volume, service = folder_of({}), single_node("PLAINTEXT")
+    os.chmod(volume, 0o777)
+    service.mounts[service.env["KAFKA_LOG_DIRS"]] = volume
+    service.command = formatting_in_configure(CLUSTER_ID, "--add-scram nobody")
+    with world.started([service]) as (container,):
+        assert container.process.wait(DEADLINE_S) == 1, container.logged()
+        assert "configure was edited and has failed" in container.logged()
+    assert not os.listdir(volume)
+
+    del service.env["CLUSTER_ID"]
+    for service.command in [], formatting_in_configure(CLUSTER_ID):  # the data has the default id
+        with world.running([service]) as (container,):
+            assert (CLUSTER_ID in container.logged()) == bool(service.command), container.logged()
 
 
 @case
