@@ -37,6 +37,7 @@ install: manual ## install programs, manual, completions and units below PREFIX 
 	@for name in $(notdir $(KAFKA_LINKS)); do \
 	    ln -sfn ../../../bin/craft $(DESTDIR)$(NAMESDIR)/$$name; done
 	@install -D -m 644 -t $(DESTDIR)$(PREFIX)/lib/craft/config packaging/config/*.properties
+	@install -m 644 packaging/admin.sh $(DESTDIR)$(PREFIX)/lib/craft
 	@install -m 644 $(MANUAL)/*.1 $(DESTDIR)$(PREFIX)/share/man/man1
 	@install -m 644 $(MANUAL)/*.8 $(DESTDIR)$(PREFIX)/share/man/man8
 	@$(RUNNABLE)/craft completion bash > $(DESTDIR)$(BASH_COMPLETION)

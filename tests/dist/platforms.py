@@ -293,6 +293,9 @@ def the_rpm_is_installed_replaced_and_removed() -> None:
         assert Path(root, "usr/lib/systemd/system", unit).read_text() == \
             Path(ROOT, "packaging", unit).read_text().replace("@BINDIR@", "/usr/bin") \
             .replace("SystemCallFilter=@system-service\n", "")
+    assert Path(root, "usr/lib/craft/admin.sh").read_bytes() == \
+        Path(unpacked(), "lib/craft/admin.sh").read_bytes() == \
+        Path(ROOT, "packaging/admin.sh").read_bytes()
     shell("cp /usr/share/doc/craft/examples/broker-1.properties /etc/craft\n"
           "runuser -u craft -- /usr/bin/craft format --config /etc/craft/broker-1.properties "
           f"--cluster-id {CLUSTER_ID}")

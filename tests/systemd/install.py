@@ -93,7 +93,9 @@ def the_machines_boot(site: Site) -> None:
 @step
 def the_page_leads_to_a_cluster(site: Site) -> None:
     site.admin.must("cp /srv/craft_test.deb .")
-    for heading in "Install", "Write keys and settings", "Format and start", "Add users":
+    site.paste("Install")
+    site.variables += blocks("Write keys and settings")[0]  # it loads the package's functions
+    for heading in "Write keys and settings", "Format and start", "Add users":
         said = site.paste(heading)
     assert "\nhello\n" in said and "FAILED" not in said, said
     site.check_records()

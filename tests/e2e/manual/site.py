@@ -34,6 +34,7 @@ from network import Network
 NODES = ["node-1", "node-2", "node-3", "node-4"]
 MACHINES = Path("/run/machines")
 STORE = MACHINES / "store"  # a directory that all machines share
+FUNCTIONS = "/run/admin.sh"  # in place of the installed file
 UNITS_ADDRESS = "10.0.255.254", 7000  # on the bridge
 RECORDS = ["hello", *map(str, range(1, 1001))]  # of the topic orders
 DEADLINE_S = 90
@@ -260,10 +261,10 @@ class Site:
                 (machine / name).mkdir(0o750, parents=True)
                 shutil.chown(machine / name, owner, "craft")
         [names] = blocks_in("install#Name the machines")
-        configure, configure_all = blocks_in("install#Write keys and settings")
-        start, start_all = blocks_in("install#Format and start")
-        for block in names, configure, start:
-            self.define(block)
+        functions, configure_all = blocks_in("install#Write keys and settings")
+        [start_all] = blocks_in("install#Format and start")
+        self.define(names)
+        self.define(functions, {"/usr/lib/craft/admin.sh": FUNCTIONS})
         edits = {f"configure_{role} $id": f"configure_{role} $id {lines}"
                  for role, lines in settings.items()}
         self.set_up(configure_all, edits, unreachable="node-3")
@@ -342,6 +343,7 @@ def furnish() -> None:
              "overlay", lower)
     must("sh", "-c", "id craft || useradd --system --user-group --no-log-init craft")
     must("mount", "--mkdir", "--bind", BIN, "/run/bin")  # the user craft may not reach BIN
+    shutil.copy(f"{ROOT}/packaging/admin.sh", FUNCTIONS)
     for name, script in ("ssh", SSH), ("systemctl", SYSTEMCTL):
         must("install", "-D", "/dev/stdin", f"/run/stand-ins/{name}", text=script)
     network = Network()
