@@ -31,7 +31,7 @@ NOT_RUN = [
     ("install#Monitor", 1, "needs apt and Prometheus: make test-systemd"),
     ("install#As the user kafka", 2, "needs systemd and Apache Kafka: make test-systemd"),
     ("kubernetes", 13, "needs Kubernetes: make test-kubernetes"),
-    ("containers", 4, "needs Docker: make test-engine, which does not run Testcontainers"),
+    ("containers", 5, "needs Docker: make test-engine, which does not run Testcontainers"),
     ("capacity#Consumers", 1, "settings of an application, not of the cluster"),
     ("troubleshooting#A node crashes", 2, "needs a crash: test_crash.py resolves stacks so"),
     ("tiered-storage#Quick start", 1, "needs an S3 server: make e2e-s3 has such settings"),
@@ -105,12 +105,17 @@ def the_metrics_that_replace_beans_exist() -> None:
 @case
 def the_readme() -> None:
     with tutorial(f"{ROOT}/README.md", SERVER="") as page:
-        run, _, test, migrate = page.blocks
-        assert "\nhello\n" in page.shell(run.removeprefix("make\n"), 0)
+        start, test, first_steps, migrate = page.blocks
+        # The two targets build, and keep their data in the source tree.
+        assert commands_of(start) == {"make cluster"}
+        page.shell("craft cluster start --console", 0)
+        assert "\nhello\n" in page.shell(
+            first_steps.replace("make cluster-stop", "craft cluster stop"), 0)
         check_logs(page)
-    # `make test-engine` runs the second block, CI the third, and `make e2e-migrate` the fourth.
+    # CI runs the second block, and `make e2e-migrate` the fourth.
     targets = subprocess.check_output(["make", "help"], cwd=ROOT, text=True).splitlines()
-    assert commands_of(test) <= {"make " + line.split(" ")[0] for line in targets}
+    assert commands_of(start + test) | {"make cluster-stop"} <= {
+        "make " + line.split(" ")[0] for line in targets}
     assert commands_of(migrate) <= commands_of(blocks_of("migration/migrate-rolling.md")[0])
 
 

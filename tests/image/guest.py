@@ -24,7 +24,7 @@ from released import builds
 SYSTEM = ROOT / "build/roots/guest"
 OUT = ROOT / "build/guest"
 DEADLINE_S = 3000
-SOURCES = ["README.md", "docs/operators", "jepsen", "packaging", "tests/image"]
+SOURCES = ["docs/operators", "jepsen", "packaging", "tests/image"]
 
 
 def add_programs(tree: Path, *names: str) -> None:

@@ -1,4 +1,4 @@
-"""The commands of the README and of containers.md, on Docker and Compose. guest.py runs this."""
+"""The commands of containers.md, on Docker and Compose. guest.py runs this."""
 import json
 import os
 from pathlib import Path
@@ -39,7 +39,8 @@ def load_release() -> str:
 
 
 def the_first_message_outlives_its_container() -> None:
-    assert shell(without_make(block_with("README.md", "docker run"))).endswith("\nhello\n")
+    shell(block_with(PAGE, "docker run"))
+    assert shell(block_with(PAGE, "docker exec")).endswith("\nhello\n")
     assert shell("docker stop craft; docker wait craft; docker rm -v craft").split()[1] == "0"
     shell(block_with(PAGE, "docker run"))
     shell("docker exec craft craft ready --topic greetings")
