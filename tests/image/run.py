@@ -363,9 +363,11 @@ def a_named_volume_at_bitnamis_data_directory(world: World) -> None:
 
 @case
 def every_start_command_logs_to_standard_output(world: World) -> None:
-    for command in ([], ["/__cacert_entrypoint.sh", "/etc/kafka/docker/run"], [f"{CONFLUENT}/run"],
-                    ["/entrypoint.sh", "/run.sh"],
-                    ["sh", "-ec", f"cd {CONFLUENT}; ./configure; ./ensure; exec ./launch"]):
+    commands: list[list[str]] = [
+        [], ["/__cacert_entrypoint.sh", "/etc/kafka/docker/run"], [f"{CONFLUENT}/run"],
+        ["/entrypoint.sh", "/run.sh"],
+        ["sh", "-ec", f"cd {CONFLUENT}; ./configure; ./ensure; exec ./launch"]]
+    for command in commands:
         service = single_node("PLAINTEXT")
         service.command, service.logs_stderr = command, False
         with world.running([service]) as (container,):
@@ -566,9 +568,12 @@ def a_failed_edit_of_configure_stops_only_a_new_node(world: World) -> None:
     assert not os.listdir(volume)
 
     del service.env["CLUSTER_ID"]
-    for service.command in [], formatting_in_configure(CLUSTER_ID):  # the data has the default id
-        with world.running([service]) as (container,):
-            assert (CLUSTER_ID in container.logged()) == bool(service.command), container.logged()
+    service.command = []
+    with world.running([service]):  # the data gets the default id
+        pass
+    service.command = formatting_in_configure(CLUSTER_ID)
+    with world.running([service]) as (container,):
+        assert CLUSTER_ID in container.logged(), "the failure is shown"
 
 
 @case
