@@ -12,6 +12,7 @@ class Row(NamedTuple):
     figure: str = ""
     relative_to: str = ""  # another load; the row shows the quotient of the two figures
     to_baseline: bool = False  # the row shows craft's figure divided by the baseline's
+    shows_saturated: bool = False  # the figure also holds for a system that fell behind
 
 
 def with_baseline(row: Row) -> list[Row]:
@@ -21,6 +22,11 @@ def with_baseline(row: Row) -> list[Row]:
 def percentiles(label: str, load: str) -> list[Row]:
     return [Row(f"{label}: p50, ms", load, "p50_ms"), Row("– p99, ms", load, "p99_ms"),
             Row("– p99.9, ms", load, "p99.9_ms")]
+
+
+def acknowledgements(load: str) -> list[Row]:
+    return [Row("– acknowledgement: p50, ms", load, "p50_ms"), Row("– p99, ms", load, "p99_ms"),
+            Row("– server CPU per record, µs", load, "cpu_us")]
 
 
 def throughput(label: str, load: str) -> list[Row]:
@@ -44,6 +50,11 @@ ROWS = [
     Row("`kafka-consumer-perf-test`, records/s", "one-perf-consumer", "records/s"),
     Row("– server CPU per record, µs", "one-perf-consumer", "cpu_us"),
     Row("resident memory when idle, MiB", "one-idle", "broker_MiB"),
+    Row("1,000,000 records of 100 B a second"),
+    Row("acknowledged, records/s", "million", "records/s", shows_saturated=True),
+    *acknowledgements("million"),
+    Row("halved until both sustain it, records/s", "million-halved", "offered"),
+    *acknowledgements("million-halved"),
     Row("3,000 partitions with consumer groups"),
     Row("load, records/s", "site", "records/s"),
     *with_baseline(Row("– server CPU per record, µs", "site", "cpu_us")),
@@ -54,6 +65,7 @@ ROWS = [
     Row("Small batches"),
     Row("records/s", "fleet", "records/s"),
     *with_baseline(Row("– server CPU per record, µs", "fleet", "cpu_us")),
+    Row("– main loops' CPU per record, µs", "fleet", "main_loop_us"),
     Row("– main loops' share of broker CPU, %", "fleet", "main_loop_%"),
     Row("with 3,000 partitions, records/s", "fleet-3000", "records/s"),
     Row("– server CPU per record, µs", "fleet-3000", "cpu_us"),
@@ -161,7 +173,8 @@ def flaw_of(results: Results, row: Row, cluster: str) -> str:
     runs = [figures for load in (row.load, row.relative_to)
             for name in ([cluster, "baseline"] if row.to_baseline else [cluster])
             for figures in results.get(load, {}).get(name, [])]
-    return next((flaw for flaw in ("saturated", "cold") if any(run.get(flaw) for run in runs)), "")
+    flaws = ("cold",) if row.shows_saturated else ("saturated", "cold")
+    return next((flaw for flaw in flaws if any(run.get(flaw) for run in runs)), "")
 
 
 def markdown(results: Results, titles: dict[str, str], rows: list[Row] = ROWS) -> str:

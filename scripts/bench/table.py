@@ -12,6 +12,9 @@ also after ^C. A part that fails is reported and the others go on; the exit stat
 Apache Kafka runs each load until it is steady (warmup.py). In place of a figure the table says
 "cold" if --warm was too short for that, and "saturated" if a system fell behind a fixed rate.
 
+The page cache is filled before each run, as a virtual machine pays for the first touch of memory.
+A partial --fill-gib leaves that cost in the figures, so million and the floods then refuse to run.
+
 Parts, for --only:
 
   idle        resident memory after the start
@@ -36,7 +39,11 @@ Parts, for --only:
   flood1k     batches of 1 MB with records of 1 KiB; flood100: of 100 B; drain100: fetches of 10 MiB
   restart     kill -9 of a broker after fleet at a fixed rate: from its start until it is in sync
   controller  kill -9 of the active controller; leader: of a partition's leader (see bench.py)
-  one-broker  idle, fleet, flood1k and perf-tools on new clusters of one broker and one controller
+  one-broker  idle, fleet, flood1k and perf-tools on new clusters of one broker and one controller;
+              one-idle, one-fleet and one-flood1k are single parts of it
+  million     1,000,000 records of 100 B a second in batches of 600, to 6 partitions of new
+              clusters, for --million-seconds. The rate is halved until every system sustains it.
+              Retention deletes segments of 64 MiB. Apache Kafka is warmed up at the full rate
   retention   tail while retention deletes segments, on new clusters that check it every second
   tls         flood1k and drain100 on new clusters with TLS; not on Apache Kafka
   bucket      a consumer reads from the object store, beside a bare download; not on Apache Kafka
@@ -69,6 +76,7 @@ import fleet
 import fourth_broker
 import groups
 import measure
+import million
 import perf_tools
 import steady_load
 import warmup
@@ -83,6 +91,7 @@ from rows import CURVE, Results, digits, markdown
 SHORT_PARTS = "fleet,fleet-sync"
 JAVA_PARTS = ("site", "site-300", "java", "perf-tools")
 BASELINE_PARTS = ("idle", "fleet", "fleet-3000", "site", "quiet", "flood1k")
+ONE_BROKER_PARTS = ("idle", "fleet", "flood1k")
 BASELINE = builds.RELEASES[-1]
 XFS_BYTES = 40 << 30  # a sparse file
 FLOOD_BYTES_A_SECOND = 2e9  # an estimate for all replicas, to fit a run on the disk
@@ -253,7 +262,15 @@ class Bench(Report):
     def clusters_of(self, name: str) -> list[Cluster]:
         return [c for c in self.clusters if c.name != "baseline" or name in BASELINE_PARTS]
 
+    def refuses_partial_fill(self, name: str) -> bool:
+        if self.page_cache.is_partial:
+            self.say(f"SKIPPED {name}: with a partial fill it would measure the first touch of "
+                     "memory; leave out --fill-gib")
+        return bool(self.page_cache.is_partial)
+
     def compare(self, name: str, load: Load, plan: Plan) -> None:
+        if "flood" in name and self.refuses_partial_fill(name):
+            return
         with self.surviving(name), contextlib.ExitStack() as undo:
             turns = self.clusters_of(name)
             ready: dict[Cluster, Run] = {}
@@ -379,9 +396,45 @@ class Bench(Report):
                     if figures["saturated"] or rate >= (self.options.rate or math.inf):
                         break
 
-    def one_broker(self) -> None:
-        names = ["idle", "fleet", "flood1k"]
-        if self.options.peer == "kafka":
+    def million_at(self, name: str, rate: int, runs: dict[Cluster, million.RunAt],
+                   warm_ups: dict[Cluster, Figures]) -> bool:
+        """Returns whether all systems have sustained the rate. A short trial comes first."""
+        def run(cluster: Cluster, seconds: float) -> Figures:
+            cluster.wait_whole()
+            self.rest()
+            figures = runs[cluster](rate, seconds) | warm_ups.get(cluster, {})
+            self.say(f"# {seconds:g} s of {name} on {cluster.name}: {line_of(figures)}")
+            return figures
+
+        seconds = self.options.million_seconds
+        trials = {cluster: run(cluster, min(million.TRIAL_S, seconds)) for cluster in runs}
+        if rate < million.RATE and any(map(million.is_hopeless, trials.values())):
+            return False
+        self.results.pop(name, None)
+        for cluster, trial in trials.items():
+            self.record(name, cluster,
+                        trial if million.is_hopeless(trial) else run(cluster, seconds))
+        self.show(name)
+        return not any(figures["saturated"] for [figures] in self.results[name].values())
+
+    def million_records(self) -> None:
+        if self.refuses_partial_fill("million"):
+            return
+        with short_timers(), self.running(self.new_clusters(self.options.data)), \
+                self.surviving("million"), contextlib.ExitStack() as undo:
+            runs = {cluster: undo.enter_context(million.load(cluster)) for cluster in self.clusters}
+            warm_ups = {cluster: self.warm_jvms("million", cluster, partial(run, million.RATE),
+                                                self.options.million_seconds)
+                        for cluster, run in runs.items() if isinstance(cluster, Kafka)}
+            name, rate = "million", million.RATE
+            while not self.million_at(name, rate, runs, warm_ups):
+                name, rate = "million-halved", rate // 2
+                if rate < million.RATE_MIN:
+                    raise RuntimeError("no rate is sustained")
+
+    def one_broker(self, wanted: list[str]) -> None:
+        names = [name for name in ONE_BROKER_PARTS if {"one-broker", "one-" + name} & set(wanted)]
+        if self.options.peer == "kafka" and "one-broker" in wanted:
             names.append("perf-tools")
         size, Cluster.size = Cluster.size, 1
         try:
@@ -462,8 +515,11 @@ class Bench(Report):
                 for name in wanted:
                     if name in parts:
                         parts[name]()
+        if any(name.startswith("one-") for name in wanted):
+            with self.surviving("one-broker"):
+                self.one_broker(wanted)
         others: dict[str, Callable[[], None]] = {
-            "one-broker": self.one_broker, "retention": self.retention, "tls": self.tls,
+            "million": self.million_records, "retention": self.retention, "tls": self.tls,
             **{name: partial(self.bucket, name) for name in bucket.PARTS},
             "grow": self.grow, "xfs": self.xfs, "soak": self.soak}
         for name, part in others.items():
@@ -490,6 +546,7 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")
     parser.add_argument("--grow-gb", type=float, default=20,
                         help="records of the part grow; it needs 2.5 times as much free space")
+    parser.add_argument("--million-seconds", type=float, default=60)
     parser.add_argument("--soak-minutes", type=int, default=30)
     parser.add_argument("--data", default=BENCH_DIR, help="a directory")
     parser.add_argument("--json", help="a file for the figures of all runs")
@@ -517,8 +574,8 @@ def main() -> None:
     del measure.SETTINGS["log.cleaner.backoff.ms"]
     options.data = os.path.abspath(options.data)
     bench = Bench(options, FullPageCache(options.fill_gib))
-    known = [*bench.shared_parts(), "one-broker", "retention", "tls", *bucket.PARTS, "grow", "xfs",
-             "soak"]
+    known = [*bench.shared_parts(), "one-broker", *("one-" + name for name in ONE_BROKER_PARTS),
+             "million", "retention", "tls", *bucket.PARTS, "grow", "xfs", "soak"]
     wanted = options.only.split(",") if options.only else [n for n in known if n != "floor"]
     if not set(wanted) <= set(known):
         sys.exit(f"--only {options.only}: the parts are {', '.join(known)}")

@@ -1,0 +1,39 @@
+"""The load of the part `million` of table.py: records of 100 B at a fixed rate, with acks=all."""
+import contextlib
+from collections.abc import Callable, Iterator
+
+from fleet import Figures, new_topic, offered, produce, pump_fleet, stored_bytes
+from measure import DEADLINE_S, Cluster
+
+RATE = 1_000_000
+RATE_MIN = 10_000
+PARTITIONS = 6
+SEGMENT_BYTES = 64 << 20
+# With a check every second, the 18 replicas hold about 3 GB however long the load runs.
+RETENTION = {"segment.bytes": str(SEGMENT_BYTES), "retention.bytes": str(SEGMENT_BYTES)}
+SEGMENTS_MAX = 6  # of a replica, on average; a minute without retention fills 18
+REQUESTS = "--connections", 2, "--batches", 2, "--records", 600, "--record-bytes", 100
+TRIAL_S = 5
+HOPELESS = 0.9  # a system that takes less of the rate in a trial gets no longer run
+
+RunAt = Callable[[int, float], Figures]  # for a rate and a number of seconds
+
+
+@contextlib.contextmanager
+def load(cluster: Cluster) -> Iterator[RunAt]:
+    def run(rate: int, seconds: float) -> Figures:
+        figures = offered(rate, produce(cluster, topic, seconds, *REQUESTS, "--rate", rate))
+        stored = stored_bytes(cluster, topic)
+        if stored > PARTITIONS * cluster.size * SEGMENTS_MAX * SEGMENT_BYTES:
+            raise RuntimeError(f"retention has left {stored} bytes")
+        return figures | {"offered": rate, "stored_MB": stored / 1e6}
+
+    with new_topic(cluster, PARTITIONS, RETENTION) as topic:
+        # Under the full load, followers that still create their logs would drop out of the ISR.
+        pump_fleet(cluster, topic, DEADLINE_S, "--connections", 1, "--in-flight", 1,
+                   "--batches", 1, "--total", PARTITIONS)
+        yield run
+
+
+def is_hopeless(trial: Figures) -> bool:
+    return trial["records/s"] < HOPELESS * trial["offered"]
