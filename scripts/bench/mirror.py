@@ -6,9 +6,18 @@
   distant  8 partitions, and a round trip of 30 ms to the source
   many     3,000 partitions
 
-The source and both destinations are single nodes of craft. docs/reference/benchmarks.md has the
-method. It needs `make V=opt all build/opt/tests/load`. Without Java and Maven Central it is
-skipped, and so is `distant` without a network namespace and /dev/net/tun.
+The source and both destinations are single nodes of craft. Both copiers are paused while records of
+1 KiB are written. Then each catches up alone, timed from its first record until every partition
+ends at the source's offset. A warm-up with small records and one whole run come first.
+
+CPU at the destination is the user and system time of its node, plus that of MirrorMaker's JVM
+without the JIT compilers, whose time is printed as `jit`. It includes the queries for the offsets.
+MirrorMaker is tuned for throughput (MIRRORMAKER in this file); craft has its defaults. The round
+trip comes from a process on the same cores that delays each packet, with no loss and an MTU of
+64 KiB; tcp_rmem and tcp_wmem allow 32 MiB.
+
+It needs `make V=opt all build/opt/tests/load`. Without Java and Maven Central it is skipped, and so
+is `distant` without a network namespace and /dev/net/tun.
 
 With --peer, the mirror of another build takes the place of MirrorMaker, and no Java is needed.
 """

@@ -5,7 +5,13 @@
     scripts/bench/partial_failures.py --driver craft --kinds hung-syncs,one-link
 
 The clusters and the faults are those of the partition tests, with default settings. Each fault gets
-a new topic and new clients. docs/reference/benchmarks.md explains the columns.
+a new topic with min.insync.replicas=2, and new clients; all nodes keep running. Each client has a
+consumer, an idempotent producer and one with acks=1, at five records a second.
+
+A wait is the longest gap between two acknowledgements or reads, so 0.2 s means none, and + marks
+one that had not ended with the fault. A wait that the client with short timeouts shares is the
+cluster's. A failover loses the acks=1 records that the old leader could not replicate. Apache Kafka
+has no warm-up, as timeouts decide these waits.
 """
 import argparse
 import contextlib

@@ -8,6 +8,10 @@
 A cell fails if an acks=all record is lost, or if the site does not return to its stage by itself,
 with full ISRs. Failures of Kafka alone are only reported. Each site runs its events in turn, in
 namespaces of its own. It needs nft, and what kafka_migrate.py needs.
+
+Three partitions have three replicas and min.insync.replicas=2. Each gets four records a second with
+acks=all and four with acks=1. A cell shows the longest time without an acks=all write, in seconds,
+and the lost acks=1 records. In Kafka alone, Kafka's nodes take the place of craft's.
 """
 from __future__ import annotations
 
