@@ -263,7 +263,7 @@ class Bench(Report):
     def crash(self) -> None:
         with self.running(partial(SlowCluster, size=1), "crash") as nodes:
             for node in nodes.values():
-                node.add_measured(CRASHED)
+                node.prepare(CRASHED)
             for part, run in (("crash", start_after_crash),
                               ("busy-crash", beside_busy(start_after_crash))):
                 if part in self.options.only:

@@ -202,16 +202,20 @@ class SlowCluster(Craft):
         poll(lambda: self.log_flushes() >= expected, f"the first flushes of {topic.name}", SCRAPE_S)
         return seconds
 
-    def add_measured(self, *topics: Topic) -> None:
-        self.delay_syncs(0)  # only to shorten the preparation
-        for topic in topics:
-            if topic.partitions > FLUSHED.partitions:
-                self.add_and_sync(topic)
-            else:
-                self.add(topic)
-            self.write_to_each(topic)
-        self.measured += topics
+    def prepare(self, topic: Topic) -> None:
+        """Adds it and writes to each partition. The syncs are fast meanwhile, to save time."""
+        self.delay_syncs(0)
+        if topic.config.items() >= SYNCED.items():
+            self.add(topic)  # each first write syncs its log
+        else:
+            self.add_and_sync(topic)
+        self.write_to_each(topic)
         self.delay_syncs(SYNC_MS)
+
+    def add_measured(self, *topics: Topic) -> None:
+        for topic in topics:
+            self.prepare(topic)
+        self.measured += topics
 
     def remove(self, topic: Topic) -> None:
         """Returns when its files are gone."""

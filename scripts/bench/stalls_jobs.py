@@ -87,8 +87,7 @@ def roll(cluster: SlowCluster) -> Figures:
 
 def add_journaled(cluster: SlowCluster) -> None:
     if JOURNALED.name not in cluster.topics:
-        cluster.add(JOURNALED)
-        cluster.write_to_each(JOURNALED)
+        cluster.prepare(JOURNALED)
 
 
 def empty_journals(cluster: SlowCluster) -> None:
