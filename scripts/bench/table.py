@@ -423,9 +423,10 @@ class Bench(Report):
         with short_timers(), self.running(self.new_clusters(self.options.data)), \
                 self.surviving("million"), contextlib.ExitStack() as undo:
             runs = {cluster: undo.enter_context(million.load(cluster)) for cluster in self.clusters}
-            warm_ups = {cluster: self.warm_jvms("million", cluster, partial(run, million.RATE),
-                                                self.options.million_seconds)
-                        for cluster, run in runs.items() if isinstance(cluster, Kafka)}
+            warm_ups: dict[Cluster, Figures] = {
+                cluster: self.warm_jvms("million", cluster, partial(run, million.RATE),
+                                        self.options.million_seconds)
+                for cluster, run in runs.items() if isinstance(cluster, Kafka)}
             name, rate = "million", million.RATE
             while not self.million_at(name, rate, runs, warm_ups):
                 name, rate = "million-halved", rate // 2
