@@ -51,7 +51,7 @@ void fetch_lanes_count(struct fetch_partition *p, int64_t bytes, struct fetch_co
         return;
     }
     copied->in_sync += bytes;
-    copied->is_cut_off |= bytes >= limit;
+    copied->is_cut_off |= bytes > 0 && bytes >= limit;
     if (bytes > limit / (is_bulk(p) ? STILL_LARGE_SHARE : LARGE_SHARE)) {
         p->repeats_large = has_recent_large(p);
         p->large_until_ms = net_now_ms(p->replica->broker->loop) + LARGE_MS;
