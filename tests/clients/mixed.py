@@ -12,6 +12,7 @@ there and back, all at once on the last. The producer is idempotent with acks=al
 every acknowledged record is counted in the end, and the longest pauses of both are printed. What
 had been there before (past.py) is compared after each part of the way, and more is added. While the
 brokers are of both kinds, transactions run between each coordinator and each leader (crossing.py).
+Then a broker of ours follows one of Apache Kafka's through a backfill (backfill.py).
 The jars come from Maven Central (scripts/kafka-tool.sh); where they cannot be had, this is skipped.
 CRAFT_BIN is where our programs are (build/bin). """
 from __future__ import annotations
@@ -19,6 +20,7 @@ from __future__ import annotations
 import sys
 from typing import Any
 
+from backfill import follow_apache
 from ends import finish
 from moving import back, finalize, there
 from nodes import APACHE, AUTHORIZER, Nodes, run
@@ -52,5 +54,6 @@ def check(release: str) -> None:
 
 
 if __name__ == "__main__":
-    finish([run(release, check, "to craft, back, and to craft for good")
-            for release in sys.argv[1:] or RELEASES])
+    finish([run(release, case, what) for release in sys.argv[1:] or RELEASES
+            for case, what in ((check, "to craft, back, and to craft for good"),
+                               (follow_apache, "leads a backfill and a catch-up"))])
