@@ -104,6 +104,7 @@ const struct workload workload_eos = {
     .name = "eos",
     .help = "a group consumes and sends on, each value exactly once",
     .transactions = true,
+    .stand_ins = ACTIVE_KEYS,
     .prepare = prepare,
     .open = open,
     .close = queue_close,

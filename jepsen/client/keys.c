@@ -41,6 +41,15 @@ int keys_draw(struct keys *keys, struct prng *random, bool *due)
     return key;
 }
 
+int keys_active(struct keys *keys, int index)
+{
+    ASSERT(index >= 0 && index < ACTIVE_KEYS);
+    pthread_mutex_lock(&keys->lock);
+    int key = keys->active[index];
+    pthread_mutex_unlock(&keys->lock);
+    return key;
+}
+
 int64_t keys_next_value(struct keys *keys, int key)
 {
     pthread_mutex_lock(&keys->lock);

@@ -43,6 +43,9 @@ int key_of(const char *topic, int32_t partition);
  * successor has a topic. */
 int keys_draw(struct keys *keys, struct prng *random, bool *due);
 
+/* The one at `index` of those that are written, below ACTIVE_KEYS. */
+int keys_active(struct keys *keys, int index);
+
 /* A value that no program of the test sends to this key again. */
 int64_t keys_next_value(struct keys *keys, int key);
 

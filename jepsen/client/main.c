@@ -10,6 +10,7 @@
 #include "base/standard_files.h"
 #include "jepsen/client/admin.h"
 #include "jepsen/client/command_config.h"
+#include "jepsen/client/stand_in.h"
 #include "jepsen/client/workloads.h"
 
 enum { EXIT_READ = 0, EXIT_NOT_STARTED = 1, EXIT_UNREAD = 2 };
@@ -45,10 +46,14 @@ static void wait_for_word(struct program *program, int signals)
     }
 }
 
-static void begin_final(struct program *program)
+/* Starts the last phase once the stand-ins have ended. The wait counts towards its time limit. */
+static void begin_final(struct program *program, const pthread_t *stand_ins, int count)
 {
-    pthread_mutex_lock(&program->lock);
     int64_t now_ns = max_i64(clock_ns(), program->end_ns);
+    for (int i = 0; i < count; i++) {
+        pthread_join(stand_ins[i], NULL);
+    }
+    pthread_mutex_lock(&program->lock);
     program->final_ns = now_ns + program->options->final_time_limit_s * ns_per_s;
     program->final = true;
     pthread_cond_broadcast(&program->changed);
@@ -72,6 +77,7 @@ static int run(struct program *program)
     size_t count = (size_t)options->concurrency;
     pthread_t *threads = mem_zalloc(count, sizeof *threads);
     struct process *processes = mem_zalloc(count, sizeof *processes);
+    program->processes = processes;
     program->unread = mem_zalloc(count, sizeof *program->unread);
     pthread_barrier_init(&program->barrier, NULL, (unsigned)count);
     program->end_ns = clock_ns() + options->time_limit_s * ns_per_s;
@@ -84,10 +90,17 @@ static int run(struct program *program)
                   (uint64_t)(options->seed * options->process_step + processes[i].number));
         ASSERT(pthread_create(&threads[i], NULL, process_run, &processes[i]) == 0);
     }
+    struct process stand_ins[ACTIVE_KEYS];
+    pthread_t stand_in_threads[ACTIVE_KEYS];
+    int stand_in_count = workload->stand_ins;
+    for (int i = 0; i < stand_in_count; i++) {
+        stand_in_init(&stand_ins[i], program, workload, i);
+        ASSERT(pthread_create(&stand_in_threads[i], NULL, stand_in_run, &stand_ins[i]) == 0);
+    }
     wait_for_word(program, program->signals);
-    begin_final(program);
     pthread_t watcher;
     ASSERT(pthread_create(&watcher, NULL, watch_signals, program) == 0);
+    begin_final(program, stand_in_threads, stand_in_count);
     int status = EXIT_READ;
     for (size_t i = 0; i < count; i++) {
         pthread_join(threads[i], NULL);

@@ -3,7 +3,13 @@
 
 #include <time.h>
 
-enum { NS_PER_MS = 1000000, PATIENCE_MAX_MS = 100, CRASH_EVERY_S = 30, RETRY_MS = 100 };
+enum {
+    NS_PER_MS = 1000000,
+    PATIENCE_MAX_MS = 100,
+    CRASH_EVERY_S = 30,
+    RETRY_MS = 100,
+    START_S = 1
+};
 static const int64_t ns_per_s = 1000000000;
 
 void process_write(struct process *process, enum op_type type, const char *f)
@@ -56,7 +62,7 @@ int process_patience_ms(const struct process *process)
     return (int)max_i64(1, min_i64(ms, PATIENCE_MAX_MS));
 }
 
-static void sleep_until(int64_t ns)
+void process_sleep_until(int64_t ns)
 {
     struct timespec until = {ns / ns_per_s, ns % ns_per_s};
     while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &until, NULL) != 0) {
@@ -65,7 +71,7 @@ static void sleep_until(int64_t ns)
 
 bool process_may_retry(const struct process *process)
 {
-    sleep_until(clock_ns() + (int64_t)RETRY_MS * NS_PER_MS);
+    process_sleep_until(clock_ns() + (int64_t)RETRY_MS * NS_PER_MS);
     return clock_ns() < process->program->final_ns;
 }
 
@@ -76,7 +82,9 @@ static void work(struct process *process)
     int64_t next = clock_ns();
     int64_t crash_ns = next + prng_range(&process->random, 1, 2 * CRASH_EVERY_S * ns_per_s);
     while (next < program->end_ns) {
-        sleep_until(next);
+        process->busy_since_ns = 0;
+        process_sleep_until(next);
+        process->busy_since_ns = clock_ns();
         if (program->options->crash_clients && next > crash_ns) {
             crash_ns = next + prng_range(&process->random, 1, 2 * CRASH_EVERY_S * ns_per_s);
             process_crash(process);
@@ -87,6 +95,7 @@ static void work(struct process *process)
         next += interval == 0 ? 0 : prng_range(&process->random, 0, 2 * interval);
         next = max_i64(next, clock_ns() - ns_per_s / 10);
     }
+    process->busy_since_ns = 0;
 }
 
 static void wait_for_final(struct program *program)
@@ -98,10 +107,20 @@ static void wait_for_final(struct program *program)
     pthread_mutex_unlock(&program->lock);
 }
 
+void process_fini(struct process *process)
+{
+    buf_fini(&process->ids);
+    buf_fini(&process->line);
+    buf_fini(&process->value);
+    buf_fini(&process->more);
+}
+
 void *process_run(void *arg)
 {
     struct process *process = arg;
     struct program *program = process->program;
+    /* The first clients wait while the cluster creates its internal topics. That is no fault. */
+    process->busy_since_ns = clock_ns() + START_S * ns_per_s;
     process->workload->open(process);
     work(process);
     wait_for_final(program);
@@ -110,9 +129,6 @@ void *process_run(void *arg)
         program->unread[process->index] = !process->workload->final(process);
     }
     process->workload->close(process);
-    buf_fini(&process->ids);
-    buf_fini(&process->line);
-    buf_fini(&process->value);
-    buf_fini(&process->more);
+    process_fini(process);
     return NULL;
 }

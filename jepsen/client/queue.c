@@ -54,6 +54,16 @@ static void open_transactional(struct process *process, long long thread)
     }
 }
 
+/* Opens only a producer, and does not wait: the history must show a stand-in's attempt also while
+ * no coordinator responds. */
+static void open_stand_in(struct process *process)
+{
+    struct queue *queue = process->clients;
+    queue->needs_init = process->workload->transactions;
+    name_format(queue->id, "jepsen-%lld-0", (long long)process->number);
+    queue->producer = producer_new(process->program->options, queue->needs_init ? queue->id : NULL);
+}
+
 void queue_open(struct process *process)
 {
     const struct options *options = process->program->options;
@@ -61,6 +71,10 @@ void queue_open(struct process *process)
     long long thread = options->first_process + process->index;
     char instance[NAME_SIZE];
     process->clients = queue;
+    if (process->is_stand_in) {
+        open_stand_in(process);
+        return;
+    }
     consumer_open(&queue->consumer, options, name_format(queue->group, QUEUE_GROUP),
                   options->static_members ? name_format(instance, "member-%lld", thread) : NULL);
     if (process->workload->transactions && !process->only_reads) {
@@ -73,7 +87,9 @@ void queue_open(struct process *process)
 void queue_close(struct process *process)
 {
     struct queue *queue = process->clients;
-    consumer_crash(&queue->consumer);
+    if (!process->is_stand_in) {
+        consumer_crash(&queue->consumer);
+    }
     rd_kafka_destroy(queue->producer);
     mem_free(queue);
     process->clients = NULL;

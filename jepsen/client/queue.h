@@ -38,6 +38,7 @@ struct queue {
     int count;
     enum op_type ended; /* the last operation */
     char id[NAME_SIZE]; /* transactional */
+    bool needs_init;    /* the first transaction has to prepare the producer */
     enum { NOT_FENCED, FENCED, FENCED_AND_COMMITTED } zombie;
 };
 

@@ -6,7 +6,7 @@
 
 #include "jepsen/client/queue.h"
 
-enum { ZOMBIE_ONE_IN = 100, FENCE_DEADLINE_S = 10 };
+enum { ZOMBIE_ONE_IN = 100, FENCE_DEADLINE_S = 10, INIT_DEADLINE_S = 5 };
 
 static struct outcome given_up(const char *why)
 {
@@ -103,6 +103,13 @@ static struct outcome run_body(struct process *process)
 struct outcome queue_run_transaction(struct process *process, bool *end)
 {
     struct queue *queue = process->clients;
+    if (queue->needs_init &&
+        !producer_init_transactions(queue->producer,
+                                    clock_ns() + INIT_DEADLINE_S * (int64_t)1000000000)) {
+        *end = true;
+        return given_up("the producer got no id");
+    }
+    queue->needs_init = false;
     struct outcome outcome = outcome_of(rd_kafka_begin_transaction(queue->producer), OP_FAIL);
     if (outcome.type != OP_OK) {
         *end = true;

@@ -273,6 +273,7 @@ const struct workload workload_queue = {
     .name = "queue",
     .help = "a share group accepts, releases, rejects and renews what transactions send",
     .transactions = true,
+    .stand_ins = KEYS,
     .prepare = prepare,
     .open = queue_open,
     .close = queue_close,

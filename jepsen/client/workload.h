@@ -16,7 +16,7 @@ struct program {
     struct history history;
     struct keys keys;
     _Atomic int64_t known[KEYS_MAX]; /* registers: the last value that was heard of */
-    int64_t end_ns;                  /* of the time limit */
+    _Atomic int64_t end_ns;          /* of the time limit */
     pthread_mutex_t lock;
     pthread_cond_t changed;
     pthread_barrier_t barrier; /* between the steps of the last phase */
@@ -24,6 +24,7 @@ struct program {
     bool final;                /* the cluster is whole again */
     int64_t final_ns;          /* when the final time limit ends */
     struct share *share;       /* workload queue: its consumers */
+    struct process *processes; /* by thread; without the stand-ins */
     bool *unread;              /* by thread: its final reads did not come to the end */
 };
 
@@ -32,9 +33,11 @@ struct process {
     const struct workload *workload;
     int index; /* of the thread */
     int64_t number;
-    bool finishing;  /* the faults are over: it aborts nothing on purpose */
-    bool only_reads; /* nothing is sent any more */
-    struct buf ids;  /* the transactional ids that it has used, each with its NUL */
+    _Atomic int64_t busy_since_ns; /* in its operation, or opening clients; 0: it is neither */
+    bool is_stand_in;              /* stand_in.h */
+    bool finishing;                /* the faults are over: it aborts nothing on purpose */
+    bool only_reads;               /* nothing is sent any more */
+    struct buf ids;                /* the transactional ids that it has used, each with its NUL */
     struct prng random;
     struct buf line; /* scratch of the history */
     struct buf value;
@@ -47,6 +50,7 @@ struct workload {
     const char *name;
     const char *help;
     bool transactions;
+    int stand_ins; /* one for each key that is written; none for registers */
     /* Once, before the first operation. False, with a message: the cluster does not let us. */
     bool (*prepare)(struct program *program);
     /* New clients, under the process's number. */
@@ -60,6 +64,12 @@ struct workload {
 
 /* The thread of a `struct process`. */
 void *process_run(void *process);
+
+/* Frees its buffers. */
+void process_fini(struct process *process);
+
+/* Sleeps until that time of clock_ns(). */
+void process_sleep_until(int64_t ns);
 
 /* Lines of the history, with what is in process->value (nothing: nil) and process->more; both are
  * empty afterwards. */

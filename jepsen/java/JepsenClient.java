@@ -136,11 +136,19 @@ public final class JepsenClient {
             workers.add(new Worker(program, i));
             workers.get(i).start();
         }
+        List<StandIn> standIns = new ArrayList<>();
+        for (int key = 0; key < KEYS; key++) {
+            standIns.add(new StandIn(program, workers, key));
+            standIns.get(key).start();
+        }
         if (!"final".equals(new BufferedReader(new InputStreamReader(System.in)).readLine())) {
             Runtime.getRuntime().halt(EXIT_UNREAD);
         }
-        program.finalNs.complete(
-            System.nanoTime() + program.options.number("final-time-limit") * NS_PER_S);
+        long finalNs = System.nanoTime() + program.options.number("final-time-limit") * NS_PER_S;
+        for (StandIn standIn : standIns) {
+            standIn.join(); // the last reads must include its records
+        }
+        program.finalNs.complete(finalNs);
         int status = 0;
         for (Worker worker : workers) {
             worker.join();

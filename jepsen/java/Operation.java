@@ -174,6 +174,7 @@ final class Operation {
 
     private void runTransaction() throws InterruptedException {
         try {
+            session.initTransactions();
             session.producer.beginTransaction();
             runSteps();
             if (!session.nextOffsets.isEmpty()) {
@@ -193,7 +194,20 @@ final class Operation {
         }
     }
 
-    void run() throws InterruptedException {
+    /** Runs it as that process, between its two lines of the history. */
+    void perform(long process) throws InterruptedException {
+        String name = name();
+        program.write(process, "invoke", name, value());
+        run();
+        String more = session.rebalances.isEmpty() ? ""
+            : " :rebalance-log [" + String.join(" ", session.rebalances) + "]";
+        session.rebalances.clear();
+        more += error == null ? "" : " :error \"" + error + "\"";
+        more += program.hasProtocol2 && type.equals("fail") ? " :protocol-2? true" : "";
+        program.write(process, type, name, value() + more + session.damage);
+    }
+
+    private void run() throws InterruptedException {
         if (session.transactionalId == null) {
             runPlain();
         } else {

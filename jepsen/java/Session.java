@@ -47,6 +47,7 @@ final class Session implements ConsumerRebalanceListener {
     /** The field :damaged of the history, once a batch has failed its CRC. */
     String damage = "";
     private final Options options;
+    private boolean isInitialized;
     private final long openedNs = System.nanoTime();
 
     Session(JepsenClient program, long thread, String transactionalId) {
@@ -83,6 +84,14 @@ final class Session implements ConsumerRebalanceListener {
         }
         settings.putAll(options.pairs("producer"));
         return new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
+    }
+
+    /** Prepares the producer for transactions, unless that has been tried. */
+    void initTransactions() {
+        if (!isInitialized) {
+            isInitialized = true;
+            producer.initTransactions();
+        }
     }
 
     /** As far as the Java client can crash: it does not leave its group. */

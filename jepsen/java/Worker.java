@@ -22,10 +22,13 @@ final class Worker extends Thread {
     private static final int ZOMBIE_ONE_IN = 100;
     private static final int SUBSCRIBE_MAX_S = 120;
     private static final int CRASH_MAX_S = 60;
+    private static final int START_S = 1; // the cluster creates its internal topics
     private static final int REREAD_MAX = 2000;
     private static final int LAST_READERS = 2;
 
     boolean hasReadAll = true;
+    /** When its operation, or the opening of its clients, began; null: it is doing neither. */
+    volatile Long busySinceNs = System.nanoTime() + START_S * NS_PER_S;
 
     private final JepsenClient program;
     private final Options options;
@@ -54,7 +57,7 @@ final class Worker extends Thread {
         if (id != null) {
             transactionalIds.add(id);
             try {
-                session.producer.initTransactions();
+                session.initTransactions();
             } catch (KafkaException e) {
                 System.err.println(id + ": " + e); // its first operation fails, and replaces it
             }
@@ -76,15 +79,7 @@ final class Worker extends Thread {
     }
 
     private boolean perform(Operation operation) throws InterruptedException {
-        String name = operation.name();
-        program.write(number, "invoke", name, operation.value());
-        operation.run();
-        String more = session.rebalances.isEmpty() ? ""
-            : " :rebalance-log [" + String.join(" ", session.rebalances) + "]";
-        session.rebalances.clear();
-        more += operation.error == null ? "" : " :error \"" + operation.error + "\"";
-        more += program.hasProtocol2 && operation.type.equals("fail") ? " :protocol-2? true" : "";
-        program.write(number, operation.type, name, operation.value() + more + session.damage);
+        operation.perform(number);
         if (operation.fenced) {
             probe("fenced", session.transactionalId, !operation.fencedAndCommitted);
         }
@@ -174,12 +169,14 @@ final class Worker extends Thread {
         long intervalMs = rate == 0 ? 0 : 1000 * options.number("concurrency") / rate;
         long crashNs = System.nanoTime() + random.nextLong(CRASH_MAX_S * NS_PER_S);
         while (System.nanoTime() < program.endNs) {
+            busySinceNs = System.nanoTime();
             if (options.has("crash-clients") && System.nanoTime() > crashNs) {
                 crashNs = System.nanoTime() + random.nextLong(CRASH_MAX_S * NS_PER_S);
                 crash();
             }
             maybeChooseKeys();
             perform(draw());
+            busySinceNs = null;
             sleep(random.nextLong(2 * intervalMs + 1));
         }
     }
