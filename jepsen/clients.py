@@ -3,6 +3,7 @@ import os
 import subprocess
 import time
 from dataclasses import dataclass
+from pathlib import Path
 
 import java_client
 from network import Network
@@ -11,6 +12,7 @@ from workloads import WORKLOADS
 
 CLIENT = os.path.join(PROGRAMS, "jepsen-client")
 EXIT_UNREAD = 2
+INVOKED = b":type :invoke"
 LAST_REQUEST_S = 60  # clients start late, and may be in a request when their time is up
 
 
@@ -57,6 +59,11 @@ class Clients:
                 self.programs.append(subprocess.Popen(
                     [*self.network.inside(name), *map(str, command)], stdin=subprocess.PIPE,
                     stdout=log, stderr=log))
+
+    def have_begun(self) -> bool:
+        """Has one of them made its topics, and invoked an operation?"""
+        return any(INVOKED in Path(path).read_bytes()
+                   for path in self.histories if os.path.exists(path))
 
     def finish(self) -> tuple[list[str], list[str]]:
         """The cluster is whole again: they write and read for the last time. Returns those that

@@ -60,6 +60,16 @@ class Epochs:
                            default=math.inf), self.past_since(old, epoch))
             later = leaders if epoch == last else later | leaders
 
+    def terms(self, broker: int, until_s: float) -> list[Period]:
+        """Returns the times in which the broker may have acted as leader, deposed or not. One in
+        an epoch after the last that was reported counts only up to until_s."""
+        last = max(self.leaders)
+        found = [(self.not_past_until(broker, epoch - 1), self.past_since(broker, epoch))
+                 for epoch in range(last + 1)
+                 if self.leaders.get(epoch, NOBODY) in (broker, NOBODY)]
+        found.append((self.not_past_until(broker, last), until_s))
+        return [(from_s, to_s) for from_s, to_s in found if from_s < to_s]
+
     def with_one_leader(self, replicas: set[int], last_replicas: set[int]) -> list[Period]:
         """The times in which it had none. replicas: the brokers that had one at some time;
         last_replicas: those of them that are still in the cluster."""

@@ -5,6 +5,7 @@ from textwrap import shorten
 from nemesis.fault import Fault
 from outages import OUTAGE_MIN_S, Progress, Span, longest
 from refusals import AFTERMATH_S
+from series import Met
 from verdict import INVALID, UNKNOWN, VALID, Finding, Verdict
 from watcher import CONTROLLER, Leader
 
@@ -13,8 +14,8 @@ LOST = ("not-retained", "removed-early", "lost-write", "unseen", "not-processed"
 DUPLICATED = ("duplicate", "processed-twice")
 TEXT_MAX = 200
 NAMES_MAX = 3
-FAULT_COLUMNS = ["", "fault", "hit", "from, s", "lasted, s", "no write at all, s",
-                 "worst partition, s", "leader changes", "overlaps"]
+FAULT_COLUMNS = ["", "fault", "hit", "from, s", "lasted, s", "attempts", "acknowledged",
+                 "no write at all, s", "worst partition, s", "leader changes", "overlaps"]
 
 
 def most(findings: list[Finding], kinds: tuple[str, ...]) -> int:
@@ -62,7 +63,9 @@ def changes_s(leaders: list[Leader]) -> list[float]:
 
 def coverage(faults: list[Fault], past: dict[str, list[Leader]]) -> str:
     count = sum(len(changes_s(leaders)) for name, leaders in past.items() if name != CONTROLLER)
-    text = f"Faults injected: {len(faults)}. Changes of a partition's leader: {count}."
+    unmet = sum(not fault.struck for fault in faults)
+    text = f"Faults injected: {len(faults)}" + f", of which {unmet} met no operation" * \
+        bool(unmet) + f". Changes of a partition's leader: {count}."
     if CONTROLLER not in past:
         return text
     if failovers := len(changes_s(past[CONTROLLER])):
@@ -90,18 +93,26 @@ def targets(fault: Fault) -> str:
     return f"{len(links)} links" + "".join(f" of {name}" for name in center)
 
 
-def fault_rows(faults: list[Fault], progress: Progress,
+def announce(time_s: float, what: str, fault: Fault) -> None:
+    """Prints that a fault begins or ends."""
+    print(f"{time_s:6.1f} s {what:5} {fault.family} {fault.kind}: {targets(fault)}", flush=True)
+
+
+def fault_rows(met: list[Met], progress: Progress,
                past: dict[str, list[Leader]]) -> list[list[str]]:
     """A row has what begins up to AFTERMATH_S after its fault, and ends with the next fault."""
     changes = [time_s for leaders in past.values() for time_s in changes_s(leaders)]
+    faults = [one.fault for one in met]
     rows = []
-    for number, fault in enumerate(faults, 1):
+    for number, (fault, counted) in enumerate(zip(faults, met), 1):
         next_s = min((one.from_s for one in faults if one.from_s > fault.to_s), default=math.inf)
         span = Span(fault.from_s, min(fault.to_s + AFTERMATH_S, next_s))
         overlaps = [str(i) for i, other in enumerate(faults, 1) if other is not fault and
                     other.from_s < fault.to_s and fault.from_s < other.to_s]
         rows.append([str(number), f"{fault.family} {fault.kind}", targets(fault),
                      f"{fault.from_s:.0f}", f"{fault.to_s - fault.from_s:.0f}",
+                     f"{counted.attempts:,}" + " (not struck)" * (not fault.struck),
+                     f"{counted.acks:,}",
                      longest(progress.of_cluster, span, next_s),
                      longest(progress.of_partitions, span, next_s),
                      str(sum(span.from_s <= time_s < span.to_s for time_s in changes)),

@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any, NoReturn
 
+import account
 import combinations
 import disk
 import failure
@@ -80,6 +81,8 @@ def parse() -> tuple[argparse.Namespace, Site]:
     add("--final-time-limit", type=at_least(1), default=200, metavar="S",
         help="for reading all at the end (200)")
     add("--seed", type=int, default=time.time_ns() // 1000 % 1000000, help="of faults and clients")
+    add("--test-count", type=at_least(1), default=1, metavar="N",
+        help="repeat the tests with the next seeds, and write an index of all runs (1)")
     add("--replay", metavar="DIR", help="the faults of that result, at the same times")
     add("--driver", default="craft", metavar="NAME",
         help="craft, kafka, or a Python file for another kind of cluster (craft)")
@@ -206,7 +209,7 @@ def test_of(arguments: argparse.Namespace, site: Site, workload: str, seed: int)
         print(f"SKIPPED: {', '.join(sorted(skipped))}: not possible in this {workload} test",
               file=sys.stderr)
     return {**vars(arguments), "workload": [workload], "seed": seed, "draw": False,
-            "features": names,
+            "test_count": 1, "features": names,
             "nemesis": [name for name in arguments.nemesis if name not in skipped]}
 
 
@@ -225,6 +228,7 @@ def command_of(workload: str, seed: int) -> str:
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("--workload")
     parser.add_argument("--seed")
+    parser.add_argument("--test-count")
     return shlex.join([COMMAND, "--workload", workload, *parser.parse_known_args()[1],
                        "--seed", str(seed)])
 
@@ -268,14 +272,27 @@ def test(site: Site, chosen: Options) -> int:
     return verdict.status
 
 
+def entry_of(chosen: Options, status: int) -> account.Entry:
+    """Describes a finished test for the account in the directory above its own."""
+    lists = {"--nemesis": chosen.nemesis, "--with": chosen.features}
+    words = f"--workload {chosen.load.workload}" + \
+        "".join(f" {flag} {','.join(names)}" for flag, names in lists.items() if names)
+    return account.Entry(chosen.seed, chosen.load.time_limit_s / 60, "",
+                         WORDS.get(status, "unknown"), words,
+                         account.findings_in(chosen.directory), account.struck_in(chosen.directory),
+                         os.path.basename(chosen.directory))
+
+
 def main() -> int:
     arguments, site = parse()
     base = os.path.join(os.path.abspath(arguments.out), time.strftime("%Y%m%dT%H%M%S"))
+    workloads, repeats = arguments.workload * arguments.test_count, arguments.test_count > 1
     tests = [test_of(arguments, site, workload, seed)
-             for seed, workload in enumerate(arguments.workload, arguments.seed)]
+             for seed, workload in enumerate(workloads, arguments.seed)]
     found = []
-    for workload, one in zip(arguments.workload, tests):
-        directory = base if len(tests) == 1 else os.path.join(base, workload)
+    for workload, one in zip(workloads, tests):
+        name = f"{workload}-{one['seed']}" if repeats else workload
+        directory = base if len(tests) == 1 else os.path.join(base, name)
         chosen = options(argparse.Namespace(**one), directory)
         try:
             os.makedirs(directory)
@@ -291,6 +308,10 @@ def main() -> int:
         found.append(status)
         if status in failure.STOPPED:
             return status
+        if repeats:
+            account.add(base, entry_of(chosen, status))
+    if repeats and tests:
+        print(f"{account.verdicts(account.read(base))}: {os.path.join(base, 'index.html')}")
     return INVALID if INVALID in found else VALID if set(found) == {VALID} else UNKNOWN
 
 

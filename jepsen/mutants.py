@@ -70,6 +70,8 @@ MISTAKES = {
     "cluster_plants/45-retention-by-time-of-the-first-record":
         "--workload retention --nemesis term --rate 200",
     "cluster_plants/56-tombstones-go-at-once": "controller-clock",
+    "cluster_plants/180-follower-applies-its-own-retention": "follower-clock",
+    "cluster_plants/181-leader-trusts-its-clock": "leader-clock",
     "cluster_plants/60-tombstones-go-while-a-replica-is-away":
         "--workload compact --nemesis away --rate 200",
     "cluster_plants/67-aborted-offsets-count":
@@ -129,13 +131,15 @@ MISTAKES = {
 # Those that count as found only by this anomaly, a regular expression.
 ANOMALIES = {
     "cluster_plants/95-second-batch-of-a-transaction-is-refused": "got out-of-order",
+    "cluster_plants/180-follower-applies-its-own-retention": "removed-early",
+    "cluster_plants/181-leader-trusts-its-clock": "removed-early|not-retained",
     "jepsen/01-each-abort-reads-the-index": "main loop",
     "jepsen/02-a-move-ends-with-all-aborts": "main loop",
     "jepsen/03-main-loop-makes-late-writes": "main loop",
     "jepsen/10-follower-changes-a-value": "wrong-record",
     "jepsen/11-coordinator-keeps-an-older-offset": "wrong-resume",
     "jepsen/12-followers-retain-for-less": "removed-early",
-    "jepsen/13-open-transactions-are-read": r"G1c(,|;|$)",  # not in brackets
+    "jepsen/13-open-transactions-are-read": r"G1c(?![^()]*\))",  # not in brackets
     "jepsen/14-retry-is-stored-again": "duplicate",
     "jepsen/15-group-resumes-one-record-early": "wrong-resume",
     "jepsen/16-main-loop-reads-a-snapshot": "main loop of controller",

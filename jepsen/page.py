@@ -11,7 +11,7 @@ import headline
 from nemesis.fault import Fault
 from outages import OUTAGE_MIN_S, UNTRIED_MAX_S, Progress
 from refusals import AFTERMATH_S
-from series import ABORTED, ENDS, Write, operations, writes
+from series import ABORTED, ENDS, Met, Write, operations, writes
 from verdict import INVALID, UNKNOWN, VALID, WORDS, Verdict
 from watcher import Leader
 
@@ -32,7 +32,9 @@ OUTAGE_COLORS = {"a partition takes no write": "#fde3c0", "no write at all": "#f
 END_COLORS = {"acknowledged": "#178a3a", "outcome unknown": "#e08a00", "failed": "#c01818"}  # ENDS
 QUANTILES = {"median": (0.5, "#3b6fb6"), "99th percentile": (0.99, "#5a1a7a")}
 FAULT_COLOR, NO_LEADER_COLOR = "#c9ced6", "#eee"
-FAULTS_NOTE = ("An outage lasts from a write until the next acknowledgement, if that takes "
+FAULTS_NOTE = ("Attempts are the writes, and reads of registers, that were in progress during the "
+               "fault; acknowledged are those that succeeded before its end. "
+               "An outage lasts from a write until the next acknowledgement, if that takes "
                f"{OUTAGE_MIN_S} s or more; the clients' own timeouts are part of it. That of "
                f"one partition also ends if nobody tries it for {UNTRIED_MAX_S} s. A row "
                f"includes up to {AFTERMATH_S} s after its fault, and overlapping faults share "
@@ -46,7 +48,7 @@ class Run:
 
     title: str
     commands: dict[str, str]  # by what they do
-    faults: list[Fault]  # that struck
+    faults: list[Met]  # that took effect, in the order of their starts
     leaders: dict[str, list[Leader]]
     names: dict[int, str]  # of the nodes
 
@@ -240,7 +242,7 @@ def legend(colors: dict[str, str]) -> str:
 
 def write(path: str, run: Run, verdict: Verdict, history: str) -> None:
     found = writes(history)
-    faults = sorted(run.faults, key=lambda fault: fault.from_s)
+    faults = [one.fault for one in run.faults]
     progress = Progress(found, faults[0].from_s if faults else math.inf)
     length_s = 1 + int(max([0, *(one.ended_s for one in found), *(one.to_s for one in faults)]))
     word = WORDS[verdict.status]
@@ -258,8 +260,8 @@ def write(path: str, run: Run, verdict: Verdict, history: str) -> None:
         *(f"<p>{what}: <code>{escape(command)}</code></p>"
           for what, command in run.commands.items()),
         table("Faults", FAULTS_NOTE,
-              [headline.FAULT_COLUMNS, *headline.fault_rows(faults, progress, run.leaders)],
-              stalls=(5, 6)) if faults else "",
+              [headline.FAULT_COLUMNS, *headline.fault_rows(run.faults, progress, run.leaders)],
+              stalls=(7, 8)) if faults else "",
         f"<h2>Outages</h2><p>{legend({'fault': FAULT_COLOR, **OUTAGE_COLORS})}</p>",
         timeline(faults, progress, length_s) if faults else "",
         f"<h2>Writes per second</h2><p>{legend(END_COLORS)}</p>", rates(found, progress, length_s),

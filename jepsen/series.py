@@ -1,8 +1,10 @@
 """What a page shows of a history: its writes, and single operations."""
 import re
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from nemesis.fault import Fault
 from refusals import ON_PURPOSE, SENT_KEY
 
 # A line's fields, in whatever order they come.
@@ -23,6 +25,15 @@ class Write:
     end: str  # of ENDS, or ABORTED: the client meant it to fail
 
 
+@dataclass
+class Met:
+    """The operations that a fault met."""
+
+    fault: Fault
+    attempts: int  # that were in progress at some time during it
+    acks: int  # that succeeded during it
+
+
 def fields(line: str) -> dict[str, str]:
     """Type, process and function stand before the value, the time stands last."""
     found: dict[str, str] = {}
@@ -32,8 +43,9 @@ def fields(line: str) -> dict[str, str]:
     return found
 
 
-def writes(history: str) -> list[Write]:
-    """In the order of their invocation. One without an end lasts as long as the history."""
+def writes(history: str, of_registers: tuple[str, ...] = ("write", "cas")) -> list[Write]:
+    """Returns them in the order of their invocation. One without an end lasts as long as the
+    history. of_registers: the functions of a register that count."""
     found: list[Write] = []
     running: dict[str, Write] = {}  # by process
     time_s = 0.0
@@ -43,7 +55,7 @@ def writes(history: str) -> list[Write]:
             if "time" not in op or op.get("process") == "nemesis":
                 continue
             time_s = int(op["time"]) / 1e9
-            keys = {REGISTER} if op["f"] in ("write", "cas") else set(SENT_KEY.findall(line))
+            keys = {REGISTER} if op["f"] in of_registers else set(SENT_KEY.findall(line))
             if op["type"] == "invoke":
                 running[op["process"]] = Write(keys, time_s, time_s, "info")
             elif write := running.pop(op["process"], None):
@@ -54,6 +66,18 @@ def writes(history: str) -> list[Write]:
         write.ended_s = time_s
         found += [write] * bool(write.keys)
     return sorted(found, key=lambda write: write.invoked_s)
+
+
+def met(history: str, faults: list[Fault]) -> list[Met]:
+    """Counts for each fault, in the order of their starts. The read of a register counts too,
+    since it cannot succeed without the cluster."""
+    found = writes(history, ("write", "cas", "read")) if faults else []
+    invoked_s = [one.invoked_s for one in found]
+    ended_s = sorted(one.ended_s for one in found)
+    acked_s = sorted(one.ended_s for one in found if one.end == "ok")
+    return [Met(fault, bisect_right(invoked_s, fault.to_s) - bisect_left(ended_s, fault.from_s),
+                bisect_right(acked_s, fault.to_s) - bisect_left(acked_s, fault.from_s))
+            for fault in sorted(faults, key=lambda fault: fault.from_s)]
 
 
 def operations(history: str, indexes: Iterable[int]) -> dict[int, str]:

@@ -4,26 +4,26 @@
     jepsen/soak.py --minutes 120 --jobs 3 --rate 50
 
 Workload, faults, profile and features of a test follow from its seed. Each test adds a line to
-account.jsonl in --out, and a later call continues with the next seed. Only the results of tests
-that are not valid are kept. Exit status: 1 if a test of this call is INVALID, 2 if none is valid.
+account.jsonl and index.html in --out, and a later call continues with the next seed. Only the
+results of tests that are not valid are kept. Exit status: 1 if a test of this call is INVALID, 2
+if none is valid.
 
 Six consecutive seeds, from a multiple of six, have every family of faults.
 """
 import argparse
 import glob
-import json
 import os
 import re
 import shutil
 import subprocess
 import sys
-from collections import Counter
 from concurrent.futures import ThreadPoolExecutor, as_completed
-from dataclasses import asdict, dataclass, field
 from random import Random
 
+import account
+from account import Entry
 from failure import status_of
-from features import FEATURES, RECORDS
+from features import RECORDS
 from nemesis import FAMILIES, OF_RECORDS
 from paths import BIN, HERE, RESULTS
 from verdict import INVALID, UNKNOWN, VALID, WORDS
@@ -32,22 +32,6 @@ from workloads import WORKLOADS
 FAMILIES_AT_ONCE = 4
 # Records have more ways to go wrong than registers.
 ROTATION = [*WORKLOADS, "append", "txn", "eos", "compact", "txn"]
-
-
-@dataclass
-class Entry:
-    """A line of the account."""
-
-    seed: int
-    minutes: float  # with faults
-    version: str
-    verdict: str
-    test: str  # the arguments of jepsen/run
-    findings: list[str]  # those that are not valid
-    struck: dict[str, int] = field(default_factory=dict)  # faults, by family
-
-    def named(self, option: str) -> list[str]:
-        return ",".join(re.findall(rf"{option} (\S+)", self.test)).split(",")
 
 
 def draw(seed: int) -> list[str]:
@@ -64,14 +48,6 @@ def draw(seed: int) -> list[str]:
             "--profile", profile, *["--durable"] * durable, *["--file-system", "xfs"] * has_xfs]
 
 
-def struck_in(out: str) -> dict[str, int]:
-    """Of the newest result in the directory."""
-    for path in sorted(glob.glob(f"{glob.escape(out)}/*/faults.json"))[-1:]:
-        with open(path, encoding="utf-8") as file:
-            return dict(Counter(fault["family"] for fault in json.load(file) if fault["struck"]))
-    return {}
-
-
 def test(seed: int, arguments: argparse.Namespace) -> Entry:
     words = [*draw(seed), "--time-limit", str(arguments.time_limit), "--rate", str(arguments.rate),
              "--concurrency", str(arguments.concurrency), *["--java"] * arguments.java]
@@ -82,53 +58,15 @@ def test(seed: int, arguments: argparse.Namespace) -> Entry:
     os.makedirs(out, exist_ok=True)
     with open(os.path.join(out, "output.txt"), "w", encoding="utf-8") as file:
         file.write(run.stdout)
-    struck = struck_in(out)
+    result = max(glob.glob(f"{glob.escape(out)}/*/"), default=out)  # the newest
+    struck = account.struck_in(result)
     if run.returncode == VALID:
         shutil.rmtree(out)
     features = re.findall(r"--with \S+", run.stdout)[:1]
     findings = re.findall(r"^(?:INVALID|unknown) +.{,300}", run.stdout, re.M)
     return Entry(seed, arguments.time_limit / 60, version.strip(),
                  WORDS.get(run.returncode, "unknown"), " ".join(words + features), findings,
-                 struck)
-
-
-def read(path: str) -> list[Entry]:
-    if not os.path.exists(path):
-        return []
-    with open(path, encoding="utf-8") as file:
-        return [Entry(**json.loads(line)) for line in file]
-
-
-def tally(title: str, known: list[str], counts: Counter[str]) -> str:
-    text = ", ".join(f"{counts[name]} {name}" for name in known if counts[name]) or "none"
-    absent = [name for name in known if not counts[name]]
-    return f"{title}: {text}" + (f"; NEVER: {', '.join(absent)}" if absent else "")
-
-
-def coverage(tests: list[Entry]) -> list[str]:
-    """What these have shown. A feature that needs Java is listed only if it was drawn."""
-    workloads = Counter(name for one in tests for name in one.named("--workload"))
-    drawn = Counter(name for one in tests for name in one.named("--with"))
-    features = [name for name, feature in FEATURES.items() if drawn[name] or not feature.java]
-    struck = sum((Counter(one.struck) for one in tests), Counter[str]())
-    return [tally("tests by workload", list(WORKLOADS), workloads),
-            tally("tests by feature", features, drawn),
-            tally("faults that struck", list(FAMILIES), struck)]
-
-
-def summary(account: list[Entry]) -> str:
-    counts = ", ".join(f"{sum(one.verdict == word for one in account)} {word}"
-                       for word in WORDS.values())
-    clean: list[Entry] = []
-    for one in account:
-        if one.verdict == WORDS[INVALID]:
-            clean.clear()
-        elif one.verdict == WORDS[VALID]:
-            clean.append(one)
-    minutes = sum(one.minutes for one in clean)
-    return "\n    ".join([
-        f"the account: {counts}; {minutes:.0f} minutes of valid tests since the last anomaly",
-        *coverage(clean)])
+                 struck, os.path.relpath(result, arguments.out))
 
 
 def main() -> int:
@@ -147,9 +85,8 @@ def main() -> int:
     if arguments.jobs < 1 or arguments.time_limit < 1:
         parser.error("--jobs and --time-limit are at least 1")
     os.makedirs(arguments.out, exist_ok=True)
-    path = os.path.join(arguments.out, "account.jsonl")
-    first = max((one.seed + 1 for one in read(path)), default=0) if arguments.seed is None \
-        else arguments.seed
+    first = max((one.seed + 1 for one in account.read(arguments.out)), default=0) \
+        if arguments.seed is None else arguments.seed
     seeds = range(first, first - (-60 * arguments.minutes // arguments.time_limit))
     verdicts = set()
     pool = ThreadPoolExecutor(arguments.jobs)
@@ -158,11 +95,10 @@ def main() -> int:
             entry = done.result()
             verdicts.add(entry.verdict)
             print(f"{entry.verdict:8} {entry.test}", *entry.findings, sep="\n    ", flush=True)
-            with open(path, "a", encoding="utf-8") as file:
-                file.write(json.dumps(asdict(entry)) + "\n")
+            account.add(arguments.out, entry)
     finally:
         pool.shutdown(cancel_futures=True)
-    print(summary(read(path)))
+    print(account.summary(account.read(arguments.out)))
     return INVALID if WORDS[INVALID] in verdicts else \
         UNKNOWN if seeds and WORDS[VALID] not in verdicts else VALID
 

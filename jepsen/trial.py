@@ -8,9 +8,11 @@ from dataclasses import dataclass, field, replace
 
 import disk
 import failure
+import headline
 import object_store
 import page
 import replicas
+import series
 import verdict as judge
 from clients import Clients, Load
 from disk import Disk
@@ -19,7 +21,8 @@ from features import RECORDS
 from history import Writer
 from isolate import must, scratch
 from nemesis import FAMILIES, membership, preload, store
-from nemesis.fault import Family, Scene
+from nemesis.fault import Family, Fault, Scene
+from nemesis.process import FREEZE
 from nemesis.schedule import PROFILES, Drawn, Nemesis, Replayed, Swizzled, trouble
 from nemesis.shared import DNS
 from network import Network
@@ -30,6 +33,8 @@ from workloads import GROUP, NOT_IDEMPOTENT, WORKLOADS
 
 OLD_RELEASE = "3.9"  # the first whose controllers can come and go
 SETTLE_S = 10
+FIRST_PARTITION_S = 5
+FIRST_OPERATION_S = 10
 # Families and features.
 NEED_SHIM = {"clock", "disk", "power-roll", "partial", "shared", "slow-disks"}
 SLOW_DISK = {"read_delay_ms": 20, "write_kb_per_s": 4000}
@@ -183,11 +188,11 @@ class Trial:
         history = Writer(self.path("nemesis.edn"), start_ns)
         scene = Scene(self.driver, self.network, watcher, history, self.clients.names,
                       options.durable)
-        nemesis = Nemesis(scene, self.possible)
+        nemesis = Nemesis(scene, self.possible, headline.announce)
         self.clients.start(self.driver.bootstrap, start_ns, self.driver.client_access)
         scene.programs = dict(zip(self.clients.names, self.clients.programs))
         if not options.replay:
-            watcher.wait_for_partitions()
+            self.wait_for_load(watcher)
         self.inject(nemesis)
         membership.settle()
         membership.finish_replacements(scene)
@@ -202,6 +207,13 @@ class Trial:
         failure.check_threads()
         self.judge(nemesis, watcher)
         return self.verdict
+
+    def wait_for_load(self, watcher: Watcher) -> None:
+        """Delays the first fault, which would hit nothing before the clients have begun."""
+        while watcher.leader_of_some(0) is None and watcher.now_s() < FIRST_PARTITION_S:
+            time.sleep(0.05)
+        while not self.clients.have_begun() and watcher.now_s() < FIRST_OPERATION_S:
+            time.sleep(0.05)
 
     def inject(self, nemesis: Nemesis) -> None:
         """Returns when all faults are over."""
@@ -302,6 +314,22 @@ class Trial:
         has_served = self.verdict.has_passed("final reads") and self.verdict.has_passed("probes")
         return self.has_broken_client or self.fault_may_last and not has_served
 
+    def needs_operations(self, fault: Fault) -> bool:
+        """A frozen client attempts nothing: that fault is tested by what follows it."""
+        return fault.family != FREEZE.name
+
+    def discount_unmet(self, nemesis: Nemesis, history: str) -> list[series.Met]:
+        """Marks the faults that met no operation as not struck. Returns what each fault met."""
+        met = series.met(history, nemesis.struck())
+        if unmet := [one.fault for one in met
+                     if not one.attempts and self.needs_operations(one.fault)]:
+            for fault in unmet:
+                nemesis.scene.miss(fault.value)
+            nemesis.save(self.path("faults.json"))
+            self.verdict.warnings.append("faults that met no operation, and do not count: "
+                                         f"{judge.faults_text(unmet)}")
+        return met
+
     def check_faults(self, nemesis: Nemesis, watcher: Watcher) -> None:
         judge.check_faults(self.verdict, [family.name for family in self.families],
                            nemesis.struck())
@@ -324,12 +352,13 @@ class Trial:
             watcher.note_replicas(name, brokers)
         judge.check_probes(self.verdict, history, self.fault_may_last)
         counts = judge.check_history(self.verdict, self.workload, history, [
-            *judge.clock_flags(nemesis.past, self.driver, watcher.holders),
+            *judge.clock_flags(nemesis.past, self.driver, watcher.holders, watcher.epochs),
             *self.leader_flags(watcher), *self.removal_flags(nemesis, stopped_s)],
             self.has_partial_reads())
         judge.check_damage(self.verdict, history, nemesis.past, self.driver.nodes)
         if all(map(self.driver.is_craft, self.driver.nodes)):
             judge.check_refusals(self.verdict, history, nemesis.past, options.load.flags)
+        met = self.discount_unmet(nemesis, history)
         self.check_faults(nemesis, watcher)
         judge.check_floors(self.verdict, options.floors.given(nemesis.struck()), Floors(
             counts.get("acks", 0), counts.get("polls", 0), len(nemesis.struck()),
@@ -338,10 +367,10 @@ class Trial:
             with self.verdict.surviving("copies of the disks"):
                 self.keep_disks()
         with self.verdict.surviving("index.html"):
-            page.write(self.path("index.html"), self.describe(nemesis, watcher), self.verdict,
+            page.write(self.path("index.html"), self.describe(nemesis, watcher, met), self.verdict,
                        history)
 
-    def describe(self, nemesis: Nemesis, watcher: Watcher) -> page.Run:
+    def describe(self, nemesis: Nemesis, watcher: Watcher, met: list[series.Met]) -> page.Run:
         options, nodes = self.options, self.driver.nodes
         versions = sorted({self.driver.version(node) for node in nodes if node.member} - {""})
         title = (f"{' + '.join([options.load.workload, *options.features])} on "
@@ -351,5 +380,4 @@ class Trial:
         if nemesis.past:
             directory = options.directory.removeprefix(os.getcwd() + os.sep)
             commands["Replay these faults"] = shlex.join([COMMAND, "--replay", directory])
-        return page.Run(title, commands, nemesis.struck(), watcher.past,
-                        {node.id: node.name for node in nodes})
+        return page.Run(title, commands, met, watcher.past, {node.id: node.name for node in nodes})

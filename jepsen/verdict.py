@@ -43,11 +43,13 @@ import re
 import subprocess
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field, replace
+from itertools import product
 from typing import Any
 
 import failure
 import refusals
 from drivers.driver import Death, Driver, Node
+from epochs import Epochs, Period
 from nemesis import MILD, preload
 from nemesis.fault import Fault
 from paths import PROGRAMS
@@ -66,6 +68,7 @@ PROBE_FAILURES = {"partition": "partition {} took no write", "group": "group {} 
 UNREAD = {"unseen", "lost-write", "not-processed", "undelivered", "letter-dropped"}
 NO_FAULT = "no fault was seen, so this test shows nothing about fault tolerance"
 DAMAGED = re.compile(r":damaged \[(\d+) (-?\d+|nil) (-?\d+)\].* :time (\d+)")
+CLOCK_SKEW_MAX_MS = 60000  # the default of craft.log.clock.skew.max.ms
 GROUP_KEY = -1  # for --one-leader
 IN_FLIGHT_S = 5  # for a response; the clients give up a request sooner
 FATAL_LINES = re.compile(r"ERROR: (Address|Leak|Thread)Sanitizer|runtime error:|\bBUG:")
@@ -148,16 +151,48 @@ def summary(found: Any) -> str:
     return found.get("unknown") or text
 
 
-def clock_flags(faults: list[Fault], driver: Driver, holders: dict[str, set[int]]) -> list[str]:
-    """Tells jepsen-check when a broker with a replica of a partition had a wrong clock: each
-    removes records by its own. holders: by partition, the brokers that had one at some time."""
+def clock_error_ms(fault: Fault, faults: list[Fault], driver: Driver) -> int:
+    """Returns how wrong a leader's time may be during a clock fault: by no more than the allowed
+    skew, if there are two brokers and only this clock is wrong (G-CLOCK)."""
+    offset_ms: int = fault.value["offset_ms"]
+    skew_ms = int(driver.settings.get("craft.log.clock.skew.max.ms", CLOCK_SKEW_MAX_MS))
+    wrong = {node.id for one in faults if one.from_s <= fault.to_s and fault.from_s <= one.to_s
+             for node in with_wrong_clock(one, driver)}
+    if skew_ms < 0 or len(wrong) > 1 or sum(node.member for node in driver.brokers) < 2:
+        return offset_ms
+    return max(-skew_ms, min(offset_ms, skew_ms))
+
+
+def with_wrong_clock(fault: Fault, driver: Driver) -> list[Node]:
+    return [other for node in driver.nodes if node.name in fault.value["nodes"]
+            for other in driver.sharing_clock(node)]
+
+
+def misled(fault: Fault, terms: list[Period]) -> list[Period]:
+    """Returns the parts of a clock fault that a broker with these terms as leader can have acted
+    on (G-FOLLOWER). A slow clock stamps tombstones too early, which shows in any later term."""
+    if fault.value["offset_ms"] < 0:
+        return [(fault.from_s, fault.to_s)] * any(fault.from_s <= to_s for _, to_s in terms)
+    return [(max(from_s, fault.from_s), min(to_s, fault.to_s)) for from_s, to_s in terms
+            if from_s <= fault.to_s and fault.from_s <= to_s]
+
+
+def clock_flags(faults: list[Fault], driver: Driver, holders: dict[str, set[int]],
+                epochs: dict[str, Epochs]) -> list[str]:
+    """Tells jepsen-check when a wrong clock may have removed records of a partition, and how early.
+    holders: by partition, the brokers that had a replica at some time. Unless all nodes run craft,
+    each replica may remove records by its own clock."""
+    clocks = [fault for fault in faults if fault.family == "clock"]
+    is_craft = all(map(driver.is_craft, driver.nodes))
     flags = []
-    for fault in (fault for fault in faults if fault.family == "clock"):
-        wrong = {other.id for node in driver.nodes if node.name in fault.value["nodes"]
-                 for other in driver.sharing_clock(node)}
-        flags += [f"--clock={key_of(name)},{math.floor(fault.from_s * 1000)},"
-                  f"{math.ceil(fault.to_s * 1000)},{fault.value['offset_ms']}"
-                  for name, ids in holders.items() if ids & wrong and key_of(name) is not None]
+    for fault, name in product(clocks, (name for name in holders if key_of(name) is not None)):
+        error_ms = clock_error_ms(fault, clocks, driver) if is_craft else fault.value["offset_ms"]
+        for broker in holders[name] & {node.id for node in with_wrong_clock(fault, driver)}:
+            terms = epochs[name].terms(broker, fault.to_s) if is_craft and name in epochs else \
+                [(0, math.inf)]
+            flags += [f"--clock={key_of(name)},{math.floor(from_s * 1000)},"
+                      f"{math.ceil(to_s * 1000)},{error_ms}"
+                      for from_s, to_s in misled(fault, terms)]
     return flags
 
 

@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from drivers.driver import Driver, Node, Refused
 from epochs import Epochs
 
-FIRST_PARTITION_S = 5
 PERIOD_S = 0.5
 CONTROLLER = "controller"  # the quorum's place among the partitions
 
@@ -46,12 +45,6 @@ class Watcher:
     def stop(self) -> None:
         self.stopping.set()
         self.thread.join()
-
-    def wait_for_partitions(self) -> None:
-        """A fault before the clients have made their topics would hit nothing."""
-        deadline = time.monotonic() + FIRST_PARTITION_S
-        while self.leader_of_some(0) is None and time.monotonic() < deadline:
-            time.sleep(0.05)
 
     def watch(self) -> None:
         turn = 0

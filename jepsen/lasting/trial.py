@@ -43,6 +43,10 @@ class LastingTrial(Trial):
         if self.is_craft:
             diagnosis.check(self.verdict, cases, set(names(driver.brokers)), set(layout.voters))
 
+    def needs_operations(self, fault: Fault) -> bool:
+        """The canary writes during every fault, also after the workload's time is up."""
+        return False
+
     def note_untested(self, family: str, kind: str) -> None:
         self.verdict.add("kinds", UNKNOWN, f"{family} {kind} did not strike")
 

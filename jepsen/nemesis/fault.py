@@ -31,7 +31,7 @@ class Fault:
     value: Value
     from_s: float
     to_s: float
-    struck: bool = True  # False: it was refused, or found nothing to hit
+    struck: bool = True  # False: it was refused, found nothing to hit, or met no operation
 
 
 @dataclass

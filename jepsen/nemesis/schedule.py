@@ -57,9 +57,12 @@ PROFILES = {
 
 
 class Nemesis:
-    """Begins faults and takes them back; keeps the list of them."""
+    """Begins faults and takes them back; keeps the list of them. It calls announce with the time,
+    "begin" or "end", and the fault."""
 
-    def __init__(self, scene: Scene, families: dict[str, Family] = FAMILIES) -> None:
+    def __init__(self, scene: Scene, families: dict[str, Family] = FAMILIES,
+                 announce: Callable[[float, str, Fault], None] = lambda *_: None) -> None:
+        self.announce = announce
         self.scene = scene
         self.families = families
         self.history = scene.history
@@ -74,6 +77,7 @@ class Nemesis:
     def begin(self, fault: Fault) -> None:
         fault.from_s = self.history.now_s()
         self.history.nemesis(f"start-{fault.family}", [fault.kind, fault.value])
+        self.announce(fault.from_s, "begin", fault)
         self.families[fault.family].begin(self.scene, fault.value)
         self.list_of(fault).append(fault)
 
@@ -81,6 +85,7 @@ class Nemesis:
         self.families[fault.family].end(self.scene, fault.value)
         fault.to_s = self.history.now_s()
         self.history.nemesis(f"stop-{fault.family}", [fault.kind, fault.value])
+        self.announce(fault.to_s, "end", fault)
         self.list_of(fault).remove(fault)
         self.past.append(fault)
 

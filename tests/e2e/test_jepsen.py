@@ -1,5 +1,6 @@
 """What the partition tests (jepsen/) do to a cluster and ask of it, without a cluster."""
 import os
+import re
 import struct
 import subprocess
 import sys
@@ -212,6 +213,7 @@ def a_short_test_with_administration_passes_its_checks() -> None:
     assert "INVALID" not in run.stdout, run.stdout
     for check in "admin", "nodes", "replicas", "retained", "faults":
         assert f"valid    {check}:" in run.stdout, run.stdout
+    assert re.findall(r"^ +[\d.]+ s (begin|end) +admin ", run.stdout, re.M) == ["begin", "end"]
 
 
 @case
@@ -262,8 +264,10 @@ def quick_errors_and_silence_are_an_outage_on_the_page() -> None:
         [0, 250, 4000, 4000, 4000, 4000, 4000, 0, 1500, 1500]
     faults = [Fault("kill", "leader", {"nodes": ["a"]}, 2, 5), Fault("loss", "some", {}, 4, 5),
               Fault("clock", "jump", {}, 7, 8)]
-    assert [row[5:] for row in headline.fault_rows(faults, progress, {})] == [
-        ["3.0", "4.0", "0", "2"], ["2.0", "2.5", "0", "1"], ["1.5+", "1.5+", "0", ""]]
+    met = series.met(os.path.join(DIR, "history.edn"), faults)
+    assert [row[5:] for row in headline.fault_rows(met, progress, {})] == [
+        ["3", "1", "3.0", "4.0", "0", "2"], ["1", "0", "2.0", "2.5", "0", "1"],
+        ["1", "0", "1.5+", "1.5+", "0", ""]]
 
 
 @case

@@ -2,11 +2,13 @@
 import contextlib
 import importlib
 import io
+import json
 import os
 import shutil
 import subprocess
 import sys
 import threading
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 from unittest.mock import Mock, patch
@@ -18,8 +20,10 @@ import failure  # noqa: E402
 import isolate  # noqa: E402
 import main as command_line  # noqa: E402
 import verdict as judge  # noqa: E402
-from nemesis.fault import Fault  # noqa: E402
+from nemesis.fault import Fault, Scene  # noqa: E402
+from nemesis.schedule import Nemesis  # noqa: E402
 from sites import running  # noqa: E402
+from trial import Options, Trial  # noqa: E402
 from verdict import INVALID, NO_FAULT, UNKNOWN, VALID, Verdict  # noqa: E402
 from watcher import Watcher  # noqa: E402
 
@@ -151,6 +155,62 @@ def the_page_opens_with_what_became_of_the_records() -> None:
             opening = file.read().partition("<h2>")[0]
         assert f"records written, {words}" in opening, opening
         assert "--workload append --proxy --nemesis= --clients 1 --seed " in opening, opening
+
+
+@case
+def a_fault_that_met_no_operation_has_not_struck() -> None:
+    """A send hangs from 1 s to 3 s, a register is read at 7 s, and an empty poll proves nothing."""
+    verdict_of(ALL)
+    saved("client-1.edn", "".join(
+        f"{{:process 0 :type :{kind} :f :{f} :value {value} :time {time_s * 10**9}}}\n"
+        for f, value, times in (("send", "[[:send 0 10]]", (1, 3)), ("poll", "[[:poll]]", (5, 5)),
+                                ("read", "[0 nil]", (7, 7)))
+        for kind, time_s in zip(("invoke", "ok"), times)))
+    nemesis = Nemesis(Scene(Mock(), Mock(), Mock(), Mock(), [], False))
+    nemesis.past = [Fault("kill", "leader", {}, 2, 2.5), Fault("pause", "node", {}, 4, 6),
+                    Fault("freeze", "client", {}, 4, 6), Fault("term", "node", {}, 6.5, 8)]
+    with patch.object(sys, "argv", ["run", "--proxy", "--nemesis=", "--clients", "1"]):
+        options = command_line.options(command_line.parse()[0], DIR)
+    shutil.rmtree(f"{DIR}/disks")
+    with patch.object(isolate, "scratch_root", DIR):
+        trial = running.RunningTrial(options, Mock(prefix="", access=(), nodes=[]))
+    trial.families = [nemesis.families[fault.family] for fault in nemesis.past]
+    with patch.object(running.RunningTrial, "check_faults", Trial.check_faults), \
+            patch.object(judge, "check_history", return_value={}):
+        trial.judge(nemesis, Watcher(Mock(nodes=[]), 0))
+    assert "unknown  faults: never struck: pause;" in trial.verdict.text(), trial.verdict.text()
+    assert [one["struck"] for one in json.loads(Path(DIR, "faults.json").read_bytes())] == \
+        [True, False, True, True]
+    html = Path(DIR, "index.html").read_text(encoding="utf-8")
+    assert html.count("<td>0 (not struck)</td>") == 1 and "of which 1 met no operation" in html
+
+
+@case
+def repeated_tests_have_new_seeds_and_one_index() -> None:
+    def test(_: object, chosen: Options) -> int:
+        verdict = Verdict()
+        verdict.add("kafka", INVALID if chosen.seed == 8 else VALID, "1 <lost-write>")
+        verdict.save(f"{chosen.directory}/verdict.json")
+        Path(chosen.directory, "index.html").write_text(chosen.command, encoding="utf-8")
+        return verdict.status
+
+    def run(*words: str) -> tuple[int, Path]:
+        shutil.rmtree(f"{DIR}/out", ignore_errors=True)
+        with patch.object(sys, "argv", ["run", "--out", f"{DIR}/out", *words]), \
+                patch.object(command_line, "test", test), \
+                patch("sites.rootless.Rootless.run", lambda _, body: body()):
+            return command_line.main(), next(Path(DIR, "out").iterdir())
+    status, base = run(*"--proxy --workload append,txn --seed 7 --test-count 2".split())
+    html = (base / "index.html").read_text(encoding="utf-8")
+    assert status == INVALID and "4 tests: 3 valid, 1 INVALID, 0 unknown" in html, html
+    assert html.count("kafka: 1 &lt;lost-write&gt;") == 1, html
+    for name in "append-7", "txn-8", "append-9", "txn-10":
+        assert f'href="{name}/index.html"' in html, html
+    command = (base / "txn-10/index.html").read_text(encoding="utf-8")
+    assert command.endswith("--proxy --seed 10"), command
+    shutil.rmtree(f"{DIR}/replayed", ignore_errors=True)
+    status, base = run("--replay", shutil.copytree(f"{base}/txn-10", f"{DIR}/replayed"))
+    assert status == VALID and (base / "verdict.json").exists()  # one test, where it always was
 
 
 @case

@@ -16,6 +16,7 @@ from unittest.mock import patch
 from lib import BIN, DIR, ROOT, case, main
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
+import account  # noqa: E402
 import features  # noqa: E402
 import main as command_line  # noqa: E402
 import object_store  # noqa: E402
@@ -495,9 +496,8 @@ def replicas_without_a_committed_record_show_nothing() -> None:
         assert verdict.status == status and "in 0 offsets" in verdict.text(), verdict.text()
 
 
-@case
-def only_the_clock_of_a_replica_excuses_a_removal() -> None:
-    """The record is sent at 2 s, and is not in the last reads at 3 s."""
+def status_of_a_removal(faults: list[Fault], driver: Driver, epochs: Epochs | None = None) -> int:
+    """The record is sent at 2 s, and is not in the last reads at 3 s: 14 s before its time."""
     history = os.path.join(DIR, "history.edn")
     with open(history, "w", encoding="utf-8") as file:
         for process, f, value, time_s in ((0, "send", "[[:send 0 [0 11]]]", 2),
@@ -505,15 +505,73 @@ def only_the_clock_of_a_replica_excuses_a_removal() -> None:
             file.writelines(f"{{:process {process} :type :{kind} :f :{f} :time {time_s}000000000 "
                             f":value {value}}}\n" for kind in ("invoke", "ok"))
     holders = {"t0-0": {1, 2}, "t0-1": {3}, "__consumer_offsets-0": {3}}
+    flags = judge.clock_flags(faults, driver, holders, {"t0-0": epochs} if epochs else {})
+    verdict = judge.Verdict()
+    judge.check_history(verdict, WORKLOADS["retention"], history, flags)
+    return verdict.status
+
+
+@case
+def only_the_clock_of_a_replica_excuses_a_removal() -> None:
     for family, node, to_s, status in (
             ("clock", "broker-1", 2.1, judge.VALID), ("clock", "broker-1", 1.9, judge.INVALID),
             ("clock", "broker-3", 2.1, judge.INVALID), ("kill", "broker-1", 2.1, judge.INVALID),
             ("clock", "controller-1", 2.1, judge.INVALID)):
-        verdict = judge.Verdict()
         fault = Fault(family, "", {"nodes": [node], "offset_ms": 60000}, 1, to_s)
-        judge.check_history(verdict, WORKLOADS["retention"], history,
-                            judge.clock_flags([fault], Shells(), holders))
-        assert verdict.status == status, verdict.text()
+        assert status_of_a_removal([fault], Shells()) == status, fault
+
+
+class KafkaShells(Shells):
+    def is_craft(self, node: Node) -> bool:
+        return False
+
+
+def wrong_clock(node: str, offset_ms: int = 240000) -> Fault:
+    return Fault("clock", "jump", {"nodes": [node], "offset_ms": offset_ms}, 1, 2.5)
+
+
+def epochs_of(*reports: tuple[int, int, int, float]) -> Epochs:
+    """Of (broker, epoch, leader, when)."""
+    epochs = Epochs()
+    for broker, epoch, leader, time_s in reports:
+        epochs.note(broker, epoch, leader, (time_s, time_s))
+    return epochs
+
+
+@case
+def a_fast_clock_excuses_no_more_than_the_allowed_skew() -> None:
+    """G-CLOCK"""
+    def status(skew_ms: int, *others: Fault, driver: Driver | None = None) -> int:
+        driver = driver or Shells()
+        driver.settings = {"craft.log.clock.skew.max.ms": str(skew_ms)}
+        return status_of_a_removal([wrong_clock("broker-1"), *others], driver)
+    assert (status(14000), status(13999)) == (judge.VALID, judge.INVALID)
+    assert judge.clock_flags([wrong_clock("broker-1")], Shells(), {"t0-0": {1}}, {}) == \
+        ["--clock=0,1000,2500,60000"]
+    alone = Shells()
+    alone.brokers[1].member = alone.brokers[2].member = False
+    assert {status(-1), status(1, wrong_clock("controller-1")), status(1, driver=alone),
+            status(1, driver=KafkaShells())} == {judge.VALID}  # nothing is promised
+
+
+@case
+def the_clock_of_a_follower_excuses_nothing() -> None:
+    """G-FOLLOWER. Broker 1 has the wrong clock, from 1 s to 2.5 s."""
+    follows = epochs_of((1, 0, 2, 0.5), (1, 0, 2, 2.6))
+    leads_later = epochs_of((1, 0, 2, 2.6), (1, 1, 1, 4))
+    for epochs, status in (
+            (follows, judge.INVALID), (leads_later, judge.INVALID),
+            (epochs_of((1, 0, 1, 2.6)), judge.VALID),
+            (epochs_of((1, 0, 2, 2.4), (1, 1, 1, 4)), judge.VALID),  # it may have begun to lead
+            (epochs_of((1, 0, 2, 0.5), (1, 2, 2, 2.6)), judge.VALID),  # in an epoch that nobody saw
+            (epochs_of((1, 0, 1, 0.5), (2, 1, 2, 0.6), (1, 1, 2, 2.6)), judge.VALID),  # unaware
+            (epochs_of((1, 0, 1, 0.5), (1, 1, 2, 1.9), (1, 1, 2, 2.6)), judge.INVALID)):
+        assert status_of_a_removal([wrong_clock("broker-1")], Shells(), epochs) == status, \
+            epochs
+    assert status_of_a_removal([wrong_clock("broker-1")], KafkaShells(), follows) == judge.VALID
+    assert [judge.clock_flags([wrong_clock("broker-1", -9000)], Shells(), {"t0-0": {1}},
+                              {"t0-0": epochs}) for epochs in (follows, leads_later)] == \
+        [[], ["--clock=0,1000,2500,-9000"]]  # its stamps count once it leads
 
 
 @case
@@ -609,13 +667,13 @@ def seeds_draw_every_feature_and_none_that_conflict() -> None:
 
 @case
 def a_soak_says_what_its_valid_tests_since_the_last_anomaly_have_shown() -> None:
-    def entry(verdict: str, test: str, **struck: int) -> soak.Entry:
-        return soak.Entry(0, 3, "", verdict, test, [], struck)
-    lines = soak.summary([entry("valid", "--workload txn", power=1),
-                          entry("INVALID", "--workload txn", power=1),
-                          entry("unknown", "--workload txn", power=1),
-                          entry("valid", "--workload queue --with large,tiered", store=2),
-                          entry("valid", "--workload queue", store=1, kill=4)]).splitlines()
+    def entry(verdict: str, test: str, **struck: int) -> account.Entry:
+        return account.Entry(0, 3, "", verdict, test, [], struck)
+    lines = account.summary([entry("valid", "--workload txn", power=1),
+                             entry("INVALID", "--workload txn", power=1),
+                             entry("unknown", "--workload txn", power=1),
+                             entry("valid", "--workload queue --with large,tiered", store=2),
+                             entry("valid", "--workload queue", store=1, kill=4)]).splitlines()
     assert "6 minutes" in lines[0] and "workload: 2 queue; NEVER: append, txn," in lines[1]
     assert "feature: 1 large, 1 tiered; NEVER: batches," in lines[2] and "java" not in lines[2]
     assert "struck: 4 kill, 3 store; NEVER: partition," in lines[3] and "power" in lines[3]
