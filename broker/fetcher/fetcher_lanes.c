@@ -53,7 +53,7 @@ void fetch_lanes_count(struct fetch_partition *p, int64_t bytes, struct fetch_co
     copied->in_sync += bytes;
     copied->is_cut_off |= bytes > 0 && bytes >= limit;
     if (bytes > limit / (is_bulk(p) ? STILL_LARGE_SHARE : LARGE_SHARE)) {
-        p->repeats_large = has_recent_large(p);
+        p->repeats_large = has_recent_large(p) || bytes == limit; /* then more is waiting */
         p->large_until_ms = net_now_ms(p->replica->broker->loop) + LARGE_MS;
     }
 }
