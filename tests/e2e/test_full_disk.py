@@ -613,7 +613,7 @@ def early_writeback_yields_and_hides_no_error_from_the_sync() -> None:
         node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
                          metadata_log_dir=site.dir + "/metadata")
         node.wait_until_ready()
-        node.craft("topic", "create", "t", "--config", f"segment.bytes={10 << 20}")
+        node.craft("topic", "create", "t", "--config", f"segment.bytes={34 << 20}")
         wait_for(lambda: node.produce("t") == Error.NONE, PATIENCE_S, "a write")
         usual = os.getpriority(os.PRIO_PROCESS, node.pid)
         low = max(usual, 10)
@@ -622,7 +622,7 @@ def early_writeback_yields_and_hides_no_error_from_the_sync() -> None:
         subprocess.run(["fstrim", disk.path], check=True)
         backing.fill()
         with open(disk.path + "/data/t-0/00000000000000000000.log", "rb") as segment:
-            node.produce_megabytes("t", 9)
+            node.produce_megabytes("t", 33)
             wait_for(lambda: ("craft-writeback", low) in threads_of(node) and
                      has_failed_writeback(segment.fileno()), PATIENCE_S, "the writeback fails")
         assert {name for name, nice in threads_of(node) if nice != usual} <= \

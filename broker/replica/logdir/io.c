@@ -20,6 +20,8 @@ enum {
     SLOW_ROUND_US = 10 * 1000,
     SLOW_ROUNDS = 256,
     IN_USE_MS = 1000,
+    /* A sync of so much is short, and a burst that stays below it does not occupy the disk. */
+    UNWRITTEN_BYTES = 4 * STORE_WRITEBACK_BYTES,
 };
 
 struct dir_io {
@@ -207,11 +209,12 @@ static void write_back(void *arg)
 void dir_io_write_back(struct broker_dir *dir, const struct store_log *log, uint64_t position,
                        size_t bytes)
 {
-    for (uint64_t from = position - position % STORE_WRITEBACK_BYTES;
-         from + STORE_WRITEBACK_BYTES <= position + bytes; from += STORE_WRITEBACK_BYTES) {
+    uint64_t end = position - position % STORE_WRITEBACK_BYTES + STORE_WRITEBACK_BYTES;
+    for (end = end < UNWRITTEN_BYTES ? UNWRITTEN_BYTES : end; end <= position + bytes;
+         end += STORE_WRITEBACK_BYTES) {
         struct piece *piece = MEM_NEW(struct piece);
         *piece = (struct piece){dir->io, mem_strdup(store_log_dir(log)), store_log_active_base(log),
-                                from};
+                                end - UNWRITTEN_BYTES};
         net_work_on(dir->io->writeback, write_back, NULL, piece);
     }
 }

@@ -9,9 +9,9 @@
 
 enum { STORE_WRITEBACK_BYTES = 8 << 20 };
 
-/* Writes the dirty pages among STORE_WRITEBACK_BYTES of a segment's .log, and waits for them. That
- * makes nothing durable. It reports no error either, and hides none from a sync. Only the real file
- * system does anything. */
+/* Writes the dirty pages among STORE_WRITEBACK_BYTES of a segment's .log, and waits for them.
+ * Nothing may count as durable for it: it reports no error, and hides none from a sync. Only the
+ * real file system does anything. */
 void store_fs_write_back(const struct store_fs *fs, const char *dir, int64_t base, uint64_t from);
 
 #endif
