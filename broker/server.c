@@ -3,6 +3,7 @@
  * Its work queues, and the number of their threads:
  *
  *   craft-io         num.io.threads per log directory: appends
+ *   craft-mirrored   a quarter as many, at low priority: large appends to mirrored partitions
  *   craft-journal    1 per log directory: group commit for topics that ask for syncs
  *   craft-flush      up to 32 per log directory: flushes that are awaited, also the journal's
  *   craft-sync       up to 4 per log directory, at low priority: the other flushes

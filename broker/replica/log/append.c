@@ -577,6 +577,7 @@ static void start(struct replica_op *op, struct replica *r)
     struct write *w = container_of(op, struct write, op);
     w->cancelled = ERR_NONE;
     w->io.urgent = r->part.role != PARTITION_ROLE_LEADER;
+    w->io.yields = r->mirror.is_mirrored;
     dir_io_add(r->dir, &w->io);
 }
 

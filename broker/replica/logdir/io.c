@@ -34,6 +34,7 @@ struct dir_io {
     struct list rounds; /* struct io_round that threads have */
     bool dispatch_deferred;
     int64_t in_use_until_ms;
+    struct net_work_queue *yielding;
     struct net_work_queue *writeback;
     atomic_bool has_stopped;
 };
@@ -48,6 +49,7 @@ struct io_round {
     int64_t took_us;
     size_t bytes;
     bool plain;
+    bool yields;
 };
 
 /* ---- rounds ---- */
@@ -104,6 +106,19 @@ static void on_round_done(void *arg)
     end_round(round);
 }
 
+static void run_yielding_round(void *arg)
+{
+    struct io_round *round = arg;
+    system_lower_thread_priority();
+    run_round(round);
+    round->took_us = 0; /* it may have waited for a core, which says nothing about the disk */
+}
+
+static void on_yielding_round_done(void *arg)
+{
+    end_round(arg);
+}
+
 /* A write that a thread has returned is for a slow disk: it gets a round of its own. */
 static struct io_round *take_round(struct dir_io *io)
 {
@@ -111,6 +126,7 @@ static struct io_round *take_round(struct dir_io *io)
     bool returned = false;
     round->io = io;
     round->plain = true;
+    round->yields = true;
     while (!list_empty(&io->ready) && round->count < ROUND_WRITES_MAX &&
            round->bytes < ROUND_BYTES && !returned) {
         struct dir_write *write = LIST_ENTRY(io->ready.next, struct dir_write, node);
@@ -123,6 +139,7 @@ static struct io_round *take_round(struct dir_io *io)
         write->with_thread = true;
         round->writes[round->count++] = write;
         round->bytes += write->bytes;
+        round->yields = round->yields && write->yields;
         round->plain = round->plain && write->plain && !returned;
     }
     return round;
@@ -146,6 +163,12 @@ static void dispatch(void *arg)
             run_round(round);
             end_round(round);
             return;
+        }
+        if (round->yields && round->bytes >= ROUND_BYTES) {
+            struct disk_op_type type = {"append", run_yielding_round, on_yielding_round_done,
+                                        disk_op_always_awaited};
+            disk_watchdog_run(io->dir, io->yielding, type, round);
+            continue;
         }
         io->threads_free--;
         list_add_tail(&io->rounds, &round->node);
@@ -228,6 +251,7 @@ void dir_io_start(struct broker_dir *dir)
     io->dir = dir;
     io->threads_free = settings_int(broker->given, "num.io.threads");
     io->threads = net_work_queue_new(broker->loop, "craft-io", io->threads_free);
+    io->yielding = net_work_queue_new(broker->loop, "craft-mirrored", (io->threads_free + 3) / 4);
     io->writeback = net_work_queue_new(broker->loop, "craft-writeback", 1);
     io->inline_bytes_max = (size_t)settings_int(broker->given, "craft.log.inline.write.bytes");
     list_init(&io->ready);
@@ -243,6 +267,7 @@ void dir_io_stop(struct broker_dir *dir)
     }
     io->has_stopped = true;
     net_work_queue_free(io->threads);
+    net_work_queue_free(io->yielding);
     net_work_queue_free(io->writeback);
     ASSERT(list_empty(&io->ready));
     net_undefer(dir->broker->loop, dispatch, io);

@@ -16,7 +16,7 @@ enum {
     PROBATION_MS = 1000,
     LOG_INTERVAL_MS = 60 * 1000,   /* of the stalls of a disk that is slow all the time */
     SLOW_BYTES_PER_MS = 20 * 1000, /* a sixth of a small cloud volume */
-    DIR_QUEUES_MAX = 8, /* appends, journal, two of flushes, checkpoints, two of logs, loading */
+    DIR_QUEUES_MAX = 9, /* two each of appends, flushes and logs; journal, checkpoints, loading */
 };
 
 struct progress {
