@@ -21,7 +21,8 @@ struct os_threads {
     /* A loop sees a job's result before its time is over, so a hang shows only in the jobs behind
      * it. Flushes have threads to spare; one that hangs holds up the later ones all the same. */
     bool are_for_flushes;
-    int64_t hung_until_us;
+    int64_t own_hung_until_us;
+    int64_t *hung_until_us; /* the two queues for a directory's flushes share it */
     struct thread *all;
 };
 
@@ -49,7 +50,7 @@ static void hand_out(struct os_threads *threads)
             thread->job = take_job(threads);
             int64_t takes_us = sim_delay_draw(&net->prng, &host->work) +
                                (threads->are_for_lookups ? host->dns_delay_us : 0);
-            int64_t from_us = max_i64(sim_net_now_us(net), threads->hung_until_us);
+            int64_t from_us = max_i64(sim_net_now_us(net), *threads->hung_until_us);
             sim_event_set(net, &thread->event, from_us + takes_us);
         }
     }
@@ -69,7 +70,7 @@ static void on_job(struct sim_event *event)
         net->stats.jobs++;
         job->fn(job->arg);
         if (threads->are_for_flushes && net->spent_us >= HUNG_US) {
-            threads->hung_until_us = max_i64(threads->hung_until_us, sim_net_now_us(net));
+            *threads->hung_until_us = max_i64(*threads->hung_until_us, sim_net_now_us(net));
         }
         if (net->spent_us > 0) {
             sim_event_set(net, &thread->event, sim_net_now_us(net));
@@ -90,6 +91,12 @@ struct os_threads *os_threads_new(struct os_poll *poll, const char *name, int co
     threads->count = count;
     threads->are_for_lookups = strcmp(name, "lookup") == 0;
     threads->are_for_flushes = strcmp(name, "craft-flush") == 0 || strcmp(name, "craft-sync") == 0;
+    /* A directory makes its queue of background flushes right after the other, and frees it first.
+     */
+    static struct os_threads *previous;
+    threads->hung_until_us =
+        &(strcmp(name, "craft-sync") == 0 ? previous : threads)->own_hung_until_us;
+    previous = threads;
     threads->all = mem_zalloc((size_t)count, sizeof(struct thread));
     for (int i = 0; i < count; i++) {
         struct thread *thread = &threads->all[i];
