@@ -606,10 +606,9 @@ def has_failed_writeback(fd: int) -> bool:
                                                   wait_before))
 
 
-@case
-def early_writeback_yields_and_hides_no_error_from_the_sync() -> None:
-    with Site("early-writeback") as site:
-        disk, backing = thin_disk(site, "xfs")
+def early_writeback(kind: str) -> None:
+    with Site("early-writeback-" + kind) as site:
+        disk, backing = thin_disk(site, kind)
         node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
                          metadata_log_dir=site.dir + "/metadata")
         node.wait_until_ready()
@@ -633,6 +632,16 @@ def early_writeback_yields_and_hides_no_error_from_the_sync() -> None:
             for _ in range(2):  # the second write rolls the segment, which is then synced
                 node.produce("t", 900_000)
         assert "a flush failed" in node.exits(1)
+
+
+@case
+def early_writeback_hides_no_error_from_the_sync_on_ext4() -> None:
+    early_writeback("ext4")
+
+
+@case
+def early_writeback_hides_no_error_from_the_sync_on_xfs() -> None:
+    early_writeback("xfs")
 
 
 @case

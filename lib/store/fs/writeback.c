@@ -1,28 +1,47 @@
 /* See writeback.h. */
 #include "store/fs/writeback.h"
 
+#include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/mman.h>
+#include <sys/vfs.h>
 
 #include "store/fs/files_private.h"
 
-/* Linux reports a failed writeback once to each open file. On the log's own descriptor this call
- * would take that report away from the sync that counts, so it opens another.
- *
- * msync() is the only sync of a range. sync_file_range() would leave the pieces in the device's
- * cache, where they pile up for the next sync of any file. */
-void store_fs_write_back(const struct store_fs *fs, const char *dir, int64_t base, uint64_t from)
+/* msync() is the only sync of a range. It also empties the device's cache, where the pieces would
+ * otherwise pile up for the next sync of any file. It needs a writable descriptor. */
+static void sync_piece(int fd, off_t from)
 {
-    char path[STORE_PATH_MAX];
-    int fd;
-    store_segment_path(path, dir, base, ".log");
-    if (fs->ops != store_fs_posix()->ops ||
-        store_fs_open(fs, path, STORE_OPEN_WRITE, &fd) != ERR_NONE) {
-        return;
-    }
-    void *piece = mmap(NULL, STORE_WRITEBACK_BYTES, PROT_READ, MAP_SHARED, fd, (off_t)from);
-    store_fs_close(fs, fd);
+    void *piece = mmap(NULL, STORE_WRITEBACK_BYTES, PROT_READ, MAP_SHARED, fd, from);
     if (piece != MAP_FAILED) {
         (void)msync(piece, STORE_WRITEBACK_BYTES, MS_SYNC);
         (void)munmap(piece, STORE_WRITEBACK_BYTES);
     }
+}
+
+/* Linux reports a failed writeback once to each open file. On the log's own descriptor this call
+ * would take that report away from the sync that counts, so it opens another.
+ *
+ * That one is writable only on ext4. XFS gives back what it has preallocated behind a file's end
+ * only when the first writable descriptor is closed, which must be the log's. */
+void store_fs_write_back(const struct store_fs *fs, const char *dir, int64_t base, uint64_t from)
+{
+    char path[STORE_PATH_MAX];
+    struct statfs st;
+    int fd;
+    store_segment_path(path, dir, base, ".log");
+    if (fs->ops != store_fs_posix()->ops || statfs(path, &st) != 0) {
+        return;
+    }
+    bool is_ext4 = st.f_type == EXT4_SUPER_MAGIC;
+    if (store_fs_open(fs, path, is_ext4 ? STORE_OPEN_WRITE : STORE_OPEN_READ, &fd) != ERR_NONE) {
+        return;
+    }
+    if (is_ext4) {
+        sync_piece(fd, (off_t)from);
+    } else {
+        (void)sync_file_range(fd, (off_t)from, STORE_WRITEBACK_BYTES,
+                              SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
+    }
+    store_fs_close(fs, fd);
 }
