@@ -150,6 +150,8 @@ struct sim_host {
     struct list sockets; /* of the process */
     struct list held;    /* events that wait for the end of a pause */
     int next_port;
+    /* A directory makes its queue of awaited flushes, then that of background ones. */
+    struct os_threads *unpaired_flushes;
 };
 
 /* What its clock shows. */

@@ -91,12 +91,14 @@ struct os_threads *os_threads_new(struct os_poll *poll, const char *name, int co
     threads->count = count;
     threads->are_for_lookups = strcmp(name, "lookup") == 0;
     threads->are_for_flushes = strcmp(name, "craft-flush") == 0 || strcmp(name, "craft-sync") == 0;
-    /* A directory makes its queue of background flushes right after the other, and frees it first.
-     */
-    static struct os_threads *previous;
-    threads->hung_until_us =
-        &(strcmp(name, "craft-sync") == 0 ? previous : threads)->own_hung_until_us;
-    previous = threads;
+    threads->hung_until_us = &threads->own_hung_until_us;
+    if (strcmp(name, "craft-flush") == 0) {
+        threads->host->unpaired_flushes = threads;
+    } else if (strcmp(name, "craft-sync") == 0) {
+        ASSERT(threads->host->unpaired_flushes != NULL);
+        threads->hung_until_us = threads->host->unpaired_flushes->hung_until_us;
+        threads->host->unpaired_flushes = NULL;
+    }
     threads->all = mem_zalloc((size_t)count, sizeof(struct thread));
     for (int i = 0; i < count; i++) {
         struct thread *thread = &threads->all[i];
