@@ -57,6 +57,7 @@ def the_newest_record_of_each_key_stays(cluster: Cluster) -> None:
     assert end == 12 * KEYS - 1, end
     for node in cluster.brokers:
         wait_for(lambda: COMPACTED + topic in cluster.log_text(node), 30, f"{node} compacts, too")
+        assert cluster.node(node).yields_in("craft-cleaner")
 
 
 @case

@@ -593,12 +593,6 @@ def failed_writeback_of_a_closed_segment_on_xfs() -> None:
     failed_writeback("xfs")
 
 
-def threads_of(node: DiskNode) -> set[tuple[str, int]]:
-    """The names of its threads, with their nice values."""
-    return {((task / "comm").read_text().strip(), os.getpriority(os.PRIO_PROCESS, int(task.name)))
-            for task in Path(f"/proc/{node.pid}/task").iterdir()}
-
-
 def has_failed_writeback(fd: int) -> bool:
     """Writes nothing, and takes only this descriptor's report."""
     wait_before = 1
@@ -615,18 +609,17 @@ def early_writeback(kind: str) -> None:
         node.craft("topic", "create", "t", "--config", f"segment.bytes={34 << 20}")
         wait_for(lambda: node.produce("t") == Error.NONE, PATIENCE_S, "a write")
         usual = os.getpriority(os.PRIO_PROCESS, node.pid)
-        low = max(usual, 10)
-        wait_for(lambda: ("craft-sync", low) in threads_of(node), PATIENCE_S, "the first flush")
+        wait_for(lambda: node.yields_in("craft-sync"), PATIENCE_S, "the first flush")
         subprocess.run(["sync", "--file-system", disk.path], check=True)
         subprocess.run(["fstrim", disk.path], check=True)
         backing.fill()
         with open(disk.path + "/data/t-0/00000000000000000000.log", "rb") as segment:
             node.produce_megabytes("t", 33)
-            wait_for(lambda: ("craft-writeback", low) in threads_of(node) and
+            wait_for(lambda: node.yields_in("craft-writeback") and
                      has_failed_writeback(segment.fileno()), PATIENCE_S, "the writeback fails")
-        assert {name for name, nice in threads_of(node) if nice != usual} <= \
+        assert {name for name, nice in node.threads() if nice != usual} <= \
             {"craft-sync", "craft-create", "craft-writeback"}
-        assert ("craft-create", low) in threads_of(node)
+        assert node.yields_in("craft-create")
         backing.empty()
         with suppress(OSError):  # the node exits, as it has no other log directory
             for _ in range(2):  # the second write rolls the segment, which is then synced

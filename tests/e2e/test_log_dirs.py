@@ -149,6 +149,7 @@ def a_move_is_throttled(cluster: Cluster) -> None:
         return [log["OffsetLag"] for log in describe(cluster, "broker-1")[target][1][topic, 0]]
     reassign("--execute", "--replica-alter-log-dirs-throttle", "1")
     wait_for(lambda: lag() == [2], 30, "the first piece")
+    assert cluster.node("broker-1").yields_in("craft-move")
     elsewhere = other_dir(cluster, "broker-1", empty)
     assert move(cluster, "broker-1", elsewhere, empty) == Error.NONE
     moved(cluster, "broker-1", elsewhere, empty)

@@ -80,6 +80,19 @@ def topics_partitions_settings_and_deletions_follow() -> None:
 
 
 @case
+def only_large_appends_have_low_priority() -> None:
+    with Site("yielding") as here, Mirror(OLD, here) as mirror:
+        topic = mirror.topic()
+        mirror.start()
+        here.create_topic("local")
+        here.append("local", value=bytes(600_000))
+        assert "craft-mirrored" not in {name for name, _ in here.threads()}
+        OLD.append(topic, value=bytes(1_500_000))
+        here.await_offset(topic, LATEST, 11)
+        assert here.yields_in("craft-mirrored")
+
+
+@case
 def nothing_local_takes_an_offset() -> None:
     with Mirror(OLD, NEW) as mirror:
         topic = mirror.topic()

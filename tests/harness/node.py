@@ -171,6 +171,19 @@ class Node:
         process = self.process
         return process is not None and process.poll() is None
 
+    def threads(self) -> set[tuple[str, int]]:
+        """The names of its threads, with their nice values."""
+        found = set()
+        for thread in os.listdir(f"/proc/{self.pid}/task"):
+            with suppress(FileNotFoundError, ProcessLookupError), \
+                    open(f"/proc/{self.pid}/task/{thread}/comm", encoding="utf-8") as name:
+                found.add((name.read().strip(), os.getpriority(os.PRIO_PROCESS, int(thread))))
+        return found
+
+    def yields_in(self, thread: str) -> bool:
+        """Whether a thread of that name has the priority of background work."""
+        return (thread, max(os.getpriority(os.PRIO_PROCESS, self.pid), 10)) in self.threads()
+
     def send_signal(self, number: int) -> None:
         if process := self.process:
             process.send_signal(number)
