@@ -59,11 +59,10 @@ def test(seed: int, arguments: argparse.Namespace) -> Entry:
     with open(os.path.join(out, "output.txt"), "w", encoding="utf-8") as file:
         file.write(run.stdout)
     result = max(glob.glob(f"{glob.escape(out)}/*/"), default=out)  # the newest
-    struck = account.struck_in(result)
+    findings, struck = account.findings_in(result), account.struck_in(result)
     if run.returncode == VALID:
         shutil.rmtree(out)
     features = re.findall(r"--with \S+", run.stdout)[:1]
-    findings = re.findall(r"^(?:INVALID|unknown) +.{,300}", run.stdout, re.M)
     return Entry(seed, arguments.time_limit / 60, version.strip(),
                  WORDS.get(run.returncode, "unknown"), " ".join(words + features), findings,
                  struck, os.path.relpath(result, arguments.out))
