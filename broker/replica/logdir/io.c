@@ -76,7 +76,7 @@ static void run_round(void *arg)
     } while (round->ran < round->count && round->took_us < ROUND_US_MAX);
 }
 
-static void end_round(struct io_round *round)
+static void note_speed(const struct io_round *round)
 {
     struct dir_io *io = round->io;
     if (round->took_us > SLOW_ROUND_US) {
@@ -85,6 +85,11 @@ static void end_round(struct io_round *round)
     } else if (io->slow_rounds_left > 0) {
         io->slow_rounds_left--;
     }
+}
+
+static void end_round(struct io_round *round)
+{
+    struct dir_io *io = round->io;
     for (int i = 0; i < round->count; i++) {
         struct dir_write *write = round->writes[i];
         write->with_thread = false;
@@ -103,20 +108,22 @@ static void on_round_done(void *arg)
     struct io_round *round = arg;
     list_remove(&round->node);
     round->io->threads_free++;
+    note_speed(round);
     end_round(round);
 }
 
 static void run_yielding_round(void *arg)
 {
-    struct io_round *round = arg;
     system_lower_thread_priority();
-    run_round(round);
-    round->took_us = 0; /* it may have waited for a core, which says nothing about the disk */
+    run_round(arg);
 }
 
+/* It may have waited for a core, so its time says nothing about the disk. */
 static void on_yielding_round_done(void *arg)
 {
-    end_round(arg);
+    struct io_round *round = arg;
+    list_remove(&round->node);
+    end_round(round);
 }
 
 /* A write that a thread has returned is for a slow disk: it gets a round of its own. */
@@ -161,9 +168,11 @@ static void dispatch(void *arg)
         struct io_round *round = take_round(io);
         if (is_inline(io, round)) {
             run_round(round);
+            note_speed(round);
             end_round(round);
             return;
         }
+        list_add_tail(&io->rounds, &round->node);
         if (round->yields && round->bytes >= ROUND_BYTES) {
             struct disk_op_type type = {"append", run_yielding_round, on_yielding_round_done,
                                         disk_op_always_awaited};
@@ -171,7 +180,6 @@ static void dispatch(void *arg)
             continue;
         }
         io->threads_free--;
-        list_add_tail(&io->rounds, &round->node);
         struct disk_op_type type = {"append", run_round, on_round_done, disk_op_always_awaited};
         disk_watchdog_run(io->dir, io->threads, type, round);
     }

@@ -15,7 +15,7 @@ static atomic_int others_run;
 
 static void begin_other(struct dir_write *write)
 {
-    write->bytes = 1;
+    write->bytes = write->yields ? 1 << 20 : 1;
 }
 
 static void run_other(struct dir_write *write)
@@ -101,6 +101,21 @@ START_TEST(the_main_loop_writes_only_while_the_disk_is_idle_and_fast)
     UNTIL(other.ended);
     expect(submit(2 * RECORDS), ERR_NONE, 2 * RECORDS); /* the disk has been slow */
     ck_assert_int_eq(gate.writes_on_loop, 1);
+    stop();
+}
+END_TEST
+
+START_TEST(the_main_loop_does_not_write_beside_a_write_that_yields)
+{
+    struct other_write other = {.holds = true, .io.yields = true};
+    fixture_make(&f, FIXTURE_ME, NULL);
+    begin();
+    add_other(&other);
+    until_held();
+    expect(submit(0), ERR_NONE, 0);
+    ck_assert_int_eq(gate.writes_on_loop, 0);
+    sem_post(&gate.released);
+    UNTIL(other.ended);
     stop();
 }
 END_TEST
@@ -628,6 +643,7 @@ END_TEST
 UNIT_MAIN("replica_write", replication_does_not_wait_behind_clients,
           a_thread_returns_the_writes_behind_a_slow_one,
           the_main_loop_writes_only_while_the_disk_is_idle_and_fast,
+          the_main_loop_does_not_write_beside_a_write_that_yields,
           a_roll_and_its_snapshot_are_left_to_a_thread,
           the_loop_goes_on_while_the_disk_stands_still,
           a_write_that_hangs_is_found_and_not_waited_for, each_is_checked_against_all_before_it,
