@@ -42,12 +42,31 @@ static int64_t partition_limit(const struct fetch_source *source)
 
 /* ---- what responses show ---- */
 
-void fetch_lanes_count(struct fetch_partition *p, int64_t bytes, struct fetch_copied *copied)
+static bool is_making_up(const struct fetch_partition *p)
+{
+    return p->lag > p->lag_to_regain;
+}
+
+/* A lag that grows although the partition has not yielded is not made up for: its producers are
+ * faster than the link, and it would never yield again. */
+static void note_lag(struct fetch_partition *p, int64_t lag)
+{
+    bool keeps_goal = p->lag > 0 && (p->has_yielded || lag < p->lag);
+    p->lag_to_regain = keeps_goal ? min_i64(p->lag_to_regain, lag) : lag;
+    p->lag = lag;
+    p->has_yielded = false;
+}
+
+void fetch_lanes_count(struct fetch_partition *p, int64_t bytes, int64_t high_watermark,
+                       struct fetch_copied *copied)
 {
     int64_t limit = partition_limit(p->source);
     copied->all += bytes;
+    if (bytes > 0) {
+        note_lag(p, is_catching_up(p) ? high_watermark - p->replica->part.log_end_offset : 0);
+    }
     if (!fetch_partition_is_in_sync(p)) {
-        copied->catch_up += is_catching_up(p) ? bytes : 0;
+        copied->catch_up += is_catching_up(p) && !is_making_up(p) ? bytes : 0;
         return;
     }
     copied->in_sync += bytes;
@@ -73,5 +92,5 @@ void fetch_lanes_note(struct fetch_source *source, struct fetch_copied copied)
 bool fetch_partition_must_yield(const struct fetch_partition *p)
 {
     const struct fetch_link *link = p->source->link;
-    return link->lanes_behind > 0 && link->owed_bytes > 0 && is_catching_up(p);
+    return link->lanes_behind > 0 && link->owed_bytes > 0 && is_catching_up(p) && !is_making_up(p);
 }

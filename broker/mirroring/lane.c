@@ -354,6 +354,7 @@ static void write_batches(struct mirrored_partition *p, struct held_response *he
     *write = (struct mirror_write){.partition = p, .response = held, .built = take_built};
     /* Its producers age by their timestamps. */
     write->append = (struct replica_append){.kind = REPLICA_APPEND_MIRRORED,
+                                            .yields = true,
                                             .batches = batches,
                                             .done = on_written,
                                             .fresh_from = INT64_MAX};

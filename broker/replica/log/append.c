@@ -370,6 +370,7 @@ static void begin(struct dir_write *io)
     io->plain = true;
     gather(w);
     const struct replica_append *first = first_of(&w->taken);
+    io->yields = first->yields;
     bool only_rolls = first->kind == REPLICA_APPEND_ROLL && first->result == ERR_NONE;
     if (w->store.count == 0 && !only_rolls) {
         return;
@@ -577,7 +578,6 @@ static void start(struct replica_op *op, struct replica *r)
     struct write *w = container_of(op, struct write, op);
     w->cancelled = ERR_NONE;
     w->io.urgent = r->part.role != PARTITION_ROLE_LEADER;
-    w->io.yields = r->mirror.is_mirrored;
     dir_io_add(r->dir, &w->io);
 }
 

@@ -44,6 +44,7 @@ struct replica_append {
     enum replica_append_kind kind;
     int16_t acks;           /* −1: the ISR must be large enough */
     bool needs_predecessor; /* of a client: out of order if its producer is unknown here */
+    bool yields;            /* no producer waits for it, nor for anything behind it */
     struct slice batches;
     /* Called once, on the main loop, never from inside replica_append(). A duplicate of an
      * idempotent producer is ERR_NONE with the offsets of the first attempt. Errors are Kafka's

@@ -18,7 +18,8 @@ struct dir_write;
 struct store_log;
 
 struct dir_write_type {
-    /* On the main loop, when a thread is free: decides what to write; sets `bytes` and `plain`. */
+    /* On the main loop, when a thread is free: decides what to write, and sets `bytes`, `plain` and
+     * `yields`. */
     void (*begin)(struct dir_write *write);
     void (*run)(struct dir_write *write); /* on any thread */
     /* On the main loop. `ran` is false after a dir_io_withdraw() that came too late to succeed at

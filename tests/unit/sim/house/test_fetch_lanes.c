@@ -405,6 +405,101 @@ START_TEST(a_catch_up_ends_although_in_sync_replicas_fill_the_link)
 }
 END_TEST
 
+/* ---- a catch-up on a long link, where the fetch size keeps "t" behind ---- */
+
+static void begin_distant_catch_up(int batches)
+{
+    struct sim_delay delay = {.min_us = ONE_WAY_US, .max_us = ONE_WAY_US};
+    begin_catch_up(configure_endless_lag, batches);
+    sim_net_link(w.net, broker(1)->host, broker(2)->host)->bytes_per_second = 0;
+    sim_net_link(w.net, broker(1)->host, broker(2)->host)->delay = delay;
+    sim_net_link(w.net, broker(2)->host, broker(1)->host)->delay = delay;
+    for (int i = 0; i < 50; i++) {
+        produce("t", 1, LARGE);
+    }
+}
+
+/* A round trip copies seven batches of a partition. */
+static void write_for_a_round_trip(int to_each_backlog)
+{
+    for (int i = 0; i < 8; i++) {
+        produce("t", 1, LARGE);
+    }
+    for (int i = 0; i < BACKLOGS * to_each_backlog; i++) {
+        produce(backlogs[i % BACKLOGS], 1, LARGE);
+    }
+    house_run_for(&w, (int64_t)2 * ONE_WAY_US);
+}
+
+static int64_t copied_of(const char *topic)
+{
+    return replica_at(2, topic)->part.log_end_offset;
+}
+
+START_TEST(a_catch_up_ends_although_more_than_its_share_is_written_to_it)
+{
+    begin_distant_catch_up(LINK_BACKLOG_BATCHES / 4);
+    for (int trips = 0; !has_caught_up(); trips++) {
+        write_for_a_round_trip(1);
+        ck_assert_int_lt(trips, 1000);
+    }
+    end();
+}
+END_TEST
+
+START_TEST(one_that_falls_behind_without_yielding_still_yields)
+{
+    begin_distant_catch_up(LINK_BACKLOG_BATCHES);
+    for (int trips = 0; trips < 100; trips++) {
+        write_for_a_round_trip(10);
+    }
+    ck_assert_int_lt(copied_of("old"), copied_of("t") / 3);
+    end();
+}
+END_TEST
+
+/* A response has room for three of them. */
+START_TEST(catch_ups_that_yield_take_turns)
+{
+    begin_distant_catch_up(2 * LINK_BACKLOG_BATCHES);
+    for (int trips = 0; trips < 300; trips++) {
+        write_for_a_round_trip(0);
+    }
+    for (int t = 0; t < BACKLOGS; t++) {
+        ck_assert_int_gt(copied_of(backlogs[t]), copied_of(backlogs[(t + 1) % BACKLOGS]) * 2 / 3);
+    }
+    end();
+}
+END_TEST
+
+/* ---- mirrored partitions ---- */
+
+static bool append_to_old_yields(void)
+{
+    produce("old", -1, LARGE);
+    return ((const struct fetch_partition *)replica_at(2, "old")->fetcher_state)->append.yields;
+}
+
+START_TEST(a_mirrored_append_yields_only_if_no_other_partition_waits_for_it)
+{
+    begin(configure_follower);
+    create("old", 2);
+    ck_assert(!append_to_old_yields());
+    ((struct replica *)(uintptr_t)replica_at(2, "old"))->mirror.is_mirrored = true;
+    for (int i = 0; i < 3; i++) {
+        produce("old", -1, LARGE);
+        run_s(1);
+    }
+    ck_assert(has_own_lane() && append_to_old_yields());
+    for (int i = 0; has_own_lane(); i++) {
+        produce("t", -1, LARGE);
+        ck_assert_int_lt(i, 10);
+    }
+    ck_assert(!append_to_old_yields());
+    end();
+}
+END_TEST
+
 /* ---- batches above the fetch size ---- */
 
 enum { OVERSIZED = 9 * LARGE };
@@ -474,6 +569,9 @@ UNIT_MAIN("fetch_lanes", a_new_replica_delays_no_write,
           it_pushes_none_out_of_another_fetchers_lanes, it_pushes_none_out_on_a_single_connection,
           a_catch_up_takes_what_small_writes_leave,
           a_catch_up_ends_although_in_sync_replicas_fill_the_link,
+          a_catch_up_ends_although_more_than_its_share_is_written_to_it,
+          one_that_falls_behind_without_yielding_still_yields, catch_ups_that_yield_take_turns,
+          a_mirrored_append_yields_only_if_no_other_partition_waits_for_it,
           lone_oversized_batches_of_another_fetcher_starve_no_catch_up,
           oversized_batches_get_their_turn_beside_bulk_without_fetch_sessions,
           an_idle_partition_is_not_behind_at_a_fetch_size_of_0)
