@@ -7,7 +7,7 @@
 set -euo pipefail
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
-for bin in "$ROOT"/build/{bin,asan/bin,clang/bin}; do
+for bin in "$ROOT"/build/{bin,{asan,tsan,debug,coverage,dist,clang}/bin}; do
     [ ! -x "$bin/craft" ] || break
 done
 if [ ! -x "$bin/craft" ]; then

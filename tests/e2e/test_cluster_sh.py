@@ -3,11 +3,12 @@
 import glob
 import os
 import re
+import shutil
 import signal
 import socket
 import subprocess
 
-from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
+from lib import BIN, DIR, ROOT, Cluster, case, create_topic, main, produce_all, read_all, wait_for
 
 
 class Plain(Cluster):
@@ -51,6 +52,18 @@ def nonsense_is_refused():
                   ["start", "--bin", "/nonexistent"], ["start", "--controllers", "0"]):
         status, output = cluster.script(*words)
         assert status == 1 and output.startswith("cluster.sh: "), (words, output)
+
+
+@case
+def any_one_build_is_enough() -> None:
+    for variant in "asan", "tsan", "debug", "coverage", "dist":
+        root = f"{DIR}/only-{variant}"
+        shutil.rmtree(root, ignore_errors=True)
+        os.makedirs(f"{root}/scripts")
+        os.makedirs(f"{root}/build/{variant}")
+        os.symlink(BIN, f"{root}/build/{variant}/bin")
+        script = shutil.copy(f"{ROOT}/scripts/cluster.sh", f"{root}/scripts")
+        assert "--brokers" in subprocess.check_output([script, "start", "--help"], text=True)
 
 
 @case
