@@ -7,8 +7,10 @@ enum {
     LARGE_SHARE = 4,
     STILL_LARGE_SHARE = 16,
     LARGE_MS = 10 * 1000,
-    /* While in-sync replicas are behind, they copy so many bytes for each byte of a catch-up. */
+    /* In-sync replicas that are behind copy so many bytes for each that a catch-up costs them. */
     IN_SYNC_WEIGHT = 8,
+    /* After so long their rate without catch-ups is measured again. */
+    ALONE_KNOWN_US = 5 * 1000 * 1000,
 };
 
 /* Above the high watermark the leader may count it as in sync before this broker learns that. */
@@ -42,31 +44,12 @@ static int64_t partition_limit(const struct fetch_source *source)
 
 /* ---- what responses show ---- */
 
-static bool is_making_up(const struct fetch_partition *p)
-{
-    return p->lag > p->lag_to_regain;
-}
-
-/* A lag that grows although the partition has not yielded is not made up for: its producers are
- * faster than the link, and it would never yield again. */
-static void note_lag(struct fetch_partition *p, int64_t lag)
-{
-    bool keeps_goal = p->lag > 0 && (p->has_yielded || lag < p->lag);
-    p->lag_to_regain = keeps_goal ? min_i64(p->lag_to_regain, lag) : lag;
-    p->lag = lag;
-    p->has_yielded = false;
-}
-
-void fetch_lanes_count(struct fetch_partition *p, int64_t bytes, int64_t high_watermark,
-                       struct fetch_copied *copied)
+void fetch_lanes_count(struct fetch_partition *p, int64_t bytes, struct fetch_copied *copied)
 {
     int64_t limit = partition_limit(p->source);
     copied->all += bytes;
-    if (bytes > 0) {
-        note_lag(p, is_catching_up(p) ? high_watermark - p->replica->part.log_end_offset : 0);
-    }
     if (!fetch_partition_is_in_sync(p)) {
-        copied->catch_up += is_catching_up(p) && !is_making_up(p) ? bytes : 0;
+        copied->catch_up += is_catching_up(p) ? bytes : 0;
         return;
     }
     copied->in_sync += bytes;
@@ -77,20 +60,50 @@ void fetch_lanes_count(struct fetch_partition *p, int64_t bytes, int64_t high_wa
     }
 }
 
+static void note_rates(struct fetch_link *link, struct fetch_copied copied, int64_t now_us)
+{
+    struct fetch_rate *rate = link->owed_bytes > 0 ? &link->alone : &link->shared;
+    rate->bytes += copied.in_sync;
+    rate->us += now_us - link->noted_us;
+    link->noted_us = now_us;
+    link->alone_at_us = link->owed_bytes > 0 ? now_us : link->alone_at_us;
+    /* A catch-up's response that was on its way when the yielding began has spoilt the measure. */
+    if (link->lanes_behind == 0 || now_us - link->alone_at_us > ALONE_KNOWN_US ||
+        (link->owed_bytes > 0 && copied.catch_up > 0)) {
+        link->alone = link->shared = (struct fetch_rate){0};
+    }
+}
+
+/* How many bytes fewer in-sync replicas have copied because of these; all, if that is unknown. */
+static int64_t cost_of_catch_up(const struct fetch_link *link, int64_t bytes)
+{
+    if (link->alone.us == 0) {
+        return bytes;
+    }
+    double alone = (double)link->alone.bytes * (double)link->shared.us / (double)link->alone.us;
+    return min_i64(max_i64((int64_t)alone - link->shared.bytes, 0), bytes);
+}
+
 void fetch_lanes_note(struct fetch_source *source, struct fetch_copied copied)
 {
     struct fetch_link *link = source->link;
     int64_t bytes_max = source->limits.bytes_max;
     bool is_full = copied.all > bytes_max - min_i64(partition_limit(source), bytes_max / 2);
     bool is_behind = copied.is_cut_off || (is_full && (copied.in_sync > 0 || source->has_in_sync));
+    note_rates(link, copied, net_now_us(source->broker->loop));
     link->lanes_behind += is_behind - source->is_behind;
     source->is_behind = is_behind;
-    int64_t owed = link->owed_bytes + copied.catch_up * IN_SYNC_WEIGHT - copied.in_sync;
+    int64_t owed = link->owed_bytes + cost_of_catch_up(link, copied.catch_up) * IN_SYNC_WEIGHT -
+                   copied.in_sync;
     link->owed_bytes = min_i64(max_i64(owed, 0), bytes_max * IN_SYNC_WEIGHT);
+    if (copied.catch_up > 0) {
+        link->shared = (struct fetch_rate){0};
+        link->alone = link->owed_bytes > 0 ? (struct fetch_rate){0} : link->alone;
+    }
 }
 
 bool fetch_partition_must_yield(const struct fetch_partition *p)
 {
     const struct fetch_link *link = p->source->link;
-    return link->lanes_behind > 0 && link->owed_bytes > 0 && is_catching_up(p) && !is_making_up(p);
+    return link->lanes_behind > 0 && link->owed_bytes > 0 && is_catching_up(p);
 }

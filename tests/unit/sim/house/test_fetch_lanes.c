@@ -405,6 +405,50 @@ START_TEST(a_catch_up_ends_although_in_sync_replicas_fill_the_link)
 }
 END_TEST
 
+/* For a minute "t" takes so many percent of the link, and the backlogs so many together. */
+static void overload_the_link(int64_t in_sync_percent, int64_t backlog_percent)
+{
+    int64_t began_us = sim_net_now_us(w.net);
+    int64_t to_t = 0;
+    int64_t to_backlogs = 0;
+    for (int64_t ms = 0; ms < 60000; ms = (sim_net_now_us(w.net) - began_us) / 1000) {
+        int64_t batches = ms * LINK_BYTES / 1000 / (LARGE + 70);
+        for (; to_t < batches * in_sync_percent / 100; to_t++) {
+            produce("t", 1, LARGE);
+        }
+        for (; to_backlogs < batches * backlog_percent / 100; to_backlogs++) {
+            produce(backlogs[to_backlogs % BACKLOGS], 1, LARGE);
+        }
+        house_run_for(&w, 10000);
+        ck_assert(partition_in_isr(&replica_at(1, "t")->part, 2));
+    }
+}
+
+START_TEST(it_pushes_none_out_if_it_is_written_to_beyond_the_link)
+{
+    begin_catch_up(configure_slow_link, LINK_BACKLOG_BATCHES);
+    overload_the_link(65, 50);
+    end();
+}
+END_TEST
+
+static int64_t copied_of(const char *topic)
+{
+    return replica_at(2, topic)->part.log_end_offset;
+}
+
+/* A response has room for three of them. */
+START_TEST(catch_ups_that_yield_take_turns)
+{
+    begin_catch_up(configure_endless_lag, LINK_BACKLOG_BATCHES);
+    overload_the_link(100, 0);
+    for (int t = 0; t < BACKLOGS; t++) {
+        ck_assert_int_gt(copied_of(backlogs[t]), copied_of(backlogs[(t + 1) % BACKLOGS]) * 2 / 3);
+    }
+    end();
+}
+END_TEST
+
 /* ---- a catch-up on a long link, where the fetch size keeps "t" behind ---- */
 
 static void begin_distant_catch_up(int batches)
@@ -431,43 +475,32 @@ static void write_for_a_round_trip(int to_each_backlog)
     house_run_for(&w, (int64_t)2 * ONE_WAY_US);
 }
 
-static int64_t copied_of(const char *topic)
-{
-    return replica_at(2, topic)->part.log_end_offset;
-}
-
-START_TEST(a_catch_up_ends_although_more_than_its_share_is_written_to_it)
-{
-    begin_distant_catch_up(LINK_BACKLOG_BATCHES / 4);
-    for (int trips = 0; !has_caught_up(); trips++) {
-        write_for_a_round_trip(1);
-        ck_assert_int_lt(trips, 1000);
-    }
-    end();
-}
-END_TEST
-
-START_TEST(one_that_falls_behind_without_yielding_still_yields)
+/* With a ninth of the bytes it would never end. Without "t" it would take 25 round trips. */
+START_TEST(a_catch_up_takes_the_room_that_a_long_round_trip_leaves)
 {
     begin_distant_catch_up(LINK_BACKLOG_BATCHES);
-    for (int trips = 0; trips < 100; trips++) {
-        write_for_a_round_trip(10);
+    for (int trips = 0; !has_caught_up(); trips++) {
+        write_for_a_round_trip(1);
+        ck_assert_int_lt(trips, 150);
     }
-    ck_assert_int_lt(copied_of("old"), copied_of("t") / 3);
     end();
 }
 END_TEST
 
-/* A response has room for three of them. */
-START_TEST(catch_ups_that_yield_take_turns)
+START_TEST(it_yields_again_when_that_room_is_gone)
 {
-    begin_distant_catch_up(2 * LINK_BACKLOG_BATCHES);
-    for (int trips = 0; trips < 300; trips++) {
+    begin_distant_catch_up(4 * LINK_BACKLOG_BATCHES);
+    for (int trips = 0; trips < 50; trips++) {
         write_for_a_round_trip(0);
     }
-    for (int t = 0; t < BACKLOGS; t++) {
-        ck_assert_int_gt(copied_of(backlogs[t]), copied_of(backlogs[(t + 1) % BACKLOGS]) * 2 / 3);
+    sim_net_link(w.net, broker(1)->host, broker(2)->host)->bytes_per_second = LINK_BYTES;
+    int64_t in_sync_before = copied_of("t");
+    int64_t catch_up_before = copied_of("old");
+    for (int trips = 0; trips < 200; trips++) {
+        write_for_a_round_trip(0);
     }
+    ck_assert_int_lt((copied_of("old") - catch_up_before) * BACKLOGS,
+                     (copied_of("t") - in_sync_before) / 3);
     end();
 }
 END_TEST
@@ -569,8 +602,9 @@ UNIT_MAIN("fetch_lanes", a_new_replica_delays_no_write,
           it_pushes_none_out_of_another_fetchers_lanes, it_pushes_none_out_on_a_single_connection,
           a_catch_up_takes_what_small_writes_leave,
           a_catch_up_ends_although_in_sync_replicas_fill_the_link,
-          a_catch_up_ends_although_more_than_its_share_is_written_to_it,
-          one_that_falls_behind_without_yielding_still_yields, catch_ups_that_yield_take_turns,
+          it_pushes_none_out_if_it_is_written_to_beyond_the_link,
+          a_catch_up_takes_the_room_that_a_long_round_trip_leaves,
+          it_yields_again_when_that_room_is_gone, catch_ups_that_yield_take_turns,
           a_mirrored_append_yields_only_if_no_other_partition_waits_for_it,
           lone_oversized_batches_of_another_fetcher_starve_no_catch_up,
           oversized_batches_get_their_turn_beside_bulk_without_fetch_sessions,
