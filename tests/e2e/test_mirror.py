@@ -81,7 +81,8 @@ def topics_partitions_settings_and_deletions_follow() -> None:
 
 @case
 def only_large_appends_have_low_priority() -> None:
-    with Site("yielding") as here, Mirror(OLD, here) as mirror:
+    here = Site("yielding")
+    with here, Mirror(OLD, here) as mirror:
         topic = mirror.topic()
         mirror.start()
         here.create_topic("local")
