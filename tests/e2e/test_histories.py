@@ -93,4 +93,21 @@ def no_history_harms_the_node() -> None:
     assert RUNS < RUNS_PER_NODE or coverage.accepted > coverage.sent / 3, "too few get deep"
 
 
+@case
+def only_an_internal_topic_that_was_missing_may_get_its_partitions() -> None:
+    def state(partitions: int, replicas: int = 0) -> stored.State:
+        topic = {"Name": "internal", "Partitions": partitions, "ReplicationFactor": replicas}
+        return {("groups", "g Streams"): {"Topology": {"RepartitionSourceTopics": [topic]}}}
+
+    def is_found(before: stored.State, after: stored.State) -> bool:
+        try:
+            stored.check_unchanged(before, after, "a request")
+        except AssertionError:
+            return True
+        return False
+    assert not is_found(state(0), state(2))
+    assert is_found(state(2), state(3)) and is_found(state(2), state(0))
+    assert is_found(state(0), state(2, replicas=3))
+
+
 main(own_clusters=True)

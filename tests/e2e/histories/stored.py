@@ -124,7 +124,18 @@ def read(node: Connection, names: Names, views: Iterable[View]) -> State:
             for view in views for name, value in view(node, names).items()}
 
 
+def forget_new_partition_counts(before: Fields, after: Fields) -> None:
+    """A streams group creates its internal topics after the heartbeat's response. Until they
+    exist, it describes those whose topology has no partition count with 0."""
+    unknown = {part["Name"] for part in structures(before) if part.get("Partitions") == 0}
+    for part in structures(after):
+        if part.get("Name") in unknown and "Partitions" in part:
+            part["Partitions"] = 0
+
+
 def check_unchanged(before: State, after: State, cause: str) -> None:
     for key, value in before.items():
+        if key[0] == "groups" and key in after:
+            forget_new_partition_counts(value, after[key])
         assert after.get(key) == value, \
             f"{cause} has changed {key}\nfrom {value}\nto   {after.get(key)}"
