@@ -30,8 +30,13 @@ def a_store_is_trusted_when_each_verb_has_worked(cluster: Cluster) -> None:
     topic = tiers.new_topic(cluster, "verbs", replicas=1, local_retention_bytes=-2)
 
     def copies_nothing(words: str, local_ms: int) -> None:
+        earlier = len(S3.requests)
         for target in "broker 1", "backups":
             expect(cluster, target, "FAILED", words)
+        # Any refused request makes that finding, but only the broker's probe stops the copies.
+        # When it begins the second one, it has the result of the first.
+        wait_for(lambda: sum(method == "PUT" and path.endswith("broker-1.probe")
+                             for method, path in S3.requests[earlier:]) >= 2, 60, "two probes")
         assert cluster.craft("config", "set", "topic", topic, f"local.retention.ms={local_ms}",
                              "-b", cluster.bootstrap)[0] == 0
         cluster.settle()
