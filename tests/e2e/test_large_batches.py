@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """Batches so large that threads write them, on brokers with several loops and fetchers."""
 import glob
-import os
 import random
 from typing import Any
 
@@ -42,16 +41,6 @@ def wait_for_equal_replicas(cluster: Cluster, topic: str) -> None:
                          for p in range(PARTITIONS)), 60, "replicas with the same bytes")
 
 
-def thread_names(cluster: Cluster, node: str) -> set[str]:
-    with open(os.path.join(cluster.dir, node + ".pid")) as pid:
-        paths = glob.glob(f"/proc/{pid.read().strip()}/task/*/comm")
-    names = set()
-    for path in paths:
-        with open(path) as comm:
-            names.add(comm.read().strip())
-    return names
-
-
 def producer_of(cluster: Cluster, **config: Any) -> Producer:
     return Producer({"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True,
                      "message.timeout.ms": 60000, "log_level": 0, **config})
@@ -86,7 +75,7 @@ def they_are_stored_once_and_in_order_while_brokers_go(cluster: Cluster) -> None
     assert numbers(cluster, topic) == {p: list(range(p, count, PARTITIONS))
                                        for p in range(PARTITIONS)}
     wait_for_equal_replicas(cluster, topic)
-    assert "craft-io" in thread_names(cluster, "broker-3")
+    assert "craft-io" in {name for name, _ in cluster.node("broker-3").threads()}
 
 
 @case

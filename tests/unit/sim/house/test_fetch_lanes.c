@@ -29,6 +29,11 @@ static const struct replica *replica_at(int32_t id, const char *topic)
     return NULL;
 }
 
+static int64_t copied_of(const char *topic)
+{
+    return replica_at(2, topic)->part.log_end_offset;
+}
+
 static const struct fetch_source *lane_of(const char *topic)
 {
     const struct replica *r = replica_at(2, topic);
@@ -108,13 +113,18 @@ static void configure_without_sessions(void)
     restart(broker(1), "max.incremental.fetch.session.cache.slots=0");
 }
 
-static void begin_with_backlog(void (*configure)(void), int32_t replicas)
+static void lengthen_the_link(void)
 {
     struct sim_delay delay = {.min_us = ONE_WAY_US, .max_us = ONE_WAY_US};
-    begin(configure);
-    create("old", replicas);
     sim_net_link(w.net, broker(1)->host, broker(2)->host)->delay = delay;
     sim_net_link(w.net, broker(2)->host, broker(1)->host)->delay = delay;
+}
+
+static void begin_with_backlog(void (*configure)(void), int32_t replicas)
+{
+    begin(configure);
+    create("old", replicas);
+    lengthen_the_link();
     for (int i = 0; i < BACKLOG_BATCHES; i++) {
         produce("old", 1, LARGE);
     }
@@ -128,12 +138,12 @@ static void expect_quick_writes_beside_the_backlog(const char *topic)
         produce(topic, -1, SMALL);
     }
     ck_assert_int_lt((sim_net_now_us(w.net) - began_us) / WRITES, (int64_t)3 * ONE_WAY_US);
-    ck_assert_int_lt(replica_at(2, "old")->part.log_end_offset, BACKLOG_BATCHES);
+    ck_assert_int_lt(copied_of("old"), BACKLOG_BATCHES);
 }
 
 static void wait_for_the_copy_to_begin(void)
 {
-    WATCH_UNTIL(lane_of("old") != NULL && replica_at(2, "old")->part.log_end_offset > 0);
+    WATCH_UNTIL(lane_of("old") != NULL && copied_of("old") > 0);
 }
 
 /* In the end there is one connection again, and no link was ever in doubt. */
@@ -142,7 +152,7 @@ static void end_in_one_lane(int lane_changes)
     WATCH_UNTIL(is_in_sync() && !has_own_lane());
     WATCH_UNTIL(!net_client_is_open(lane_of("t")->twin->client));
     produce("old", -1, SMALL);
-    ck_assert_int_eq(replica_at(2, "old")->part.log_end_offset, BACKLOG_BATCHES + 1);
+    ck_assert_int_eq(copied_of("old"), BACKLOG_BATCHES + 1);
     ck_assert_int_eq(seen.lane_changes, lane_changes);
     ck_assert(!has_words(&warnings[2], "unreachable"));
     end();
@@ -201,9 +211,9 @@ START_TEST(a_throttled_replica_changes_lanes_and_keeps_its_rate)
     set_config(METADATA_CONFIG_TOPIC, "old", "follower.replication.throttled.replicas", "*");
     set_config(METADATA_CONFIG_BROKER, "2", "follower.replication.throttled.rate", "1000");
     WATCH_UNTIL(has_own_lane() && !is_in_sync());
-    int64_t before = replica_at(2, "old")->part.log_end_offset;
+    int64_t before = copied_of("old");
     run_s(10);
-    ck_assert_int_le(replica_at(2, "old")->part.log_end_offset, before + 11);
+    ck_assert_int_le(copied_of("old"), before + 11);
     end_in_one_lane(2);
 }
 END_TEST
@@ -432,11 +442,6 @@ START_TEST(it_pushes_none_out_if_it_is_written_to_beyond_the_link)
 }
 END_TEST
 
-static int64_t copied_of(const char *topic)
-{
-    return replica_at(2, topic)->part.log_end_offset;
-}
-
 /* A response has room for three of them. */
 START_TEST(catch_ups_that_yield_take_turns)
 {
@@ -453,11 +458,9 @@ END_TEST
 
 static void begin_distant_catch_up(int batches)
 {
-    struct sim_delay delay = {.min_us = ONE_WAY_US, .max_us = ONE_WAY_US};
     begin_catch_up(configure_endless_lag, batches);
     sim_net_link(w.net, broker(1)->host, broker(2)->host)->bytes_per_second = 0;
-    sim_net_link(w.net, broker(1)->host, broker(2)->host)->delay = delay;
-    sim_net_link(w.net, broker(2)->host, broker(1)->host)->delay = delay;
+    lengthen_the_link();
     for (int i = 0; i < 50; i++) {
         produce("t", 1, LARGE);
     }
