@@ -129,7 +129,8 @@ void controller_registration_fini(struct registration *r)
     arena_fini(&r->op_arena);
 }
 
-void controller_registration_leader(struct registration *r, const char *host, uint16_t port)
+void controller_registration_leader(struct registration *r, int32_t id, const char *host,
+                                    uint16_t port)
 {
     net_client_free(r->client);
     r->client = NULL;
@@ -139,6 +140,7 @@ void controller_registration_leader(struct registration *r, const char *host, ui
                                                                          .log = r->log,
                                                                          .security = r->security,
                                                                          .negotiate = true});
+        net_client_expect(r->client, slice_str(r->config->cluster_id), id);
         controller_registration_poke(r);
     }
 }

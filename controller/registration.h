@@ -37,7 +37,8 @@ void controller_registration_fini(struct registration *r);
 bool controller_is_registered(const struct registration *r);
 
 /* The leader is known (NULL: not any more, or it is this node). */
-void controller_registration_leader(struct registration *r, const char *host, uint16_t port);
+void controller_registration_leader(struct registration *r, int32_t id, const char *host,
+                                    uint16_t port);
 
 /* Something happened that may let the registration succeed or show that it did. */
 void controller_registration_poke(struct registration *r);

@@ -109,7 +109,7 @@ static void on_leader(void *arg, int32_t leader_id, int32_t epoch, const char *h
     s->leader_id = leader_id;
     log_info(s->options.log, "controller", "leader", "id=%d epoch=%d host=%s port=%d", leader_id,
              epoch, host == NULL ? "unknown" : host, port);
-    controller_registration_leader(&s->registration, other ? host : NULL, port);
+    controller_registration_leader(&s->registration, leader_id, other ? host : NULL, port);
     if (other) {
         controller_standbys_on_leader(&s->standbys, leader_id);
     }

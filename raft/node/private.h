@@ -182,6 +182,7 @@ struct node_peer {
     struct net_client *fetch;
     struct net_client *other;
     bool configured;   /* dialled where the settings say, not the log */
+    unsigned requests; /* sent to a bootstrap address */
     struct list calls; /* struct node_call */
 };
 

@@ -72,6 +72,10 @@ static void log_failure(struct net_client *client, const char *reason)
 {
     /* The first in a row is news. */
     enum log_level level = client->failures == 1 ? LOG_INFO : LOG_DEBUG;
+    if (client->misdirected) {
+        level = client->misdirection_logged ? LOG_DEBUG : LOG_WARN;
+        client->misdirection_logged = true;
+    }
     LOG_AT(client->options.log, level, "net", "cannot connect", "peer=%s:%d reason=\"%s\"",
            client->host, client->options.port, reason);
 }
@@ -181,7 +185,7 @@ static void on_closed(struct stream *s, enum stream_end why, const char *reason)
     /* In TLS 1.3 a server refuses the client's certificate after the client's handshake is over. */
     const struct net_security *security = client->options.security;
     if (client->ended_at == NET_STEP_API_VERSIONS && error_of(why) != ERR_TIMED_OUT &&
-        security != NULL && security->tls != NULL) {
+        !client->misdirected && security != NULL && security->tls != NULL) {
         client->ended_at = NET_STEP_TLS;
     }
     if (!was_secured) {
@@ -244,6 +248,7 @@ void client_want(struct net_client *client)
     }
     client->failure[0] = '\0';
     client->refused = false;
+    client->misdirected = false;
     int64_t delay_ms = client->next_dial_ms - net_now_ms(client->loop);
     if (delay_ms <= 0) {
         become_dialing(client);
@@ -324,6 +329,7 @@ static void free_client(void *arg)
     ASSERT(list_empty(&client->failing));
     mem_free(client->host);
     mem_free(client->client_id);
+    mem_free(client->cluster_id);
     mem_free(client);
 }
 
@@ -394,6 +400,26 @@ void net_client_set_address(struct net_client *client, const char *host, int por
     client->host = mem_strdup(host);
     client->options.port = port;
     net_client_disconnect(client);
+}
+
+void net_client_expect(struct net_client *client, struct slice cluster_id, int32_t node_id)
+{
+    ASSERT(client->options.api_versions);
+    bool is_any = cluster_id.len == 0 || cluster_id.len > INT16_MAX || node_id < 0;
+    if (client->cluster_id == NULL
+            ? is_any
+            : client->node_id == node_id && slice_eq_str(cluster_id, client->cluster_id)) {
+        return;
+    }
+    mem_free(client->cluster_id);
+    client->cluster_id = is_any ? NULL : slice_dup_str(cluster_id);
+    client->node_id = node_id;
+    net_client_disconnect(client);
+}
+
+bool net_client_is_misdirected(const struct net_client *client)
+{
+    return client->misdirected;
 }
 
 const char *net_client_failure(const struct net_client *client)

@@ -102,6 +102,16 @@ bool net_lookup_problem(struct net_loop *loop, struct buf *out);
 /* Another address for the next dial; an open connection to another address is closed. */
 void net_client_set_address(struct net_client *client, const char *host, int port);
 
+/* Names the node that connections are for, since its host name may lead to another for a while.
+ * A peer with other ids refuses the ApiVersions exchange (KIP-1242), so the attempt to connect
+ * fails before SASL, and the next one resolves the name again. A peer without KIP-1242 is accepted,
+ * and so is any peer if `cluster_id` is empty or `node_id` negative. Needs `api_versions`. The id
+ * is copied. A change of the node closes the connection. */
+void net_client_expect(struct net_client *client, struct slice cluster_id, int32_t node_id);
+
+/* The last attempt to connect failed because the peer is not that node. */
+bool net_client_is_misdirected(const struct net_client *client);
+
 /* The highest version of an API that the peer's last ApiVersions response names, or -1: unknown
  * (no `api_versions`, or not connected yet) or not supported. */
 int16_t net_client_max_version(const struct net_client *client, int16_t api);

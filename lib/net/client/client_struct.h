@@ -38,6 +38,8 @@ struct net_client {
     struct net_client_options options; /* defaults filled in; the strings are owned */
     char *host;
     char *client_id;
+    char *cluster_id; /* of the expected node; NULL: any peer is accepted */
+    int32_t node_id;
     struct stream_limits limits;
     enum client_state state;
     struct dial *dial;
@@ -46,6 +48,8 @@ struct net_client {
     int failures;                     /* in a row */
     char failure[CLIENT_FAILURE_MAX]; /* of the last attempt; "": it did not fail */
     bool refused;                     /* the last attempt: nobody listens there */
+    bool misdirected;                 /* the last attempt: another node listens there */
+    bool misdirection_logged;         /* since the expected node last responded */
     enum net_step ended_at;           /* the last attempt or connection */
     int64_t heard_ms;                 /* with `receiving`: when its last bytes came */
     int64_t next_dial_ms;             /* not before */

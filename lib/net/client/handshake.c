@@ -13,6 +13,7 @@
 
 enum {
     API_VERSIONS_VERSION = 3,
+    ADDRESSED_VERSION = 5, /* of ApiVersions: it names the expected node */
     HANDSHAKE_VERSION = 1,
     AUTHENTICATE_VERSION = 1, /* tells how long the session lasts */
     /* In percent of a session: early enough for a slow exchange, and not all clients at once. */
@@ -378,9 +379,14 @@ static void on_api_versions(void *arg, enum err e, const void *none, struct net_
     } else if (error == 0) {
         /* Back off from a node that serves nothing but ApiVersions. */
         client->answered = !client->options.negotiate;
+        client->misdirection_logged &= client->cluster_id == NULL;
         authenticate(client);
     } else if (error == err_wire(ERR_UNSUPPORTED_VERSION) && version > 0) {
         send_api_versions(client, theirs >= 0 && theirs < version ? theirs : 0);
+    } else if (error == err_wire(ERR_REBOOTSTRAP_REQUIRED)) {
+        client->misdirected = true;
+        client_refuse(client, "another node responds at its address: the peer has another cluster "
+                              "id or node id");
     } else {
         client_refuse(client, err_name(error));
     }
@@ -392,6 +398,10 @@ static void send_api_versions(struct net_client *client, int16_t version)
     wire_init(&wire_msg_api_versions_request, &request);
     request.client_software_name = slice_str("craft");
     request.client_software_version = slice_str("1");
+    if (version == ADDRESSED_VERSION) {
+        request.cluster_id = slice_str(client->cluster_id);
+        request.node_id = client->node_id;
+    }
     struct buf body = {0};
     enum err e = wire_encode(&wire_msg_api_versions_request, version, &request, &body);
     ASSERT(e == ERR_NONE);
@@ -412,7 +422,8 @@ void handshake_begin(struct net_client *client)
 {
     if (client->options.api_versions) {
         client->state = CLIENT_GREETING;
-        send_api_versions(client, API_VERSIONS_VERSION);
+        send_api_versions(client,
+                          client->cluster_id == NULL ? API_VERSIONS_VERSION : ADDRESSED_VERSION);
     } else {
         authenticate(client);
     }
