@@ -1,4 +1,4 @@
-"""Holds docs/users/guarantees.md, the excuses of the checks and the injected bugs together.
+"""Holds docs/reference/guarantees.md, the excuses of the checks and the injected bugs together.
 
 - Every label that a test cites is on the page.
 - The simulator of clusters cites an exception (X-…) wherever it tolerates an anomaly. For each of
@@ -13,7 +13,7 @@ import re
 import runpy
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGE = "docs/users/guarantees.md"
+PAGE = "docs/reference/guarantees.md"
 LABEL = r"\b[GX]-[A-Z][A-Z0-9]+(?:-[A-Z0-9]+)*\b(?!-)"
 SIMULATOR = ["tests/sim/cluster/**/*.[ch]", "tests/sim/elections/*.[ch]", "jepsen/queue/**/*.[ch]"]
 HARNESS = ["jepsen/**/*.[ch]", "jepsen/**/*.py", "jepsen/**/*.java"]

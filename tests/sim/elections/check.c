@@ -1,4 +1,4 @@
-/* The invariants, in the terms of docs/users/guarantees.md. A record counts as committed once a
+/* The invariants, in the terms of docs/reference/guarantees.md. A record counts as committed once a
  * leader's high watermark has passed it: it is acknowledged then, and consumers may read it. */
 #include "tests/sim/elections/state.h"
 

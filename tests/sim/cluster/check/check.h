@@ -1,4 +1,4 @@
-/* The invariants of a simulated cluster. They check docs/users/guarantees.md, whose labels they
+/* The invariants of a simulated cluster. They check docs/reference/guarantees.md, whose labels they
  * cite.
  *
  * After every event the machine on which it happened is checked. Costly checks wait for the next
