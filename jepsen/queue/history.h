@@ -1,5 +1,6 @@
 /* The history of a share group as its clients saw it, and its check against the guarantees for
- * queues in docs/reference/guarantees.md. The partition tests and the cluster simulator both use it.
+ * queues in docs/reference/guarantees.md. The partition tests and the cluster simulator both use
+ * it.
  *
  *     struct queue_history history = {0};
  *     queue_history_add(&history, &event);              in any order
