@@ -2,17 +2,55 @@
 #include "metadata/way_back.h"
 
 #include "metadata/metadata.h"
+#include "metadata/record/format.h"
 #include "metadata/settings/rows.h"
+
+static const char *const later_features[] = {METADATA_GROUP_FEATURE,   METADATA_TRANSACTION_FEATURE,
+                                             METADATA_ELR_FEATURE,     METADATA_SHARE_FEATURE,
+                                             METADATA_STREAMS_FEATURE, METADATA_MIRROR_FEATURE,
+                                             METADATA_REMOTE_FEATURE};
 
 bool metadata_way_back_is_open(const struct metadata_image *image)
 {
-    return metadata_feature_level(image, slice_str(METADATA_GROUP_FEATURE)) == 0 &&
-           metadata_feature_level(image, slice_str(METADATA_TRANSACTION_FEATURE)) == 0 &&
-           metadata_feature_level(image, slice_str(METADATA_ELR_FEATURE)) == 0 &&
-           metadata_feature_level(image, slice_str(METADATA_SHARE_FEATURE)) == 0 &&
-           metadata_feature_level(image, slice_str(METADATA_STREAMS_FEATURE)) == 0 &&
-           metadata_feature_level(image, slice_str(METADATA_MIRROR_FEATURE)) == 0 &&
-           metadata_feature_level(image, slice_str(METADATA_REMOTE_FEATURE)) == 0;
+    bool is_open = true;
+    for (size_t i = 0; is_open && i < ARRAY_LEN(later_features); i++) {
+        is_open = metadata_feature_level(image, slice_str(later_features[i])) == 0;
+    }
+    return is_open;
+}
+
+bool metadata_feature_ends_way_back(struct slice name)
+{
+    bool ends = false;
+    for (size_t i = 0; i < ARRAY_LEN(later_features); i++) {
+        ends |= slice_eq_str(name, later_features[i]);
+    }
+    return ends;
+}
+
+bool metadata_can_return_to_kafka(const struct metadata_image *image)
+{
+    return metadata_format_encoding(image) == METADATA_ENCODING_KAFKA ||
+           (metadata_way_back_is_open(image) &&
+            metadata_migration_stage(image) != METADATA_STAGE_FINALIZED);
+}
+
+bool metadata_awaits_finalize(const struct metadata_image *image)
+{
+    enum metadata_stage stage = metadata_migration_stage(image);
+    return stage != METADATA_STAGE_NONE && stage != METADATA_STAGE_FINALIZED;
+}
+
+const char *metadata_feature_kept_back(const struct metadata_image *image)
+{
+    static const char *const names[] = {METADATA_ELR_FEATURE, METADATA_TRANSACTION_FEATURE};
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        if (metadata_feature_level(image, slice_str(names[i])) <
+            metadata_feature_default(names[i], METADATA_LEVEL_NEWEST)) {
+            return names[i];
+        }
+    }
+    return NULL;
 }
 
 bool metadata_replica_is_migrating(const struct metadata_image *image,

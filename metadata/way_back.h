@@ -8,6 +8,17 @@
 /* Are the features still off that no release on ZooKeeper can read? A copy begins so, and raising
  * one of them gives up the way back. */
 bool metadata_way_back_is_open(const struct metadata_image *image);
+bool metadata_feature_ends_way_back(struct slice name);
+
+/* May Apache Kafka, on ZooKeeper or on KRaft, still open the brokers' logs? */
+bool metadata_can_return_to_kafka(const struct metadata_image *image);
+
+/* Has a migration off ZooKeeper begun, and not been finalized? `craft migrate copy` records
+ * neither in the log. */
+bool metadata_awaits_finalize(const struct metadata_image *image);
+
+/* A feature that the guarantees assume and that is below a new cluster's level, or NULL. */
+const char *metadata_feature_kept_back(const struct metadata_image *image);
 
 /* Has the broker not served its replica since the copy? The copy marks every replica's directory as
  * MIGRATING (KIP-858); a broker assigns the real one when it is unfenced for the first time. */

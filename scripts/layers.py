@@ -97,7 +97,8 @@ PUBLIC = {
     "lib/store": "store.h log/aside.h fs/cause.h fs/deferred.h journal/journal_reader.h "
                  "log/placeholders.h fs/progress.h fs/fs_memory.h log/resume.h log/served.h "
                  "log/trash.h log/unopened.h dir/checkpoint_merge.h dir/epochs.h "
-                 "journal/journal_checkpoint.h log/bulk_sync.h fs/writeback.h",
+                 "journal/journal_checkpoint.h log/bulk_sync.h fs/writeback.h "
+                 "cleaning/empty_batches.h",
     "lib/store/fs": ["cause.h", "deferred.h", "disk_reserve.h", "files.h", "files_private.h",
                      "fs.h", "fs_memory.h", "progress.h", "writeback.h"],
     "lib/store/dir": ["checkpoint.h", "checkpoint_merge.h", "dir.h", "epochs.h", "meta.h",
@@ -107,7 +108,7 @@ PUBLIC = {
     "lib/store/log": ["aside.h", "bulk_sync.h", "log.h", "log_private.h", "placeholders.h",
                       "prefix.h", "resume.h", "resume_private.h", "served.h", "trash.h",
                       "txn_index.h", "unopened.h", "view.h"],
-    "lib/store/cleaning": ["cleaning.h", "cleaning_private.h"],
+    "lib/store/cleaning": ["cleaning.h", "cleaning_private.h", "empty_batches.h"],
     "lib/store/journal": ["journal.h", "journal_checkpoint.h", "journal_reader.h"],
     "lib/store/repair": ["repair.h"],
     "lib/store/clean": "*",

@@ -6,6 +6,7 @@
 #include "broker/link/lifecycle.h"
 #include "broker/replica/log/damage.h"
 #include "broker/replica/logdir/dirs.h"
+#include "store/cleaning/empty_batches.h"
 
 enum {
     SLICE_BYTES = 8 << 20, /* between two looks at whether the round should go on */
@@ -258,6 +259,9 @@ void cleaner_round_begin(struct cleaner_rounds *rounds, struct replica *r,
     round->replica = r;
     round->began_ms = net_now_ms(r->broker->loop);
     round->cleaning = store_cleaning_new(r->log, &options);
+    if (replica_avoids_empty_batches(r)) {
+        store_cleaning_drop_epoch_starts(round->cleaning);
+    }
     round->queue = rounds->idle_queue != NULL
                        ? rounds->idle_queue
                        : net_work_queue_new(r->broker->loop, "craft-cleaner", 1);

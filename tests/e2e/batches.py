@@ -24,3 +24,21 @@ def batch(timestamps: list[int], keys: list[bytes | None] | None = None, codec: 
 def seal(data: bytearray) -> bytes:
     struct.pack_into(">I", data, AT_CRC, calc_crc32c(bytes(data[AT_ATTRIBUTES:])))
     return bytes(data)
+
+
+def at_offset(offset: int, is_empty: bool = False) -> bytes:
+    """A batch as a log has it, with one record or none."""
+    data = batch([-1])
+    if is_empty:
+        data[AT_RECORDS - 4:] = bytes(4)
+    struct.pack_into(">qii", data, 0, offset, len(data) - 12, 0)
+    return seal(data)
+
+
+def record_counts(segment: bytes) -> list[int]:
+    """One for each batch."""
+    counts, at = [], 0
+    while at < len(segment):
+        counts.append(struct.unpack_from(">i", segment, at + AT_RECORDS - 4)[0])
+        at += 12 + struct.unpack_from(">i", segment, at + 8)[0]
+    return counts

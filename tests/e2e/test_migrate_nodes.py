@@ -5,13 +5,20 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import struct
+from pathlib import Path
 from typing import Any
 
+from batches import at_offset, record_counts
 from cli_lib import FAILED, at, craft
-from lib import (Cluster, case, create_topic, enter_own_network, main, produce_all, read_all,
-                 wait_for)
+from lib import (DIR, Cluster, case, create_topic, enter_own_network, main, produce_all, read_all,
+                 unique, wait_for)
+from ports import free_port
 from recorded import recorded
+from wire import Connection
+
+from harness.node import Node  # isort: skip
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CLUSTER_ID = "bWFkZUJ5S2Fma2FDcmFmdA"
@@ -69,6 +76,60 @@ def the_last_step_is_asked_for() -> None:
     cluster.wait_until_whole()
     produce_all(cluster, "kept", [{"value": b"after"}])
     assert sum(map(len, read_all(cluster, "kept").values())) == 2
+
+
+def bump_epoch(node: Node) -> int:
+    """Writes a record to __transaction_state, and returns the producer's epoch."""
+    def response() -> Any:
+        with Connection(*node.address.split(":")) as connection:
+            connection.call("FindCoordinator", 2, Key="id", KeyType=1)
+            got = connection.call("InitProducerId", 1, TransactionalId="id",
+                                  TransactionTimeoutMs=10000)
+        return got["ErrorCode"] == 0 and got
+    return int(wait_for(response, 30, "the coordinator")["ProducerEpoch"])
+
+
+def compact_a_new_leader_epoch(node: Node) -> int:
+    """Starts and stops the node. Returns the producer's last epoch."""
+    node.start()
+    epochs = [bump_epoch(node)]
+
+    def is_superseded() -> bool:  # each record's offset is its producer epoch
+        epochs.append(bump_epoch(node))
+        return any(int(to) > epochs[1] for to in re.findall(r"compacted \S+ to=(\d+)", node.log()))
+    wait_for(is_superseded, 30, "the compaction")
+    node.stop()
+    return epochs[-1]
+
+
+@case
+def the_transaction_log_has_no_empty_batch_until_finalize() -> None:
+    """Apache Kafka up to 3.9.1 hangs on one at the end of a segment (KAFKA-17941)."""
+    quorum = f"127.0.0.1:{free_port()}"
+    os.makedirs(DIR, exist_ok=True)
+    node = Node(f"{DIR}/{unique('node')}", {
+        "process.roles": "broker,controller", "node.id": 1,
+        "listeners": f"PLAINTEXT://127.0.0.1:{free_port()},CONTROLLER://{quorum}",
+        "controller.listener.names": "CONTROLLER", "controller.quorum.bootstrap.servers": quorum,
+        "transaction.state.log.num.partitions": 1, "transaction.state.log.min.isr": 1,
+        "transaction.state.log.replication.factor": 1, "log.roll.ms": 1,
+        "log.cleaner.backoff.ms": 10, "log.cleaner.min.cleanable.ratio": 0.01})
+    first = Path(node.path, f"__transaction_state-0/{0:020}.log")
+
+    def has_empty_batch() -> bool:
+        return any(0 in record_counts(path.read_bytes()) for path in first.parent.glob("*.log"))
+    node.format("--standalone", "--feature", "craft.metadata.encoding=0")
+    for _ in range(2):
+        epoch = compact_a_new_leader_epoch(node)
+    assert not has_empty_batch()
+
+    first.write_bytes(at_offset(0, is_empty=True) + first.read_bytes())  # as 0.6.0 has left it
+    node.launch("--override", "log.cleaner.enable=false")
+    assert bump_epoch(node) == epoch + 1 and not has_empty_batch()
+    craft("migrate", "finalize", "--yes", "-b", node.address)
+    node.stop()
+    compact_a_new_leader_epoch(node)
+    assert has_empty_batch()
 
 
 @case

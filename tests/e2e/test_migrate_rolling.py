@@ -16,7 +16,7 @@ from typing import Any
 
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
-from batches import batch
+from batches import at_offset, batch
 from cli_lib import FAILED, craft
 from lib import BIN, ROOT, Skip, case, enter_own_network, http_get, main, metric, wait_for
 from ports import free_port
@@ -317,6 +317,19 @@ def a_new_broker_serves_the_lost_partitions_of_a_dead_one_empty() -> None:
             wait_for(lambda: scene.produce("lost") == 0, 30, "its leader")
 
 
+def check_empty_batches(scene: Scene) -> None:
+    """Release 0.6.0 has left them, and Kafka's transaction coordinator would hang (KAFKA-17941)."""
+    logs = [Path(scene.broker.path, f"{name}-0/{0:020}.log")
+            for name in ("__transaction_state", "__consumer_offsets")]
+    before = at_offset(0) + at_offset(1, is_empty=True)
+    for log in logs:
+        log.parent.mkdir()
+        log.write_bytes(before)
+        log.with_stem(f"{2:020}").write_bytes(at_offset(2))
+    craft("migrate", "revert", "--force", *scene.machine_words(scene.broker), status=FAILED)
+    assert [log.read_bytes() for log in logs] == [at_offset(0), before]
+
+
 @case
 def without_the_quorum_revert_refuses_only_unknown_logs_and_before_the_stop() -> None:
     """The znode lacks the id of the log, as that of a topic that the quorum has created."""
@@ -336,6 +349,7 @@ def without_the_quorum_revert_refuses_only_unknown_logs_and_before_the_stop() ->
         shutil.rmtree(f"{broker.path}/other-0")
         assert "`false` failed" in craft(*words, status=FAILED)[1]
         broker.exits(0)
+        check_empty_batches(scene)
 
 
 @case

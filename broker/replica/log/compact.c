@@ -12,6 +12,7 @@
 #include "broker/replica/log/remote.h"
 #include "broker/replica/log/txn.h"
 #include "broker/replica/log/mirrored.h"
+#include "metadata/way_back.h"
 
 enum { MAP_BYTES_MIN = 1 << 20, BUFFER_BYTES_MIN = 8192 };
 
@@ -40,6 +41,12 @@ void replica_claim_end(struct replica_claim *claim)
 }
 
 /* ---- rounds ---- */
+
+bool replica_avoids_empty_batches(const struct replica *r)
+{
+    return strcmp(r->topic, "__transaction_state") == 0 &&
+           metadata_can_return_to_kafka(r->broker->image);
+}
 
 bool replica_may_compact(const struct replica *r)
 {

@@ -15,6 +15,9 @@ void replica_claim_end(struct replica_claim *claim);
  * store, which the leader compacts instead (broker/tiered/compact.c). */
 bool replica_may_compact(const struct replica *r);
 
+/* Could Apache Kafka get this log, and hang on an empty batch (store/cleaning/empty_batches.h)? */
+bool replica_avoids_empty_batches(const struct replica *r);
+
 /* The topic's settings, and how far the local log is compacted and may be: up to the last stable
  * offset, and on a follower no further than its leader has. */
 struct clean_wishes replica_compact_wishes(struct replica *r);

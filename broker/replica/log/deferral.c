@@ -3,16 +3,8 @@
 
 #include "metadata/features/ranges.h"
 #include "metadata/features/supported.h"
-#include "metadata/record/format.h"
 #include "metadata/remote.h"
 #include "metadata/way_back.h"
-
-static bool can_return_to_kafka(const struct metadata_image *image)
-{
-    return metadata_format_encoding(image) == METADATA_ENCODING_KAFKA ||
-           (metadata_way_back_is_open(image) &&
-            metadata_migration_stage(image) != METADATA_STAGE_FINALIZED);
-}
 
 /* A registration names no release. Holds came with the same one as this format of the journal. */
 static bool has_older_broker(const struct metadata_image *image)
@@ -30,5 +22,5 @@ static bool has_older_broker(const struct metadata_image *image)
 
 bool broker_may_defer_writes(const struct metadata_image *image)
 {
-    return !can_return_to_kafka(image) && !has_older_broker(image);
+    return !metadata_can_return_to_kafka(image) && !has_older_broker(image);
 }

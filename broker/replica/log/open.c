@@ -15,6 +15,7 @@
 #include "broker/replica/log/start.h"
 #include "broker/replica/logdir/synced.h"
 #include "metadata/way_back.h"
+#include "store/cleaning/empty_batches.h"
 #include "store/segment/damage.h"
 
 /* Recovered logs are flushed after the start, not all at once, and within the 30 s for which Linux
@@ -38,6 +39,7 @@ struct opening {
     bool may_make;    /* the checkpoints speak of no log of that name */
     bool must_forget; /* they do, and there is none */
     bool is_new;
+    bool avoids_empty_batches;
     bool is_ours;       /* the metadata leave no doubt whose directory of that name this is */
     bool counts;        /* they count on what this broker has of the partition */
     bool migrating;     /* it was copied from ZooKeeper, and not served since */
@@ -203,6 +205,20 @@ static enum err read_state(struct opening *o)
                    "rebuild the producer state");
 }
 
+/* Releases before 0.7.0 have left them. The next compaction removes those above its checkpoint,
+ * where recovery could take the gap for a loss. */
+static void maybe_drop_empty_batches(const struct opening *o)
+{
+    const struct broker *broker = o->job.broker;
+    enum err e = o->avoids_empty_batches && o->options.cleaned_to > 0
+                     ? store_dir_drop_empty_batches(broker->fs, o->path, o->options.cleaned_to)
+                     : ERR_NONE;
+    if (e != ERR_NONE) {
+        log_warn(broker->log, "replica", "empty batches stay, on which Apache Kafka can hang",
+                 "dir=%s error=%s", o->path, err_name(e));
+    }
+}
+
 static enum err open_log(struct opening *o)
 {
     const struct store_fs *fs = o->job.broker->fs;
@@ -227,6 +243,7 @@ static enum err open_log(struct opening *o)
         o->options.cleaned_to = 0;
         o->options.clean = o->options.clean && !o->mended;
     }
+    maybe_drop_empty_batches(o);
     TRY(hosted_log_open(fs, &o->options, o->is_new ? o->topic_id : UUID_ZERO, &o->job.log,
                         &o->why));
     TRY(check_clean_end(o, store_log_end_offset(o->job.log)));
@@ -481,6 +498,7 @@ void replica_open(struct replica *r)
     o->future = chosen_future(r);
     o->topic_id = r->topic_id;
     o->is_ours = is_ours(r, dir);
+    o->avoids_empty_batches = replica_avoids_empty_batches(r);
     o->migrating = is_migrating(r);
     /* A replaced broker is in no ISR, but Apache Kafka deletes no topic without all its replicas.
      */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "daemon/settings/jvm_options.h"
+#include "store/cleaning/empty_batches.h"
 #include "store/fs/cause.h"
 #include "store/store.h"
 
@@ -226,6 +227,16 @@ static void forget_id(void *arg, const char *path, const struct store_dir_name *
     }
 }
 
+static void drop_empty_batches(void *arg, const char *path, const struct store_dir_name *name)
+{
+    struct cleaning *c = arg;
+    if (c->error == ERR_NONE &&
+        (name->kind == STORE_DIR_PARTITION || name->kind == STORE_DIR_FUTURE) &&
+        strcmp(name->topic, "__transaction_state") == 0) {
+        c->error = store_dir_drop_empty_batches(store_fs_posix(), path, INT64_MAX);
+    }
+}
+
 /* A disk that was formatted since the cutover has version 1, which ZooKeeper mode rejects.
  * Releases 2.8 to 3.6 also reject directories whose files differ, as they do in directory.id. */
 static enum err write_old_meta(const char *dir, struct store_error *problem)
@@ -304,6 +315,7 @@ static void give_back_dir(struct migration *m, const struct migrate_broker *brok
     enum err e = set_aside_old_logs(m, broker, dir);
     e = e == ERR_NONE ? number_strays(m, broker, dir) : e;
     e = e == ERR_NONE ? store_dir_scan(fs, dir, forget_id, &c) : e;
+    e = e == ERR_NONE ? store_dir_scan(fs, dir, drop_empty_batches, &c) : e;
     e = e == ERR_NONE ? c.error : e;
     if (e == ERR_NONE) {
         e = store_fs_unlink(fs, arena_printf(&m->cli->arena, "%s/" STORE_METADATA_MARK_FILE, dir));

@@ -2,7 +2,7 @@
  *
  * The last five batches of an active idempotent producer stay, empty if necessary, so that a retry
  * is recognized after a restart. So does the first batch of each leader epoch (61 bytes), so that a
- * replica that copies the log knows where the epoch began. */
+ * replica that copies the log knows where the epoch began; but see empty_batches.h. */
 #include "base/mem.h"
 #include "store/cleaning/cleaning_private.h"
 #include "store/segment/shortened.h"
@@ -237,6 +237,9 @@ static enum err copy_batch(struct store_cleaning *c, const struct wire_batch *ba
 {
     struct clean_kept kept;
     buf_reset(&c->made);
+    if (c->drops_epoch_starts) {
+        c->filter.leader_epoch = batch->leader_epoch;
+    }
     TRY(clean_filter_batch(&c->filter, batch, &c->arena, &c->made, &kept));
     if (batch->leader_epoch >= 0) {
         c->filter.leader_epoch = batch->leader_epoch;

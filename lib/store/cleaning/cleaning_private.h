@@ -88,6 +88,7 @@ struct store_cleaning {
     uint64_t generation;       /* of the log */
     enum clean_phase phase;
     enum err error;
+    bool drops_epoch_starts;
     bool reads; /* the segment `next`, right now */
     struct store_cleaning_sums sums;
 
