@@ -31,7 +31,8 @@ struct migrate_zookeeper_options {
     const char *user;    /* of DIGEST-MD5, or NULL */
     const char *password;
     const struct sasl_login *kerberos; /* or NULL */
-    int session_ms;                    /* not 0: the session is kept, with this timeout */
+    int timeout_ms_min; /* a shorter session than requested lowers the timeout, down to this */
+    int session_ms;     /* not 0: the session is kept, with this timeout */
 };
 
 /* Connects and authenticates. Further errors: CONFIG (`connect` is no list of addresses). */

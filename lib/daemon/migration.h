@@ -47,4 +47,8 @@ void daemon_copy_encode(const struct metadata_image *image, struct buf *out);
 bool daemon_copy_decode(struct slice bytes, struct arena *arena,
                         struct node_snapshot_contents *out);
 
+/* Fills in what a node reports in DescribeBrokerStats about a migration. False: nothing. */
+struct wire_condition;
+bool daemon_migration_condition(const struct metadata_image *image, struct wire_condition *out);
+
 #endif
