@@ -47,6 +47,11 @@ def a_cluster_of_49ba8717_that_was_killed_during_a_move_between_log_directories(
     its_move_between_log_directories_ends(opened("49ba8717", "killed"))
 
 
+@case
+def a_cluster_of_73a96241_that_was_killed_during_a_move_between_log_directories() -> None:
+    its_move_between_log_directories_ends(opened("73a96241", "killed"))
+
+
 def its_mirror_goes_on_and_its_held_records_come_back(commit: str) -> None:
     clusters = sites.clusters()
     for name, cluster in clusters.items():
@@ -79,9 +84,13 @@ def a_mirror_of_49ba8717_goes_on_and_its_held_records_come_back() -> None:
 
 
 @case
-def losses_that_49ba8717_has_accepted_hold_no_late_replica() -> None:
+def a_mirror_of_73a96241_goes_on_and_its_held_records_come_back() -> None:
+    its_mirror_goes_on_and_its_held_records_come_back("73a96241")
+
+
+def its_accepted_losses_hold_no_late_replica(commit: str) -> None:
     cluster = losses.new_cluster()
-    unpack("49ba8717-losses", "stopped", cluster.dir)
+    unpack(f"{commit}-losses", "stopped", cluster.dir)
     cluster.start()
     cluster.wait_until_whole()
     for topic in losses.FLUSH_MESSAGES:
@@ -90,6 +99,16 @@ def losses_that_49ba8717_has_accepted_hold_no_late_replica() -> None:
             files = Path(cluster.dir, node, f"{topic}-0").iterdir()
             kept = b"".join(file.read_bytes() for file in files if ".log." in file.name)
             assert kept.count(b"held") == len(sites.HELD), (node, topic)
+
+
+@case
+def losses_that_49ba8717_has_accepted_hold_no_late_replica() -> None:
+    its_accepted_losses_hold_no_late_replica("49ba8717")
+
+
+@case
+def losses_that_73a96241_has_accepted_hold_no_late_replica() -> None:
+    its_accepted_losses_hold_no_late_replica("73a96241")
 
 
 enter_own_network()
