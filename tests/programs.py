@@ -56,7 +56,7 @@ REAL_TIME = re.compile(r"net_loop_|WAIT_|pthread_|clock_gettime|system_\w+_ms|"
 HEADROOM = 1.25
 CORES_MIN = 0.25
 # A program that only computes fills the gaps if it needs at most this part of its deadline, and
-# yields to the others for as long. With a fifth of a core after that, it is still in time.
+# yields to the others for as long.
 FILLER_PART = 1 / 7
 
 # What `make test` runs: a sample of each kind, and all unit tests but the slow ones.
@@ -88,7 +88,8 @@ QUICK_JEPSEN = """--workload append --nemesis partition,kill --profile brief --s
 class Test:
     """variant: the build whose programs it runs.
     cores: how many of them it keeps busy; a cluster of a test mostly waits.
-    computes: it does not depend on real time, and so may be kept waiting.
+    computes: it does not depend on real time, and so may be kept waiting. timeout_s then leaves
+    out the time that it waits for a core.
     sample: it is a part of the test of this name, whose times it does not tell.
     sources: prefixes of the paths of its own files.
     alone: nothing runs beside it.

@@ -61,14 +61,14 @@ class Ran(NamedTuple):
 
 
 def supervised(command: list[str], timeout_s: float, env: dict[str, str], log: str,
-               own_network: bool = False, yield_s: float = 0) -> Ran:
+               own_network: bool = False, yield_s: float = 0, computes: bool = False) -> Ran:
     """Runs a program, with its output in `log`. No process of it is left."""
     report = os.path.join(os.path.dirname(log), "report.json")
     start = time.monotonic()
     with open(log, "wb") as output:
         supervisor = subprocess.run(
             ["/usr/bin/python3", "-S", "tests/supervise.py", *["--own-network"] * own_network,
-             "--yield", str(yield_s), str(timeout_s), report, *command],
+             *["--computes"] * computes, "--yield", str(yield_s), str(timeout_s), report, *command],
             cwd=ROOT, env=env, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT)
     with open(log, errors="replace", encoding="utf-8") as file:
         text = file.read()
@@ -94,8 +94,10 @@ def execute(test: Test, own_network: bool) -> Ran:
     os.makedirs(os.path.join(test.dir, "corpus") if "fuzz" in test.name else test.dir)
     env = {"CRAFT_BIN": f"{ROOT}/build/{test.variant}/bin", **os.environ, **SETTINGS,
            "CRAFT_TEST_DIR": test.dir, "PYTHONUNBUFFERED": "1"}
+    if test.computes:  # Check's own limits are on the elapsed time
+        env["CK_TIMEOUT_MULTIPLIER"] = "0"
     return supervised(test.command, test.timeout_s, env, test.log,
-                      own_network and not test.downloads, test.yield_s)
+                      own_network and not test.downloads, test.yield_s, test.computes)
 
 
 CHECK_SUMMARY = re.compile(r"^\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+)$", re.M)

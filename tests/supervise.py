@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Runs a program for a limited time, and ends every process that it leaves behind.
 
-    tests/supervise.py [--own-network] [--yield SECONDS] SECONDS REPORT COMMAND…
+    tests/supervise.py [--own-network] [--computes] [--yield SECONDS] SECONDS REPORT COMMAND…
 
 The daemons of a test belong to nobody when the script that started them has ended. Here they become
 children of this process, whatever their session or group, and it ends when they have. REPORT gets a
@@ -10,10 +10,13 @@ how many were left behind. The program gets SIGTERM when its time is up or when 
 signal, and 30 s to clean up.
 
 --own-network: in a network namespace that has only a loopback device. The user stays the same.
+--computes: the time that the program waits for a core does not count. Its time is up once its CPU
+time and the time in which none of its threads could run add up to SECONDS, so a hung one ends too.
 --yield: for its first SECONDS the program gets only the CPU time that others leave (nice 19). Then
 it has its fair share again, so that it cannot starve until a deadline. This needs the kernel's
 autogroups: unlike the nice value of a process, that of a session can be restored by any user.
 """
+import contextlib
 import ctypes
 import fcntl
 import json
@@ -29,6 +32,7 @@ PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
 SIOCSIFFLAGS, IFF_UP = 0x8914, 1
 GRACE_S = 30
+SAMPLE_S = 1
 
 
 def enter_own_network() -> None:
@@ -43,6 +47,17 @@ def enter_own_network() -> None:
                 file.write(text)
     with socket.socket() as any_socket:
         fcntl.ioctl(any_socket, SIOCSIFFLAGS, struct.pack("16sH22x", b"lo", IFF_UP))
+
+
+def stats(folder: str = "/proc") -> dict[int, list[str]]:
+    """Returns the fields of each process or thread in the folder, from its state on."""
+    found = {}
+    with contextlib.suppress(OSError):
+        for name in filter(str.isdigit, os.listdir(folder)):
+            with contextlib.suppress(OSError), \
+                    open(f"{folder}/{name}/stat", encoding="utf-8", errors="replace") as file:
+                found[int(name)] = file.read().rpartition(")")[2].split()
+    return found
 
 
 class Family:
@@ -102,18 +117,28 @@ class Family:
                 os.read(self.news, 4096)
         return self.status is not None
 
+    def sample(self) -> tuple[float, bool]:
+        """Returns the CPU time so far, and whether a thread runs or waits for a core."""
+        processes, members = stats(), [os.getpid()]
+        for parent in members:
+            members += [pid for pid, fields in processes.items() if int(fields[1]) == parent]
+        ticks = sum(int(each) for pid in members[1:] for each in processes[pid][11:15])
+        states = {each[0] for pid in members[1:] for each in stats(f"/proc/{pid}/task").values()}
+        return self.cpu_s + ticks / os.sysconf("SC_CLK_TCK"), "R" in states
+
+    def wait_while_computing(self, seconds: float) -> bool:
+        """Like wait(), but it counts only CPU time and blocked time."""
+        blocked_s = 0.0
+        while not self.wait(SAMPLE_S):
+            cpu_s, is_runnable = self.sample()
+            blocked_s += 0 if is_runnable else SAMPLE_S
+            if self.stopping or cpu_s + blocked_s >= seconds:
+                return False
+        return True
+
     def children(self) -> list[int]:
-        found = []
-        for name in os.listdir("/proc"):
-            if name.isdigit():
-                try:
-                    with open(f"/proc/{name}/stat", encoding="utf-8", errors="replace") as file:
-                        state, parent = file.read().rpartition(")")[2].split()[:2]
-                except OSError:
-                    continue
-                if int(parent) == os.getpid() and state != "Z":
-                    found.append(int(name))
-        return found
+        return [pid for pid, (state, parent, *_) in stats().items()
+                if int(parent) == os.getpid() and state != "Z"]
 
     def end(self) -> int:
         """Kills who is left, and whose parents that were; how many."""
@@ -131,6 +156,8 @@ def main() -> None:
     if words[0] == "--own-network":
         enter_own_network()
         del words[0]
+    if computes := words[0] == "--computes":
+        del words[0]
     yield_s = 0.0
     if words[0] == "--yield":
         yield_s = float(words[1])
@@ -141,7 +168,7 @@ def main() -> None:
         family.set_nice(19)
         family.wait(yield_s)
         family.set_nice(0)
-    in_time = family.wait(seconds - yield_s)
+    in_time = family.wait_while_computing(seconds) if computes else family.wait(seconds - yield_s)
     if not in_time:
         os.killpg(family.program, signal.SIGTERM)
         family.stopping = False

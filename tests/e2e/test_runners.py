@@ -114,6 +114,20 @@ def a_filler_has_its_priority_back_long_before_its_deadline() -> None:
 
 
 @case
+def a_computation_is_bounded_by_its_cpu_time_and_a_hung_one_ends() -> None:
+    one_core = ["taskset", "-c", str(min(os.sched_getaffinity(0)))]
+    starved = [*one_core, sys.executable, "-c", "import time\nend = time.monotonic() + 2.5\n"
+               "while time.monotonic() < end: pass"]
+    results, output = rounds([
+        *(Test(f"starved{i}", starved, 2, computes=True) for i in range(3)),
+        Test("real-time", starved, 2),
+        Test("spins", sh("(while :; do :; done) & wait"), 0.5, computes=True),
+        Test("hangs", sh("tail -f /dev/null & wait"), 2, computes=True)], on_cores=6)
+    assert [test.failed for test in results] == [0, 0, 0, 1, 1, 1], output
+    assert output.count("out of time") == 3, output
+
+
+@case
 def times_are_kept_for_each_build() -> None:
     with patch.object(times, "LAST_RUNS", scratch() / "times.txt"):
         times.record({("a", "opt"): times.Times(9, 9), ("a", "asan"): times.Times(8, 7)})
