@@ -74,6 +74,10 @@ uninstall: ## remove what install has put below PREFIX; settings and data stay
 	@rm -rf $(DESTDIR)$(PREFIX)/lib/craft $(DESTDIR)$(DOCDIR) $(DESTDIR)$(JEPSENDIR) \
 	    $(DESTDIR)$(BINDIR)/craft-jepsen
 
+# FLAGS_opt has Debian's hardening. With debhelper's flags too, all would be compiled again.
+deb: export DEB_CFLAGS_SET ?=
+deb: export DEB_CPPFLAGS_SET ?=
+deb: export DEB_LDFLAGS_SET ?=
 deb: ## make the Debian packages build/deb/craft_….deb and craft-jepsen_….deb (ARCH=arm64: build/deb-arm64)
 	@scripts/deps.sh package
 	@$(if $(CROSS),scripts/deps.sh $(CROSS) && scripts/root.sh $(CROSS))
@@ -85,7 +89,9 @@ deb: ## make the Debian packages build/deb/craft_….deb and craft-jepsen_….de
 	@ls $(DEBDIR)/*.deb
 
 test-package: ## install, run, upgrade and purge the package in an empty Debian
+	@$(MAKE) --no-print-directory V=opt all
 	@$(MAKE) --no-print-directory deb
+	@! grep -m 1 ' CC  broker/' $(DEBDIR).log || { echo "make deb has compiled again"; exit 1; }
 	@tests/package.py
 
 test-systemd: ## run the installation page on four machines with systemd, in namespaces
