@@ -18,7 +18,7 @@ from pathlib import Path
 from urllib.request import urlopen
 
 from lib import DIR, ROOT, Node, Skip, case, enter_own_network
-from manual import backups, faults, nodes, runbook, security  # noqa: F401
+from manual import backups, faults, installation, nodes, runbook, security  # noqa: F401
 from manual.pages import BLOCKS, PAGES, blocks_in, missing_lines, parse
 from manual.site import CLAIMED, NO_SITE, main_with_sites, procedure
 from migration import Page, blocks_of

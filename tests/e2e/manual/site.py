@@ -32,6 +32,9 @@ from isolate import must
 from network import Network
 
 NODES = ["node-1", "node-2", "node-3", "node-4"]
+# What a reader may have in place of the host names and the ids of install.md.
+OTHER_HOSTS = {"node-1": "red", "node-2": "green", "node-3": "blue"}
+OTHER_IDS = {"3001": "11", "3002": "1", "3003": "2", "1": "4", "2": "5", "3": "6"}
 MACHINES = Path("/run/machines")
 STORE = MACHINES / "store"  # a directory that all machines share
 FUNCTIONS = "/run/admin.sh"  # in place of the installed file
@@ -251,19 +254,22 @@ class Site:
             return self.paste(block, edits, unreachable=unreachable)
         return self.paste_once(block, edits)
 
-    def install(self, settings: Mapping[str, str]) -> None:
-        """On empty machines, up to the user admin. `settings` has further lines for each role."""
-        for machine in (MACHINES / name for name in ("admin", *NODES)):
+    def empty_machines(self) -> None:
+        for machine in (MACHINES / name for name in ("admin", *NODES, *OTHER_HOSTS.values())):
             shutil.rmtree(machine, ignore_errors=True)
             for name in "root", "mnt/backup":
                 (machine / name).mkdir(parents=True)
             for name, owner in ("etc/craft", "root"), ("var/lib/craft", "craft"):
                 (machine / name).mkdir(0o750, parents=True)
                 shutil.chown(machine / name, owner, "craft")
+
+    def install(self, settings: Mapping[str, str], own_names: Edits | None = None) -> None:
+        """On empty machines, up to the user admin. `settings` has further lines for each role."""
+        self.empty_machines()
         [names] = blocks_in("install#Name the machines")
         functions, configure_all = blocks_in("install#Write keys and settings")
         [start_all] = blocks_in("install#Format and start")
-        self.define(names)
+        self.define(names, own_names)
         self.define(functions, {"/usr/lib/craft/admin.sh": FUNCTIONS})
         edits = {f"configure_{role} $id": f"configure_{role} $id {lines}"
                  for role, lines in settings.items()}
@@ -305,9 +311,11 @@ class Systemd(socketserver.TCPServer):
         self.server_close()
 
 
-def procedure(*places: str, **settings: str) -> Callable[[Callable[[Site], None]], object]:
+def procedure(*places: str, installs: bool = False,
+              **settings: str) -> Callable[[Callable[[Site], None]], object]:
     """A case on a new cluster. It must use every block of those places (PAGE or PAGE#HEADING), and
-    the topic orders must keep its records. `settings` are those of Site.install()."""
+    the topic orders must keep its records. `settings` are those of Site.install().
+    installs: the case sets the cluster up itself."""
     blocks = {block for place in places for block in blocks_in(place)}
     CLAIMED.update(blocks)
 
@@ -321,8 +329,9 @@ def procedure(*places: str, **settings: str) -> Callable[[Callable[[Site], None]
             try:
                 must("install", "-d", "-o", "craft", str(STORE))
                 with Systemd(site), scope():
-                    site.install(settings)
-                    site.fill()
+                    if not installs:
+                        site.install(settings)
+                        site.fill()
                     function(site)
                     assert site.has_all_records()
             finally:
@@ -348,7 +357,8 @@ def furnish() -> None:
         must("install", "-D", "/dev/stdin", f"/run/stand-ins/{name}", text=script)
     network = Network()
     must("ip", "netns", "attach", "admin", str(os.getpid()))
-    hosts = "".join(f"{network.add(name)} {name}.example.org\n" for name in NODES)
+    hosts = "".join(f"{network.add(name)} {name}.example.org\n"
+                    for name in (*NODES, *OTHER_HOSTS.values()))
     must("install", "-m", "644", "/dev/stdin", "/etc/hosts", text=f"127.0.0.1 localhost\n{hosts}")
 
 

@@ -1,0 +1,51 @@
+"""Both procedures of install.md, with other ids and host names than the page has."""
+import re
+
+from lib import wait_for
+from manual.pages import blocks_in
+from manual.site import DEADLINE_S, MACHINES, OTHER_HOSTS, OTHER_IDS, RECORDS, Site, procedure
+
+THREE_STEPS = "install#A cluster in three steps"
+
+
+def with_other_hosts(text: str) -> str:
+    return re.sub(r"node-\d", lambda name: OTHER_HOSTS[name[0]], text)
+
+
+def for_node(text: str, id: str, host: str) -> str:
+    """Makes the edits that the page asks for."""
+    text = re.sub(r"(node\.id=|controller[-@]|broker[-@])\d+", rf"\g<1>{id}", text)
+    return with_other_hosts(text.replace("://node-1", f"://{host}"))
+
+
+@procedure(THREE_STEPS, installs=True)
+def three_steps_give_an_open_cluster(site: Site) -> None:
+    controller, broker, formats, starts, check = map(site.use, blocks_in(THREE_STEPS))
+    first, further, of_broker = formats.splitlines()
+    site.empty_machines()
+    cluster = site.run("craft format --new-id").strip()
+    for id, host, format_it in zip(OTHER_IDS.values(), [*OTHER_HOSTS.values()] * 2,
+                                   [first, further, further, *[of_broker] * 3]):
+        is_broker = format_it == of_broker
+        role, settings = ("broker", broker) if is_broker else ("controller", controller)
+        file = MACHINES / host / f"etc/craft/{role}-{id}.properties"
+        file.write_text(for_node(settings, id, host))
+        commands = for_node(f"{format_it} && {starts.splitlines()[is_broker]}", id, host)
+        site.run(f"ssh -n {host} 'CLUSTER={cluster}; {commands}'")
+    site.run("craft profile add open -b red.example.org:9092; craft profile use open")
+    wait_for(lambda: len(site.json("craft quorum status")["voters"]) == 3, DEADLINE_S, "the joins")
+    site.run(with_other_hosts(check))
+    site.run(f"craft topic create orders; (echo hello; seq {RECORDS[-1]}) | craft produce orders")
+
+
+@procedure(installs=True)
+def only_the_names_of_the_secured_cluster_need_editing(site: Site) -> None:
+    [names] = blocks_in("install#Name the machines")
+    own = re.sub(r"\d+", lambda id: OTHER_IDS.get(id[0], id[0]), with_other_hosts(names.text))
+    site.install({}, {names.text: own})
+    site.fill()
+    assert site.running() == set(map(int, OTHER_IDS.values()))
+    assert len(site.json("craft quorum status")["voters"]) == 3
+    before = site.processes()
+    site.paste_once(blocks_in("install#Rolling restart")[0])
+    assert len(site.processes() - before) == 6
