@@ -73,8 +73,18 @@ def coverage(faults: list[Fault], past: dict[str, list[Leader]]) -> str:
     return f"{text} The active controller never changed, so its failover was not tested."
 
 
+def in_words(finding: Finding) -> str:
+    """Returns the meaning of a check's most frequent anomaly, or else the check's own text."""
+    kinds = [(one["count"], kind, one["meaning"])
+             for kind, one in (finding.detail or {}).get("types", {}).items() if not one["allowed"]]
+    if not kinds:
+        return shorten(finding.text, TEXT_MAX)
+    count, kind, meaning = max(kinds)
+    return f"{meaning} ({count:,} {kind}" + "; other kinds are below" * (len(kinds) > 1) + ")"
+
+
 def failed_checks(verdict: Verdict) -> list[str]:
-    return [f"{words} {one.check}: {shorten(one.text, TEXT_MAX)}."
+    return [f"{words} {one.check}: {in_words(one)}."
             for status, words in ((INVALID, "Failed check"), (UNKNOWN, "Undecided check"))
             for one in verdict.findings if one.status == status]
 

@@ -159,7 +159,8 @@ def floors(arguments: argparse.Namespace) -> Floors:
     if arguments.profile == kinds.PROFILE or PROFILES[arguments.profile].in_turn or \
             NAMED_ONLY.keys() >= set(arguments.nemesis):
         faults = len(arguments.nemesis)
-    changes = 0 if MILD.issuperset(arguments.nemesis) else (faults + 1) // 2
+    can_move = arguments.brokers > 1 and not MILD.issuperset(arguments.nemesis)
+    changes = (faults + 1) // 2 if can_move else 0
     polls = seconds * min(arguments.rate or 200, 200) // 200
     return Floors(2 * seconds, polls, faults, changes)
 
@@ -261,7 +262,8 @@ def options(arguments: argparse.Namespace, directory: str) -> Options:
                    arguments.disk_mb, settings, load, arguments.nemesis, arguments.profile,
                    arguments.seed, replay, arguments.durable, floors(arguments),
                    arguments.features, arguments.if_possible, arguments.file_system,
-                   arguments.kinds, command_of(workload, arguments.seed))
+                   arguments.kinds, command_of(workload, arguments.seed),
+                   [pair.partition("=")[0] for pair in arguments.set])
 
 
 def test(site: Site, chosen: Options) -> int:

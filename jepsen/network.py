@@ -61,6 +61,9 @@ class Network:
         self.resolver = self.resolver or Resolver()
         return self.resolver.add(name, self.machines[name])
 
+    def round_trip(self) -> None:
+        """Returns when the part of the network that runs in the harness has responded."""
+
     def port(self, usual: int) -> int:
         """The port to listen on. Machines with an address of their own can have the usual one."""
         return usual

@@ -8,12 +8,15 @@ from itertools import groupby
 from typing import Any
 
 import headline
+import incidents
+from incidents import Election, Incident
 from nemesis.fault import Fault
 from outages import OUTAGE_MIN_S, UNTRIED_MAX_S, Progress
 from refusals import AFTERMATH_S
 from series import ABORTED, ENDS, Met, Write, operations, writes
 from verdict import INVALID, UNKNOWN, VALID, WORDS, Verdict
 from watcher import Leader
+from workloads import partition_of_key
 
 WIDTH, LEFT = 1100, 190  # of the drawings; room for names
 STYLE = """
@@ -26,12 +29,13 @@ th { padding-right: 1em; text-align: left } td:nth-child(2) { white-space: nowra
 .stalled { color: #c01818; font-weight: bold }
 td { padding: .15em 1em .15em 0; vertical-align: top } svg text { font: 11px sans-serif }
 """
-TITLES = {VALID: "valid: all checks passed", INVALID: "INVALID: a guarantee was broken",
+TITLES = {VALID: "valid: all checks passed", INVALID: "INVALID: a check has failed",
           UNKNOWN: "unknown: this run proves nothing"}
 OUTAGE_COLORS = {"a partition takes no write": "#fde3c0", "no write at all": "#f5a9a9"}
 END_COLORS = {"acknowledged": "#178a3a", "outcome unknown": "#e08a00", "failed": "#c01818"}  # ENDS
 QUANTILES = {"median": (0.5, "#3b6fb6"), "99th percentile": (0.99, "#5a1a7a")}
 FAULT_COLOR, NO_LEADER_COLOR = "#c9ced6", "#eee"
+INCIDENT_COLOR = "#000"
 FAULTS_NOTE = ("Attempts are the writes, and reads of registers, that were in progress during the "
                "fault; acknowledged are those that succeeded before its end. "
                "An outage lasts from a write until the next acknowledgement, if that takes "
@@ -51,6 +55,8 @@ class Run:
     faults: list[Met]  # that took effect, in the order of their starts
     leaders: dict[str, list[Leader]]
     names: dict[int, str]  # of the nodes
+    unclean: list[Election]
+    settings: dict[str, str]  # that the test gave to the nodes
 
 
 class Drawing:
@@ -86,6 +92,15 @@ class Drawing:
             for span in spans:
                 self.box(span.from_s, span.to_s, 0, self.height, color, f"{name}: {span}")
 
+    def mark(self, incident: Incident, top: int) -> None:
+        """Draws a bar where its records were acknowledged, and a line on to the election."""
+        from_s, to_s = min(incident.acked_s), max(incident.acked_s)
+        self.box(from_s, to_s, top + 2, 8, INCIDENT_COLOR, str(incident))
+        if incident.election:
+            at_s = incident.election.time_s
+            self.line([(to_s, top + 6), (at_s, top + 6), (at_s, top + 1), (at_s, top + 11)],
+                      INCIDENT_COLOR)
+
     def axis(self) -> None:
         step = next(step for step in (1, 5, 10, 30, 60, 300, 600, 3600, 10**6)
                     if self.length_s / step < 20)
@@ -97,7 +112,7 @@ class Drawing:
                 "</svg>")
 
 
-def timeline(faults: list[Fault], progress: Progress, length_s: int) -> str:
+def timeline(faults: list[Fault], progress: Progress, marked: list[Incident], length_s: int) -> str:
     """A row for each family, and more where its faults overlap."""
     rows: list[list[tuple[int, Fault]]] = []
     for number, fault in enumerate(faults, 1):
@@ -106,8 +121,13 @@ def timeline(faults: list[Fault], progress: Progress, length_s: int) -> str:
         if not free:
             rows.append([])
         (free or rows[-1:])[0].append((number, fault))
-    drawing = Drawing(18 * len(rows), length_s)
+    fates = sorted({incident.fate for incident in marked})
+    drawing = Drawing(18 * (len(rows) + len(fates)), length_s)
     drawing.shade(progress)
+    for i, fate in enumerate(fates, len(rows)):
+        drawing.text(LEFT - 8, 18 * i + 13, f"records {fate}", "end")
+    for incident in marked:
+        drawing.mark(incident, 18 * (len(rows) + fates.index(incident.fate)) + 3)
     for i, row in enumerate(rows):
         drawing.text(LEFT - 8, 18 * i + 13, row[0][1].family, "end")
         for number, fault in row:
@@ -169,7 +189,8 @@ def latencies(found: list[Write], progress: Progress, length_s: int) -> str:
     return drawing.html()
 
 
-def leaders(past: dict[str, list[Leader]], names: dict[int, str], length_s: float) -> str:
+def leaders(past: dict[str, list[Leader]], names: dict[int, str], marked: list[Incident],
+            length_s: float) -> str:
     """A row for each partition, a color for each node."""
     rows = sorted(past)
     drawing = Drawing(13 * len(rows), length_s)
@@ -182,8 +203,22 @@ def leaders(past: dict[str, list[Leader]], names: dict[int, str], length_s: floa
             drawing.box(leader.since_s, to_s, 13 * row, 12,
                         colors.get(leader.node, NO_LEADER_COLOR),
                         f"{name}: {who} in epoch {leader.epoch}, from {leader.since_s:.1f} s")
+        for incident in (one for one in marked if one.partition == name):
+            drawing.mark(incident, 13 * row)
     drawing.axis()
     return drawing.html()
+
+
+def definitions(verdict: Verdict) -> str:
+    """Lists each kind of anomaly that a check has found, with what it means."""
+    rows = [[kind, finding.check, f"{one['count']:,}",
+             one["meaning"] + " (allowed by design)" * one["allowed"]]
+            for finding in verdict.findings
+            for kind, one in (finding.detail or {}).get("types", {}).items()]
+    return table("Kinds of anomalies", "One record can show up as several kinds. "
+                 "A value is the number in a record; a key is a partition or a register. The last "
+                 "reads read every partition from its start, after all faults.",
+                 [["kind", "check", "count", "meaning"], *rows]) if rows else ""
 
 
 def anomalies(verdict: Verdict, history: str) -> str:
@@ -196,6 +231,8 @@ def anomalies(verdict: Verdict, history: str) -> str:
         key, text = f"key {anomaly['key']}:", anomaly["text"]
         if anomaly["key"] and not text.startswith(key):
             text = f"{key} {text}"
+        if check != "registers" and anomaly["key"].isdecimal():
+            text = f"partition {partition_of_key(int(anomaly['key']))}, {text}"
         parts[bool(anomaly.get("allowed"))] += (
             f"<details><summary><b>{escape(anomaly['type'])}</b> ({check}): {escape(text)}"
             "</summary>" + "".join(f"<pre>{escape(lines.get(op, str(op)))}</pre>"
@@ -246,8 +283,13 @@ def write(path: str, run: Run, verdict: Verdict, history: str) -> None:
     progress = Progress(found, faults[0].from_s if faults else math.inf)
     length_s = 1 + int(max([0, *(one.ended_s for one in found), *(one.to_s for one in faults)]))
     word = WORDS[verdict.status]
-    sentences = [*headline.failed_checks(verdict), headline.outage(progress),
-                 headline.coverage(faults, run.leaders),
+    marked = incidents.find(verdict, history, run.leaders, run.unclean)
+    marks = {"where the affected records were acknowledged, and the election after that":
+             INCIDENT_COLOR} if marked else {}
+    sentences = [*incidents.sentences(marked, faults, run.names, run.settings),
+                 *headline.failed_checks(verdict), headline.outage(progress),
+                 headline.coverage(faults, run.leaders) +
+                 f" Unclean elections: {len(run.unclean)}." * bool(run.unclean),
                  *(f"Warning: {text}." for text in verdict.warnings)]
     node_colors = {run.names[node]: NODE_COLORS[i % len(NODE_COLORS)]
                    for i, node in enumerate(sorted(run.names))}
@@ -262,16 +304,16 @@ def write(path: str, run: Run, verdict: Verdict, history: str) -> None:
         table("Faults", FAULTS_NOTE,
               [headline.FAULT_COLUMNS, *headline.fault_rows(run.faults, progress, run.leaders)],
               stalls=(7, 8)) if faults else "",
-        f"<h2>Outages</h2><p>{legend({'fault': FAULT_COLOR, **OUTAGE_COLORS})}</p>",
-        timeline(faults, progress, length_s) if faults else "",
+        f"<h2>Outages</h2><p>{legend({'fault': FAULT_COLOR, **OUTAGE_COLORS, **marks})}</p>",
+        timeline(faults, progress, marked, length_s) if faults or marked else "",
         f"<h2>Writes per second</h2><p>{legend(END_COLORS)}</p>", rates(found, progress, length_s),
         "<h2>Latency of writes</h2>",
         f"<p>{legend({name: color for name, (_, color) in QUANTILES.items()})}. A write that did "
         "not succeed counts until its partition takes writes again.</p>",
         latencies(found, progress, length_s),
-        f"<h2>Leaders</h2><p>{legend({**node_colors, 'no leader': NO_LEADER_COLOR})}</p>",
-        leaders(run.leaders, run.names, length_s),
-        tables(verdict), "<h2>Checks</h2>", checks(verdict),
+        f"<h2>Leaders</h2><p>{legend({**node_colors, 'no leader': NO_LEADER_COLOR, **marks})}</p>",
+        leaders(run.leaders, run.names, marked, length_s),
+        tables(verdict), "<h2>Checks</h2>", checks(verdict), definitions(verdict),
         "<h2>Anomalies</h2>", anomalies(verdict, history),
         f"<h2>Files</h2><p>{links(os.path.dirname(path))}</p>\n"]
     with open(path, "w", encoding="utf-8") as file:

@@ -1,14 +1,16 @@
 """One test: a cluster, its clients, faults, and the verdict."""
 import contextlib
 import os
+import re
 import shlex
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
 import disk
 import failure
 import headline
+import incidents
 import object_store
 import page
 import replicas
@@ -20,6 +22,7 @@ from drivers.driver import BROKER_PORT, CONTROLLER_PORT, Driver, Node, Refused
 from features import RECORDS
 from history import Writer
 from isolate import must, scratch
+from lag import Lag
 from nemesis import FAMILIES, membership, preload, store
 from nemesis.fault import Family, Fault, Scene
 from nemesis.process import FREEZE
@@ -38,6 +41,7 @@ FIRST_OPERATION_S = 10
 # Families and features.
 NEED_SHIM = {"clock", "disk", "power-roll", "partial", "shared", "slow-disks"}
 SLOW_DISK = {"read_delay_ms": 20, "write_kb_per_s": 4000}
+DEADLINE_CHECKS = {"recovery", "final reads", "progress", "diagnosis", "admin", "migration"}
 
 
 @dataclass
@@ -63,6 +67,7 @@ class Options:
     file_systems: list[str] = field(default_factory=list)  # none: ext4, if that is possible
     kinds: list[str] = field(default_factory=list)  # of `lasting` or `blackout`; none: all
     command: str = ""  # that repeats it
+    named_settings: list[str] = field(default_factory=list)  # by --set
 
 
 def machines(options: Options) -> list[tuple[str, int, bool]]:
@@ -143,6 +148,8 @@ class Trial:
         self.assigned: dict[str, list[int]] | None = None  # at the end, if all are in sync then
         self.fault_may_last = False  # one that the harness has not made
         self.has_broken_client = False
+        self.lag = Lag()
+        self.was_late = False  # the harness, in the last step that had deadlines
         os.makedirs(scratch("disks"))
         self.network = self.make_network()
         self.families = self.try_faults()
@@ -181,7 +188,9 @@ class Trial:
         if missing:
             self.verdict.add("start", judge.UNKNOWN, f"the cluster does not serve: {missing}")
             return self.verdict
+        self.check_settings()
         self.driver.provision()
+        self.lag.start(self.network.round_trip)
         start_ns = time.monotonic_ns()
         watcher = Watcher(self.driver, start_ns)
         watcher.start()
@@ -189,24 +198,53 @@ class Trial:
         scene = Scene(self.driver, self.network, watcher, history, self.clients.names,
                       options.durable)
         nemesis = Nemesis(scene, self.possible, headline.announce)
-        self.clients.start(self.driver.bootstrap, start_ns, self.driver.client_access)
+        self.clients.start(self.driver.bootstrap, start_ns, (
+            *self.driver.client_access,
+            "--replication-factor", str(self.driver.replication_factor)))
         scene.programs = dict(zip(self.clients.names, self.clients.programs))
         if not options.replay:
             self.wait_for_load(watcher)
-        self.inject(nemesis)
+        with self.deadlines():
+            self.inject(nemesis)
         membership.settle()
         membership.finish_replacements(scene)
         nemesis.look_for_deaths()
         nemesis.save(self.path("faults.json"))
         failure.check_threads()
-        self.recover(history)
-        self.finish_clients()
+        self.finish(history)
         if "tiered" in options.features:
             self.check_bucket()
         watcher.stop()
         failure.check_threads()
         self.judge(nemesis, watcher)
         return self.verdict
+
+    def check_settings(self) -> None:
+        """Refuses a misspelt --set, with which the test would not test what the user meant."""
+        members = [node for node in self.driver.nodes if node.member]
+        for name in self.options.named_settings:
+            unknown = re.compile(rf" {re.escape(name)} is not a known setting[^\"\n]*")
+            said = [judge.logged(unknown, {node.name: node.log}) for node in members]
+            if all(said):
+                raise failure.Unusable("--set:" + unknown.findall(said[0][0])[0])
+
+    @contextlib.contextmanager
+    def deadlines(self) -> Iterator[None]:
+        """A deadline that is missed within this step counts only if the harness was in time."""
+        began_s, before = time.monotonic(), len(self.verdict.findings)
+        yield
+        excuse = self.lag.excuse(began_s, time.monotonic())
+        self.was_late = excuse is not None
+        for finding in self.verdict.findings[before:]:
+            if excuse and finding.status == judge.INVALID and finding.check in DEADLINE_CHECKS:
+                finding.status, finding.text = judge.UNKNOWN, f"{excuse}; {finding.text}"
+                self.fault_may_last |= finding.check == "recovery"
+
+    def finish(self, history: Writer) -> None:
+        with self.deadlines():
+            self.recover(history)
+        with self.deadlines():
+            self.finish_clients()
 
     def wait_for_load(self, watcher: Watcher) -> None:
         """Delays the first fault, which would hit nothing before the clients have begun."""
@@ -312,7 +350,7 @@ class Trial:
     def has_partial_reads(self) -> bool:
         """A partition that takes no write may also hold back its high watermark."""
         has_served = self.verdict.has_passed("final reads") and self.verdict.has_passed("probes")
-        return self.has_broken_client or self.fault_may_last and not has_served
+        return self.has_broken_client or (self.fault_may_last or self.was_late) and not has_served
 
     def needs_operations(self, fault: Fault) -> bool:
         """A frozen client attempts nothing: that fault is tested by what follows it."""
@@ -350,7 +388,7 @@ class Trial:
             self.check_disks()
         for name, brokers in (self.assigned or {}).items():
             watcher.note_replicas(name, brokers)
-        judge.check_probes(self.verdict, history, self.fault_may_last)
+        judge.check_probes(self.verdict, history, self.fault_may_last or self.was_late)
         counts = judge.check_history(self.verdict, self.workload, history, [
             *judge.clock_flags(nemesis.past, self.driver, watcher.holders, watcher.epochs),
             *self.leader_flags(watcher), *self.removal_flags(nemesis, stopped_s)],
@@ -380,4 +418,7 @@ class Trial:
         if nemesis.past:
             directory = options.directory.removeprefix(os.getcwd() + os.sep)
             commands["Replay these faults"] = shlex.join([COMMAND, "--replay", directory])
-        return page.Run(title, commands, met, watcher.past, {node.id: node.name for node in nodes})
+        unclean = incidents.unclean_elections((node.log for node in nodes),
+                                              time.time() - watcher.now_s())
+        return page.Run(title, commands, met, watcher.past, {node.id: node.name for node in nodes},
+                        unclean, options.settings)

@@ -34,6 +34,7 @@ A check is INVALID if:
   driver               with secure: a broker allowed what an ACL denies
 
 If a client crashes, records beyond the end of the last reads count as unread, not as lost.
+A deadline that is missed while the harness itself is late (lag.py) makes its check unknown.
 """
 import contextlib
 import json

@@ -58,6 +58,7 @@ def fuzzers() -> list[Step]:
     return [Step(name.replace("_", "-"), ["build/fuzz/tests/fuzz/" + name]) for name in names]
 
 
+LAST_REPLICA = "jepsen/run --replay jepsen/schedules/last-replica"
 STEPS = [
     Step("quorums", [ASAN + "sim/sim_raft", *SEEDS], 20000),
     # A run is long enough to need every aimed fault (SIM_LONG_SEARCH_RUNS).
@@ -87,6 +88,10 @@ STEPS = [
     partition_test("admin", "--nemesis admin --workload append,txn --draw --bin build/asan/bin"),
     partition_test("admin-kills", "--nemesis admin,kill,term --workload append,txn,compact,queue "
                    "--draw --bin build/asan/bin"),
+    partition_test("one-broker", "--brokers 1 --workload append,txn,queue"),
+    partition_test("two-brokers", "--brokers 2 --workload append,txn,queue"),
+    Step("shown-loss", ["sh", "-c", f"{LAST_REPLICA} && {LAST_REPLICA} --set min.insync.replicas=1 "
+                        "--set unclean.leader.election.enable=true | grep '^INVALID  retained'"]),
     partition_test("blackout", "--nemesis blackout --workload append,txn --with java "
                    "--kinds late-broker,late-broker-no-elr", JAVA),
     partition_test("blackout-idle", "--nemesis blackout --workload append,txn "

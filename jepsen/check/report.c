@@ -42,6 +42,13 @@ void finding_add_op(struct finding *finding, int64_t index)
     }
 }
 
+void report_record(struct report *report, const char *type, int64_t key, int64_t op)
+{
+    struct anomaly *one = anomaly_of(report, type, "");
+    one->records = array_room(one->records, one->record_count, sizeof *one->records);
+    one->records[one->record_count++] = (struct report_record){key, op};
+}
+
 void report_allow(struct report *report, const char *type)
 {
     anomaly_of(report, type, "")->allowed = true;
@@ -165,6 +172,18 @@ static json_t *finding_json(const struct anomaly *anomaly, const struct finding 
                      text_of(&finding->text));
 }
 
+static json_t *type_json(const struct anomaly *anomaly)
+{
+    json_t *records = anomaly->record_count > 0 ? json_array() : NULL;
+    for (uint32_t i = 0; i < anomaly->record_count; i++) {
+        const struct report_record *record = &anomaly->records[i];
+        json_array_append_new(records,
+                              json_pack("[II]", (json_int_t)record->key, (json_int_t)record->op));
+    }
+    return json_pack("{s:I, s:b, s:s, s:o*}", "count", (json_int_t)anomaly->count, "allowed",
+                     anomaly->allowed, "meaning", anomaly->meaning, "records", records);
+}
+
 static void write_json(const struct report *report, enum verdict verdict)
 {
     json_t *counts = json_object();
@@ -178,9 +197,7 @@ static void write_json(const struct report *report, enum verdict verdict)
         if (anomaly->count == 0) {
             continue;
         }
-        json_object_set_new(types, anomaly->type,
-                            json_pack("{s:I, s:b, s:s}", "count", (json_int_t)anomaly->count,
-                                      "allowed", anomaly->allowed, "meaning", anomaly->meaning));
+        json_object_set_new(types, anomaly->type, type_json(anomaly));
         for (uint32_t at = 0; at < anomaly->told_count; at++) {
             json_array_append_new(told, finding_json(anomaly, &anomaly->told[at]));
         }
@@ -211,6 +228,7 @@ enum verdict report_end(struct report *report)
             buf_fini(&report->anomalies[i].told[at].key);
             buf_fini(&report->anomalies[i].told[at].text);
         }
+        mem_free(report->anomalies[i].records);
     }
     mem_free(report->anomalies);
     mem_free(report->counts);

@@ -31,6 +31,11 @@ struct anomaly {
     uint64_t count;
     struct finding told[REPORT_TOLD];
     uint32_t told_count;
+    struct report_record {
+        int64_t key;
+        int64_t op;
+    } * records;
+    uint32_t record_count;
     bool allowed; /* systems like this one do it by design: told, and no failure */
 };
 
@@ -50,6 +55,10 @@ struct report {
 /* Counts one more anomaly of the type; the finding to fill, or NULL: enough are told. */
 struct finding *report_find(struct report *report, const char *type, const char *meaning);
 void finding_add_op(struct finding *finding, int64_t index);
+
+/* Lists, in the JSON only, a record that has an anomaly of the type, and the operation that has
+ * acknowledged or polled it. Unlike findings, all are listed. */
+void report_record(struct report *report, const char *type, int64_t key, int64_t op);
 
 /* Anomalies of the type are told, and no failure. */
 void report_allow(struct report *report, const char *type);

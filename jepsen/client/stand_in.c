@@ -10,6 +10,7 @@ enum {
     /* A producer that is idle for longer could miss a fault, and get its errors when no fault
      * explains them any more (AFTERMATH_S in jepsen/refusals.py). */
     IDLE_MAX_MS = 5000,
+    NEW_PRODUCERS_MAX = 2,
 };
 static const int64_t ns_per_ms = 1000000;
 
@@ -75,15 +76,22 @@ void *stand_in_run(void *arg)
 {
     struct process *process = arg;
     int64_t used_ns = 0;
+    bool has_failed = false;
     while (clock_ns() < process->program->end_ns) {
         if (clock_ns() - used_ns > IDLE_MAX_MS * ns_per_ms) {
             retire(process);
         }
         if (is_due(process)) {
-            used_ns = clock_ns();
-            if (!send_one(process)) {
+            _Atomic int *new_producers = &process->program->new_producers[has_failed];
+            bool is_new = process->clients == NULL;
+            if (!is_new || ++*new_producers <= NEW_PRODUCERS_MAX) {
+                used_ns = clock_ns();
+                has_failed = !send_one(process);
+            }
+            if (has_failed) {
                 retire(process);
             }
+            *new_producers -= is_new;
         }
         process_sleep_until(clock_ns() + TICK_MS * ns_per_ms);
     }

@@ -4,7 +4,11 @@
  * tries the rest. Each key that is written therefore has a stand-in, which sends only to that key.
  * Together they send at the rate that the waiting processes would have had, up to ten records a
  * second each. They are processes like any other to a checker: one operation at a time, a producer
- * of their own, and a new number with each new producer. They have no consumer. */
+ * of their own, and a new number with each new producer. They have no consumer.
+ *
+ * A new producer is costly, and on a busy machine many at once fail each other's first send. So
+ * only two stand-ins may be in a first send, and two more that replace a producer after a failure.
+ * Those of a partition that is down thus do not keep the others from starting. */
 #ifndef JEPSEN_CLIENT_STAND_IN_H
 #define JEPSEN_CLIENT_STAND_IN_H
 

@@ -19,13 +19,14 @@ struct program {
     _Atomic int64_t end_ns;          /* of the time limit */
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    pthread_barrier_t barrier; /* between the steps of the last phase */
-    int signals;               /* a signalfd: the end */
-    bool final;                /* the cluster is whole again */
-    int64_t final_ns;          /* when the final time limit ends */
-    struct share *share;       /* workload queue: its consumers */
-    struct process *processes; /* by thread; without the stand-ins */
-    bool *unread;              /* by thread: its final reads did not come to the end */
+    pthread_barrier_t barrier;    /* between the steps of the last phase */
+    int signals;                  /* a signalfd: the end */
+    bool final;                   /* the cluster is whole again */
+    int64_t final_ns;             /* when the final time limit ends */
+    struct share *share;          /* workload queue: its consumers */
+    struct process *processes;    /* by thread; without the stand-ins */
+    bool *unread;                 /* by thread: its final reads did not come to the end */
+    _Atomic int new_producers[2]; /* of stand-ins, by whether their last send has failed */
 };
 
 struct process {

@@ -207,10 +207,14 @@ class Driver(ABC):
         """Where its programs are: with several versions, each has its share of every role."""
         return self.bins[node.id % len(self.bins)]
 
+    @property
+    def replication_factor(self) -> int:
+        return min(3, sum(broker.member for broker in self.brokers))
+
     def properties(self, node: Node) -> str:
         """The settings of a node; their names are the same in every cluster of Kafka's kind."""
         roles = ["broker"] * node.is_broker + ["controller"] * node.is_controller
-        replicas = str(min(3, len([broker for broker in self.brokers if broker.member])))
+        replicas = str(self.replication_factor)
         lines = {
             "process.roles": ",".join(roles),
             "node.id": str(node.id),
@@ -223,6 +227,9 @@ class Driver(ABC):
             "transaction.state.log.replication.factor": replicas,
             "transaction.state.log.min.isr": "2" if int(replicas) > 1 else "1",
             "min.insync.replicas": "2" if int(replicas) > 1 else "1",
+            **({} if replicas == "3" else {
+                "share.coordinator.state.topic.replication.factor": replicas,
+                "share.coordinator.state.topic.min.isr": replicas}),
             "offsets.topic.num.partitions": "4",
             "transaction.state.log.num.partitions": "4",
             "group.initial.rebalance.delay.ms": "0",

@@ -87,7 +87,8 @@ public final class JepsenClient {
     }
 
     private void create(int key) throws ExecutionException, InterruptedException {
-        NewTopic topic = new NewTopic(partition(key).topic(), 2, (short) 3);
+        short replicas = (short) options.number("replication-factor", 3);
+        NewTopic topic = new NewTopic(partition(key).topic(), 2, replicas);
         var settings = new HashMap<>(options.pairs("topic"));
         if (key / 2 % 2 == 0) {
             settings.putAll(options.pairs("even-topic"));

@@ -13,7 +13,8 @@ final class Options {
         Set.of("subscribe", "no-idempotent", "crash-clients", "zombies", "static-members");
     private static final Set<String> VALUES = Set.of("bootstrap", "workload", "history",
         "command-config", "concurrency", "first-process", "process-step", "rate", "seed",
-        "time-limit", "final-time-limit", "start-ns", "burst", "record-bytes", "abort-one-in");
+        "time-limit", "final-time-limit", "start-ns", "burst", "record-bytes", "abort-one-in",
+        "replication-factor");
 
     private final Map<String, String> given = new HashMap<>();
     private final Map<String, Map<String, String>> pairs =

@@ -1,5 +1,6 @@
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.Semaphore;
 
 /** Keeps sending to one key while workers are held up: see jepsen/client/stand_in.h. */
 final class StandIn extends Thread {
@@ -7,6 +8,8 @@ final class StandIn extends Thread {
     private static final int TICK_MS = 100;
     private static final long HELD_UP_NS = 1_200_000_000L;
     private static final long IDLE_MAX_NS = 5 * JepsenClient.NS_PER_S;
+    private static final Semaphore FIRST_PRODUCERS = new Semaphore(2);
+    private static final Semaphore REPLACEMENTS = new Semaphore(2);
 
     private final JepsenClient program;
     private final Options options;
@@ -15,6 +18,7 @@ final class StandIn extends Thread {
     private final SplittableRandom random;
     private long number;
     private Session session; // null while it has none
+    private boolean hasFailed;
 
     StandIn(JepsenClient program, List<Worker> workers, int key) {
         this.program = program;
@@ -50,7 +54,8 @@ final class StandIn extends Thread {
         var step = new Operation.Step(key, program.nextValue());
         var operation = new Operation(program, session, List.of(step));
         operation.perform(number);
-        if (operation.endsSession) {
+        hasFailed = operation.endsSession;
+        if (hasFailed) {
             retire();
         }
     }
@@ -62,9 +67,12 @@ final class StandIn extends Thread {
                 if (System.nanoTime() - usedNs > IDLE_MAX_NS) {
                     retire();
                 }
-                if (isDue()) {
+                Semaphore slots = hasFailed ? REPLACEMENTS : FIRST_PRODUCERS;
+                int needed = session == null ? 1 : 0;
+                if (isDue() && slots.tryAcquire(needed)) {
                     usedNs = System.nanoTime();
                     sendOne();
+                    slots.release(needed);
                 }
             }
             retire();

@@ -22,8 +22,9 @@ def brokers_of(nodes: list[Node]) -> set[str]:
 
 
 def is_alone(scene: Scene, nodes: list[Node]) -> bool:
-    """Is this the only thing that is not well?"""
-    return len(nodes) == 1 and not scene.active and scene.driver.unready() is None
+    """Is this the only thing that is not well, and has another broker its records?"""
+    has_copy = not brokers_of(nodes) or scene.driver.replication_factor != 1
+    return len(nodes) == 1 and has_copy and not scene.active and scene.driver.unready() is None
 
 
 def spares_records(scene: Scene, nodes: list[Node]) -> bool:

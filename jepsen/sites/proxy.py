@@ -69,6 +69,11 @@ class ProxyNetwork(Network):
         self.cut = set().union(*self.sets[kind].values())
         self.loop.call_soon_threadsafe(self.wake)
 
+    def round_trip(self) -> None:
+        has_run = threading.Event()
+        self.loop.call_soon_threadsafe(has_run.set)
+        has_run.wait()
+
     def free_port(self) -> int:
         for port in self.random.sample(PORTS, PORT_TRIES):
             with socket.socket() as probe, contextlib.suppress(OSError):

@@ -89,15 +89,11 @@ class UsersCluster(Driver):
         """The user may have stopped the bootstrap server."""
         return ",".join([self.servers, *(node.address for node in self.nodes)])
 
-    @property
-    def replicas(self) -> int:
-        return min(3, len(self.nodes))
-
     def try_topic(self) -> None:
         """Missing rights show at once, and not as a test in which nothing happened."""
         try:
             self.tell("topic", "create", self.prefix + "first", "--replication-factor",
-                      str(self.replicas), "-b", self.servers)
+                      str(self.replication_factor), "-b", self.servers)
         except Refused as error:
             raise Unusable(f"{error} (--prefix chooses other names)") from None
 
@@ -148,8 +144,7 @@ class RunningTrial(Trial):
 
     def __init__(self, options: Options, cluster: UsersCluster) -> None:
         self.cluster = cluster
-        flags = [*options.load.flags, "--prefix", cluster.prefix, *cluster.access,
-                 "--replication-factor", str(cluster.replicas)]
+        flags = [*options.load.flags, "--prefix", cluster.prefix, *cluster.access]
         super().__init__(dataclasses.replace(options, driver=UsersCluster,
                                              load=dataclasses.replace(options.load, flags=flags)))
 

@@ -17,9 +17,11 @@ from lib import BIN, DIR, ROOT, case, main
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
 import failure  # noqa: E402
+import incidents  # noqa: E402
 import isolate  # noqa: E402
 import main as command_line  # noqa: E402
 import verdict as judge  # noqa: E402
+from lag import Lag  # noqa: E402
 from nemesis.fault import Fault, Scene  # noqa: E402
 from nemesis.schedule import Nemesis  # noqa: E402
 from sites import running  # noqa: E402
@@ -87,9 +89,10 @@ def failed_probe(what: str) -> str:
 
 
 def verdict_of(read: str, more: str = "", down: bool = False, ends: str = "",
-               isr: tuple[int, ...] = (1, 2)) -> Verdict:
+               isr: tuple[int, ...] = (1, 2), is_slow: bool | None = None) -> Verdict:
     """With --bootstrap, of a mock cluster that acknowledged 10, 11 and 12 at offsets 0 to 2.
-    read: the last reads. down: it has not recovered. ends: the client is "late" or "broken"."""
+    read: the last reads. down: it has not recovered. ends: the client is "late" or "broken".
+    is_slow: the faults are the harness's own, and it is late or not."""
     with patch.object(sys, "argv", ["run", "--proxy", "--nemesis=", "--clients", "1"]):
         options = command_line.options(command_line.parse()[0], DIR)
     options.floors = judge.Floors(0, 0, 0, 0)
@@ -107,12 +110,15 @@ def verdict_of(read: str, more: str = "", down: bool = False, ends: str = "",
     watcher.note("t0-0", 1, 0, [1, 2])
     watcher.note("t0-0", 1, 0, list(isr))
     nemesis: Any = SimpleNamespace(past=[], struck=list)
+    trial.lag = Mock(excuse=lambda *_: "too busy" if is_slow else None)
+    recover = running.RunningTrial.recover if is_slow is None else Trial.recover
     with patch.object(running, "wait_until_well", return_value="down" if down else None), \
+            patch("trial.wait_until_well", return_value="down" if down else None), \
+            patch.object(running.RunningTrial, "recover", recover), \
             patch.object(trial.clients, "finish",
                          return_value=(["c"] * (ends == "late"), ["c"] * (ends == "broken"))), \
             contextlib.redirect_stdout(io.StringIO()):
-        trial.recover(Mock())
-        trial.finish_clients()
+        trial.finish(Mock(now_s=lambda: 0))
         trial.judge(nemesis, watcher)
     return trial.verdict
 
@@ -129,6 +135,62 @@ def a_lasting_fault_explains_only_what_was_not_read_or_written() -> None:
     assert verdict_of(ALL, failed_probe("partition")).status == INVALID
     for read, more in (SHORT, OVERWRITTEN), (HOLE, ""), (ALL, failed_probe("fenced")):
         assert verdict_of(read, more, down=True, ends="late").status == INVALID, (read, more)
+
+
+@case
+def a_slow_harness_excuses_deadlines_and_no_record() -> None:
+    for is_slow, status in (True, UNKNOWN), (False, INVALID):
+        assert verdict_of(ALL, down=True, is_slow=is_slow).status == status
+        assert verdict_of(SHORT, ends="late", is_slow=is_slow).status == status
+        assert verdict_of(ALL, failed_probe("partition"), is_slow=is_slow).status == status
+    assert verdict_of(ALL, is_slow=True).status == VALID
+    assert verdict_of(SHORT, down=True, is_slow=True).status == INVALID
+    for read, more in ((HOLE, ""), (f"{ALL} [3 12]", ""), ("[0 10] [1 12] [2 11]", ""),
+                       (SHORT, OVERWRITTEN), (ALL, failed_probe("fenced"))):
+        assert verdict_of(read, more, down=True, ends="late", is_slow=True).status == INVALID, read
+
+
+@case
+def the_harness_is_late_once_it_loses_six_seconds_in_thirty() -> None:
+    def is_late(period_s: float, frozen_s: float = 0, from_s: float = 0) -> bool:
+        lag = Lag()
+        lag.ticks = [i * period_s + frozen_s * (i > 100) for i in range(6001)]
+        return lag.excuse(from_s, 600) is not None
+    assert is_late(0.13) and is_late(0.1, 7) and is_late(0.1, 50) and is_late(0.1, 1000)
+    assert not (is_late(0.12) or is_late(0.1, 5) or is_late(0.1, 50, from_s=60))
+
+
+@case
+def a_setting_is_refused_only_if_no_node_knows_it() -> None:
+    fails("min.insync.replica is not a known setting and is ignored; did you mean", "--bin", BIN,
+          *"--proxy --controllers 1 --brokers 1 --set min.insync.replica=1".split())
+    logs = saved("old.log", "x: new.one is not a known setting\n"), saved("new.log", "")
+    Trial.check_settings(Mock(options=Mock(named_settings=["new.one"]),
+                              driver=Mock(nodes=[Mock(log=log) for log in logs])))
+
+
+@case
+def a_loss_is_told_with_its_fault_its_election_and_its_setting() -> None:
+    verdict = verdict_of("[2 12]")
+    opening, _, rest = Path(DIR, "index.html").read_text(encoding="utf-8").partition("<h2>")
+    assert "2 records of t0-0 were lost" in opening and "set nothing that allows" in opening
+    assert rest.count("<title>2 records of t0-0 were lost</title>") == 2, rest
+    assert "<td>a record that was acknowledged or read is not in the last reads</td>" in rest
+    log = saved("controller.log", "".join(
+        f"1970-01-01T00:00:{second}.000Z WARN  controller: unclean election topic=t0 "
+        f"partition={index} leader=3 last_epoch=0\n" for second, index in ((12, 1), (15, 0))))
+    faults = [Fault("kill", "node", {"nodes": ["b-3"]}, 0, 2),
+              Fault("pause", "node", {"nodes": ["b-1"]}, 3, 9)]
+
+    def told(start_wall_s: float) -> list[str]:
+        found = incidents.find(verdict, f"{DIR}/history.edn", {},
+                               incidents.unclean_elections([log], start_wall_s))
+        return incidents.sentences(found, faults, {3: "b-3"},
+                                   {"unclean.leader.election.enable": "true"})
+    what, why = told(10)
+    assert what.endswith("during fault 1 (kill: b-3). At 5.0 s, during fault 2 (pause: b-1), an "
+                         "unclean election made b-3 the leader.") and "X-UNCLEAN" in why, what
+    assert "X-UNCLEAN" not in told(20)[1], "that election came before the records"
 
 
 @case

@@ -16,6 +16,10 @@ void model_report(struct model *model, const struct model_log *log,
                   uint32_t line)
 {
     struct finding *finding = report_find(model->report, type_and_meaning[0], type_and_meaning[1]);
+    uint32_t op = record->sent_line != MODEL_NONE ? record->sent_line : record->polled_line;
+    if (op != MODEL_NONE) {
+        report_record(model->report, type_and_meaning[0], log->name, op);
+    }
     if (finding == NULL) {
         return;
     }
