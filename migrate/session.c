@@ -157,6 +157,7 @@ enum err migrate_session_new(const struct migrate_session_options *options,
     s->queue = net_work_queue_new(options->loop, "craft-zookeeper", 1);
     net_timer_init(&s->pause, options->loop, start_job, s);
     enum err e = migrate_credentials_of_node(&s->credentials, options->settings, why);
+    s->credentials.options.timeout_ms_min = options->response_ms_min;
     s->credentials.options.timeout_ms =
         (int)max_i64(s->credentials.options.timeout_ms, options->response_ms_min);
     if (e != ERR_NONE) {

@@ -298,6 +298,11 @@ static enum err open_session(struct migrate_zookeeper *z, struct buf *why)
         buf_put_str(why, "it does not open a session");
         return ERR_CLOSED;
     }
+    /* A server grants at most 20 ticks by default. Half is left for finding another server. */
+    if (z->session.timeout_ms < z->options.session_ms) {
+        z->options.timeout_ms =
+            (int)max_i64(z->session.timeout_ms / 2 + 1, z->options.timeout_ms_min);
+    }
     zookeeper_link_set_timeout(z->link, z->options.timeout_ms);
     TRY(authenticate(z, why));
     zookeeper_put_bytes(&request, slice_str("/"));
