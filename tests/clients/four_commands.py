@@ -67,9 +67,9 @@ def follow(machine: Machine, command: str,
     return process.wait()
 
 
-def together(site: Site, beginning: str) -> None:
+def together(site: Site, beginning: str, more: str = "") -> None:
     def run(machine: Machine) -> None:
-        status = follow(machine, line(beginning))
+        status = follow(machine, f"{line(beginning)} {more}")
         assert status == 0, f"{beginning}: exit {status}; see {machine.dir}.commands.log"
     on_all(site, run)
 
@@ -96,7 +96,7 @@ def there(site: Site) -> None:
 
 
 def back(site: Site) -> None:
-    together(site, "craft migrate rollback")
+    together(site, "craft migrate rollback", f"--override {OVERRIDE}")
     assert site.runs_kafka()
 
 

@@ -24,6 +24,7 @@ TOPIC = "orders"
 
 def command(words: str) -> str:
     more = f"--ignore {BALANCE} --override {OVERRIDE}" if words.startswith("replace") else ""
+    more += f"--override {OVERRIDE}" if words.startswith("revert") else ""
     return f"craft migrate {words} --broker $SERVER {more}"
 
 

@@ -42,6 +42,7 @@ class RollingSite(Site):
     # ---- the commands ----
     def migrate(self, machine: Machine, verb: str, more: str = "") -> None:
         more += f" --ignore {BALANCE} --ignore {AUTO_BALANCE}" if verb == "replace" else ""
+        more += f" --override {OVERRIDE}" if verb == "revert" else ""
         status = follow(machine, f"timeout 600 {line(f'craft migrate {verb}', PAGE)} {more}")
         assert status == 0, f"{verb}: exit {status}; see {machine.dir}.commands.log"
 

@@ -5,6 +5,7 @@
 
 #include "base/system.h"
 #include "cli/commands/migrate/give_back.h"
+#include "cli/commands/migrate/outdated.h"
 #include "cli/commands/migrate/survey.h"
 
 enum { QUORUM_MS = 10000 }; /* for an election */
@@ -72,6 +73,7 @@ enum err leave_try(struct machine *machine)
     if (!metadata_way_back_is_open(image)) {
         cli_fail(machine->cli, GIVE_BACK_RAISED);
     }
+    outdated_check(machine->m, image);
     const char *held = migration_survey(&machine->remote, image).held;
     if (held != NULL) {
         buf_put_str(&machine->cli->why, held);

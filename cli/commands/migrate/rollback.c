@@ -12,6 +12,7 @@
 #include "cli/commands/migrate/leave.h"
 #include "cli/commands/migrate/machine.h"
 #include "cli/commands/migrate/moved.h"
+#include "cli/commands/migrate/outdated.h"
 #include "cli/commands/migrate/stopped.h"
 #include "metadata/way_back.h"
 #include "store/store.h"
@@ -374,7 +375,12 @@ static void run_rollback(struct cli *cli)
     migration_need_no_rolling(m);
     migration_need_own(m);
     need_own_dirs(m);
+    bool returns_broker = m->broker_count > 0 && !cli_has(cli, "cancel") && !cli_has(cli, "retire");
     if (leave_applies(m)) {
+        if (returns_broker && slice_is_null(m->guard.attempt) &&
+            handover_holder(m->brokers[0].log_dirs) != HANDOVER_KAFKA) {
+            outdated_check(m, m->image); /* the others went back without this machine */
+        }
         drive_machine(m,
                       cli_has(cli, "cancel") ? MIGRATE_COMMAND_CANCEL : MIGRATE_COMMAND_ROLLBACK);
         migration_end(m);
@@ -389,6 +395,9 @@ static void run_rollback(struct cli *cli)
         run_cancel(&r);
     } else {
         need_way_back(&r);
+        if (returns_broker) {
+            outdated_check(m, r.local.count > 0 ? r.local.items[0].image : m->image);
+        }
         stopped_check_addresses(m, &r.local);
         if (slice_is_null(m->guard.attempt)) {
             maybe_guard_again(&r);
@@ -409,6 +418,7 @@ static const struct args_option options[] = {
     MIGRATION_CONTROLLER_OPTION,
     MIGRATION_SOURCE_OPTIONS,
     MACHINE_OPTIONS,
+    MIGRATION_IGNORE_OPTION,
     MIGRATION_TIMEOUT_OPTION,
     MIGRATION_STATE_OPTION,
     {0}};

@@ -10,6 +10,7 @@
 #include "base/system.h"
 #include "cli/commands/migrate/enter.h"
 #include "cli/commands/migrate/give_back.h"
+#include "cli/commands/migrate/outdated.h"
 #include "cli/commands/migrate/preflight.h"
 #include "cli/commands/migrate/rolling/rolling.h"
 #include "cli/commands/migrate/running.h"
@@ -132,11 +133,22 @@ static void check(struct machine *machine)
     migration_need_clear(m);
 }
 
+/* The run that marked the directories has compared the settings with the running broker. Its file
+ * alone says less, and could keep the broker down. */
+static bool has_stopped_kafka(struct machine *machine)
+{
+    const char *path = arena_printf(&machine->cli->arena, "/brokers/ids/%" PRId32, machine->id);
+    return handover_is_marked(machine->dirs) &&
+           (handover_holder(machine->dirs) == HANDOVER_NOBODY ||
+            migrate_tree_at(&machine->m->tree, path) == NULL);
+}
+
 static void replace(struct machine *machine)
 {
     if (handover_holder(machine->dirs) != HANDOVER_CRAFT) {
         check(machine);
-        need(machine, enter_check_settings(machine));
+        need(machine, has_stopped_kafka(machine) ? preflight_settings(machine)
+                                                 : enter_check_settings(machine));
         if (handover_holder(machine->dirs) == HANDOVER_KAFKA) {
             (void)insist(machine, DAEMON_MIGRATE_SYNC);
             await_turn(machine);
@@ -194,11 +206,15 @@ static void fence_proposals(struct machine *machine)
 }
 
 /* Also with --force, which accepts an outage but no loss. */
-static void need_no_held_records(struct machine *machine)
+static void need_no_loss(struct machine *machine)
 {
     struct local_controller quorum;
     (void)insist(machine, DAEMON_MIGRATE_SYNC); /* it ends the command after `finalize` */
     need(machine, remote_fetch(&machine->remote, &quorum));
+    if (!metadata_way_back_is_open(quorum.image)) {
+        cli_fail(machine->cli, GIVE_BACK_RAISED);
+    }
+    outdated_check(machine->m, quorum.image);
     const char *held = migration_survey(&machine->remote, quorum.image).held;
     if (handover_holder(machine->dirs) == HANDOVER_NOBODY &&
         !settings_is_ignored(migration_ignored(machine->m), slice_str("held-records"))) {
@@ -214,10 +230,12 @@ static void stop_for_kafka(struct machine *machine)
 {
     bool runs_craft = handover_holder(machine->dirs) == HANDOVER_CRAFT;
     if (has_taken_over(machine)) {
-        need_no_held_records(machine);
+        need_no_loss(machine);
         if (runs_craft && cli_has(machine->cli, "force")) {
             (void)rolling_need(&machine->remote, DAEMON_MIGRATE_RESERVE);
         }
+    } else {
+        outdated_check(machine->m, machine->m->image);
     }
     if (runs_craft && migration_rolling_has_begun(machine->m)) {
         await_turn(machine);
@@ -300,7 +318,7 @@ static void revert_volume(struct machine *machine)
 {
     need_stopped(machine);
     if (has_taken_over(machine)) {
-        need_no_held_records(machine);
+        need_no_loss(machine);
     }
     hand_back(machine);
     machine_read_tree(machine);
