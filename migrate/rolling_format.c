@@ -13,6 +13,11 @@ static enum err glance(const struct settings *settings, struct migrate_tree *tre
     enum err e = migrate_credentials_of_node(&credentials, settings, why);
     e = e == ERR_NONE ? migrate_zookeeper_open(&credentials.options, &z, why) : e;
     e = e == ERR_NONE ? migrate_zookeeper_glance(z, tree, why) : e;
+    if (e != ERR_NONE) {
+        buf_put_str(why,
+                    ". If the migration is finalized, run `craft format --no-initial-controllers`, "
+                    "start this controller, and run `craft quorum replace`");
+    }
     migrate_zookeeper_close(z);
     migrate_credentials_fini(&credentials);
     return e;

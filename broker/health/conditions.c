@@ -6,6 +6,7 @@
 #include "broker/replica/logdir/dirs.h"
 #include "broker/replica/replicas.h"
 #include "daemon/front/front.h"
+#include "daemon/migration.h"
 #include "metadata/mirror.h"
 
 struct conditions {
@@ -110,6 +111,10 @@ void describe_conditions(const struct broker *broker, struct arena *arena,
     add_connections(&c);
     add_throttles(&c);
     add_delays(&c);
+    struct wire_condition migration;
+    if (daemon_migration_condition(broker->image, &migration)) {
+        add(&c, (enum wire_condition_kind)migration.kind, 0, migration.detail);
+    }
     add_mirrors(&c); /* last, since a peer passes on only the first few */
     response->conditions = c.items;
     response->conditions_count = (int32_t)c.count;

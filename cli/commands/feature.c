@@ -86,6 +86,7 @@ static void parse_items(struct cli *cli, int8_t type)
 /* --latest: everything that the node asked supports. */
 static void take_latest(struct cli *cli, struct update *out)
 {
+    bool is_latest = true;
     const struct wire_api_versions_response *response = features_ask(cli, CLIENT_ANY);
     for (int32_t i = 0; i < response->supported_features_count; i++) {
         const struct wire_api_versions_response_supported_features *feature =
@@ -97,12 +98,21 @@ static void take_latest(struct cli *cli, struct update *out)
         if (is_for_good || features_finalized(response, feature->name) >= feature->max_version) {
             continue;
         }
+        is_latest = false;
+        if (features_ends_way_back(cli, feature->name, feature->max_version)) {
+            printf("%.*s is skipped until `craft migrate finalize`, to keep the way back\n",
+                   SLICE_ARG(feature->name));
+            continue;
+        }
         struct wire_update_features_request_feature_updates *item =
             &out->items[out->request.feature_updates_count++];
         wire_init(&wire_msg_update_features_request_feature_updates, item);
         item->feature = feature->name;
         item->max_version_level = feature->max_version;
         item->upgrade_type = FEATURES_UPGRADE;
+    }
+    if (is_latest) {
+        puts("every feature is at the highest level already");
     }
 }
 
@@ -113,10 +123,9 @@ static void update(struct cli *cli)
         take_latest(cli, u);
     }
     if (u->request.feature_updates_count == 0) {
-        puts("every feature is at the highest level already");
         return;
     }
-    ask_need(cli, "features", features_update(cli, &u->request));
+    features_change(cli, &u->request);
     for (int32_t i = 0; i < u->request.feature_updates_count; i++) {
         printf("%.*s is %s level %d\n", SLICE_ARG(u->items[i].feature),
                u->request.validate_only ? "not changed; it could be at" : "at",

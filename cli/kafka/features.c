@@ -170,7 +170,7 @@ static void change(struct cli *cli)
     request.feature_updates = changes->items;
     request.feature_updates_count = changes->count;
     request.validate_only = cli_has(cli, "dry-run");
-    ask_need(cli, "features", features_update(cli, &request));
+    features_change(cli, &request);
     tell(changes, request.validate_only, NULL);
 }
 

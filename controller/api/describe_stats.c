@@ -5,10 +5,11 @@
 #include "controller/server_struct.h"
 #include "daemon/front/front.h"
 #include "proto/kafka/diagnosis.h"
+#include "daemon/migration.h"
 
 void controller_serve_describe_stats(struct rpc *rpc)
 {
-    struct wire_condition conditions[1 + DAEMON_FRONT_CONDITIONS_MAX] = {
+    struct wire_condition conditions[2 + DAEMON_FRONT_CONDITIONS_MAX] = {
         {WIRE_CONDITION_RELEASE, 0, slice_str(CRAFT_VERSION)}};
     struct wire_describe_broker_stats_response response;
     wire_init(&wire_msg_describe_broker_stats_response, &response);
@@ -16,5 +17,9 @@ void controller_serve_describe_stats(struct rpc *rpc)
     response.node_id = rpc->server->config.node_id;
     response.conditions = conditions;
     response.conditions_count = 1 + daemon_front_conditions(&rpc->server->front, conditions + 1);
+    if (daemon_migration_condition(controller_committed(rpc->server->controller),
+                                   &conditions[response.conditions_count])) {
+        response.conditions_count++;
+    }
     controller_rpc_reply(rpc, &response);
 }

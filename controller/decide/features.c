@@ -317,6 +317,26 @@ static int16_t level_now(const struct update *u, struct slice feature)
                : metadata_feature_level(u->in->image, feature);
 }
 
+/* Level 0 would look like an open way back, although the logs have what Apache Kafka cannot read.
+ */
+static enum err check_way_back(const struct update *u, struct slice feature, int16_t level,
+                               struct slice *why)
+{
+    if (slice_eq_str(feature, METADATA_VERSION_FEATURE) && level < METADATA_LEVEL_4_0_IV1) {
+        feature = slice_str(METADATA_ELR_FEATURE); /* see maybe_end_elr() */
+        level = 0;
+    }
+    if (level > 0 || level_now(u, feature) == 0 || !metadata_feature_ends_way_back(feature) ||
+        !metadata_awaits_finalize(u->in->image)) {
+        return ERR_NONE;
+    }
+    *why = decide_text(u->in->arena,
+                       "Disabling %.*s does not reopen the way back to ZooKeeper. Run craft "
+                       "migrate finalize first.",
+                       SLICE_ARG(feature));
+    return ERR_INVALID_UPDATE_VERSION;
+}
+
 static enum err update_one(struct update *u,
                            const struct wire_update_features_request_feature_updates *update,
                            struct slice *why)
@@ -330,6 +350,7 @@ static enum err update_one(struct update *u,
     int16_t now = level_now(u, update->feature);
     TRY(check_range(in, update->feature, level, why));
     TRY(check_direction(in, type, now, level, why));
+    TRY(check_way_back(u, update->feature, level, why));
     if (slice_eq_str(update->feature, METADATA_ENCODING_FEATURE)) {
         return update_encoding(u, level, why);
     }

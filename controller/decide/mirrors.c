@@ -78,9 +78,10 @@ static enum err enable_feature(struct alter *a)
     struct slice feature = slice_str(METADATA_MIRROR_FEATURE);
     TRY(decide_features_check_mirror(a->in, a->quorum, 1, &a->why));
     if (metadata_way_back_is_open(a->in->image)) {
-        return REFUSE(a, ERR_INVALID_UPDATE_VERSION,
-                      "The cluster can still go back to ZooKeeper, which mirroring would end. To "
-                      "accept that, run craft feature upgrade " METADATA_MIRROR_FEATURE "=1.");
+        return REFUSE(
+            a, ERR_INVALID_UPDATE_VERSION,
+            "No feature was raised since the cluster left ZooKeeper. Mirroring needs one, which "
+            "ends any way back: run craft feature upgrade " METADATA_MIRROR_FEATURE "=1.");
     }
     if (metadata_feature_level(a->in->image, feature) == 0) {
         decision_add(a->out, METADATA_RECORD_FEATURE_LEVEL)->feature_level =

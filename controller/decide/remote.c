@@ -14,9 +14,9 @@ enum err decide_remote_enable(const struct decide_input *in, const struct decide
     }
     TRY(decide_features_check_remote(in, quorum, 1, why));
     if (metadata_way_back_is_open(in->image)) {
-        *why = slice_str("The cluster can still go back to ZooKeeper, which tiered storage would "
-                         "end. To accept that, run craft feature upgrade " METADATA_REMOTE_FEATURE
-                         "=2.");
+        *why = slice_str(
+            "No feature was raised since the cluster left ZooKeeper. Tiered storage needs one, "
+            "which ends any way back: run craft feature upgrade " METADATA_REMOTE_FEATURE "=2.");
         return ERR_INVALID_UPDATE_VERSION;
     }
     struct slice why_not;

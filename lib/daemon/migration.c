@@ -1,7 +1,9 @@
-/* The format of the copy; see migration.h. */
+/* The format of the copy, and what nodes report; see migration.h. */
 #include "daemon/migration.h"
 
 #include "metadata/metadata.h"
+#include "metadata/record/format.h"
+#include "proto/kafka/diagnosis.h"
 
 void daemon_copy_encode(const struct metadata_image *image, struct buf *out)
 {
@@ -36,4 +38,18 @@ bool daemon_copy_decode(struct slice bytes, struct arena *arena, struct node_sna
     }
     out->values = values;
     return !r.bad && out->place.end_offset > 0 && out->place.epoch > 0;
+}
+
+bool daemon_migration_condition(const struct metadata_image *image, struct wire_condition *out)
+{
+    if (metadata_awaits_finalize(image)) {
+        *out = (struct wire_condition){WIRE_CONDITION_WAY_BACK, 0, slice_str("")};
+        return metadata_way_back_is_open(image);
+    }
+    const char *feature = metadata_feature_kept_back(image);
+    *out = (struct wire_condition){WIRE_CONDITION_KEPT_BACK, 0, slice_str(feature)};
+    /* Only a cluster that came from KRaft has a record of its encoding. */
+    return feature != NULL &&
+           (metadata_migration_stage(image) == METADATA_STAGE_FINALIZED ||
+            metadata_feature_level(image, slice_str(METADATA_ENCODING_FEATURE)) > 0);
 }

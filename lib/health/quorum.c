@@ -61,9 +61,29 @@ static void check_controller(const struct evaluation *e, const struct health_nod
     }
 }
 
+/* Like static voters, this is no fault that a node should raise an alert for. */
+static void check_features(const struct evaluation *e)
+{
+    const struct wire_condition *kept = NULL;
+    for (size_t i = 0; kept == NULL && i < e->facts->broker_count; i++) {
+        kept = health_find_condition(health_conditions_of(e->facts, e->facts->brokers[i].id),
+                                     WIRE_CONDITION_KEPT_BACK, NULL);
+    }
+    if (kept != NULL && !e->facts->by_node) {
+        health_warn(health_add(e->report, HEALTH_CONTROLLER, "features",
+                               "the migration is finalized, but %.*s was not raised",
+                               SLICE_ARG(kept->detail)),
+                    "features_kept_back", HEALTH_NOBODY,
+                    "elections or transactions have weaker guarantees than in a new cluster");
+        health_advise(e->report, "once all nodes run this release, raise the features",
+                      HINT("feature upgrade --latest"));
+    }
+}
+
 void health_check_quorum(const struct evaluation *e)
 {
     check_leader(e);
+    check_features(e);
     if (e->facts->quorum.has_static_voters) {
         health_warn(health_add(e->report, HEALTH_CONTROLLER, "quorum",
                                "the voters are static, so one that loses its disk cannot be "

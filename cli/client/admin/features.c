@@ -2,6 +2,9 @@
 #include "cli/client/admin/features.h"
 
 #include "base/version.h"
+#include "metadata/record/format.h"
+#include "metadata/way_back.h"
+
 enum { API_VERSIONS_VERSION = 4, UPDATE_VERSION = 2 };
 
 const struct wire_api_versions_response *features_ask(struct cli *cli, int32_t node)
@@ -28,4 +31,54 @@ enum err features_update(struct cli *cli, const struct wire_update_features_requ
     const void *answer;
     return ask_try(cli, "features",
                    CLIENT_CALL(ASK_ACTIVE, UPDATE_FEATURES, UPDATE_VERSION, request), &answer);
+}
+
+bool features_has_condition(struct cli *cli, enum wire_condition_kind kind)
+{
+    struct wire_describe_broker_stats_request request = {0};
+    const void *body = NULL;
+    enum err e =
+        ask_try(cli, NULL, CLIENT_CALL(CLIENT_ANY, DESCRIBE_BROKER_STATS, 0, &request), &body);
+    if (e == ERR_UNSUPPORTED_VERSION || e == ERR_CLUSTER_AUTHORIZATION_FAILED) {
+        return false; /* ALTER, which a change of features needs, implies DESCRIBE */
+    }
+    ask_need(cli, "features", e);
+    const struct wire_describe_broker_stats_response *stats = body;
+    bool has = false;
+    for (int32_t i = 0; i < stats->conditions_count; i++) {
+        has |= stats->conditions[i].kind == (int8_t)kind;
+    }
+    return has;
+}
+
+/* From KRaft any feature counts, because the release that the cluster came from is not known. */
+bool features_ends_way_back(struct cli *cli, struct slice feature, int16_t level)
+{
+    const struct wire_api_versions_response *response = features_ask(cli, CLIENT_ANY);
+    struct slice encoding = slice_str(METADATA_ENCODING_FEATURE);
+    bool is_from_kraft = false;
+    for (int32_t i = 0; i < response->supported_features_count; i++) {
+        is_from_kraft |= slice_eq(response->supported_features[i].name, encoding) &&
+                         response->finalized_features_count > 0 &&
+                         features_finalized(response, encoding) == METADATA_ENCODING_KAFKA;
+    }
+    return level > features_finalized(response, feature) &&
+           (is_from_kraft || (metadata_feature_ends_way_back(feature) &&
+                              features_has_condition(cli, WIRE_CONDITION_WAY_BACK)));
+}
+
+void features_change(struct cli *cli, const struct wire_update_features_request *request)
+{
+    bool ends = false;
+    for (int32_t i = 0; i < request->feature_updates_count && !ends; i++) {
+        ends = features_ends_way_back(cli, request->feature_updates[i].feature,
+                                      request->feature_updates[i].max_version_level);
+    }
+    ask_need(cli, "features", features_update(cli, request));
+    if (ends) {
+        cli_say(cli,
+                "warning: this %s the way back to ZooKeeper, or to any release of Apache Kafka "
+                "without these levels",
+                request->validate_only ? "would end" : "has ended");
+    }
 }

@@ -3,6 +3,7 @@
 #define CLI_CLIENT_ADMIN_FEATURES_H
 
 #include "cli/client/ask.h"
+#include "proto/kafka/diagnosis.h"
 
 enum { FEATURES_UPGRADE = 1, FEATURES_SAFE_DOWNGRADE = 2, FEATURES_UNSAFE_DOWNGRADE = 3 };
 
@@ -11,6 +12,15 @@ const struct wire_api_versions_response *features_ask(struct cli *cli, int32_t n
 
 /* 0: the cluster has not finalized it. */
 int16_t features_finalized(const struct wire_api_versions_response *response, struct slice feature);
+
+/* Does the cluster report this about a migration? Releases before 0.7.0 report nothing. */
+bool features_has_condition(struct cli *cli, enum wire_condition_kind kind);
+
+/* Could raising the feature end the way back to Apache Kafka, in a migration before `finalize`? */
+bool features_ends_way_back(struct cli *cli, struct slice feature, int16_t level);
+
+/* features_update() with a warning if it ends that way back. The command ends after an error. */
+void features_change(struct cli *cli, const struct wire_update_features_request *request);
 
 /* All of the request or nothing. Errors: of ask_try(). */
 enum err features_update(struct cli *cli,

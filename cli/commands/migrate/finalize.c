@@ -60,9 +60,12 @@ static void mark_guard(struct migration *m)
 /* The migration has ended whether or not this succeeds. `remote` may be NULL. */
 static void conclude(struct migration *m, struct remote *remote)
 {
-    puts("There is no way back any more. ZooKeeper can be switched off, and no file needs a "
-         "change.\n"
-         "For the features that were kept back: craft feature upgrade --latest");
+    puts("There is no way back any more. ZooKeeper can be switched off.\n"
+         "For the guarantees of a new cluster: craft feature upgrade --latest");
+    puts(cli_has(m->cli, "container") ? "Keep the variables, but remove KAFKA_ZOOKEEPER_SSL_* "
+                                        "before the files that they name."
+                                      : "Then delete the zookeeper.* and craft.migration.* lines "
+                                        "from the files of all nodes.");
     if (remote == NULL) {
         puts("If the voters are static, a controller's disk cannot be replaced until you run\n"
              "  craft feature upgrade kraft.version=1 --bootstrap-controller HOST:PORT");

@@ -5,11 +5,25 @@
 #include <stdlib.h>
 
 #include "daemon/settings/jvm_options.h"
+#include "metadata/way_back.h"
 #include "store/cleaning/empty_batches.h"
 #include "store/fs/cause.h"
 #include "store/store.h"
 
 #define METADATA_LOG "__cluster_metadata-0"
+
+const char *give_back_ended_step(const struct metadata_image *quorum, bool is_finalized)
+{
+    if (!is_finalized) {
+        return quorum == NULL || metadata_way_back_is_open(quorum)
+                   ? NULL
+                   : "craft migrate finalize. The way back has ended, because a feature was raised";
+    }
+    return quorum == NULL || metadata_feature_kept_back(quorum) != NULL
+               ? "craft feature upgrade --latest, for the guarantees of a new cluster; then craft "
+                 "doctor"
+               : "nothing; ZooKeeper is not needed any more";
+}
 
 /* ---- ZooKeeper ---- */
 

@@ -8,6 +8,10 @@
     "the level of a feature was raised, and Apache Kafka on ZooKeeper cannot read what is " \
     "written since; there is no way back"
 
+/* What `status` advises once there is no way back; NULL while there is one. `quorum` may be NULL.
+ */
+const char *give_back_ended_step(const struct metadata_image *quorum, bool is_finalized);
+
 /* Writes what differs from the tree that was read to a copy of it, and compares. Adds what would
  * fail to `findings`, and returns the number of changes. */
 size_t give_back_rehearse(struct migration *m, const struct metadata_image *quorum,

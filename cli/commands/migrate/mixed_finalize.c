@@ -80,6 +80,8 @@ void mixed_finalize(struct cli *cli)
     need_yes(cli);
     client_restart_clock(cli);
     raise_encoding(&m);
-    puts("There is no way back any more.");
+    printf("There is no way back any more.\nFor the guarantees of a new cluster: craft feature "
+           "upgrade --latest %s\n",
+           m.servers);
     mixed_end(&m);
 }

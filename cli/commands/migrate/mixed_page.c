@@ -1,5 +1,6 @@
 /* craft migrate plan and status for a cluster without ZooKeeper: its nodes, whether it is safe to
  * go on, and who is next. */
+#include "cli/client/admin/features.h"
 #include "cli/commands/migrate/migration.h"
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/refused.h"
@@ -76,7 +77,13 @@ static const char *next_text(const struct mixed *m, const struct migrate_next *n
                             "craft migrate finalize %s",
                             m->servers);
     case MIGRATE_DONE:
-        return "nothing; this cluster is craft's";
+        client_restart_clock(m->cli);
+        return features_has_condition(m->cli, WIRE_CONDITION_KEPT_BACK)
+                   ? arena_printf(
+                         arena,
+                         "for the guarantees of a new cluster, craft feature upgrade --latest %s",
+                         m->servers)
+                   : "nothing; this cluster is craft's";
     }
     return "";
 }

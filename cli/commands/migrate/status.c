@@ -43,7 +43,7 @@ static const char *next_step(struct migration *m, const struct moved *moved, boo
     case MIGRATE_ROLLED_BACK:
         return "start the brokers of Apache Kafka with their old settings";
     case MIGRATE_FINALIZED:
-        return "nothing; ZooKeeper is not needed any more";
+        return give_back_ended_step(NULL, true);
     }
     return "";
 }
@@ -59,8 +59,9 @@ static void adopt_guard(struct migration *m)
     }
 }
 
-/* Returns whether the controllers were asked in vain. */
-static bool print_brokers(struct migration *m, struct moved *moved, struct buf *out)
+/* Returns whether the controllers were asked in vain. `*next` is set if there is no way back. */
+static bool print_brokers(struct migration *m, struct moved *moved, const char **next,
+                          struct buf *out)
 {
     struct local_controllers local = controllers_read(m);
     size_t local_count = local.count;
@@ -80,6 +81,7 @@ static bool print_brokers(struct migration *m, struct moved *moved, struct buf *
     }
     if (local.count > 0) {
         struct migrate_findings drift = {.items = NULL};
+        *next = give_back_ended_step(local.items[0].image, m->state.stage == MIGRATE_FINALIZED);
         give_back_find_drift(m, local.items[0].image, &drift);
         (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", out);
         migrate_findings_fini(&drift);
@@ -121,6 +123,7 @@ static void run_status(struct cli *cli)
     struct migration m;
     struct moved moved = {.count = 0};
     bool lacks_quorum = false;
+    const char *next = NULL;
     struct buf out = {0};
     if (mixed_is_asked(cli)) {
         mixed_status(cli);
@@ -147,9 +150,10 @@ static void run_status(struct cli *cli)
         print_cutover(&m, &out);
     }
     if (m.state.stage == MIGRATE_COPIED || m.state.stage == MIGRATE_FINALIZED) {
-        lacks_quorum = print_brokers(&m, &moved, &out);
+        lacks_quorum = print_brokers(&m, &moved, &next, &out);
     }
-    buf_printf(&out, "\nNext: %s\n", next_step(&m, &moved, lacks_quorum));
+    buf_printf(&out, "\nNext: %s\n",
+               next != NULL && !lacks_quorum ? next : next_step(&m, &moved, lacks_quorum));
     cli_print(cli, &out);
     migration_end(&m);
 }

@@ -1,5 +1,6 @@
 /* Feature levels: upgrades, downgrades, and what is written at which level. */
 #include "controller/decide/dirs.h"
+#include "metadata/way_back.h"
 #include "tests/unit/controller/world.h"
 
 #define VERSION "metadata.version"
@@ -64,6 +65,35 @@ START_TEST(what_cannot_be_is_refused)
         ck_assert_uint_eq(w.decision.count, 0);
     }
     world_fini(&w);
+}
+END_TEST
+
+START_TEST(no_feature_is_disabled_before_a_migration_is_finalized)
+{
+    static const enum metadata_stage stages[] = {METADATA_STAGE_COPIED, METADATA_STAGE_TAKEN_OVER,
+                                                 METADATA_STAGE_FINALIZED};
+    for (size_t i = 0; i < ARRAY_LEN(stages); i++) {
+        struct world w;
+        int code = stages[i] == METADATA_STAGE_FINALIZED ? 0 : ERR_INVALID_UPDATE_VERSION;
+        world_init(&w, 1);
+        *decision_add(world_begin(&w), METADATA_RECORD_CONFIG) = metadata_stage_record(stages[i]);
+        world_apply(&w);
+        const struct {
+            struct update u;
+            int code;
+        } steps[] = {
+            {{METADATA_MIRROR_FEATURE, 0, SAFE, 0, false}, 0}, /* as it is */
+            {{METADATA_TRANSACTION_FEATURE, 1, SAFE, 0, false}, 0},
+            {{METADATA_TRANSACTION_FEATURE, 0, UNSAFE, 0, false}, code},
+            {{METADATA_ELR_FEATURE, 1, UPGRADE, 0, false}, 0},
+            {{VERSION, METADATA_LEVEL_4_0_IV1, SAFE, 0, false}, 0},
+            {{VERSION, METADATA_LEVEL_4_0_IV0, SAFE, 0, false}, code}, /* it disables ELR */
+        };
+        for (size_t k = 0; k < ARRAY_LEN(steps); k++) {
+            ck_assert_int_eq(try_update(&w, steps[k].u), steps[k].code);
+        }
+        world_fini(&w);
+    }
 }
 END_TEST
 
@@ -461,6 +491,7 @@ END_TEST
 
 UNIT_MAIN("features", nodes_of_kafka_hold_the_encoding, the_encoding_changes_with_the_last_record,
           what_cannot_be_is_refused, levels_go_down_and_up,
+          no_feature_is_disabled_before_a_migration_is_finalized,
           a_node_of_an_older_release_holds_the_level_down, a_downgrade_must_not_lose_anything,
           nothing_is_written_above_the_level, unknown_features_are_at_level_0,
           a_controller_counts_while_it_votes_or_fetches, the_quorum_has_a_level_of_its_own,

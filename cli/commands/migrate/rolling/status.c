@@ -40,7 +40,7 @@ static const char *next_step(struct remote *remote, const struct wire_migrate_re
 {
     bool has_kafka_controller = p->kafka_controller_id >= 0;
     if (p->stage == METADATA_STAGE_FINALIZED) {
-        return "nothing; ZooKeeper is not needed any more";
+        return give_back_ended_step(NULL, true);
     }
     if (p->stage == METADATA_STAGE_HANDING_BACK) {
         return "no leader can be elected now. Let `craft migrate revert` finish, or run craft "
@@ -69,8 +69,8 @@ static const char *next_step(struct remote *remote, const struct wire_migrate_re
     return "watch your clients for as long as you like; then craft migrate finalize";
 }
 
-/* The sections that need the quorum's log. */
-static void print_by_log(struct remote *remote, bool with_drift, bool with_clients)
+/* The sections that need the quorum's log. Returns give_back_ended_step(), or NULL. */
+static const char *print_by_log(struct remote *remote, bool with_drift, bool with_clients)
 {
     struct cli *cli = remote->m->cli;
     struct migrate_findings drift = {.items = NULL};
@@ -78,8 +78,9 @@ static void print_by_log(struct remote *remote, bool with_drift, bool with_clien
     struct buf out = {0};
     if (remote_fetch(remote, &quorum) != ERR_NONE) {
         cli_say(cli, "%.*s", SLICE_ARG(buf_slice(&cli->why)));
-        return;
+        return NULL;
     }
+    const char *next = give_back_ended_step(quorum.image, !metadata_awaits_finalize(quorum.image));
     if (with_drift) {
         give_back_find_drift(remote->m, quorum.image, &drift);
         (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", &out);
@@ -90,11 +91,12 @@ static void print_by_log(struct remote *remote, bool with_drift, bool with_clien
     cli_print(cli, &out);
     migrate_findings_fini(&drift);
     metadata_image_unref(quorum.image);
+    return next;
 }
 
 void rolling_print_drift(struct remote *remote)
 {
-    print_by_log(remote, true, false);
+    (void)print_by_log(remote, true, false);
 }
 
 static void print_progress(struct remote *remote, const struct wire_migrate_response *p)
@@ -121,10 +123,12 @@ static void print_progress(struct remote *remote, const struct wire_migrate_resp
     }
     cli_print(m->cli, &out);
     bool has_taken_over = p->stage == METADATA_STAGE_TAKEN_OVER;
-    if (has_taken_over || (has_craft_broker && m->image != NULL)) {
-        print_by_log(remote, has_taken_over, has_craft_broker && m->image != NULL);
+    const char *next = NULL;
+    if (has_taken_over || p->stage == METADATA_STAGE_FINALIZED ||
+        (has_craft_broker && m->image != NULL)) {
+        next = print_by_log(remote, has_taken_over, has_craft_broker && m->image != NULL);
     }
-    printf("\nNext: %s\n", next_step(remote, p));
+    printf("\nNext: %s\n", next != NULL ? next : next_step(remote, p));
 }
 
 static const char *next_without_quorum(struct migration *m)
