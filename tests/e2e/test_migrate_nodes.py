@@ -10,6 +10,7 @@ import struct
 from pathlib import Path
 from typing import Any
 
+from advice import findings, follow
 from batches import at_offset, record_counts
 from cli_lib import FAILED, at, craft
 from lib import (DIR, Cluster, case, create_topic, enter_own_network, main, produce_all, read_all,
@@ -67,6 +68,11 @@ def the_last_step_is_asked_for() -> None:
     assert "nothing was changed" in at(cluster, "migrate", "finalize", text="no\n",
                                        status=FAILED)[1]
     assert plan(cluster)["encoding"] == "kafka"
+    assert "metadata.version is skipped" in at(cluster, "feature", "upgrade", "--latest")[0]
+    assert plan(cluster)["metadataVersion"] == "3.9-IV0"
+    assert "would end the way back" in at(cluster, "feature", "upgrade", "group.version=1",
+                                          "--dry-run")[1]
+    assert "features_kept_back" not in [row["kind"] for row in findings(cluster.bootstrap)]
     assert "no way back" in at(cluster, "migrate", "finalize", text="yes\n")[0]
     assert plan(cluster)["encoding"] == "craft"
     assert plan(cluster)["metadataVersion"] == "4.1-IV0"
@@ -75,7 +81,10 @@ def the_last_step_is_asked_for() -> None:
     cluster.start()
     cluster.wait_until_whole()
     produce_all(cluster, "kept", [{"value": b"after"}])
-    assert sum(map(len, read_all(cluster, "kept").values())) == 2
+    wait_for(lambda: "feature upgrade --latest" in plan(cluster)["next"], 30, "the next step")
+    follow(cluster.bootstrap, "features_kept_back",
+           lambda: sum(map(len, read_all(cluster, "kept").values())) == 2)
+    assert "Next: nothing" in at(cluster, "migrate", "status")[0]
 
 
 def bump_epoch(node: Node) -> int:

@@ -9,6 +9,8 @@ import json
 import os
 import select
 import shutil
+import socket
+import struct
 import subprocess
 import sys
 from pathlib import Path
@@ -16,9 +18,10 @@ from typing import Any
 
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
+from advice import await_finding
 from batches import at_offset, batch
 from cli_lib import FAILED, craft
-from lib import BIN, ROOT, Skip, case, enter_own_network, http_get, main, metric, wait_for
+from lib import BIN, DIR, ROOT, Skip, case, enter_own_network, http_get, main, metric, wait_for
 from ports import free_port
 from released.builds import bin_of
 from released.cases import case_with
@@ -86,7 +89,8 @@ def check_reload(scene: Scene) -> None:
 def check_features(scene: Scene) -> None:
     at = "--bootstrap-controller", scene.controller.address
     assert "in charge" in craft("feature", "upgrade", "group.version=1", *at, status=FAILED)[1]
-    craft("feature", "upgrade", "kraft.version=1", *at)
+    assert "group.version is skipped" in craft("feature", "upgrade", "--latest", *at)[0]
+    assert "way back" not in craft("feature", "upgrade", "kraft.version=1", *at)[1]
 
 
 def check_permissions(scene: Scene) -> None:
@@ -235,6 +239,27 @@ def check_problem_in_console(scene: Scene, path: str) -> None:
     scene.client.delete("/kafka-acl/Cluster/kafka-cluster")
 
 
+def check_end_of_way_back(scene: Scene) -> None:
+    at = "--bootstrap-server", scene.broker.address
+    said = craft("feature", "upgrade", "--latest", *at)[0]
+    assert said.count("is skipped until") == 5 and "level" not in said, said
+    assert "Next: watch your clients" in craft("migrate", "status", *scene.words)[0]
+    assert "has ended the way back" in craft("feature", "upgrade", "group.version=1", *at)[1]
+    assert "finalize first" in craft("feature", "downgrade", "group.version=0", *at,
+                                     status=FAILED)[1]
+    assert "way back has ended" in craft("migrate", "status", *scene.words)[0]
+    assert "no way back" in craft("migrate", "revert", *scene.machine_words(scene.broker),
+                                  status=FAILED)[1]
+
+
+def check_steps_after_finalize(scene: Scene) -> None:
+    assert "Next: craft feature upgrade --latest" in craft("migrate", "status", *scene.words)[0]
+    await_finding(scene.broker.address, "features_kept_back")
+    assert "way back" not in "".join(craft("feature", "upgrade", "--latest", "-b",
+                                           scene.broker.address))
+    assert "Next: nothing" in craft("migrate", "status", *scene.words)[0]
+
+
 @case
 def what_the_operator_sees() -> None:
     def expect_gauges(*values: int) -> None:
@@ -257,6 +282,7 @@ def what_the_operator_sees() -> None:
             scene.client.delete(path)
         craft("migrate", "take-over", *scene.words)
         expect_gauges(0, 0)
+        check_end_of_way_back(scene)
 
         scene.put("/config/topics/old", config={"retention.ms": "5"})
         scene.put("/config/changes/config_change_1", version=2, entity_path="topics/old")
@@ -265,6 +291,7 @@ def what_the_operator_sees() -> None:
         said = craft("migrate", "finalize", *scene.words, "--discard-zookeeper-changes")[0]
         assert "The voters are dynamic" in said, said
         assert "already" in craft("migrate", "finalize", *scene.words[2:])[1]
+        check_steps_after_finalize(scene)
         scene.broker.stop()
         scene.controller.stop()
         said = craft("migrate", "status", *scene.words, "--timeout", "2", status=FAILED)[0]
@@ -297,7 +324,16 @@ def a_broker_that_is_dead_for_good_is_taken_out() -> None:
         craft("topic", "delete", "shared", *at)
         assert "craft broker unregister 7" in next_step()
         craft("broker", "unregister", "7", *at)
-        craft("migrate", "finalize", *scene.words)
+        craft("topic", "create", "new", *at)  # ZooKeeper does not know it
+        assert "such as new" in craft("migrate", "revert", *scene.machine_words(scene.broker),
+                                      "--override", "log.retention.hours=1", status=FAILED)[1]
+        assert "delete the zookeeper.*" in craft("migrate", "finalize", *scene.words)[0]
+        for node in scene.broker, scene.controller:
+            node.stop()
+            node.settings |= {"zookeeper.connect": None, "craft.migration.rolling": None}
+        scene.controller.start()
+        scene.broker.start()
+        wait_for(lambda: scene.produce("new") == 0, 30, "its leader")
 
 
 @case
@@ -350,6 +386,83 @@ def without_the_quorum_revert_refuses_only_unknown_logs_and_before_the_stop() ->
         assert "`false` failed" in craft(*words, status=FAILED)[1]
         broker.exits(0)
         check_empty_batches(scene)
+
+
+@case
+def revert_refuses_a_file_with_which_kafka_would_lose_records() -> None:
+    """No controller runs. `false` stands for Kafka's start."""
+    with new_scene() as scene:
+        broker, usual = scene.broker, scene.broker.settings
+        both = f"{broker.path},{broker.path}-new"
+
+        def revert(name: str, value: object, *words: str) -> str:
+            broker.settings = {**usual, name: value}
+            broker.write()
+            return str(craft("migrate", "revert", *scene.machine_words(broker), *words,
+                             status=FAILED)[1])
+        broker.format()
+        shutil.copytree(broker.path, f"{broker.path}-new")
+        scene.add_topic("t", 1)
+        for said, line in (
+                (revert("log.retention.hours", 720, "--force"), "log.retention.ms=2592000000"),
+                (revert("log.retention.ms", -1), "log.retention.ms=-1"),
+                (revert("log.retention.bytes", 9, "--override", "log.retention.bytes=8"),
+                 "log.retention.bytes=9"),
+                (revert("log.cleanup.policy", "compact"), "log.cleanup.policy=compact"),
+                (revert("log.dirs", both), f"log.dirs={both}")):
+            assert f"\n  {line}\n" in said and "nothing was changed" in said, said
+        assert not os.path.exists(f"{broker.path}/.craft-migration")
+        harmless = [revert("log.retention.hours", 1), revert("log.dirs", f"{broker.path}/"),
+                    revert("log.cleanup.policy", "compact,delete"),
+                    revert("log.retention.hours", 720, "--ignore", "log.retention.ms")]
+        said = revert("log.retention.hours", 720, "--override", "log.retention.minutes=43200")
+        assert "warning" not in said and "`false` failed" in said, said
+        scene.put("/config/topics/t", config={"retention.ms": "5"})
+        for said in *harmless, revert("log.retention.hours", 720):
+            assert "warning: craft has" in said and "`false` failed" in said, said
+
+
+@case
+def replace_continues_after_it_has_stopped_kafka() -> None:
+    """A segment has expired since, and Kafka's file has a line that its release ignores."""
+    with new_scene() as scene:
+        broker = scene.broker
+        scene.add_topic("old", 1)
+        scene.start_controller()
+        os.makedirs(f"{broker.path}/old-0")
+        Path(broker.path, "meta.properties").write_text("version=0\nbroker.id=1\n")
+        Path(broker.path, f"old-0/{0:020}.log").write_bytes(batch([1000]))
+        broker.write()
+        words = ["migrate", "replace", *scene.machine_words(broker),
+                 "--override", "advertised.host.name=127.0.0.9"]
+        words[words.index("--start-craft") + 1] = "false"
+        said = craft(*words, status=FAILED)[1]
+        assert "--ignore retention" in said and "127.0.0.9" in said, said
+        Path(broker.path, ".craft-migration").touch()
+        said = craft(*words, status=FAILED)[1]
+        assert "`false` failed" in said, said
+
+
+@case
+def a_silent_zookeeper_is_left_by_the_granted_session_timeout() -> None:
+    """A stand-in grants 200 ms in place of an hour, and then responds to nothing."""
+    quorum, session = f"127.0.0.1:{free_port()}", b"session!"
+    os.makedirs(DIR, exist_ok=True)
+    with socket.create_server(("127.0.0.1", free_port())) as server:
+        server.settimeout(30)
+        controller = Node(f"{DIR}/granted", {
+            "process.roles": "controller", "node.id": 1, "listeners": f"CONTROLLER://{quorum}",
+            "controller.quorum.voters": f"1@{quorum}", "controller.listener.names": "CONTROLLER",
+            "craft.migration.rolling": "true", "zookeeper.session.timeout.ms": 3600000,
+            "zookeeper.connect": f"127.0.0.1:{server.getsockname()[1]}"})
+        controller.start()
+        with server.accept()[0] as first:
+            first.sendall(struct.pack(">iii8si16s", 36, 0, 200, session, 16, b""))
+            with server.accept()[0] as second:
+                assert session in second.recv(28, socket.MSG_WAITALL)
+        controller.kill()
+    controller.settings["zookeeper.session.timeout.ms"] = 1000
+    assert "If the migration is finalized" in controller.refuses()
 
 
 @case

@@ -164,6 +164,7 @@ def the_lines_of_the_manual() -> None:
 
         typed(site, "run")
         site.shell(2, line_of("finalize")).end()
+        assert "Next: craft feature upgrade --latest" in site.shell(1, line_of("status")).end()
         assert "finalized" in site.shell(1, line_of("rollback")).end(FAILED)
         attempt = site.znode("/controller")["craftMigration"]
         assert (Error.INVALID_REQUEST, FINALIZED) in [
@@ -397,6 +398,7 @@ def a_feature_is_raised_during_the_rollback(site: Machines) -> None:
         assert "craft was started again" in command.end(FAILED)
     site.assert_craft()
     assert "was raised" in site.migrate(1, "rollback", own).end(FAILED)
+    assert "way back has ended" in site.migrate(1, "status").end()
 
 
 @case
@@ -420,7 +422,11 @@ def a_machine_that_is_down_is_left_out() -> None:
         site.assert_craft()
         assert "is running" in site.migrate(2, "rollback", "--absent 1").end(FAILED)
         site.stop("craft-broker@1")
-        site.migrate(2, "rollback", "--absent 1").end()
+        shorter, loss = "--override log.retention.bytes=1", "would lose records"
+        assert loss in site.migrate(2, "rollback", f"--absent 1 {shorter}").end(FAILED)
+        assert site.runs("craft-broker@2")
+        site.migrate(2, "rollback", f"--absent 1 {shorter} --ignore log.retention.bytes").end()
+        assert loss in site.migrate(1, "rollback", shorter).end(FAILED)
         again = site.migrate(2, "run", "--absent 1")
         assert "missed a rollback" in again.end(FAILED)
         site.migrate(1, "rollback").end()
@@ -431,6 +437,9 @@ def a_machine_that_is_down_is_left_out() -> None:
         site.everywhere("run")
         for unit in ("craft-broker@1", "craft-broker@2", "craft-controller@3001"):
             site.stop(unit)
+        assert loss in site.migrate(
+            1, "rollback",
+            f"{shorter} --controller {site.settings_dir}/controller-3001.properties").end(FAILED)
         site.shell(1, "craft migrate rollback --zookeeper-config $SERVER --controller "
                       f"{site.settings_dir}/controller-3001.properties").end()
         site.everywhere("rollback")
