@@ -70,7 +70,7 @@ def the_last_step_is_asked_for() -> None:
     assert plan(cluster)["encoding"] == "kafka"
     assert "metadata.version is skipped" in at(cluster, "feature", "upgrade", "--latest")[0]
     assert plan(cluster)["metadataVersion"] == "3.9-IV0"
-    assert "would end the way back" in at(cluster, "feature", "upgrade", "group.version=1",
+    assert "would end the way back" in at(cluster, "feature", "upgrade", "metadata.version=22",
                                           "--dry-run")[1]
     assert "features_kept_back" not in [row["kind"] for row in findings(cluster.bootstrap)]
     assert "no way back" in at(cluster, "migrate", "finalize", text="yes\n")[0]
