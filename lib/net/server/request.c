@@ -566,7 +566,7 @@ static void take_request(void *arg)
         slot_complete(slot, true); /* it was already on its way here */
         return;
     }
-    if (conn->login != NULL && login_takes_bare(conn)) {
+    if (conn->login != NULL && login_takes_bare(conn, req->frame)) {
         login_take_bare(req);
         return;
     }

@@ -296,8 +296,9 @@ void login_take(struct net_request *req, enum sasl_way way)
 
 /* ---- tokens without headers ---- */
 
-bool login_takes_bare(const struct net_conn *conn)
+bool login_takes_bare(struct net_conn *conn, struct slice frame)
 {
+    sasl_gate_see_frame(&conn->login->gate, frame);
     return sasl_gate_takes_bare(&conn->login->gate);
 }
 
@@ -306,6 +307,10 @@ static void respond_bare(struct conn_login *login, struct net_request *req,
 {
     if (answer->error != ERR_NONE) {
         refuse(login, req, NULL, answer->cause);
+        return;
+    }
+    if (login->gate.mechanism == SASL_GSSAPI && sasl_gate_is_open(&login->gate)) {
+        net_reply_none(req); /* the client would take an empty frame for its first response */
         return;
     }
     struct slot *slot = slot_of(req);

@@ -19,8 +19,8 @@ void login_begin(struct net_conn *conn);
 /* With the connection's memory. NULL is allowed. */
 void login_free(struct conn_login *login);
 
-/* Is the next frame a token without a request header? */
-bool login_takes_bare(const struct net_conn *conn);
+/* Is this frame a token without a request header? Must be called for each frame. */
+bool login_takes_bare(struct net_conn *conn, struct slice frame);
 
 /* Takes that token; the response follows now or later. */
 void login_take_bare(struct net_request *req);

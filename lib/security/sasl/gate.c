@@ -100,6 +100,17 @@ enum err sasl_gate_handshake(struct sasl_gate *gate, int16_t version, struct sli
     return ERR_NONE;
 }
 
+void sasl_gate_see_frame(struct sasl_gate *gate, struct slice frame)
+{
+    enum { GSSAPI_TOKEN_TAG = 0x60 }; /* RFC 2743, 3.1; no API key begins with it */
+    static const uint8_t no_nonce[SASL_RANDOM_BYTES];
+    if (!gate->has_seen_frame && frame.len > 0 && frame.data[0] == GSSAPI_TOKEN_TAG) {
+        /* A failure shuts the gate, so that the frame closes the connection. */
+        (void)!sasl_gate_handshake(gate, 0, slice_str("GSSAPI"), no_nonce);
+    }
+    gate->has_seen_frame = true;
+}
+
 /* ---- the exchange ---- */
 
 static struct sasl_gate_answer refuse(struct sasl_gate *gate, struct slice message,

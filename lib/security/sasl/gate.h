@@ -11,11 +11,13 @@
  *                          ApiVersions once more             closed
  *                          SaslHandshake, mechanism offered  0 and all mechanisms
  *                          SaslHandshake, another one        33 and all mechanisms, late; closed
+ *                          a GSSAPI token as first frame     as after handshake v0, if offered
  *                          anything else                     closed; its body is not looked at
  *     handshake v1 done    SaslAuthenticate                  0 and the mechanism's answer
  *                          SaslAuthenticate, refused         58 and a sentence, late; closed
  *                          anything else                     closed
  *     handshake v0 done    frames without a header           the same without headers
+ *                          the last token of GSSAPI          no response
  *                          one that is refused               closed, late
  *     logged in            SaslHandshake                     34; or a new login, see below
  *                          SaslAuthenticate                  34
@@ -62,10 +64,11 @@ struct sasl_gate {
     struct sasl_server *server;    /* the exchange under way, or NULL */
     enum sasl_gate_state before;   /* GATE_WAITS: */
     char *principal;               /* "User:alice"; NULL: nobody has logged in yet */
-    bool by_token;                 /* with a delegation token */
-    bool ends;                     /* the session does, at ends_ms */
-    int64_t ends_ms;               /* by the clock of now_ms */
-    int64_t begun_ms;              /* the last login ended then */
+    bool has_seen_frame;
+    bool by_token;    /* with a delegation token */
+    bool ends;        /* the session does, at ends_ms */
+    int64_t ends_ms;  /* by the clock of now_ms */
+    int64_t begun_ms; /* the last login ended then */
 };
 
 /* The same moment twice: since some start, for sessions, and since 1970, for what expires. */
@@ -82,6 +85,10 @@ static inline bool sasl_gate_is_open(const struct sasl_gate *gate)
 {
     return gate->state == GATE_OPEN;
 }
+
+/* Must see each frame before sasl_gate_takes_bare(). Clients of Kafka 0.9, and Sarama before
+ * 1.46.1, begin Kerberos without a handshake. */
+void sasl_gate_see_frame(struct sasl_gate *gate, struct slice frame);
 
 /* Is the next frame a bare token? */
 static inline bool sasl_gate_takes_bare(const struct sasl_gate *gate)

@@ -6,7 +6,8 @@
  *     server  1 0 0 0, sealed                   no further protection is offered: TLS is for that
  *     client  1 and three bytes, [name], sealed
  *
- * Who it is comes from the ticket; a name that is asked for besides must be the same. */
+ * The principal comes from the ticket alone. As in Kafka, the authorization id ([name]) is ignored:
+ * Python's clients put the service's name there. */
 #include <gssapi/gssapi.h>
 
 #include "base/mem.h"
@@ -115,15 +116,7 @@ static struct slice name_of(struct sasl_server *server)
     return name;
 }
 
-/* Is it the name in the ticket, with or without its realm, or what we make of it? */
-static bool is_same(struct slice asked, struct slice name, struct slice user)
-{
-    bool begins = asked.len < name.len && memcmp(asked.data, name.data, asked.len) == 0;
-    return slice_eq(asked, name) || slice_eq(asked, user) ||
-           (begins && name.data[asked.len] == '@');
-}
-
-static enum sasl_status identify(struct sasl_server *server, struct slice asked)
+static enum sasl_status identify(struct sasl_server *server)
 {
     const struct gssapi_server *g = server->held;
     struct slice name = name_of(server);
@@ -134,9 +127,6 @@ static enum sasl_status identify(struct sasl_server *server, struct slice asked)
     if (!known) {
         return sasl_refuse(server, "no rule of sasl.kerberos.principal.to.local.rules fits the "
                                    "name in the ticket");
-    }
-    if (asked.len > 0 && !is_same(asked, name, user)) {
-        return sasl_refuse(server, "asks to be somebody else");
     }
     return sasl_accept(server, user);
 }
@@ -157,7 +147,7 @@ static enum sasl_status take_choice(struct sasl_server *server, struct slice tok
     if (choice.len < LAYER_BYTES || choice.data[0] != LAYER_NONE) {
         return sasl_refuse(server, "wants a protection that was not offered");
     }
-    return identify(server, slice_of(choice.data + LAYER_BYTES, choice.len - LAYER_BYTES));
+    return identify(server);
 }
 
 enum sasl_status sasl_gssapi_step(struct sasl_server *server, struct slice token,
