@@ -104,7 +104,8 @@ def a_refused_version_is_reported(cluster: Cluster) -> None:
     with connect(cluster) as broker:
         broker.socket.sendall(struct.pack(">ihhihb", 11, 18, 99, 1, -1, 0))  # ApiVersions 99
         broker.receive(struct.unpack(">i", broker.receive(4))[0])
-        for _ in range(3):
+    for _ in range(3):
+        with connect(cluster) as broker:
             broker.fetch_too_old("old billing")
     assert metric(node, REFUSED) == before + 3
     line = 'host=127.0.0.1 request=Fetch version=3 client_id="old billing"'

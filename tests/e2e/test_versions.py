@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """Every version of every API that a broker and a controller advertise is answered, with bytes that
-decode; versions just outside are refused with UNSUPPORTED_VERSION. The program of versions/ does
-the talking."""
+decode; versions just outside are refused. The program of versions/ does the talking."""
 import os
 import subprocess
 

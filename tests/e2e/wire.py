@@ -236,6 +236,6 @@ class Connection:
         return self.answer(api, version)
 
     def fetch_too_old(self, client_id: str) -> None:
-        """The version is refused, in a response that is not of Fetch."""
+        """The version is refused by closing the connection."""
         self.send("Fetch", 3, client_id=client_id)
-        self.receive(struct.unpack(">i", self.receive(4))[0])
+        assert self.socket.recv(1) == b""

@@ -415,7 +415,7 @@ static void reject(struct net_request *req, const char *problem)
     slot_complete(slot_of(req), true);
 }
 
-/* A body in the form of version 0 of ApiVersions, which no client mistakes for its response. */
+/* Responds in version 0 of ApiVersions, which every client can read. */
 static void reply_with_ranges(struct net_request *req)
 {
     struct wire_api_versions_response response;
@@ -431,11 +431,14 @@ static void reply_unsupported(struct net_request *req, const struct net_api *api
 {
     log_debug(req->server->options.log, "net", "unsupported version", "peer=%s api=%s version=%d",
               net_conn_peer(req->conn), wire_api(api->key)->name, req->header.api_version);
-    if (api->key != WIRE_API_API_VERSIONS) { /* clients begin with their newest version of it */
-        net_request_note_unsupported(req);
-    }
-    if (api->key == WIRE_API_API_VERSIONS || api->error_response == NULL) {
+    if (api->key == WIRE_API_API_VERSIONS) { /* clients begin with their newest version of it */
         reply_with_ranges(req);
+        return;
+    }
+    net_request_note_unsupported(req);
+    if (api->error_response == NULL) {
+        net_conn_finish(req->conn); /* earlier requests still get their responses */
+        net_reply_none(req);
         return;
     }
     const struct wire_message *m = wire_response(api->key);

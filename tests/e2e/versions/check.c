@@ -190,12 +190,13 @@ static const char *check_codes(const struct run *run, const struct exchange *x)
     return x->operations_missing && !refused ? "an answer without AuthorizedOperations" : NULL;
 }
 
-/* UNSUPPORTED_VERSION, in the answer's own form or in that of ApiVersions' version 0. */
+/* UNSUPPORTED_VERSION, in the response's own form; that of ApiVersions has version 0. */
 static const char *check_refusal(const struct run *run, struct exchange *x, void **response)
 {
     struct reader r = reader_of(buf_slice(&x->answer));
     int32_t correlation_id;
-    if (wire_response_header_decode(&r, x->api->key, x->version, &correlation_id) == ERR_NONE &&
+    if (x->api->key == WIRE_API_API_VERSIONS &&
+        wire_response_header_decode(&r, x->api->key, x->version, &correlation_id) == ERR_NONE &&
         correlation_id == run->correlation_id &&
         reader_i16(&r) == err_wire(ERR_UNSUPPORTED_VERSION)) {
         return NULL;

@@ -10,8 +10,8 @@
  *
  * Every one must be answered on the open connection, with bytes that decode; the errors in the
  * answers to filled bodies must be expected ones (`expected`). The versions just outside a range
- * must be answered with UNSUPPORTED_VERSION. The broker on BROKER_PORT is asked for TOPIC's id.
- * Driven by test_versions.py. */
+ * must get UNSUPPORTED_VERSION or, except for ApiVersions and Vote, a closed connection. The broker
+ * on BROKER_PORT is asked for TOPIC's id. Driven by test_versions.py. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <getopt.h>
@@ -28,6 +28,7 @@ enum { ANSWER_TIMEOUT_S = 15, ANSWER_BYTES_MAX = 16 << 20 };
 /* Of ApiVersions and Metadata when they are asked for our own use. */
 enum { RANGES_VERSION = 3, METADATA_VERSION = 12 };
 
+static const char closed[] = "the connection was closed";
 static const char *const form_names[] = {"minimal", "filled", "random", "outside"};
 
 /* ---- the connection ---- */
@@ -53,7 +54,7 @@ static const char *receive(int fd, uint8_t *out, size_t len)
     while (len > 0) {
         ssize_t got = recv(fd, out, len, 0);
         if (got == 0) {
-            return "the connection was closed";
+            return closed;
         }
         if (got < 0 && errno != EINTR) {
             return errno == EAGAIN ? "no answer" : strerror(errno);
@@ -131,6 +132,9 @@ static void try_one(struct run *run, struct exchange x)
     bool lost = problem != NULL;
     if (!lost) {
         problem = check(run, &x, &response);
+    } else if (problem == closed && x.form == OUTSIDE && x.api->key != WIRE_API_API_VERSIONS &&
+               x.api->key != WIRE_API_VOTE) {
+        problem = NULL;
     }
     if (problem != NULL) {
         printf("%d: %s v%d %s %d: %s\n", run->port, x.api->name, x.version, form_names[x.form],

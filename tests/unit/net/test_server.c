@@ -422,17 +422,16 @@ START_TEST(unsupported_versions_are_answered)
     ck_assert_int_eq(versions.error_code, ERR_UNSUPPORTED_VERSION);
     ck_assert_int_eq(versions.api_keys_count, ARRAY_LEN(fix_apis));
     ck_assert_int_eq(versions.api_keys[1].max_version, FIX_FIND_MAX);
-    /* Without a hook; the connection lives on. */
+    /* Without a hook the connection is closed, after the responses to earlier requests. */
     buf_reset(&out);
     struct wire_heartbeat_request beat;
     wire_init(&wire_msg_heartbeat_request, &beat);
+    fix_put_find(&out, 5, "k");
     fix_put_request(&out, WIRE_API_HEARTBEAT, 4, 3, &beat);
     fix_put_find(&out, 4, "k");
     fix_send(&f, fd, buf_slice(&out));
-    ck_assert(fix_recv_frame(&f, fd, &frame));
-    ck_assert_uint_eq(load_u32(frame.data), 3);
-    ck_assert_int_eq(load_u16(frame.data + 5), ERR_UNSUPPORTED_VERSION);
-    ck_assert_int_eq(fix_recv_id(&f, fd), 4);
+    ck_assert_int_eq(fix_recv_id(&f, fd), 5);
+    ck_assert(!fix_recv_frame(&f, fd, &frame));
     arena_fini(&arena);
     buf_fini(&frame);
     buf_fini(&out);
