@@ -14,7 +14,7 @@
 const struct net_api broker_apis[] = {
     {WIRE_API_PRODUCE, 0, 13, .handle = broker_api_produce, .is_one_way = wire_is_one_way},
     {WIRE_API_FETCH, 4, 18, .handle = broker_api_fetch},
-    {WIRE_API_LIST_OFFSETS, 1, 11, .handle = broker_api_list_offsets},
+    {WIRE_API_LIST_OFFSETS, 0, 11, .handle = broker_api_list_offsets},
     {WIRE_API_METADATA, 0, 13, .handle = broker_api_metadata, .amid_one_way = true,
      .waits_its_turn = true},
     {WIRE_API_OFFSET_COMMIT, 0, 10, .handle = broker_api_offset_commit},

@@ -53,7 +53,7 @@ static bool is_supported(int64_t timestamp, int16_t version)
     case WIRE_OFFSETS_EARLIEST_PENDING_UPLOAD:
         return version >= LIST_VERSION_PENDING_UPLOAD;
     default:
-        return timestamp >= 0;
+        return timestamp >= 0 && version > 0; /* version 0 would ask for segment boundaries */
     }
 }
 
@@ -86,6 +86,7 @@ struct listing {
     int32_t times;       /* of TimesOf that were begun */
     int64_t search_until_ms;
     int64_t epoch_until_ms;
+    bool has_unsupported; /* a timestamp that its version does not have */
 };
 
 /* A partition that was begun. */
@@ -232,6 +233,7 @@ static enum err answer_partition(struct lookup *lookup)
         return ERR_INVALID_REQUEST;
     }
     if (!is_supported(question->timestamp, l->req->header.api_version)) {
+        l->has_unsupported = true;
         return ERR_UNSUPPORTED_VERSION;
     }
     TRY(broker_replica_find(l->broker, topic, question->partition_index, &r));
@@ -287,6 +289,11 @@ static void step(struct lookup *lookup)
     if (e != ERR_NONE) {
         lookup->answer->offset = -1;
         lookup->answer->timestamp = -1;
+    } else if (version == 0) {
+        lookup->answer->old_style_offsets = ARENA_NEW(&l->req->arena, int64_t);
+        lookup->answer->old_style_offsets[0] = lookup->answer->offset;
+        lookup->answer->old_style_offsets_count = lookup->question->max_num_offsets > 0;
+        lookup->answer->offset = -1;
     }
     lookup_free(lookup);
 }
@@ -346,6 +353,9 @@ static void go_on(struct listing *l)
         step(lookup);
     }
     if (list_empty(&l->waiting)) {
+        if (l->has_unsupported && l->req->header.api_version == 0) {
+            net_request_note_unsupported(l->req);
+        }
         map_fini(&l->asked);
         net_reply(l->req, &l->response);
     }

@@ -34,7 +34,7 @@ static bool is_wanted(const struct describing *d, struct slice name)
                                                        slice_str(""), name))) {
         return false; /* only what is set there is there */
     }
-    return d->resource->configuration_keys_count < 0 || map_get(&d->keys, name) != NULL;
+    return d->resource->configuration_keys_count <= 0 || map_get(&d->keys, name) != NULL;
 }
 
 /* Tools take a throttle that is listed for one that is set, as Apache Kafka lists no other. */
