@@ -10,6 +10,7 @@
 #include "controller/health.h"
 #include "controller/server_struct.h"
 #include "daemon/format/format_logs.h"
+#include "net/server/families.h"
 #include "raft/node/change.h"
 #include "raft/node/scrub.h"
 #include "raft/node/space.h"
@@ -421,9 +422,9 @@ static enum err make_listeners(struct controller_server *s, struct buf *why)
     for (int i = 0; i < s->config.listener_count; i++) {
         const struct metadata_listener *l = &s->config.listeners[i];
         log_info(s->options.log, "controller", "listening",
-                 "listener=%s host=%s port=%d advertised=%s:%d", l->name,
+                 "listener=%s host=%s port=%d advertised=%s:%d families=%s", l->name,
                  l->bind.host[0] == '\0' ? "*" : l->bind.host, l->bind.port, l->advertised.host,
-                 l->advertised.port);
+                 l->advertised.port, net_listener_families(s->front.listeners[i]));
     }
     return ERR_NONE;
 }

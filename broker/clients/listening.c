@@ -8,6 +8,7 @@
 #include "daemon/settings/trial.h"
 #include "metadata/settings/rows.h"
 #include "migrate/census.h"
+#include "net/server/families.h"
 
 enum { LISTENERS_MAX = 8 };
 _Static_assert((int)MIGRATE_LISTENERS_MAX == (int)LISTENERS_MAX, "plan checks the same limit");
@@ -122,9 +123,10 @@ enum err broker_listening_bind(struct broker *broker, struct buf *why)
             result = result == ERR_NONE ? e : result;
             continue;
         }
-        log_info(broker->log, "server", "listening", "listener=%s at=%s:%d advertised=%s:%d",
-                 l->name, l->bind.host, net_listener_port(all->sockets[i]), l->advertised.host,
-                 l->advertised.port);
+        log_info(broker->log, "server", "listening",
+                 "listener=%s at=%s:%d advertised=%s:%d families=%s", l->name, l->bind.host,
+                 net_listener_port(all->sockets[i]), l->advertised.host, l->advertised.port,
+                 net_listener_families(all->sockets[i]));
         if (all->open) {
             net_listener_open(all->sockets[i]);
         }
@@ -211,7 +213,10 @@ static int find_socket(const struct broker_listening *l, const struct metadata_l
     bool fits = at >= 0 && l->sockets[at] != NULL &&
                 l->listeners[at].protocol == wanted->protocol &&
                 same_address(&l->listeners[at].bind, &wanted->bind);
-    return fits ? at : -1;
+    /* A socket for 0.0.0.0 must give up IPv6 for a new listener on its port. */
+    bool is_too_wide = fits && wanted->shares_port && strcmp(wanted->bind.host, "0.0.0.0") == 0 &&
+                       strcmp(net_listener_families(l->sockets[at]), "IPv4") != 0;
+    return fits && !is_too_wide ? at : -1;
 }
 
 /* Is there a listener of that name and protocol, at whatever address? */

@@ -140,17 +140,15 @@ static void check_ports(struct migration *m, const struct migrate_broker *broker
 
 /* ---- the JVM's options ---- */
 
-/* craft's units do not have the brokers' KAFKA_OPTS, so the file gets what nodes authenticate by.
- */
+/* craft's units do not have the brokers' KAFKA_OPTS, so the file gets what nodes need of it. */
 static void add_jvm_options(struct migration *m, struct node_file *file)
 {
     static const struct {
         const char *name;
         bool is_for_zookeeper;
     } needed[] = {
-        {"java.security.krb5.conf", false},
-        {"zookeeper.sasl.client", true},
-        {"zookeeper.sasl.client.username", true},
+        {"java.net.preferIPv4Stack", false},   {"java.security.krb5.conf", false},
+        {"zookeeper.sasl.client", true},       {"zookeeper.sasl.client.username", true},
         {"zookeeper.sasl.clientconfig", true},
     };
     struct arena *arena = &m->cli->arena;

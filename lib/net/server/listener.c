@@ -4,6 +4,7 @@
 #include "net/server/bind.h"
 #include "net/server/conn_struct.h"
 #include "net/server/evict.h"
+#include "net/server/families.h"
 #include "net/server/server_struct.h"
 #include "net/stream/stream.h"
 
@@ -12,6 +13,16 @@ enum { BACKLOG = 128, IDLE_MS = 600 * 1000 };
 int net_listener_port(const struct net_listener *listener)
 {
     return listener->port;
+}
+
+const char *net_listener_families(const struct net_listener *listener)
+{
+    struct address at = {0};
+    (void)os_socket_local(listener->fd, &at);
+    struct address_text host = address_host(&at);
+    return strcmp(host.text, "::") == 0     ? "IPv4,IPv6"
+           : strchr(host.text, ':') != NULL ? "IPv6"
+                                            : "IPv4";
 }
 
 struct net_listener_stats net_listener_stats(struct net_listener *listener)
