@@ -159,6 +159,20 @@ static void discard_line(void *arg, enum log_level level, const char *line)
     (void)line;
 }
 
+/* Java does not check the dates of a trusted certificate. It may be unused, so this is no stop. */
+static void note_expired(struct checking *c, const char *listener, const struct tls *tls,
+                         int64_t wall_ms)
+{
+    const struct tls_expiry *first = tls_expiry(tls, TLS_CERTIFICATE_TRUSTED);
+    bool is_last_pass = c->is_dynamic || c->check->image == NULL;
+    if (is_last_pass && tls_asks_for_certificates(tls) && first->expires_ms < wall_ms) {
+        migrate_find(c->findings, MIGRATE_NOTE, slice_str(c->check->about),
+                     "listener %s trusts the expired certificate %s. Unlike Apache Kafka, craft "
+                     "refuses the clients that depend on it",
+                     listener, first->subject);
+    }
+}
+
 /* The loop never runs, so timers do not fire and no keys are fetched. */
 static void check_security(struct checking *c, const struct metadata_listener *listeners, int count,
                            const char *const dialed[2])
@@ -171,7 +185,10 @@ static void check_security(struct checking *c, const struct metadata_listener *l
     for (int i = 0; i < count; i++) {
         struct tls *tls;
         const struct net_login *login;
-        (void)passes(c, daemon_secure_listener(secure, listeners[i].name, &tls, &c->why));
+        if (passes(c, daemon_secure_listener(secure, listeners[i].name, &tls, &c->why)) &&
+            tls != NULL) {
+            note_expired(c, listeners[i].name, tls, net_wall_ms(loop));
+        }
         (void)passes(c, daemon_logins_listener(logins, listeners[i].name, &login, &c->why));
     }
     for (int i = 0; i < 2; i++) {

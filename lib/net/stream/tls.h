@@ -20,7 +20,7 @@ enum {
     TLS_RECORD_BYTES = 16 << 10,
     TLS_WRITE_BYTES = 64 << 10,                          /* encrypted at once */
     TLS_SEALED_MAX = TLS_WRITE_BYTES + TLS_RECORD_BYTES, /* a peer that leaves more is not read */
-    TLS_FAILURE_MAX = 200,
+    TLS_FAILURE_MAX = 320,
     TLS_SHAKING_MAX = 1000 /* several times what a loop can finish between two answers of a peer */
 };
 

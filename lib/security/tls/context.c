@@ -4,10 +4,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/err.h>
+#include <openssl/x509v3.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/text.h"
+#include "security/tls/name.h"
 #include "security/tls/store.h"
 #include "security/tls/system_cas.h"
 #include "security/tls/versions.h"
@@ -15,6 +18,7 @@
 enum {
     STORE_BYTES_MAX = 16 << 20, /* what every CA of the world takes, ten times */
     SESSIONS_MAX = 1000,        /* remembered, of some 10 KB each */
+    SUBJECT_BYTES_MAX = 512,    /* OpenSSL drops an error's text of 1 KiB */
 };
 
 /* "ssl.keystore.location /etc/x.jks: " in front of what follows. */
@@ -132,6 +136,17 @@ static enum err set_identity(SSL_CTX *ctx, const struct tls_settings *settings, 
 
 /* ---- whom to trust ---- */
 
+/* OpenSSL takes the first issuer that fits by name and key identifier, and tries no other. So a
+ * trusted candidate must also have made the signature. Those that the peer has sent are not tried
+ * in that way, as it could make the search costly. The chosen chain is verified afterwards. */
+static int is_issuer(X509_STORE_CTX *search, X509 *subject, X509 *issuer)
+{
+    int fit = X509_check_issued(issuer, subject);
+    return (fit == X509_V_OK || fit == X509_V_ERR_KEYUSAGE_NO_CERTSIGN) &&
+           (sk_X509_find(X509_STORE_CTX_get0_untrusted(search), issuer) >= 0 ||
+            tls_has_signed(issuer, subject));
+}
+
 /* Each certificate is trusted as it is, also one that others have signed. */
 static void trust(SSL_CTX *ctx, enum tls_side side, STACK_OF(X509) * certificates)
 {
@@ -140,6 +155,9 @@ static void trust(SSL_CTX *ctx, enum tls_side side, STACK_OF(X509) * certificate
     for (int i = 0; i < sk_X509_num(certificates); i++) {
         X509 *certificate = sk_X509_value(certificates, i);
         X509_STORE_add_cert(store, certificate);
+        if (X509_find_by_subject(certificates, X509_get_subject_name(certificate)) != certificate) {
+            X509_STORE_set_check_issued(store, is_issuer);
+        }
         if (side == TLS_SERVER) {
             SSL_CTX_add_client_CA(ctx, certificate); /* so that clients know which one to show */
         }
@@ -220,6 +238,22 @@ static enum err set_verification(SSL_CTX *ctx, const struct tls_settings *settin
     return ERR_NONE;
 }
 
+/* A session does not keep a refused certificate, so its subject goes into the thread's queue of
+ * errors, for tls_put_failure(). */
+static int verify_peer(X509_STORE_CTX *search, void *unused)
+{
+    (void)unused;
+    if (X509_verify_cert(search) > 0) {
+        return 1;
+    }
+    struct buf name = {0};
+    tls_name_put(X509_get_subject_name(X509_STORE_CTX_get0_cert(search)), &name);
+    ERR_raise_data(ERR_LIB_USER, 0, "%.*s",
+                   SLICE_ARG(text_truncate(buf_slice(&name), SUBJECT_BYTES_MAX)));
+    buf_fini(&name);
+    return 0;
+}
+
 static void set_habits(SSL_CTX *ctx)
 {
     static const uint8_t id[] = "craft";
@@ -231,6 +265,7 @@ static void set_habits(SSL_CTX *ctx)
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF); /* tickets need none */
     SSL_CTX_set_num_tickets(ctx, 1); /* who comes back by one gets another */
     SSL_CTX_set_read_ahead(ctx, 1);
+    SSL_CTX_set_cert_verify_callback(ctx, verify_peer, NULL);
 }
 
 static enum err fill(SSL_CTX *ctx, const struct tls_settings *settings, struct buf *why)

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "security/tls/name.h"
+#include "security/tls/store.h"
 
 const char *tls_certificate_kind_name(enum tls_certificate_kind kind)
 {
@@ -32,13 +33,19 @@ static void take_if_earlier(struct tls_expiry *first, const X509 *certificate)
     }
 }
 
-/* The certificate of that subject that expires last, or NULL. */
-static const X509 *latest_named(const STACK_OF(X509) * all, const X509_NAME *subject)
+static bool is_same_authority(X509 *a, X509 *b)
+{
+    return X509_subject_name_cmp(a, b) == 0 &&
+           ASN1_STRING_cmp(X509_get0_pubkey_bitstr(a), X509_get0_pubkey_bitstr(b)) == 0;
+}
+
+/* Returns the certificate that expires last of those that fit `other`, or NULL. */
+static const X509 *latest_of(const STACK_OF(X509) * all, bool (*fits)(X509 *, X509 *), X509 *other)
 {
     const X509 *latest = NULL;
     for (int i = 0; i < sk_X509_num(all); i++) {
-        const X509 *certificate = sk_X509_value(all, i);
-        if (X509_NAME_cmp(X509_get_subject_name(certificate), subject) == 0 &&
+        X509 *certificate = sk_X509_value(all, i);
+        if (fits(certificate, other) &&
             (latest == NULL || expires_ms(certificate) > expires_ms(latest))) {
             latest = certificate;
         }
@@ -48,7 +55,7 @@ static const X509 *latest_named(const STACK_OF(X509) * all, const X509_NAME *sub
 
 void tls_expiries_read(SSL_CTX *ctx, struct tls_expiry out[TLS_CERTIFICATE_KINDS])
 {
-    const X509 *own = SSL_CTX_get0_certificate(ctx);
+    X509 *own = SSL_CTX_get0_certificate(ctx);
     STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(ctx));
     STACK_OF(X509) *chain = NULL;
     struct tls_expiry *authority = &out[TLS_CERTIFICATE_ISSUER];
@@ -58,17 +65,17 @@ void tls_expiries_read(SSL_CTX *ctx, struct tls_expiry out[TLS_CERTIFICATE_KINDS
     if (own != NULL) {
         SSL_CTX_get0_chain_certs(ctx, &chain);
         take_if_earlier(&out[TLS_CERTIFICATE_OWN], own);
-        take_if_earlier(authority, latest_named(trusted, X509_get_issuer_name(own)));
+        take_if_earlier(authority, latest_of(trusted, tls_has_signed, own));
     }
     for (int i = 0; i < sk_X509_num(chain); i++) {
-        const X509 *link = sk_X509_value(chain, i);
+        X509 *link = sk_X509_value(chain, i);
         take_if_earlier(&out[TLS_CERTIFICATE_CHAIN], link);
-        take_if_earlier(authority, latest_named(trusted, X509_get_issuer_name(link)));
+        take_if_earlier(authority, latest_of(trusted, tls_has_signed, link));
     }
     int count = sk_X509_num(trusted);
     for (int i = 0; i < count && count <= TLS_PRIVATE_TRUSTSTORE_MAX; i++) {
-        const X509_NAME *subject = X509_get_subject_name(sk_X509_value(trusted, i));
-        take_if_earlier(&out[TLS_CERTIFICATE_TRUSTED], latest_named(trusted, subject));
+        X509 *one = sk_X509_value(trusted, i);
+        take_if_earlier(&out[TLS_CERTIFICATE_TRUSTED], latest_of(trusted, is_same_authority, one));
     }
     sk_X509_pop_free(trusted, X509_free);
 }

@@ -1,6 +1,6 @@
 /* When the certificates of a TLS context expire.
  *
- * A trusted certificate does not count if the truststore has a later one of the same subject. A
+ * A trusted certificate does not count if the truststore has a later one of its subject and key. A
  * large truststore is a bundle of public authorities, some of which always expire: of those only
  * the issuers of the own certificate and its chain count. */
 #ifndef SECURITY_TLS_EXPIRY_H

@@ -138,9 +138,19 @@ static bool is_of_key(X509 *certificate, void *key)
     return fits;
 }
 
+bool tls_has_signed(X509 *issuer, X509 *subject)
+{
+    ERR_set_mark();
+    bool has = X509_NAME_cmp(X509_get_subject_name(issuer), X509_get_issuer_name(subject)) == 0 &&
+               X509_verify(subject, X509_get0_pubkey(issuer)) == 1;
+    ERR_pop_to_mark();
+    return has;
+}
+
 static bool has_signed(X509 *certificate, void *subject)
 {
-    return X509_check_issued(certificate, subject) == X509_V_OK;
+    return X509_check_issued(certificate, subject) == X509_V_OK &&
+           tls_has_signed(certificate, subject);
 }
 
 /* Takes the certificates that belong to the key out of `from`. */

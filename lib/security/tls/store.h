@@ -35,6 +35,9 @@ void tls_identity_fini(struct tls_identity *identity);
 /* The one that could not be read says so in `why`. */
 X509 *tls_certificate_read(struct slice der, struct buf *why);
 
+/* Names and key identifiers may fit several CAs, so this also checks the signature. */
+bool tls_has_signed(X509 *issuer, X509 *subject);
+
 /* ---- the forms ---- */
 
 /* `key` may be NULL: then only trusted certificates are read. */

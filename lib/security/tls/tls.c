@@ -299,8 +299,13 @@ static void expect_host(struct tls *tls, SSL *session, const char *host)
     size_t address_len = inet_pton(AF_INET, host, address) == 1    ? sizeof(struct in_addr)
                          : inet_pton(AF_INET6, host, address) == 1 ? sizeof(struct in6_addr)
                                                                    : 0;
+    /* A final dot only steers the lookup. SNI must not have it, and a certificate may. */
+    size_t len = strlen(host);
+    len -= len > 1 && host[len - 1] == '.';
     if (address_len == 0) {
-        SSL_set_tlsext_host_name(session, host);
+        char *name = slice_dup_str(slice_of(host, len));
+        SSL_set_tlsext_host_name(session, name);
+        mem_free(name);
     }
     /* Set to nothing it is off; not set it is on. */
     const char *algorithm = tls->now.settings.values[TLS_ENDPOINT_IDENTIFICATION];
@@ -310,7 +315,8 @@ static void expect_host(struct tls *tls, SSL *session, const char *host)
     X509_VERIFY_PARAM *param = SSL_get0_param(session);
     X509_VERIFY_PARAM_set_hostflags(param, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
     int set = address_len > 0 ? X509_VERIFY_PARAM_set1_ip(param, address, address_len)
-                              : X509_VERIFY_PARAM_set1_host(param, host, 0);
+                              : X509_VERIFY_PARAM_set1_host(param, host, len) &&
+                                    X509_VERIFY_PARAM_add1_host(param, host, 0);
     ASSERT(set == 1); /* or any name would do */
 }
 
@@ -353,13 +359,37 @@ bool tls_principal(struct tls *tls, const SSL *session, struct buf *out)
     return put_principal(tls, SSL_get0_peer_certificate(session), out);
 }
 
+bool tls_asks_for_certificates(const struct tls *tls)
+{
+    return (SSL_CTX_get_verify_mode(tls->now.ctx) & SSL_VERIFY_PEER) != 0;
+}
+
 bool tls_own_principal(struct tls *tls, struct buf *out)
 {
-    bool asks = (SSL_CTX_get_verify_mode(tls->now.ctx) & SSL_VERIFY_PEER) != 0;
+    bool asks = tls_asks_for_certificates(tls);
     return put_principal(tls, asks ? SSL_CTX_get0_certificate(tls->now.ctx) : NULL, out);
 }
 
 /* ---- for people ---- */
+
+/* Appends the subject that context.c has noted. The peer has chosen it, so it is truncated, and
+ * what is not printable ASCII is escaped as in RFC 4514. */
+static void put_refused_subject(struct buf *out)
+{
+    enum { SHOWN_BYTES_MAX = 200 };
+    const char *at = "";
+    unsigned long error;
+    do {
+        error = ERR_get_error_all(NULL, NULL, NULL, &at, NULL);
+    } while (error != 0 && ERR_GET_LIB(error) != ERR_LIB_USER);
+    if (error != 0) {
+        buf_put_str(out, " (subject ");
+        for (size_t end = out->len + SHOWN_BYTES_MAX; *at != '\0' && out->len < end; at++) {
+            buf_printf(out, *at >= ' ' && *at <= '~' ? "%c" : "\\%02X", (uint8_t)*at);
+        }
+        buf_put_str(out, *at == '\0' ? ")" : "...)");
+    }
+}
 
 void tls_put_failure(SSL *session, struct buf *out)
 {
@@ -370,6 +400,7 @@ void tls_put_failure(SSL *session, struct buf *out)
     if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED && verified != X509_V_OK) {
         buf_printf(out, "the peer's certificate is refused: %s",
                    X509_verify_cert_error_string(verified));
+        put_refused_subject(out);
     } else if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST) {
         buf_put_str(out, "the peer does not speak TLS");
     } else if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {

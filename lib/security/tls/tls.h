@@ -71,6 +71,9 @@ bool tls_principal(struct tls *tls, const struct ssl_st *session, struct buf *ou
 /* The same, on a server, for a client that has the server's own key store. */
 bool tls_own_principal(struct tls *tls, struct buf *out);
 
+/* Does a server request or require clients' certificates? */
+bool tls_asks_for_certificates(const struct tls *tls);
+
 /* Appends why the last handshake on this thread failed, for people on both sides: "the certificate
  * has expired". */
 void tls_put_failure(struct ssl_st *session, struct buf *out);

@@ -96,6 +96,7 @@ enum err tls_set_versions(SSL_CTX *ctx, const struct tls_settings *settings, str
     }
     if (ciphers != NULL) {
         TRY(set_ciphers(ctx, ciphers, &off, why));
+        SSL_CTX_set_dh_auto(ctx, 1); /* DHE is costly, so only suites that are named get it */
     }
     SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION);
     SSL_CTX_set_options(ctx, off);
