@@ -6,9 +6,11 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "store/store.h"
@@ -31,8 +33,9 @@ static enum err fail(struct cli *cli, const char *what, const char *path)
 
 /* ---- locks ---- */
 
-/* Both brokers take a record lock; only craft takes flock() too. The lock is not taken while it is
- * free, since a broker that is starting would fail. */
+/* Both brokers take a record lock; only craft takes flock() too. On NFS craft takes only an OFD
+ * lock, which has no process. The lock is not taken while it is free, since a broker that is
+ * starting would fail. */
 static enum handover_holder holder_of(const char *dir)
 {
     char path[PATH_MAX];
@@ -43,7 +46,10 @@ static enum handover_holder holder_of(const char *dir)
         return holder;
     }
     if (fcntl(fd, F_GETLK, &record) == 0 && record.l_type != F_UNLCK) {
-        holder = flock(fd, LOCK_SH | LOCK_NB) == 0 ? HANDOVER_KAFKA : HANDOVER_CRAFT;
+        struct statfs st;
+        bool is_nfs = fstatfs(fd, &st) == 0 && st.f_type == NFS_SUPER_MAGIC;
+        bool is_kafka = is_nfs ? record.l_pid != -1 : flock(fd, LOCK_SH | LOCK_NB) == 0;
+        holder = is_kafka ? HANDOVER_KAFKA : HANDOVER_CRAFT;
     }
     (void)close(fd);
     return holder;

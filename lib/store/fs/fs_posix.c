@@ -331,9 +331,14 @@ static enum err posix_lock(void *state, const char *path, int *fd)
 {
     TRY(posix_open(state, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, fd));
     /* flock() too, as a record lock does not keep out a second open by this process; the record
-     * lock is what Java's FileChannel.lock() takes, so that we and Kafka see each other's. */
+     * lock is what Java's FileChannel.lock() takes, so that we and Kafka see each other's.
+     * NFS turns flock() into a record lock that conflicts with ours; there an OFD lock does both.
+     */
     struct flock record = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    if (flock(*fd, LOCK_EX | LOCK_NB) == 0 && fcntl(*fd, F_SETLK, &record) == 0) {
+    struct statfs st;
+    bool is_nfs = fstatfs(*fd, &st) == 0 && st.f_type == NFS_SUPER_MAGIC;
+    if (is_nfs ? fcntl(*fd, F_OFD_SETLK, &record) == 0
+               : flock(*fd, LOCK_EX | LOCK_NB) == 0 && fcntl(*fd, F_SETLK, &record) == 0) {
         return ERR_NONE;
     }
     enum err e = errno == EACCES || errno == EAGAIN ? ERR_LOCKED : of_errno();
