@@ -16,6 +16,7 @@
 #include "security/acl/authorizer.h"
 #include "security/sasl/client.h"
 #include "security/sasl/kerberos_rules.h"
+#include "security/sasl/token.h"
 #include "security/security.h"
 #include "security/tls/tls.h"
 #include "store/store.h"
@@ -200,6 +201,7 @@ static void check_security(struct checking *c, const struct metadata_listener *l
     if (c->check->checks_principal && !c->is_dynamic && needs_super_user(c) && dialed[0] != NULL) {
         check_principal(c, secure, dialed[0]);
     }
+    (void)passes(c, token_check_secret(c->settings, &c->why));
     struct daemon_groups_file *groups;
     struct daemon_groups_file_options of_groups = {
         .loop = loop, .log = &log, .settings = c->settings, .authorizer = c->authorizer};

@@ -58,6 +58,7 @@ ROOMS = {
     "lib/daemon/settings": 0, "lib/daemon/format": 0, "lib/daemon/login": 1,
     "lib/daemon/front": 2, "lib/daemon/metrics": 3, "lib/daemon/http": 3,
     "lib/security/security": 0,  # what all share
+    "lib/security/refusal": 0,
     "lib/security/tls": 1, "lib/security/sasl": 1,
     "lib/security/acl": 1, "lib/security/quota": 1,
     "broker/throttle": 0, "broker/outbox_item": 0, "broker/fetch_progress": 0,
@@ -113,7 +114,7 @@ PUBLIC = {
     "lib/store/repair": ["repair.h"],
     "lib/store/clean": "*",
     "lib/security": "*",
-    "lib/security/security": "*",
+    "lib/security/security": "*", "lib/security/refusal": "*",
     "lib/net/os": ["os.h", "socket.h", "http.h"],
     "lib/net": "net.h client/tokens.h http/url.h http/http_request.h http/http_status.h "
                "http/http_rest.h http/libcurl.h loop/stalls.h server/failures.h "

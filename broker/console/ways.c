@@ -80,7 +80,9 @@ static struct scram_key credential_of(const struct sasl_rules *rules, enum sasl_
     if (mechanism == SASL_PLAIN) {
         struct slice password = directory->password(directory->arg, slice_str(user));
         if (!slice_is_null(password)) {
-            scram_hmac(SASL_SCRAM_SHA_256, slice_str(user), password, &digest);
+            struct scram_key key; /* a name may be too short a key for FIPS mode */
+            scram_hash(SASL_SCRAM_SHA_256, slice_str(user), &key);
+            scram_hmac(SASL_SCRAM_SHA_256, scram_key_slice(&key), password, &digest);
         }
     } else if (directory->scram(directory->arg, mechanism, slice_str(user), &stored)) {
         digest = stored.stored_key;

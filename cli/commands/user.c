@@ -92,7 +92,10 @@ static void add(struct cli *cli)
             .mechanism = m == METADATA_SCRAM_SHA_256 ? SASL_SCRAM_SHA_256 : SASL_SCRAM_SHA_512,
             .name = slice_str(cli->args.words[0]),
             .iterations = (int32_t)cli_number(cli, "iterations", SCRAM_ITERATIONS_MIN)};
-        scram_user_set_password(&user, password, random, &cli->arena);
+        const char *refusal = scram_user_set_password(&user, password, random, &cli->arena);
+        if (refusal != NULL) {
+            cli_fail(cli, "%s", refusal);
+        }
         users_put(cli, &user);
         secret_wipe(&user, sizeof user);
     }

@@ -78,8 +78,12 @@ decide_upsertion(const struct decide_input *in,
     struct scram_credential keys;
     bool fits = scram_key_set(&salted, wanted->salted_password);
     ASSERT(fits);
-    scram_derive(mechanism, &salted, &keys);
+    const char *refusal = scram_derive(mechanism, &salted, &keys);
     secret_wipe(&salted, sizeof salted);
+    if (refusal != NULL) {
+        return (struct verdict){ERR_UNACCEPTABLE_CREDENTIAL,
+                                arena_printf(in->arena, "OpenSSL refuses SCRAM: %s", refusal)};
+    }
     decision_add(out, METADATA_RECORD_USER_SCRAM_CREDENTIAL)->user_scram_credential =
         (struct metadata_user_scram_credential){
             .name = wanted->name,

@@ -286,6 +286,13 @@ enum err controller_archive_new(const struct controller_archive_options *options
     }
     const struct settings *settings = options->store.settings;
     const char *passphrase = settings_str(settings, "craft.remote.backup.passphrase");
+    passphrase = passphrase == NULL || passphrase[0] == '\0' ? NULL : passphrase;
+    const char *refusal = passphrase_refusal(passphrase);
+    if (refusal != NULL) {
+        buf_printf(why, "OpenSSL refuses to hash or encrypt metadata backups: %s", refusal);
+        objects_close(store);
+        return ERR_CONFIG;
+    }
     struct controller_archive *a = MEM_NEW(struct controller_archive);
     *a = (struct controller_archive){
         .runner = {.loop = options->store.loop,
@@ -296,7 +303,7 @@ enum err controller_archive_new(const struct controller_archive_options *options
         .clocks = options->clocks,
         .log = options->store.log,
         .settings = settings,
-        .passphrase.text = passphrase == NULL || passphrase[0] == '\0' ? NULL : passphrase,
+        .passphrase.text = passphrase,
         .backup_interval_ms = settings_long(settings, "craft.remote.max.lag.ms") / BACKUPS_PER_LAG,
         .sweep_interval_ms = settings_long(settings, "craft.remote.sweep.interval.ms"),
         .grace_ms = settings_long(settings, "craft.remote.deleted.topic.grace.ms"),

@@ -1,13 +1,17 @@
-/* Encrypts and decrypts with a passphrase, by OpenSSL. Its calls fail only without memory. */
+/* Encrypts and decrypts with a passphrase, by OpenSSL. After passphrase_refusal() has passed, its
+ * calls fail only without memory, or for the iterations of a foreign object. */
 #include "security/passphrase.h"
 
 #include <limits.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
+#include "security/refusal.h"
+
 enum {
-    ITERATIONS = 600000,       /* OWASP's advice of 2023 */
-    ITERATIONS_MAX = 20000000, /* bounds the work that a foreign object can cause */
+    ITERATIONS = 600000,        /* OWASP's advice of 2023 */
+    ITERATIONS_MAX = 20000000,  /* bounds the work that a foreign object can cause */
+    ITERATIONS_OF_TRIAL = 1000, /* the fewest that FIPS mode allows */
     NONCE_BYTES = 12,
     TAG_BYTES = 16,
 };
@@ -17,10 +21,22 @@ static void require(int result)
     ASSERT(result == 1);
 }
 
-static void derive(struct passphrase *p)
+static bool derive(struct passphrase *p)
 {
-    require(PKCS5_PBKDF2_HMAC(p->text, (int)strlen(p->text), p->salt, sizeof p->salt,
-                              (int)p->iterations, EVP_sha256(), sizeof p->key, p->key));
+    return PKCS5_PBKDF2_HMAC(p->text, (int)strlen(p->text), p->salt, sizeof p->salt,
+                             (int)p->iterations, EVP_sha256(), sizeof p->key, p->key) == 1;
+}
+
+const char *passphrase_refusal(const char *text)
+{
+    struct passphrase p = {.text = text, .iterations = ITERATIONS_OF_TRIAL};
+    EVP_CIPHER *cipher = text == NULL ? NULL : EVP_CIPHER_fetch(NULL, "AES-256-GCM", NULL);
+    bool works =
+        EVP_Digest("", 0, p.key, NULL, EVP_sha256(), NULL) == 1 &&
+        (text == NULL || (cipher != NULL && RAND_bytes(p.salt, sizeof p.salt) == 1 && derive(&p)));
+    EVP_CIPHER_free(cipher);
+    OPENSSL_cleanse(&p, sizeof p);
+    return works ? NULL : security_refusal();
 }
 
 static EVP_CIPHER_CTX *begin(const struct passphrase *p, const uint8_t *nonce, bool encrypts,
@@ -48,7 +64,7 @@ void passphrase_encrypt(struct passphrase *p, struct slice plain, struct slice a
     if (p->iterations != ITERATIONS) {
         p->iterations = ITERATIONS;
         require(RAND_bytes(p->salt, sizeof p->salt));
-        derive(p);
+        require(derive(p));
     }
     uint8_t nonce[NONCE_BYTES];
     uint8_t tag[TAG_BYTES];
@@ -79,7 +95,10 @@ enum err passphrase_decrypt(struct passphrase *p, struct slice encrypted, struct
     if (iterations != p->iterations || memcmp(salt, p->salt, sizeof p->salt) != 0) {
         p->iterations = iterations;
         memcpy(p->salt, salt, sizeof p->salt);
-        derive(p);
+        if (!derive(p)) {
+            p->iterations = 0;
+            return ERR_CORRUPT;
+        }
     }
     size_t before = out->len;
     uint8_t tag[TAG_BYTES];

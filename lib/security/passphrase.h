@@ -18,6 +18,10 @@ struct passphrase {
     uint8_t key[32];
 };
 
+/* Returns why OpenSSL refuses the functions below, or NULL. A node must check that at its start.
+ * With a NULL `text`, only the digest is tried. */
+const char *passphrase_refusal(const char *text);
+
 /* Appends to `out`. `associated` is authenticated, but not included. */
 void passphrase_encrypt(struct passphrase *p, struct slice plain, struct slice associated,
                         struct buf *out);

@@ -17,7 +17,10 @@ static const char *written(struct cli *cli, enum sasl_mechanism mechanism, struc
     struct buf text = {0};
     struct scram_user user = {.mechanism = mechanism, .iterations = SCRAM_ITERATIONS_MIN};
     system_random(random, sizeof random);
-    scram_user_set_password(&user, password, random, &cli->arena);
+    const char *refusal = scram_user_set_password(&user, password, random, &cli->arena);
+    if (refusal != NULL) {
+        cli_fail(cli, "%s", refusal);
+    }
     buf_printf(&text, "%s=[name=\"%.*s\",salt=", sasl_mechanism_name(mechanism), SLICE_ARG(name));
     text_put_base64(&text, user.salt);
     buf_put_str(&text, ",saltedpassword=");

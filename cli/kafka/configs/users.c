@@ -54,7 +54,10 @@ static void put(struct cli *cli, struct scram_user *user, struct slice password)
 {
     uint8_t random[SASL_RANDOM_BYTES];
     system_random(random, sizeof random);
-    scram_user_set_password(user, password, random, &cli->arena);
+    const char *refusal = scram_user_set_password(user, password, random, &cli->arena);
+    if (refusal != NULL) {
+        cli_fail(cli, "%s", refusal);
+    }
     users_put(cli, user);
     secret_wipe(user, sizeof *user);
 }

@@ -6,20 +6,19 @@
 #include "security/sasl/scram_user.h"
 #include "security/sasl/secret.h"
 
-static struct metadata_record record_of(const struct scram_user *user, struct arena *arena)
+static struct metadata_record record_of(const struct scram_user *user,
+                                        const struct scram_credential *keys, struct arena *arena)
 {
-    struct scram_credential keys;
     bool is_256 = user->mechanism == SASL_SCRAM_SHA_256;
-    scram_derive(user->mechanism, &user->salted, &keys);
     return (struct metadata_record){
         .type = METADATA_RECORD_USER_SCRAM_CREDENTIAL,
-        .user_scram_credential = {.name = user->name,
-                                  .mechanism =
-                                      is_256 ? METADATA_SCRAM_SHA_256 : METADATA_SCRAM_SHA_512,
-                                  .salt = user->salt,
-                                  .stored_key = arena_dup(arena, scram_key_slice(&keys.stored_key)),
-                                  .server_key = arena_dup(arena, scram_key_slice(&keys.server_key)),
-                                  .iterations = user->iterations}};
+        .user_scram_credential = {
+            .name = user->name,
+            .mechanism = is_256 ? METADATA_SCRAM_SHA_256 : METADATA_SCRAM_SHA_512,
+            .salt = user->salt,
+            .stored_key = arena_dup(arena, scram_key_slice(&keys->stored_key)),
+            .server_key = arena_dup(arena, scram_key_slice(&keys->server_key)),
+            .iterations = user->iterations}};
 }
 
 enum err format_users_read(const struct daemon_format_options *options, int16_t level,
@@ -36,8 +35,14 @@ enum err format_users_read(const struct daemon_format_options *options, int16_t 
         struct scram_user user;
         system_random(random, sizeof random);
         TRY(scram_user_parse(slice_str(options->users[i]), random, arena, &user, why));
-        (*out)[i] = record_of(&user, arena);
+        struct scram_credential keys;
+        const char *refusal = scram_derive(user.mechanism, &user.salted, &keys);
+        (*out)[i] = record_of(&user, &keys, arena);
         secret_wipe(&user, sizeof user);
+        if (refusal != NULL) {
+            buf_printf(why, "OpenSSL refuses SCRAM: %s", refusal);
+            return ERR_CONFIG;
+        }
     }
     return ERR_NONE;
 }

@@ -15,6 +15,7 @@
 #include "metadata/settings/addresses.h"
 #include "metadata/settings/settings.h"
 #include "proto/kafka/diagnosis.h"
+#include "security/sasl/token.h"
 
 enum {
     CLIENT_POOL_BYTES = 512 << 20,   /* five full batches from each of a hundred busy producers */
@@ -33,6 +34,7 @@ enum err daemon_front_init(struct daemon_front *front, const struct daemon_front
     front->logins = daemon_logins_new(&(struct daemon_logins_options){
         options->loop, server.log, settings, options->users, server.arg});
     daemon_door_init(&front->door, options->loop, server.log);
+    TRY(token_check_secret(settings, why));
     TRY(daemon_door_guard(&front->door, settings, &door, why));
     struct daemon_groups_file_options groups = {.loop = options->loop,
                                                 .log = server.log,

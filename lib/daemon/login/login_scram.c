@@ -5,6 +5,7 @@
 
 #include "base/grow.h"
 #include "base/system.h"
+#include "security/sasl/scram_user.h"
 #include "security/sasl/secret.h"
 
 static const char prefix[] = "user_";
@@ -24,20 +25,18 @@ bool login_scram_is_from_jaas(const struct settings *settings, const char *liste
     return is_first && strcmp(settings_str(settings, "craft.controller.scram.users"), "jaas") == 0;
 }
 
-static struct scram_credential derive(enum sasl_mechanism mechanism, struct slice password,
-                                      struct arena *arena)
+/* Returns NULL, or why OpenSSL refuses. */
+static const char *derive(enum sasl_mechanism mechanism, struct slice password, struct arena *arena,
+                          struct scram_credential *out)
 {
     uint8_t random[SASL_RANDOM_BYTES];
-    char salt[SCRAM_NONCE_CHARS + 1];
+    struct scram_user user = {.mechanism = mechanism, .iterations = SCRAM_ITERATIONS_MIN};
     system_random(random, sizeof random);
-    scram_text(random, salt);
-    struct scram_credential credential = {.salt = arena_dup(arena, slice_str(salt)),
-                                          .iterations = SCRAM_ITERATIONS_MIN};
-    struct scram_key salted;
-    scram_salt_password(mechanism, password, credential.salt, credential.iterations, &salted);
-    scram_derive(mechanism, &salted, &credential);
-    secret_wipe(&salted, sizeof salted);
-    return credential;
+    const char *refusal = scram_user_set_password(&user, password, random, arena);
+    *out = (struct scram_credential){.salt = user.salt, .iterations = user.iterations};
+    refusal = refusal != NULL ? refusal : scram_derive(mechanism, &user.salted, out);
+    secret_wipe(&user, sizeof user);
+    return refusal;
 }
 
 static enum err refuse(const struct login_place *at, const char *problem, struct buf *why)
@@ -64,9 +63,13 @@ enum err login_scram_read(struct login_scram *scram, const struct login_place *a
         if (password.len == 0) {
             return refuse(at, "a user with an empty password", why);
         }
+        struct scram_credential keys;
+        const char *refusal = derive(at->mechanism, password, arena, &keys);
+        if (refusal != NULL) {
+            return refuse(at, arena_printf(arena, "an unusable password: %s", refusal), why);
+        }
         scram->users = GROW(arena, scram->users, scram->count);
-        scram->users[scram->count++] =
-            (struct login_scram_user){at->mechanism, name, derive(at->mechanism, password, arena)};
+        scram->users[scram->count++] = (struct login_scram_user){at->mechanism, name, keys};
     }
     if (scram->count == before) {
         return refuse(at, "no user_NAME=\"password\"", why);

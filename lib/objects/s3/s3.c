@@ -276,9 +276,12 @@ static void on_keys(struct s3_waiter *waiter, const struct objects_outcome *fail
                                  .has_moved = &attempt->has_moved,
                                  .proxy = s3->config.proxy,
                                  .response_max = ERROR_BYTES_MAX};
+    const char *refusal = failure == NULL ? s3_sign_refusal(keys, &job->arena) : NULL;
     /* A failure takes the same path, because its callback may close the store. */
     if (failure != NULL) {
         objects_fail(&attempt->outcome, failure->error, "%s", failure->why);
+    } else if (refusal != NULL) {
+        objects_fail(&attempt->outcome, ERR_CONFIG, "OpenSSL refuses the secret key: %s", refusal);
     }
     s3_transport_send(s3->transports[request->lane], &job->call);
 }

@@ -10,6 +10,7 @@
 #include <openssl/sha.h>
 
 #include "base/text.h"
+#include "security/refusal.h"
 #include "security/sasl/secret.h"
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
@@ -109,6 +110,15 @@ static const char *hash_request(const struct s3_signing *signing, struct s3_call
     const char *hash = s3_sha256(buf_slice(&request), arena);
     buf_fini(&request);
     return hash;
+}
+
+const char *s3_sign_refusal(const struct s3_keys *keys, struct arena *arena)
+{
+    struct digest unused;
+    char *key = arena_printf(arena, "AWS4%s", keys->secret);
+    bool works = HMAC(EVP_sha256(), key, (int)strlen(key), NULL, 0, unused.bytes, NULL) != NULL;
+    secret_wipe(key, strlen(key));
+    return works ? NULL : security_refusal();
 }
 
 void s3_sign(const struct s3_signing *signing, struct s3_call *call, struct arena *arena)

@@ -19,6 +19,9 @@ struct s3_signing {
     int64_t wall_ms;
 };
 
+/* Returns why OpenSSL refuses to sign with these keys. s3_sign() requires that it is NULL. */
+const char *s3_sign_refusal(const struct s3_keys *keys, struct arena *arena);
+
 /* Adds the x-amz-… headers and Authorization to the call, and signs all its headers. Those must
  * be in lower case, without spaces around the value, and include `host`. */
 void s3_sign(const struct s3_signing *signing, struct s3_call *call, struct arena *arena);

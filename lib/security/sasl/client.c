@@ -1,6 +1,7 @@
 /* PLAIN, SCRAM and OAUTHBEARER as clients speak them, and where GSSAPI is; see client.h. */
 #include "security/sasl/client.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
@@ -16,6 +17,7 @@ struct sasl_client {
     struct buf first;           /* client-first without its header */
     struct scram_key signature; /* what the server must prove */
     const char *problem;
+    char refusal[96];             /* the text of a problem with OpenSSL */
     struct gssapi_client *gssapi; /* or NULL */
 };
 
@@ -131,8 +133,9 @@ static const char *take_challenge(const struct sasl_client *client, struct slice
     return NULL;
 }
 
-static void scram_prove(struct sasl_client *client, struct slice answer,
-                        const struct scram_challenge *challenge, struct buf *token)
+/* Returns NULL, or the problem. */
+static const char *scram_prove(struct sasl_client *client, struct slice answer,
+                               const struct scram_challenge *challenge, struct buf *token)
 {
     enum sasl_mechanism mechanism = client->login->mechanism;
     struct scram_key salted;
@@ -140,8 +143,12 @@ static void scram_prove(struct sasl_client *client, struct slice answer,
     struct scram_key signature;
     struct scram_credential keys;
     struct buf said = {0};
-    scram_salt_password(mechanism, slice_str(client->login->password), challenge->salt,
-                        challenge->iterations, &salted);
+    const char *refusal = scram_salt_password(mechanism, slice_str(client->login->password),
+                                              challenge->salt, challenge->iterations, &salted);
+    if (refusal != NULL) {
+        snprintf(client->refusal, sizeof client->refusal, "OpenSSL refuses SCRAM: %s", refusal);
+        return client->refusal;
+    }
     scram_derive(mechanism, &salted, &keys);
     buf_printf(token, "c=biws,r=%.*s", SLICE_ARG(challenge->nonce));
     buf_put_slice(&said, buf_slice(&client->first));
@@ -157,6 +164,7 @@ static void scram_prove(struct sasl_client *client, struct slice answer,
     text_put_base64(token, scram_key_slice(&proof));
     secret_wipe(&salted, sizeof salted);
     buf_fini(&said);
+    return NULL;
 }
 
 static enum sasl_status scram_check(struct sasl_client *client, struct slice answer)
@@ -185,7 +193,7 @@ static enum sasl_status scram_step(struct sasl_client *client, struct slice answ
     struct scram_challenge challenge;
     const char *problem = take_challenge(client, answer, &salt, &challenge);
     if (problem == NULL) {
-        scram_prove(client, answer, &challenge, token);
+        problem = scram_prove(client, answer, &challenge, token);
     }
     buf_fini(&salt);
     return problem == NULL ? SASL_GOES_ON : refuse(client, problem);

@@ -4,6 +4,8 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
+#include "base/system.h"
+#include "security/refusal.h"
 #include "security/sasl/secret.h"
 
 /* ---- keys ---- */
@@ -29,32 +31,36 @@ bool scram_key_set(struct scram_key *key, struct slice bytes)
     return true;
 }
 
-void scram_salt_password(enum sasl_mechanism mechanism, struct slice password, struct slice salt,
-                         int32_t iterations, struct scram_key *out)
+static const char *finish(enum sasl_mechanism mechanism, bool is_done, struct scram_key *out)
 {
     out->len = scram_key_len(mechanism);
-    int ok =
-        PKCS5_PBKDF2_HMAC((const char *)password.data, (int)password.len, salt.data, (int)salt.len,
-                          iterations, digest_of(mechanism), (int)out->len, out->bytes);
-    ASSERT(ok == 1);
+    if (!is_done) {
+        system_random(out->bytes, out->len);
+    }
+    return is_done ? NULL : security_refusal();
 }
 
-void scram_hmac(enum sasl_mechanism mechanism, struct slice key, struct slice text,
-                struct scram_key *out)
+const char *scram_salt_password(enum sasl_mechanism mechanism, struct slice password,
+                                struct slice salt, int32_t iterations, struct scram_key *out)
 {
-    unsigned len = 0;
+    int ok = PKCS5_PBKDF2_HMAC((const char *)password.data, (int)password.len, salt.data,
+                               (int)salt.len, iterations, digest_of(mechanism),
+                               (int)scram_key_len(mechanism), out->bytes);
+    return finish(mechanism, ok == 1, out);
+}
+
+const char *scram_hmac(enum sasl_mechanism mechanism, struct slice key, struct slice text,
+                       struct scram_key *out)
+{
     const uint8_t *done =
-        HMAC(digest_of(mechanism), key.data, (int)key.len, text.data, text.len, out->bytes, &len);
-    ASSERT(done != NULL);
-    out->len = len;
+        HMAC(digest_of(mechanism), key.data, (int)key.len, text.data, text.len, out->bytes, NULL);
+    return finish(mechanism, done != NULL, out);
 }
 
-void scram_hash(enum sasl_mechanism mechanism, struct slice text, struct scram_key *out)
+const char *scram_hash(enum sasl_mechanism mechanism, struct slice text, struct scram_key *out)
 {
-    unsigned len = 0;
-    int ok = EVP_Digest(text.data, text.len, out->bytes, &len, digest_of(mechanism), NULL);
-    ASSERT(ok == 1);
-    out->len = len;
+    int ok = EVP_Digest(text.data, text.len, out->bytes, NULL, digest_of(mechanism), NULL);
+    return finish(mechanism, ok == 1, out);
 }
 
 void scram_xor(struct scram_key *key, const struct scram_key *with)
@@ -65,15 +71,16 @@ void scram_xor(struct scram_key *key, const struct scram_key *with)
     }
 }
 
-void scram_derive(enum sasl_mechanism mechanism, const struct scram_key *salted,
-                  struct scram_credential *out)
+const char *scram_derive(enum sasl_mechanism mechanism, const struct scram_key *salted,
+                         struct scram_credential *out)
 {
     struct scram_key client_key;
     struct slice key = scram_key_slice(salted);
-    scram_hmac(mechanism, key, slice_str("Client Key"), &client_key);
-    scram_hash(mechanism, scram_key_slice(&client_key), &out->stored_key);
-    scram_hmac(mechanism, key, slice_str("Server Key"), &out->server_key);
+    const char *first = scram_hmac(mechanism, key, slice_str("Client Key"), &client_key);
+    const char *second = scram_hash(mechanism, scram_key_slice(&client_key), &out->stored_key);
+    const char *third = scram_hmac(mechanism, key, slice_str("Server Key"), &out->server_key);
     secret_wipe(&client_key, sizeof client_key);
+    return first != NULL ? first : second != NULL ? second : third;
 }
 
 void scram_text(const uint8_t random[SASL_RANDOM_BYTES], char out[SCRAM_NONCE_CHARS + 1])

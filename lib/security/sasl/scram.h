@@ -43,16 +43,18 @@ size_t scram_key_len(enum sasl_mechanism mechanism);
 /* Copies the bytes; false: there are too many. */
 bool scram_key_set(struct scram_key *key, struct slice bytes) MUST_USE;
 
-void scram_salt_password(enum sasl_mechanism mechanism, struct slice password, struct slice salt,
-                         int32_t iterations, struct scram_key *out);
+/* The next four return NULL, or why OpenSSL refuses (security/refusal.h). Their result is then
+ * random, so that it matches nothing. It must not be stored. */
+const char *scram_salt_password(enum sasl_mechanism mechanism, struct slice password,
+                                struct slice salt, int32_t iterations, struct scram_key *out);
 
 /* Both keys of the credential from the salted password. */
-void scram_derive(enum sasl_mechanism mechanism, const struct scram_key *salted,
-                  struct scram_credential *out);
+const char *scram_derive(enum sasl_mechanism mechanism, const struct scram_key *salted,
+                         struct scram_credential *out);
 
-void scram_hmac(enum sasl_mechanism mechanism, struct slice key, struct slice text,
-                struct scram_key *out);
-void scram_hash(enum sasl_mechanism mechanism, struct slice text, struct scram_key *out);
+const char *scram_hmac(enum sasl_mechanism mechanism, struct slice key, struct slice text,
+                       struct scram_key *out);
+const char *scram_hash(enum sasl_mechanism mechanism, struct slice text, struct scram_key *out);
 void scram_xor(struct scram_key *key, const struct scram_key *with);
 
 /* Random printable text without comma, for nonces and salts. */

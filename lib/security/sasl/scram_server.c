@@ -201,21 +201,26 @@ static void put_said(const struct scram_server *scram, struct slice without_proo
     buf_put_slice(out, without_proof);
 }
 
-/* Does the client have the salted password? */
-static bool is_proved(const struct sasl_server *server, struct slice said, struct slice proof)
+/* Returns NULL if the client has the salted password, else the cause for the log. */
+static const char *check_proof(struct sasl_server *server, struct slice said, struct slice proof)
 {
     const struct scram_key *stored_key = &server->scram.credential.stored_key;
     struct scram_key client_key;
     struct scram_key signature;
     struct scram_key hashed;
     if (proof.len != scram_key_len(server->mechanism) || !scram_key_set(&client_key, proof)) {
-        return false;
+        return "wrong password";
     }
-    scram_hmac(server->mechanism, scram_key_slice(stored_key), said, &signature);
+    const char *refusal =
+        scram_hmac(server->mechanism, scram_key_slice(stored_key), said, &signature);
     scram_xor(&client_key, &signature);
     scram_hash(server->mechanism, scram_key_slice(&client_key), &hashed);
     secret_wipe(&client_key, sizeof client_key);
-    return secret_eq(scram_key_slice(&hashed), scram_key_slice(stored_key));
+    if (refusal != NULL) {
+        return arena_printf(&server->arena, "OpenSSL refuses SCRAM: %s", refusal);
+    }
+    return secret_eq(scram_key_slice(&hashed), scram_key_slice(stored_key)) ? NULL
+                                                                            : "wrong password";
 }
 
 static void put_signature(const struct sasl_server *server, struct slice said, struct buf *answer)
@@ -268,8 +273,8 @@ static enum sasl_status prove(struct sasl_server *server, struct slice token, st
                               : "the last message does not end with a proof";
     if (problem == NULL) {
         put_said(scram, without_proof, &said);
-        bool proved = is_proved(server, buf_slice(&said), buf_slice(&proof));
-        problem = scram->known ? proved ? NULL : "wrong password" : scram->unknown;
+        problem = check_proof(server, buf_slice(&said), buf_slice(&proof));
+        problem = scram->known ? problem : scram->unknown;
     }
     if (problem == NULL) {
         put_signature(server, buf_slice(&said), answer);

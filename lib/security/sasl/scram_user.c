@@ -5,13 +5,15 @@
 
 #include "base/text.h"
 
-void scram_user_set_password(struct scram_user *user, struct slice password,
-                             const uint8_t random[SASL_RANDOM_BYTES], struct arena *arena)
+const char *scram_user_set_password(struct scram_user *user, struct slice password,
+                                    const uint8_t random[SASL_RANDOM_BYTES], struct arena *arena)
 {
     char salt[SCRAM_NONCE_CHARS + 1];
     scram_text(random, salt);
     user->salt = arena_dup(arena, slice_str(salt));
-    scram_salt_password(user->mechanism, password, user->salt, user->iterations, &user->salted);
+    const char *refusal =
+        scram_salt_password(user->mechanism, password, user->salt, user->iterations, &user->salted);
+    return refusal == NULL ? NULL : arena_printf(arena, "OpenSSL refuses SCRAM: %s", refusal);
 }
 
 /* What the brackets hold; null: not said. */
@@ -140,8 +142,7 @@ static const char *parse(struct slice text, const uint8_t random[SASL_RANDOM_BYT
     if (said.salted.len > 0) {
         return read_salted(&said, arena, out);
     }
-    scram_user_set_password(out, said.password, random, arena);
-    return NULL;
+    return scram_user_set_password(out, said.password, random, arena);
 }
 
 enum err scram_user_parse(struct slice text, const uint8_t random[SASL_RANDOM_BYTES],

@@ -19,9 +19,11 @@ struct scram_user {
     int32_t iterations;
 };
 
-/* Takes the password, with a new salt from the arena. user->iterations says how often. */
-void scram_user_set_password(struct scram_user *user, struct slice password,
-                             const uint8_t random[SASL_RANDOM_BYTES], struct arena *arena);
+/* Takes the password, with a new salt from the arena. user->iterations says how often.
+ * Returns NULL, or a sentence on why OpenSSL refuses. */
+const char *scram_user_set_password(struct scram_user *user, struct slice password,
+                                    const uint8_t random[SASL_RANDOM_BYTES],
+                                    struct arena *arena) MUST_USE;
 
 /* Reads the text above; all of `out` is in the arena. Errors: ERR_CONFIG with a sentence in `why`,
  * which has no password in it. */

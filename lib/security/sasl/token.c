@@ -17,6 +17,19 @@ const char *token_secret(const struct settings *settings)
     return NULL;
 }
 
+enum err token_check_secret(const struct settings *settings, struct buf *why)
+{
+    struct slice secret = slice_str(token_secret(settings));
+    struct scram_key unused;
+    const char *refusal = slice_is_null(secret)
+                              ? NULL
+                              : scram_hmac(SASL_SCRAM_SHA_512, secret, slice_str(""), &unused);
+    if (refusal != NULL) {
+        buf_printf(why, "OpenSSL refuses delegation.token.secret.key: %s", refusal);
+    }
+    return refusal == NULL ? ERR_NONE : ERR_CONFIG;
+}
+
 void token_hmac(struct slice secret, struct slice id, struct scram_key *out)
 {
     scram_hmac(SASL_SCRAM_SHA_512, secret, id, out);

@@ -3,12 +3,16 @@
 #ifndef SECURITY_SASL_TOKEN_H
 #define SECURITY_SASL_TOKEN_H
 
+#include "base/err.h"
 #include "security/sasl/scram.h"
 
 struct settings;
 
 /* `delegation.token.secret.key`. NULL if it is unset or blank: tokens are disabled. */
 const char *token_secret(const struct settings *settings);
+
+/* For a node's start. Errors: ERR_CONFIG with a sentence in `why`, if OpenSSL refuses the key. */
+enum err token_check_secret(const struct settings *settings, struct buf *why) MUST_USE;
 
 /* HMAC-SHA512 of the id. */
 void token_hmac(struct slice secret, struct slice id, struct scram_key *out);

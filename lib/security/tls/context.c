@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "security/refusal.h"
 #include "security/tls/name.h"
 #include "security/tls/store.h"
 #include "security/tls/system_cas.h"
@@ -70,13 +71,11 @@ static void fini_secret(struct buf *bytes)
 static enum err use_identity(SSL_CTX *ctx, const struct tls_identity *identity, struct buf *why)
 {
     X509 *own = sk_X509_shift(identity->chain);
+    ERR_clear_error();
     bool taken = SSL_CTX_use_cert_and_key(ctx, own, identity->key, identity->chain, 1) == 1;
     X509_free(own);
     if (!taken) {
-        const char *reason = ERR_reason_error_string(ERR_peek_last_error());
-        buf_printf(why, "OpenSSL refuses the key or its certificate: %s",
-                   reason == NULL ? "no reason given" : reason);
-        ERR_clear_error();
+        buf_printf(why, "OpenSSL refuses the key or its certificate: %s", security_refusal());
         return ERR_CONFIG;
     }
     return ERR_NONE;
@@ -288,7 +287,10 @@ enum err tls_context_adopt(SSL_CTX *ctx, const struct tls_settings *settings, st
 SSL_CTX *tls_context_new(const struct tls_settings *settings, struct buf *why)
 {
     SSL_CTX *ctx = SSL_CTX_new(TLS_method());
-    ASSERT(ctx != NULL);
+    if (ctx == NULL) {
+        buf_printf(why, "OpenSSL refuses TLS: %s", security_refusal());
+        return NULL;
+    }
     set_habits(ctx);
     if (fill(ctx, settings, why) != ERR_NONE) {
         SSL_CTX_free(ctx);

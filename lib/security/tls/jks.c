@@ -14,6 +14,7 @@
 #include <openssl/sha.h>
 
 #include "base/slice.h"
+#include "security/refusal.h"
 #include "security/tls/store.h"
 
 enum {
@@ -73,7 +74,7 @@ static void hash(uint8_t out[HASH_BYTES], struct slice a, struct slice b, struct
         EVP_DigestInit_ex(ctx, EVP_sha1(), NULL) == 1 &&
         EVP_DigestUpdate(ctx, a.data, a.len) == 1 && EVP_DigestUpdate(ctx, b.data, b.len) == 1 &&
         EVP_DigestUpdate(ctx, c.data, c.len) == 1 && EVP_DigestFinal_ex(ctx, out, NULL) == 1;
-    ASSERT(done);
+    ASSERT(done); /* check() has tried SHA-1 */
     EVP_MD_CTX_free(ctx);
 }
 
@@ -196,6 +197,10 @@ static enum err read_entries(struct jks *j)
 static enum err check(struct jks *j, struct slice bytes, const char *password)
 {
     uint8_t sum[HASH_BYTES];
+    if (EVP_Digest("", 0, sum, NULL, EVP_sha1(), NULL) != 1) {
+        buf_printf(j->why, "OpenSSL refuses the SHA-1 of JKS (%s): use PEM", security_refusal());
+        return ERR_CONFIG;
+    }
     size_t len = bytes.len - HASH_BYTES;
     buf_reset(&j->password);
     put_utf16(&j->password, password);

@@ -3,6 +3,7 @@
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
 
+#include "security/refusal.h"
 #include "security/tls/store.h"
 
 /* ---- as a keystore ---- */
@@ -123,8 +124,13 @@ static bool parse_with_old_ciphers(PKCS12 *store, const char *password, EVP_PKEY
 static enum err read_sealed(PKCS12 *store, const char *password, EVP_PKEY **key,
                             STACK_OF(X509) * certificates, struct buf *why)
 {
+    ERR_clear_error();
     if (PKCS12_mac_present(store) && !PKCS12_verify_mac(store, password, -1)) {
-        buf_put_str(why, "the password is wrong");
+        if (ERR_peek_error() == 0) {
+            buf_put_str(why, "the password is wrong");
+        } else {
+            buf_printf(why, "OpenSSL refuses its checksum (%s): use PEM", security_refusal());
+        }
         return ERR_CONFIG;
     }
     if (!read_contents(store, password, key, certificates) &&
