@@ -350,7 +350,9 @@ static bool may_read(const struct stream *s)
     const struct net_conn *conn = conn_of(s);
     const struct net_server_options *o = &conn->server->options;
     bool has_begun = s->in.buf != NULL;
-    return !conn->finishing && (has_begun || (conn->open_slots < o->in_flight_max &&
+    /* A request may follow the last token of GSSAPI at once. It waits until that is checked. */
+    int in_flight_max = conn->authenticated ? o->in_flight_max : 1;
+    return !conn->finishing && (has_begun || (conn->open_slots < in_flight_max &&
                                               conn->queued_bytes < o->output_bytes_max));
 }
 
