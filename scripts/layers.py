@@ -128,6 +128,7 @@ PUBLIC = {
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
                   "history.h", "scrub.h", "space.h"],
     "lib/daemon": "daemon.h format/format_logs.h format/format_state.h front/front.h "
+                  "front/wildcard.h "
                   "front/groups_file.h isr_log.h "
                   "settings/jvm_options.h migration.h login/node_login.h settings/providers.h "
                   "http/quorum_report.h settings/settings_load.h",

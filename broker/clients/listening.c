@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/system.h"
 #include "daemon/front/front.h"
+#include "daemon/front/wildcard.h"
 #include "daemon/settings/limits.h"
 #include "daemon/settings/trial.h"
 #include "metadata/settings/rows.h"
@@ -17,6 +18,7 @@ struct broker_listening {
     struct arena arena; /* what was read from the settings */
     struct metadata_listener *listeners;
     struct net_listener *sockets[LISTENERS_MAX]; /* as `listeners`; NULL: not bound */
+    enum daemon_wildcard wildcards[LISTENERS_MAX];
     int count;
     char *inter_broker; /* its name never changes */
     bool open;
@@ -48,6 +50,9 @@ static enum err read_listeners(const struct settings *settings, struct broker_li
                                struct buf *why)
 {
     TRY(metadata_listeners_read(settings, &l->arena, &l->listeners, &l->count, why));
+    for (int i = 0; i < l->count && i < LISTENERS_MAX; i++) {
+        l->wildcards[i] = daemon_wildcard_of(settings, &l->listeners[i].bind);
+    }
     for (int i = 0; i < l->count; i++) {
         if (l->listeners[i].advertised.host[0] != '\0') {
             continue;
@@ -206,15 +211,16 @@ static int find_name(const struct broker_listening *l, const char *name)
     return -1;
 }
 
-/* The index of the socket that can go on serving as `wanted`; −1: none. */
-static int find_socket(const struct broker_listening *l, const struct metadata_listener *wanted)
+/* The index of the socket that can go on serving as listener `i` of `next`; −1: none. */
+static int find_socket(const struct broker_listening *l, const struct broker_listening *next, int i)
 {
+    const struct metadata_listener *wanted = &next->listeners[i];
     int at = find_name(l, wanted->name);
     bool fits = at >= 0 && l->sockets[at] != NULL &&
                 l->listeners[at].protocol == wanted->protocol &&
                 same_address(&l->listeners[at].bind, &wanted->bind);
     /* A socket for 0.0.0.0 must give up IPv6 for a new listener on its port. */
-    bool is_too_wide = fits && wanted->shares_port && strcmp(wanted->bind.host, "0.0.0.0") == 0 &&
+    bool is_too_wide = fits && next->wildcards[i] == DAEMON_WILDCARD_IPV4 &&
                        strcmp(net_listener_families(l->sockets[at]), "IPv4") != 0;
     return fits && !is_too_wide ? at : -1;
 }
@@ -302,7 +308,7 @@ static bool frees_port(const struct broker_listening *now, const struct broker_l
     for (int i = 0; i < now->count; i++) {
         int at = find_name(next, now->listeners[i].name);
         if (now->sockets[i] != NULL && net_listener_port(now->sockets[i]) == port &&
-            (at < 0 || find_socket(now, &next->listeners[at]) < 0)) {
+            (at < 0 || find_socket(now, next, at) < 0)) {
             return true;
         }
     }
@@ -350,7 +356,7 @@ static enum err try_new_ones(const struct broker *broker, const struct settings 
         size_t before = why->len;
         buf_printf(why, "listener %s: ", l->name);
         e = has_alike(broker->listening, l) ? ERR_NONE : try_security(settings, l, why);
-        if (e == ERR_NONE && find_socket(broker->listening, l) < 0) {
+        if (e == ERR_NONE && find_socket(broker->listening, next, i) < 0) {
             e = try_port(broker, next, l, &probes[i], why);
         }
         why->len = e == ERR_NONE ? before : why->len;
@@ -373,7 +379,7 @@ static bool adopt(struct broker *broker, struct broker_listening *next)
 {
     struct broker_listening *now = broker->listening;
     for (int i = 0; i < next->count; i++) {
-        int at = find_socket(now, &next->listeners[i]);
+        int at = find_socket(now, next, i);
         if (at >= 0) {
             next->sockets[i] = now->sockets[at];
             now->sockets[at] = NULL;

@@ -174,11 +174,6 @@ enum err metadata_listener_protocol(const struct settings *settings, const char 
 
 /* ---- listeners, read ---- */
 
-static bool is_one_ipv6_address(const char *host)
-{
-    return strchr(host, ':') != NULL && strcmp(host, "::") != 0;
-}
-
 static enum err read_bind(const struct settings *settings, struct arena *arena, char **items,
                           struct metadata_listener *out, struct buf *why)
 {
@@ -195,10 +190,6 @@ static enum err read_bind(const struct settings *settings, struct arena *arena, 
         for (int k = 0; k < i; k++) {
             if (strcmp(out[k].name, l->name) == 0) {
                 return REFUSE(settings, "listeners", why, ": %s is given twice", l->name);
-            }
-            if (l->bind.port != 0 && out[k].bind.port == l->bind.port) {
-                l->shares_port |= is_one_ipv6_address(out[k].bind.host);
-                out[k].shares_port |= is_one_ipv6_address(l->bind.host);
             }
         }
     }

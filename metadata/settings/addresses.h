@@ -44,7 +44,6 @@ struct metadata_listener {
     enum metadata_security_protocol protocol;
     struct metadata_address bind;
     struct metadata_address advertised; /* what clients are told */
-    bool shares_port;                   /* with another listener, on an IPv6 address */
 };
 
 /* Reads `listeners` and `advertised.listeners` (which defaults to the former), with the protocol of

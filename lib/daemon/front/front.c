@@ -10,7 +10,7 @@
 #include "daemon/front/front.h"
 
 #include "base/mem.h"
-#include "daemon/settings/jvm_options.h"
+#include "daemon/front/wildcard.h"
 #include "daemon/settings/limits.h"
 #include "metadata/settings/addresses.h"
 #include "metadata/settings/settings.h"
@@ -81,26 +81,14 @@ void daemon_front_fini(struct daemon_front *front)
     daemon_secure_free(front->secure);
 }
 
-/* As in Java, 0.0.0.0 stands for the addresses of both families. */
-static bool wants_ipv6_too(const struct settings *settings,
-                           const struct metadata_listener *listener)
-{
-    struct arena arena = {0};
-    const char *only_ipv4 = jvm_property(settings_str(settings, JVM_OPTIONS_SETTING),
-                                         "java.net.preferIPv4Stack", &arena);
-    bool wants = strcmp(listener->bind.host, "0.0.0.0") == 0 && !listener->shares_port &&
-                 (only_ipv4 == NULL || strcasecmp(only_ipv4, "true") != 0);
-    arena_fini(&arena);
-    return wants;
-}
-
 enum err daemon_front_bind(struct daemon_front *front, const struct settings *settings,
                            struct metadata_listener *listener, struct net_listener **out,
                            struct buf *why)
 {
+    bool is_dual = daemon_wildcard_of(settings, &listener->bind) == DAEMON_WILDCARD_BOTH;
     struct net_listener_options options = {
         .name = listener->name,
-        .host = wants_ipv6_too(settings, listener) ? "::" : listener->bind.host,
+        .host = is_dual ? "::" : listener->bind.host,
         .port = listener->bind.port,
         .server = front->server,
         .paused = true,
@@ -116,7 +104,7 @@ enum err daemon_front_bind(struct daemon_front *front, const struct settings *se
     ASSERT((options.login != NULL) == metadata_protocol_has_sasl(listener->protocol));
     struct net_error error = {{0}};
     enum err e = net_listen(front->door.loop, &options, out, &error);
-    if (e != ERR_NONE && options.host != listener->bind.host) {
+    if (e != ERR_NONE && is_dual) {
         options.host = listener->bind.host; /* there is no IPv6, or another process has its port */
         e = net_listen(front->door.loop, &options, out, &error);
     }
