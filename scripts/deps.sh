@@ -36,7 +36,7 @@ clients=(kcat python3-confluent-kafka python3-kafka python3-lz4 python3-snappy p
 # Release cf807b4, which `make night` builds, links ZooKeeper's C client.
 test=("${unit[@]}" "${clients[@]}" libzookeeper-mt-dev clang libclang-rt-14-dev patch mold krb5-kdc
       krb5-admin-server krb5-user libsasl2-modules-gssapi-mit e2fsprogs xfsprogs mount curl slapd
-      ldap-utils)
+      ldap-utils python3-gssapi)
 # The second compiler, the formatter, the linters. Tests are compiled, too.
 check=("${unit[@]}" git patch ccache clang clang-format clang-tidy mold flake8 mypy shellcheck
        eslint)

@@ -16,6 +16,22 @@ def issue(folder: str, subject: str, days: int, issuer: str | None = None) -> st
     return Path(folder, f"{subject}.crt").read_text()
 
 
+def plain_certificate(path: str, subject: str, issuer: str | None = None, *words: str,
+                      rsa: int = 0) -> str:
+    """Writes a new key and a certificate without key identifiers, as `openssl x509 -req` of 3.0
+    makes it. `issuer` is such a file, and `words` go to that command."""
+    key = [f"rsa:{rsa}"] if rsa else ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
+    signing = subprocess.run(
+        ["openssl", "req", "-new", "-utf8", "-subj", f"/CN={subject}", "-newkey", *key, "-noenc",
+         "-keyout", path], check=True, capture_output=True)
+    extensions = install(path + ".ext", "subjectKeyIdentifier=none\nauthorityKeyIdentifier=none\n",
+                         "" if issuer else "basicConstraints=CA:TRUE\n")
+    signed = subprocess.run(
+        ["openssl", "x509", "-req", "-extfile", extensions, "-CA" if issuer else "-key",
+         issuer or path, *words], input=signing.stdout, check=True, capture_output=True)
+    return install(path, Path(path).read_text(), signed.stdout.decode())
+
+
 def install(path: str, *pems: str) -> str:
     """Replaces a store in one step."""
     Path(path + ".new").write_text("".join(pems))

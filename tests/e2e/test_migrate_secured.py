@@ -9,6 +9,7 @@ import socket
 from collections.abc import Iterator
 
 import kdc
+from certificates import plain_certificate
 from cli_lib import FAILED, craft
 from lib import DIR, case, enter_own_network, free_port_base, main, wait_for
 from old_site import (CONTROLLERS, DIGEST_MODULE, STORE_PASSWORD, Site, make_stores, with_passwords,
@@ -67,6 +68,18 @@ def lost_connections(site: Site, port: int) -> None:
                     servers + site.root) == plan(site, "--jaas", site.jaas)
 
 
+def expired_authority(site: Site) -> None:
+    expired = plain_certificate(f"{site.dir}/expired.pem", "gone", None, "-days", "-1")
+    valid = plain_certificate(f"{site.dir}/valid.pem", "valid")
+    for trusted, auth, notes in ((expired, "required", 1), (expired, "none", 0),
+                                 (valid, "required", 0)):
+        said = plan(site, "--jaas", site.jaas, lines=(
+            "listener.security.protocol.map=PLAINTEXT:SSL\ninter.broker.listener.name=PLAINTEXT\n"
+            f"ssl.keystore.location={valid}\nssl.truststore.location={trusted}\n"
+            f"ssl.client.auth={auth}\n"))
+        assert " ".join(said.split()).count("trusts the expired certificate") == notes, said
+
+
 def tls(site: Site, stores: str, port: int) -> None:
     good = (f"zookeeper.connect=127.0.0.1:{port}{site.root}\nzookeeper.ssl.client.enable=true\n"
             f"zookeeper.ssl.truststore.location={stores}/ca.pem\n"
@@ -98,6 +111,7 @@ def digest_md5_and_tls() -> None:
             f"ssl.keyStore.location={stores}/node.p12", f"ssl.keyStore.password={STORE_PASSWORD}",
             f"ssl.trustStore.location={stores}/ca.pem") as server, Site("md5", server) as site:
         passwords(site)
+        expired_authority(site)
         lost_connections(site, server.port)
         tls(site, stores, port)
 
@@ -105,11 +119,14 @@ def digest_md5_and_tls() -> None:
 def controller_needs_no_kafka_opts(site: Site, krb5: str, entry: str) -> None:
     """Its unit has none, so `plan` must write them into its file."""
     jaas, node = write(f"{site.dir}/named.conf", f"Named {{ {entry}; }};"), CONTROLLERS[0]
-    with kafka_opts(f"-Djava.security.krb5.conf={krb5} -Dzookeeper.sasl.clientconfig=Named"):
+    with kafka_opts(f"-Djava.security.krb5.conf={krb5} -Dzookeeper.sasl.clientconfig=Named "
+                    "-Djava.net.preferIPv4Stack=true"):
         plan(site, "--rolling", "--jaas", jaas, "--write", f"{site.dir}/new",
              "--controllers", site.address(node), "--controller-dir", site.dir,
              lines="inter.broker.protocol.version=2.1\n")
     os.replace(f"{site.dir}/new/controller-{node}.properties", site.settings(node))
+    with open(site.settings(node), encoding="utf-8") as file:
+        assert "preferIPv4Stack" in file.read()
     site.nodes[node].start()
     site.nodes[node].wait_for_line("caught up")
 

@@ -117,6 +117,36 @@ def a_refused_version_is_reported(cluster: Cluster) -> None:
 
 
 @case
+def list_offsets_0_has_both_ends(cluster: Cluster) -> None:
+    """Burrow and Metricbeat send it; the latter with a replica's id."""
+    topic = new_topic(cluster, "ends", 1, 1)
+    assert produce(cluster, 2, topic, messages([b"one", b"two"])) == [Error.NONE]
+    before = metric(cluster.node(BROKER), REFUSED)
+    with connect(cluster) as broker:
+        def offsets(timestamp: int, replica: int = -1, **more: int) -> tuple[int, list[int]]:
+            [found] = broker.call("ListOffsets", 0, ReplicaId=replica, Topics=[
+                {"Name": topic, "Partitions": [{"Timestamp": timestamp, **more}]}
+            ])["Topics"][0]["Partitions"]
+            return found["ErrorCode"], found["OldStyleOffsets"]
+        assert offsets(-1) == offsets(-1, 1) == offsets(-1, MaxNumOffsets=9) == (Error.NONE, [2])
+        assert offsets(-2) == (Error.NONE, [0])
+        assert offsets(-1, MaxNumOffsets=0) == (Error.NONE, [])
+        assert offsets(-1, PartitionIndex=1) == (Error.UNKNOWN_TOPIC_OR_PARTITION, [])
+        assert offsets(1000) == offsets(-3) == (Error.UNSUPPORTED_VERSION, [])
+    assert metric(cluster.node(BROKER), REFUSED) == before + 2
+
+
+@case
+def an_empty_list_of_keys_describes_all_settings(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "described", 1, 1)
+    with connect(cluster) as broker:
+        null, empty, unknown = (broker.call("DescribeConfigs", 1, Resources=[
+            {"ResourceType": 2, "ResourceName": topic, "ConfigurationKeys": keys}
+        ])["Results"][0]["Configs"] for keys in (None, [], ["unknown"]))
+    assert null and empty == null and not unknown
+
+
+@case
 def consumers_get_no_placeholders(cluster: Cluster) -> None:
     topic = new_topic(cluster, "elected", 1, 1, cleanup_policy="compact", segment_ms=1,
                       min_cleanable_dirty_ratio=0)

@@ -3,13 +3,20 @@
  *
  * Build and run by `make V=fuzz build/fuzz/tests/fuzz/fuzz_security`, then
  * `build/fuzz/tests/fuzz/fuzz_security -max_total_time=60 CORPUS`. No corpus is kept. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include "base/mem.h"
+#include "security/sasl/gate.h"
+#include "security/sasl/kerberos.h"
 #include "security/tls/name.h"
 #include "security/tls/rules.h"
 #include "security/tls/store.h"
 #include "tests/lib/fuzz_logins.h"
 
-enum kind { KEYSTORE, TRUSTSTORE, NAME, RULES, MAPPED, LOGIN, KINDS };
+enum kind { KEYSTORE, TRUSTSTORE, NAME, RULES, MAPPED, LOGIN, FIRST_FRAME, TICKET, KINDS };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -65,6 +72,61 @@ static void map_name(const char *text, struct slice name)
     buf_fini(&out);
 }
 
+/* One key of kafka@T, in a file that has no name. */
+static struct kerberos *listener_keys(void *unused)
+{
+    static const char keytab[] =
+        "\5\2\0\0\0\51\0\1\0\1T\0\5kafka\0\0\0\1\0\0\0\0\1\0\21\0\20sixteen bytes!!!";
+    static const char *const rules[] = {"DEFAULT", NULL};
+    static struct kerberos *kerberos;
+    (void)unused;
+    if (kerberos == NULL) {
+        char path[32];
+        struct buf why = {0};
+        int fd = memfd_create("keytab", MFD_CLOEXEC);
+        ssize_t written = write(fd, keytab, sizeof keytab - 1);
+        ASSERT(written == sizeof keytab - 1);
+        (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+        setenv("KRB5_CONFIG", "/dev/null", 1);
+        enum err e = kerberos_new(&(struct kerberos_from){path, "kafka@T", rules}, &kerberos, &why);
+        ASSERT(e == ERR_NONE);
+        buf_fini(&why);
+    }
+    return kerberos;
+}
+
+/* A connection's first frame may be a token of GSSAPI. It is repeated while tokens are expected. */
+static void take_first_frame(struct slice frame)
+{
+    enum { STEPS = 3 };
+    struct sasl_rules rules = {
+        .directory.kerberos = listener_keys, .mechanisms = {SASL_GSSAPI}, .count = 1};
+    struct sasl_gate gate;
+    struct buf token = {0};
+    sasl_gate_init(&gate, &rules);
+    sasl_gate_see_frame(&gate, frame);
+    for (int i = 0; i < STEPS && sasl_gate_takes_bare(&gate); i++) {
+        (void)!sasl_gate_authenticate(&gate, frame, (struct sasl_moment){0}, &token).error;
+        sasl_gate_see_frame(&gate, frame);
+    }
+    ASSERT(!sasl_gate_is_open(&gate));
+    sasl_gate_fini(&gate);
+    buf_fini(&token);
+}
+
+/* The fuzzer gets no coverage from the Kerberos library, and so would not find this header. */
+static void take_ticket(struct slice ticket)
+{
+    static const char mechanism[] = "\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\1\0";
+    struct buf frame = {0};
+    buf_put_str(&frame, "\x60\x82");
+    buf_put_u16(&frame, (uint16_t)(sizeof mechanism - 1 + ticket.len));
+    buf_put(&frame, mechanism, sizeof mechanism - 1);
+    buf_put_slice(&frame, ticket);
+    take_first_frame(buf_slice(&frame));
+    buf_fini(&frame);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0) {
@@ -90,6 +152,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case LOGIN:
         fuzz_logins(bytes);
+        break;
+    case FIRST_FRAME:
+        take_first_frame(bytes);
+        break;
+    case TICKET:
+        take_ticket(bytes);
         break;
     case KINDS:
         break;

@@ -6,6 +6,7 @@
 
 #include "net/client/tokens.h"
 #include "net/loop/loop_struct.h"
+#include "net/server/failures.h"
 #include "security/sasl/gate.h"
 #include "tests/lib/blocked_work.h"
 #include "tests/lib/logins.h"
@@ -196,13 +197,51 @@ START_TEST(steps_that_may_wait_are_answered_or_forgotten)
     sem_t go_on;
     hold_steps(&x, &go_on);
     SEND(&x, TICKET TICKET); /* one at a time */
-    ck_assert(fix_is_closed(&x.f, x.fd));
+    fix_settle(&x.f);
     sem_post(&go_on);
+    ck_assert_int_eq(fix_recv_id(&x.f, x.fd), 2);
+    ck_assert(fix_is_closed(&x.f, x.fd));
     os_close(x.fd);
     x.fd = fix_connect(&x.f);
     SEND(&x, SHAKE_GSSAPI TICKET); /* the end of all while it waits */
     end(&x);
     sem_destroy(&go_on);
+}
+END_TEST
+
+#define BARE_TICKET "\0\0\0\3\x60\1x"
+
+/* The ticket is invalid, so a refused authentication shows that it was taken as a token. */
+START_TEST(only_a_first_frame_begins_gssapi_without_a_handshake)
+{
+#define BYTES(text) \
+    { \
+        (const uint8_t *)(text), sizeof(text) - 1 \
+    }
+    static const struct {
+        struct slice bytes;
+        enum sasl_mechanism offered;
+        int refused;
+    } cases[] = {
+        {BYTES(BARE_TICKET), SASL_GSSAPI, 1},
+        {BYTES(BARE_TICKET), SASL_PLAIN, 0},
+        {BYTES("\0\0\0\0"), SASL_GSSAPI, 0},
+        {BYTES("\0\0\x03\xe9\x60"), SASL_GSSAPI, 0}, /* above FRAME_BYTES_MAX */
+        {BYTES("\0\0\0\x0b\0\x12\0\0\0\0\0\2\0\1t" BARE_TICKET), SASL_GSSAPI, 0},
+        {BYTES("\0\0\0\x0c\0\x12\0\x09\0\0\0\1\0\1t\0" BARE_TICKET), SASL_GSSAPI, 0},
+        {BYTES(SHAKE_GSSAPI BARE_TICKET), SASL_GSSAPI, 0},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct fixture x;
+        begin(&x, 0);
+        x.rules.mechanisms[0] = cases[i].offered;
+        int64_t since_ms = net_now_ms(x.f.loop);
+        fix_send(&x.f, x.fd, cases[i].bytes);
+        ck_assert(!fix_recv_frame(&x.f, x.fd, &x.frame) || fix_is_closed(&x.f, x.fd));
+        ck_assert_int_eq(net_listener_failures(x.f.listener, NET_AUTH_REFUSED), cases[i].refused);
+        ck_assert(cases[i].refused == 0 || net_now_ms(x.f.loop) - since_ms >= DELAY_MS);
+        end(&x);
+    }
 }
 END_TEST
 
@@ -454,6 +493,7 @@ END_TEST
 UNIT_MAIN("login", who_waits_for_a_ticket_holds_up_nobody, plain_by_the_byte,
           old_clients_log_in_with_bare_tokens, refusals_come_late_and_are_the_last_word,
           who_does_not_wait_is_forgotten, steps_that_may_wait_are_answered_or_forgotten,
-          others_are_closed_on, frames_are_small_until_the_login, our_clients_log_in,
+          only_a_first_frame_begins_gssapi_without_a_handshake, others_are_closed_on,
+          frames_are_small_until_the_login, our_clients_log_in,
           our_clients_log_in_with_tokens_of_others, our_clients_say_why_they_cannot,
           our_clients_log_in_again_before_their_session_ends)

@@ -2,6 +2,7 @@
  * tests/e2e/test_objects.py has the rest. */
 #include "objects/s3/response.h"
 
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -143,5 +144,18 @@ START_TEST(valid_keys_serve_during_a_renewal_and_after_its_failure)
 }
 END_TEST
 
-UNIT_MAIN("s3", signatures_match_known_ones, only_a_complete_response_is_a_success,
+START_TEST(a_refusal_by_openssl_is_found_before_signing)
+{
+    struct arena arena = {0};
+    struct s3_keys keys = {"id", "secret", NULL};
+    EVP_set_default_properties(NULL, "provider=none");
+    ck_assert_pstr_eq(s3_sign_refusal(&keys, &arena), "unsupported");
+    EVP_set_default_properties(NULL, "");
+    ck_assert_ptr_null(s3_sign_refusal(&keys, &arena));
+    arena_fini(&arena);
+}
+END_TEST
+
+UNIT_MAIN("s3", a_refusal_by_openssl_is_found_before_signing, signatures_match_known_ones,
+          only_a_complete_response_is_a_success,
           valid_keys_serve_during_a_renewal_and_after_its_failure)

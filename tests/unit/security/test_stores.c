@@ -1,5 +1,6 @@
 /* Keystores and truststores of every form, as keytool and openssl write them, and what is said of
  * those that cannot be read. All of them hold the certificate of "Alice Smith". */
+#include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -406,7 +407,68 @@ START_TEST(missing_stores_are_no_obstacle)
 }
 END_TEST
 
-UNIT_MAIN("stores", missing_stores_are_no_obstacle, keystores_of_every_form_are_read,
+/* Does a client that dials `host` accept a certificate for `name`? */
+static bool accepts_name(const char *host, const char *name)
+{
+    struct tls_authority *authority = tls_authority_new("ca");
+    struct buf pem = {0};
+    ck_assert_int_eq(tls_issue(authority, &(struct tls_subject){"node", name, 1}, &pem), ERR_NONE);
+    buf_put_u8(&pem, 0);
+    const char *certificate = strstr((const char *)pem.data, "-----BEGIN CERTIFICATE");
+    struct given given = {{{"ssl.keystore.key", (const char *)pem.data},
+                           {"ssl.keystore.certificate.chain", certificate},
+                           {"ssl.truststore.certificates", certificate}}};
+    struct tls *sides[] = {expect_good(given, TLS_CLIENT), expect_good(given, TLS_SERVER)};
+    SSL *ends[] = {tls_session(sides[0], host), tls_session(sides[1], NULL)};
+    BIO *pipes[2];
+    ck_assert_int_eq(BIO_new_bio_pair(&pipes[0], 0, &pipes[1], 0), 1);
+    SSL_set_bio(ends[0], pipes[0], pipes[0]);
+    SSL_set_bio(ends[1], pipes[1], pipes[1]);
+    (void)SSL_do_handshake(ends[0]);
+    (void)SSL_do_handshake(ends[1]);
+    bool accepts = SSL_do_handshake(ends[0]) == 1;
+    ck_assert_str_eq(SSL_get_servername(ends[1], TLSEXT_NAMETYPE_host_name), "d1.kafka.test");
+    for (int i = 0; i < 2; i++) {
+        SSL_free(ends[i]);
+        tls_free(sides[i]);
+    }
+    tls_authority_free(authority);
+    buf_fini(&pem);
+    return accepts;
+}
+
+START_TEST(a_host_may_have_a_final_dot)
+{
+    ck_assert(!accepts_name("d1.kafka.test.", "d2.kafka.test"));
+    ck_assert(!accepts_name("d1.kafka.test", "d1.kafka.tes"));
+    ck_assert(accepts_name("d1.kafka.test.", "d1.kafka.test"));
+    ck_assert(accepts_name("d1.kafka.test.", "d1.kafka.test."));
+}
+END_TEST
+
+START_TEST(a_missing_algorithm_is_no_wrong_password)
+{
+    static const char *const paths[] = {STORES "node.jks", STORES "node.p12"};
+    ck_assert_int_eq(EVP_set_default_properties(NULL, "provider=none"), 1);
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
+        uint8_t bytes[16384];
+        struct tls_identity identity;
+        struct buf why = {0};
+        FILE *file = fopen(paths[i], "r");
+        struct slice store = slice_of(bytes, fread(bytes, 1, sizeof bytes, file));
+        fclose(file);
+        ck_assert_int_eq(
+            tls_identity_read(store, &(struct tls_passwords){"secret1", NULL}, &identity, &why),
+            ERR_CONFIG);
+        unit_says(&why, "OpenSSL refuses");
+        buf_fini(&why);
+    }
+    ck_assert_int_eq(EVP_set_default_properties(NULL, ""), 1);
+}
+END_TEST
+
+UNIT_MAIN("stores", a_host_may_have_a_final_dot, a_missing_algorithm_is_no_wrong_password,
+          missing_stores_are_no_obstacle, keystores_of_every_form_are_read,
           text_on_one_line_is_read, truststores_of_every_form_are_read,
           keys_with_old_ciphers_are_read, the_chain_of_a_key_is_not_trusted,
           what_is_wrong_with_a_store_is_said, a_certificate_is_renewed_if_it_names_the_same,

@@ -1,5 +1,6 @@
 /* Both ends of each mechanism, and messages that no honest client sends. */
 #include <check.h>
+#include <openssl/evp.h>
 
 #include "base/text.h"
 #include "security/sasl/secret.h"
@@ -409,8 +410,36 @@ START_TEST(secrets_are_equal_only_whole)
 }
 END_TEST
 
-UNIT_MAIN("mechanisms", who_has_the_password_logs_in_and_nobody_else,
-          plain_has_three_parts_and_no_other_identity,
+/* OpenSSL loses its algorithms before the client's proof, or before the server's check. */
+START_TEST(a_refusal_by_openssl_fails_scram_with_its_cause)
+{
+    struct sasl_login login = {
+        .mechanism = SASL_SCRAM_SHA_256, .user = (char *)"alice", .password = (char *)"secret"};
+    for (int at_server = 0; at_server < 2; at_server++) {
+        struct talk t;
+        struct buf token = {0};
+        uint8_t random[SASL_RANDOM_BYTES] = {0};
+        begin(&t, login.mechanism);
+        struct sasl_client *client = sasl_client_new(&login, "localhost", random);
+        ck_assert_int_eq(sasl_client_step(client, slice_str(""), &token), SASL_GOES_ON);
+        ck_assert_int_eq(say(&t, buf_slice(&token)), SASL_GOES_ON);
+        buf_reset(&token);
+        EVP_set_default_properties(NULL, at_server ? "" : "provider=none");
+        enum sasl_status status = sasl_client_step(client, buf_slice(&t.answer), &token);
+        EVP_set_default_properties(NULL, "provider=none");
+        ck_assert_int_eq(at_server ? say(&t, buf_slice(&token)) : status, SASL_REFUSED);
+        ck_assert_str_eq(at_server ? sasl_server_cause(t.server) : sasl_client_problem(client),
+                         "OpenSSL refuses SCRAM: unsupported");
+        EVP_set_default_properties(NULL, "");
+        sasl_client_free(client);
+        buf_fini(&token);
+        end(&t);
+    }
+}
+END_TEST
+
+UNIT_MAIN("mechanisms", a_refusal_by_openssl_fails_scram_with_its_cause,
+          who_has_the_password_logs_in_and_nobody_else, plain_has_three_parts_and_no_other_identity,
           the_nonces_come_back_whole_or_as_old_librdkafka_sends_them,
           the_header_is_proved_too_and_names_no_other_identity, malformed_scram_is_refused,
           unknown_users_look_like_others, a_delegation_token_is_its_owner_until_it_expires,
