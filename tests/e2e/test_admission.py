@@ -65,7 +65,7 @@ def creates_topic(port: int, user: str, authorization_id: str, has_handshake: bo
             token = connection.receive(struct.unpack(">i", connection.receive(4))[0])
         last = context.wrap(b"\1\0\0\0" + authorization_id.encode(), False).message
         connection.socket.sendall(framed(last) + request(
-            "CreateTopics", 4, 7, ValidateOnly=True, TimeoutMs=30000,
+            "CreateTopics", 4, 7, validateOnly=True,
             Topics=[{"Name": "t", "NumPartitions": 1, "ReplicationFactor": 1}]))
         return int(connection.answer("CreateTopics", 4, 7)["Topics"][0]["ErrorCode"])
 
@@ -115,7 +115,7 @@ def admits(port: int, pem: str, suite: str | None = None) -> bool:
 
 @case
 def certificates_of_plain_openssl() -> None:
-    folder, port, dhe_port = fresh_dir("certificates"), free_port(), free_port()
+    folder, port = fresh_dir("certificates"), free_port()
 
     def make(name: str, subject: str, issuer: str | None = None, *words: str) -> str:
         return plain_certificate(f"{folder}/{name}.pem", subject, issuer, *words)
@@ -123,12 +123,10 @@ def certificates_of_plain_openssl() -> None:
     expired = make("expired", "ca", None, "-days", "-1")
     pinned = make("pinned", "pinned", untrusted)
     node = new_node(folder, {
-        MAP: "CONTROLLER:PLAINTEXT,DHE:SSL", "ssl.client.auth": "required",
-        "listener.name.dhe.ssl.cipher.suites": "TLS_DHE_RSA_WITH_AES_128_GCM_SHA256",
-        "ssl.keystore.location": plain_certificate(f"{folder}/node.pem", "node", first, rsa=2048),
+        "ssl.client.auth": "required", "ssl.keystore.location": make("node", "node", first),
         "ssl.truststore.location": install(f"{folder}/trusted.pem", *(
             Path(one).read_text() for one in (first, expired, second, pinned)))},
-        SSL=f"127.0.0.1:{port}", DHE=f"127.0.0.1:{dhe_port}")
+        SSL=f"127.0.0.1:{port}")
     start(node)
     good = make("a", "a", first)
     assert [admits(port, one) for one in (good, make("b", "b", second), pinned)] == [True] * 3
@@ -148,7 +146,21 @@ def certificates_of_plain_openssl() -> None:
     assert not admits(port, make("long", "/OU=".join(["n" * 60] * 20), untrusted))
     node.wait_for_line('nnn...)"')
     node.wait_for_line('has expired listener=SSL as=server certificate=trusted subject="CN=ca"')
-    assert [admits(at, good, f"{exchange}-RSA-AES128-GCM-SHA256") for at in (dhe_port, port)
+
+
+@case
+def dhe_is_used_only_if_it_is_named() -> None:
+    try:
+        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).set_ciphers("DHE-RSA-AES128-GCM-SHA256")
+    except ssl.SSLError:
+        raise Skip("this system's OpenSSL has no DHE suites") from None
+    folder, port, dhe_port = fresh_dir("dhe"), free_port(), free_port()
+    pem = plain_certificate(f"{folder}/node.pem", "node", rsa=2048)
+    start(new_node(folder, {
+        MAP: "CONTROLLER:PLAINTEXT,DHE:SSL", "ssl.keystore.location": pem,
+        "listener.name.dhe.ssl.cipher.suites": "TLS_DHE_RSA_WITH_AES_128_GCM_SHA256"},
+        SSL=f"127.0.0.1:{port}", DHE=f"127.0.0.1:{dhe_port}"))
+    assert [admits(at, pem, f"{exchange}-RSA-AES128-GCM-SHA256") for at in (dhe_port, port)
             for exchange in ("DHE", "ECDHE")] == [True, False, False, True]
 
 
