@@ -58,7 +58,8 @@ def set_config(site: Machines, topic: str, config: dict[str, str]) -> None:
 # ---- run ----
 def the_guard_stays_until_all_are_back(site: Machines) -> None:
     release = site.held[1, "start", "kafka"] = site.held[2, "start", "kafka"] = threading.Event()
-    commands = [site.migrate(n, "rollback") for n in site.brokers]
+    override = f"--override log.retention.ms={CENTURY_MS}"
+    commands = [site.migrate(n, "rollback", override) for n in site.brokers]
     commands[0].wait_for("starting Apache Kafka")
     assert site.is_guarded()
     release.set()
