@@ -109,6 +109,7 @@ else
 	@tests/clients/rolling_mistakes.py
 	@tests/clients/rolling_past.py
 	@tests/clients/rolling_released.py
+	@tests/clients/kafka_aged.py $(RELEASE)
 	@tests/clients/rolling_containers.py
 	@tests/clients/kafka_migrate.py $(RELEASE)
 	@tests/clients/migrate_faults.py

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from typing import Any
+from urllib.parse import unquote
 
 from confluent_kafka import Producer
 
@@ -34,7 +35,8 @@ class OldPast(Past):
         """Each user's mechanisms and quotas, from ZooKeeper."""
         with self.cluster.zookeeper() as client:
             path = f"{CHROOT}/config/users"
-            return [(user, name, value) for user in client.get_children(path) for name, value in
+            return [(unquote(user), name, value)
+                    for user in client.get_children(path) for name, value in
                     json.loads(client.get(f"{path}/{user}")[0])["config"].items()]
 
     def rows(self, *words: str) -> Any:
