@@ -92,7 +92,8 @@ static void report_forgotten(const struct broker *broker)
 {
     struct node_mark mark = node_mark(node_source(broker->node));
     log_error(broker->log, "metadata", "the controllers have lost committed metadata: not serving",
-              "seen_end=%" PRId64 " seen_epoch=%d hint=\"No partition was changed. To get the "
+              "seen_end=%" PRId64 " seen_epoch=%d hint=\"No partition was changed. craft log "
+              "dump shows which topics a node's metadata log and snapshots have. To get the "
               "metadata back, stop all controllers and give them the most complete log, perhaps "
               "%s/__cluster_metadata-0; see runbook-quorum-lost.md. To accept the loss, move that "
               "directory and each log directory's " STORE_METADATA_MARK_FILE " elsewhere: "

@@ -30,7 +30,7 @@ static bool knows(const struct raft *raft, struct raft_key key)
 }
 
 /* A sender with an empty log has no history, only the voters that it was formatted with. So it
- * makes no node yield, and only a quorum that looks like a founder's refuses its fetch. */
+ * makes no node yield, and may fetch: if they were refused, such nodes would elect each other. */
 static struct evidence evidence_of(const struct raft *raft, const struct raft_request *request)
 {
     struct evidence out = {0};
@@ -45,11 +45,7 @@ static struct evidence evidence_of(const struct raft *raft, const struct raft_re
         out.voters.count = request->u.end.successor_count;
         memcpy(out.voters.voters, request->u.end.successors, sizeof out.voters.voters);
         out.size_min = out.voters.count + 1;
-    } else if (request->rpc == RAFT_RPC_FETCH && fetch->offset == 0) {
-        bool may_be_founder =
-            raft_voters(raft)->count < min_i64(fetch->voters.count, LEADER_VOTERS_MIN);
-        out.voters = may_be_founder ? fetch->voters : out.voters;
-    } else if (request->rpc == RAFT_RPC_FETCH &&
+    } else if (request->rpc == RAFT_RPC_FETCH && fetch->offset > 0 &&
                (has_whole_log(raft) || fetch->last_epoch > raft->snapshot.epoch)) {
         /* Otherwise its voters may be older than all that this node still knows. */
         out = (struct evidence){fetch->voters, fetch->voters.count, fetch->offset};
@@ -108,12 +104,13 @@ bool raft_admit(struct raft *raft, uint64_t token, const struct raft_request *re
     }
     if (sender == RAFT_SENDER_PREVAILS) {
         raft_break(raft,
-                   "this controller is in a quorum that was founded again, and the cluster's "
-                   "own still exists. To join that, move this controller's metadata "
-                   "directory away, format it with --no-initial-controllers, start it, and "
-                   "run craft quorum replace (or add). If this controller has the cluster's real "
-                   "metadata, keep it and stop the other quorum. If that is lost for good, "
-                   "see runbook-quorum-lost.md");
+                   "two quorums have this cluster id, and this controller seems to be in a quorum "
+                   "that was founded again. First find out which has the topics: run craft log "
+                   "dump on __cluster_metadata-0 here and on a controller of the other. If they "
+                   "are here, stop the other quorum and start this controller. If they are there, "
+                   "move this controller's metadata directory away, format it with "
+                   "--no-initial-controllers, start it, and run craft quorum replace (or add). "
+                   "If that quorum is lost for good, see runbook-quorum-lost.md");
         return false;
     }
     /* A new disk has no history to protect, and may know no other way to the leader. */

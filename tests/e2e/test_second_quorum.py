@@ -121,6 +121,22 @@ def a_broker_whose_only_controller_was_founded_again_refuses() -> None:
 
 
 @case
+def controllers_from_a_template_become_observers() -> None:
+    with site("template") as at:
+        ports = [free_port() for _ in range(3)]
+        first, *others = (add_controller(at, i, port, ports) for i, port in enumerate(ports, 1))
+        first.format("--standalone")
+        first.start()
+        first.wait_for_line("role=leader")
+        listed = ",".join(f"{node.id}@{node.address}:{str(node.id) * 21}A" for node in at.nodes)
+        for node in others:
+            node.format("--initial-controllers", listed)
+            node.start()
+            must("craft", "quorum", "add", str(node.id), *via(first))
+        assert voters(first).keys() == {1, 2, 3}
+
+
+@case
 def a_metadata_log_in_another_directory_is_not_overlooked() -> None:
     with site("directories") as at:
         port = free_port()

@@ -43,14 +43,15 @@ enum err format_logs_check(const struct format_logs *node, struct buf *why)
         if (i == 0) {
             buf_printf(why,
                        "%s holds a metadata log, but no " STORE_META_FILE
-                       ": restore that file, or remove the directory if its data are not needed",
+                       ": restore that file. craft log dump shows the log's topics; remove the "
+                       "directory only if they are not needed",
                        dirs[0]);
             e = ERR_EXISTS;
         } else if (!holds_log(node->fs, log_dir_of(dirs[0], &arena))) {
             buf_printf(why,
                        "%s holds a metadata log, but this controller would begin an empty one in "
-                       "%s: set metadata.log.dir=%s. If that log is not needed, move it out of "
-                       "the log directories",
+                       "%s: set metadata.log.dir=%s. craft log dump shows its topics; if they are "
+                       "not needed, move it out of the log directories",
                        log_dir, dirs[0], dirs[i]);
             e = ERR_EXISTS;
         }

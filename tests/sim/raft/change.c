@@ -255,3 +255,12 @@ void sim_change_phase(struct sim_world *world)
         steps[i](world);
     }
 }
+
+void sim_shrink_quorum(struct sim_world *world, int count)
+{
+    while (!world->failed && raft_voters(sim_leader(world)->raft)->count > count) {
+        const struct sim_node *leader = sim_leader(world);
+        const struct raft_key *voters = raft_voters(leader->raft)->voters;
+        change_quietly(world, RAFT_CHANGE_REMOVE, voters[voters[0].id == leader->index ? 1 : 0]);
+    }
+}

@@ -1,6 +1,6 @@
 /* A controller that has lost its disk is formatted as a founder, and leads a history of its own.
  *
- * A node that knows no voters cannot tell the two histories apart, and may join the wrong one. Such
+ * A node with an empty log cannot tell the two histories apart, and may join the wrong one. Such
  * nodes and founders are `foreign`: the checks leave them out, they may stop, and in the end an
  * operator gives them empty disks. No other node may take anything from them. */
 #include "tests/sim/raft/check.h"
@@ -12,11 +12,16 @@ void sim_found(struct sim_node *node)
 {
     struct sim_world *world = node->world;
     const struct sim_node *leader = sim_leader(world);
+    world->stats.founders++;
+    if (!sim_may_wipe(world, node->disk)) { /* too many voters could join it */
+        world->stats.founders--;
+        return;
+    }
     node->foreign = node->founder = true;
+    node->formatted = (struct raft_voter_set){1, {node->key}};
     if (leader != NULL && sim_chance(world, 1, 2)) { /* as after several restarts */
         node->saved.epoch = raft_epoch(leader->raft) + (int32_t)sim_draw(world, -1, 4);
     }
-    world->stats.founders++;
     sim_say(world, "node %d founds a quorum after epoch %d", node->index, node->saved.epoch);
 }
 
@@ -71,13 +76,10 @@ static bool have_founders_stopped(struct sim_world *world)
     return leader != NULL;
 }
 
-void sim_founder_phase(struct sim_world *world)
+/* False: there was none. */
+static bool wipe_foreign(struct sim_world *world)
 {
-    if (world->stats.founders > 0 &&
-        !sim_run_until(world, world->now_us + (int64_t)STOP_MS * SIM_MS, have_founders_stopped)) {
-        sim_show_nodes(world);
-        sim_fail(world, "FounderStops: it runs, or nobody leads, after %d ms", STOP_MS);
-    }
+    bool found = false;
     for (int i = 0; i < world->count && !world->failed; i++) {
         struct sim_node *node = &world->nodes[i];
         if (node->foreign) {
@@ -85,13 +87,66 @@ void sim_founder_phase(struct sim_world *world)
                 sim_node_crash(node, false);
             }
             sim_disk_wipe(node);
+            found = true;
         }
     }
-    /* An empty disk would believe what is still on its way. */
-    if (world->stats.founders > 0) {
+    return found;
+}
+
+void sim_founder_phase(struct sim_world *world)
+{
+    if (world->stats.founders > 0 &&
+        !sim_run_until(world, world->now_us + (int64_t)STOP_MS * SIM_MS, have_founders_stopped)) {
+        sim_show_nodes(world);
+        sim_fail(world, "FounderStops: it runs, or nobody leads, after %d ms", STOP_MS);
+    }
+    wipe_foreign(world);
+    /* An empty disk would believe what is still on its way, and one that runs still does. */
+    for (bool waits = world->stats.founders > 0; waits; waits = wipe_foreign(world)) {
         sim_run_until(world, world->now_us + (int64_t)SIM_CLOG_MS_MAX * SIM_MS, NULL);
     }
     for (int i = 0; i < world->count && !world->failed; i++) {
         sim_node_start(&world->nodes[i]);
     }
+}
+
+void sim_template_phase(struct sim_world *world)
+{
+    int count = world->swarm.controllers;
+    if (world->swarm.change_every_us == 0 || world->swarm.static_voters || count < 3 ||
+        world->disks + count > SIM_DISKS_MAX) {
+        return;
+    }
+    sim_shrink_quorum(world, count >= 5 ? (int)sim_draw(world, 1, 2) : 1);
+    if (world->failed) {
+        return;
+    }
+    world->stats.templates++;
+    sim_say(world, "the other controllers are formatted from a template");
+    struct raft_voter_set voters = *raft_voters(sim_leader(world)->raft);
+    struct raft_voter_set listed = {.count = count};
+    bool is_new[SIM_NODES_MAX];
+    for (int i = 0; i < count; i++) {
+        struct sim_node *node = &world->nodes[i];
+        is_new[i] = raft_voter_set_find(&voters, node->key) < 0;
+        if (is_new[i]) {
+            sim_node_crash(node, false);
+            sim_disk_wipe(node);
+        }
+        listed.voters[i] = node->key;
+        listed.voters[i].directory_id.hi += is_new[i] ? 0 : 1;
+    }
+    /* They are a majority of that list, so they must reach the cluster before each other. */
+    for (int i = 0; i < count; i++) {
+        for (int k = 0; k < count; k++) {
+            world->cut[i][k] = is_new[i] && is_new[k] && i != k;
+        }
+        if (is_new[i]) {
+            world->nodes[i].formatted = listed;
+            sim_schedule(world, sim_draw(world, 0, 2000 * SIM_MS), SIM_EVENT_START, i);
+        }
+    }
+    sim_run_until(world, world->now_us + (int64_t)STOP_MS * SIM_MS, sim_all_committed);
+    sim_heal(world);
+    sim_converge(world);
 }

@@ -213,6 +213,12 @@ void sim_node_step(struct sim_node *node, struct raft_event *event, const struct
         sim_fail(node->world, "Step: node %d is broken", node->index);
         return;
     }
+    const struct raft_append *append = &node->update.append;
+    if (append->kind == RAFT_APPEND_RECEIVED && append->base_offset == 0 && received != NULL &&
+        received->items[0].foreign) {
+        node->foreign = true;
+        sim_say(node->world, "node %d has joined the founder", node->index);
+    }
     note_step(node, event);
     /* It may have resigned in the same step. */
     bool leads = !node->foreign && raft_role(node->raft) == RAFT_ROLE_LEADER;

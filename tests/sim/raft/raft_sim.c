@@ -66,6 +66,7 @@ static void add_stats(struct sim_stats *sum, const struct sim_stats *one)
     sum->upgrades += one->upgrades;
     sum->wipes += one->wipes;
     sum->founders += one->founders;
+    sum->templates += one->templates;
     sum->deposed += one->deposed;
     sum->replaced += one->replaced;
     sum->crashes += one->crashes;
@@ -117,7 +118,7 @@ static bool is_vacuous(const struct sim_stats *sum, uint64_t seeds)
             sum->silences < n || sum->changes < n || sum->upgrades < n / 40 ||
             sum->wipes < n / 20 || sum->snapshots < n || sum->trims < n / 2 ||
             sum->installs < n / 4 || sum->torn < n / 50 || sum->founders < n / 20 ||
-            sum->deposed < n / 2 || sum->replaced < n / 100);
+            sum->deposed < n / 2 || sum->replaced < n / 100 || sum->templates < n / 10);
 }
 
 static int run_all(const struct settings *settings)

@@ -17,12 +17,25 @@ bool sim_is_alive(const struct sim_world *world, struct raft_key key)
     return world->nodes[key.id].disk == sim_disk_of(key);
 }
 
+/* X-VOTERS-LOSSY: one of the first voters can join a founder until it has a committed record. */
+static bool may_join_founder(const struct sim_node *node)
+{
+    const struct sim_world *world = node->world;
+    const struct sim_log *committed = &world->checks->committed;
+    bool has_record = node->log.start.offset > 0 ||
+                      (node->synced > 0 && node->log.count > 0 && committed->count > 0 &&
+                       node->log.items[0].value == committed->items[0].value);
+    return world->stats.founders > 0 && node->disk < world->swarm.voters &&
+           (node->foreign || !has_record);
+}
+
 /* `lost`: a disk that does not count, or −1. */
 static bool has_majority(const struct sim_world *world, const struct raft_voter_set *set, int lost)
 {
     int alive = 0;
     for (int i = 0; i < set->count; i++) {
-        alive += sim_is_alive(world, set->voters[i]) && sim_disk_of(set->voters[i]) != lost;
+        alive += sim_is_alive(world, set->voters[i]) && sim_disk_of(set->voters[i]) != lost &&
+                 (lost < 0 || !may_join_founder(&world->nodes[set->voters[i].id]));
     }
     return alive * 2 > set->count;
 }
@@ -35,8 +48,8 @@ bool sim_has_majority(const struct sim_world *world, const struct raft_voter_set
 struct raft_voter_set sim_first_voters(const struct sim_world *world, int disk)
 {
     for (int i = 0; i < world->count; i++) {
-        if (world->nodes[i].founder && world->nodes[i].disk == disk) {
-            return (struct raft_voter_set){1, {world->nodes[i].key}};
+        if (world->nodes[i].formatted.count > 0 && world->nodes[i].disk == disk) {
+            return world->nodes[i].formatted;
         }
     }
     struct raft_voter_set set = {0};

@@ -177,6 +177,8 @@ struct sim_node {
     int disk;     /* its number; the first ones are those of the nodes */
     bool founder; /* that disk was formatted with itself as the only voter */
     bool foreign; /* see founder.c */
+    struct raft_voter_set
+        formatted; /* the first voters of that disk; empty: the cluster's, or none */
     struct raft_key key;
     struct raft *raft; /* NULL: down */
     struct raft_update update;
@@ -312,6 +314,7 @@ struct sim_stats {
     int64_t upgrades; /* static voters became records */
     int64_t wipes;
     int64_t founders;
+    int64_t templates;
     int64_t deposed;  /* new leaders, in a row */
     int64_t replaced; /* voters, beside a deposed leader */
     int64_t reads;    /* confirmed */
@@ -440,6 +443,10 @@ void sim_grow_founder(struct sim_world *world);
 /* Founders must stop. Then all foreign nodes get empty disks. */
 void sim_founder_phase(struct sim_world *world);
 
+/* An operator grows a quorum of one or two voters with a template: it formats the new controllers
+ * with a list of all, in which every directory id is new. They must become observers. */
+void sim_template_phase(struct sim_world *world);
+
 /* ---- change.c ---- */
 
 /* An operator wants something of the voters. */
@@ -447,6 +454,9 @@ void sim_change(struct sim_world *world);
 
 /* Heals the voter set, changes it, removes the leader from it: the cluster is well. */
 void sim_change_phase(struct sim_world *world);
+
+/* Removes followers until `count` voters are left; after sim_change_phase(). */
+void sim_shrink_quorum(struct sim_world *world, int count);
 
 /* ---- nodes (node.c) ---- */
 

@@ -84,7 +84,9 @@ static void expect_stop(struct core *core, struct raft_request request)
 {
     struct raft_event event = {.type = RAFT_EVENT_REQUEST, .u.request = {1, &request}};
     ck_assert_int_eq(raft_step(core->raft, &event, &core->update), ERR_UNKNOWN_SERVER_ERROR);
-    ck_assert_ptr_nonnull(strstr(core->update.why, "--no-initial-controllers"));
+    const char *check = strstr(core->update.why, "craft log dump");
+    ck_assert_ptr_nonnull(check);
+    ck_assert_ptr_nonnull(strstr(check, "away, format it with --no-initial-controllers"));
     core_fini(core);
 }
 
@@ -148,8 +150,7 @@ START_TEST(test_a_node_with_an_empty_log_stops_nobody_and_may_follow)
             core_elect(&core);
         }
         struct raft_request fetch = fetch_of(set_of(other_key, 1, 5), 0, 0);
-        ck_assert_int_eq(raft_judge_sender(core.raft, &fetch),
-                         voters > 1 ? RAFT_SENDER_OURS : RAFT_SENDER_FOREIGN);
+        ck_assert_int_eq(raft_judge_sender(core.raft, &fetch), RAFT_SENDER_OURS);
         struct raft_request vote = foreign_request(0, EPOCH);
         vote.u.vote.last_offset = 0;
         expect_refusal(&core, vote);
