@@ -1,7 +1,8 @@
-"""Host names for the nodes of a run, and two name servers that can fall silent for them.
+"""Host names for the nodes of a run, and two name servers that can fall silent for them, or give
+them wrong addresses.
 
-Clients and the harness always get a response. So does a node that looks up its own name, as if
-that were in its /etc/hosts.
+Clients and the harness always get the right response. So does a node that looks up its own name,
+as if that were in its /etc/hosts.
 """
 import socket
 import struct
@@ -42,6 +43,7 @@ class Resolver:
     def __init__(self) -> None:
         self.addresses: dict[str, str] = {}  # of the nodes, by host name
         self.silent: tuple[str, ...] = ()  # of SERVERS
+        self.wrong: dict[str, str] = {}  # addresses, by the right ones
         self.ignored = 0  # queries
         with open(scratch("resolv.conf"), "w", encoding="ascii") as file:
             file.writelines(f"nameserver {server}\n" for server in SERVERS)
@@ -62,8 +64,9 @@ class Resolver:
         while True:
             query, source = listener.recvfrom(512)
             address = self.addresses.get(name_of(query)[0])
-            if server in self.silent and address not in (None, source[0]) and \
-                    source[0] in self.addresses.values():
-                self.ignored += 1
-            else:
-                listener.sendto(response_to(query, address), source)
+            if address and address != source[0] and source[0] in self.addresses.values():
+                if server in self.silent:
+                    self.ignored += 1
+                    continue
+                address = self.wrong.get(address, address)
+            listener.sendto(response_to(query, address), source)

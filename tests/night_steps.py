@@ -85,6 +85,7 @@ STEPS = [
     *fuzzers(),
     Step("jepsen-matrix", ["tests/night_jepsen.py", "SEED"], 1),
     Step("java-jepsen", ["tests/night_jepsen.py", "SEED", "--java"], 1, needs=f"root {JAVA}"),
+    partition_test("dns", "--nemesis dns --workload txn --profile single --time-limit 120"),
     partition_test("admin", "--nemesis admin --workload append,txn --draw --bin build/asan/bin"),
     partition_test("admin-kills", "--nemesis admin,kill,term --workload append,txn,compact,queue "
                    "--draw --bin build/asan/bin"),

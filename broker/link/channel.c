@@ -255,6 +255,9 @@ void broker_channel_leader(struct broker_channel *channel, int32_t id, const cha
     }
     channel->leader_id = id;
     point_clients(channel, host, port);
+    for (int i = 0; i < CHANNEL_LINES; i++) {
+        net_client_expect(channel->clients[i], channel->broker->cluster_id, id);
+    }
     LIST_EACH(node, &channel->calls)
     {
         struct channel_call *call = LIST_ENTRY(node, struct channel_call, node);

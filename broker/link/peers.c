@@ -84,6 +84,7 @@ static struct peer *add_peer(struct broker_peers *peers, int32_t id, const char 
         .arg = peer};
     peer->id = id;
     peer->client = net_client_new(broker->loop, &options);
+    net_client_expect(peer->client, broker->cluster_id, id);
     map_put(&peers->by_id, MAP_KEY(peer->id), peer);
     return peer;
 }
@@ -247,10 +248,10 @@ struct broker_probe_result broker_peers_probe_result(const struct broker_peers *
     if (peer == NULL) {
         return failed(WIRE_FAILURE_CONNECT, "its address is not known");
     }
-    if (e != ERR_NONE) {
+    if (e != ERR_NONE && !net_client_is_misdirected(peer->client)) {
         return judge_connection(peer->client, e);
     }
-    if (!is_named_node(peers, response)) {
+    if (e != ERR_NONE || !is_named_node(peers, response)) {
         return failed(WIRE_FAILURE_OTHER_NODE, "another node responds at its address");
     }
     if (peer->permission == PERMISSION_DENIED) {

@@ -142,7 +142,7 @@ static void on_probe(void *arg, enum err e, const void *response, struct net_res
         link->redialed_ms = 0;
         redial_fetchers(link);
     }
-    if (e == ERR_NONE || is_refused(link)) {
+    if (e == ERR_NONE || is_refused(link) || link->last.failure == WIRE_FAILURE_OTHER_NODE) {
         update(link, 0);
     }
 }

@@ -122,7 +122,8 @@ static const char *hint(const struct peer *peer)
     if (step == NET_STEP_TLS) {
         return "; check that it uses TLS, and the certificates of both sides";
     }
-    if (step == NET_STEP_API_VERSIONS && security->tls == NULL) {
+    if (step == NET_STEP_API_VERSIONS && security->tls == NULL &&
+        !net_client_is_misdirected(peer->client)) {
         return "; does it need TLS?";
     }
     bool may_need_sasl = step == NET_STEP_OPEN && peer->connection == 0 && security->login == NULL;
@@ -332,6 +333,7 @@ static void check(struct peer *peer)
     }
     peer->has_moved = false;
     net_client_set_address(peer->client, peer->host, peer->port);
+    net_client_expect(peer->client, source->cluster_id, peer->id);
     struct wire_metadata_request request = {0};
     peer->check = net_call(peer->client, &(struct net_call_args){.api = WIRE_API_METADATA,
                                                                  .version = CHECK_VERSION,

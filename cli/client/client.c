@@ -114,16 +114,25 @@ static void maybe_add_server(struct cli *cli, const struct metadata_address *add
     add_peer(cli, &cli->client->servers, CLIENT_ANY, address);
 }
 
+/* Only commands that wait for a leader check their peers. Others may work through any broker. */
+static void expect_node(const struct cli *cli, struct net_client *net, int32_t id)
+{
+    if (cli->client->outlasts_failures && cli->metadata != NULL) {
+        net_client_expect(net, cli->metadata->cluster_id, id);
+    }
+}
+
 void client_set_node(struct cli *cli, int32_t id, struct slice host, int32_t port)
 {
     struct metadata_address address = {arena_str(&cli->arena, host), port};
     struct peer *peer = find_node(cli->client, id);
     if (peer == NULL) {
-        add_peer(cli, &cli->client->nodes, id, &address);
+        peer = add_peer(cli, &cli->client->nodes, id, &address);
     } else {
         peer->given = address;
         net_client_set_address(peer->net, address.host, port);
     }
+    expect_node(cli, peer->net, id);
     if (cli->client->outlasts_failures) {
         maybe_add_server(cli, &address);
     }
@@ -137,6 +146,7 @@ struct net_client *client_coordinator_net(struct cli *cli, int32_t id)
         peer->coordinator_net = new_net(cli, &peer->given);
     }
     net_client_set_address(peer->coordinator_net, peer->given.host, peer->given.port);
+    expect_node(cli, peer->coordinator_net, id);
     return peer->coordinator_net;
 }
 
@@ -339,7 +349,9 @@ void client_outlast_failures(struct cli *cli, int64_t timeout_ms)
     client_restart_clock(cli);
     LIST_EACH(at, &cli->client->nodes)
     {
-        maybe_add_server(cli, &LIST_ENTRY(at, struct peer, link)->given);
+        struct peer *peer = LIST_ENTRY(at, struct peer, link);
+        maybe_add_server(cli, &peer->given);
+        expect_node(cli, peer->net, peer->id);
     }
 }
 

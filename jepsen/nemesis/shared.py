@@ -8,7 +8,7 @@ from isolate import must
 from nemesis import partition, preload
 from nemesis.fault import NOT_STARTED, Excuse, Family, Scene, Value, is_failed_start
 from nemesis.partition import cut, members, names
-from nemesis.process import hold, let_go, whom
+from nemesis.process import hold, kill, let_go, start, whom
 from network import both_ways
 from resolver import SERVERS
 
@@ -87,7 +87,32 @@ def silence_servers(scene: Scene, value: Value) -> None:
 def restore_servers(scene: Scene, value: Value) -> None:
     assert scene.network.resolver
     scene.network.resolver.silent = ()
+    scene.network.resolver.wrong = {}
     scene.excuse_no_more(value)
+
+
+def exchanged(role: str) -> Callable[[Scene, Random], Value | None]:
+    """Apache Kafka's nodes keep their connections to a wrong node."""
+    def draw(scene: Scene, rng: Random) -> Value | None:
+        value = whom(role)(scene, rng)
+        if not value or len(value["nodes"]) < 2 or \
+                not all(map(scene.driver.is_craft, scene.driver.nodes)):
+            return None
+        return value
+    return draw
+
+
+def exchange_addresses(scene: Scene, value: Value) -> None:
+    """Like pods that restart on each other's addresses, while caches still have the old ones."""
+    assert scene.network.resolver
+    right = [scene.network.machines[name] for name in value["nodes"]]
+    scene.network.resolver.wrong = dict(zip(right, right[1:] + right[:1]))
+    kill(scene, value)
+    start(scene, value)
+
+
+def begin_dns(scene: Scene, value: Value) -> None:
+    (silence_servers if "servers" in value else exchange_addresses)(scene, value)
 
 
 def why_no_dns() -> str | None:
@@ -120,5 +145,7 @@ SHARED = Family("shared", {"all-nodes": all_nodes, "all-syncs": all_syncs,
                            "firewall-state": lambda scene, rng: {"what": "forgotten"}},
                 begin, end, preload.why_not, lasts_min_s=15)
 DNS = Family("dns", {"slow": lambda scene, rng: {"servers": 1},
-                     "silent": lambda scene, rng: {"servers": len(SERVERS)}},
-             silence_servers, restore_servers, why_no_dns, lasts_min_s=15)
+                     "silent": lambda scene, rng: {"servers": len(SERVERS)},
+                     "exchanged-brokers": exchanged("brokers"),
+                     "exchanged-controllers": exchanged("controllers")},
+             begin_dns, restore_servers, why_no_dns, lasts_min_s=15)

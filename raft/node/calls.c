@@ -6,6 +6,9 @@
 /* The core decides when to ask again; a client that dials must not wait on top of that. */
 enum { DIAL_BACKOFF_MS = 1, DIAL_BACKOFF_MAX_MS = 20 };
 
+/* A search for the leader sends that many to a bootstrap address in a few seconds. */
+enum { BOOTSTRAP_REQUESTS_PER_CONNECTION = 16 };
+
 struct node_call {
     struct list node;
     struct node_peer *peer;
@@ -71,6 +74,24 @@ static struct node_peer *get_peer(struct node *node, int32_t id)
     }
     peers->items[peers->count++] = peer;
     return peer;
+}
+
+/* A fetch from a node that is not the leader only asks who leads, and any controller may respond:
+ * the ids in a broker's controller.quorum.voters may be out of date. So after a refusal one such
+ * fetch is unchecked. A bootstrap address has no id to check, so its connection is not kept. */
+static struct net_client *client_for(struct node_peer *peer, enum raft_rpc rpc)
+{
+    bool fetches = rpc == RAFT_RPC_FETCH || rpc == RAFT_RPC_FETCH_SNAPSHOT;
+    struct net_client *client = fetches ? peer->fetch : peer->other;
+    bool is_unchecked = rpc == RAFT_RPC_FETCH && peer->id != raft_leader(peer->node->raft) &&
+                        net_client_is_misdirected(client);
+    net_client_expect(client, slice_str(peer->node->options.cluster_id),
+                      is_unchecked ? -1 : peer->id);
+    if (peer->id < 0 && net_client_is_open(client) &&
+        ++peer->requests % BOOTSTRAP_REQUESTS_PER_CONNECTION == 0) {
+        net_client_disconnect(client);
+    }
+    return client;
 }
 
 /* ---- answers ---- */
@@ -208,8 +229,7 @@ void node_send(struct node *node, const struct raft_message *message)
     call->peer = peer;
     call->id = message->id;
     call->rpc = request->rpc;
-    bool fetches = request->rpc == RAFT_RPC_FETCH || request->rpc == RAFT_RPC_FETCH_SNAPSHOT;
-    call->client = fetches ? peer->fetch : peer->other;
+    call->client = client_for(peer, request->rpc);
     list_add_tail(&peer->calls, &call->node);
 
     struct arena arena = {0};

@@ -215,6 +215,7 @@ static void ask_leader(struct node_own_entry *own, enum wish wish, struct uuid f
                                                          });
     }
     net_client_set_address(own->client, address->host, address->port);
+    net_client_expect(own->client, slice_str(node->options.cluster_id), leader_id);
     struct arena arena = {0};
     struct net_call_args args = {
         .timeout_ms = node->options.timers.request_timeout_ms, .done = on_answer, .arg = own};

@@ -1,5 +1,6 @@
 """A way to a broker on which a test holds requests up, or answers them as they once were."""
 import contextlib
+import math
 import socket
 import struct
 import threading
@@ -73,7 +74,7 @@ class OlderRelease:
 
 def pump(source: socket.socket, sink: socket.socket, left: float, flows: threading.Event) -> None:
     with contextlib.suppress(OSError):
-        while left > 0 and (data := source.recv(64)):
+        while left > 0 and (data := source.recv(64 if left < math.inf else 65536)):
             flows.wait()
             sink.sendall(data)
             left -= len(data)
@@ -86,19 +87,25 @@ class ByteRelay:
 
     def __init__(self, port: int, limit: float = float("inf"),
                  at: tuple[str, int] = ("127.0.0.1", 0)) -> None:
+        self.port = port  # for new connections
         self.listener = socket.create_server(at)
         self.address = f"{at[0]}:{self.listener.getsockname()[1]}"
         self.sockets = [self.listener]
         self.flows = threading.Event()  # bytes are held back while it is cleared
         self.flows.set()
-        threading.Thread(target=self.accept, args=(port, limit), daemon=True).start()
+        threading.Thread(target=self.accept, args=(limit,), daemon=True).start()
 
-    def accept(self, port: int, limit: float) -> None:
+    def accept(self, limit: float) -> None:
         with contextlib.suppress(OSError):
             while True:
                 front = self.listener.accept()[0]
+                port = self.port
                 self.sockets.append(front)
-                back = socket.create_connection(("127.0.0.1", port))
+                try:
+                    back = socket.create_connection(("127.0.0.1", port))
+                except ConnectionError:
+                    front.close()
+                    continue
                 for args in ((front, back, float("inf")), (back, front, limit)):
                     threading.Thread(target=pump, args=(*args, self.flows), daemon=True).start()
 

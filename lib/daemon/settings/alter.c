@@ -353,7 +353,7 @@ static void on_relayed(void *arg, enum err e, const void *body, struct net_respo
                r->name.len > 0 ? why
                                : slice_str(arena_printf(alter->arena, "Broker %" PRId32 ": %.*s",
                                                         r->asked, SLICE_ARG(why))));
-    } else if (verdict == ERR_BROKER_NOT_AVAILABLE) {
+    } else if (verdict == ERR_BROKER_NOT_AVAILABLE || net_client_is_misdirected(alter->client)) {
         not_tried(alter, r, "another node answers at its advertised address");
     } else if (verdict != ERR_NONE && verdict != ERR_NOT_CONTROLLER) { /* a standby has agreed */
         const char *failure = net_client_failure(alter->client);
@@ -398,6 +398,8 @@ static bool relay(struct daemon_alter *alter, struct resource *r,
                                          .security = route->security,
                                          .negotiate = true};
     alter->client = net_client_new(alterer->loop, &options);
+    net_client_expect(alter->client, metadata_image_cluster_id(alterer->image(alterer->arg)),
+                      r->asked);
     alter->relay =
         net_call(alter->client, &(struct net_call_args){.api = WIRE_API_INCREMENTAL_ALTER_CONFIGS,
                                                         .version = RELAY_VERSION,

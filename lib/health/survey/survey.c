@@ -226,6 +226,20 @@ static bool needs_lease(struct survey_run *run)
                                   run->stop->accepts_outage);
 }
 
+/* A survey accepts any peer, to report which it is. The next run must resolve that name again. */
+static void disconnect_wrong_peers(const struct survey_run *run)
+{
+    for (size_t i = 0; i < run->visit_count; i++) {
+        const struct visit *visit = run->visits[i];
+        if (run->facts.of_controllers
+                ? visit->quorum.error != ERR_NONE
+                : visit->seen.is_other_broker ||
+                      !slice_eq(visit->seen.cluster_id, run->facts.cluster_id)) {
+            net_client_disconnect(visit->client);
+        }
+    }
+}
+
 static void advance(void *arg)
 {
     struct health_survey *s = arg;
@@ -259,6 +273,7 @@ static void advance(void *arg)
             return;
         }
     }
+    disconnect_wrong_peers(run);
     drop_connections(s, false);
     s->options.done(s->options.arg, &run->facts);
 }

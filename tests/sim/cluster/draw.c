@@ -11,6 +11,8 @@ enum { CLEANUP_EVERY = 20, CLEANUP_FIRST = 11, LASTING_EVERY = 20, LASTING_FIRST
 enum { TAKEOVERS_EVERY = 20, TAKEOVERS_FIRST = 13 };
 enum { FOUNDER_EVERY = 20, FOUNDER_FIRST = 6 };
 enum { THROTTLED_EVERY = 9, THROTTLED_FIRST = 1, LATE_JOBS_EVERY = 11, LATE_JOBS_FIRST = 5 };
+/* The injected bugs rely on the first 2,000 seeds as they are. */
+enum { EXCHANGE_EVERY = 13, EXCHANGE_FIRST = 2002 };
 
 static void draw_settings(struct draw *d)
 {
@@ -145,6 +147,31 @@ static void draw_balancer(struct draw *d)
     sim_scenario_set(d->s, "all", "craft.balancer.max.moves=%" PRId64, between(d, 1, 10));
 }
 
+/* Near the end, since a later restart would also repair a connection to the wrong node. */
+static void draw_exchange(struct draw *d)
+{
+    static const char *const lists[] = {"brokers", "controllers", "broker-1,broker-2"};
+    const char *list = lists[between(d, 0, (int64_t)ARRAY_LEN(lists) - 1)];
+    d->now_ms = d->end_ms - between(d, 500, 5000);
+    AT(d, 0, "exchange %s", list);
+    AT(d, 0, "reset %s - all", list);
+    AT(d, some(d, 500, 5000), "exchange %s end", list);
+}
+
+/* Last, so that the seed's other draws do not depend on them. */
+static void draw_late_additions(struct draw *d, uint64_t seed)
+{
+    if (seed % THROTTLED_EVERY == THROTTLED_FIRST) {
+        draw_throttles(d, seed % TIERED_EVERY == TIERED_FIRST);
+    }
+    if (seed % LATE_JOBS_EVERY == LATE_JOBS_FIRST) {
+        draw_late_jobs(d);
+    }
+    if (seed >= EXCHANGE_FIRST && seed % EXCHANGE_EVERY == 0) {
+        draw_exchange(d);
+    }
+}
+
 void sim_draw(struct sim_scenario *s, uint64_t seed)
 {
     struct draw d = {.s = s};
@@ -207,11 +234,8 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
     if (chance(&d, 75)) { /* few segments grow large enough for the default */
         sim_scenario_set(s, "brokers", "craft.journal.defer.bytes=%d", 512 << between(&d, 0, 3));
     }
-    if (is_mixed && seed % THROTTLED_EVERY == THROTTLED_FIRST) {
-        draw_throttles(&d, seed % TIERED_EVERY == TIERED_FIRST);
-    }
-    if (is_mixed && seed % LATE_JOBS_EVERY == LATE_JOBS_FIRST) {
-        draw_late_jobs(&d);
+    if (is_mixed) {
+        draw_late_additions(&d, seed);
     }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
 }

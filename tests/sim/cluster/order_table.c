@@ -369,6 +369,7 @@ static const struct sim_order_kind kinds[] = {
     {"reset", 4, 4, sim_order_reset},
     {"stall", 4, 4, sim_order_stall},
     {"dns", 3, 3, dns},
+    {"exchange", 2, 3, sim_order_exchange},
     {"advertise", 4, 4, advertise},
     {"accept", 4, 4, accept_order},
     {"slow", 3, 3, slow},

@@ -15,6 +15,8 @@
  *                                       default. Also with ->
  *     reset MM - MM · stall MM - MM     connections end, or one of them carries nothing any more
  *     dns M down · dns M up             no name resolves there
+ *     exchange MM · exchange MM end     for the other nodes, each one's name has the address of
+ *                                       the next. Clients' names stay right
  *     advertise M M|nowhere PORT        a broker is killed, and starts with that advertised address
  *     accept M fail N                   N connections are not accepted, for want of descriptors
  *     slow M TIME                       what a turn of its loop takes
@@ -103,6 +105,7 @@ void sim_order_mend(struct sim_world *world, const struct sim_order *order);
 void sim_order_link(struct sim_world *world, const struct sim_order *order);
 void sim_order_reset(struct sim_world *world, const struct sim_order *order);
 void sim_order_stall(struct sim_world *world, const struct sim_order *order);
+void sim_order_exchange(struct sim_world *world, const struct sim_order *order);
 void sim_heal_net(struct sim_world *world);
 
 /* orders_disk.c */

@@ -126,6 +126,21 @@ void sim_order_stall(struct sim_world *world, const struct sim_order *order)
     each_link(world, order, stall);
 }
 
+void sim_order_exchange(struct sim_world *world, const struct sim_order *order)
+{
+    struct sim_machines list;
+    sim_word_machines(world, order->argv[1], NULL, &list);
+    for (int i = 0; i < list.count; i++) {
+        const struct sim_host *next = order->argc > 2 ? NULL : list.at[(i + 1) % list.count]->host;
+        for (int k = 0; k < world->count; k++) {
+            const struct sim_machine *from = &world->machines[k];
+            if (from != list.at[i] && from->kind != SIM_CLIENT) {
+                link_of(world, from, list.at[i])->resolves_to = next;
+            }
+        }
+    }
+}
+
 void sim_heal_net(struct sim_world *world)
 {
     for (int i = 0; i < world->count; i++) {

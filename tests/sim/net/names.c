@@ -118,6 +118,11 @@ const char *os_resolve(const char *host, int port, bool numeric_only, struct add
     if (found == NULL) {
         return "Name or service not known";
     }
+    const struct sim_host *wrong = sim_link_between(here->net, here, found)->link.resolves_to;
+    if (wrong != NULL) {
+        sim_net_fault(here->net, "name of another host");
+        found = wrong;
+    }
     resolve_number(found->address, port, out);
     return NULL;
 }

@@ -218,6 +218,8 @@ struct sim_link {
     int64_t clog_max_us;
     bool cut;    /* nothing arrives */
     bool refuse; /* dials are refused as if nobody listened */
+    /* At `from`, the names of `to` resolve to this host's address; NULL: to its own. */
+    const struct sim_host *resolves_to;
 };
 
 struct sim_link sim_link_default(void);

@@ -259,6 +259,30 @@ START_TEST(client_freed_in_its_callback)
 }
 END_TEST
 
+/* The fixture is older than KIP-1242, so it passes for any node. */
+START_TEST(only_a_change_of_the_expected_node_closes_the_connection)
+{
+    static const struct {
+        const char *cluster_id;
+        int32_t node_id;
+        bool closes;
+    } steps[] = {{NULL, 1, false}, {"a", -1, false}, {"a", 0, true}, {"a", 0, false},
+                 {"a", 1, true},   {"b", 1, true},   {"b", -1, true}};
+    struct fix f;
+    fix_init(&f, NULL, NULL);
+    struct seen seen = {0};
+    struct net_client *client = new_client(&f, &seen, true);
+    for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
+        net_client_connect(client);
+        FIX_UNTIL(&f, net_client_is_open(client));
+        net_client_expect(client, slice_str(steps[i].cluster_id), steps[i].node_id);
+        ck_assert_int_eq(!net_client_is_open(client), steps[i].closes);
+    }
+    net_client_free(client);
+    fix_fini(&f);
+}
+END_TEST
+
 START_TEST(ranges_are_learnt)
 {
     struct fix f;
@@ -438,6 +462,7 @@ int main(void)
     tcase_add_test(tc, refused_connections_fail_at_once_and_are_tried_again);
     tcase_add_test(tc, lost_connection_fails_all_calls_and_says_so);
     tcase_add_test(tc, client_freed_in_its_callback);
+    tcase_add_test(tc, only_a_change_of_the_expected_node_closes_the_connection);
     tcase_add_test(tc, ranges_are_learnt);
     tcase_add_test(tc, what_cannot_be_encoded_fails);
     tcase_add_test(tc, responses_can_be_kept);
