@@ -7,6 +7,19 @@
  *     change.isr = …;  change.leaving = broker;
  *     decide_change_build(in, &change, out);
  *
+ * The first of these cases that applies gives the leader:
+ *
+ *     1. the designated replica of a takeover or of an operator            elect()
+ *     2. after a copy from ZooKeeper, the old leader, which is waited for  find_leader()
+ *     3. the present leader, unless it gives way to a better replica
+ *     4. the best member of the ISR or, without an ISR, eligible replica
+ *     5. an intact replica of the former ELR                               elect_survivor()
+ *     6. the best log, in a recovery or an unclean election                elect_unclean()
+ *     7. nobody
+ *
+ * If the partition has no leader or no ISR, cases 4 and 5 give only a candidate, which
+ * compare_logs() confirms, replaces or makes wait.
+ *
  * Rules (KIP-631, KIP-455, KIP-704, KAFKA-15021):
  * - a record raises the partition epoch; one with a leader raises the leader epoch too;
  * - the leader is written when it changes, when a reassignment drops a replica, and before

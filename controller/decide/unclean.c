@@ -285,7 +285,11 @@ struct decide_unclean_choice decide_unclean_confirm(const struct decide_input *i
     if (*evidence == DECIDE_UNCLEAN_UNREFUTED && has_more(best.log, own.log)) {
         *evidence = DECIDE_UNCLEAN_UNCONFIRMED;
     }
-    return best;
+    /* Any other replica may have missed a DeleteRecords. Uncommitted records are not worth that. */
+    struct decide_unclean_choice complete = best_containing(in, among, own, false);
+    bool suffices = *evidence == DECIDE_UNCLEAN_CONFIRMED &&
+                    complete.log->end_offset >= best.log->high_watermark;
+    return suffices ? complete : best;
 }
 
 /* ---- what else the reports show ---- */

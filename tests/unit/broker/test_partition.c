@@ -371,6 +371,21 @@ START_TEST(a_log_start_counts_when_it_is_synced)
 }
 END_TEST
 
+/* G-DELETE: the former leader has acknowledged the deletion while F2 was away. */
+START_TEST(a_new_leader_adds_no_follower_that_has_deleted_records)
+{
+    struct partition p;
+    lead(&p, 1, 10, 10, "13");
+    ck_assert_int_eq(apply(&p, state_with(F3, 6, 11, "13"), 0), PARTITION_CHANGE_NEW_FOLLOWER);
+    partition_truncated(&p, 7, 10);
+    ck_assert_int_eq(apply(&p, state_with(ME, 7, 12, "1"), 0), PARTITION_CHANGE_NEW_LEADER);
+    struct partition_fetch f = {.replica_id = F2, .broker_epoch = 102, .fetch_offset = 10};
+    ck_assert(!fetch_as(&p, &f, 0, ERR_NONE).isr_wanted);
+    f.log_start_offset = 7;
+    ck_assert(fetch_as(&p, &f, 0, ERR_NONE).isr_wanted);
+}
+END_TEST
+
 START_TEST(the_low_watermark_waits_for_replicas_that_may_be_eligible)
 {
     struct partition p;
@@ -425,4 +440,5 @@ UNIT_MAIN_ABORTS("partition",
                  offsets_are_known_from_the_start_of_the_epoch_on, a_follower_s_high_watermark,
                  truncation_takes_the_high_watermark_along, where_a_diverging_log_is_cut,
                  the_low_watermark_is_of_all_live_replicas, a_log_start_counts_when_it_is_synced,
+                 a_new_leader_adds_no_follower_that_has_deleted_records,
                  the_low_watermark_waits_for_replicas_that_may_be_eligible)

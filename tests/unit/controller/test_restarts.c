@@ -90,6 +90,25 @@ START_TEST(two_eligible_replicas_do_not_wait_for_the_third)
 }
 END_TEST
 
+/* Broker 1 may have missed a DeleteRecords (G-DELETE). */
+START_TEST(only_committed_records_beat_two_eligible_replicas)
+{
+    for (int64_t committed = 100; committed <= 101; committed++) {
+        struct asking a;
+        stop_all(&a, true);
+        for (int32_t id = 1; id <= 3; id++) {
+            unfence(&a, id);
+        }
+        elect_again(&a);
+        report(&a, 1, 101, committed);
+        report(&a, 2, 100, 100);
+        report(&a, 3, 100, 100);
+        ck_assert_int_eq(leader_now(&a), committed == 100 ? 2 : 1);
+        tear_down(&a);
+    }
+}
+END_TEST
+
 /* Only broker 3 is eligible, and it is damaged or lacks its first segments. */
 START_TEST(a_whole_log_leads_in_place_of_a_damaged_one_unless_it_has_less)
 {
@@ -383,6 +402,7 @@ END_TEST
 
 UNIT_MAIN("restarts", after_a_stop_of_all_a_short_log_leads_in_no_start_order,
           two_eligible_replicas_do_not_wait_for_the_third,
+          only_committed_records_beat_two_eligible_replicas,
           a_whole_log_leads_in_place_of_a_damaged_one_unless_it_has_less,
           a_lone_replica_leads_after_the_wait_and_a_loss_is_possible,
           a_replica_that_was_only_fenced_leads_at_once,
