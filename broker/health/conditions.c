@@ -93,6 +93,18 @@ static void add_delays(struct conditions *c)
     }
 }
 
+static void add_losses(struct conditions *c)
+{
+    int64_t count = 0;
+    size_t at = 0;
+    for (const struct replica *r; (r = broker_replicas_next(c->broker, &at)) != NULL;) {
+        count += r->lost.is_proven;
+    }
+    if (count > 0) {
+        add(c, WIRE_CONDITION_LOST_RECORDS, count, slice_str(""));
+    }
+}
+
 static void add_mirrors(struct conditions *c)
 {
     struct metadata_iter it = metadata_mirrors(c->broker->image);
@@ -111,6 +123,7 @@ void describe_conditions(const struct broker *broker, struct arena *arena,
     add_connections(&c);
     add_throttles(&c);
     add_delays(&c);
+    add_losses(&c);
     struct wire_condition migration;
     if (daemon_migration_condition(broker->image, &migration)) {
         add(&c, (enum wire_condition_kind)migration.kind, 0, migration.detail);

@@ -124,6 +124,11 @@ struct replica {
     bool preloading;               /* replica_preload() is under way */
     struct replica_damage *damage; /* of log/damage.h, or NULL */
     struct replica_doubt *doubt;   /* of log/start.h, or NULL */
+    struct {
+        int64_t end; /* of the committed records that the log lacked when it was opened; 0: none */
+        int32_t leader_epoch; /* from which on their offsets are used again */
+        bool is_proven;
+    } lost; /* of log/lost.h */
 
     /* As a leader. */
     struct {

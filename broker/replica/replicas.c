@@ -11,6 +11,7 @@
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
+#include "broker/replica/log/lost.h"
 #include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/move/move.h"
 #include "broker/replica/log/open.h"
@@ -252,6 +253,7 @@ static void after_change(struct replica *r)
 {
     if (r->part.state.leader != PARTITION_NO_LEADER && partition_in_isr(&r->part, r->broker->id)) {
         replica_set_unconfirmed(r, false);
+        replica_lost_in_sync(r);
     }
     replica_synced_changed(r);
     replica_tell(r, BROKER_NEWS_PLACE);

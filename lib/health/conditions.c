@@ -145,6 +145,14 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
                     "acknowledgements wait for it: check its CPU limit, the machine's load, and "
                     "swapping");
         break;
+    case WIRE_CONDITION_LOST_RECORDS: /* no failure, as no command could end it */
+        health_warn(health_add(e->report, HEALTH_DAMAGE, target,
+                               "partitions that have lost committed records: %" PRId64, c->value),
+                    "log_end_lost", HEALTH_NOBODY,
+                    "find the offsets in its log (\"has lost committed records\"), produce the "
+                    "records again, and reset the groups that had read them; its next restart ends "
+                    "this warning");
+        break;
     default:
         check_access(e, target, c);
         break;

@@ -41,7 +41,7 @@ NO_COMMAND = {
         "store_failing copy_failing copy_behind foreign_objects backup_failing backup_old",
     "it ends by itself": "controller_lags metadata_damaged store_untested backup_untested",
     "the remedy depends on a cause that another finding or the log names":
-        "no_partitions no_coordinator dead_letters switch_off_stalls unchecked",
+        "no_partitions no_coordinator dead_letters switch_off_stalls unchecked log_end_lost",
 }
 # Their only command shows details and changes nothing. commands_that_only_look_run() runs it.
 ONLY_LOOKS = {"fenced_running": "broker list", "controller_silent": "quorum status",

@@ -1,9 +1,10 @@
 """A broker comes back after a power cut, from an old disk image or without some files."""
 import json
+import os
 import shutil
 from pathlib import Path
 
-from advice import follow
+from advice import await_finding, follow
 from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
 from harness.metrics import metric
 from moves import move
@@ -104,6 +105,37 @@ def after_a_power_cut_late_replicas_take_over_or_set_their_records_aside() -> No
              "the warning")
     status, out, _ = cluster.craft(*doctor, timeout=60)
     assert status == 0, out
+
+
+@case
+def a_loss_on_all_replicas_is_reported_and_a_mere_kill_is_not() -> None:
+    cluster = Cluster("all-lossy", controllers=1,
+                      broker=["replica.high.watermark.checkpoint.interval.ms=100"])
+    cluster.start()
+    nodes = "broker-1", "broker-2", "broker-3"
+    holes = {"all": nodes, "two": nodes[:2], "none": ()}
+    for topic in holes:
+        create_topic(cluster, topic, min_insync_replicas=2)
+        produce(cluster, topic, OLD)
+    for node in nodes:
+        checkpoint = Path(cluster.dir, node, "replication-offset-checkpoint")
+        wait_for(lambda: checkpoint.read_text().count(" 0 10\n") == len(holes), 30,
+                 "the high watermarks")
+    for node in nodes:
+        cluster.kill(node)
+    for topic, lossy in holes.items():
+        for node in lossy:
+            os.truncate(Path(cluster.dir, node, f"{topic}-0", f"{0:020}.log"), 0)
+    cluster.start()
+    cluster.wait_until_whole()
+    await_finding(cluster.bootstrap, "log_end_lost")
+    [line] = [line for node in nodes for line in cluster.log_text(node).splitlines()
+              if "has lost committed records" in line]
+    assert "ERROR" in line and "partition=all-0 offset=0 end_offset=10" in line, line
+    assert read(cluster, "two") == read(cluster, "none") == OLD
+    where = "--bootstrap-server", cluster.bootstrap
+    for words in ("doctor",), ("upgrade", "plan"), *(("may-stop", id) for id in "123"):
+        wait_for(lambda: cluster.craft(*words, *where, timeout=60)[0] == 0, 30, words[0])
 
 
 @case

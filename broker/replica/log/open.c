@@ -9,6 +9,7 @@
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
+#include "broker/replica/log/lost.h"
 #include "broker/replica/replica_place.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/remote.h"
@@ -324,17 +325,6 @@ static bool is_start_confirmed(const struct replica *r, const struct opening *o)
            replica_remote_part(r) != NULL || (is_of_kafka && r->config.delete);
 }
 
-/* Another replica would supply them. */
-static void report_lost_end(const struct replica *r, int64_t end, int64_t known_end)
-{
-    const struct metadata_partition *p = replica_in_image(r);
-    if (end < known_end && p != NULL && metadata_replicas(p).count == 1) {
-        log_error(r->broker->log, "replica", "the only replica has lost committed records",
-                  "partition=%s-%d offset=%" PRId64 " end_offset=%" PRId64, r->topic, r->index, end,
-                  known_end);
-    }
-}
-
 static void done(struct replica_job *job)
 {
     struct opening *o = container_of(job, struct opening, job);
@@ -360,8 +350,7 @@ static void done(struct replica_job *job)
         replica_doubt_start(r, o->options.log_start_offset);
     }
     if (known != NULL) {
-        report_lost_end(r, store_log_end_offset(job->log),
-                        max_i64(known->entry.high_watermark, known->entry.recovery_point));
+        replica_lost_opened(r, &known->entry);
         r->hosted.written = known->entry;
         r->hosted.start.synced = min_i64(known->entry.log_start, replica_local_start(r));
         r->compaction.done_to = known->entry.compacted;
