@@ -50,7 +50,8 @@ static void apply_answer(const struct check *c, struct uuid topic_id, const ANSW
     }
     struct divergence_leader leader = {answer->end_offset < 0 ? -1 : answer->leader_epoch,
                                        answer->end_offset, -1, -1, -1};
-    struct divergence d = replica_compare_epochs(r, &leader);
+    /* Without the leader's log end there is no takeover, so the response's age does not matter. */
+    struct divergence d = replica_compare_epochs(r, &leader, r->part.state.partition_epoch);
     p->is_checked = d.action == DIVERGENCE_NONE || !d.again;
     if (d.action == DIVERGENCE_NONE) {
         c->checked(p, false);

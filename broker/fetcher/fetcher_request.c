@@ -50,6 +50,7 @@ static void fill_position(struct fetch_partition *p,
     p->sent_offset = end;
     p->sent_start = out->log_start_offset;
     p->sent_epoch = r->part.state.leader_epoch;
+    p->sent_partition_epoch = r->part.state.partition_epoch;
     p->sent_in = p->source->requests;
     p->in_session = true;
 }

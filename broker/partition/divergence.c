@@ -98,6 +98,11 @@ static struct divergence decide(const struct divergence_follower *f,
     while ((rules[row].facts & ~facts) != 0) {
         row++;
     }
+    /* The ISR is the present one, but the leader may have committed more under an earlier one. Its
+     * log only grows, so a newer response could turn no other action into a takeover. */
+    if (rules[row].action == DIVERGENCE_TAKE_OVER && f->has_newer_metadata) {
+        return d;
+    }
     d.action = rules[row].action;
     d.rule = rules[row].name;
     return d;

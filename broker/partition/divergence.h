@@ -33,10 +33,11 @@ struct divergence_follower {
     int64_t own_end;
     bool is_compacted;
     bool must_follow; /* the controller is Apache Kafka's or before 0.4.0, and can end no hold */
+    bool has_newer_metadata; /* the partition epoch has changed since it sent the request */
 };
 
 enum divergence_action {
-    DIVERGENCE_NONE, /* the follower has no record from the offset on */
+    DIVERGENCE_NONE, /* fetch again: no record is affected, or the response is too old */
     DIVERGENCE_TRUNCATE,
     DIVERGENCE_SET_ASIDE,      /* and truncate; `craft doctor` warns */
     DIVERGENCE_SET_ASIDE_LOST, /* and truncate; `craft doctor` fails until the loss is accepted */

@@ -42,10 +42,12 @@ static struct divergence_follower follower_of(const struct replica *r,
 }
 
 struct divergence replica_compare_epochs(const struct replica *r,
-                                         const struct divergence_leader *leader)
+                                         const struct divergence_leader *leader,
+                                         int32_t sent_partition_epoch)
 {
     struct metadata_partition_record metadata;
     struct divergence_follower follower = follower_of(r, &metadata);
+    follower.has_newer_metadata = sent_partition_epoch != r->part.state.partition_epoch;
     if (leader->epoch >= 0 && store_log_latest_epoch(r->log) >= 0) {
         struct store_epoch_end own = store_log_epoch_end(r->log, leader->epoch);
         follower.own_epoch = own.epoch;
@@ -61,8 +63,9 @@ struct divergence replica_compare_end(const struct replica *r, int64_t leader_en
     return divergence_of_end(&follower, leader_end);
 }
 
-static void hold(struct replica *r, int64_t offset, int64_t leader_high_watermark, bool takes_over)
+static void hold(struct replica *r, const struct divergence *d)
 {
+    bool takes_over = d->action == DIVERGENCE_TAKE_OVER;
     struct broker *broker = r->broker;
     const struct partition_state *state = &r->part.state;
     int32_t takeover_epoch = takes_over ? state->partition_epoch : -1;
@@ -78,14 +81,14 @@ static void hold(struct replica *r, int64_t offset, int64_t leader_high_watermar
                                    .partition = r->index,
                                    .leader = state->leader,
                                    .leader_epoch = state->leader_epoch,
-                                   .leader_high_watermark = leader_high_watermark,
-                                   .first_offset = offset,
+                                   .leader_high_watermark = d->leader_high_watermark,
+                                   .first_offset = d->offset,
                                    .end_offset = r->part.log_end_offset,
                                    .last_epoch = store_log_latest_epoch(r->log)};
     if (has_changed && takes_over) {
         log_warn(broker->log, "replica", "the leader lacks records, so this replica asks to lead",
-                 "partition=%s-%d leader=%d from=%" PRId64 " to=%" PRId64, r->topic, r->index,
-                 state->leader, offset, r->part.log_end_offset);
+                 "partition=%s-%d leader=%d from=%" PRId64 " to=%" PRId64 " rule=\"%s\"", r->topic,
+                 r->index, state->leader, d->offset, r->part.log_end_offset, d->rule);
         broker->tell(broker, BROKER_NEWS_HEARTBEAT, NULL);
     } else if (has_changed) {
         struct arena arena = {0};
@@ -94,8 +97,8 @@ static void hold(struct replica *r, int64_t offset, int64_t leader_high_watermar
             HINT("partition recover", .names = {partition}, .options = {"--dry-run"});
         log_error(broker->log, "replica", "the leader lacks committed records, which are kept",
                   "partition=%s-%d leader=%d from=%" PRId64 " to=%" PRId64
-                  " hint=\"compare the logs: %s\"",
-                  r->topic, r->index, state->leader, offset, r->part.high_watermark,
+                  " rule=\"%s\" hint=\"compare the logs: %s\"",
+                  r->topic, r->index, state->leader, d->offset, r->part.high_watermark, d->rule,
                   hint_text(&arena, hint));
         arena_fini(&arena);
     }
@@ -103,9 +106,10 @@ static void hold(struct replica *r, int64_t offset, int64_t leader_high_watermar
 
 bool replica_diverge(struct replica *r, const struct divergence *d)
 {
+    ASSERT(d->action != DIVERGENCE_NONE);
     ASSERT(d->offset < r->part.log_end_offset);
     if (d->action == DIVERGENCE_HOLD || d->action == DIVERGENCE_TAKE_OVER) {
-        hold(r, d->offset, d->leader_high_watermark, d->action == DIVERGENCE_TAKE_OVER);
+        hold(r, d);
         return false;
     }
     log_debug(r->broker->log, "replica", "the leader lacks records",

@@ -11,9 +11,11 @@
 
 /* ---- a follower ---- */
 
-/* divergence_of_epochs() and divergence_of_end() for this replica; they change nothing. */
+/* divergence_of_epochs() and divergence_of_end() for this replica; they change nothing.
+ * `sent_partition_epoch` is the partition epoch that the replica knew when it sent the request. */
 struct divergence replica_compare_epochs(const struct replica *r,
-                                         const struct divergence_leader *leader);
+                                         const struct divergence_leader *leader,
+                                         int32_t sent_partition_epoch);
 struct divergence replica_compare_end(const struct replica *r, int64_t leader_end);
 
 /* Takes an action other than DIVERGENCE_NONE. True: the log is being truncated, as by

@@ -74,7 +74,7 @@ static void follow(struct replica_fixture *f)
 
 static bool diverge(struct replica_fixture *f, struct divergence_leader leader)
 {
-    struct divergence d = replica_compare_epochs(f->r, &leader);
+    struct divergence d = replica_compare_epochs(f->r, &leader, f->r->part.state.partition_epoch);
     return replica_diverge(f->r, &d);
 }
 
@@ -115,6 +115,102 @@ START_TEST(a_holder_asks_to_lead_only_if_nothing_is_committed_without_it)
     }
     f.r->part.state.isr_count = 2;
     arena_fini(&arena);
+    fixture_stop(&f);
+}
+END_TEST
+
+/* Applies the next partition epoch, with these fields changed. */
+static void change_partition(struct replica_fixture *f, int32_t leader, int32_t leader_epoch,
+                             int32_t loss_epoch)
+{
+    const struct metadata_image *before = f->broker.image;
+    struct metadata_record record = {.type = METADATA_RECORD_PARTITION,
+                                     .partition =
+                                         metadata_partition_unpack(replica_in_image(f->r))};
+    const struct uuid dirs[] = {fixture_dir, {9, 9000}};
+    record.partition.directories = (struct metadata_dirs){dirs, 2};
+    record.partition.topic_id = fixture_topic;
+    record.partition.partition_epoch++;
+    record.partition.leader = leader;
+    record.partition.leader_epoch = leader_epoch;
+    record.partition.loss = loss_epoch > 0 ? METADATA_LOSS_POSSIBLE : METADATA_LOSS_NONE;
+    record.partition.loss_epoch = loss_epoch;
+    struct metadata_delta *delta = metadata_delta_begin(before);
+    ck_assert_int_eq(metadata_delta_replay(delta, metadata_image_offset(before) + 1, &record),
+                     ERR_NONE);
+    f->broker.image = metadata_delta_finish(delta);
+    broker_replicas_apply(&f->broker, before, f->broker.image);
+    metadata_image_unref(before);
+    fixture_settle(f);
+}
+
+/* Returns the partition epoch in the next heartbeat's request to take over, or -1. */
+static int32_t takeover_epoch(const struct replica_fixture *f)
+{
+    struct arena arena = {0};
+    struct wire_broker_heartbeat_request request = {0};
+    broker_conflicts_report(&f->broker, &arena, &request);
+    int32_t epoch = request.takeovers_count == 0 ? -1 : request.takeovers[0].partition_epoch;
+    arena_fini(&arena);
+    return epoch;
+}
+
+static void respond_as_idle_leader(struct replica_fixture *f)
+{
+    struct wire_fetch_response_responses_partitions response;
+    wire_init(&wire_msg_fetch_response_responses_partitions, &response);
+    response.high_watermark = COMMON;
+    response.diverging_epoch.epoch = FIXTURE_EPOCH;
+    response.diverging_epoch.end_offset = COMMON;
+    response.diverging_epoch.elected_end_offset = COMMON;
+    response.diverging_epoch.log_end_offset = COMMON;
+    fixture_respond(f, &response);
+    fixture_settle(f);
+}
+
+START_TEST(a_takeover_belongs_to_the_partition_epoch_of_its_fetch)
+{
+    struct replica_fixture f;
+    follow(&f);
+    fixture_send_fetch(&f);
+    change_partition(&f, FIXTURE_OTHER, FIXTURE_EPOCH, 0);
+    respond_as_idle_leader(&f);
+    ck_assert_int_eq(takeover_epoch(&f), -1);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), END);
+    ck_assert(!list_empty(&((struct fetch_partition *)f.r->fetcher_state)->changed));
+    fixture_send_fetch(&f);
+    respond_as_idle_leader(&f);
+    ck_assert_int_eq(takeover_epoch(&f), 1);
+    change_partition(&f, FIXTURE_OTHER, FIXTURE_EPOCH, 0);
+    ck_assert_int_eq(takeover_epoch(&f), 1);
+    fixture_stop(&f);
+}
+END_TEST
+
+/* Its records are of the very epoch that recorded the loss, so they cannot be among the lost. */
+START_TEST(a_delayed_response_truncates_what_was_written_since_the_loss)
+{
+    struct replica_fixture f;
+    follow(&f);
+    f.r->part.high_watermark = COMMON;
+    fixture_send_fetch(&f);
+    change_partition(&f, FIXTURE_OTHER, FIXTURE_EPOCH, FIXTURE_EPOCH);
+    respond_as_idle_leader(&f);
+    ck_assert_int_eq(store_log_end_offset(f.r->log), COMMON);
+    ck_assert(!store_fs_exists(f.broker.fs, ASIDE ".truncated"));
+    fixture_stop(&f);
+}
+END_TEST
+
+START_TEST(after_a_loss_only_a_compacted_topic_explains_a_missing_epoch)
+{
+    struct replica_fixture f;
+    struct divergence_leader leader = {FIXTURE_EPOCH - 1, END, END, END, END};
+    follow(&f);
+    change_partition(&f, FIXTURE_OTHER, FIXTURE_EPOCH + 1, FIXTURE_EPOCH + 1);
+    ck_assert_int_eq(replica_compare_epochs(f.r, &leader, 1).action, DIVERGENCE_HOLD);
+    f.r->config.compact = true;
+    ck_assert_int_eq(replica_compare_epochs(f.r, &leader, 1).action, DIVERGENCE_SET_ASIDE);
     fixture_stop(&f);
 }
 END_TEST
@@ -178,8 +274,65 @@ START_TEST(without_space_to_set_records_aside_the_truncation_waits)
 }
 END_TEST
 
+/* ---- a leader that lacks records (broker/replica/log/lost.h) ---- */
+
+/* The log ends at END, and the partition has no leader. */
+static void restart_with_checkpoint(struct replica_fixture *f, int high_watermark)
+{
+    struct buf text = {0};
+    follow(f);
+    fixture_kill(f);
+    fixture_make_on(f, f->disk, METADATA_NO_LEADER, NULL);
+    buf_printf(&text, "0\n1\nt 0 %d\n", high_watermark);
+    ck_assert_int_eq(store_fs_write_file(f->broker.fs, "/data/replication-offset-checkpoint",
+                                         buf_slice(&text), true),
+                     ERR_NONE);
+    buf_fini(&text);
+    fixture_begin(f, 0);
+    ck_assert(!f->r->lost.is_proven);
+}
+
+START_TEST(a_loss_is_proven_by_leading_below_the_checkpoint_before_being_in_sync)
+{
+    for (int lost = 0; lost <= 1; lost++) {
+        for (int32_t first = FIXTURE_ME; first <= FIXTURE_OTHER; first++) {
+            struct replica_fixture f;
+            restart_with_checkpoint(&f, END + lost);
+            change_partition(&f, first, FIXTURE_EPOCH + 1, 0);
+            change_partition(&f, FIXTURE_ME, FIXTURE_EPOCH + 2, 0);
+            ck_assert(f.r->lost.is_proven == (lost && first == FIXTURE_ME));
+            fixture_stop(&f);
+        }
+    }
+}
+END_TEST
+
+START_TEST(a_loss_ends_if_the_records_return_but_not_if_their_offsets_are_used_again)
+{
+    for (int returns = 0; returns <= 1; returns++) {
+        struct replica_fixture f;
+        restart_with_checkpoint(&f, END + 1);
+        change_partition(&f, FIXTURE_ME, FIXTURE_EPOCH + 1, 0);
+        if (returns) {
+            change_partition(&f, FIXTURE_OTHER, FIXTURE_EPOCH + 2, 0);
+            fixture_replicate(&f, END, 1, 0);
+        } else {
+            ck_assert_int_eq(fixture_produce(&f, END, 1, &(int64_t){0}), ERR_NONE);
+        }
+        change_partition(&f, FIXTURE_OTHER, FIXTURE_EPOCH + 2, 0);
+        ck_assert(f.r->lost.is_proven == !returns);
+        fixture_stop(&f);
+    }
+}
+END_TEST
+
 UNIT_MAIN("conflict", no_case_destroys_committed_records_or_waits_without_a_way_out,
           a_holder_asks_to_lead_only_if_nothing_is_committed_without_it,
+          a_takeover_belongs_to_the_partition_epoch_of_its_fetch,
+          a_delayed_response_truncates_what_was_written_since_the_loss,
+          after_a_loss_only_a_compacted_topic_explains_a_missing_epoch,
+          a_loss_is_proven_by_leading_below_the_checkpoint_before_being_in_sync,
+          a_loss_ends_if_the_records_return_but_not_if_their_offsets_are_used_again,
           under_kafkas_controller_a_holder_sets_its_records_aside_as_lost,
           an_epoch_that_compaction_may_have_emptied_needs_no_operator,
           without_space_to_set_records_aside_the_truncation_waits)
