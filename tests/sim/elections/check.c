@@ -10,8 +10,10 @@ const char *check_violation_text(enum violation violation)
         [VIOLATION_UNCOMMITTED_READ] = "G-READ: a high watermark is above an uncommitted record",
         [VIOLATION_LEADER_LACKS] = "G-DURABLE: a new leader lacks a committed record",
         [VIOLATION_TAKEOVER_LACKS] = "G-DURABLE: a takeover replaces a committed record",
+        [VIOLATION_DEPOSED_COMMITS] = "G-OFFSET: two leaders commit different records",
+        [VIOLATION_OLD_REPORT] = "G-ELECTION: a report counts although the log may have changed",
         [VIOLATION_NO_WAIT] = "G-DURABLE: an election does not wait for a complete replica",
-        [VIOLATION_SHORTER_LEADS] = "G-LONGEST: a live replica has the leader's log and more",
+        [VIOLATION_SHORTER_LEADS] = "G-LONGEST: a live replica has a better log than the leader",
         [VIOLATION_LOSS_UNRECORDED] = "G-KEPT: the metadata do not record a loss",
         [VIOLATION_DESTROYED] = "G-KEPT: a follower destroys a committed record",
         [VIOLATION_NOT_RESTORED] = "G-KEPT: committed records are set aside without a conflict",
@@ -111,6 +113,31 @@ static void check_loss(struct move *m, const struct control *before)
     m->excuses |= BIT(is_late ? EXCUSE_LATE : EXCUSE_ALL_LOSSY);
 }
 
+/* G-LONGEST, in an election without an eligible replica. A better log may be passed over only if it
+ * lacks records of the winner, and of a live replica that once had every committed record. */
+static void check_longest(struct move *m, const struct control *before)
+{
+    const struct state *s = m->s;
+    const struct log *elected = &s->replicas[s->control.leader].log;
+    uint8_t live = s->control.replicas & (uint8_t)~s->control.fenced;
+    int needed = 0; /* so many of the winner's records */
+    for (int b = 0; b < BROKERS; b++) {
+        const struct log *log = &s->replicas[b].log;
+        live &= before->reports[b] == REPORT_OVERDUE ? (uint8_t)~BIT(b) : 0xff;
+        if (has(live & holders_of(before), b) && log_contains(elected, log)) {
+            needed = (int)max_i64(needed, log->count);
+        }
+    }
+    for (int b = 0; b < BROKERS; b++) {
+        const struct log *log = &s->replicas[b].log;
+        int newer = log_last_epoch(log) - log_last_epoch(elected);
+        bool is_better = newer > 0 || (newer == 0 && log->count > elected->count);
+        if (has(live, b) && is_better && log_common(log, elected) >= needed) {
+            violate(m, VIOLATION_SHORTER_LEADS);
+        }
+    }
+}
+
 /* Records that return with a new leader are committed again, but the others have yet to copy them.
  */
 static void note_restored(struct state *s, const struct control *before, bool is_designated)
@@ -133,7 +160,16 @@ static void check_election(struct move *m, const struct control *before, struct 
     struct state *s = m->s;
     const struct replica *leader = &s->replicas[s->control.leader];
     bool by_operator = event.kind == EVENT_ELECT_UNCLEAN || event.kind == EVENT_DESIGNATE;
+    bool is_designated = event.kind == EVENT_TAKEOVER || event.kind == EVENT_DESIGNATE;
+    bool has_eligible = ((before->isr | before->elr) & ~s->control.fenced) != 0;
     s->chosen |= by_operator;
+    s->stall.excuses |= by_operator     ? BIT(EXCUSE_UNCLEAN)
+                        : is_designated ? BIT(EXCUSE_TAKEOVER)
+                                        : 0;
+    s->stall.designated |= is_designated ? BIT(s->control.leader) & s->stall.brokers : 0;
+    if (!is_designated && !has_eligible && s->control.recovering) {
+        check_longest(m, before);
+    }
     if (is_complete(s, s->control.leader)) {
         /* Nothing is lost. */
     } else if (by_operator) {
@@ -153,7 +189,7 @@ static void check_election(struct move *m, const struct control *before, struct 
         r->acknowledged = (uint8_t)min_i64(r->acknowledged, log_common(&r->log, &leader->log));
     }
     log_truncate(&s->committed, log_common(&s->committed, &leader->log));
-    note_restored(s, before, event.kind == EVENT_TAKEOVER || event.kind == EVENT_DESIGNATE);
+    note_restored(s, before, is_designated);
 }
 
 static void check_dropped(struct move *m, const struct control *before, struct event event)
@@ -185,6 +221,9 @@ void check_decision(struct move *m, const struct control *before, struct event e
     if (now->leader != NOBODY && now->epoch != before->epoch) {
         check_election(m, before, event);
     }
+    if (event.kind == EVENT_OLD_REPORT && now->reports[event.broker] == REPORT_ANSWERED) {
+        violate(m, VIOLATION_OLD_REPORT);
+    }
     /* The time that the partition has waited for an eligible replica is not the election's wait. */
     bool restarts = now->epoch != before->epoch || now->elr != before->elr;
     for (int b = 0; b < BROKERS; b++) {
@@ -203,20 +242,29 @@ void check_decision(struct move *m, const struct control *before, struct event e
 
 /* ---- followers ---- */
 
-void check_divergence(struct move *m, int follower, const struct divergence *d)
+void check_divergence(struct move *m, int follower, const struct log *leader,
+                      const struct divergence *d)
 {
-    const struct state *s = m->s;
+    struct state *s = m->s;
     const struct replica *r = &s->replicas[follower];
-    if (d->offset >= r->acknowledged || d->action == DIVERGENCE_HOLD ||
-        d->action == DIVERGENCE_TAKE_OVER) {
+    if (d->action == DIVERGENCE_HOLD || d->action == DIVERGENCE_TAKE_OVER) {
         return;
     }
+    /* X-TAKEOVER: it has not learned of its election, so these records have not returned. */
+    if (has(s->stall.designated, follower)) {
+        log_truncate(&s->committed, (int)d->offset);
+    }
+    if (d->offset >= r->acknowledged) {
+        return;
+    }
+    bool is_known = d->offset < r->high_watermark;
+    bool can_commit = __builtin_popcount(view_of(s, follower)->isr) >= m->config->min_isr;
     if (d->action == DIVERGENCE_TRUNCATE) {
         violate(m, VIOLATION_DESTROYED);
-    } else if (d->offset >= r->high_watermark) {
-        m->excuses |= BIT(EXCUSE_STALE_WATERMARK);
-    } else if (log_contains(&r->log, &s->replicas[s->control.leader].log)) {
+    } else if (log_contains(&r->log, leader) && (is_known || !can_commit)) {
         violate(m, VIOLATION_NOT_RESTORED);
+    } else if (!is_known) {
+        m->excuses |= BIT(EXCUSE_STALE_WATERMARK);
     } else if (d->action == DIVERGENCE_SET_ASIDE && !s->chosen) {
         violate(m, VIOLATION_LOSS_UNREPORTED);
     }
@@ -224,29 +272,63 @@ void check_divergence(struct move *m, int follower, const struct divergence *d)
 
 /* ---- after each change ---- */
 
-static void note_committed(struct state *s)
+static void note_committed(struct state *s, const struct replica *leader)
 {
-    const struct replica *leader = &s->replicas[s->control.leader];
-    if (leader->process == PROCESS_RUNNING && leader->high_watermark > s->committed.count) {
-        s->committed = leader->log;
-        log_truncate(&s->committed, leader->high_watermark);
-        for (int b = 0; b < BROKERS; b++) {
-            s->replicas[b].raced = s->replicas[b].takeover != REQUEST_NONE;
-        }
+    if (leader->high_watermark <= s->committed.count) {
+        return;
     }
+    for (int b = 0; b < BROKERS; b++) {
+        s->replicas[b].raced |= s->replicas[b].takeover == REQUEST_CURRENT && is_complete(s, b);
+        s->response.raced |= has(s->response.to, b) && is_complete(s, b);
+    }
+    s->committed = leader->log;
+    log_truncate(&s->committed, leader->high_watermark);
+}
+
+/* What a leader commits counts also if it has been replaced, unless an exception covers that. */
+static void check_stalled_leader(struct move *m, struct replica *leader)
+{
+    struct state *s = m->s;
+    if (leader->high_watermark <= leader->acknowledged) {
+        return;
+    }
+    if (s->stall.excuses != 0) {
+        m->excuses |= s->stall.excuses;
+        leader->acknowledged =
+            has(s->stall.excuses, EXCUSE_UNCLEAN) ? leader->acknowledged : leader->high_watermark;
+    } else if (log_contains(&leader->log, &s->committed)) {
+        note_committed(s, leader);
+    } else {
+        violate(m, VIOLATION_DEPOSED_COMMITS);
+    }
+}
+
+/* A follower of a former leader may truncate what only a later one commits, as in Apache Kafka. */
+static int64_t count_acknowledged(const struct state *s, int broker, int committed)
+{
+    const struct control *view = view_of(s, broker);
+    if (view->epoch == s->control.epoch || view->leader == NOBODY || view->leader == broker) {
+        return committed;
+    }
+    const struct replica *leader = &s->replicas[view->leader];
+    return min_i64(log_common(&s->replicas[broker].log, &leader->log),
+                   max_i64(committed, leader->acknowledged));
 }
 
 void check_logs(struct move *m)
 {
     struct state *s = m->s;
     const struct control *k = &s->control;
-    if (k->leader != NOBODY) {
-        note_committed(s);
+    if (leads(s, k->leader) && view_of(s, k->leader)->epoch == k->epoch) {
+        note_committed(s, &s->replicas[k->leader]);
+    }
+    if (has(s->stall.brokers, s->stall.control.leader) && s->stall.control.epoch != k->epoch) {
+        check_stalled_leader(m, &s->replicas[s->stall.control.leader]);
     }
     for (int b = 0; b < BROKERS; b++) {
         struct replica *r = &s->replicas[b];
         int common = log_common(&r->log, &s->committed);
-        r->acknowledged = (uint8_t)max_i64(r->acknowledged, common);
+        r->acknowledged = (uint8_t)max_i64(r->acknowledged, count_acknowledged(s, b, common));
         if (common < s->committed.count && !r->lossy && ((k->isr | k->elr) & BIT(b)) != 0) {
             violate(m, VIOLATION_MEMBER_LACKS);
         }

@@ -32,13 +32,18 @@ struct answer {
     struct outcome outcome;
 };
 
+struct built_image {
+    uint8_t metadata[offsetof(struct control, other_disk)];
+    struct metadata_image *image;
+};
+
 struct controller {
-    const struct config *config;
     struct settings *settings;
     struct metadata_supported supported;
     struct prng prng;
     struct metadata_image *base; /* has all but the brokers and the partition */
     struct table answers;
+    struct table images;
     /* Of the decision under way. */
     const struct question *question;
     struct metadata_image *image;
@@ -110,7 +115,7 @@ static void begin(struct controller *c)
                                   .api_version = 3};
 }
 
-static void commit(struct controller *c)
+static void replay(struct controller *c)
 {
     struct metadata_delta *delta = metadata_delta_begin(c->image);
     int64_t offset = metadata_image_offset(c->image);
@@ -123,6 +128,13 @@ static void commit(struct controller *c)
     struct metadata_image *next = metadata_delta_finish(delta);
     metadata_image_unref(c->image);
     c->image = next;
+}
+
+static void commit(struct controller *c)
+{
+    if (c->out.count > 0) {
+        replay(c);
+    }
     for (size_t i = 0; i < c->out.wanted_count; i++) {
         decide_unclean_want(&c->unclean, &c->out.wanted[i], NOW_MS);
         if (c->out.wanted[i].fenced) {
@@ -135,7 +147,7 @@ static void commit(struct controller *c)
 
 /* ---- from a state ---- */
 
-static void load_metadata(struct controller *c, const struct control *k)
+static void build_image(struct controller *c, const struct control *k)
 {
     c->image = metadata_image_ref(c->base);
     begin(c);
@@ -174,6 +186,19 @@ static void load_metadata(struct controller *c, const struct control *k)
             .loss_epoch = k->loss_epoch,
             .crash_epoch = k->loss_is_crash ? k->loss_epoch : 0};
     commit(c);
+}
+
+static void load_metadata(struct controller *c, const struct control *k)
+{
+    bool is_new;
+    size_t number = table_add(&c->images, k, &is_new);
+    struct built_image *built = table_at(&c->images, number);
+    if (is_new) {
+        build_image(c, k);
+        built->image = c->image;
+    }
+    c->image = metadata_image_ref(built->image);
+    begin(c);
 }
 
 static void tell_log(struct controller *c, int broker)
@@ -371,6 +396,15 @@ static int report(struct controller *c, struct event e)
     return 0;
 }
 
+static int report_old(struct controller *c, struct event e)
+{
+    struct decide_unclean_wanted wanted = wanted_now(c, e.broker);
+    wanted.broker_epoch -= e.detail;
+    wanted.leader_epoch -= !e.detail;
+    (void)decide_unclean_told(&c->unclean, &wanted, &(struct decide_unclean_log){.last_epoch = -1});
+    return 0;
+}
+
 static int pass_time(struct controller *c, struct event e)
 {
     (void)decide_unclean_expire(&c->unclean,
@@ -383,7 +417,7 @@ static int alter_isr(struct controller *c, struct event e)
     struct wire_alter_partition_request_topics_partitions_new_isr_with_epochs members[BROKERS];
     struct wire_alter_partition_request_topics_partitions partition = {
         .leader_epoch = partition_now(c)->leader_epoch,
-        .partition_epoch = PARTITION_EPOCH,
+        .partition_epoch = PARTITION_EPOCH - (e.kind == EVENT_OLD_ALTER_ISR),
         .new_isr_with_epochs = members};
     for (int b = 0; b < BROKERS; b++) {
         if ((e.detail & BIT(b)) != 0) {
@@ -430,8 +464,8 @@ static int reassign(struct controller *c, struct event e)
 {
     int32_t ids[BROKERS];
     struct wire_alter_partition_reassignments_request_topics_partitions partition = {0, ids, 0};
-    for (const char *at = c->config->target; *at != '\0'; at++) {
-        ids[partition.replicas_count++] = *at - '0';
+    for (unsigned set = e.detail; set != 0; set &= set - 1) {
+        ids[partition.replicas_count++] = __builtin_ctz(set) + 1;
     }
     partition.replicas_count = e.kind == EVENT_CANCEL ? -1 : partition.replicas_count;
     struct wire_alter_partition_reassignments_request_topics topic = {slice_str(TOPIC), &partition,
@@ -448,9 +482,11 @@ static int (*const handlers[])(struct controller *c, struct event e) = {
     [EVENT_REGISTER] = register_broker,
     [EVENT_UNFENCE] = unfence,
     [EVENT_REPORT] = report,
+    [EVENT_OLD_REPORT] = report_old,
     [EVENT_SESSION_PASSES] = pass_time,
     [EVENT_WAIT_PASSES] = pass_time,
     [EVENT_ALTER_ISR] = alter_isr,
+    [EVENT_OLD_ALTER_ISR] = alter_isr,
     [EVENT_TAKEOVER] = take_over,
     [EVENT_ELECT_UNCLEAN] = elect,
     [EVENT_DESIGNATE] = elect,
@@ -488,16 +524,17 @@ struct outcome controller_decide(struct controller *c, const struct state *s, st
     return answer->outcome;
 }
 
-struct controller *controller_new(const struct config *config)
+struct controller *controller_new(int min_isr, bool has_elr)
 {
     struct controller *c = MEM_NEW(struct controller);
-    c->config = config;
     c->settings = settings_new();
     c->answers = (struct table){.size = sizeof(struct answer), .key_size = sizeof(struct question)};
+    c->images = (struct table){.size = sizeof(struct built_image),
+                               .key_size = offsetof(struct control, other_disk)};
     c->image = metadata_image_new(slice_str(CLUSTER_ID));
     prng_init(&c->prng, 1);
     metadata_supported_init(&c->supported);
-    for (size_t i = 0; i < c->supported.count && !config->has_elr; i++) {
+    for (size_t i = 0; i < c->supported.count && !has_elr; i++) {
         if (strcmp(c->supported.rows[i].name, METADATA_ELR_FEATURE) == 0) {
             c->supported.rows[i].initial = 0;
         }
@@ -509,7 +546,7 @@ struct controller *controller_new(const struct config *config)
         (struct metadata_topic_record){slice_str(TOPIC), TOPIC_ID};
     decision_add(&c->out, METADATA_RECORD_CONFIG)->config = (struct metadata_config_record){
         METADATA_CONFIG_TOPIC, slice_str(TOPIC), slice_str("min.insync.replicas"),
-        decide_text(&c->arena, "%d", config->min_isr)};
+        decide_text(&c->arena, "%d", min_isr)};
     commit(c);
     c->base = c->image;
     return c;
@@ -517,6 +554,10 @@ struct controller *controller_new(const struct config *config)
 
 void controller_free(struct controller *c)
 {
+    for (size_t i = 0; i < c->images.count; i++) {
+        metadata_image_unref(((struct built_image *)table_at(&c->images, i))->image);
+    }
+    table_fini(&c->images);
     metadata_image_unref(c->base);
     settings_free(c->settings);
     table_fini(&c->answers);

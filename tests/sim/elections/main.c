@@ -9,7 +9,8 @@ static const char usage[] =
     "sim_elections [--states N] [--exceptions] [--first] [--list] [WORD…]\n"
     "\n"
     "Searches the configurations whose names hold one of the words, or all of them.\n"
-    "  --states N     stop a search with three replicas or more after N states (200000)\n"
+    "  --states N     stop a search that need not be complete after N states (200000),\n"
+    "                 and include the configurations of the night\n"
     "  --exceptions   also print the shortest trace that needs each exception of the guarantees\n"
     "  --first        end at the first violation\n"
     "  --list         print the names\n";
@@ -25,17 +26,28 @@ enum {
 
 /* Each is searched with min.insync.replicas 1 and 2, with and without eligible leader replicas. */
 static const struct config families[] = {
-    {"2/clean", "12", .writes = 3},
-    {"2/power", "12", .writes = 2, .kills = true, .losses = 1, .disks = POWER},
-    {"2/blackout", "12", .writes = 1, .kills = true, .losses = 2, .disks = POWER | NEW},
-    {"2/disks", "12", .writes = 2, .losses = 1, .disks = NEW | EMPTIED},
-    {"2/image", "12", .writes = 2, .losses = 1, .disks = IMAGE},
-    {"2/unclean", "12", .writes = 2, .kills = true, .unclean = true},
-    {"2/synced", "12", .writes = 1, .kills = true, .syncs = true, .losses = 1, .disks = NEW},
+    {"2/clean", "12", .writes = 3, .is_complete = true},
+    {"2/power", "12", .writes = 2, .kills = true, .losses = 1, .disks = POWER, .is_complete = true},
+    {"2/blackout", "12", .writes = 1, .kills = true, .losses = 2, .disks = POWER | NEW,
+     .is_complete = true},
+    {"2/disks", "12", .writes = 2, .losses = 1, .disks = NEW | EMPTIED, .is_complete = true},
+    {"2/image", "12", .writes = 2, .losses = 1, .disks = IMAGE, .is_complete = true},
+    {"2/unclean", "12", .writes = 2, .kills = true, .unclean = true, .is_complete = true},
+    {"2/synced", "12", .writes = 1, .kills = true, .syncs = true, .losses = 1, .disks = NEW,
+     .is_complete = true},
     {"2/slow-elections", "12", .writes = 1, .kills = true, .losses = 1, .disks = POWER,
-     .slow_elections = true},
-    {"2/slow-fetches", "12", .writes = 2, .losses = 1, .disks = NEW | EMPTIED,
-     .slow_fetches = true},
+     .slow_elections = true, .is_complete = true},
+    {"2/slow-fetches", "12", .writes = 2, .losses = 1, .disks = NEW | EMPTIED, .slow_fetches = true,
+     .is_complete = true},
+    {"2/late-responses", "12", .writes = 2, .losses = 1, .disks = NEW | EMPTIED,
+     .late_responses = true, .is_complete = true},
+    {"2/late-metadata", "12", .writes = 1, .late_metadata = true, .is_complete = true},
+    {"2/late-disks", "12", .writes = 2, .losses = 1, .disks = NEW | EMPTIED, .catches_up = true,
+     .late_responses = true, .late_metadata = true, .is_nightly = true},
+    {"3/late-responses", "123", .writes = 2, .catches_up = true, .late_responses = true,
+     .is_complete = true},
+    {"3/late-metadata", "123", .writes = 2, .catches_up = true, .late_metadata = true,
+     .is_nightly = true},
     {"3/clean", "123", .writes = 2},
     {"3/tails", "123", .writes = 3, .catches_up = true},
     {"3/power", "123", .writes = 1, .kills = true, .losses = 2, .disks = POWER},
@@ -52,27 +64,28 @@ static const struct config families[] = {
 struct options {
     struct search_options search;
     bool lists;
+    bool has_nightly;
     char **words;
     int word_count;
 };
 
-static bool is_wanted(const struct options *o, const char *name)
+static bool is_wanted(const struct options *o, const struct config *config)
 {
-    bool found = o->word_count == 0;
+    bool found = o->word_count == 0 && (o->has_nightly || o->lists || !config->is_nightly);
     for (int i = 0; i < o->word_count; i++) {
-        found |= strstr(name, o->words[i]) != NULL;
+        found |= strstr(config->name, o->words[i]) != NULL;
     }
     return found;
 }
 
 /* Returns whether no invariant was violated. */
-static bool run(const struct options *o, const struct config *config)
+static bool run(const struct options *o, const struct config *config, struct controller *controller)
 {
     clock_t start = clock();
-    bool must_complete = strlen(config->replicas) == 2 && config->target == NULL;
+    bool must_complete = config->is_complete;
     struct search_options options = o->search;
     options.states_max = must_complete ? COMPLETE_STATES_MAX : options.states_max;
-    struct result r = search_run(config, &options);
+    struct result r = search_run(config, controller, &options);
     bool is_ok = r.violations == 0 && (r.is_complete || !must_complete);
     printf("%-4s %-30s %9zu states %6.1f s  ", is_ok ? "ok" : "FAIL", config->name, r.states,
            (double)(clock() - start) / CLOCKS_PER_SEC);
@@ -87,12 +100,38 @@ static bool run(const struct options *o, const struct config *config)
     return is_ok;
 }
 
+struct totals {
+    int passed, failed;
+};
+
+static void run_families(const struct options *o, int min_isr, bool has_elr, struct totals *totals)
+{
+    struct controller *controller = controller_new(min_isr, has_elr);
+    for (size_t i = 0; i < ARRAY_LEN(families) && !(totals->failed && o->search.ends_at_first);
+         i++) {
+        char name[64];
+        struct config config = families[i];
+        snprintf(name, sizeof name, "%s/min-%d/%s", config.name, min_isr,
+                 has_elr ? "elr" : "no-elr");
+        config.name = name;
+        config.min_isr = min_isr;
+        config.has_elr = has_elr;
+        if (is_wanted(o, &config) && o->lists) {
+            puts(name);
+        } else if (is_wanted(o, &config)) {
+            ++*(run(o, &config, controller) ? &totals->passed : &totals->failed);
+        }
+    }
+    controller_free(controller);
+}
+
 static bool parse(int argc, char **argv, struct options *o)
 {
     int at = 1;
     for (; at < argc && argv[at][0] == '-'; at++) {
         if (strcmp(argv[at], "--states") == 0 && at + 1 < argc) {
             o->search.states_max = strtoul(argv[++at], NULL, 10);
+            o->has_nightly = true;
         } else if (strcmp(argv[at], "--exceptions") == 0) {
             o->search.shows_excuses = true;
         } else if (strcmp(argv[at], "--first") == 0) {
@@ -115,24 +154,13 @@ int main(int argc, char **argv)
         fputs(usage, stderr);
         return 2;
     }
-    int passed = 0;
-    int failed = 0;
-    for (size_t i = 0; i < 4 * ARRAY_LEN(families) && !(failed && o.search.ends_at_first); i++) {
-        char name[64];
-        struct config config = families[i / 4];
-        config.min_isr = 1 + (int)(i / 2 % 2);
-        config.has_elr = i % 2 == 0;
-        snprintf(name, sizeof name, "%s/min-%d/%s", config.name, config.min_isr,
-                 config.has_elr ? "elr" : "no-elr");
-        config.name = name;
-        if (is_wanted(&o, name) && o.lists) {
-            puts(name);
-        } else if (is_wanted(&o, name)) {
-            ++*(run(&o, &config) ? &passed : &failed);
-        }
+    struct totals totals = {0};
+    for (int min_isr = 2; min_isr >= 1; min_isr--) {
+        run_families(&o, min_isr, true, &totals);
+        run_families(&o, min_isr, false, &totals);
     }
     if (!o.lists) {
-        printf("%d passed, %d failed, 0 skipped\n", passed, failed);
+        printf("%d passed, %d failed, 0 skipped\n", totals.passed, totals.failed);
     }
-    return o.lists || (failed == 0 && passed > 0) ? 0 : 1;
+    return o.lists || (totals.failed == 0 && totals.passed > 0) ? 0 : 1;
 }

@@ -155,10 +155,11 @@ static void find_circle(struct search *x)
     mem_free(walk_of);
 }
 
-struct result search_run(const struct config *config, const struct search_options *options)
+struct result search_run(const struct config *config, struct controller *controller,
+                         const struct search_options *options)
 {
     struct search x = {.config = config,
-                       .controller = controller_new(config),
+                       .controller = controller,
                        .nodes = {.size = sizeof(struct node), .key_size = sizeof(struct state)},
                        .shows_excuses = options->shows_excuses};
     struct result result = {0};
@@ -180,6 +181,5 @@ struct result search_run(const struct config *config, const struct search_option
     result.violations = __builtin_popcount(x.violations);
     result.excuses = x.excuses;
     table_fini(&x.nodes);
-    controller_free(x.controller);
     return result;
 }

@@ -2,11 +2,12 @@
  *
  * The product decides everything: controller/decide/ with the replay of its records, and
  * broker/partition/. The search holds what they work on, in a form that can be hashed, and plays
- * the disks and the network. Running brokers see the metadata at once, and a fetch is one step.
+ * the disks and the network. A message arrives at once, unless the configuration delays its kind.
  *
  *     main.c        the configurations
  *     search.c      breadth-first search, and the shortest traces
  *     steps.c       what can happen next
+ *     brokers.c     what the brokers do with metadata, writes and fetches
  *     controller.c  one decision of the real controller
  *     check.c       the invariants
  *
@@ -54,6 +55,10 @@ struct config {
     /* ISR proposals and takeovers are steps of their own. Responses get lost, followers lag, and
      * running brokers can be fenced. */
     bool slow_fetches;
+    bool late_responses; /* one diverging response at a time can be delayed */
+    bool late_metadata;  /* see struct stall; running brokers can be fenced */
+    bool is_complete;    /* the search must reach every state */
+    bool is_nightly;     /* only a search with --states or a word has it */
 };
 
 /* ---- the state; it has no padding, as it is hashed ---- */
@@ -76,7 +81,7 @@ struct control {
     uint8_t recovering;
     uint8_t loss, loss_epoch, loss_is_crash;
     uint8_t fenced;
-    uint8_t other_disk;
+    uint8_t other_disk; /* the first field that is not in the metadata */
     uint8_t reports[BROKERS];
     uint8_t wait, wait_candidate, wait_eligible;
 };
@@ -92,17 +97,12 @@ struct replica {
     bool listed; /* as synced, by this process */
     bool intact;
     bool holds;
-    /* How the leader sees it. */
-    uint8_t seen; /* its fetch offset + 1 */
-    bool seen_before_restart;
-    bool silent;
-    bool behind;
     uint8_t takeover; /* enum request */
     /* For the checks. */
     uint8_t acknowledged; /* so many of its records were committed at some time */
     bool lossy;
     bool missed; /* an election without its report has brought back records that it lacks */
-    bool raced;  /* records were committed after it asked to take over */
+    bool raced;  /* it had all committed records at the response on which it asks to lead */
     bool waited; /* this process has seen the election's whole wait pass */
 };
 
@@ -113,13 +113,42 @@ struct image {
     uint8_t acknowledged;
 };
 
+/* What a leader remembers. */
+struct leadership {
+    uint8_t epoch_start;
+    uint8_t proposal;       /* the ISR that it has sent; 0: none */
+    uint8_t proposal_stale; /* its members that have restarted since their fetch */
+    uint8_t seen[BROKERS];  /* each follower's fetch offset + 1 */
+    uint8_t seen_before_restart, silent, behind; /* sets of followers */
+};
+
+/* A diverging response, as the leader's state when it was sent. */
+struct response {
+    uint8_t to; /* a set of one broker; 0: no response is on its way */
+    struct log log;
+    uint8_t high_watermark, epoch_start;
+    bool is_stale; /* the follower has seen the partition change since */
+    bool raced;    /* for the checks, as in struct replica */
+};
+
+/* Some brokers stop receiving metadata, and responses to AlterPartition, at the same moment. Each
+ * catches up in a step of its own. So there can be two leaders. */
+struct stall {
+    uint8_t brokers;
+    bool is_behind;               /* the partition has changed since */
+    struct control control;       /* as they know it */
+    struct leadership leadership; /* if their leader is one of them */
+    uint8_t excuses;              /* for the checks: of the elections that they have missed */
+    uint8_t designated; /* likewise: those of them whom a takeover or an operator has elected */
+};
+
 struct state {
     struct control control;
     struct replica replicas[BROKERS];
     struct image image;
-    uint8_t epoch_start;
-    uint8_t proposal;       /* the ISR that the leader has sent; 0: none */
-    uint8_t proposal_stale; /* its members that have restarted since their fetch */
+    struct leadership leadership;
+    struct response response;
+    struct stall stall;
     uint8_t writes, losses, reassigned;
     /* For the checks. */
     struct log committed;
@@ -127,6 +156,28 @@ struct state {
     uint8_t hidden;  /* one was emptied, which no registration shows */
     uint8_t chosen;  /* an operator has chosen between two logs */
 };
+
+static inline bool has(uint8_t mask, int broker)
+{
+    return (mask & BIT(broker)) != 0;
+}
+
+static inline bool runs(const struct state *s, int broker)
+{
+    return broker != NOBODY && s->replicas[broker].process == PROCESS_RUNNING;
+}
+
+/* Returns the metadata that the broker knows. */
+static inline const struct control *view_of(const struct state *s, int broker)
+{
+    return has(s->stall.brokers, broker) ? &s->stall.control : &s->control;
+}
+
+/* Does the broker act as the leader? */
+static inline bool leads(const struct state *s, int broker)
+{
+    return runs(s, broker) && view_of(s, broker)->leader == broker;
+}
 
 static inline int log_last_epoch(const struct log *log)
 {
@@ -163,13 +214,15 @@ enum event_kind {
     EVENT_REGISTER, /* `detail` is an enum mark */
     EVENT_UNFENCE,
     EVENT_REPORT,
+    EVENT_OLD_REPORT, /* `detail`: of an earlier process, else of an earlier leader epoch */
     EVENT_SESSION_PASSES,
     EVENT_WAIT_PASSES,
-    EVENT_ALTER_ISR, /* `detail` is the ISR, with its stale members in the high half */
-    EVENT_TAKEOVER,  /* `detail` is an enum request */
+    EVENT_ALTER_ISR,     /* `detail` is the ISR, with its stale members in the high half */
+    EVENT_OLD_ALTER_ISR, /* the same, of an earlier partition epoch */
+    EVENT_TAKEOVER,      /* `detail` is an enum request */
     EVENT_ELECT_UNCLEAN,
     EVENT_DESIGNATE,
-    EVENT_REASSIGN,
+    EVENT_REASSIGN, /* `detail` is the target */
     EVENT_CANCEL,
 };
 
@@ -189,10 +242,11 @@ struct outcome {
 
 struct controller;
 
-struct controller *controller_new(const struct config *config);
+struct controller *controller_new(int min_isr, bool has_elr);
 void controller_free(struct controller *c);
 
-/* Decides, and replays the records. Decisions are remembered, as many states share them. */
+/* Decides, and replays the records. Decisions are remembered, as many states and configurations
+ * share them. */
 struct outcome controller_decide(struct controller *c, const struct state *s, struct event event);
 
 /* ---- check.c ---- */
@@ -203,6 +257,8 @@ enum violation {
     VIOLATION_UNCOMMITTED_READ,
     VIOLATION_LEADER_LACKS,
     VIOLATION_TAKEOVER_LACKS,
+    VIOLATION_DEPOSED_COMMITS,
+    VIOLATION_OLD_REPORT,
     VIOLATION_NO_WAIT,
     VIOLATION_SHORTER_LEADS,
     VIOLATION_LOSS_UNRECORDED,
@@ -242,18 +298,35 @@ const char *check_excuse_text(enum excuse excuse);
 void check_decision(struct move *m, const struct control *before, struct event event);
 
 /* The follower is about to do that with its records from the offset on. */
-void check_divergence(struct move *m, int follower, const struct divergence *d);
+void check_divergence(struct move *m, int follower, const struct log *leader,
+                      const struct divergence *d);
 
 /* A log or a high watermark may have changed. */
 void check_logs(struct move *m);
 
-/* ---- steps.c ---- */
+/* ---- brokers.c ---- */
 
 struct step {
     uint8_t kind;
     uint8_t broker;
     uint8_t detail;
 };
+
+/* The controller decides, and the brokers that are not stalled apply the result. */
+struct outcome brokers_decide(struct move *m, enum event_kind kind, int broker, int detail);
+
+/* These steps are described in steps.c. */
+void brokers_stall(struct move *m, struct step step);
+void brokers_catch_up(struct move *m, struct step step);
+void brokers_alter_isr(struct move *m, struct step step);
+void brokers_write(struct move *m, struct step step);
+void brokers_lag(struct move *m, struct step step);
+void brokers_fetch(struct move *m, struct step step); /* `detail` is an enum delivery */
+void brokers_receive(struct move *m, struct step step);
+
+enum delivery { DELIVERY_AT_ONCE, DELIVERY_LOST, DELIVERY_LATE };
+
+/* ---- steps.c ---- */
 
 enum { STEPS_MAX = 96 };
 
@@ -287,7 +360,8 @@ struct search_options {
     bool ends_at_first; /* violation */
 };
 
-struct result search_run(const struct config *config, const struct search_options *options);
+struct result search_run(const struct config *config, struct controller *controller,
+                         const struct search_options *options);
 
 /* A set of byte strings of one size, numbered in the order of their addition. */
 struct table {
@@ -295,7 +369,7 @@ struct table {
     size_t key_size; /* its first bytes */
     size_t count;
     uint8_t *items;
-    uint32_t *slots; /* item number + 1 */
+    struct table_slot *slots;
     size_t slot_count;
 };
 
