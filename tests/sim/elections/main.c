@@ -15,7 +15,7 @@ static const char usage[] =
     "  --first        end at the first violation\n"
     "  --list         print the names\n";
 
-enum { COMPLETE_STATES_MAX = 2000000 }; /* five times the largest search with two replicas */
+enum { COMPLETE_STATES_MAX = 2000000 }; /* five times the largest one that must be complete */
 
 enum {
     POWER = BIT(DISK_LOST_ONE) | BIT(DISK_LOST_ALL),
@@ -52,9 +52,12 @@ static const struct config families[] = {
     {"3/tails", "123", .writes = 3, .catches_up = true},
     {"3/power", "123", .writes = 1, .kills = true, .losses = 2, .disks = POWER},
     {"3/disks", "123", .writes = 2, .losses = 1, .disks = NEW | EMPTIED, .catches_up = true},
-    {"3/image", "123", .writes = 2, .losses = 1, .disks = IMAGE, .catches_up = true},
-    {"3/unclean", "123", .writes = 2, .kills = true, .unclean = true, .catches_up = true},
-    {"3/synced", "123", .writes = 1, .kills = true, .syncs = true, .losses = 1, .disks = NEW},
+    {"3/image", "123", .writes = 2, .losses = 1, .disks = IMAGE, .catches_up = true,
+     .is_nightly = true},
+    {"3/unclean", "123", .writes = 2, .kills = true, .unclean = true, .catches_up = true,
+     .is_nightly = true},
+    {"3/synced", "123", .writes = 1, .kills = true, .syncs = true, .losses = 1, .disks = NEW,
+     .is_nightly = true},
     {"3/slow", "123", .writes = 2, .kills = true, .losses = 1, .disks = POWER | NEW,
      .unclean = true, .slow_elections = true, .slow_fetches = true},
     {"4/move", "12", "34", .writes = 1, .kills = true, .losses = 1, .disks = POWER,
