@@ -359,8 +359,7 @@ static enum err posix_space(void *state, const char *path, struct store_space *o
     return ERR_NONE;
 }
 
-/* For ext4, which else sets aside each block of a write by itself: a sixth of the write's CPU. In a
- * tmpfs it would take memory. */
+/* Only on ext4. In a tmpfs it would take memory. */
 static enum err posix_reserve(void *state, int fd, uint64_t from, uint64_t bytes)
 {
     (void)state;

@@ -118,7 +118,7 @@ static enum err take_back(struct store_log *log, struct segment *seg, enum err e
     }
     enum err back = store_file_truncate(seg->file, seg->size);
     seg->file_size = seg->size;
-    seg->reserved = 0;
+    seg->may_have_space = false;
     log_note_shrunk(log);
     return back == ERR_NONE ? e : log_go_offline(log, "take back a failed append", back);
 }

@@ -68,7 +68,6 @@ struct segment {
     int64_t base;
     uint32_t size;      /* bytes of whole batches */
     uint32_t file_size; /* ≥ size: with the room that was written ahead */
-    uint32_t reserved;  /* the disk has room set aside up to here (reserve.c); 0: none */
     uint32_t bytes_since_index;
     struct store_file *file;
     struct store_rewrite *rewrite; /* again.h; NULL: none */
@@ -90,6 +89,7 @@ struct segment {
     bool newest_unchecked; /* `max_timestamp` is from the time index, which has no checksum */
     bool was_reindexed;    /* by this process, so its indexes cannot show a lost end */
     bool has_marker;       /* roll_marker.h */
+    bool may_have_space;   /* a killed process may have left space preallocated behind its end */
     bool index_synced;
     bool index_deferred; /* see segment_finish_or_defer() */
     bool cut_synced;     /* that zeroes or batches were truncated */
@@ -164,7 +164,6 @@ struct store_log {
     bool has_set_aside; /* aside.h */
     bool has_witness;   /* seal.h */
     bool no_ahead;      /* writing ahead has failed */
-    bool no_reserve;    /* so has setting room aside, or it does not help */
     bool parent_synced; /* the directory's own name is durable */
     uint8_t recent_count;
     uint8_t recent_next;
@@ -184,7 +183,7 @@ static inline struct segment *log_active(struct store_log *log)
 /* Then closing it takes a truncation, which also writes what is deferred. */
 static inline bool segment_is_preallocated(const struct segment *seg)
 {
-    return seg->reserved > seg->size || tail_has_space(store_file_tail(seg->file));
+    return seg->may_have_space || tail_has_space(store_file_tail(seg->file));
 }
 
 /* The offset behind the i-th segment. */
@@ -364,17 +363,6 @@ bool segment_give_up_room(struct store_log *log);
 
 /* The file ends with its last batch, and so does its room on the disk. */
 enum err segment_cut_ahead(struct store_log *log, struct segment *seg) MUST_USE;
-
-/* ---- reserve.c ---- */
-
-/* What to set aside on the disk before the active segment gets so many bytes more; doing that, on
- * any thread; and taking note. */
-struct store_reserve reserve_plan(const struct store_log *log, size_t appended);
-void reserve_run(struct store_reserve *reserve, const struct store_fs *fs, int fd);
-void reserve_note(const struct store_reserve *reserve, struct store_log *log);
-
-/* After a crash: the active segment may have space preallocated, which closing it must free. */
-void reserve_assume(struct store_log *log);
 
 /* ---- walk.c: batch headers one after the other ---- */
 

@@ -95,7 +95,6 @@ enum err store_log_write_begin(struct store_log *log, struct store_write *write)
     write->file = seg->file;
     write->position = seg->size;
     write->disk_reserve = log->config.disk_reserve;
-    write->reserve = rolls ? (struct store_reserve){0} : reserve_plan(log, in.bytes);
     write->result = ERR_NONE;
     write->damaged = false;
     write->extras = NULL;
@@ -119,7 +118,7 @@ enum err store_log_write_begin(struct store_log *log, struct store_write *write)
 
 bool store_write_is_plain(const struct store_write *write)
 {
-    return write->pinned && write->extras == NULL && write->reserve.to == 0 &&
+    return write->pinned && write->extras == NULL &&
            tail_plan_is_plain(store_file_tail(write->file));
 }
 
@@ -186,10 +185,7 @@ void store_write_run(struct store_write *write)
     if (write->result != ERR_NONE || write->count == 0) {
         return;
     }
-    const struct store_fs *fs = store_file_fs(write->file);
-    int fd = store_file_fd(write->file);
     struct store_bulk data = {write->parts, write->count, write->disk_reserve};
-    reserve_run(&write->reserve, fs, fd);
     write->result = store_file_append(write->file, data, write->position);
     if (write->result == ERR_NONE && write->aborted != NULL) {
         write->result = txn_index_write(&write->extras->txns, write->aborted);
@@ -244,7 +240,7 @@ static void note_segment(struct store_log *log, struct store_write *write)
     seg->last_time = extras->active.last_time;
     seg->index_synced = seg->index_synced && extras->active.index_synced;
     if (extras->rolled) {
-        seg->reserved = 0;
+        seg->may_have_space = false;
         seg->has_marker = true;
         seg->index_deferred = extras->active.index_deferred;
         extras->rolls = false; /* the file belongs to the log now */
@@ -285,7 +281,7 @@ static enum err note_failure(struct store_log *log, const struct store_write *wr
                  log->dir, seg->base, err_name(write->result));
     }
     if (write->pinned && seg->file == write->file) {
-        seg->reserved = 0;
+        seg->may_have_space = false;
     }
     log_note_shrunk(log);
     return write->damaged ? log_go_offline(log, "take back a failed append", ERR_IO)
@@ -299,7 +295,6 @@ enum err store_log_write_done(struct store_log *log, struct store_write *write)
     if (write->extras != NULL) {
         note_segment(log, write);
     }
-    reserve_note(&write->reserve, log);
     enum err e = log->offline ? ERR_IO : write->result;
     if (e == ERR_NONE) {
         note_batches(log, write);

@@ -441,7 +441,9 @@ enum err log_recover(struct store_log *log, const struct store_log_options *opti
     if (e == ERR_NONE && !log->contiguous) {
         check_trusted_epochs(log, first, options->log_start_offset);
     }
-    reserve_assume(log);
+    /* Up to 0.6.0, craft preallocated for a write that took a segment to twice this size. */
+    enum { PREALLOCATED_FROM_BYTES = 8 << 20 };
+    log_active(log)->may_have_space = log_active(log)->size >= PREALLOCATED_FROM_BYTES;
     /* The last process may have truncated a segment, and died before it synced that. */
     for (uint32_t i = first; i < log->segment_count; i++) {
         log->segments[i].cut_synced = false;

@@ -48,14 +48,10 @@ static size_t put_room(struct slice *parts, size_t bytes)
 enum err segment_write(struct store_log *log, struct segment *seg, const struct slice *parts,
                        size_t count, uint32_t bytes)
 {
-    int fd = store_file_fd(seg->file);
     uint32_t end = seg->size + bytes;
     uint32_t to = write_to(log, seg, end, bytes);
     uint32_t had = seg->file_size;
     seg->file_size = (uint32_t)max_size(had, to);
-    struct store_reserve reserve = reserve_plan(log, bytes);
-    reserve_run(&reserve, log->fs, fd);
-    reserve_note(&reserve, log);
     enum store_reserve_use use = log->config.disk_reserve;
     if (to == end) {
         return store_file_write(seg->file, (struct store_bulk){parts, count, use}, seg->size);

@@ -203,7 +203,7 @@ enum err segment_cut(struct store_log *log, struct segment *seg, uint32_t size)
     log->size -= seg->size - size;
     seg->size = size;
     seg->file_size = size;
-    seg->reserved = 0;
+    seg->may_have_space = false;
     return ERR_NONE;
 }
 

@@ -1,10 +1,10 @@
-/* Room that is set aside on the disk: how much, and that it is given back. */
+/* An ordinary segment preallocates nothing, and what an older release left is freed. */
 #include <check.h>
 #include <stdlib.h>
 
 #include "tests/lib/log_bench.h"
 
-enum { MB = 1000000, SEGMENT = 64 * MB, FROM = 16 << 20, ROOM_MAX = 4 << 20 };
+enum { MB = 1000000, SEGMENT = 64 * MB, ROOM_MAX = 4 << 20 };
 
 /* The file system of the bench, with room that can be set aside. */
 static struct {
@@ -14,21 +14,15 @@ static struct {
     int fd;      /* that has the room */
     uint64_t to; /* where it ends */
     int calls;
-    enum err answer;
 } disk;
 
 static enum err reserve(void *state, int fd, uint64_t from, uint64_t bytes)
 {
-    uint64_t size = 0;
-    ck_assert_int_eq(store_fs_size(&disk.fs, fd, &size), ERR_NONE);
-    ck_assert_uint_ge(from, size);
     ck_assert_ptr_eq(state, disk.fs.state);
     disk.calls++;
-    if (disk.answer == ERR_NONE) {
-        disk.fd = fd;
-        disk.to = from + bytes;
-    }
-    return disk.answer;
+    disk.fd = fd;
+    disk.to = from + bytes;
+    return ERR_NONE;
 }
 
 static enum err cut(void *state, int fd, uint64_t size)
@@ -37,7 +31,7 @@ static enum err cut(void *state, int fd, uint64_t size)
     return disk.truncate(state, fd, size);
 }
 
-static void start(struct log_bench *b, enum err answer)
+static void start(struct log_bench *b)
 {
     log_bench_init(b, 1);
     disk.ops = *b->fs->ops;
@@ -49,7 +43,6 @@ static void start(struct log_bench *b, enum err answer)
     disk.fd = -1;
     disk.to = 0;
     disk.calls = 0;
-    disk.answer = answer;
     store_files_free(b->files);
     b->files = store_files_new(&disk.fs, 4);
     b->options.files = b->files;
@@ -69,69 +62,14 @@ static void append(struct log_bench *b)
     buf_fini(&bytes);
 }
 
-START_TEST(room_follows_the_size)
+START_TEST(appends_preallocate_nothing)
 {
     struct log_bench b;
-    start(&b, ERR_NONE);
-    while (store_log_size(b.log) < 40 * MB) {
-        append(&b);
-        uint64_t size = store_log_size(b.log);
-        if (size < FROM) {
-            ck_assert_int_eq(disk.calls, 0);
-        } else {
-            ck_assert_uint_ge(disk.to, size);
-            ck_assert_uint_le(disk.to, size + min_size(size / 16, ROOM_MAX));
-        }
-    }
-    ck_assert_int_gt(disk.calls, 5);
-    ck_assert_int_lt(disk.calls, 25);
-    log_bench_fini(&b);
-}
-END_TEST
-
-START_TEST(a_closed_segment_gives_it_back)
-{
-    struct log_bench b;
-    start(&b, ERR_NONE);
+    start(&b);
     while (store_log_size(b.log) < 20 * MB) {
         append(&b);
     }
-    uint64_t size = store_log_size(b.log);
-    ck_assert_uint_gt(disk.to, size);
-    ck_assert_int_eq(store_log_roll(b.log, 1000), ERR_NONE);
-    ck_assert_uint_eq(disk.to, size);
-    while (store_log_size(b.log) < 2 * size) {
-        append(&b);
-    }
-    ck_assert_uint_gt(disk.to, store_log_size(b.log) - size);
-    size = store_log_size(b.log) - size;
-    log_bench_close(&b);
-    ck_assert_uint_eq(disk.to, size);
-    log_bench_fini(&b);
-}
-END_TEST
-
-START_TEST(a_segment_keeps_its_bound)
-{
-    struct log_bench b;
-    start(&b, ERR_NONE);
-    while (store_log_segment_count(b.log) == 1) {
-        append(&b);
-        ck_assert_uint_le(disk.to, SEGMENT);
-    }
-    log_bench_fini(&b);
-}
-END_TEST
-
-/* A disk that is full, or a file system that does not gain by it. */
-START_TEST(a_refusal_is_no_failure_and_heard_once)
-{
-    struct log_bench b;
-    start(&b, _i == 0 ? ERR_NO_SPACE : ERR_UNSUPPORTED);
-    while (store_log_size(b.log) < 30 * MB) {
-        append(&b);
-    }
-    ck_assert_int_eq(disk.calls, 1);
+    ck_assert_int_eq(disk.calls, 0);
     log_bench_fini(&b);
 }
 END_TEST
@@ -139,12 +77,11 @@ END_TEST
 START_TEST(what_a_killed_process_set_aside_is_given_back)
 {
     struct log_bench b;
-    start(&b, ERR_NONE);
+    start(&b);
     while (store_log_size(b.log) < 20 * MB) {
         append(&b);
     }
     uint64_t size = store_log_size(b.log);
-    ck_assert_uint_gt(disk.to, size);
     b.fs = &disk.fs;
     log_bench_crash(&b, SIM_DISK_KILL, 0);
     ck_assert_int_eq(log_bench_open(&b, false), ERR_NONE);
@@ -152,6 +89,7 @@ START_TEST(what_a_killed_process_set_aside_is_given_back)
     ck_assert_int_eq(store_log_read(b.log, &(struct store_read_query){0, 100, 1, true}, &read),
                      ERR_NONE);
     disk.fd = store_file_fd(read.file);
+    disk.to = size + ROOM_MAX;
     ck_assert_int_eq(store_log_roll(b.log, 1000), ERR_NONE);
     ck_assert_uint_eq(disk.to, size);
     store_read_done(&read);
@@ -163,11 +101,8 @@ int main(void)
 {
     Suite *suite = suite_create("reserve");
     TCase *tc = tcase_create("reserve");
-    tcase_add_test(tc, room_follows_the_size);
-    tcase_add_test(tc, a_closed_segment_gives_it_back);
+    tcase_add_test(tc, appends_preallocate_nothing);
     tcase_add_test(tc, what_a_killed_process_set_aside_is_given_back);
-    tcase_add_test(tc, a_segment_keeps_its_bound);
-    tcase_add_loop_test(tc, a_refusal_is_no_failure_and_heard_once, 0, 2);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
