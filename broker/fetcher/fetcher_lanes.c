@@ -34,7 +34,11 @@ static bool is_bulk(const struct fetch_partition *p)
 
 bool fetch_partition_is_misplaced(const struct fetch_partition *p)
 {
-    return is_bulk(p) != fetch_source_is_bulk(p->source);
+    /* Beside a catch-up, each acks=all write would wait for a whole response of the backlog. */
+    const struct fetch_source *bulk = fetch_source_is_bulk(p->source) ? p->source : p->source->twin;
+    bool keeps_out =
+        bulk->has_out_of_sync && fetch_partition_is_in_sync(p) && !p->replica->mirror.is_mirrored;
+    return (is_bulk(p) && !keeps_out) != (p->source == bulk);
 }
 
 static int64_t partition_limit(const struct fetch_source *source)

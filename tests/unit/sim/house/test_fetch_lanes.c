@@ -65,17 +65,23 @@ static bool has_own_lane(void)
     return lane_of("old") != NULL && lane_of("old") != lane_of("t");
 }
 
-static void produce(const char *name, int16_t acks, uint32_t size)
+static void produce_by(void (*send)(int16_t api, int16_t version, const void *request),
+                       const char *name, int16_t acks, uint32_t size)
 {
     struct buf bytes = {0};
     batch_put(&bytes, &(struct batch_spec){0, 1, -1, net_wall_ms(w.client_loop), size});
     struct wire_produce_request_topic_data_partition_data data = {0, buf_slice(&bytes)};
     struct wire_produce_request_topic_data topic = {
         .name = slice_str(name), .partition_data = &data, .partition_data_count = 1};
-    call(WIRE_API_PRODUCE, 9,
+    send(WIRE_API_PRODUCE, 9,
          &(struct wire_produce_request){
              .acks = acks, .timeout_ms = 20000, .topic_data = &topic, .topic_data_count = 1});
     buf_fini(&bytes);
+}
+
+static void produce(const char *name, int16_t acks, uint32_t size)
+{
+    produce_by(call, name, acks, size);
 }
 
 static void create(const char *name, int32_t replicas)
@@ -313,7 +319,7 @@ static void configure_slow_link_with_four_fetchers(void)
     restart(broker(2), "num.replica.fetchers=4");
 }
 
-static void begin_catch_up(void (*configure)(void), int batches)
+static void begin_with_backlogs(void (*configure)(void), int batches)
 {
     begin(configure);
     for (int t = 0; t < BACKLOGS; t++) {
@@ -323,9 +329,19 @@ static void begin_catch_up(void (*configure)(void), int batches)
         }
     }
     sim_net_link(w.net, broker(1)->host, broker(2)->host)->bytes_per_second = LINK_BYTES;
+}
+
+static void add_replicas(void)
+{
     for (int t = 0; t < BACKLOGS; t++) {
         add_replica(backlogs[t]);
     }
+}
+
+static void begin_catch_up(void (*configure)(void), int batches)
+{
+    begin_with_backlogs(configure, batches);
+    add_replicas();
 }
 
 static bool has_caught_up(void)
@@ -382,8 +398,9 @@ END_TEST
 
 START_TEST(it_pushes_none_out_on_a_single_connection)
 {
-    begin_catch_up(configure_slow_link, LINK_BACKLOG_BATCHES);
+    begin_with_backlogs(configure_slow_link, LINK_BACKLOG_BATCHES);
     sim_host_fail_accepts(broker(1)->host, UINT32_MAX);
+    add_replicas();
     ck_assert_int_lt(write_beside_catch_up(65), 75);
     ck_assert(!net_client_is_open(lane_of("t")->twin->client));
     end();
@@ -442,13 +459,221 @@ START_TEST(it_pushes_none_out_if_it_is_written_to_beyond_the_link)
 }
 END_TEST
 
-/* A response has room for three of them. */
+/* A response has seven batches each of three of them, and five of the fourth. One may be added too
+ * late for the first response. */
 START_TEST(catch_ups_that_yield_take_turns)
 {
     begin_catch_up(configure_endless_lag, LINK_BACKLOG_BATCHES);
     overload_the_link(100, 0);
     for (int t = 0; t < BACKLOGS; t++) {
-        ck_assert_int_gt(copied_of(backlogs[t]), copied_of(backlogs[(t + 1) % BACKLOGS]) * 2 / 3);
+        ck_assert_int_ge(copied_of(backlogs[t]) / 5 + 1,
+                         copied_of(backlogs[(t + 1) % BACKLOGS]) / 7);
+    }
+    end();
+}
+END_TEST
+
+/* ---- every writer beside every load ---- */
+
+enum batches { SMALL_BATCHES, LARGE_BATCHES, MIXED_BATCHES, BATCH_KINDS };
+enum {
+    CELLS = BATCH_KINDS << 5,
+    CELL_BACKLOG_BATCHES = 75,
+    BACKLOG_MS = BACKLOGS * CELL_BACKLOG_BATCHES * (LARGE + 70) / (LINK_BYTES / 1000),
+    CELL_MS_MIN = 8000,
+    BULKY = 2400,    /* as 300 kB are to the default fetch size */
+    BULKY_MS = 4000, /* between those of mixed batches */
+    PACE_MS = 150,
+    BACKFILL_LAG = 10, /* batches of each topic: more than a response has */
+    RESPONSE_MS = 600, /* of the greatest size, on the whole link */
+};
+
+static const char *const backfills[] = {"fill", "fill1", "fill2", "fill3"};
+
+static struct cell {
+    int16_t acks;
+    enum batches batches;
+    bool has_backfill;
+    bool has_catch_up;
+    bool is_distant;
+    bool is_throttled; /* to half of the link, for every replica outside the ISR */
+} cell;
+
+/* It writes to "t" on a connection of its own, one batch at a time. */
+static struct {
+    struct net_client *client;
+    bool waits;
+    int64_t sent_ms;
+    int64_t bulky_ms;
+    int64_t writes;
+    int64_t waited_ms;
+} writer;
+
+static int64_t now_ms(void)
+{
+    return sim_net_now_us(w.net) / 1000;
+}
+
+static void on_acknowledged(void *arg, enum err e, const void *response, struct net_response *raw)
+{
+    (void)arg;
+    (void)raw;
+    struct slice message;
+    ck_assert_int_eq(e, ERR_NONE);
+    ck_assert_int_eq(wire_error(wire_response(WIRE_API_PRODUCE), response, true, &message),
+                     ERR_NONE);
+    writer.waits = false;
+    writer.writes++;
+    writer.waited_ms += now_ms() - writer.sent_ms;
+}
+
+static void send_as_writer(int16_t api, int16_t version, const void *request)
+{
+    writer.waits = true;
+    writer.sent_ms = now_ms();
+    sim_host_enter(w.client_host);
+    net_call(writer.client,
+             &(struct net_call_args){
+                 .api = api, .version = version, .request = request, .done = on_acknowledged});
+    sim_host_leave();
+}
+
+/* Large batches take a third of the link. Beside a backfill "t" is one of five busy partitions, and
+ * would fall behind at that pace whatever the lanes do. */
+static int64_t pace_ms(void)
+{
+    return cell.batches == LARGE_BATCHES && cell.has_backfill ? 4 * PACE_MS : PACE_MS;
+}
+
+static void run_loads(void)
+{
+    if (!writer.waits && now_ms() >= writer.sent_ms + pace_ms()) {
+        bool is_bulky = cell.batches == LARGE_BATCHES ||
+                        (cell.batches == MIXED_BATCHES && now_ms() >= writer.bulky_ms + BULKY_MS);
+        writer.bulky_ms = is_bulky ? now_ms() : writer.bulky_ms;
+        produce_by(send_as_writer, "t", cell.acks, is_bulky ? BULKY : SMALL);
+    }
+    bool are_in_sync = true;
+    for (size_t i = 0; cell.has_backfill && i < ARRAY_LEN(backfills); i++) {
+        const struct partition *leader = &replica_at(1, backfills[i])->part;
+        if (leader->log_end_offset - leader->high_watermark < BACKFILL_LAG) {
+            produce(backfills[i], 1, LARGE);
+        }
+        are_in_sync &= partition_in_isr(leader, 2);
+    }
+    house_run_for(&w, 10000);
+    ck_assert(are_in_sync && partition_in_isr(&replica_at(1, "t")->part, 2));
+}
+
+/* The simulated link is one queue. With windows that just fill it, connections take turns. */
+static void configure_shared_link(void)
+{
+    configure_slow_link();
+    restart(broker(1),
+            cell.is_distant ? "socket.send.buffer.bytes=2500" : "socket.send.buffer.bytes=500");
+}
+
+static void begin_cell(void)
+{
+    begin_with_backlogs(configure_shared_link, cell.has_catch_up ? CELL_BACKLOG_BATCHES : 0);
+    for (size_t i = 0; cell.has_backfill && i < ARRAY_LEN(backfills); i++) {
+        create(backfills[i], 2);
+    }
+    if (cell.is_distant) {
+        lengthen_the_link();
+    }
+    if (cell.is_throttled) {
+        for (int t = 0; t < BACKLOGS; t++) {
+            set_config(METADATA_CONFIG_TOPIC, backlogs[t],
+                       "follower.replication.throttled.replicas", "*");
+        }
+        set_config(METADATA_CONFIG_BROKER, "2", "follower.replication.throttled.rate", "25000");
+    }
+    sim_host_enter(w.client_host);
+    writer.client = net_client_new(
+        w.client_loop, &(struct net_client_options){.host = "b1", .port = HOUSE_BROKER_PORT});
+    sim_host_leave();
+    for (int64_t until_ms = now_ms() + BULKY_MS + 1000; now_ms() < until_ms;) {
+        run_loads(); /* until each partition is in its lane */
+    }
+    writer.writes = writer.waited_ms = 0;
+}
+
+/* Of the mean. A lane has half of the link while the other is busy. */
+static int64_t latency_ms_max(void)
+{
+    enum { HANDLING_MS = 10, SHORT_WINDOW_MS = 20 };
+    int64_t trip_ms = cell.is_distant ? 2 * ONE_WAY_US / 1000 : 0;
+    int64_t batch_ms = cell.batches == LARGE_BATCHES ? BULKY * 1000 / LINK_BYTES : 0;
+    if (cell.acks == 1) {
+        return HANDLING_MS;
+    }
+    if (cell.has_backfill && (cell.has_catch_up || cell.batches != SMALL_BATCHES)) {
+        /* In the backfill's lane: the response under way, and its own. */
+        return 2 * (RESPONSE_MS * (cell.has_catch_up ? 2 : 1) + 2 * trip_ms);
+    }
+    if (cell.has_backfill || cell.has_catch_up) {
+        return HANDLING_MS + trip_ms + 2 * batch_ms + max_i64(trip_ms, SHORT_WINDOW_MS);
+    }
+    return HANDLING_MS + trip_ms + batch_ms;
+}
+
+/* Half of the link with a margin, or a ninth of the backfill's rate, which round trips lower. */
+static int64_t catch_up_ms_max(void)
+{
+    int64_t fetch_ms = RESPONSE_MS + (cell.is_distant ? 4 * ONE_WAY_US / 1000 : 0);
+    return cell.has_backfill ? fetch_ms * 9 * BACKLOG_MS / RESPONSE_MS : 5 * BACKLOG_MS / 2;
+}
+
+START_TEST(a_writer_keeps_its_share)
+{
+    cell = (struct cell){.is_throttled = _i & 1,
+                         .is_distant = _i & 2,
+                         .has_backfill = _i & 4,
+                         .has_catch_up = _i & 8,
+                         .acks = _i & 16 ? -1 : 1,
+                         .batches = (enum batches)(_i >> 5)};
+    begin_cell();
+    int64_t began_ms = now_ms();
+    int64_t copied = copied_of("t");
+    if (cell.has_catch_up) {
+        add_replicas();
+    }
+    while (cell.has_catch_up ? !has_caught_up() : now_ms() < began_ms + CELL_MS_MIN) {
+        run_loads();
+        ck_assert_int_lt(now_ms() - began_ms, catch_up_ms_max());
+    }
+    int64_t ms = now_ms() - began_ms;
+    ck_assert_int_le(writer.waited_ms, writer.writes * latency_ms_max());
+    ck_assert_int_ge(copied_of("t") - copied, ms * 4 / 5 / max_i64(pace_ms(), latency_ms_max()));
+    ck_assert(!(cell.has_catch_up && cell.is_throttled) || ms > 3 * BACKLOG_MS / 2);
+    HOUSE_UNTIL(&w, 10, !writer.waits);
+    sim_host_enter(w.client_host);
+    net_client_free(writer.client);
+    sim_host_leave();
+    end();
+}
+END_TEST
+
+/* The catch-up is paused, so no response makes its lane notice that it has gone. */
+START_TEST(bulk_returns_to_its_lane_when_a_catch_up_is_deleted)
+{
+    begin_with_backlog(configure_follower, 1);
+    set_config(METADATA_CONFIG_TOPIC, "old", "follower.replication.throttled.replicas", "*");
+    set_config(METADATA_CONFIG_BROKER, "2", "follower.replication.throttled.rate", "10");
+    add_replica("old");
+    wait_for_the_copy_to_begin();
+    for (int i = 0; i < WRITES; i++) {
+        produce("t", -1, LARGE);
+        ck_assert(!fetch_source_is_bulk(lane_of("t")));
+    }
+    struct slice name = slice_str("old");
+    call(WIRE_API_DELETE_TOPICS, 5,
+         &(struct wire_delete_topics_request){
+             .topic_names = &name, .topic_names_count = 1, .timeout_ms = 20000});
+    for (int i = 0; !fetch_source_is_bulk(lane_of("t")); i++) {
+        produce("t", -1, LARGE);
+        ck_assert_int_lt(i, WRITES);
     }
     end();
 }
@@ -592,23 +817,40 @@ START_TEST(an_idle_partition_is_not_behind_at_a_fetch_size_of_0)
 }
 END_TEST
 
-UNIT_MAIN("fetch_lanes", a_new_replica_delays_no_write,
-          an_idle_replica_that_joins_the_isr_leaves_the_backlog_behind,
-          a_backlog_in_the_isr_delays_no_write, a_replica_changes_lanes_without_fetch_sessions,
-          a_throttled_replica_changes_lanes_and_keeps_its_rate,
-          a_replica_stays_in_its_lane_if_the_other_cannot_connect,
-          a_new_replica_shares_the_connection_if_the_leader_accepts_no_more,
-          it_shares_the_connection_also_in_the_protocol_of_a_leader_on_zookeeper,
-          lone_large_batches_are_no_bulk, bursts_do_not_make_a_partition_flap,
-          the_same_bursts_are_no_bulk_with_larger_fetches,
-          a_catch_up_pushes_no_replica_out_of_the_isr, it_pushes_none_out_without_fetch_sessions,
-          it_pushes_none_out_of_another_fetchers_lanes, it_pushes_none_out_on_a_single_connection,
-          a_catch_up_takes_what_small_writes_leave,
-          a_catch_up_ends_although_in_sync_replicas_fill_the_link,
-          it_pushes_none_out_if_it_is_written_to_beyond_the_link,
-          a_catch_up_takes_the_room_that_a_long_round_trip_leaves,
-          it_yields_again_when_that_room_is_gone, catch_ups_that_yield_take_turns,
-          a_mirrored_append_yields_only_if_no_other_partition_waits_for_it,
-          lone_oversized_batches_of_another_fetcher_starve_no_catch_up,
-          oversized_batches_get_their_turn_beside_bulk_without_fetch_sessions,
-          an_idle_partition_is_not_behind_at_a_fetch_size_of_0)
+int main(void)
+{
+    const TTest *const tests[] = {
+        bulk_returns_to_its_lane_when_a_catch_up_is_deleted,
+        a_new_replica_delays_no_write,
+        an_idle_replica_that_joins_the_isr_leaves_the_backlog_behind,
+        a_backlog_in_the_isr_delays_no_write,
+        a_replica_changes_lanes_without_fetch_sessions,
+        a_throttled_replica_changes_lanes_and_keeps_its_rate,
+        a_replica_stays_in_its_lane_if_the_other_cannot_connect,
+        a_new_replica_shares_the_connection_if_the_leader_accepts_no_more,
+        it_shares_the_connection_also_in_the_protocol_of_a_leader_on_zookeeper,
+        lone_large_batches_are_no_bulk,
+        bursts_do_not_make_a_partition_flap,
+        the_same_bursts_are_no_bulk_with_larger_fetches,
+        a_catch_up_pushes_no_replica_out_of_the_isr,
+        it_pushes_none_out_without_fetch_sessions,
+        it_pushes_none_out_of_another_fetchers_lanes,
+        it_pushes_none_out_on_a_single_connection,
+        a_catch_up_takes_what_small_writes_leave,
+        a_catch_up_ends_although_in_sync_replicas_fill_the_link,
+        it_pushes_none_out_if_it_is_written_to_beyond_the_link,
+        a_catch_up_takes_the_room_that_a_long_round_trip_leaves,
+        it_yields_again_when_that_room_is_gone,
+        catch_ups_that_yield_take_turns,
+        a_mirrored_append_yields_only_if_no_other_partition_waits_for_it,
+        lone_oversized_batches_of_another_fetcher_starve_no_catch_up,
+        oversized_batches_get_their_turn_beside_bulk_without_fetch_sessions,
+        an_idle_partition_is_not_behind_at_a_fetch_size_of_0};
+    TCase *tc = tcase_create("fetch_lanes");
+    unit_add(tc, tests, ARRAY_LEN(tests), 0);
+    /* The night runs all cells. */
+    for (int i = 0; i < CELLS; i += getenv("CRAFT_ALL_CELLS") != NULL ? 1 : 7) {
+        tcase_add_loop_test(tc, a_writer_keeps_its_share, i, i + 1);
+    }
+    return unit_run(suite_create("fetch_lanes"), tc);
+}
