@@ -134,6 +134,9 @@ static bool continue_scan(struct broker_cleaner *cleaner)
         if (r->compaction.running || is_due(r, &range)) {
             struct candidate found = {range.ratio, cleaner->at, r->topic_id, r->index};
             buf_put(&cleaner->list, &found, sizeof found);
+            if (!r->compaction.running) {
+                cleaner_round_announce(r, &range);
+            }
         }
     }
     return false;
@@ -159,6 +162,7 @@ static bool continue_pass(struct broker_cleaner *cleaner)
             list[cleaner->kept++] = c;
         } else if (is_due(r, &range)) {
             list[cleaner->kept++] = c;
+            cleaner->rounds.has_more = cleaner->next < list_count(cleaner);
             cleaner_round_begin(&cleaner->rounds, r, &range);
             break;
         }

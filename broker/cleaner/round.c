@@ -99,7 +99,10 @@ static void done(struct cleaner_round *round)
 {
     struct replica *r = round->replica;
     const struct store_cleaning_sums *sums = store_cleaning_sums(round->cleaning);
-    replica_compacted(r, store_cleaning_end(round->cleaning));
+    r->compaction.done_to = store_cleaning_end(round->cleaning);
+    if (!round->rounds->has_more) {
+        replica_compacted(r, r->compaction.done_to);
+    }
     r->compaction.tombstones_from = store_cleaning_tombstones_from(round->cleaning);
     replica_state_changed(r); /* the next fetch responses report it */
     log_info(r->broker->log, "cleaner", "log compacted",
@@ -242,6 +245,25 @@ static bool may_replicas_lag(const struct replica *r)
            (lifecycle == NULL || !broker_lifecycle_is_unfenced(lifecycle));
 }
 
+void cleaner_round_announce(struct replica *r, const struct clean_range *range)
+{
+    /* Whoever opens this log must know that offsets are missing. */
+    r->compaction.done_to = range->from;
+    r->compaction.tombstones_from = min_i64(r->compaction.tombstones_from, range->from);
+    if (!may_replicas_lag(r)) {
+        /* A restart must know where tombstones may have gone. */
+        r->compaction.gaps_unsafe_below = max_i64(r->compaction.gaps_unsafe_below, range->to);
+    }
+}
+
+/* `written` is what the last job was given, so that job must have succeeded. */
+static bool is_checkpointed(const struct replica *r)
+{
+    return r->dir->checkpoint_job == NULL && !r->dir->checkpoint_lost &&
+           r->hosted.written.compacted == r->compaction.done_to &&
+           r->hosted.written.gaps_unsafe_below == r->compaction.gaps_unsafe_below;
+}
+
 void cleaner_round_begin(struct cleaner_rounds *rounds, struct replica *r,
                          const struct clean_range *range)
 {
@@ -249,11 +271,12 @@ void cleaner_round_begin(struct cleaner_rounds *rounds, struct replica *r,
     struct cleaner_round *round = MEM_NEW(struct cleaner_round);
     list_init(&round->checkpoint.node);
     replica_compact_options(r, &options);
-    if (!may_replicas_lag(r)) {
-        /* A restart must know where tombstones may have gone. */
-        replica_note_unsafe_gaps(r, range->to);
+    cleaner_round_announce(r, range);
+    if (!is_checkpointed(r) && !may_replicas_lag(r)) {
         round->checkpoint.written = checkpointed;
         replicas_checkpoint_wait(r->dir, &round->checkpoint);
+    } else if (r->hosted.written.compacted < 0) {
+        replica_compacted(r, range->from);
     }
     round->rounds = rounds;
     round->replica = r;
@@ -271,8 +294,6 @@ void cleaner_round_begin(struct cleaner_rounds *rounds, struct replica *r,
     rounds->count++;
     round->claim = replica_claim(r, r->dir);
     r->compaction.running = true;
-    /* Whoever opens this log must know that offsets are missing. */
-    replica_compacted(r, range->from);
     go_on(round);
 }
 

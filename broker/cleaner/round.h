@@ -12,6 +12,7 @@ struct cleaner_rounds {
     struct broker *broker;
     struct list list; /* struct cleaner_round */
     int count;
+    bool has_more; /* further rounds are announced, so the checkpoint of a result can wait */
     /* The thread of an ended round, for the next one. A new thread may get another of malloc's
      * arenas, and each arena keeps what a round has freed. */
     struct net_work_queue *idle_queue;
@@ -19,6 +20,10 @@ struct cleaner_rounds {
     /* A round is over; `failed`: it should not be tried again at once. */
     void (*ended)(struct cleaner_rounds *rounds, bool failed);
 };
+
+/* Notes what a checkpoint must have before that round. The rounds that are announced together share
+ * one checkpoint, which lists all logs. No round of this replica may be running. */
+void cleaner_round_announce(struct replica *r, const struct clean_range *range);
 
 /* Begins with what is due of the replica's log. */
 void cleaner_round_begin(struct cleaner_rounds *rounds, struct replica *r,

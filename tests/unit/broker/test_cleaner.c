@@ -1,6 +1,7 @@
 /* When logs of a broker are compacted, and what ends a round. The rules and the files are in
  * store/test_clean_…. */
 #include "broker/cleaner/cleaner.h"
+#include "broker/cleaner/round.h"
 #include "broker/fetcher/recopy.h"
 #include "broker/repair/repair.h"
 #include "broker/replica/log/damage.h"
@@ -455,23 +456,42 @@ static void ignore(void *arg)
     (void)arg;
 }
 
-START_TEST(a_round_that_may_remove_tombstones_waits_for_the_checkpoint)
+enum announcement { NOT_ANNOUNCED, BEING_CHECKPOINTED, CHECKPOINTED };
+
+static void announce(struct replica_fixture *f)
+{
+    cleaner_round_announce(f->r, &(struct clean_range){.to = END});
+    replica_compacted(f->r, 0);
+    FIXTURE_UNTIL(f, f->r->hosted.written.gaps_unsafe_below == END);
+}
+
+static void compact_while_checkpoints_hang(enum announcement before)
 {
     struct replica_fixture f;
     pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
     begin_alone(&f);
     uint64_t size = store_log_size(f.r->log);
     struct net_work_queue *usual = f.r->dir->queue;
+    if (before == CHECKPOINTED) {
+        announce(&f);
+    }
     FIXTURE_UNTIL(&f, f.r->dir->checkpoint_job == NULL);
     f.r->dir->queue = net_work_queue_new(f.broker.loop, "held", 1);
     pthread_mutex_lock(&gate);
     net_work_on(f.r->dir->queue, pass_gate, ignore, &gate);
-    broker_cleaner_start(&f.broker);
-    FIXTURE_UNTIL(&f, f.r->compaction.running);
-    for (int i = 0; i < 200; i++) {
-        turn(&f);
+    if (before == BEING_CHECKPOINTED) {
+        announce(&f);
     }
-    ck_assert_uint_eq(store_log_size(f.r->log), size);
+    broker_cleaner_start(&f.broker);
+    if (before == CHECKPOINTED) {
+        FIXTURE_UNTIL(&f, f.r->compaction.done_to == END);
+    } else {
+        FIXTURE_UNTIL(&f, f.r->compaction.running);
+        for (int i = 0; i < 200; i++) {
+            turn(&f);
+        }
+        ck_assert_uint_eq(store_log_size(f.r->log), size);
+    }
     pthread_mutex_unlock(&gate);
     FIXTURE_UNTIL(&f, checkpoint_says(&f, "/data", "0\n2\nt 0 3000\nt 900000000 3000\n"));
     assert_compact(&f);
@@ -480,6 +500,18 @@ START_TEST(a_round_that_may_remove_tombstones_waits_for_the_checkpoint)
     FIXTURE_UNTIL(&f, f.r->dir->checkpoint_job == NULL);
     net_work_queue_free(held);
     end(&f);
+}
+
+START_TEST(a_round_that_may_remove_tombstones_waits_for_the_checkpoint)
+{
+    compact_while_checkpoints_hang(NOT_ANNOUNCED);
+}
+END_TEST
+
+START_TEST(a_round_shares_only_a_finished_checkpoint)
+{
+    compact_while_checkpoints_hang(BEING_CHECKPOINTED);
+    compact_while_checkpoints_hang(CHECKPOINTED);
 }
 END_TEST
 
@@ -548,5 +580,6 @@ UNIT_MAIN("cleaner", a_dirty_log_is_compacted, the_next_round_runs_on_the_same_t
           what_was_compacted_moves_with_the_log, a_move_ends_the_round,
           a_restart_knows_where_tombstones_may_be_gone,
           a_round_that_may_remove_tombstones_waits_for_the_checkpoint,
+          a_round_shares_only_a_finished_checkpoint,
           a_round_does_not_wait_for_a_checkpoint_on_a_full_disk, the_broker_stops_in_the_middle,
           a_damaged_log_is_left_alone, a_full_disk_ends_the_round_and_no_more)
