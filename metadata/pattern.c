@@ -2,8 +2,8 @@
  *
  * PCRE2 has two matchers. Backtracking is the faster one for most expressions and exponential for
  * some. The automaton (its "DFA") is linear in the name but quadratic in its active states. Neither
- * reports what a match has cost, so they take turns with growing limits, and the limits are
- * counted. The unit is a step of backtracking, which takes 20 to 50 ns.
+ * reports what a match has cost, so they take turns with growing limits, up to an estimated
+ * cost. The unit is a step of backtracking, which takes 20 to 50 ns.
  *
  * Limits overstate the work several times. So a name for which they leave no room is not refused
  * yet: it is matched with a callout at each item, which is slower but counts the real work. */
@@ -16,13 +16,10 @@
 
 enum {
     ATTEMPT_STEPS_MAX = 400000,
-    TOTAL_STEPS =
-        8000000, /* with metadata_pattern_limit_total(), and so many more for each name: */
-    TOTAL_STEPS_PER_NAME = 5000,
+    CHEAP_STEPS = 10000,
     BACKTRACKS_MAX = 100000, /* for one name */
-    /* In the units of count_work(). The total is over a second of backtracking without callouts. */
-    COUNTED_TOTAL = 600000000,
-    COUNTED_PER_NAME = COUNTED_TOTAL / 16,
+    /* In the units of count_work(). */
+    COUNTED_PER_NAME = 37500000,
     COUNTED_PER_ITEM = 3,
     COUNTED_PER_BACKTRACK = 8,
     COUNTED_PER_CALLOUT_MIN = 8, /* counting a simple item takes longer than matching it */
@@ -61,10 +58,7 @@ struct metadata_pattern {
     bool has_variants;     /* the next two are compiled when one is first needed */
     pcre2_code *automaton; /* NULL: it cannot run the expression */
     pcre2_code *counted;   /* has a callout at each item; NULL: that is too large */
-    bool is_total_limited;
-    int64_t steps_left;
-    int64_t counted_left;
-    size_t first_attempt; /* the last cheap one that has decided a name; names are often alike */
+    size_t first_attempt;  /* the last cheap one that has decided a name; names are often alike */
 };
 
 /* PCRE2 takes no NULL, not even for nothing. */
@@ -215,8 +209,6 @@ struct metadata_pattern *metadata_pattern_new(struct slice text, struct buf *why
     pcre2_pattern_info(code, PCRE2_INFO_CAPTURECOUNT, &pattern->groups);
     buf_put_slice(&pattern->text, text);
     measure_classes(pattern);
-    pattern->steps_left = INT64_MAX / 2;
-    pattern->counted_left = INT64_MAX;
     return pattern;
 }
 
@@ -231,13 +223,6 @@ void metadata_pattern_free(struct metadata_pattern *pattern)
         buf_fini(&pattern->text);
         mem_free(pattern);
     }
-}
-
-void metadata_pattern_limit_total(struct metadata_pattern *pattern)
-{
-    pattern->is_total_limited = true;
-    pattern->steps_left = TOTAL_STEPS;
-    pattern->counted_left = COUNTED_TOTAL;
 }
 
 /* ---- matching ---- */
@@ -306,8 +291,7 @@ static int count_work(pcre2_callout_block *block, void *arg)
 
 static int backtrack_counted(struct metadata_pattern *pattern, struct slice name)
 {
-    int64_t limit = min_i64(pattern->counted_left, COUNTED_PER_NAME);
-    struct counter counter = {.left = limit,
+    struct counter counter = {.left = COUNTED_PER_NAME,
                               .weight = step_weight(pattern, name.len),
                               .per_two_bytes = 1 + pattern->class_bytes,
                               .text = bytes_of(buf_slice(&pattern->text))};
@@ -320,7 +304,6 @@ static int backtrack_counted(struct metadata_pattern *pattern, struct slice name
     int result = pcre2_match(pattern->counted, bytes_of(name), name.len, 0, 0, pattern->data,
                              pattern->limits);
     pcre2_set_callout(pattern->limits, NULL, NULL);
-    pattern->counted_left -= limit - counter.left;
     return result;
 }
 
@@ -337,28 +320,22 @@ enum metadata_match metadata_pattern_match(struct metadata_pattern *pattern, str
         return METADATA_MATCH_YES;
     }
     bool has_backtracked_fully = false;
-    pattern->steps_left += TOTAL_STEPS_PER_NAME;
     for (size_t i = 0; i < ARRAY_LEN(attempts); i++) {
         /* After the first attempt, the others follow in their order. */
         size_t at = i == 0 ? pattern->first_attempt : i - (i <= pattern->first_attempt);
         struct attempt attempt = attempts[at];
         int64_t cost = cost_of(pattern, attempt, name.len);
-        if (cost > min_i64(pattern->steps_left, ATTEMPT_STEPS_MAX) ||
-            (attempt.states > 0 && !has_automaton(pattern))) {
+        if (cost > ATTEMPT_STEPS_MAX || (attempt.states > 0 && !has_automaton(pattern))) {
             continue;
         }
         enum metadata_match match =
             match_of(attempt.states > 0 ? run_automaton(pattern, name, attempt.states)
                                         : backtrack(pattern, name, attempt.steps));
         if (match != METADATA_MATCH_TOO_COSTLY) {
-            /* Backtracking is no slower with a high limit, which only a total charges for. */
-            bool is_cheap = cost / 2 <= TOTAL_STEPS_PER_NAME ||
-                            (attempt.steps > 0 && !pattern->is_total_limited);
-            pattern->steps_left -= cost / 2; /* it has ended somewhere below its limit */
-            pattern->first_attempt = is_cheap ? at : 0;
+            /* Backtracking is no slower with a high limit. */
+            pattern->first_attempt = cost <= CHEAP_STEPS || attempt.steps > 0 ? at : 0;
             return match;
         }
-        pattern->steps_left -= cost;
         has_backtracked_fully |= attempt.steps == BACKTRACKS_MAX;
     }
     return has_backtracked_fully ? METADATA_MATCH_TOO_COSTLY

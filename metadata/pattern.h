@@ -18,9 +18,6 @@ struct metadata_pattern *metadata_pattern_new(struct slice text, struct buf *why
 /* NULL is allowed. */
 void metadata_pattern_free(struct metadata_pattern *pattern);
 
-/* Also bounds the sum of the work for all names, for a client's expression that meets many. */
-void metadata_pattern_limit_total(struct metadata_pattern *pattern);
-
 enum metadata_match {
     METADATA_MATCH_NO,
     METADATA_MATCH_YES,

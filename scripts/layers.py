@@ -178,7 +178,7 @@ PUBLIC = {
     "broker/cleaner": "cleaner.h",
     "broker/repair": "repair.h",
     "broker/coordinator": ["groups.h", "log_ends.h", "txns.h", "txn_ask.h", "share_ask.h",
-                           "share_states.h", "group_ids.h", "group_walk.h"],
+                           "share_states.h", "group_ids.h", "group_walk.h", "matcher.h"],
     "broker/clients": "*",
     "broker/queues": "queues.h headers.h",
     "broker/zookeeper": "zookeeper.h",

@@ -1,5 +1,7 @@
 /* DescribeTransactions and ListTransactions (KIP-664): what the coordinators here know. */
 #include "broker/api/api.h"
+#include "broker/coordinator/groups.h"
+#include "broker/coordinator/matcher.h"
 #include "broker/coordinator/txns.h"
 #include "metadata/pattern.h"
 #include "proto/kafka/wire.h"
@@ -67,8 +69,7 @@ struct listing {
     const struct wire_list_transactions_request *request;
     struct wire_list_transactions_response *response;
     struct arena *arena;
-    struct metadata_pattern *pattern; /* NULL: every id */
-    struct map producer_ids;          /* empty: every producer */
+    struct map producer_ids; /* empty: every producer */
     int64_t now_ms;
     int32_t room;
 };
@@ -142,19 +143,71 @@ static enum err list_all(struct broker *broker, struct listing *l)
         size_t txn_at = 0;
         TRY(txn_shard_error(shard)); /* the list would lack some */
         while (txn_shard_next(shard, &txn_at, &info)) {
-            enum metadata_match match = is_wanted(l, &info)
-                                            ? metadata_pattern_match(l->pattern, info.id)
-                                            : METADATA_MATCH_NO;
-            if (match == METADATA_MATCH_TOO_COSTLY) {
-                l->response->transaction_states_count = 0;
-                return ERR_INVALID_REGULAR_EXPRESSION;
-            }
-            if (match == METADATA_MATCH_YES) {
+            if (is_wanted(l, &info)) {
                 add(l, &info);
             }
         }
     }
     return ERR_NONE;
+}
+
+/* A response that the matcher's thread reduces to the ids that match. In the request's arena. */
+struct filter {
+    struct matcher *matcher;
+    struct net_request *req;
+    struct slice text;
+    struct wire_list_transactions_response response;
+    int32_t next;
+    int32_t kept;
+    bool has_failed;
+};
+
+static void run_filter(void *arg)
+{
+    struct filter *f = arg;
+    LISTED *states = f->response.transaction_states;
+    struct metadata_pattern *pattern = metadata_pattern_new(f->text, NULL);
+    int64_t began_us = net_now_us(f->matcher->loop);
+    f->has_failed = pattern == NULL;
+    while (!f->has_failed && f->next < f->response.transaction_states_count &&
+           matcher_has_time(f->matcher, began_us)) {
+        enum metadata_match match =
+            metadata_pattern_match(pattern, states[f->next].transactional_id);
+        f->has_failed = match == METADATA_MATCH_TOO_COSTLY;
+        states[f->kept] = states[f->next++];
+        f->kept += match == METADATA_MATCH_YES;
+    }
+    metadata_pattern_free(pattern);
+}
+
+static void on_filter_ran(void *arg)
+{
+    struct filter *f = arg;
+    if (f->has_failed || f->matcher->is_stopping || net_request_cancelled(f->req)) {
+        f->response.error_code = err_wire(f->has_failed ? ERR_INVALID_REGULAR_EXPRESSION
+                                                        : ERR_COORDINATOR_NOT_AVAILABLE);
+        f->kept = 0;
+    } else if (f->next < f->response.transaction_states_count) {
+        net_work_on(f->matcher->thread, run_filter, on_filter_ran, f);
+        return;
+    }
+    f->response.transaction_states_count = f->kept;
+    net_reply(f->req, &f->response);
+}
+
+/* The ids are copied, because their transactions may expire meanwhile. */
+static void start_filter(struct broker *broker, struct net_request *req, const struct listing *l)
+{
+    struct filter *f = ARENA_NEW(&req->arena, struct filter);
+    *f = (struct filter){.matcher = broker_groups_matcher(broker->groups),
+                         .req = req,
+                         .text = l->request->transactional_id_pattern,
+                         .response = *l->response};
+    for (int32_t i = 0; i < f->response.transaction_states_count; i++) {
+        struct slice *id = &f->response.transaction_states[i].transactional_id;
+        *id = arena_dup(&req->arena, *id);
+    }
+    net_work_on(f->matcher->thread, run_filter, on_filter_ran, f);
 }
 
 void broker_api_list_transactions(void *broker, struct net_request *req)
@@ -166,23 +219,15 @@ void broker_api_list_transactions(void *broker, struct net_request *req)
                         .arena = &req->arena,
                         .now_ms = net_wall_ms(req->loop)};
     wire_init(wire_response(WIRE_API_LIST_TRANSACTIONS), &response);
-    enum err e = ERR_NONE;
-    if (request->transactional_id_pattern.len > 0) {
-        l.pattern = metadata_pattern_new(request->transactional_id_pattern, NULL);
-        e = l.pattern == NULL ? ERR_INVALID_REGULAR_EXPRESSION : ERR_NONE;
-    }
-    if (l.pattern != NULL) {
-        metadata_pattern_limit_total(l.pattern);
-    }
     for (int32_t i = 0; i < request->producer_id_filters_count; i++) {
         map_put(&l.producer_ids, MAP_KEY(request->producer_id_filters[i]), &l);
     }
     tell_unknown_states(&l);
-    if (e == ERR_NONE) {
-        e = list_all(broker, &l);
-    }
-    response.error_code = err_wire(e);
-    net_reply(req, &response);
+    response.error_code = err_wire(list_all(broker, &l));
     map_fini(&l.producer_ids);
-    metadata_pattern_free(l.pattern);
+    if (request->transactional_id_pattern.len > 0) {
+        start_filter(broker, req, &l);
+    } else {
+        net_reply(req, &response);
+    }
 }

@@ -2,6 +2,7 @@
 #include "broker/api/api.h"
 #include "broker/api/operations.h"
 #include "broker/coordinator/groups.h"
+#include "broker/coordinator/matcher.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
 
@@ -43,19 +44,54 @@ static bool has_consumer_protocol(const struct broker *broker)
            broker_api_offers_protocol(broker->settings, "consumer");
 }
 
+static void submit(struct broker *broker, struct net_request *req)
+{
+    struct group_token *token = ARENA_NEW(&req->arena, struct group_token);
+    token->req = req;
+    broker_groups_submit(broker, token, group_id_of(req), req->body);
+}
+
+static void on_matched(void *arg)
+{
+    struct net_request *req = arg;
+    struct broker *broker = req->state;
+    broker_groups_matcher(broker->groups)->waiters--;
+    submit(broker, req);
+}
+
+static void do_nothing(void *arg)
+{
+    (void)arg;
+}
+
+/* A heartbeat with a pattern waits for one step of its scan, so that as a rule the first response
+ * has partitions. No departure or join overtakes it, since that may be of the same member. */
+static bool await_matches(struct broker *broker, struct net_request *req)
+{
+    const struct wire_consumer_group_heartbeat_request *body = req->body;
+    struct matcher *matcher = broker_groups_matcher(broker->groups);
+    bool waits = broker_groups_shard(broker->groups, body->group_id) != NULL &&
+                 (matcher_scans_soon(matcher, body->subscribed_topic_regex) ||
+                  (matcher->waiters > 0 && body->member_epoch <= 0));
+    if (waits) {
+        req->state = broker;
+        matcher->waiters++;
+        net_work_on(matcher->thread, do_nothing, on_matched, req);
+    }
+    return waits;
+}
+
 void broker_api_group(void *broker, struct net_request *req)
 {
-    if (req->header.api_key == WIRE_API_CONSUMER_GROUP_HEARTBEAT &&
-        !has_consumer_protocol(broker)) {
+    bool is_consumer = req->header.api_key == WIRE_API_CONSUMER_GROUP_HEARTBEAT;
+    if (is_consumer && !has_consumer_protocol(broker)) {
         struct wire_consumer_group_heartbeat_response response;
         wire_init(&wire_msg_consumer_group_heartbeat_response, &response);
         response.error_code = err_wire(ERR_UNSUPPORTED_VERSION);
         net_reply(req, &response);
-        return;
+    } else if (!is_consumer || !await_matches(broker, req)) {
+        submit(broker, req);
     }
-    struct group_token *token = ARENA_NEW(&req->arena, struct group_token);
-    token->req = req;
-    broker_groups_submit(broker, token, group_id_of(req), req->body);
 }
 
 /* ---- queries ---- */

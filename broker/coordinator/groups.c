@@ -5,6 +5,7 @@
 #include "broker/clock.h"
 #include "broker/coordinator/group_share_calls.h"
 #include "broker/coordinator/host.h"
+#include "broker/coordinator/matcher.h"
 #include "broker/coordinator/offsets_backup.h"
 #include "broker/coordinator/offsets_restore.h"
 #include "broker/group/records.h"
@@ -18,6 +19,7 @@ enum { MS_PER_MINUTE = 60000 };
 struct broker_groups {
     struct shard_hosts hosts;
     struct group_config config;
+    struct matcher matcher;
     int64_t acls_offset;     /* of the image that shards have */
     struct list share_calls; /* see group_share_calls.h */
 };
@@ -66,6 +68,11 @@ struct group_shard *broker_groups_next(const struct broker_groups *groups, size_
 size_t broker_groups_count(const struct broker_groups *groups)
 {
     return groups->hosts.by_partition.count;
+}
+
+struct matcher *broker_groups_matcher(struct broker_groups *groups)
+{
+    return &groups->matcher;
 }
 
 /* ---- requests ---- */
@@ -313,6 +320,8 @@ void broker_groups_publish(struct broker_groups *groups, bool topics_changed)
 {
     size_t at = 0;
     int64_t acls_offset = metadata_acls_offset(groups->hosts.broker->image);
+    group_patterns_set_image(&groups->matcher.patterns, groups->hosts.broker->image,
+                             topics_changed);
     /* What expressions find depends on both. */
     topics_changed |= is_guarded(groups->hosts.broker) && acls_offset != groups->acls_offset;
     groups->acls_offset = acls_offset;
@@ -374,6 +383,8 @@ struct broker_groups *broker_groups_new(struct broker *broker)
     groups->config = read_config(broker->settings);
     groups->config.settings = broker->given;
     groups->config.broker_id = broker->id;
+    matcher_init(&groups->matcher, broker->loop);
+    groups->config.patterns = &groups->matcher.patterns;
     return groups;
 }
 
@@ -383,5 +394,6 @@ void broker_groups_free(struct broker_groups *groups)
         return;
     }
     shard_hosts_fini(&groups->hosts);
+    matcher_fini(&groups->matcher);
     mem_free(groups);
 }

@@ -12,6 +12,9 @@
 struct broker_groups *broker_groups_new(struct broker *broker);
 void broker_groups_free(struct broker_groups *groups);
 
+/* The thread for regular expressions (matcher.h). */
+struct matcher *broker_groups_matcher(struct broker_groups *groups);
+
 /* This broker became leader of / stopped leading a partition of __consumer_offsets. */
 void broker_groups_elected(struct broker_groups *groups, struct replica *r);
 void broker_groups_resigned(struct broker_groups *groups, int32_t partition);

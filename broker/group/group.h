@@ -86,15 +86,16 @@ struct group_config {
     const struct settings *settings;
     int32_t broker_id;
     /* Consumer groups: */
-    int32_t consumer_max_size;     /* group.consumer.max.size */
-    const char *consumer_assignor; /* the first of group.consumer.assignors: "uniform", "range" */
-    bool has_one_assignor;         /* members may not ask for the other one */
-    bool consumer_upgrade;         /* group.consumer.migration.policy: BIDIRECTIONAL, UPGRADE */
-    bool consumer_downgrade;       /* BIDIRECTIONAL, DOWNGRADE */
-    int32_t share_max_size;        /* group.share.max.size */
-    int32_t streams_max_size;      /* group.streams.max.size */
-    bool from_zookeeper;           /* the log may go back to a release on ZooKeeper */
-    bool guarded;                  /* there is an authorizer */
+    struct group_patterns *patterns; /* patterns.h; borrowed, and needed for any expression */
+    int32_t consumer_max_size;       /* group.consumer.max.size */
+    const char *consumer_assignor;   /* the first of group.consumer.assignors: "uniform", "range" */
+    bool has_one_assignor;           /* members may not ask for the other one */
+    bool consumer_upgrade;           /* group.consumer.migration.policy: BIDIRECTIONAL, UPGRADE */
+    bool consumer_downgrade;         /* BIDIRECTIONAL, DOWNGRADE */
+    int32_t share_max_size;          /* group.share.max.size */
+    int32_t streams_max_size;        /* group.streams.max.size */
+    bool from_zookeeper;             /* the log may go back to a release on ZooKeeper */
+    bool guarded;                    /* there is an authorizer */
     /* For member ids. From the system's random generator, another one for every shard made: ids
      * must not repeat after a failover. */
     uint64_t seed;

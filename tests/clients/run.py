@@ -95,6 +95,7 @@ def java(release, program="Client"):
 
 CLIENTS = {
     "java-4.4": lambda: java("4.4.0"),
+    "java-patterns": lambda: java("4.4.0", "Patterns"),
     "java-3.9": lambda: java("3.9.1"),
     "franz-go": lambda: go("franz-go"),
     "sarama": lambda: go("sarama"),

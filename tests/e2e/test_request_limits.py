@@ -205,7 +205,7 @@ def a_timeout_does_not_bound_the_leaders_own_sync() -> None:
 def a_pattern_is_matched_correctly_or_refused() -> None:
     name = "prod.eu-west-1.tenant-0001.payments.events.v1"
     nested, backtracking = r"([a-z0-9]+[.-]?)+\.dlq|prod.*", r"(.+)+\1|prod.*"
-    node = Guarded("patterns", settings={"craft.client.telemetry.subscriptions": "true"})
+    node = Guarded("patterns", ["alice"], {"craft.client.telemetry.subscriptions": "true"})
     node.settings["craft.http.listener"] = f"127.0.0.1:{node.http_port}"
     with node:
         admin = node.broker("admin")
@@ -215,8 +215,11 @@ def a_pattern_is_matched_correctly_or_refused() -> None:
                               MemberEpoch=epoch, **fields)
 
         def join(group: str, pattern: str) -> Body:
-            return heartbeat(group, 0, RebalanceTimeoutMs=60000, TopicPartitions=[],
-                             SubscribedTopicRegex=pattern)
+            def attempt() -> Body | None:
+                response = heartbeat(group, 0, RebalanceTimeoutMs=60000, TopicPartitions=[],
+                                     SubscribedTopicRegex=pattern)
+                return None if Error.COORDINATOR_LOAD_IN_PROGRESS in errors(response) else response
+            return wait_for(attempt, 60, "the scan of the topics")
 
         def assigned(response: Body) -> list[bytes]:
             return [topic["TopicId"] for topic in response["Assignment"]["TopicPartitions"]]
@@ -241,6 +244,9 @@ def a_pattern_is_matched_correctly_or_refused() -> None:
 
         listed = admin.call("ListTransactions", 2, TransactionalIdPattern=nested)
         assert [one["TransactionalId"] for one in listed["TransactionStates"]] == [name]
+        for session, pattern in (admin, "prod"), (node.broker("alice"), nested):
+            listed = session.call("ListTransactions", 2, TransactionalIdPattern=pattern)
+            assert (listed["ErrorCode"], listed["TransactionStates"]) == (0, []), listed
         listed = admin.call("ListTransactions", 2, TransactionalIdPattern=backtracking)
         assert listed["ErrorCode"] == Error.INVALID_REGULAR_EXPRESSION
 

@@ -101,7 +101,8 @@ void consumer_change_advance(struct consumer_change *c, struct consumer_member *
     if (bump) {
         bump_epoch(c);
     }
-    if (cg->epoch > cg->target_epoch && is_assignment_due(c, m)) {
+    if (cg->epoch > cg->target_epoch && consumer_regexes_are_resolved(cg) &&
+        is_assignment_due(c, m)) {
         consumer_target_update(c);
     }
     if (consumer_reconcile(m, owned)) {

@@ -21,6 +21,7 @@
 #define BROKER_GROUP_CONSUMER_CONSUMER_H
 
 #include "broker/group/change.h"
+#include "broker/group/patterns.h"
 #include "broker/group/roster.h"
 #include "broker/group/set.h"
 #include "broker/group/subscriptions.h"
@@ -62,10 +63,11 @@ struct consumer_member {
 struct consumer_regex {
     struct slice text;
     struct group_subscription topics;
-    size_t members;         /* that have it */
-    uint64_t metadata_seen; /* shard->metadata_serial it was resolved for; 0: never */
-    bool is_invalid;        /* Apache Kafka has stored it, and it does not compile here */
-    bool is_too_costly;     /* for that metadata; `topics` are those from before */
+    size_t members;                /* that have it */
+    uint64_t metadata_seen;        /* shard->metadata_serial it was resolved for; 0: never */
+    struct group_pattern *pattern; /* held; NULL until it is first needed */
+    uint64_t result_seen;          /* the serial of the result that `topics` are from */
+    uint64_t result_min; /* an older result may lack topics that the last coordinator assigned */
 };
 
 struct consumer_owner {
@@ -152,8 +154,12 @@ void consumer_change_maybe_downgrade(struct consumer_change *c);
 /* subscribe.c: resolves regular expressions; true if what the members subscribe to is not what the
  * present target epoch was computed for. Errors of expressions: consumer_regex_check(). */
 bool consumer_subscriptions_changed(struct consumer_group *cg);
+/* False while the topics of an expression are not known. They are not stored, so an assignment that
+ * a new coordinator computed meanwhile would revoke them. */
+bool consumer_regexes_are_resolved(const struct consumer_group *cg);
 /* Checks the expression that a heartbeat brings, or else the one that its member has.
- * INVALID_REGULAR_EXPRESSION with a text made in `arena`: it is none, or too costly to match. */
+ * INVALID_REGULAR_EXPRESSION with a text made in `arena`: it is none, or too costly to match.
+ * COORDINATOR_LOAD_IN_PROGRESS: a new expression, or a member that joins, waits for a scan. */
 enum err consumer_regex_check(const struct group_shard *shard,
                               const struct wire_consumer_group_heartbeat_request *body,
                               struct arena *arena, struct slice *why);

@@ -122,6 +122,9 @@ static void count_regex(struct consumer_group *cg, struct slice text, int change
     if (r == NULL) {
         r = MEM_NEW(struct consumer_regex);
         r->text = group_own(text);
+        const struct group_shard *shard = cg->group->shard;
+        r->result_min = shard->phase == GROUP_SHARD_LOADING ? shard->config.patterns->serial : 0;
+        cg->metadata_seen = 0;
         map_put(&cg->regexes, r->text, r);
     }
     ASSERT(change > 0 || r->members > 0);
@@ -129,6 +132,9 @@ static void count_regex(struct consumer_group *cg, struct slice text, int change
     if (r->members == 0) {
         map_remove(&cg->regexes, r->text);
         group_subscription_set(&cg->subscribed, &r->topics, NULL, 0);
+        if (r->pattern != NULL) {
+            r->pattern->holders--;
+        }
         group_disown(&r->text);
         mem_free(r);
     }

@@ -3,8 +3,6 @@
 #include "metadata/image/image.h"
 #include "metadata/pattern.h"
 
-enum { REGEX_BYTES_MAX = 4096 };
-
 /* ---- regular expressions ---- */
 
 /* Topics that the client may not know of are none for it, and for its group. */
@@ -14,38 +12,45 @@ static bool is_known(const struct group_shard *shard, struct slice topic)
     return !shard->config.guarded || asker->may_know(asker->may_know_arg, topic);
 }
 
-/* Appends the name of each matching topic, as a struct slice. False: that is too costly. */
-static bool match_topics(const struct group_shard *shard, struct metadata_pattern *pattern,
-                         struct buf *names)
+/* Begins the scan if nobody has. */
+static bool has_result(const struct group_shard *shard, struct consumer_regex *r)
 {
-    struct metadata_iter it = metadata_topics(shard->image);
-    for (const struct metadata_topic *t; (t = metadata_topic_next(&it)) != NULL;) {
-        enum metadata_match match =
-            is_known(shard, t->name) ? metadata_pattern_match(pattern, t->name) : METADATA_MATCH_NO;
-        if (match == METADATA_MATCH_TOO_COSTLY) {
-            return false;
-        }
-        if (match == METADATA_MATCH_YES) {
-            buf_put(names, &t->name, sizeof t->name);
+    if (r->pattern == NULL) {
+        r->pattern = group_patterns_get(shard->config.patterns, r->text);
+        r->pattern->holders++;
+    }
+    return r->pattern->result.serial > 0 && r->pattern->result.serial >= r->result_min;
+}
+
+static bool has_all_results(const struct consumer_group *cg)
+{
+    bool has_all = true;
+    size_t at = 0;
+    for (struct consumer_regex *r; (r = map_next(&cg->regexes, &at)) != NULL;) {
+        has_all &= has_result(cg->group->shard, r);
+    }
+    return has_all;
+}
+
+static enum err check_cost(const struct group_shard *shard, const struct group_pattern *pattern,
+                           struct arena *arena, struct slice *why)
+{
+    const struct slice *names = (const void *)pattern->result.too_costly.data;
+    for (size_t i = 0; i < pattern->result.too_costly.len / sizeof *names; i++) {
+        if (group_topic_by_name(shard, names[i]) != NULL && is_known(shard, names[i])) {
+            *why = slice_str(arena_printf(
+                arena,
+                "SubscribedTopicRegex `%.*s` is too costly to match with the topics. Simplify it.",
+                SLICE_ARG(pattern->text)));
+            return ERR_INVALID_REGULAR_EXPRESSION;
         }
     }
-    return true;
+    return ERR_NONE;
 }
 
-static enum err refuse_cost(struct slice regex, struct arena *arena, struct slice *why)
+static enum err check_syntax(struct slice regex, struct arena *arena, struct slice *why)
 {
-    *why = slice_str(arena_printf(
-        arena, "SubscribedTopicRegex `%.*s` is too costly to match with the topics. Simplify it.",
-        SLICE_ARG(regex)));
-    return ERR_INVALID_REGULAR_EXPRESSION;
-}
-
-/* Only an expression that is new to its group has a limit for all topics together, so that a
- * growing cluster does not end a running consumer. */
-static enum err check_new(const struct group_shard *shard, struct slice regex, struct arena *arena,
-                          struct slice *why)
-{
-    if (regex.len > REGEX_BYTES_MAX) {
+    if (regex.len > GROUP_PATTERN_BYTES_MAX) {
         *why = slice_str("SubscribedTopicRegex is longer than 4096 bytes.");
         return ERR_INVALID_REGULAR_EXPRESSION;
     }
@@ -58,12 +63,8 @@ static enum err check_new(const struct group_shard *shard, struct slice regex, s
         buf_fini(&said);
         return ERR_INVALID_REGULAR_EXPRESSION;
     }
-    struct buf names = {0};
-    metadata_pattern_limit_total(pattern);
-    bool is_too_costly = shard->image != NULL && !match_topics(shard, pattern, &names);
     metadata_pattern_free(pattern);
-    buf_fini(&names);
-    return is_too_costly ? refuse_cost(regex, arena, why) : ERR_NONE;
+    return ERR_NONE;
 }
 
 enum err consumer_regex_check(const struct group_shard *shard,
@@ -77,35 +78,55 @@ enum err consumer_regex_check(const struct group_shard *shard,
         const struct consumer_member *m = consumer_member_find(cg, body->member_id);
         regex = m == NULL ? SLICE_NULL : m->regex;
     }
-    if (regex.len == 0 || body->member_epoch < 0) { /* a member may always leave */
-        return ERR_NONE;
+    /* Without a new assignment a member could join in its former epoch. Members that stay do not
+     * wait, so that their sessions outlast any scan. */
+    bool waits = cg != NULL && body->member_epoch == GROUP_EPOCH_JOIN && cg->metadata_seen == 0 &&
+                 !has_all_results(cg);
+    if (regex.len > 0 && body->member_epoch >= 0) { /* a member may always leave */
+        const struct consumer_regex *r = cg == NULL ? NULL : map_get(&cg->regexes, regex);
+        if (r == NULL || (r->pattern != NULL && r->pattern->result.is_invalid)) {
+            TRY(check_syntax(regex, arena, why));
+        }
+        const struct group_pattern *pattern = group_patterns_get(shard->config.patterns, regex);
+        TRY(check_cost(shard, pattern, arena, why));
+        waits |= r == NULL && pattern->result.serial == 0;
     }
-    const struct consumer_regex *r = cg == NULL ? NULL : map_get(&cg->regexes, regex);
-    if (r == NULL || r->is_invalid) {
-        return check_new(shard, regex, arena, why);
-    }
-    return r->is_too_costly && r->metadata_seen == shard->metadata_serial
-               ? refuse_cost(regex, arena, why)
-               : ERR_NONE;
+    *why =
+        waits ? slice_str("A SubscribedTopicRegex is being matched with the topics.") : SLICE_NULL;
+    return waits ? ERR_COORDINATOR_LOAD_IN_PROGRESS : ERR_NONE;
 }
 
+/* Authorizes the last result, also while a later scan is under way. */
 static void resolve(struct consumer_group *cg, struct consumer_regex *r)
 {
     const struct group_shard *shard = cg->group->shard;
-    if (r->metadata_seen == shard->metadata_serial) {
+    const struct group_matches *result = &r->pattern->result;
+    if (r->metadata_seen == shard->metadata_serial && r->result_seen == result->serial) {
         return;
     }
     r->metadata_seen = shard->metadata_serial;
-    struct metadata_pattern *pattern = metadata_pattern_new(r->text, NULL);
-    struct buf names = {0};
-    r->is_invalid = pattern == NULL;
-    r->is_too_costly = pattern != NULL && !match_topics(shard, pattern, &names);
-    if (!r->is_too_costly) {
-        group_subscription_set(&cg->subscribed, &r->topics, (const void *)names.data,
-                               names.len / sizeof(struct slice));
+    r->result_seen = result->serial;
+    const struct slice *names = (const void *)result->matched.data;
+    struct buf known = {0};
+    for (size_t i = 0; i < result->matched.len / sizeof *names; i++) {
+        if (is_known(shard, names[i])) {
+            buf_put(&known, &names[i], sizeof *names);
+        }
     }
-    buf_fini(&names);
-    metadata_pattern_free(pattern);
+    group_subscription_set(&cg->subscribed, &r->topics, (const void *)known.data,
+                           known.len / sizeof *names);
+    buf_fini(&known);
+}
+
+bool consumer_regexes_are_resolved(const struct consumer_group *cg)
+{
+    size_t at = 0;
+    for (const struct consumer_regex *r; (r = map_next(&cg->regexes, &at)) != NULL;) {
+        if (r->result_seen == 0) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* ---- topics ---- */
@@ -137,14 +158,20 @@ bool consumer_subscriptions_changed(struct consumer_group *cg)
      */
     bool may_ask = !shard->config.guarded || shard->asker != NULL;
     size_t at = 0;
+    cg->metadata_seen = may_ask ? shard->metadata_serial : 0;
     for (struct consumer_regex *r; (r = map_next(&cg->regexes, &at)) != NULL;) {
-        if (shard->image != NULL && may_ask) {
+        if (has_result(shard, r) && may_ask) {
             resolve(cg, r);
         }
+        if (!group_pattern_is_current(r->pattern)) {
+            cg->metadata_seen = 0; /* the next heartbeat checks again */
+        }
+    }
+    if (!consumer_regexes_are_resolved(cg)) {
+        return false;
     }
     int64_t hash = group_subscribed_resolve(&cg->subscribed, shard).hash;
     bool changed = hash != cg->metadata_hash;
     cg->metadata_hash = hash;
-    cg->metadata_seen = may_ask ? shard->metadata_serial : 0;
     return changed;
 }

@@ -33,9 +33,11 @@ static void tombstones(const struct group *g, struct group_pending_append *p)
     consumer_tombstones_group(g->id, p);
 }
 
+/* An expression may mean any topic until it is resolved, so no offset is deleted meanwhile. */
 static bool subscribes(const struct group *g, struct slice topic)
 {
-    return group_subscribed_has(&g->consumer->subscribed, topic);
+    return group_subscribed_has(&g->consumer->subscribed, topic) ||
+           !consumer_regexes_are_resolved(g->consumer);
 }
 
 /* A member that has not heard of the newest epoch yet may commit what has been its own since. */

@@ -57,6 +57,7 @@ static inline void fix_image(struct fix *f, const struct fix_topic *topics, size
                              bool topics_changed)
 {
     struct metadata_image *image = fix_image_new(topics, count);
+    group_patterns_set_image(&f->patterns, image, topics_changed);
     group_shard_set_image(f->shard, image, topics_changed);
     metadata_image_unref(image);
 }

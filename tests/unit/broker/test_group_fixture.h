@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "metadata/settings/settings.h"
 #include "broker/group/group.h"
+#include "broker/group/patterns.h"
 #include "tests/unit/broker/test_compacted.h"
 #include "proto/kafka/wire.h"
 
@@ -47,6 +48,9 @@ struct fix {
     const void *replies[FIX_MAX]; /* by token */
     int16_t reply_api[FIX_MAX];
     size_t tokens;
+    struct group_patterns patterns;
+    bool holds_scans;                    /* of one pattern: each name waits for fix_scan_name() */
+    struct group_pattern *scan;          /* that is held; NULL: none */
     struct group_share_call *share_call; /* pending, of one group; NULL: none */
 };
 
@@ -137,12 +141,48 @@ static inline void fix_decide(struct fix *f, enum err error)
     }
 }
 
+static inline bool fix_has_time(void *f)
+{
+    return !((struct fix *)f)->holds_scans;
+}
+
+static inline void fix_scan_name(struct fix *f)
+{
+    struct group_pattern *pattern = f->scan;
+    ck_assert_ptr_nonnull(pattern);
+    f->scan = NULL;
+    group_pattern_run(pattern, fix_has_time, f);
+    group_pattern_ran(pattern);
+}
+
+static inline void fix_schedule_scan(struct group_pattern *pattern)
+{
+    struct fix *f = container_of(pattern->all, struct fix, patterns);
+    ck_assert_ptr_null(f->scan);
+    f->scan = pattern;
+    if (!f->holds_scans) {
+        fix_scan_name(f);
+    }
+}
+
+/* Returns the number of steps. */
+static inline int fix_scan_all(struct fix *f)
+{
+    int steps = 0;
+    for (; f->scan != NULL; steps++) {
+        fix_scan_name(f);
+    }
+    return steps;
+}
+
 static inline struct fix *fix_raw(void)
 {
     struct fix *f = MEM_NEW(struct fix);
     f->config = group_config_defaults();
     f->config.initial_rebalance_delay_ms = 0;
     f->config.seed = 1;
+    f->config.patterns = &f->patterns;
+    f->patterns.schedule = fix_schedule_scan;
     f->now = (struct group_time){.mono_ms = 1000, .wall_ms = INT64_C(1700000000000)};
     f->tokens = 1;
     return f;
@@ -167,6 +207,7 @@ static inline void fix_start(struct fix *f)
     size_t count = 0;
     f->shard = group_shard_new(&f->config, NULL);
     if (f->image != NULL) {
+        group_patterns_set_image(&f->patterns, f->image, true);
         group_shard_set_image(f->shard, f->image, true);
     }
     for (size_t i = 0; i < f->written_count; i++) {
@@ -239,6 +280,8 @@ static inline void fix_free(struct fix *f)
     if (f->shard != NULL) {
         fix_stop(f);
     }
+    group_patterns_fini(&f->patterns);
+    fix_scan_all(f);
     settings_free(f->settings);
     arena_fini(&f->arena);
     mem_free(f);

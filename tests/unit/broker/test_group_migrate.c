@@ -472,6 +472,41 @@ START_TEST(a_static_member_returns_to_the_topics_of_its_expression)
 }
 END_TEST
 
+/* The new coordinator has no matches (0), or those from before "u" was created (1). */
+START_TEST(no_assignment_is_computed_before_an_expression_is_matched)
+{
+    static const struct fix_topic TWO[] = {{"t", 1, 4}, {"u", 2, 2}};
+    struct fix *f = start();
+    struct fix_consumer c = {.f = f, .id = "a", .regex = "u"};
+    struct fix_consumer joiner = {.f = f, .id = "b", .topics = {"t"}};
+    struct old o = {.f = f, .id = ""};
+    fix_topics(f, TWO, 2);
+    fix_settle_consumers(&c, 1);
+    fix_topics(f, TWO, 1);
+    fix_stop(f);
+    while (_i == 0 && f->patterns.by_text.count > 0) {
+        group_patterns_sweep(&f->patterns);
+    }
+    f->holds_scans = true;
+    f->image = fix_image_new(TWO, 2);
+    fix_start(f);
+    ck_assert(group_shard_subscribes(f->shard, slice_str("g"), slice_str("u")));
+    ck_assert_int_eq(fix_beat(&joiner), ERR_COORDINATOR_LOAD_IN_PROGRESS);
+    old_join(&o);
+    ck_assert_int_eq(fix_beat(&c), 0);
+    ck_assert_uint_eq(c.owned_count, 2);
+    ck_assert_int_gt(fix_scan_all(f), 0);
+    old_join(&o);
+    old_sync(&o, false);
+    settle(&o, 1, &c, 1);
+    ck_assert_int_eq(o.owned, 4);
+    ck_assert_uint_eq(c.owned_count, 2);
+    ck_assert_int_eq(fix_beat(&joiner), 0);
+    metadata_image_unref(f->image);
+    fix_free(f);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("migrate");
@@ -483,6 +518,7 @@ int main(void)
     tcase_add_test(tc, a_classic_member_joins_consumers);
     tcase_add_test(tc, down_when_the_last_one_comes_back_as_a_classic_member);
     tcase_add_test(tc, a_classic_member_has_no_expression);
+    tcase_add_loop_test(tc, no_assignment_is_computed_before_an_expression_is_matched, 0, 2);
     tcase_add_test(tc, bytes_that_are_no_subscription_are_refused);
     tcase_add_test(tc, groups_without_members_change_at_once);
     tcase_add_test(tc, the_policy_decides);

@@ -75,77 +75,22 @@ START_TEST(what_needs_backtracking_works_or_says_that_it_cannot)
 }
 END_TEST
 
-/* Counts the matches that have that result within the total, up to `max`. */
-static int count_matches(const char *text, enum metadata_match result, int max)
-{
-    struct metadata_pattern *pattern = metadata_pattern_new(slice_str(text), NULL);
-    int count = 0;
-    metadata_pattern_limit_total(pattern);
-    while (count < max && metadata_pattern_match(pattern, slice_str(topic)) == result) {
-        count++;
-    }
-    metadata_pattern_free(pattern);
-    return count;
-}
-
-static int count_within_total(const char *text, enum metadata_match result)
-{
-    return count_matches(text, result, 3000);
-}
-
 START_TEST(nested_repeats_are_cheap_and_right)
 {
-    ck_assert_int_eq(count_within_total("([a-z0-9]+[.-]?)+\\.retry", METADATA_MATCH_NO), 3000);
-    ck_assert_int_eq(count_within_total("(?!__)([\\w.-]+)+\\.dlq|prod.*", METADATA_MATCH_YES),
-                     3000);
+    ck_assert_int_eq(match("([a-z0-9]+[.-]?)+\\.retry", topic), METADATA_MATCH_NO);
+    ck_assert_int_eq(match("(?!__)([\\w.-]+)+\\.dlq|prod.*", topic), METADATA_MATCH_YES);
 }
 END_TEST
 
-START_TEST(a_long_list_of_alternatives_meets_many_names)
+START_TEST(a_long_list_of_alternatives_is_matched)
 {
     struct arena arena = {0};
     const char *text = "audit";
-    for (int i = 0; i < 100; i++) {
-        text = arena_printf(&arena, "%s|.*\\.service-%d", text, i);
+    for (int i = 0; i < 250; i++) {
+        text = arena_printf(&arena, "%s|(.*\\.app%d\\..*)", text, i);
     }
-    ck_assert_int_eq(count_within_total(text, METADATA_MATCH_NO), 3000);
-    arena_fini(&arena);
-}
-END_TEST
-
-/* Backtracking takes about 0.2 ms for each of these names, and the groups make it four times that.
- */
-START_TEST(what_backtracking_matches_in_a_second_is_within_the_total)
-{
-    static const struct {
-        const char *open;
-        const char *close;
-        int names;
-    } cases[] = {{"", "", 5000}, {"(", ")", 1000}};
-    struct arena arena = {0};
-    for (size_t k = 0; k < ARRAY_LEN(cases); k++) {
-        const char *text = "audit";
-        for (int i = 0; i < 250; i++) {
-            text = arena_printf(&arena, "%s|%s.*\\.app%d\\..*%s", text, cases[k].open, i,
-                                cases[k].close);
-        }
-        ck_assert_int_eq(count_matches(text, METADATA_MATCH_NO, cases[k].names), cases[k].names);
-    }
-    arena_fini(&arena);
-}
-END_TEST
-
-/* Each callout costs as much as 15 others because of the groups, so the total ends soon. */
-START_TEST(the_total_is_limited)
-{
-    struct arena arena = {0};
-    const char *text = "(.*)(.*)(.*)\\1x|y";
-    for (int i = 0; i < 900; i++) {
-        text = arena_printf(&arena, "%s()", text);
-    }
-    int count = count_matches(text, METADATA_MATCH_NO, 3000);
-    ck_assert_int_gt(count, 50);
-    ck_assert_int_lt(count, 500);
+    ck_assert_int_eq(match(text, topic), METADATA_MATCH_NO);
+    ck_assert_int_eq(match(text, "prod.app249.events"), METADATA_MATCH_YES);
     arena_fini(&arena);
 }
 END_TEST
@@ -159,8 +104,7 @@ START_TEST(a_class_with_many_properties_is_charged_for_them)
     }
     const char *text = arena_printf(&arena, "(?>)(?:|){12}[^%s]*+\\s", properties);
     ck_assert_int_eq(match(text, topic), METADATA_MATCH_TOO_COSTLY);
-    ck_assert_int_eq(count_within_total("([\\p{L}\\p{N}]+[.-]?)+\\.retry", METADATA_MATCH_NO),
-                     3000);
+    ck_assert_int_eq(match("([\\p{L}\\p{N}]+[.-]?)+\\.retry", topic), METADATA_MATCH_NO);
     arena_fini(&arena);
 }
 END_TEST
@@ -176,23 +120,17 @@ static const char *repeat(struct arena *arena, const char *text, size_t count)
     return out;
 }
 
-/* The first letter of a name selects the items, which are passed 2^13 times. They are counted once
- * the topic's name has used up the total of the limits. */
+/* The first letter of a name selects the items, which are passed 2^13 times. They are counted,
+ * because the groups leave no room for an attempt with so many steps. */
 START_TEST(counting_is_charged_for_what_it_takes)
 {
     struct arena arena = {0};
     const char *loop = "(?:|){13}";
-    const char *text =
-        arena_printf(&arena, "p(?:|){15}\\s|(?<n>)(?:a%s%s|b%s%s|c%s%s|d%s%s)\\s", loop,
-                     repeat(&arena, "\\B", 300), loop, repeat(&arena, "\\B", 900), loop,
-                     repeat(&arena, "(?P=n)", 60), loop,
-                     arena_printf(&arena, "(?:[%s]?+){30}", repeat(&arena, "z", 60000)));
+    const char *text = arena_printf(&arena, "(?<n>)(?:a%s%s|b%s%s|c%s%s)\\s%s", loop,
+                                    repeat(&arena, "\\B", 60), loop, repeat(&arena, "\\B", 300),
+                                    loop, repeat(&arena, "(?P=n)", 60), repeat(&arena, "()", 800));
     struct metadata_pattern *pattern = metadata_pattern_new(slice_str(text), NULL);
-    metadata_pattern_limit_total(pattern);
-    for (int i = 0; i < 120; i++) {
-        ck_assert_int_eq(metadata_pattern_match(pattern, slice_str(topic)), METADATA_MATCH_NO);
-    }
-    static const char *const letters[] = {"a", "b", "c", "d"};
+    static const char *const letters[] = {"a", "b", "c"};
     for (size_t i = 0; i < ARRAY_LEN(letters); i++) {
         struct slice name = slice_str(repeat(&arena, letters[i], 249));
         ck_assert_msg(metadata_pattern_match(pattern, name) ==
@@ -239,7 +177,5 @@ END_TEST
 
 UNIT_MAIN("pattern", refuses_what_is_no_expression, whole_names, what_java_writes_in_its_own_way,
           what_needs_backtracking_works_or_says_that_it_cannot, nested_repeats_are_cheap_and_right,
-          a_long_list_of_alternatives_meets_many_names,
-          what_backtracking_matches_in_a_second_is_within_the_total, the_total_is_limited,
-          a_class_with_many_properties_is_charged_for_them, counting_is_charged_for_what_it_takes,
-          both_matchers_agree)
+          a_long_list_of_alternatives_is_matched, a_class_with_many_properties_is_charged_for_them,
+          counting_is_charged_for_what_it_takes, both_matchers_agree)
