@@ -5,6 +5,7 @@
     make bench-growth ONLY="acls read"  those of tests/bench/growth/ with one of the words
     make bench-growth ONLY=node         a real node's requests, routes and tasks (growth_site.py)
     make bench-growth ONLY=stalls       instead: that node's long iterations at 30,000 partitions
+    make bench-growth ONLY=patterns     or compaction: in CPU time and bytes (growth_cpu.py)
 
 Fails if a case grows by more than its bound (tests/bench/growth/growth.h), or if the node serves an
 API or a route that has no row. The profiles stay in build/bench/growth, for callgrind_annotate.
@@ -30,6 +31,7 @@ NODES = tempfile.TemporaryDirectory(prefix="craft-growth-", dir=SCRATCH)
 os.environ.setdefault("CRAFT_BIN", os.path.join(ROOT, "build/opt/bin"))
 os.environ["CRAFT_TEST_DIR"] = NODES.name
 sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
+from growth_cpu import PARTS
 from growth_site import IDLE, LINEAR, SETUP, Site, sources
 from probes import errors
 
@@ -200,6 +202,8 @@ def main() -> None:
     if words == ["stalls"]:
         print_stalls()
         return
+    if len(words) == 1 and words[0] in PARTS:
+        sys.exit(0 if PARTS[words[0]]() else 1)
     if shutil.which("valgrind") is None:
         sys.exit("there is no valgrind: apt-get install valgrind")
     os.makedirs(PROFILES, exist_ok=True)
@@ -207,6 +211,8 @@ def main() -> None:
     passed = words == ["node"] or print_rows(case_rows(words))
     if not words or "node" in words:
         passed &= print_rows(node_rows())
+    for part in () if words else PARTS.values():
+        passed &= part()
     sys.exit(0 if passed else 1)
 
 

@@ -29,10 +29,12 @@ that its work was done. No job has a throttle. Jobs, for --only:
                 next checkpoint; full-journal: they take 6 MB/s for 8 s
   delete        1,500 partitions, until their files are removed
 
-These parts have clusters of their own. The first three need a network namespace, which this program
+These parts have clusters of their own. The first four need a network namespace, which this program
 makes, and change no other network.
 
   link      the backfill between two brokers, whose connections share a link of 100 MB/s equally
+  acks-all  on that link, batches of 300 kB with acks=all, one at a time, while 12 other partitions
+            with 365 MB get a second replica
   catch-up  acks=1 writes to 8 partitions use 65 % of such a link, and 2 other partitions with 17 MB
             get a second replica. To save time the link has 4 MB/s, fetches have a tenth of their
             default sizes, and replica.lag.time.max.ms is 4 s. The builds run at the same time
@@ -63,7 +65,7 @@ from stalls_cluster import (DEADLINE_S, FLUSHED, GLANCE_S, PLAIN, SlowCluster, T
                             busy_processes, poll)
 from stalls_jobs import JOBS, backfill, beside_busy, nothing, reassign
 from stalls_link import (BACKFILL_LINK_RATE, CATCH_UP_LINK_RATE, CatchUpPair, DistantCluster, Pair,
-                         can_limit, catch_up, narrow_links)
+                         acks_beside_catch_up, can_limit, catch_up, narrow_links)
 
 import mirror
 from fleet import Figures, pump_fleet
@@ -75,7 +77,8 @@ from table import BASELINE, Report, build_baseline, line_of
 Clusters = dict[str, SlowCluster]  # by build
 Measurement = Callable[[SlowCluster], Figures]
 
-PARTS = [*JOBS, "link", "catch-up", "distant", "crash", "busy-crash", "stop", "resume"]
+PARTS = [*JOBS, "link", "acks-all", "catch-up", "distant", "crash", "busy-crash", "stop",
+         "resume"]
 CRASHED = Topic("crashed", 1000, 1)
 CRASHED_RECORDS = 200_000
 STOPPED = Topic("stopped", 1500, 1)
@@ -103,6 +106,9 @@ ROWS = [
     Row("– relative to no job", "link", "plain_p50_ms", "link-none"),
     Row("p99 beside a backfill, ms", "link", "plain_p99_ms"),
     Row("the backfill's rate, MB/s", "link", "MB/s"),
+    Row("batches of 300 kB with `acks=all` beside a catch-up, MB/s", "acks-all", "MB/s"),
+    Row("– median, ms", "acks-all", "p50_ms"),
+    Row("– the catch-up's time, s", "acks-all", "job_s"),
     Row("A catch-up on a link that is 65 % used"),
     Row("in-sync replicas that leave the ISR, of 8", "catch-up", "left_isr"),
     Row("their greatest lag together, MB", "catch-up", "lag_MB"),
@@ -243,6 +249,10 @@ class Bench(Report):
             self.in_turn("link-none", pairs, partial(nothing, seconds=1))
             self.in_turn("link", pairs, limited_backfill)
 
+    def acks_all(self) -> None:
+        with self.pairs(Pair, "acks-all", BACKFILL_LINK_RATE) as pairs:
+            self.in_turn("acks-all", pairs, acks_beside_catch_up)
+
     def catch_up(self) -> None:
         with self.pairs(CatchUpPair, "catch-up", CATCH_UP_LINK_RATE) as pairs:
             for _ in range(self.options.rounds):
@@ -282,10 +292,11 @@ class Bench(Report):
     def run(self) -> None:
         wanted = {"jobs" if name in JOBS else name.removeprefix("busy-")
                   for name in self.options.only}
-        parts = {"link": self.link, "catch-up": self.catch_up, "crash": self.crash,
-                 "stop": self.stop, "jobs": self.jobs, "distant": self.distant,
-                 "resume": self.resume}
-        possible = {"link": can_limit(), "catch-up": can_limit(), "distant": mirror.can_delay()}
+        parts = {"link": self.link, "acks-all": self.acks_all, "catch-up": self.catch_up,
+                 "crash": self.crash, "stop": self.stop, "jobs": self.jobs,
+                 "distant": self.distant, "resume": self.resume}
+        possible = {**dict.fromkeys(("link", "acks-all", "catch-up"), can_limit()),
+                    "distant": mirror.can_delay()}
         for name, part in parts.items():
             if name in wanted and not possible.get(name, True):
                 self.say(f"SKIPPED {name}: it needs a network namespace; distant also /dev/net/tun")

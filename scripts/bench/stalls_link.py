@@ -8,7 +8,7 @@ from stalls_cluster import DEADLINE_S, GLANCE_S, SlowCluster, Topic, poll
 from stalls_jobs import STORED_BYTES, add_second_replicas
 
 import mirror
-from fleet import Figures
+from fleet import Figures, pump_fleet
 from isolate import must
 from raw import Raw
 
@@ -24,6 +24,10 @@ LINK_USED = 0.65
 CATCH_UP_RECORDS = 16_000
 STEADY = Topic("steady", 8, 2, {"min.insync.replicas": "1"})
 BEHIND = Topic("behind", 2, 1)
+LIVE = Topic("live", 1, 2)
+LIVE_S = 2
+BACKLOG = Topic("backlog", 12, 1)
+BACKLOG_RECORDS = 350_000  # they would fill the link for longer than LIVE_S
 
 
 def can_limit() -> bool:
@@ -113,3 +117,24 @@ def catch_up(pair: SlowCluster) -> Figures:
         assert size / seconds < CATCH_UP_LINK_RATE, "the link is not limited"
         assert done["records"] > 0.98 * rate * done["seconds"], "the load fell behind"
     return {"left_isr": len(left), "lag_MB": max(lags) / 1e6, "job_s": seconds, "MB": size / 1e6}
+
+
+def acks_beside_catch_up(pair: SlowCluster) -> Figures:
+    """Batches of 300 kB with acks=all, one at a time, while BACKLOG gets second replicas."""
+    def write(seconds: float) -> Figures:
+        return pump_fleet(pair, live.name, seconds, "--connections", 1, "--in-flight", 1,
+                          "--batches", 1, "--records", 290)
+
+    with pair.temporary(LIVE) as live, pair.temporary(BACKLOG) as backlog, \
+            Raw(pair.address, DEADLINE_S) as admin:
+        pair.fill(backlog, BACKLOG_RECORDS)
+        os.sync()
+        write(LIVE_S / 10)  # the follower now counts the partition as bulk
+        began = time.monotonic()
+        add_second_replicas(pair, admin, backlog)
+        poll(lambda: pair.size_on(backlog, 2) > 0, "the start of the catch-up", GLANCE_S)
+        done = write(LIVE_S)
+        assert pair.size_on(backlog, 2) < pair.size_on(backlog, 1), "the catch-up ended too early"
+        poll(lambda: not admin.list_reassignments(), "the catch-up", GLANCE_S)
+        return {"MB/s": done["records"] * STORED_BYTES / done["seconds"] / 1e6,
+                "p50_ms": done["p50_ms"], "job_s": time.monotonic() - began}

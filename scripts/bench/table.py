@@ -44,6 +44,9 @@ Parts, for --only:
   million     1,000,000 records of 100 B a second in batches of 600, to 6 partitions of new
               clusters, for --million-seconds. The rate is halved until every system sustains it.
               Retention deletes segments of 64 MiB. Apache Kafka is warmed up at the full rate
+  million-alone  the same on one broker, --runs times and at the full rate (or --rate)
+  rolls       that load at 250,000 records a second (or --rate) with segments of 32 MiB, for
+              --seconds; rolls-sync: with flush.messages=1
   retention   tail while retention deletes segments, on new clusters that check it every second
   tls         flood1k and drain100 on new clusters with TLS; not on Apache Kafka
   bucket      a consumer reads from the object store, beside a bare download; not on Apache Kafka
@@ -95,6 +98,7 @@ ONE_BROKER_PARTS = ("idle", "fleet", "flood1k")
 BASELINE = builds.RELEASES[-1]
 XFS_BYTES = 40 << 30  # a sparse file
 FLOOD_BYTES_A_SECOND = 2e9  # an estimate for all replicas, to fit a run on the disk
+ROLL_PARTS = "million-alone", "rolls", "rolls-sync"
 CURVE_WARM_RATE = 5000
 # For the parts that wait for retention or compaction. The others run with the default timers.
 SHORT_TIMERS = {"log.retention.check.interval.ms": 1000, "log.initial.task.delay.ms": 1000,
@@ -323,7 +327,7 @@ class Bench(Report):
             room_s = shutil.disk_usage(Cluster.data).free / 2 // FLOOD_BYTES_A_SECOND
             if room_s < seconds:
                 self.say(f"{name}: the disk has room for runs of {room_s:.0f} s")
-            return plain(name), few._replace(seconds=min(seconds, room_s))
+            return plain(name), many._replace(seconds=min(seconds, room_s))
 
         def site(partitions: int) -> tuple[Load, Plan]:
             load = groups.site(partitions, self.options.rate or groups.RATE, self.jars())
@@ -433,6 +437,23 @@ class Bench(Report):
                 if rate < million.RATE_MIN:
                     raise RuntimeError("no rate is sustained")
 
+    def beside_rolls(self, name: str) -> None:
+        rate, config, brokers, seconds = {
+            "million-alone": (million.RATE, million.RETENTION, 1, self.options.million_seconds),
+            "rolls": (million.ROLLS_RATE, million.ROLLS, 3, self.options.seconds),
+            "rolls-sync": (million.ROLLS_RATE, million.ROLLS | fleet.SYNCED, 3,
+                           self.options.seconds)}[name]
+        if not self.options.rate and self.refuses_partial_fill(name):
+            return
+        size, Cluster.size = Cluster.size, brokers
+        try:
+            with short_timers(), self.running(self.new_clusters(self.options.data)):
+                # After the warm-up each log has a segment for retention to delete.
+                self.compare(name, partial(million.at_rate, self.options.rate or rate, config),
+                             Plan(self.options.runs, seconds, warm_s=10))
+        finally:
+            Cluster.size = size
+
     def one_broker(self, wanted: list[str]) -> None:
         names = [name for name in ONE_BROKER_PARTS if {"one-broker", "one-" + name} & set(wanted)]
         if self.options.peer == "kafka" and "one-broker" in wanted:
@@ -521,6 +542,7 @@ class Bench(Report):
                 self.one_broker(wanted)
         others: dict[str, Callable[[], None]] = {
             "million": self.million_records, "retention": self.retention, "tls": self.tls,
+            **{name: partial(self.beside_rolls, name) for name in ROLL_PARTS},
             **{name: partial(self.bucket, name) for name in bucket.PARTS},
             "grow": self.grow, "xfs": self.xfs, "soak": self.soak}
         for name, part in others.items():
@@ -576,7 +598,7 @@ def main() -> None:
     options.data = os.path.abspath(options.data)
     bench = Bench(options, FullPageCache(options.fill_gib))
     known = [*bench.shared_parts(), "one-broker", *("one-" + name for name in ONE_BROKER_PARTS),
-             "million", "retention", "tls", *bucket.PARTS, "grow", "xfs", "soak"]
+             "million", *ROLL_PARTS, "retention", "tls", *bucket.PARTS, "grow", "xfs", "soak"]
     wanted = options.only.split(",") if options.only else [n for n in known if n != "floor"]
     if not set(wanted) <= set(known):
         sys.exit(f"--only {options.only}: the parts are {', '.join(known)}")

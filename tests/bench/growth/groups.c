@@ -1,4 +1,5 @@
-/* Groups whose members all read 1,000 topics; the size is the number of members. */
+/* Groups whose members all read 1,000 topics. The size is the number of members, or for changes of
+ * the metadata a number of other topics. */
 #include "tests/bench/growth/growth.h"
 #include "tests/unit/broker/test_group_consumer_fixture.h"
 
@@ -6,6 +7,7 @@ enum { TOPICS = 1000, PARTITIONS = 3, REPLACED = 10, ASSIGNMENT_MS = 1000, SESSI
 
 struct bench {
     struct fix *f;
+    struct slice group;
     struct slice names[TOPICS];
     /* Sends a heartbeat that joins (epoch 0) or leaves (-1). */
     void (*beat)(struct bench *b, struct slice member, int32_t epoch);
@@ -33,8 +35,12 @@ static void apply_effects(struct fix *f)
 
 static void request(struct fix *f, int16_t api_key, const void *body)
 {
-    struct group_request rq = {
-        .api_key = api_key, .version = 1, .client_host = slice_str("/127.0.0.1"), .body = body};
+    struct group_request rq = {.api_key = api_key,
+                               .version = 1,
+                               .client_host = slice_str("/127.0.0.1"),
+                               .body = body,
+                               .may_know = fix_may_know,
+                               .may_know_arg = f};
     group_shard_request(f->shard, &rq, f->now, &f->out);
     apply_effects(f);
 }
@@ -51,7 +57,7 @@ static void beat_by_names(struct bench *b, struct slice member, int32_t epoch)
 {
     request(
         b->f, WIRE_API_CONSUMER_GROUP_HEARTBEAT,
-        &(struct wire_consumer_group_heartbeat_request){.group_id = slice_str("g"),
+        &(struct wire_consumer_group_heartbeat_request){.group_id = b->group,
                                                         .member_id = member,
                                                         .member_epoch = epoch,
                                                         .rebalance_timeout_ms = SESSION_MS,
@@ -62,7 +68,7 @@ static void beat_by_names(struct bench *b, struct slice member, int32_t epoch)
 static void beat_by_regex(struct bench *b, struct slice member, int32_t epoch)
 {
     request(b->f, WIRE_API_CONSUMER_GROUP_HEARTBEAT,
-            &(struct wire_consumer_group_heartbeat_request){.group_id = slice_str("g"),
+            &(struct wire_consumer_group_heartbeat_request){.group_id = b->group,
                                                             .member_id = member,
                                                             .member_epoch = epoch,
                                                             .rebalance_timeout_ms = SESSION_MS,
@@ -74,7 +80,7 @@ static void beat_by_regex(struct bench *b, struct slice member, int32_t epoch)
 static void beat_share(struct bench *b, struct slice member, int32_t epoch)
 {
     request(b->f, WIRE_API_SHARE_GROUP_HEARTBEAT,
-            &(struct wire_share_group_heartbeat_request){.group_id = slice_str("g"),
+            &(struct wire_share_group_heartbeat_request){.group_id = b->group,
                                                          .member_id = member,
                                                          .member_epoch = epoch,
                                                          .subscribed_topic_names = b->names,
@@ -83,7 +89,7 @@ static void beat_share(struct bench *b, struct slice member, int32_t epoch)
 
 static void beat_streams(struct bench *b, struct slice member, int32_t epoch)
 {
-    struct wire_streams_group_heartbeat_request body = {.group_id = slice_str("g"),
+    struct wire_streams_group_heartbeat_request body = {.group_id = b->group,
                                                         .member_id = member,
                                                         .member_epoch = epoch,
                                                         .rebalance_timeout_ms = SESSION_MS,
@@ -111,6 +117,8 @@ static void start(struct bench *b)
 {
     struct fix_topic topics[TOPICS];
     b->f = fix_raw();
+    b->f->config.guarded = true;
+    b->group = slice_str("g");
     b->f->config.share_max_size = INT32_MAX;
     fix_start(b->f);
     for (uint32_t i = 0; i < TOPICS; i++) {
@@ -159,6 +167,63 @@ static void replace_some(struct bench *b, uint32_t size)
     growth_end();
     assert_members(b, size);
     fix_free(b->f);
+}
+
+static void add_other_topics(struct fix *f, uint32_t from, uint32_t to)
+{
+    struct metadata_delta *d = metadata_delta_begin(f->patterns.image);
+    for (uint32_t i = from; i < to; i++) {
+        struct metadata_record topic = {
+            .type = METADATA_RECORD_TOPIC,
+            .topic = {.name = slice_str(arena_printf(&f->arena, "test.%u", i)),
+                      .topic_id = {UINT32_MAX, i}}};
+        ck_assert_int_eq(metadata_delta_replay(d, INT32_MAX, &topic), ERR_NONE);
+    }
+    struct metadata_image *image = metadata_delta_finish(d);
+    group_patterns_set_image(&f->patterns, image, true);
+    group_shard_set_image(f->shard, image, true);
+    metadata_image_unref(image);
+}
+
+static void beat_in_many_groups(struct bench *b)
+{
+    enum { GROUPS = 20 };
+    for (int i = 0; i < GROUPS; i++) {
+        b->group = slice_str(arena_printf(&b->f->arena, "group-%d", i));
+        beat(b, 0, 0);
+    }
+    assert_members(b, GROUPS);
+}
+
+/* A topic is created, and then an ACL changes, which a shard is told in the same way. The scan of
+ * the new name is counted too, although a broker has a thread for it. */
+static void change_metadata(struct bench *b, uint32_t size)
+{
+    start(b);
+    add_other_topics(b->f, 0, size);
+    beat_in_many_groups(b);
+    growth_begin();
+    add_other_topics(b->f, size, size + 1);
+    beat_in_many_groups(b);
+    group_shard_set_image(b->f->shard, b->f->patterns.image, true);
+    beat_in_many_groups(b);
+    growth_end();
+    fix_free(b->f);
+}
+
+static void regex_changes(uint32_t size)
+{
+    change_metadata(&(struct bench){.beat = beat_by_regex}, size);
+}
+
+static void share_changes(uint32_t size)
+{
+    change_metadata(&(struct bench){.beat = beat_share}, size);
+}
+
+static void streams_changes(uint32_t size)
+{
+    change_metadata(&(struct bench){.beat = beat_streams}, size);
 }
 
 static void names_members(uint32_t size)
@@ -210,5 +275,8 @@ const struct growth_case growth_groups[] = {
     {"groups/share-restarts", 500, GROWTH_FLAT, share_restarts},
     {"groups/streams-members", 500, GROWTH_LINEAR, streams_members},
     {"groups/streams-restarts", 500, GROWTH_FLAT, streams_restarts},
+    {"groups/regex-topic-or-acl-changes", 50000, GROWTH_FLAT, regex_changes},
+    {"groups/share-topic-or-acl-changes", 50000, GROWTH_FLAT, share_changes},
+    {"groups/streams-topic-or-acl-changes", 50000, GROWTH_FLAT, streams_changes},
     {0},
 };
