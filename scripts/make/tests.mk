@@ -39,7 +39,7 @@ night: ## for HOURS, every test outside CI and long searches; prints where each 
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=asan all test-programs
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/sim/sim_cluster build/opt/tests/sim/sim_elections \
-	    $(addprefix build/opt/tests/unit/sim/house/test_mirror_,stops history)
+	    $(addprefix build/opt/tests/unit/sim/house/test_,mirror_stops mirror_history fetch_lanes)
 	@$(MAKE) --no-print-directory V=fuzz fuzz-programs
 	@$(MAKE) --no-print-directory jepsen-ready
 	@$(PYTHON) tests/night.py --hours $(HOURS) $(ONLY)

@@ -1,13 +1,7 @@
 /* Bulk is fetched in a lane of its own, and a catch-up yields to in-sync replicas. Broker 1 leads
  * "t", which is in sync, and "old", of which broker 2 gets one batch in each round trip. All times
  * are simulated. */
-#include "broker/fetcher/fetcher_private.h"
-#include "tests/lib/batches.h"
-#include "tests/unit/sim/house/links_fixture.h"
-
-enum { BACKLOG_BATCHES = 80, WRITES = 20, ONE_WAY_US = 50 * 1000, SMALL = 10, LARGE = 1000 };
-
-static int32_t both[] = {1, 2};
+#include "tests/unit/sim/house/lanes_fixture.h"
 
 /* Of "old" at broker 2. */
 static struct {
@@ -15,31 +9,6 @@ static struct {
     uint64_t requests;
     int lane_changes;
 } seen;
-
-/* NULL: that broker has none. */
-static const struct replica *replica_at(int32_t id, const char *topic)
-{
-    size_t at = 0;
-    struct broker_server_partition p;
-    while (broker_server_partition_next(broker(id)->broker, &at, &p)) {
-        if (strcmp(p.topic, topic) == 0) {
-            return container_of(p.state, struct replica, part);
-        }
-    }
-    return NULL;
-}
-
-static int64_t copied_of(const char *topic)
-{
-    return replica_at(2, topic)->part.log_end_offset;
-}
-
-static const struct fetch_source *lane_of(const char *topic)
-{
-    const struct replica *r = replica_at(2, topic);
-    const struct fetch_partition *p = r == NULL ? NULL : r->fetcher_state;
-    return p == NULL ? NULL : p->source;
-}
 
 /* Whatever the old lane has in flight after a change must have been sent without the partition. */
 static void watch_lanes(void)
@@ -65,49 +34,6 @@ static bool has_own_lane(void)
     return lane_of("old") != NULL && lane_of("old") != lane_of("t");
 }
 
-static void produce_by(void (*send)(int16_t api, int16_t version, const void *request),
-                       const char *name, int16_t acks, uint32_t size)
-{
-    struct buf bytes = {0};
-    batch_put(&bytes, &(struct batch_spec){0, 1, -1, net_wall_ms(w.client_loop), size});
-    struct wire_produce_request_topic_data_partition_data data = {0, buf_slice(&bytes)};
-    struct wire_produce_request_topic_data topic = {
-        .name = slice_str(name), .partition_data = &data, .partition_data_count = 1};
-    send(WIRE_API_PRODUCE, 9,
-         &(struct wire_produce_request){
-             .acks = acks, .timeout_ms = 20000, .topic_data = &topic, .topic_data_count = 1});
-    buf_fini(&bytes);
-}
-
-static void produce(const char *name, int16_t acks, uint32_t size)
-{
-    produce_by(call, name, acks, size);
-}
-
-static void create(const char *name, int32_t replicas)
-{
-    struct wire_create_topics_request_topics_assignments assignment = {0, both, replicas};
-    house_create(&w, &(struct wire_create_topics_request_topics){.name = slice_str(name),
-                                                                 .num_partitions = -1,
-                                                                 .replication_factor = -1,
-                                                                 .assignments = &assignment,
-                                                                 .assignments_count = 1});
-    run_s(1);
-}
-
-static void add_replica(const char *name)
-{
-    struct wire_alter_partition_reassignments_request_topics_partitions partition = {
-        .replicas = both, .replicas_count = 2};
-    struct wire_alter_partition_reassignments_request_topics topic = {
-        .name = slice_str(name), .partitions = &partition, .partitions_count = 1};
-    struct wire_alter_partition_reassignments_request request;
-    wire_init(wire_request(WIRE_API_ALTER_PARTITION_REASSIGNMENTS), &request);
-    request.topics = &topic;
-    request.topics_count = 1;
-    call(WIRE_API_ALTER_PARTITION_REASSIGNMENTS, 0, &request);
-}
-
 static void configure_follower(void)
 {
     restart(broker(2), "replica.fetch.max.bytes=1500");
@@ -117,13 +43,6 @@ static void configure_without_sessions(void)
 {
     configure_follower();
     restart(broker(1), "max.incremental.fetch.session.cache.slots=0");
-}
-
-static void lengthen_the_link(void)
-{
-    struct sim_delay delay = {.min_us = ONE_WAY_US, .max_us = ONE_WAY_US};
-    sim_net_link(w.net, broker(1)->host, broker(2)->host)->delay = delay;
-    sim_net_link(w.net, broker(2)->host, broker(1)->host)->delay = delay;
 }
 
 static void begin_with_backlog(void (*configure)(void), int32_t replicas)
