@@ -29,6 +29,8 @@ COSTLY = {"60 alternatives": "|".join(rf".*\.app{i}\..*" for i in range(60)),
           "one that matches every name": ".*"}
 COMPACTED_PARTITIONS, COMPACTION_BOUND = 5000, 15
 TOPIC_RESOURCE = 2
+# On a busy machine, thousands of new logs outlast the timeout of a forwarded request.
+SETTINGS = {**STILL, "log.cleaner.backoff.ms": 1000, "request.timeout.ms": DEADLINE_S * 1000}
 
 
 def main_loop_ms(node: Guarded) -> float:
@@ -36,11 +38,13 @@ def main_loop_ms(node: Guarded) -> float:
 
 
 def create(node: Guarded, names: list[str], partitions: int, config: dict[str, str]) -> None:
-    assert not errors(node.broker("admin").call("CreateTopics", 7, timeoutMs=60000, Topics=[
+    admin = node.broker("admin")
+    admin.socket.settimeout(DEADLINE_S)
+    assert not errors(admin.call("CreateTopics", 7, timeoutMs=DEADLINE_S * 1000, Topics=[
         dict(Name=name, NumPartitions=partitions, ReplicationFactor=1,
              Configs=[dict(Name=key, Value=value) for key, value in config.items()])
         for name in names]))
-    wait_for(lambda: not errors(node.broker("admin").call("ListOffsets", 7, ReplicaId=-1, Topics=[
+    wait_for(lambda: not errors(admin.call("ListOffsets", 7, ReplicaId=-1, Topics=[
         dict(Name=name, Partitions=[dict(PartitionIndex=i, Timestamp=-1)
                                     for i in range(partitions)])
         for name in names])), DEADLINE_S, "the topics are served")
@@ -126,7 +130,7 @@ def compaction_costs(partitions: int) -> dict[str, float]:
             io = dict(line.split(": ") for line in file)
         return {"main loop, CPU ms": main_loop_ms(node), "written, MB": int(io["wchar"]) / 1e6}
 
-    with Guarded("compaction", settings={**STILL, "log.cleaner.backoff.ms": 1000}) as node:
+    with Guarded("compaction", settings=SETTINGS) as node:
         admin, now_ms = node.broker("admin"), int(time.time() * 1000)
         create(node, ["t"], partitions, {"cleanup.policy": "compact", "segment.ms": "600000",
                                          "min.compaction.lag.ms": str(1 << 40)})
