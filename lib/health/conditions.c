@@ -56,7 +56,8 @@ static void check_limit(const struct evaluation *e, int32_t id, struct slice set
         health_add(e->report, HEALTH_BROKER, health_node_name(e, id),
                    "it keeps new connections out, as %.*s is reached", SLICE_ARG(setting));
     health_warn(f, "connection_limit", id,
-                "raise that limit, or find the clients that hold so many: the broker's log and "
+                "raise that limit (with --bootstrap-controller, if the broker refuses the command "
+                "too), or find the clients that hold so many: the broker's log and "
                 "its connection metrics name the listener");
     if (slice_eq_str(setting, "max.connections")) { /* the others concern single hosts */
         f->severity = HEALTH_ERROR;

@@ -27,9 +27,15 @@ static void advise_retention(const struct evaluation *e,
             largest = dir->topics[i].name;
         }
     }
+    if (e->facts->archive != NULL) {
+        health_advise(
+            e->report, "if the largest topic is tiered, keep its older records only in the store",
+            HINT("config set topic", .names = {largest, slice_str("local.retention.ms=MS")}));
+    }
     health_advise_own_retention(e, largest);
     health_advise(e->report,
-                  "keep less of the largest topic, which deletes its older records for good",
+                  "keep less of the largest topic, which deletes its older records for good "
+                  "(without effect if it is only compacted)",
                   HINT("config set topic", .names = {largest, slice_str("retention.ms=MS")}));
 }
 

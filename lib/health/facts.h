@@ -70,6 +70,7 @@ struct health_partition {
     struct metadata_ids replicas;
     struct metadata_ids isr;
     int32_t min_isr;            /* 0: not known */
+    bool allows_unclean;        /* unclean.leader.election.enable */
     struct metadata_ids target; /* the replicas after a reassignment; empty if none is running */
 };
 
@@ -112,6 +113,7 @@ struct health_facts {
     const struct health_broker *source;  /* of the partitions; NULL: they are not known */
     struct health_partition *partitions; /* those of a topic are adjacent */
     size_t partition_count;
+    bool lacks_elr; /* eligible leader replicas are off; known only from a node of craft */
 
     const struct wire_failover *failovers; /* as the active controller remembers them */
     int32_t failover_count;

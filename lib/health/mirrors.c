@@ -194,29 +194,54 @@ static void check_progress(const struct evaluation *e, const char *name, const S
     }
 }
 
-/* Adds what helps the first failed partition. A recopy loses the most, so it comes last. */
-static void advise_on_failure(const struct evaluation *e, const char *name,
+/* After a reverse, the log may have records that were never mirrored. */
+static bool may_have_tail(const struct wire_mirror_topic *topic)
+{
+    bool has = false;
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        has |= topic->partitions[i].fork_offset >= 0;
+    }
+    return has;
+}
+
+/* Adds what helps the first failed partition. A recopy comes first if the source has all that the
+ * copy should have. Otherwise it loses the most, and comes last. */
+static void advise_on_failure(const struct evaluation *e, const char *name, const STATUS *s,
                               const struct health_mirror_tally *failed)
 {
     int8_t failure = failed->topic->partitions[failed->partition].failure;
+    struct hint recopy = HINT("mirror recopy", .names = {slice_str(name), failed->topic->name});
+    bool is_exact = failure == METADATA_MIRROR_MISSED_COMPACTION && s->options.own_retention <= 0 &&
+                    !may_have_tail(failed->topic);
     advise(e, "see each cause", "mirror status", name, NULL);
+    if (is_exact) {
+        health_advise(
+            e->report,
+            "replace this copy by an exact one, which a failover lacks until it is complete",
+            recopy);
+    }
     if (failure == METADATA_MIRROR_TAIL_IN_THE_WAY) {
         advise(e, "export the records that were never mirrored, and let the mirror delete them",
                "mirror alter", name, "--accept-loss");
     }
     if (failure == METADATA_MIRROR_OVERTAKEN || failure == METADATA_MIRROR_MISSED_COMPACTION) {
-        advise(e, "go on, although deleted keys and aborted records may then show here",
+        advise(e,
+               arena_printf(e->arena,
+                            "%sgo on, although deleted keys and aborted records may then show here",
+                            is_exact ? "or " : ""),
                "mirror resume", name, "--accept-loss");
     } else if (failure == METADATA_MIRROR_TAIL_IN_THE_WAY || failure == METADATA_MIRROR_BAD_BYTES) {
         advise(e, "once the cause is gone", "mirror resume", name, NULL);
     }
-    health_advise(e->report,
-                  "if nothing else helps, delete this copy, and with it the records that the "
-                  "source no longer has (export those first)",
-                  HINT("mirror recopy", .names = {slice_str(name), failed->topic->name}));
+    if (!is_exact) {
+        health_advise(e->report,
+                      "if nothing else helps, delete this copy, and with it the records that the "
+                      "source no longer has (export those first)",
+                      recopy);
+    }
 }
 
-static void check_partitions(const struct evaluation *e, const char *name,
+static void check_partitions(const struct evaluation *e, const char *name, const STATUS *s,
                              const struct health_mirror_sums *sums)
 {
     const struct health_mirror_tally *t = &sums->failed;
@@ -227,7 +252,7 @@ static void check_partitions(const struct evaluation *e, const char *name,
                        SLICE_ARG(t->topic->name), t->partition,
                        metadata_mirror_failure_text(t->topic->partitions[t->partition].failure)),
             "mirror_failed", HEALTH_NOBODY, "they are not copied any more");
-        advise_on_failure(e, name, t);
+        advise_on_failure(e, name, s, t);
         health_name_problem(e->report, "mirror_failed");
     }
     t = &sums->skipped;
@@ -266,9 +291,12 @@ static void check_topics(const struct evaluation *e, const char *name, const STA
                                s->omitted_count, printable(e, s->omitted->name),
                                printable(e, s->omitted->reason)),
                     "mirror_omits_topics", HEALTH_NOBODY, "remove the cause");
-        health_advise(e->report, "or exclude them, in addition to the topics that are excluded now",
-                      HINT("mirror alter", .names = {slice_str(name)},
-                           .options = {"--exclude-topics", "REGEX"}));
+        struct slice now = s->options.excluded_topics; /* the command replaces the list */
+        health_advise(
+            e->report, "or exclude them, in addition to the topics that are excluded now",
+            HINT("mirror alter", .names = {slice_str(name)},
+                 .options = {"--exclude-topics", "REGEX", now.len > 0 ? "--exclude-topics" : NULL,
+                             now.len > 0 ? arena_str(e->arena, now) : NULL}));
         health_name_problem(e->report, "mirror_incomplete");
     }
     if (copying->topic != NULL && s->checkpoint_ms >= 0) {
@@ -313,7 +341,7 @@ void health_check_mirrors(const struct evaluation *e)
         } else if (mirror->status != NULL) {
             struct health_mirror_sums sums = health_mirror_sums(mirror->status);
             check_progress(e, name, mirror->status);
-            check_partitions(e, name, &sums);
+            check_partitions(e, name, mirror->status, &sums);
             check_topics(e, name, mirror->status, &sums.copying);
         } else if (mirror->error != ERR_RESOURCE_NOT_FOUND) { /* else it was deleted meanwhile */
             health_add_unchecked(e->report, HEALTH_MIRROR, name, err_text(mirror->error));

@@ -139,6 +139,35 @@ static void warn_of_min_isr(const struct evaluation *e, const struct health_part
                   HINT("config set topic", .names = {p->topic, slice_str(setting)}));
 }
 
+/* Names the settings that docs/users/guarantees.md does not cover. They are no warnings, because
+ * Kafka's defaults are among them, and the others are an operator's choice. */
+static void note_assumptions(const struct evaluation *e)
+{
+    struct slice lone = slice_str(""); /* the last topic by name */
+    struct slice unclean = lone;
+    for (size_t i = 0; i < e->facts->partition_count; i++) {
+        const struct health_partition *p = &e->facts->partitions[i];
+        if (p->replicas.count > 1) {
+            lone = p->min_isr == 1 && slice_cmp(p->topic, lone) > 0 ? p->topic : lone;
+            unclean = p->allows_unclean && slice_cmp(p->topic, unclean) > 0 ? p->topic : unclean;
+        }
+    }
+    static const char loss[] = "acknowledged records can be lost with";
+    if (lone.len > 0) {
+        health_add(e->report, HEALTH_REPLICAS, "guarantees",
+                   "%s min.insync.replicas=1, for example in %.*s", loss, SLICE_ARG(lone));
+    }
+    if (unclean.len > 0) {
+        health_add(e->report, HEALTH_REPLICAS, "guarantees",
+                   "%s unclean.leader.election.enable=true, for example in %.*s", loss,
+                   SLICE_ARG(unclean));
+    }
+    if (e->facts->lacks_elr && e->facts->broker_count > 1) {
+        health_add(e->report, HEALTH_REPLICAS, "guarantees",
+                   "%s eligible.leader.replicas.version=0", loss);
+    }
+}
+
 void health_check_replicas(const struct evaluation *e)
 {
     size_t count_before = e->report->count;
@@ -181,4 +210,5 @@ void health_check_replicas(const struct evaluation *e)
     if (e->report->count == count_before && e->facts->partition_count > 0) {
         health_add(e->report, HEALTH_REPLICAS, "all topics", "all tolerate a broker failure");
     }
+    note_assumptions(e);
 }

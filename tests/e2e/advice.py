@@ -2,11 +2,13 @@
 import json
 import os
 import re
+import shlex
 import subprocess
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from lib import BIN, DIR, case, wait_for
+from wire import Connection
 
 DEADLINE_S = 120  # some findings take a minute to come or to go
 RANKS = {"ok": 0, "doubtful": 1, "FAILED": 2}
@@ -67,6 +69,26 @@ def paste(line: str) -> subprocess.CompletedProcess[str]:
                           timeout=DEADLINE_S)
 
 
+def remedy_without_loss(bootstrap: str, line: str) -> str | None:
+    """What would avoid the loss that a command causes. The cluster's state decides that, whatever
+    the advice offers."""
+    words = shlex.split(line)
+    names = words[words.index("--") + 1:] if "--" in words else words[3 + ("config" in words):]
+    if line.startswith("craft config set topic") and " retention.ms=" in line:
+        shown = paste(f"craft topic describe -b {bootstrap} --format json -- {names[0]}")
+        own = json.loads(shown.stdout)[0]["configs"]
+        if own.get("remote.storage.enable") == "true" and "local.retention.ms" not in own:
+            return "local.retention.ms"
+    if line.startswith("craft mirror resume") and "--accept-loss" in words:
+        host, port = bootstrap.split(",")[0].rsplit(":", 1)
+        with Connection(host, int(port)) as broker:
+            status = broker.call("DescribeMirror", 0, Name=names[0])
+        forks = [p["ForkOffset"] for topic in status["Topics"] for p in topic["Partitions"]]
+        if status["Options"]["OwnRetention"] <= 0 and max(forks) < 0:
+            return "mirror recopy"
+    return None
+
+
 def follow(bootstrap: str, kind: str, is_intact: Callable[[], bool], *, target: str | None = None,
            values: Mapping[str, str] | None = None, steps: int | None = None,
            then: Callable[[], object] = lambda: None, loses: bool = False,
@@ -76,13 +98,15 @@ def follow(bootstrap: str, kind: str, is_intact: Callable[[], bool], *, target: 
 
     `values` replace the words in capitals. `then` does what the advice leaves to a person.
     `is_intact` says whether all acknowledged records are there. They must be, unless the case
-    expects a loss (`loses`), which the advice must then have announced."""
+    expects a loss (`loses`), which the advice must then have announced, and which no other remedy
+    may avoid."""
     finding = await_finding(bootstrap, kind, target)
     followed = printed_steps(bootstrap, finding)[:steps]
     output = ""
     for _, line in followed:
         for word, value in (values or {}).items():
             line = re.sub(rf"\b{word}\b", value, line)
+        assert not (better := remedy_without_loss(bootstrap, line)), f"{better} avoids {line}"
         run = paste(line)
         output += run.stdout
         is_report = line.startswith(REPORTS) and run.returncode == 1 and run.stdout != ""

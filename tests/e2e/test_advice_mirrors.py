@@ -3,12 +3,13 @@
 from collections.abc import Callable
 
 from advice import await_finding, follow, night_case
-from lib import Error, case, main, require_free_space, unique
+from lib import Error, case, main, require_free_space, unique, wait_for
 from mirrors import EARLIEST, MARGIN, Mirror, Site
 from txn import producer_of
 
 require_free_space()
-OLD, NEW = Site("old"), Site("new", {"craft.topic.rule.max.partitions": 2})
+OLD = Site("old", {"log.cleaner.backoff.ms": 100})
+NEW = Site("new", {"craft.topic.rule.max.partitions": 2})
 
 
 class Dashed(Mirror):
@@ -48,6 +49,25 @@ def an_overtaken_copy_goes_on_without_a_recopy() -> None:
         overtake(mirror, topic)
         follow(NEW.bootstrap, "mirror_failed", is_copied(mirror, topic), steps=2)
         follow(NEW.bootstrap, "mirror_skipped", is_copied(mirror, topic))
+
+
+@night_case
+def a_copy_that_has_missed_a_compaction_is_copied_again() -> None:
+    with Dashed(OLD, NEW) as mirror:
+        topic = mirror.topic(records=1, cleanup_policy="compact", delete_retention_ms=3000,
+                             segment_ms=100, min_cleanable_dirty_ratio=0)
+        mirror.start()
+        mirror.run("pause")
+        OLD.craft("produce", "--input", "json", "--", topic, typed='{"key": "key"}')
+
+        def has_forgotten_the_key() -> bool:
+            OLD.craft("produce", "--key", "other", "--", topic, typed="value")
+            return min(OLD.read(topic)) > 1
+        wait_for(has_forgotten_the_key, 60, "the removal of the tombstone")
+        mirror.run("resume")
+        assert "delete.retention.ms" in mirror.await_failure(topic)
+        follow(NEW.bootstrap, "mirror_failed", lambda: min(NEW.read(topic)) > 1, steps=2,
+               then=mirror.await_checkpoint)
 
 
 @night_case
@@ -108,12 +128,13 @@ def a_tail_in_the_way_needs_no_recopy() -> None:
 def a_topic_that_cannot_be_created_is_excluded() -> None:
     with Dashed(OLD, NEW) as mirror:
         topic = mirror.topic()
-        mirror.start()
+        mirror.start("--exclude-topics", ".*-private")
         wide = f"{mirror.name}-wide"
         OLD.call("CreateTopics", 7, timeoutMs=60000, Topics=[
             {"Name": wide, "NumPartitions": 3, "ReplicationFactor": 1}])
         follow(NEW.bootstrap, "mirror_omits_topics", lambda: mirror.is_equal(topic),
                values={"REGEX": "'.*-wide'"})
+        assert mirror.describe()["Options"]["ExcludedTopics"] == ".*-wide,.*-private"
 
 
 @night_case

@@ -714,7 +714,8 @@ def copied_segments_leave_a_full_disk_early() -> None:
         node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
                          metadata_log_dir=site.dir + "/metadata", craft_remote_max_lag_ms=600,
                          remote_log_storage_system_enable="true",
-                         craft_remote_directory=site.dir + "/store")
+                         log_initial_task_delay_ms=0, log_retention_check_interval_ms=100,
+                         log_segment_delete_delay_ms=0, craft_remote_directory=site.dir + "/store")
         node.wait_until_ready()
         node.craft("topic", "create", "tiered", "--config", "segment.bytes=2097152", "--config",
                    "remote.storage.enable=true")
@@ -733,6 +734,15 @@ def copied_segments_leave_a_full_disk_early() -> None:
         assert offset(earliest_local) == 0
         wait_for(has_freed, PATIENCE_S, "copied segments are deleted")
         assert offset(earliest) == 0
+
+        disk.empty()
+        wait_for(lambda: node.produce("tiered") == Error.NONE, PATIENCE_S, "writes")
+        node.produce_megabytes("tiered", 12)
+        with open(disk.filler, "wb") as filler:
+            usage = shutil.disk_usage(disk.path)
+            os.posix_fallocate(filler.fileno(), 0, usage.free - usage.total * 14 // 100)
+        follow(f"127.0.0.1:{node.port}", "low_space", lambda: offset(earliest) == 0, steps=2,
+               values={"MS": "1"})
 
 
 def why_nothing_mounts() -> str | None:

@@ -1,5 +1,6 @@
 /* The list of visits, and the facts that they add up to. */
 #include <stdlib.h>
+#include <strings.h>
 
 #include "base/grow.h"
 #include "health/survey/private.h"
@@ -60,12 +61,22 @@ static void add_unlisted(struct survey_run *run, struct metadata_ids replicas)
     }
 }
 
+/* Returns "" if the setting is not known. */
+static struct slice setting_of(const struct wire_describe_configs_response_results *result,
+                               const char *name)
+{
+    for (int32_t i = 0; result != NULL && i < result->configs_count; i++) {
+        if (slice_eq_str(result->configs[i].name, name) && result->configs[i].value.len > 0) {
+            return result->configs[i].value;
+        }
+    }
+    return slice_str("");
+}
+
 static int32_t min_isr_of(const struct wire_describe_configs_response_results *result)
 {
     int64_t value;
-    bool is_known = result != NULL && result->error_code == ERR_NONE &&
-                    result->configs_count == 1 && !slice_is_null(result->configs->value) &&
-                    settings_parse_long(result->configs->value, &value);
+    bool is_known = settings_parse_long(setting_of(result, "min.insync.replicas"), &value);
     return is_known && value > 0 && value <= INT32_MAX ? (int32_t)value : 0;
 }
 
@@ -118,6 +129,8 @@ static void add_partitions(struct survey_run *run)
         const struct wire_metadata_response_topics *topic = &run->metadata->topics[i];
         struct slice name = slice_is_null(topic->name) ? slice_str("") : topic->name;
         int32_t min_isr = min_isr_of(map_get(&settings, name));
+        struct slice unclean =
+            setting_of(map_get(&settings, name), "unclean.leader.election.enable");
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             const struct wire_metadata_response_topics_partitions *p = &topic->partitions[k];
             struct health_partition partition = {
@@ -126,7 +139,9 @@ static void add_partitions(struct survey_run *run)
                 .leader = p->leader_id,
                 .replicas = {p->replica_nodes, (size_t)p->replica_nodes_count},
                 .isr = {p->isr_nodes, (size_t)p->isr_nodes_count},
-                .min_isr = min_isr};
+                .min_isr = min_isr,
+                .allows_unclean =
+                    unclean.len == 4 && strncasecmp((const char *)unclean.data, "true", 4) == 0};
             if (partition.isr.count < partition.replicas.count && map_get(&moves, name) != NULL) {
                 omit_adding(&partition, map_get(&moves, name), &run->arena);
             }

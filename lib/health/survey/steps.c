@@ -76,15 +76,20 @@ static bool fill_features(struct visit *visit, void *body)
            visit->quorum.error == ERR_NONE;
 }
 
+static bool is_off(const struct wire_api_versions_response *response, const char *feature)
+{
+    bool off = response->finalized_features_count > 0;
+    for (int32_t i = 0; off && i < response->finalized_features_count; i++) {
+        off = !slice_eq_str(response->finalized_features[i].name, feature) ||
+              response->finalized_features[i].max_version_level == 0;
+    }
+    return off;
+}
+
 static enum survey_next take_features(struct visit *visit, enum err e, const void *body)
 {
-    const struct wire_api_versions_response *response = body;
-    bool is_static = e == ERR_NONE && response->finalized_features_count > 0;
-    for (int32_t i = 0; is_static && i < response->finalized_features_count; i++) {
-        is_static = !slice_eq_str(response->finalized_features[i].name, METADATA_KRAFT_FEATURE) ||
-                    response->finalized_features[i].max_version_level == 0;
-    }
-    visit->quorum.has_static_voters = is_static;
+    visit->quorum.has_static_voters = e == ERR_NONE && is_off(body, METADATA_KRAFT_FEATURE);
+    visit->survey->run.facts.lacks_elr = e == ERR_NONE && is_off(body, METADATA_ELR_FEATURE);
     return SURVEY_NEXT;
 }
 
@@ -413,8 +418,9 @@ static bool fill_min_isr(struct visit *visit, void *body)
 {
     const struct wire_metadata_response *metadata = visit->survey->run.metadata;
     struct wire_describe_configs_request *request = body;
-    struct slice *key = ARENA_NEW(arena_of(visit), struct slice);
-    *key = slice_str("min.insync.replicas");
+    struct slice *keys = ARENA_ARRAY(arena_of(visit), 2, struct slice);
+    keys[0] = slice_str("min.insync.replicas");
+    keys[1] = slice_str("unclean.leader.election.enable");
     request->resources = wire_new_array(&wire_msg_describe_configs_request_resources,
                                         arena_of(visit), metadata->topics_count);
     for (int32_t i = 0; i < metadata->topics_count; i++) {
@@ -423,8 +429,8 @@ static bool fill_min_isr(struct visit *visit, void *body)
                 (struct wire_describe_configs_request_resources){
                     .resource_type = METADATA_CONFIG_TOPIC,
                     .resource_name = metadata->topics[i].name,
-                    .configuration_keys = key,
-                    .configuration_keys_count = 1};
+                    .configuration_keys = keys,
+                    .configuration_keys_count = 2};
         }
     }
     return request->resources_count > 0;

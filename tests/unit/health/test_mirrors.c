@@ -192,7 +192,21 @@ START_TEST(a_mirror_that_was_not_described_is_not_called_well)
 }
 END_TEST
 
-UNIT_MAIN("mirrors", the_advice_for_a_full_standby_removes_what_retention_does_not_pass,
+START_TEST(a_recopy_comes_first_only_if_it_loses_nothing)
+{
+    init(METADATA_MIRROR_MIRRORING);
+    partitions[0][0].failure = METADATA_MIRROR_MISSED_COMPACTION;
+    partitions[0][0].fork_offset = -1; /* the other partition was reversed */
+    expect(HEALTH_ERROR, "mirror_failed", "--accept-loss; if nothing else helps");
+    partitions[0][1].fork_offset = -1;
+    expect(HEALTH_ERROR, "mirror_failed", "craft mirror recopy dr a; or go on");
+    status.options.own_retention = 1;
+    expect(HEALTH_ERROR, "mirror_failed", "--accept-loss; if nothing else helps");
+}
+END_TEST
+
+UNIT_MAIN("mirrors", a_recopy_comes_first_only_if_it_loses_nothing,
+          the_advice_for_a_full_standby_removes_what_retention_does_not_pass,
           a_checkpoint_is_old_relative_to_its_interval,
           a_mirror_without_a_checkpoint_or_a_coordinator_grows_old,
           what_a_new_checkpoint_leaves_out_is_named, a_stop_is_stuck_after_a_minute,
