@@ -75,9 +75,14 @@ int64_t log_dirs_size(struct cli *cli, struct log_dir_sizes *sizes, int32_t brok
             sizes->brokers[at] = (struct log_dirs){.broker = broker};
         }
     }
-    for (int32_t i = 0; i < sizes->brokers[at].count; i++) {
+    return log_dirs_replica_size(&sizes->brokers[at], part);
+}
+
+int64_t log_dirs_replica_size(const struct log_dirs *dirs, const struct part *part)
+{
+    for (int32_t i = 0; i < dirs->count; i++) {
         const struct log_dir_partition *found =
-            log_dir_find(&sizes->brokers[at].items[i], part->topic, part->partition);
+            log_dir_find(&dirs->items[i], part->topic, part->partition);
         if (found != NULL && !found->is_future) {
             return found->size;
         }

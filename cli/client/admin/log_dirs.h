@@ -35,6 +35,9 @@ enum err log_dirs_describe(struct cli *cli, int32_t broker, struct log_dirs *out
 const struct log_dir_partition *log_dir_find(const struct log_dir *dir, struct slice topic,
                                              int32_t partition);
 
+/* Returns the bytes of a replica, or -1 if it is in none of the directories. */
+int64_t log_dirs_replica_size(const struct log_dirs *dirs, const struct part *part);
+
 /* Sizes of replicas, for which each broker is asked once. It starts as {0}. */
 struct log_dir_sizes {
     struct log_dirs *brokers;

@@ -134,6 +134,7 @@ static struct parts survey_broker(struct cli *cli, int32_t id, struct survey *ou
     check_partitions(cli, out);
     struct parts kept = keep_leaderless(cli, out);
     survey_plan(cli, out);
+    space_refuse_overfill(cli, out);
     return kept;
 }
 
@@ -261,12 +262,14 @@ const struct cli_verb cli_broker_drain = {
     .words = "ID",
     .uses = CLI_DESTROYS,
     .about = "Moves leadership and then all replicas off a broker",
-    .more = "Nothing moves if a partition has no other broker to go to. The broker may be down. "
-            "It gets\n"
-            "no new partitions from now on. When it is empty, stop it and run `craft broker "
-            "unregister`,\n"
-            "or undo the drain with --undo or `craft rebalance apply`.\n\n"
-            "Partitions without a leader stay and are listed; the exit code is then 1.",
+    .more =
+        "Nothing moves if a partition has no other broker to go to, or if a disk would get 97 % "
+        "full.\n"
+        "The broker may be down. It gets no new partitions from now on. When it is empty, "
+        "stop it and\n"
+        "run `craft broker unregister`, or undo the drain with --undo or `craft rebalance "
+        "apply`.\n\n"
+        "Partitions without a leader stay and are listed; the exit code is then 1.",
     .examples = "craft broker drain 3 --wait --throttle 50000000 {B}",
     .options = options,
     .check = check,

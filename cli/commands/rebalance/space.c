@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/client/admin/configs.h"
-#include "cli/client/admin/log_dirs.h"
+#include "cli/frame/hints.h"
 #include "metadata/disk_limits.h"
 
 static int compare_partitions(const void *a, const void *b)
@@ -93,12 +93,27 @@ static int64_t mark_if_full(struct survey *survey, const struct log_dir *dir, in
     return max_i64(excess, 0);
 }
 
+/* Returns what the moves under way have yet to copy to a broker. */
+static int64_t pending_bytes(const struct survey *survey, const struct log_dirs *dirs)
+{
+    int64_t bytes = 0;
+    for (int32_t i = 0; i < survey->moving.count; i++) {
+        const struct part *move = &survey->moving.items[i];
+        const struct move_partition *part = find(&survey->plan, move->topic, move->partition);
+        if (part != NULL && move_plan_contains(part->replicas, part->replica_count, dirs->broker)) {
+            bytes += part->bytes - max_i64(log_dirs_replica_size(dirs, move), 0);
+        }
+    }
+    return bytes;
+}
+
 void space_read(struct cli *cli, struct survey *survey)
 {
     struct move_plan *plan = &survey->plan;
     struct move_space *spaces =
         ARENA_ARRAY(&cli->arena, (size_t)plan->broker_count + 1, struct move_space);
-    plan->spaces = spaces;
+    plan->spaces = survey->spaces = spaces;
+    survey->disks = ARENA_ARRAY(&cli->arena, (size_t)plan->broker_count + 1, struct survey_disks);
     plan->frees_no_space = true;
     for (int32_t i = 0; i < cli->metadata->brokers_count && plan->partition_count > 0; i++) {
         int32_t id = cli->metadata->brokers[i].node_id;
@@ -113,36 +128,86 @@ void space_read(struct cli *cli, struct survey *survey)
                 survey->drained == SURVEY_NOBODY ? mark_if_full(survey, &dirs.items[k], id) : 0;
         }
         for (int32_t k = 0; k < plan->broker_count - plan->closed_count; k++) {
-            spaces[k] = plan->brokers[k].id == id ? space : spaces[k];
+            if (plan->brokers[k].id == id) {
+                spaces[k] = space;
+                survey->disks[k].dirs = dirs;
+            }
         }
+    }
+    for (int32_t k = 0; k < plan->broker_count - plan->closed_count; k++) {
+        survey->disks[k].pending_bytes = pending_bytes(survey, &survey->disks[k].dirs);
+        spaces[k].free_bytes -= survey->disks[k].pending_bytes;
+    }
+}
+
+/* What a plan moves to and from a broker, in bytes. */
+struct flow {
+    int64_t arriving; /* -1: no replica, not even an empty one */
+    int64_t leaving;
+    int64_t largest; /* of all partitions */
+};
+
+static struct flow flow_of(const struct move_plan *plan, int32_t id)
+{
+    struct flow flow = {.arriving = -1};
+    for (int32_t i = 0; i < plan->partition_count; i++) {
+        const struct move_partition *part = &plan->partitions[i];
+        bool had = move_plan_contains(part->replicas, part->replica_count, id);
+        bool has = move_plan_contains(part->target, part->target_count, id);
+        flow.largest = max_i64(flow.largest, part->bytes);
+        flow.arriving = has && !had ? max_i64(flow.arriving, 0) + part->bytes : flow.arriving;
+        flow.leaving += had && !has ? part->bytes : 0;
+    }
+    return flow;
+}
+
+/* Percentages are rounded up, as doctor's are. It fails one point later, which is the margin for
+ * indexes and for the records that arrive meanwhile. */
+void space_refuse_overfill(struct cli *cli, const struct survey *survey)
+{
+    enum { PERCENT_MAX = 999 };
+    const struct move_plan *plan = &survey->plan;
+    bool overfills = false;
+    for (int32_t i = 0; i < plan->broker_count - plan->closed_count; i++) {
+        const struct survey_disks *disks = &survey->disks[i];
+        int64_t arriving = flow_of(plan, plan->brokers[i].id).arriving;
+        int percent = METADATA_DISK_CRITICAL_PERCENT - 1;
+        while (percent < PERCENT_MAX &&
+               free_bytes(&disks->dirs, percent) < arriving + disks->pending_bytes) {
+            percent++;
+        }
+        if (arriving > 0 && percent >= METADATA_DISK_CRITICAL_PERCENT) {
+            cli_complain(cli, "a disk of broker %" PRId32 " would be %d %% full",
+                         plan->brokers[i].id, percent);
+            overfills = true;
+        }
+    }
+    if (overfills) {
+        const char *id = arena_printf(&cli->arena, "%" PRId32, survey->drained);
+        cli_fail(cli,
+                 "the drain is refused. Add a broker (in the same rack, if there are racks), grow "
+                 "the disks, "
+                 "or keep less. A plan from a file is not checked: %s",
+                 hints_text(cli, HINT("partition reassign plan",
+                                      .options = {"--drain", id, "--format", "json"})));
     }
 }
 
 static void explain_broker(struct cli *cli, const struct survey *survey, int32_t id,
                            const struct move_space *space)
 {
-    int64_t largest = 0;
-    int64_t arriving = -1; /* no replica, not even an empty one */
-    int64_t leaving = 0;
-    for (int32_t i = 0; i < survey->plan.partition_count; i++) {
-        const struct move_partition *part = &survey->plan.partitions[i];
-        bool had = move_plan_contains(part->replicas, part->replica_count, id);
-        bool has = move_plan_contains(part->target, part->target_count, id);
-        largest = max_i64(largest, part->bytes);
-        arriving = has && !had ? max_i64(arriving, 0) + part->bytes : arriving;
-        leaving += had && !has ? part->bytes : 0;
-    }
-    if (arriving >= 0 && arriving > space->free_bytes) {
+    struct flow flow = flow_of(&survey->plan, id);
+    if (flow.arriving >= 0 && flow.arriving > space->free_bytes) {
         cli_say(cli,
                 "broker %" PRId32 " is short of space, and may get more than %" PRId64 " %% full",
                 id, fill_percent(survey));
-    } else if (survey->drained == SURVEY_NOBODY && largest > space->free_bytes) {
+    } else if (survey->drained == SURVEY_NOBODY && flow.largest > space->free_bytes) {
         cli_say(cli,
                 "broker %" PRId32 " may get less than its share: a plan fills no disk beyond "
                 "%" PRId64 " %%",
                 id, fill_percent(survey));
     }
-    if (leaving < space->excess_bytes) {
+    if (flow.leaving < space->excess_bytes) {
         cli_say(cli,
                 "the plan cannot free enough space on broker %" PRId32
                 ": grow its disk, add a broker, or keep less",
@@ -153,10 +218,7 @@ static void explain_broker(struct cli *cli, const struct survey *survey, int32_t
 void space_explain(struct cli *cli, const struct survey *survey)
 {
     const struct move_plan *plan = &survey->plan;
-    if (plan->spaces == NULL) {
-        cli_say(cli, "the other brokers are short of space, and their disks may fill");
-    }
-    for (int32_t i = 0; plan->spaces != NULL && i < plan->broker_count - plan->closed_count; i++) {
+    for (int32_t i = 0; i < plan->broker_count - plan->closed_count; i++) {
         explain_broker(cli, survey, plan->brokers[i].id, &plan->spaces[i]);
     }
 }

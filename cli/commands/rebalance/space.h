@@ -7,6 +7,9 @@
 /* Asks the brokers that serve, and fills in the plan's sizes and spaces. */
 void space_read(struct cli *cli, struct survey *survey);
 
+/* Ends the command if the plan of a drain fills a disk to the level at which doctor fails. */
+void space_refuse_overfill(struct cli *cli, const struct survey *survey);
+
 /* Says where the disks have limited the plan that was made, or where it exceeds their limits. */
 void space_explain(struct cli *cli, const struct survey *survey);
 

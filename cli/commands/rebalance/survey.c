@@ -261,8 +261,11 @@ void survey_plan(struct cli *cli, struct survey *survey)
 {
     struct move_plan *plan = &survey->plan;
     enum err e = move_plan_make(plan, &cli->arena, &cli->why);
-    if (e == ERR_NONE && lacks_replicas(plan)) { /* a drain must place every replica */
-        plan->spaces = NULL;
+    if (e == ERR_NONE && lacks_replicas(plan)) {
+        /* A drain must place every replica; space_refuse_overfill() judges the result. */
+        for (int32_t i = 0; i < plan->broker_count; i++) {
+            survey->spaces[i].spare_bytes = INT64_MAX;
+        }
         e = move_plan_make(plan, &cli->arena, &cli->why);
     }
     if (e != ERR_NONE) {

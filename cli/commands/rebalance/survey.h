@@ -3,6 +3,7 @@
 #define CLI_COMMANDS_REBALANCE_SURVEY_H
 
 #include "planner/plan.h"
+#include "cli/client/admin/log_dirs.h"
 #include "cli/client/admin/reassignments.h"
 
 enum { SURVEY_NOBODY = -1 };
@@ -13,12 +14,20 @@ struct survey_choice {
     int32_t drained;     /* this one shall hold nothing, and no more than that is moved */
 };
 
+struct survey_disks {
+    struct log_dirs dirs;
+    int64_t pending_bytes; /* that the moves under way have yet to copy there */
+};
+
 struct survey {
     int32_t drained;
     int64_t disk_percent;  /* craft.balancer.disk.percent */
     struct move_plan plan; /* its partitions are sorted; not made yet */
     /* Beside each of its partitions: what the cluster says of it. */
     const struct wire_metadata_response_topics_partitions **now;
+    /* Beside each of its brokers that may get replicas. */
+    struct move_space *spaces;
+    struct survey_disks *disks;
     struct parts moving; /* moves under way; the plan has where they end */
 };
 

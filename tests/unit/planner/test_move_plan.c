@@ -278,6 +278,68 @@ START_TEST(random_clusters)
 }
 END_TEST
 
+/* Adds partitions of random sizes. Broker 0 is the one that leaves. */
+static void add_sized(struct fixture *f, struct prng *prng)
+{
+    int32_t ids = f->plan.broker_count + 1;
+    for (uint64_t left = 1 + prng_below(prng, PARTITIONS_MAX); left > 0; left--) {
+        int32_t first = (int32_t)prng_below(prng, (uint64_t)ids);
+        struct move_partition *part = &f->partitions[f->plan.partition_count];
+        add(f, (const int32_t[]){first, (first + 1) % ids, (first + 2) % ids},
+            1 + (int32_t)prng_below(prng, 3));
+        part->bytes = (int64_t)prng_below(prng, UINT64_C(1) << (20 + prng_below(prng, 11)));
+        part->on_full_disk = (uint32_t)prng_below(prng, 8);
+    }
+}
+
+static int64_t gain_of(const struct move_plan *plan, int32_t id)
+{
+    int64_t bytes = 0;
+    for (int32_t i = 0; i < plan->partition_count; i++) {
+        const struct move_partition *part = &plan->partitions[i];
+        bool had = move_plan_contains(part->replicas, part->replica_count, id);
+        bool has = move_plan_contains(part->target, part->target_count, id);
+        bytes += has && !had ? part->bytes : 0;
+        bytes -= had && !has && !plan->frees_no_space ? part->bytes : 0;
+    }
+    return bytes;
+}
+
+START_TEST(no_random_plan_exceeds_the_space_of_a_broker)
+{
+    enum { BALANCER, REBALANCE, DRAIN, CALLERS };
+    for (uint64_t seed = 1; seed <= 150; seed++) {
+        struct prng prng;
+        struct fixture f;
+        struct move_space spaces[BROKERS_MAX] = {0};
+        prng_init(&prng, seed);
+        int32_t brokers = 3 + (int32_t)prng_below(&prng, BROKERS_MAX - 3);
+        init(&f, brokers, (int32_t)prng_below(&prng, 5));
+        add_sized(&f, &prng);
+        f.plan.spaces = spaces;
+        f.plan.frees_no_space = seed % CALLERS != BALANCER;
+        f.plan.only_needed = seed % CALLERS == DRAIN;
+        for (int32_t i = 0; i < brokers; i++) {
+            spaces[i].free_bytes = (int64_t)prng_below(&prng, 1 << 30) - (1 << 29);
+            spaces[i].spare_bytes = f.plan.only_needed ? 1 << 28 : 0;
+            spaces[i].excess_bytes = f.plan.only_needed ? 0 : max_i64(-spaces[i].free_bytes / 2, 0);
+        }
+        make(&f);
+        for (int32_t i = 0; i < brokers; i++) {
+            int64_t limit = max_i64(spaces[i].free_bytes + spaces[i].spare_bytes, 0);
+            ck_assert_msg(gain_of(&f.plan, i + 1) <= limit, "seed %" PRIu64, seed);
+            spaces[i].spare_bytes = INT64_MAX;
+        }
+        make(&f); /* the plan by which a drain explains its refusal has every replica */
+        for (int32_t i = 0; i < f.plan.partition_count; i++) {
+            ck_assert_msg(f.partitions[i].target_count == f.partitions[i].replica_count,
+                          "seed %" PRIu64, seed);
+        }
+        fini(&f);
+    }
+}
+END_TEST
+
 START_TEST(new_replicas_spread_over_racks)
 {
     struct fixture f;
@@ -315,5 +377,6 @@ END_TEST
 UNIT_MAIN("move_plan", fewer_brokers_than_replicas, what_is_good_stays, a_broker_is_drained,
           spare_bytes_are_used_only_for_want_of_a_broker_or_a_rack,
           an_interrupted_plan_places_what_must_move_and_no_more, a_new_broker_gets_its_share,
-          replicas_are_added_and_removed, random_clusters, new_replicas_spread_over_racks,
+          replicas_are_added_and_removed, random_clusters,
+          no_random_plan_exceeds_the_space_of_a_broker, new_replicas_spread_over_racks,
           leaders_are_spread)
