@@ -141,6 +141,7 @@ STEPS = [
     end_to_end("advice-mirrors", CRAFT_ALL_ADVICE="1"),
     Step("fetch-lanes", ["build/opt/tests/unit/sim/house/test_fetch_lanes"],
          env={"CRAFT_ALL_CELLS": "1"}),
+    end_to_end("cli-bad-day", CRAFT_ALL_COMMANDS="1"),
     end_to_end("many-topics"),
     end_to_end("manual", "root"),
     end_to_end("mirror-faults"),

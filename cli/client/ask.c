@@ -142,9 +142,25 @@ static bool says_not_controller(const struct client_call *call, const void *answ
            wire_error(wire_response(call->api), answer, true, &message) == ERR_NOT_CONTROLLER;
 }
 
+/* Is the command content with this error, whichever attempt has caused it? */
+static bool is_accepted(const struct cli *cli, enum err e)
+{
+    bool is_absent = e == ERR_UNKNOWN_TOPIC_OR_PARTITION || e == ERR_GROUP_ID_NOT_FOUND;
+    const char *option = is_absent                       ? "if-exists"
+                         : e == ERR_TOPIC_ALREADY_EXISTS ? "if-not-exists"
+                                                         : "";
+    for (int i = 0; i < cli->args.given_count; i++) {
+        if (strcmp(cli->args.given[i].option->name, option) == 0) {
+            return true;
+        }
+    }
+    return e == ERR_NONE || e == ERR_ELECTION_NOT_NEEDED;
+}
+
 enum err ask_try(struct cli *cli, const char *about, const struct client_call *call,
                  const void **answer)
 {
+    int lost = client_lost_changes(cli);
     enum err e = ERR_NONE;
     do {
         struct client_call to = *call;
@@ -167,6 +183,14 @@ enum err ask_try(struct cli *cli, const char *about, const struct client_call *c
             client_turn(cli); /* another server may know more */
         }
     } while (may_pass(e) && client_retry(cli, e));
+    if (client_lost_changes(cli) > lost) {
+        enum err first =
+            e != ERR_NONE ? e : wire_error(wire_response(call->api), *answer, true, &cli->message);
+        if (first != ERR_REQUEST_TIMED_OUT && !is_accepted(cli, first)) {
+            *answer = NULL;
+            return client_outcome(cli, lost, first);
+        }
+    }
     return e;
 }
 
@@ -184,6 +208,9 @@ void ask_complain(struct cli *cli, const char *about, enum err e)
     const char *why = client_why(cli);
     const char *text = why[0] != '\0' ? why : arena_str(&cli->arena, cli->message);
     bool has_text = text != NULL && text[0] != '\0';
+    if (why[0] == '\0' && (e == ERR_TIMED_OUT || e == ERR_CLOSED)) {
+        (void)client_name_silent(cli, "responses"); /* a later call has succeeded */
+    }
     if (cli->verb->complain != NULL) {
         cli->has_failed = true;
         cli->verb->complain(cli, about, e, has_text ? text : NULL);
@@ -204,6 +231,14 @@ void ask_fail(struct cli *cli, const char *about, enum err e)
 {
     ask_complain(cli, about, e);
     cli_end(cli, CLI_OK); /* unless cli->has_failed, which some tools take back */
+}
+
+void ask_need_most(struct cli *cli, const char *missing, enum err e)
+{
+    if (e != ERR_NONE && (err_class(e) != ERR_CLASS_RETRY || !client_name_silent(cli, missing))) {
+        ask_fail(cli, NULL, e);
+    }
+    cli->has_failed |= e != ERR_NONE;
 }
 
 void ask_need(struct cli *cli, const char *about, enum err e)

@@ -23,7 +23,7 @@ enum {
 /* `about` is the one thing that the request is about ("clicks"): the first error in the answer is
  * that of the call. NULL: it is about none, or many, whose errors are theirs. Errors: of
  * client_call(), or the answer's, with the server's sentence in cli->message; `*answer` is NULL if
- * there is none. Who answered is cli->node. */
+ * there is none. Who answered is cli->node. The error of a change is that of client_outcome(). */
 enum err ask_try(struct cli *cli, const char *about, const struct client_call *call,
                  const void **answer) MUST_USE;
 
@@ -39,6 +39,10 @@ noreturn void ask_fail(struct cli *cli, const char *about, enum err e);
 
 /* ask_fail() if there is an error. */
 void ask_need(struct cli *cli, const char *about, enum err e);
+
+/* The same for a command that only reads, except that it goes on without the brokers that do not
+ * respond. They are named as by client_name_silent(), and the exit code will be 1. */
+void ask_need_most(struct cli *cli, const char *missing, enum err e);
 
 /* ---- nodes ---- */
 

@@ -17,6 +17,10 @@ enum {
     /* One server that hangs must not use up the time of the others. */
     ATTEMPT_MS = 5000,
     REQUEST_MS = 30000,
+    CONNECT_MS_MAX = 10000, /* Kafka's socket.connection.setup.timeout.ms */
+    SHORT_ATTEMPT_MS = 2000,
+    STALL_MS = 5000,
+    STALL_REPEAT_MS = 30000,
     /* The servers share the timeout, so brokers extend their list only up to this length. */
     SERVERS_LEARNED_MAX = 8,
     /* About a second of attempts, in which a user that was just created reaches all servers. */
@@ -32,6 +36,8 @@ struct peer {
     struct net_client *coordinator_net; /* NULL: not needed yet */
     char *reason;   /* why it could not be reached the last time; NULL: it could */
     int rejections; /* consecutive attempts in which it rejected the credentials */
+    bool is_silent; /* its last call got no response */
+    bool is_named;  /* by client_name_silent() */
 };
 
 struct kept {
@@ -48,12 +54,18 @@ struct client {
     int64_t timeout_ms;
     int64_t deadline_ms;
     int64_t pause_ms;
+    int64_t slowest_ms;      /* the longest wait for a response that came */
+    int64_t longest_ms;      /* or that did not come, since the clock was restarted */
+    int64_t optional_end_ms; /* INT64_MAX: no call is optional */
+    int64_t stall_report_ms; /* the earliest time for the next report */
+    int lost_changes;
     int turns; /* of servers that the time must do for: that of the one asked, and of the next */
     const char *client_id;
     const struct net_security *security;
     bool tells_of_waiting; /* once */
     bool controllers;
     bool outlasts_failures;
+    bool has_met_silence; /* of a node, not of a server in the list */
 };
 
 /* ---- servers ---- */
@@ -67,10 +79,11 @@ const char *client_address(struct arena *arena, struct slice host, int32_t port)
 
 static struct net_client *new_net(const struct cli *cli, const struct metadata_address *address)
 {
+    int64_t connect_ms = min_i64(max_i64(cli->client->timeout_ms / 2, ATTEMPT_MS), CONNECT_MS_MAX);
     struct net_client_options options = {.host = address->host,
                                          .port = address->port,
                                          .client_id = cli->client->client_id,
-                                         .connect_timeout_ms = ATTEMPT_MS,
+                                         .connect_timeout_ms = connect_ms,
                                          .security = cli->client->security,
                                          .api_versions = true};
     return net_client_new(cli->client->loop, &options);
@@ -233,6 +246,7 @@ void client_open(struct cli *cli, const struct client_options *options)
     client->loop = net_loop_new(NULL);
     client->timeout_ms = options->timeout_ms;
     client->turns = 1;
+    client->optional_end_ms = client->stall_report_ms = INT64_MAX;
     client->controllers = options->controllers;
     client->client_id = options->client_id == NULL ? "craft" : options->client_id;
     client->tells_of_waiting = options->tells_of_waiting;
@@ -340,6 +354,7 @@ void client_restart_clock(struct cli *cli)
 {
     cli->client->deadline_ms = client_now_ms(cli) + cli->client->timeout_ms;
     cli->client->pause_ms = PAUSE_FIRST_MS;
+    cli->client->longest_ms = cli->client->slowest_ms;
 }
 
 void client_outlast_failures(struct cli *cli, int64_t timeout_ms)
@@ -358,6 +373,60 @@ void client_outlast_failures(struct cli *cli, int64_t timeout_ms)
 int64_t client_attempt_ms(int64_t timeout_ms, int64_t request_ms)
 {
     return min_i64(timeout_ms / 3 + 1, request_ms > 0 ? request_ms : REQUEST_MS);
+}
+
+int64_t client_slowest_ms(const struct cli *cli)
+{
+    return cli->client->slowest_ms;
+}
+
+void client_begin_optional(struct cli *cli)
+{
+    if (cli->client->optional_end_ms != INT64_MAX) {
+        return;
+    }
+    cli->client->optional_end_ms = client_now_ms(cli) + SHORT_ATTEMPT_MS;
+    LIST_EACH(at, &cli->client->nodes)
+    {
+        net_client_connect(LIST_ENTRY(at, struct peer, link)->net);
+    }
+}
+
+/* ---- reports ---- */
+
+void client_enable_stall_reports(struct cli *cli)
+{
+    cli->client->stall_report_ms = 0;
+}
+
+void client_report_stall(struct cli *cli, int64_t since_ms, const char *fmt, ...)
+{
+    int64_t now_ms = client_now_ms(cli);
+    if (now_ms - since_ms >= STALL_MS && now_ms >= cli->client->stall_report_ms) {
+        char text[512];
+        va_list args;
+        va_start(args, fmt);
+        (void)vsnprintf(text, sizeof text, fmt, args);
+        va_end(args);
+        cli_say(cli, "still retrying after %" PRId64 " s: %s", (now_ms - since_ms) / 1000, text);
+        cli->client->stall_report_ms = now_ms + STALL_REPEAT_MS;
+    }
+}
+
+bool client_name_silent(struct cli *cli, const char *missing)
+{
+    bool has_any = false;
+    LIST_EACH(at, &cli->client->nodes)
+    {
+        struct peer *peer = LIST_ENTRY(at, struct peer, link);
+        if (peer->is_silent && !peer->is_named) {
+            cli_say(cli, "the %s of broker %" PRId32 " are missing: %s: %s", missing, peer->id,
+                    peer->address, peer->reason == NULL ? "no response in time" : peer->reason);
+            peer->is_named = true;
+        }
+        has_any |= peer->is_silent;
+    }
+    return has_any;
 }
 
 const char *client_why(const struct cli *cli)
@@ -379,7 +448,31 @@ static enum err fail(struct client *client, enum err e, const char *fmt, ...)
     return e;
 }
 
+int client_lost_changes(const struct cli *cli)
+{
+    return cli->client->lost_changes;
+}
+
+enum err client_outcome(struct cli *cli, int lost_before, enum err e)
+{
+    if (e == ERR_NONE || cli->client->lost_changes == lost_before) {
+        return e;
+    }
+    cli->message = SLICE_NULL;
+    return fail(cli->client, ERR_REQUEST_TIMED_OUT,
+                "the outcome is unknown, so check whether the change was made: %s",
+                cli->client->why.len > 0 ? client_why(cli)
+                                         : "one attempt got no result, and the next was refused");
+}
+
 /* ---- connecting ---- */
+
+static void wait_for_peer(struct cli *cli, const struct peer *peer, int64_t ms)
+{
+    client_report_stall(cli, cli->client->deadline_ms - cli->client->timeout_ms, "waiting for %s",
+                        peer->address);
+    net_loop_step(cli->client->loop, ms);
+}
 
 /* craft and Apache Kafka begin their message for wrong credentials with these words. */
 static bool is_rejection(const char *failure)
@@ -388,8 +481,9 @@ static bool is_rejection(const char *failure)
     return strncmp(failure, prefix, sizeof prefix - 1) == 0;
 }
 
-static enum err connect_peer(struct client *client, struct peer *peer, int64_t until_ms)
+static enum err connect_peer(struct cli *cli, struct peer *peer, int64_t until_ms)
 {
+    struct client *client = cli->client;
     net_client_connect(peer->net);
     while (!net_client_is_open(peer->net)) {
         const char *failure = net_client_failure(peer->net);
@@ -411,7 +505,7 @@ static enum err connect_peer(struct client *client, struct peer *peer, int64_t u
             return fail(client, ERR_TIMED_OUT, "cannot reach %s: %s", peer->address,
                         peer->reason == NULL ? "no answer in time" : peer->reason);
         }
-        net_loop_step(client->loop, min_i64(left_ms, STEP_MS));
+        wait_for_peer(cli, peer, min_i64(left_ms, STEP_MS));
     }
     mem_free(peer->reason);
     peer->reason = NULL;
@@ -453,10 +547,31 @@ static void answered(void *arg, enum err e, const void *response, struct net_res
     }
 }
 
-/* Such a request gets time for its response even when --timeout is nearly over. */
-static bool is_irreversible(int16_t api)
+/* A second attempt at a change would not report what the first one did, so the first gets longer.
+ */
+enum change {
+    CHANGE_NONE,         /* or one with the same result however often it is sent */
+    CHANGE_CONFLICTING,  /* it leaves a quarter of the time for other servers */
+    CHANGE_IRREVERSIBLE, /* it gets time even when --timeout is nearly over */
+    CHANGE_UNREPEATABLE, /* likewise, and a second attempt would make it twice */
+};
+
+static enum change change_of(int16_t api)
 {
     switch (api) {
+    case WIRE_API_CREATE_TOPICS:
+    case WIRE_API_CREATE_PARTITIONS:
+    case WIRE_API_DELETE_ACLS:
+    case WIRE_API_DELETE_SHARE_GROUP_OFFSETS:
+    case WIRE_API_ALTER_USER_SCRAM_CREDENTIALS:
+    case WIRE_API_EXPIRE_DELEGATION_TOKEN:
+    case WIRE_API_ADD_RAFT_VOTER:
+    case WIRE_API_REMOVE_RAFT_VOTER:
+    case WIRE_API_UNREGISTER_CONTROLLER:
+    case WIRE_API_ALTER_MIRROR:
+    case WIRE_API_ALTER_SET_ASIDE:
+    case WIRE_API_RESTORE_ARCHIVE:
+        return CHANGE_CONFLICTING;
     case WIRE_API_ELECT_LEADERS:
     case WIRE_API_DELETE_RECORDS:
     case WIRE_API_DELETE_TOPICS:
@@ -466,9 +581,11 @@ static bool is_irreversible(int16_t api)
     case WIRE_API_ALTER_PARTITION_REASSIGNMENTS:
     case WIRE_API_UNREGISTER_BROKER:
     case WIRE_API_UPDATE_FEATURES:
-        return true;
+        return CHANGE_IRREVERSIBLE;
+    case WIRE_API_CREATE_DELEGATION_TOKEN:
+        return CHANGE_UNREPEATABLE;
     default:
-        return false;
+        return CHANGE_NONE;
     }
 }
 
@@ -476,7 +593,8 @@ static enum err fail_call(struct client *client, const struct peer *peer,
                           const struct client_call *call, enum err e)
 {
     const char *api = wire_api(call->api)->name;
-    const char *doubt = is_irreversible(call->api) ? "; the request may still take effect" : "";
+    const char *doubt =
+        change_of(call->api) != CHANGE_NONE ? "; the request may still take effect" : "";
     switch ((int)e) {
     case ERR_CLOSED:
         return fail(client, e, "%s closed the connection while it was asked (%s)%s", peer->address,
@@ -497,40 +615,78 @@ static int64_t attempt_ms_max(const struct client *client, const struct peer *pe
         return max_i64(client_attempt_ms(client->timeout_ms, 0),
                        min_i64(client->timeout_ms / 2, ATTEMPT_MS));
     }
-    return has_others ? ATTEMPT_MS : INT64_MAX;
+    return has_others ? max_i64(ATTEMPT_MS, 2 * client->longest_ms) : INT64_MAX;
+}
+
+/* Returns how long to wait for the connection, or for the response to a request. */
+static int64_t attempt_ms(const struct cli *cli, const struct peer *peer, enum change change)
+{
+    const struct client *client = cli->client;
+    int64_t left_ms = client_left_ms(cli);
+    if (change >= CHANGE_IRREVERSIBLE) {
+        return max_i64(left_ms, min_i64(client->timeout_ms, ATTEMPT_MS));
+    }
+    if (client->optional_end_ms != INT64_MAX && peer->id != CLIENT_ANY) {
+        return client->has_met_silence && (peer->is_silent || !net_client_is_open(peer->net))
+                   ? client->optional_end_ms - client_now_ms(cli)
+                   : SHORT_ATTEMPT_MS;
+    }
+    int64_t ms = max_i64(min_i64(left_ms / client->turns, attempt_ms_max(client, peer)),
+                         change == CHANGE_CONFLICTING ? left_ms / 4 * 3
+                                                      : min_i64(left_ms, 2 * client->slowest_ms));
+    bool may_overrun = client->has_met_silence && !peer->is_silent;
+    return max_i64(ms, may_overrun ? min_i64(client->timeout_ms, SHORT_ATTEMPT_MS) : 0);
+}
+
+/* Records how a wait for the peer has ended, and returns `e`. */
+static enum err end_wait(struct client *client, struct peer *peer, int64_t begin_ms, enum err e)
+{
+    int64_t took_ms = net_now_ms(client->loop) - begin_ms;
+    client->longest_ms = max_i64(client->longest_ms, took_ms);
+    client->slowest_ms = max_i64(client->slowest_ms, e == ERR_NONE ? took_ms : 0);
+    peer->is_silent |= err_class(e) == ERR_CLASS_RETRY;
+    client->has_met_silence |= peer->is_silent && peer->id != CLIENT_ANY;
+    return e;
 }
 
 static enum err call_peer(struct cli *cli, struct peer *peer, const struct client_call *call,
                           const void **response)
 {
     struct client *client = cli->client;
-    int64_t left_ms = client_left_ms(cli) / client->turns;
-    int64_t attempt_ms = min_i64(left_ms, attempt_ms_max(client, peer));
-    TRY(connect_peer(client, peer, client_now_ms(cli) + attempt_ms));
+    enum change change = change_of(call->api);
+    int64_t begin_ms = client_now_ms(cli);
+    enum err e = connect_peer(cli, peer, begin_ms + attempt_ms(cli, peer, CHANGE_NONE));
+    TRY(end_wait(client, peer, begin_ms, e));
     int16_t version = version_for(peer->net, call->api, call->version);
     if (version < 0) {
         return fail(client, ERR_UNSUPPORTED_VERSION, "%s does not support %s", peer->address,
                     wire_api(call->api)->name);
     }
-    if (is_irreversible(call->api)) {
-        /* A second attempt would not report what the first one did. */
-        attempt_ms = max_i64(client_left_ms(cli), min_i64(client->timeout_ms, ATTEMPT_MS));
-    }
+    begin_ms = client_now_ms(cli);
+    int64_t timeout_ms = attempt_ms(cli, peer, change) + call->wait_ms;
     struct pending_call wait = {.client = client};
     struct net_call_args args = {.api = call->api,
                                  .version = version,
                                  .request = call->request,
-                                 .timeout_ms = max_i64(attempt_ms + call->wait_ms, 1),
+                                 .timeout_ms = max_i64(timeout_ms, 1),
                                  .done = answered,
                                  .arg = &wait};
     net_call(peer->net, &args);
     while (!wait.is_done) {
-        net_loop_step(client->loop, STEP_MS);
+        wait_for_peer(cli, peer, STEP_MS);
     }
     *response = wait.response;
-    if (wait.error != ERR_NONE) {
-        return fail_call(client, peer, call, wait.error);
+    peer->is_silent = false;
+    e = end_wait(client, peer, begin_ms + call->wait_ms, wait.error);
+    if (e != ERR_NONE) {
+        client->lost_changes += change != CHANGE_NONE && peer->is_silent;
+        e = fail_call(client, peer, call, e);
+        return change == CHANGE_UNREPEATABLE ? ERR_UNKNOWN_SERVER_ERROR : e; /* ends the retries */
     }
+    struct slice message;
+    client->lost_changes +=
+        change != CHANGE_NONE &&
+        wire_error(wire_response(call->api), *response, true, &message) == ERR_REQUEST_TIMED_OUT;
     buf_reset(&client->why);
     return ERR_NONE;
 }
@@ -610,7 +766,8 @@ static bool is_rejected_everywhere(const struct client *client)
 
 bool client_retry(struct cli *cli, enum err e)
 {
-    if (err_class(e) != ERR_CLASS_RETRY || is_rejected_everywhere(cli->client)) {
+    if (err_class(e) != ERR_CLASS_RETRY || is_rejected_everywhere(cli->client) ||
+        client_now_ms(cli) >= cli->client->optional_end_ms) {
         return false;
     }
     int64_t pause_ms = min_i64(cli->client->pause_ms, client_left_ms(cli));

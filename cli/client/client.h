@@ -2,7 +2,9 @@
  * commands call is above it, in cli/client/ask.h.
  *
  * What is not the command's fault is tried again, on the next server of the list, until the time of
- * --timeout is over. Responses live as long as the command. */
+ * --timeout is over. With several servers an attempt gets 5 s, and twice as long after each
+ * timeout. Once a silent node has used up the time, each other node still gets a short attempt.
+ * Responses live as long as the command. */
 #ifndef CLI_CLIENT_CLIENT_H
 #define CLI_CLIENT_CLIENT_H
 
@@ -59,6 +61,21 @@ void client_outlast_failures(struct cli *cli, int64_t timeout_ms);
  * `request_ms` is the upper limit, request.timeout.ms; 0: 30 s. */
 int64_t client_attempt_ms(int64_t timeout_ms, int64_t request_ms);
 
+/* Returns the longest time that a blocking call has waited for a response that came. */
+int64_t client_slowest_ms(const struct cli *cli);
+
+/* Declares that from now on the calls to single nodes only fill optional columns. The nodes that
+ * are known by now share about 2 s of silence, and nothing is retried after that. Only the first
+ * call has an effect. */
+void client_begin_optional(struct cli *cli);
+
+/* Enables client_report_stall(), which the blocking calls then use too. */
+void client_enable_stall_reports(struct cli *cli);
+
+/* Says on stderr that the command has waited for something since `since_ms`, if that is some
+ * seconds ago. It says so at most twice a minute. */
+void client_report_stall(struct cli *cli, int64_t since_ms, const char *fmt, ...) PRINTF_LIKE(3, 4);
+
 /* ---- calls ---- */
 
 enum { CLIENT_ANY = -1 };
@@ -91,6 +108,18 @@ bool client_retry(struct cli *cli, enum err e);
 
 /* The sentence about the last call that failed, "" if it did not. */
 const char *client_why(const struct cli *cli);
+
+/* Names on stderr, once, each node that has not responded to its last call. `missing` is a plural:
+ * "offsets". Returns whether there is such a node. */
+bool client_name_silent(struct cli *cli, const char *missing);
+
+/* Returns how many attempts at a change have ended without a result. */
+int client_lost_changes(const struct cli *cli);
+
+/* Returns the error to report for a change that has ended with `e`. If an attempt was lost since
+ * client_lost_changes() was `lost_before`, that attempt may have caused the error. The result is
+ * then REQUEST_TIMED_OUT, and client_why() says that the outcome is unknown. */
+enum err client_outcome(struct cli *cli, int lost_before, enum err e) MUST_USE;
 
 /* ---- servers ---- */
 

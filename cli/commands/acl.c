@@ -163,7 +163,11 @@ static void remove_rules(struct cli *cli)
     for (int32_t i = 0; i < acls.count; i++) {
         filters[i] = acls_one(&acls.items[i]);
     }
+    int lost = client_lost_changes(cli);
     ask_need(cli, NULL, acls_delete(cli, filters, acls.count, &removed));
+    if (removed.count < acls.count && client_lost_changes(cli) > lost) {
+        ask_fail(cli, NULL, client_outcome(cli, lost, ERR_NOT_FOUND));
+    }
     for (int32_t i = 0; i < removed.count; i++) {
         put_row(cli, &removed.items[i]);
     }
@@ -299,10 +303,16 @@ static struct acl_authorizer *ask_rules(struct cli *cli)
     if (nodes->brokers_count == 0) {
         cli_fail(cli, "no broker is there");
     }
-    const char *id = arena_printf(&cli->arena, "%" PRId32, nodes->brokers[0].broker_id);
-    struct configs_resource broker = {METADATA_CONFIG_BROKER, slice_str(id)};
-    struct configs_question question = {.resources = &broker, .count = 1};
-    ask_need(cli, id, configs_describe(cli, id, &question, &answer));
+    const char *id;
+    enum err e;
+    int32_t next = 0;
+    do {
+        id = arena_printf(&cli->arena, "%" PRId32, nodes->brokers[next++].broker_id);
+        struct configs_resource broker = {METADATA_CONFIG_BROKER, slice_str(id)};
+        struct configs_question question = {.resources = &broker, .count = 1};
+        e = configs_describe(cli, id, &question, &answer);
+    } while (e != ERR_NONE && next < nodes->brokers_count && client_name_silent(cli, "settings"));
+    ask_need(cli, id, e);
     for (int32_t i = 0; i < answer->results->configs_count; i++) {
         const struct wire_describe_configs_response_results_configs *c =
             &answer->results->configs[i];

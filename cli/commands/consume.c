@@ -113,6 +113,7 @@ static bool print(void *arg, const struct puller_record *record, struct buf *out
 static void pull(struct consume *c, const struct slice *topics)
 {
     struct cli *cli = c->cli;
+    client_enable_stall_reports(cli);
     for (int i = 0; i < cli->args.word_count; i++) {
         if (cli_has(cli, "group") || cli_has(cli, "queue")) {
             cluster_need(cli, topics[i], -1);

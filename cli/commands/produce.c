@@ -178,6 +178,7 @@ static void produce(struct cli *cli)
     const struct args *args = &cli->args;
     bool is_typed = args->word_count == 1 && isatty(STDIN_FILENO);
     p->options.timeout_ms = 1000 * cli_number(cli, "timeout", CLIENT_RECORDS_TIMEOUT_S);
+    client_enable_stall_reports(cli);
     p->options.topic = cluster_need(cli, slice_str(args->words[0]), p->partition);
     client_outlast_failures(cli, p->options.timeout_ms);
     p->sender = sender_new(&p->options);

@@ -8,7 +8,7 @@ enum { MS_PER_MINUTE = 60000, OLDER_THAN_MINUTES = 15 /* transaction.max.timeout
 static void list(struct cli *cli)
 {
     struct txn_listings found;
-    ask_need(cli, NULL, txns_list(cli, &(struct txn_filter){0}, &found));
+    ask_need_most(cli, "transactions", txns_list(cli, &(struct txn_filter){0}, &found));
     for (int32_t i = 0; i < found.count; i++) {
         const struct txn_listing *txn = &found.items[i];
         TABLE_ROW(&cli->out, txn->id, txn->state, txn->producer_id, txn->coordinator);

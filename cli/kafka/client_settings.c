@@ -25,6 +25,7 @@ void client_settings_open(struct properties *p, const char *client_id, int64_t t
                                          .properties = {properties_text, p},
                                          .client_id = id == NULL || id[0] == '\0' ? client_id : id,
                                          .tells_of_waiting = true});
+    client_enable_stall_reports(p->cli);
     client_outlast_failures(p->cli, timeout_ms);
 }
 

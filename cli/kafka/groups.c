@@ -38,7 +38,7 @@ static bool is_wanted(const struct cli *cli, const struct group_listing *group)
 static void list(struct cli *cli)
 {
     struct group_list groups = {0};
-    ask_need(cli, NULL, group_list(cli, &groups));
+    ask_need_most(cli, "groups", group_list(cli, &groups));
     size_t longest = WIDTH_MIN;
     for (const struct group_listing *g = groups.items; g < groups.items + groups.count; g++) {
         if (is_wanted(cli, g)) {

@@ -117,17 +117,21 @@ static void describe(struct cli *cli)
 {
     const struct brokers *brokers = cli->state;
     json_t *list = json_array();
+    int32_t received = 0;
     find_brokers(cli);
     puts("Querying brokers for log directories information");
     for (int32_t i = 0; i < brokers->count; i++) {
         struct log_dirs dirs;
         enum err e = log_dirs_describe(cli, brokers->ids[i], &dirs);
-        ask_need(cli, NULL, e);
-        json_array_append_new(list, broker_json(cli, &dirs));
+        ask_need_most(cli, "log directories", e);
+        if (e == ERR_NONE) {
+            json_array_append_new(list, broker_json(cli, &dirs));
+            brokers->ids[received++] = brokers->ids[i];
+        }
     }
     struct buf out = {0};
     buf_printf(&out, "Received log directory information from brokers %s\n",
-               tool_ids(cli, brokers->ids, brokers->count));
+               tool_ids(cli, brokers->ids, received));
     table_put_json(json_pack("{s:o, s:i}", "brokers", list, "version", 1), &out);
     cli_print(cli, &out);
 }

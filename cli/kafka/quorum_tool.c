@@ -27,6 +27,7 @@ struct quorum quorum_tool_ask(struct cli *cli)
 /* Asks until the leader has answered for good; with --dry-run not at all. */
 static void ask_leader(struct cli *cli, int16_t api, const void *request)
 {
+    int lost = client_lost_changes(cli);
     enum err e = ERR_NONE;
     do {
         if (!cli_has(cli, "dry-run")) {
@@ -34,7 +35,7 @@ static void ask_leader(struct cli *cli, int16_t api, const void *request)
             e = quorum_call(cli, &quorum, api, request);
         }
     } while (client_retry(cli, e));
-    ask_need(cli, NULL, e);
+    ask_need(cli, NULL, e == ERR_REQUEST_TIMED_OUT ? e : client_outcome(cli, lost, e));
 }
 
 /* ---- remove-controller ---- */

@@ -37,7 +37,7 @@ static void list(struct cli *cli, struct given *given)
     given->what = "Failed to list transactions";
     struct txn_filter filter = {.longer_than_ms = tool_long(cli, "duration-filter", 0),
                                 .pattern = cli_text(cli, "transactional-id-pattern")};
-    ask_need(cli, NULL, txns_list(cli, &filter, &found));
+    ask_need_most(cli, "transactions", txns_list(cli, &filter, &found));
     tool_table(cli, columns);
     for (int32_t i = 0; i < found.count; i++) {
         const struct txn_listing *txn = &found.items[i];

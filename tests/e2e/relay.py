@@ -5,7 +5,8 @@ import socket
 import struct
 import threading
 from collections.abc import Callable, Iterator
-from typing import Any
+from functools import partial
+from typing import Any, NamedTuple
 
 from recorded import pass_on, serve, take_frame
 from wire import APIS, Reader, decode_struct, encode_struct
@@ -13,6 +14,7 @@ from wire import APIS, Reader, decode_struct, encode_struct
 # Gets the key of a request's API, and what asks the broker. Returns the answer behind its
 # correlation id.
 Meddler = Callable[[int, Callable[[], bytes]], bytes]
+NAMES = {api.key: name for name, api in APIS.items()}
 
 
 @contextlib.contextmanager
@@ -33,6 +35,26 @@ def edited(body: bytes, api: str, version: int, edit: Callable[[Any], None]) -> 
     return body[:header] + bytes(encode_struct(message, version, fields))
 
 
+def exchange(thread: threading.local, port: int, request: bytes) -> bytes:
+    """As pass_on(), but on a connection that lasts as long as the thread."""
+    if not hasattr(thread, "node"):
+        thread.node = socket.create_connection(("127.0.0.1", port))
+    thread.node.sendall(struct.pack(">i", len(request)) + request)
+    return take_frame(thread.node)[4:]
+
+
+class Request(NamedTuple):
+    relay: int  # its index
+    api: str
+    version: int
+    frame: bytes
+
+    def fields(self) -> Any:
+        message = APIS[self.api].request
+        start = 10 + int.from_bytes(self.frame[8:10], "big") + (self.version >= message.flexible)
+        return decode_struct(Reader(self.frame[start:]), message, self.version)
+
+
 class OlderRelease:
     """Makes the node on a port look older: it offers no version above those in `highest`, and
     closes the connection on such a request, as Apache Kafka does."""
@@ -42,14 +64,13 @@ class OlderRelease:
         self.highest = highest
         self.seen: set[tuple[str, int]] = set()  # requests, also inside envelopes
         self.refused: set[tuple[str, int]] = set()
-        self.names = {api.key: name for name, api in APIS.items()}
         self.thread = threading.local()  # serve() has one for each connection
         self.listener = serve(0, self.respond)
         self.port: int = self.listener.getsockname()[1]
 
     def admit(self, request: bytes) -> tuple[str, int]:
         key, version, _, id_bytes = struct.unpack(">hhih", request[:10])
-        name = self.names[key]
+        name = NAMES[key]
         if version > self.highest.get(name, version):
             self.refused.add((name, version))
             raise ConnectionError(f"{name} {version} is not offered")
@@ -61,15 +82,47 @@ class OlderRelease:
 
     def respond(self, request: bytes, _: str) -> bytes:
         name, version = self.admit(request)
-        if not hasattr(self.thread, "node"):
-            self.thread.node = socket.create_connection(("127.0.0.1", self.behind))
-        self.thread.node.sendall(struct.pack(">i", len(request)) + request)
-        body = take_frame(self.thread.node)[4:]
+        body = exchange(self.thread, self.behind, request)
         return edited(body, name, version, self.lower) if name == "ApiVersions" else body
 
     def lower(self, response: Any) -> None:
         for api in response["ApiKeys"]:
-            api["MaxVersion"] = self.highest.get(self.names[api["ApiKey"]], api["MaxVersion"])
+            api["MaxVersion"] = self.highest.get(NAMES[api["ApiKey"]], api["MaxVersion"])
+
+
+class Front:
+    """Relays to the brokers on `ports`, for one client. Responses name the relays in place of the
+    brokers, so all requests pass respond(), which a subclass overrides."""
+
+    def __init__(self, ports: list[int]) -> None:
+        self.thread = threading.local()  # serve() has one for each connection
+        self.listeners = [serve(0, partial(self.handle, index, port))
+                          for index, port in enumerate(ports)]
+        self.ports = {port: one.getsockname()[1] for port, one in zip(ports, self.listeners)}
+        self.addresses = [f"127.0.0.1:{one.getsockname()[1]}" for one in self.listeners]
+        self.bootstrap = ",".join(self.addresses)
+
+    def respond(self, request: Request, forward: Callable[[], bytes]) -> bytes:
+        """Raising ConnectionError closes the client's connection."""
+        return forward()
+
+    def handle(self, index: int, port: int, frame: bytes, key: str) -> bytes:
+        api, version = map(int, key.split("/"))
+
+        def forward() -> bytes:
+            body = exchange(self.thread, port, frame)
+            has_addresses = NAMES[api] in ("Metadata", "DescribeCluster", "FindCoordinator")
+            return edited(body, NAMES[api], version, self.redirect) if has_addresses else body
+        return self.respond(Request(index, NAMES[api], version, frame), forward)
+
+    def redirect(self, response: Any) -> None:
+        for node in response.get("Brokers", [response]):
+            node["Port"] = self.ports.get(node["Port"], node["Port"])
+
+    def close(self) -> None:
+        for listener in self.listeners:
+            with listener:
+                listener.shutdown(socket.SHUT_RDWR)
 
 
 def pump(source: socket.socket, sink: socket.socket, left: float, flows: threading.Event) -> None:

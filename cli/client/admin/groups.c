@@ -257,6 +257,7 @@ enum err group_add_log_ends(struct cli *cli, struct group *group)
         }
     }
     TRY(cluster_offsets(cli, &ends, CLUSTER_LATEST));
+    (void)client_name_silent(cli, "end offsets");
     for (int32_t i = 0; i < ends.count; i++) {
         led[i]->log_end = ends.items[i].error == ERR_NONE ? ends.items[i].offset : -1;
         if (!group_is_share(group) && led[i]->log_end >= 0 && led[i]->committed >= 0) {
@@ -295,15 +296,17 @@ enum err group_list(struct cli *cli, struct group_list *list)
                                                .types_filter_count = list->type_count};
     list->items = ARENA_ARRAY(&cli->arena, 1, struct group_listing);
     list->failed_broker = -1;
-    enum err failed = cluster_refresh(cli, &SLICE_NULL, 0);
-    for (int32_t i = 0; failed == ERR_NONE && i < cli->metadata->brokers_count; i++) {
+    TRY(cluster_refresh(cli, &SLICE_NULL, 0));
+    enum err failed = ERR_NONE;
+    for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
         int32_t broker = cli->metadata->brokers[i].node_id;
         const void *answer;
-        failed =
+        enum err e =
             ask_try(cli, NULL, CLIENT_CALL(broker, LIST_GROUPS, LIST_VERSION, &request), &answer);
-        if (failed == ERR_NONE) {
+        if (e == ERR_NONE) {
             take(list, answer, broker, &cli->arena);
-        } else {
+        } else if (failed == ERR_NONE) {
+            failed = e;
             list->failed_broker = broker;
         }
     }

@@ -58,14 +58,19 @@ enum err txns_list(struct cli *cli, const struct txn_filter *filter, struct txn_
     if (cli->metadata == NULL) {
         TRY(cluster_refresh(cli, &SLICE_NULL, 0));
     }
+    enum err failed = ERR_NONE;
     for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
         int32_t broker = cli->metadata->brokers[i].node_id;
         const void *answer;
-        TRY(ask_try(cli, NULL, CLIENT_CALL(broker, LIST_TRANSACTIONS, version, &request), &answer));
-        take(out, answer, broker, &cli->arena);
+        enum err e =
+            ask_try(cli, NULL, CLIENT_CALL(broker, LIST_TRANSACTIONS, version, &request), &answer);
+        if (e == ERR_NONE) {
+            take(out, answer, broker, &cli->arena);
+        }
+        failed = failed == ERR_NONE ? e : failed;
     }
     qsort(out->items, (size_t)out->count, sizeof *out->items, parts_compare_names);
-    return ERR_NONE;
+    return failed;
 }
 
 /* ---- describe ---- */

@@ -26,7 +26,7 @@ struct txn_filter {
     const char *pattern;    /* a regular expression that the whole id matches; NULL: any */
 };
 
-/* Asks every broker. Errors: of ask_try(). */
+/* Asks every broker. Errors: of ask_try(); `out` has what came nevertheless. */
 enum err txns_list(struct cli *cli, const struct txn_filter *filter,
                    struct txn_listings *out) MUST_USE;
 

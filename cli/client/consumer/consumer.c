@@ -433,10 +433,12 @@ enum consumer_end consumer_run(struct consumer *c)
         end(c, CONSUMER_UNREAD);
         c->cli->has_failed = true;
     }
+    /* Leaving takes three responses: the pending one, the last commit and the leave. */
+    int64_t leave_ms = LEAVE_MS + (c->signal_ms == 0 ? 3 * client_slowest_ms(c->cli) : 0);
     if (c->member != NULL) {
-        member_leave(c->member, LEAVE_MS);
+        member_leave(c->member, leave_ms);
     }
-    if (c->share != NULL && !share_close(c->share, outlet_pending(&c->out) == 0, LEAVE_MS) &&
+    if (c->share != NULL && !share_close(c->share, outlet_pending(&c->out) == 0, leave_ms) &&
         consumer_exit(c->end) == CLI_OK) {
         c->end = CONSUMER_FAILED;
     }

@@ -20,6 +20,7 @@ struct member *member_new(const struct member_options *options)
     m->loop = client_loop(options->cli);
     m->coordinator = -1;
     m->generation = -1;
+    m->good_ms = net_now_ms(m->loop);
     return m;
 }
 
@@ -84,6 +85,7 @@ static enum err take_error(struct member *m, enum err e)
     if (err_class(e) != ERR_CLASS_RETRY) {
         return refuse(m, e);
     }
+    client_report_stall(m->options.cli, m->good_ms, "the group's coordinator: %s", err_text(e));
     m->coordinator = -1; /* it may be another one by now */
     m->pause_until_ms = net_now_ms(m->loop) + PAUSE_MS;
     if (m->state == MEMBER_JOINING || m->state == MEMBER_SYNCING) {
@@ -220,6 +222,7 @@ static enum err take_in_stable(struct member *m)
 static enum err take_answer(struct member *m)
 {
     m->is_answered = false;
+    m->good_ms = m->error == ERR_NONE ? net_now_ms(m->loop) : m->good_ms;
     switch (m->state) {
     case MEMBER_JOINING:
         return take_join(m);
@@ -316,7 +319,9 @@ void member_leave(struct member *m, int64_t wait_ms)
         member_send_commit(m);
         wait_for_call(m, until_ms);
         if (m->error != ERR_NONE) {
-            cli_say(m->options.cli, "the last offsets were not committed: %s", err_text(m->error));
+            cli_say(m->options.cli, "the last offsets %s committed: %s",
+                    err_class(m->error) == ERR_CLASS_RETRY ? "may not have been" : "were not",
+                    err_text(m->error));
         }
     }
     member_send_leave(m);

@@ -38,6 +38,7 @@ struct member {
     bool is_answered;
     enum err error;
     int64_t pause_until_ms;
+    int64_t good_ms; /* of the last response without an error */
 
     /* ---- of this generation ---- */
     struct arena joined;

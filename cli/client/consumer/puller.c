@@ -514,6 +514,9 @@ static enum err check(struct puller *p, struct pulled *pulled)
         complain(p, pulled, p->options.timeout_ms);
         return ERR_TIMED_OUT;
     }
+    client_report_stall(p->options.cli, max_i64(pulled->good_ms, p->delayed_ms),
+                        "reading %.*s-%" PRId32 ": %s", SLICE_ARG(pulled->topic), pulled->id,
+                        p->reason[0] == '\0' ? "its leader does not respond" : p->reason);
     return ERR_NONE;
 }
 

@@ -12,6 +12,7 @@
 enum {
     PRODUCE_VERSION = 9,
     BATCH_BYTES = 128 << 10, /* below any sensible max.message.bytes */
+    STICKY_BYTES = 16 << 10, /* Kafka's batch.size, after which its producer moves on (KIP-794) */
     REQUEST_BYTES_MAX = 4 << 20,
     PAUSE_MS = 100,
     COMPLAINTS_MAX = 10,
@@ -44,7 +45,8 @@ struct sender {
     struct producer_id producer;
     bool wants_producer; /* another one: who knows what was written by this one */
     struct prng prng;
-    int32_t picked; /* partition for records without a key */
+    int32_t picked;      /* partition for records without a key */
+    size_t picked_bytes; /* what it has got since it was picked */
     size_t waiting_bytes;
     size_t request_bytes; /* grows with each response, so that a slow link gets small requests */
     int32_t next;         /* the partition that the next request begins with */
@@ -172,15 +174,15 @@ void sender_add(struct sender *s, int32_t partition, const struct wire_record *r
     stamped.timestamp = record->timestamp == -1 ? net_wall_ms(s->loop) : record->timestamp;
     outgoing_add(batch, &stamped);
     s->waiting_bytes += batch->bytes.len - before;
+    s->picked_bytes += partition == s->picked ? batch->bytes.len - before : 0;
 }
 
 /* Partitions without a leader are passed over while there are others. */
 static int32_t pick(struct sender *s)
 {
-    if (s->picked >= 0) {
+    if (s->picked >= 0 && s->picked_bytes < min_size(STICKY_BYTES, s->options.batch_bytes)) {
         const struct outgoing *batch = last_batch(&s->partitions[s->picked]);
-        if (batch != NULL && !batch->is_full &&
-            wire_builder_size(&batch->builder) < s->options.batch_bytes) {
+        if (batch != NULL && !batch->is_full) {
             return s->picked;
         }
     }
@@ -194,6 +196,7 @@ static int32_t pick(struct sender *s)
         }
     }
     s->picked = next % s->partition_count;
+    s->picked_bytes = 0;
     return s->picked;
 }
 
@@ -421,6 +424,11 @@ static void drop_expired(struct sender *s)
                net_now_ms(s->loop) - p->waiting_ms >= s->options.timeout_ms) {
             s->counts.has_expired = true;
             give_up(s, p, why);
+        }
+        if (first_batch(p) != NULL) {
+            client_report_stall(s->options.cli, p->waiting_ms, "writing to %.*s-%" PRId32 ": %s",
+                                SLICE_ARG(s->topic), p->id,
+                                s->reason[0] == '\0' ? "its leader does not respond" : s->reason);
         }
     }
 }

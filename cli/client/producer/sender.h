@@ -48,8 +48,8 @@ struct sender *sender_new(const struct sender_options *options);
  * exist (asserted). */
 void sender_add(struct sender *sender, int32_t partition, const struct wire_record *record);
 
-/* The partition that Kafka's clients choose for a key; for null one that stays the same until its
- * batch is full or sent. */
+/* The partition that Kafka's clients choose for a key. For null the partitions take turns: each
+ * until it has got 16 KiB, or its batch is sent. */
 int32_t sender_partition_of(struct sender *sender, struct slice key);
 
 int32_t sender_partition_count(const struct sender *sender);

@@ -16,6 +16,7 @@ void share_member_init(struct share_member *m)
     m->id = uuid_text(uuid_random());
     m->coordinator = -1;
     m->pause_ms = PAUSE_MS;
+    m->first_due_ms = client_now_ms(m->cli);
 }
 
 static void take_assignment(struct share_member *m,
@@ -50,7 +51,7 @@ static void take_success(struct share_member *m,
     }
     int64_t interval_ms = max_i64(response->heartbeat_interval_ms, PAUSE_MS);
     m->pause_ms = m->assigned_count > 0 ? interval_ms : min_i64(2 * m->pause_ms, interval_ms);
-    m->due_ms = client_now_ms(m->cli) + m->pause_ms;
+    m->due_ms = m->first_due_ms = client_now_ms(m->cli) + m->pause_ms;
 }
 
 static void take_failure(struct share_member *m, enum err e, struct slice message)
@@ -62,6 +63,7 @@ static void take_failure(struct share_member *m, enum err e, struct slice messag
     if (is_forgotten) {
         m->epoch = EPOCH_JOIN;
     } else if (err_class(e) == ERR_CLASS_RETRY) {
+        client_report_stall(m->cli, m->first_due_ms, "the group's coordinator: %s", err_text(e));
         m->coordinator = -1;
     } else {
         m->error = e;

@@ -28,6 +28,7 @@ struct share_member {
     int32_t coordinator; /* −1: unknown */
     bool sends_topics;   /* the response then has the assignment, which may have been lost */
     int64_t due_ms;
+    int64_t first_due_ms; /* of this heartbeat, before any retry */
     int64_t pause_ms;
     struct net_call *call;
     enum err error;

@@ -78,6 +78,7 @@ static void try_again(struct share *s, const char *why, int64_t since_ms)
     }
     s->failed_ms = s->is_stale ? s->failed_ms : client_now_ms(s->cli);
     s->is_stale = true;
+    client_report_stall(s->cli, s->failing_ms, "%s", why);
 }
 
 static void lose_acks(struct leader *l, enum err e)
@@ -321,6 +322,8 @@ static void send_requests(struct share *s)
         int32_t at = (first + i) % s->leader_count;
         struct leader *l = s->leaders[at];
         if (l->call != NULL) {
+            client_report_stall(s->cli, l->sent_ms + l->throttle_ms, "waiting for broker %" PRId32,
+                                l->id);
             continue;
         }
         if (!share_session_wants_any(&l->session)) {

@@ -12,12 +12,12 @@ static void list(struct cli *cli)
         TABLE_ROW(&cli->out, group->name, table_cell_filled(group->type),
                   table_cell_filled(group->state), group->protocol_type, group->coordinator);
     }
-    if (e != ERR_NONE && list.failed_broker >= 0) {
+    if (e != ERR_NONE && list.failed_broker >= 0 && !client_name_silent(cli, "groups")) {
         const char *why = client_why(cli);
         cli_fail(cli, "the groups of broker %" PRId32 " are missing: %s", list.failed_broker,
                  why[0] == '\0' ? err_text(e) : why);
     }
-    ask_need(cli, NULL, e);
+    ask_need_most(cli, "groups", e);
 }
 
 static const struct table_column columns[] = {{"GROUP", "groupId", TABLE_TEXT},

@@ -92,11 +92,12 @@ static void add_move(struct cli *cli, struct status *s, const struct part *part,
                      const struct reassignment_move *move)
 {
     enum err why;
-    int64_t bytes =
-        !s->with_progress
-            ? -1
-            : log_dirs_size(cli, &s->sizes, cluster_leader(cli, part->topic, part->partition, &why),
-                            part);
+    int64_t bytes = -1;
+    if (s->with_progress) {
+        client_begin_optional(cli);
+        bytes = log_dirs_size(cli, &s->sizes,
+                              cluster_leader(cli, part->topic, part->partition, &why), part);
+    }
     int64_t copied = bytes;
     for (int32_t i = 0; i < move->adding.count && copied >= 0; i++) {
         copied = min_i64(copied, log_dirs_size(cli, &s->sizes, move->adding.ids[i], part));
@@ -170,6 +171,7 @@ static void status(struct cli *cli)
     }
     table_sort(&cli->out);
     cli_print_rows(cli);
+    (void)client_name_silent(cli, "sizes");
     if (s.open > 0 && (waits || cli->args.word_count > 0)) {
         cli_complain(cli, "%" PRId32 " partitions do not have the planned replicas", s.open);
     }

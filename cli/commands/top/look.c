@@ -127,8 +127,12 @@ json_t *top_look(struct cli *cli)
     cluster_ask(cli, NULL, 0);
     bool is_led = quorum_ask_once(cli, &quorum) == ERR_NONE;
     json_object_set_new(look, "controller", json_integer(is_led ? quorum.leader_id : -1));
+    if (!cli_has(cli, "timeout")) {
+        client_begin_optional(cli);
+    }
     look_at_topics(cli, look);
     look_at_brokers(cli, look);
     look_at_groups(cli, look); /* asks for topics of its own */
+    (void)client_name_silent(cli, "figures");
     return look;
 }

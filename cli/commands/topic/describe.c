@@ -207,6 +207,9 @@ static struct parts ask_offsets(struct cli *cli, const struct wire_metadata_resp
             parts_add(&parts, &cli->arena, topic->name, (*at)->partition_index);
         }
     }
+    if (!cli_has(cli, "offsets")) {
+        client_begin_optional(cli);
+    }
     client_restart_clock(cli);
     enum err e = parts.count == 0 ? ERR_NONE : cluster_offsets(cli, &parts, timestamp);
     if (e != ERR_NONE) {
@@ -381,6 +384,7 @@ static void describe(struct cli *cli)
     refresh(cli);
     (cli->format == TABLE_TSV ? print_tsv : print)(cli, &out);
     cli_print(cli, &out);
+    (void)client_name_silent(cli, "offsets and sizes");
 }
 
 static const struct args_option options[] = {

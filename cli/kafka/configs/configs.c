@@ -328,7 +328,7 @@ static const char **find_names(struct cli *cli, int8_t type)
         }
         parts_add(&names, &cli->arena, slice_str(""), 0);
     }
-    ask_need(cli, NULL, e);
+    ask_need_most(cli, "groups", e);
     for (int32_t i = 0; i < groups.count; i++) {
         parts_add(&names, &cli->arena, groups.items[i].name, 0);
     }

@@ -37,6 +37,9 @@ const struct wire_describe_configs_response_results *configs_tool_ask(struct cli
     struct configs_resource resource = {tool->kind->type, name};
     struct configs_question question = {.resources = &resource, .count = 1, .with_synonyms = true};
     const struct wire_describe_configs_response *response;
-    ask_need(cli, NULL, configs_describe(cli, tool->kind->name, &question, &response));
-    return response->results;
+    enum err e = configs_describe(cli, tool->kind->name, &question, &response);
+    ask_need(cli, NULL, tool->name == NULL && cli_has(cli, "describe") ? ERR_NONE : e);
+    ask_need_most(cli, "settings", e);
+    return e == ERR_NONE ? response->results
+                         : ARENA_NEW(&cli->arena, struct wire_describe_configs_response_results);
 }

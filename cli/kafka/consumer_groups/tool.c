@@ -120,7 +120,10 @@ struct group_list groups_list(struct cli *cli)
                               .state_count = tool->filter_counts[GROUPS_STATES],
                               .types = tool->filters[GROUPS_TYPES],
                               .type_count = tool->filter_counts[GROUPS_TYPES]};
-    ask_need(cli, NULL, group_list(cli, &list));
+    enum err e = group_list(cli, &list);
+    ask_need(cli, NULL,
+             tool_count(cli, "list,describe") > 0 ? ERR_NONE : e); /* a change needs all */
+    ask_need_most(cli, "groups", e);
     return list;
 }
 
