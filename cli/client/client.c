@@ -18,7 +18,7 @@ enum {
     ATTEMPT_MS = 5000,
     REQUEST_MS = 30000,
     CONNECT_MS_MAX = 10000, /* Kafka's socket.connection.setup.timeout.ms */
-    SHORT_ATTEMPT_MS = 2000,
+    OPTIONAL_MS = 2000,
     STALL_MS = 5000,
     STALL_REPEAT_MS = 30000,
     /* The servers share the timeout, so brokers extend their list only up to this length. */
@@ -385,7 +385,7 @@ void client_begin_optional(struct cli *cli)
     if (cli->client->optional_end_ms != INT64_MAX) {
         return;
     }
-    cli->client->optional_end_ms = client_now_ms(cli) + SHORT_ATTEMPT_MS;
+    cli->client->optional_end_ms = client_now_ms(cli) + OPTIONAL_MS;
     LIST_EACH(at, &cli->client->nodes)
     {
         net_client_connect(LIST_ENTRY(at, struct peer, link)->net);
@@ -629,13 +629,13 @@ static int64_t attempt_ms(const struct cli *cli, const struct peer *peer, enum c
     if (client->optional_end_ms != INT64_MAX && peer->id != CLIENT_ANY) {
         return client->has_met_silence && (peer->is_silent || !net_client_is_open(peer->net))
                    ? client->optional_end_ms - client_now_ms(cli)
-                   : SHORT_ATTEMPT_MS;
+                   : OPTIONAL_MS;
     }
     int64_t ms = max_i64(min_i64(left_ms / client->turns, attempt_ms_max(client, peer)),
                          change == CHANGE_CONFLICTING ? left_ms / 4 * 3
                                                       : min_i64(left_ms, 2 * client->slowest_ms));
     bool may_overrun = client->has_met_silence && !peer->is_silent;
-    return max_i64(ms, may_overrun ? min_i64(client->timeout_ms, SHORT_ATTEMPT_MS) : 0);
+    return max_i64(ms, may_overrun ? min_i64(client->timeout_ms, ATTEMPT_MS) : 0);
 }
 
 /* Records how a wait for the peer has ended, and returns `e`. */

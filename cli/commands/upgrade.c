@@ -86,6 +86,9 @@ static void check_cluster(struct cli *cli, const struct quorum *quorum)
         check_node(cli, facts, quorum->voters[i].id, &upgraded);
     }
     for (size_t i = 0; i < facts->broker_count; i++) {
+        if (facts->brokers[i].error != ERR_NONE) {
+            cli_say(cli, "broker %" PRId32 ": %s", facts->brokers[i].id, facts->brokers[i].failure);
+        }
         if (quorum_voter(quorum, facts->brokers[i].id) == NULL) {
             check_node(cli, facts, facts->brokers[i].id, &upgraded);
         }

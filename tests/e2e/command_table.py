@@ -88,6 +88,7 @@ READS = [
 TOPIC = "topic create {name} --assignment 2"
 RECORDS = "produce {name}"  # every command gets seven lines
 GROUP = "group reset-offsets {name} --topic {name} --to-earliest --execute"
+QUEUE = [TOPIC, RECORDS, "config set group {name} share.auto.offset.reset=earliest"]
 DESCRIBE = "kafka-topics --describe --topic {name}"
 END = "kafka-get-offsets --topic {name}"
 OFFSETS = "group describe {name} --format tsv"
@@ -118,10 +119,9 @@ STORIES: list[Story] = [
                    "--record-size 1", END, ":1$")],
     [TOPIC, RECORDS, Change("consume {name} --group {name} --from-beginning --max-messages 7",
                             OFFSETS, "\t0\t7\t7")],
-    *([TOPIC, RECORDS, "config set group {name} share.auto.offset.reset=earliest",
-       Change(f"{line} --max-messages 7", OFFSETS, "\t0\t7\t7")]
-      for line in ("consume {name} --queue {name}",
-                   "kafka-console-share-consumer --topic {name} --group {name}")),
+    [*QUEUE, Change("consume {name} --queue {name} --max-messages 7", OFFSETS, "\t0\t7\t7")],
+    [*QUEUE, Change("kafka-console-share-consumer --topic {name} --group {name} --max-messages 7",
+                    OFFSETS, "\t0\t7\t7")],
     [TOPIC, RECORDS, GROUP,
      Change("group reset-offsets {name} --topic {name} --shift-by 2 --execute", OFFSETS, "\t2\t7")],
     [TOPIC, GROUP, Change("group delete-offsets {name} --topic {name}", OFFSETS, "{name}\t", 0)],
@@ -140,12 +140,12 @@ STORIES: list[Story] = [
      Change("user remove {name}", "user list", "{name}", 0)],
     [Change("kafka-client-metrics --alter --name {name} --interval 5000",
             "kafka-client-metrics --list", "{name}")],
-    *(["topic create {name} --assignment 2:3", Change(move, DESCRIBE, "Replicas: 3,2"),
-       Change(elect, DESCRIBE, "Leader: 3")]
-      for move, elect in (
-          ("partition reassign apply {file}", "partition elect {name}"),
-          ("kafka-reassign-partitions --execute --reassignment-json-file {file}",
-           "kafka-leader-election --election-type preferred --topic {name} --partition 0"))),
+    [TOPIC + ":3", Change("partition reassign apply {file}", DESCRIBE, "Replicas: 3,2"),
+     Change("partition elect {name}", DESCRIBE, "Leader: 3")],
+    [TOPIC + ":3", Change("kafka-reassign-partitions --execute --reassignment-json-file {file}",
+                          DESCRIBE, "Replicas: 3,2"),
+     Change("kafka-leader-election --election-type preferred --topic {name} --partition 0",
+            DESCRIBE, "Leader: 3")],
     [Change("set-aside delete --broker 2 --all"), Change("set-aside accept-loss --broker 2 --all"),
      Change("archive repair")],
     [TOPIC, Change("log repair {name}:0 --accept-loss")],

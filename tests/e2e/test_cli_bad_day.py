@@ -27,7 +27,7 @@ from relay import Front, Request, edited
 
 require_free_space()
 CHOSEN = os.environ.get("CRAFT_ALL_COMMANDS")
-SLOW_S, SHORT_S, LONG_S = 7, 6, 3600
+SLOW_S, SHORT_S, LONG_S = 7, 10, 3600  # the short timeout is the default
 DEADLINE_S = 600 if CHOSEN else 90
 CHANGES = re.compile("Create|Delete|Alter|Elect|Unregister|Update|RaftVoter|Expire|Renew|Repair|"
                      "^Produce$|OffsetCommit")
@@ -269,9 +269,11 @@ def commands_meet_silence_slowness_and_loss(cluster: Cluster) -> None:
         jobs = list(whole_table(cluster, txn, stack) if CHOSEN else sample(cluster))
         jobs += [job(reports_its_retries, f"{verb} t --partition 0", cluster)
                  for verb in ("produce", "consume")]
-        jobs = sorted((one for one in jobs if is_chosen(one[0])), key=lambda j: "Slow" not in j[0])
-        with ThreadPoolExecutor(80) as pool:
-            results = list(pool.map(passes, jobs))
+        # The relays share one interpreter, so too many busy commands would make all look silent.
+        with ThreadPoolExecutor(80) as waiting, ThreadPoolExecutor(16) as busy:
+            runs = [(waiting if "Slow" in one[0] else busy).submit(passes, one)
+                    for one in jobs if is_chosen(one[0])]
+    results = [each.result() for each in runs]
     print(f"{sum(results)} of {len(results)} runs have passed")
     assert all(results)
 
