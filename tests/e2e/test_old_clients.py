@@ -139,10 +139,11 @@ def list_offsets_0_has_both_ends(cluster: Cluster) -> None:
 @case
 def an_empty_list_of_keys_describes_all_settings(cluster: Cluster) -> None:
     topic = new_topic(cluster, "described", 1, 1)
+    lists: list[list[str] | None] = [None, [], ["unknown"]]
     with connect(cluster) as broker:
         null, empty, unknown = (broker.call("DescribeConfigs", 1, Resources=[
             {"ResourceType": 2, "ResourceName": topic, "ConfigurationKeys": keys}
-        ])["Results"][0]["Configs"] for keys in (None, [], ["unknown"]))
+        ])["Results"][0]["Configs"] for keys in lists)
     assert null and empty == null and not unknown
 
 

@@ -94,7 +94,8 @@ def a_repeated_name_gets_one_result_or_a_refusal() -> None:
         assert response["ErrorCode"] == Error.INVALID_REQUEST
 
         response = admin.call("DescribeConfigs", 4, Resources=[
-            {"ResourceType": GROUP, "ResourceName": str(n)} for n in range(10001)])
+            {"ResourceType": GROUP, "ResourceName": str(n), "ConfigurationKeys": ["unknown"]}
+            for n in range(10001)])
         assert [one["ErrorCode"] for one in response["Results"][-2:]] == [0, Error.INVALID_REQUEST]
 
 
