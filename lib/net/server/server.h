@@ -96,7 +96,7 @@ void net_request_close(struct net_request *req);
 
 /* One line of the dispatch table. Versions outside min..max are answered with
  * UNSUPPORTED_VERSION: ApiVersions in its version 0 with our ranges, others by error_response (if
- * NULL, by a body in the form of ApiVersions version 0).
+ * that is NULL, the connection is closed instead, as in Kafka).
  *
  * handle: called with the decoded body.
  * error_response: answers `req`, which has no body, with `error` in the response's form; its
