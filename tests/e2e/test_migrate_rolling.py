@@ -361,7 +361,7 @@ def check_empty_batches(scene: Scene) -> None:
     for log in logs:
         log.parent.mkdir()
         log.write_bytes(before)
-        log.with_stem(f"{2:020}").write_bytes(at_offset(2))
+        log.with_stem(f"{2:020}").touch()  # as after a repair of the log's end
     craft("migrate", "revert", "--force", *scene.machine_words(scene.broker), status=FAILED)
     assert [log.read_bytes() for log in logs] == [at_offset(0), before]
 

@@ -62,7 +62,7 @@ static struct seal find_seal(const struct store_names *names, int64_t base)
 enum err store_dir_drop_empty_batches(const struct store_fs *fs, const char *dir, int64_t end)
 {
     struct store_names names;
-    int64_t next_base = -1; /* -1: no later segment has a batch */
+    int64_t next_base = -1; /* -1: this segment is the end of the log */
     enum err e = store_fs_names(fs, dir, &names);
     for (size_t i = names.count; e == ERR_NONE && i-- > 0;) {
         char path[STORE_PATH_MAX];
@@ -82,7 +82,7 @@ enum err store_dir_drop_empty_batches(const struct store_fs *fs, const char *dir
             }
             buf_fini(&kept);
         }
-        next_base = next_base >= 0 || reader.size > 0 ? base : -1;
+        next_base = next_base >= 0 || reader.size > 0 || end == INT64_MAX ? base : -1;
         disk_reader_close(&reader);
     }
     store_names_fini(&names);

@@ -14,8 +14,9 @@ void store_cleaning_drop_epoch_starts(struct store_cleaning *c);
 
 /* Rewrites the segments of a compacted log that end at or below `end`, if they have empty batches
  * of no producer. The log must not be open, and its journal must be replayed. Whoever opens it
- * rebuilds their indexes. Damaged segments stay as they are, and so does the one with the last
- * batch. After an error or a crash the log is intact, and the call can be repeated. */
+ * rebuilds their indexes. Damaged segments stay as they are, and so does the active one. A closed
+ * one with the last batch, by which followers reach the log end, changes only for INT64_MAX.
+ * After an error or a crash the log is intact, and the call can be repeated. */
 enum err store_dir_drop_empty_batches(const struct store_fs *fs, const char *dir,
                                       int64_t end) MUST_USE;
 

@@ -98,14 +98,16 @@ START_TEST(a_damaged_segment_stays_as_it_is)
 }
 END_TEST
 
-START_TEST(only_empty_batches_below_the_limit_and_the_last_segment_go)
+START_TEST(only_empty_batches_below_the_limit_go)
 {
     for (unsigned empty = 0; empty <= ALL; empty++) {
         struct sim_disk *disk = disk_with(empty, 1);
         ck_assert_int_eq(drop(disk, 3), ERR_NONE);
         ck_assert_uint_eq(batches_after_recovery(disk, END), ALL & ~(empty & 3));
-        ck_assert_int_eq(drop(disk, INT64_MAX), ERR_NONE);
+        ck_assert_int_eq(drop(disk, END), ERR_NONE);
         ck_assert_uint_eq(batches_after_recovery(disk, 0), (ALL & ~empty) | LAST_SEGMENT);
+        ck_assert_int_eq(drop(disk, INT64_MAX), ERR_NONE);
+        ck_assert_uint_eq(batches_after_recovery(disk, 0), ALL & ~empty);
         sim_disk_free(disk);
     }
 }
@@ -130,6 +132,17 @@ START_TEST(a_power_cut_at_any_step_costs_no_record)
 }
 END_TEST
 
-UNIT_MAIN("empty batches", a_damaged_segment_stays_as_it_is,
-          only_empty_batches_below_the_limit_and_the_last_segment_go,
-          a_power_cut_at_any_step_costs_no_record)
+START_TEST(a_full_disk_costs_no_record)
+{
+    struct sim_disk *disk = disk_with(2, 1);
+    sim_disk_set_rule(disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
+    ck_assert_int_eq(drop(disk, END), ERR_NO_SPACE);
+    ck_assert_uint_eq(batches_after_recovery(disk, END), ALL);
+    ck_assert_int_eq(drop(disk, END), ERR_NONE);
+    ck_assert_uint_eq(batches_after_recovery(disk, END), ALL & ~2);
+    sim_disk_free(disk);
+}
+END_TEST
+
+UNIT_MAIN("empty batches", a_damaged_segment_stays_as_it_is, a_full_disk_costs_no_record,
+          only_empty_batches_below_the_limit_go, a_power_cut_at_any_step_costs_no_record)
