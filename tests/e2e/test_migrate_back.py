@@ -122,7 +122,8 @@ def the_other_machines_follow(site: Site) -> None:
     site.set_znode(STATE, later)
     site.set_znode("/controller_epoch", 5)
     for node in (FIRST, THIRD, 1, 2):
-        assert "is left as it is" in site.migrate(node, "rollback")
+        said = site.migrate(node, "rollback")
+        assert "is left as it is" in said and ("not compared" in said) == (node in (1, 2)), said
     assert site.znode(STATE) == later and is_retired(site, THIRD)
     for node in (1, 2):
         assert not os.path.exists(f"{site.data(node)}/__cluster_metadata-0")

@@ -376,6 +376,8 @@ def no_unclean_election_while_kafka_starts(site: Machines) -> None:
     commands = [site.migrate(n, "rollback") for n in site.brokers]
     commands[0].wait_for("waiting for Apache Kafka on broker 2")
     assert site.znode("/brokers/topics/unclean") is not None
+    late = site.migrate(2, "rollback", "--override log.retention.bytes=1")
+    assert "would lose records" in late.end(FAILED)
     release.set()
     for command in commands:
         command.end()

@@ -103,6 +103,9 @@ void outdated_check(struct migration *m, const struct metadata_image *image)
         compare_default(&c, "retention.ms");
         compare_default(&c, "retention.bytes");
         compare_default(&c, POLICY);
+    } else {
+        cli_say(cli, "warning: %s was not compared with craft's file; name that with --config",
+                kafka->file);
     }
     buf_reset(&cli->why);
     migrate_broker_fini(&craft);

@@ -377,9 +377,10 @@ static void run_rollback(struct cli *cli)
     need_own_dirs(m);
     bool returns_broker = m->broker_count > 0 && !cli_has(cli, "cancel") && !cli_has(cli, "retire");
     if (leave_applies(m)) {
-        if (returns_broker && slice_is_null(m->guard.attempt) &&
+        if (returns_broker &&
+            (slice_is_null(m->guard.attempt) || m->guard.stage == MIGRATE_ROLLING_BACK) &&
             handover_holder(m->brokers[0].log_dirs) != HANDOVER_KAFKA) {
-            outdated_check(m, m->image); /* the others went back without this machine */
+            outdated_check(m, m->image); /* the others may have begun without this machine */
         }
         drive_machine(m,
                       cli_has(cli, "cancel") ? MIGRATE_COMMAND_CANCEL : MIGRATE_COMMAND_ROLLBACK);
