@@ -82,6 +82,7 @@ def the_last_step_is_asked_for() -> None:
     cluster.wait_until_whole()
     produce_all(cluster, "kept", [{"value": b"after"}])
     wait_for(lambda: "feature upgrade --latest" in plan(cluster)["next"], 30, "the next step")
+    assert "this cluster is craft's" in plan(cluster)["next"]
     follow(cluster.bootstrap, "features_kept_back",
            lambda: sum(map(len, read_all(cluster, "kept").values())) == 2)
     assert "Next: nothing" in at(cluster, "migrate", "status")[0]
@@ -127,7 +128,8 @@ def the_transaction_log_has_no_empty_batch_until_finalize() -> None:
 
     def has_empty_batch() -> bool:
         return any(0 in record_counts(path.read_bytes()) for path in first.parent.glob("*.log"))
-    node.format("--standalone", "--feature", "craft.metadata.encoding=0")
+    node.format("--standalone", "--feature", "craft.metadata.encoding=0",
+                "--release-version", "3.9")  # the later features stay at 0
     for _ in range(2):
         epoch = compact_a_new_leader_epoch(node)
     assert not has_empty_batch()

@@ -12,6 +12,7 @@
 #include "broker/replica/log/remote.h"
 #include "broker/replica/log/txn.h"
 #include "broker/replica/log/mirrored.h"
+#include "metadata/record/format.h"
 #include "metadata/way_back.h"
 
 enum { MAP_BYTES_MIN = 1 << 20, BUFFER_BYTES_MIN = 8192 };
@@ -42,10 +43,14 @@ void replica_claim_end(struct replica_claim *claim)
 
 /* ---- rounds ---- */
 
+/* Features at level 0 alone show no migration. After `craft migrate copy`, which records none, all
+ * brokers go back together, and `rollback` drops the batches. */
 bool replica_avoids_empty_batches(const struct replica *r)
 {
+    const struct metadata_image *image = r->broker->image;
     return strcmp(r->topic, "__transaction_state") == 0 &&
-           metadata_can_return_to_kafka(r->broker->image);
+           (metadata_format_encoding(image) == METADATA_ENCODING_KAFKA ||
+            (metadata_awaits_finalize(image) && metadata_way_back_is_open(image)));
 }
 
 bool replica_may_compact(const struct replica *r)

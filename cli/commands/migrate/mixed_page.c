@@ -79,10 +79,10 @@ static const char *next_text(const struct mixed *m, const struct migrate_next *n
     case MIGRATE_DONE:
         client_restart_clock(m->cli);
         return features_has_condition(m->cli, WIRE_CONDITION_KEPT_BACK)
-                   ? arena_printf(
-                         arena,
-                         "for the guarantees of a new cluster, craft feature upgrade --latest %s",
-                         m->servers)
+                   ? arena_printf(arena,
+                                  "this cluster is craft's; for the guarantees of a new one, craft "
+                                  "feature upgrade --latest %s",
+                                  m->servers)
                    : "nothing; this cluster is craft's";
     }
     return "";
