@@ -146,6 +146,12 @@ static void note_restored(struct state *s, const struct control *before, bool is
     if (leader->high_watermark <= s->committed.count) {
         return;
     }
+    if (has(s->stall.brokers, s->control.leader)) {
+        s->stall.restored_from = s->stall.restorers == 0
+                                     ? s->committed.count
+                                     : (uint8_t)min_i64(s->stall.restored_from, s->committed.count);
+        s->stall.restorers |= BIT(s->control.leader);
+    }
     s->committed = leader->log;
     log_truncate(&s->committed, leader->high_watermark);
     for (int b = 0; b < BROKERS; b++) {
@@ -166,7 +172,6 @@ static void check_election(struct move *m, const struct control *before, struct 
     s->stall.excuses |= by_operator     ? BIT(EXCUSE_UNCLEAN)
                         : is_designated ? BIT(EXCUSE_TAKEOVER)
                                         : 0;
-    s->stall.designated |= is_designated ? BIT(s->control.leader) & s->stall.brokers : 0;
     if (!is_designated && !has_eligible && s->control.recovering) {
         check_longest(m, before);
     }
@@ -250,9 +255,9 @@ void check_divergence(struct move *m, int follower, const struct log *leader,
     if (d->action == DIVERGENCE_HOLD || d->action == DIVERGENCE_TAKE_OVER) {
         return;
     }
-    /* X-TAKEOVER: it has not learned of its election, so these records have not returned. */
-    if (has(s->stall.designated, follower)) {
-        log_truncate(&s->committed, (int)d->offset);
+    /* Lost records have not returned while the replica that has them is unaware of its election. */
+    if (has(s->stall.restorers, follower)) {
+        log_truncate(&s->committed, (int)max_i64(d->offset, s->stall.restored_from));
     }
     if (d->offset >= r->acknowledged) {
         return;

@@ -158,7 +158,7 @@ int main(int argc, char **argv)
         return 2;
     }
     struct totals totals = {0};
-    for (int min_isr = 2; min_isr >= 1; min_isr--) {
+    for (int min_isr = 1; min_isr <= 2; min_isr++) {
         run_families(&o, min_isr, true, &totals);
         run_families(&o, min_isr, false, &totals);
     }

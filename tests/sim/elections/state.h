@@ -139,7 +139,8 @@ struct stall {
     struct control control;       /* as they know it */
     struct leadership leadership; /* if their leader is one of them */
     uint8_t excuses;              /* for the checks: of the elections that they have missed */
-    uint8_t designated; /* likewise: those of them whom a takeover or an operator has elected */
+    uint8_t restorers;            /* likewise: those whose election brings lost records back */
+    uint8_t restored_from;        /* the first offset of those records */
 };
 
 struct state {

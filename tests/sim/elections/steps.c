@@ -253,7 +253,7 @@ static void forget_irrelevant(const struct config *config, struct state *s)
     if (s->response.to == 0) {
         s->response = (struct response){0};
     }
-    s->stall.designated &= s->stall.brokers;
+    s->stall.restorers &= s->stall.brokers;
     if (s->stall.brokers == 0) {
         s->stall = (struct stall){0};
     } else if (!has(s->stall.brokers, s->stall.control.leader)) {
