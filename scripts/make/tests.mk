@@ -44,10 +44,11 @@ night: ## for HOURS, every test outside CI and long searches; prints where each 
 	@$(MAKE) --no-print-directory jepsen-ready
 	@$(PYTHON) tests/night.py --hours $(HOURS) $(ONLY)
 
-e2e-clients: ## run clients in Go, Java, JavaScript, Python and Rust (needs their registries)
+e2e-clients: ## run clients in Go, Java, JavaScript, Python and Rust, also against Kafka 3.9 (needs their registries)
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all
 	@tests/clients/run.py $(CLIENTS)
+	@tests/clients/kafka_compare.py $(CLIENTS) || [ $$? = 77 ]
 	@[ -n "$(CLIENTS)" ] || tests/clients/protocol_roll.py
 	@[ -n "$(CLIENTS)" ] || tests/clients/companions.py faust quixstreams bytewax karapace
 

@@ -142,9 +142,9 @@ def compare_roles(craft: Table, classpath: str) -> Iterator[str]:
                 yield f"{' '.join(key)}: not read by the {role}"
 
 
-def listed() -> set[str]:
+def listed(file: str) -> set[str]:
     """Each paragraph is a reason, as a comment, and the differences that it explains."""
-    paragraphs = (HERE / "kafka_settings.txt").read_text().split("\n\n")
+    paragraphs = (HERE / file).read_text().split("\n\n")
     for paragraph in paragraphs:
         assert paragraph.startswith("# "), f"no reason for {paragraph}"
     return {line for text in paragraphs for line in text.splitlines() if not line.startswith("#")}
@@ -159,7 +159,7 @@ def main() -> int:
     kafka, craft = table_of(command), table_of(CRAFT)
     found = {*compare_fields(kafka, craft), *compare_ranges(kafka, craft, command),
              *compare_roles(craft, command[command.index("-cp") + 1])}
-    expected = listed()
+    expected = listed("kafka_settings.txt")
     for line in sorted(found ^ expected):
         print("not listed:" if line in found else "listed, but gone:", line)
     print(f"{'passed' if found == expected else 'FAILED'}  {len(kafka)} settings of Kafka, "

@@ -50,12 +50,17 @@ def own_copy(name):
     return os.path.join(OUT, name)
 
 
-def go(name):
+def go(name, older=None):
+    """`older` is MODULE@VERSION, in place of the version in go.mod."""
     need("go")
     copy = own_copy(name)
     shutil.copy(os.path.join(HERE, "steps.go"), copy)
-    fetch(["go", "build", "-o", "client", "."], copy, CGO_ENABLED="0")
-    return [os.path.join(OUT, name, "client")]
+    program = os.path.join(copy, "older-client" if older else "client")
+    if older:
+        fetch(["go", "get", older], copy)
+    fetch(["go", "build", "-gcflags=all=-N -l -dwarf=false", "-o", program, "."], copy,
+          CGO_ENABLED="0")
+    return [program]
 
 
 def node(name):
@@ -66,9 +71,10 @@ def node(name):
 
 def python(script):
     venv = os.path.join(OUT, "venv")
-    mark = os.path.join(venv, "-".join(PYTHON_PACKAGES))
+    mark = os.path.join(venv, "-".join(["system", *PYTHON_PACKAGES]))
     if not os.path.exists(mark):
-        fetch(["/usr/bin/python3", "-m", "venv", "--clear", venv], ROOT)
+        # Kerberos comes from Debian's python3-gssapi.
+        fetch(["/usr/bin/python3", "-m", "venv", "--clear", "--system-site-packages", venv], ROOT)
         fetch([venv + "/bin/pip", "install", "--quiet", *PYTHON_PACKAGES], ROOT)
         open(mark, "w", encoding="utf-8").close()
     return [venv + "/bin/python", os.path.join(HERE, "python", script)]
@@ -80,7 +86,7 @@ def rust(name):
     return [os.path.join(OUT, name, "target/debug/rskafka-client")]
 
 
-def java(release, program="Client"):
+def java(release, program="Client", *javac_options):
     need("javac")
     tool = os.path.join(ROOT, "scripts/kafka-tool.sh")
     env = {"KAFKA_RELEASE": release}
@@ -89,7 +95,7 @@ def java(release, program="Client"):
                           env={**os.environ, **env}).stdout.strip() + "/*"
     classes = os.path.join(OUT, "java-" + release)
     source = os.path.join(HERE, "java", program + ".java")
-    fetch(["javac", "-nowarn", "-cp", jars, "-d", classes, source], ROOT)
+    fetch(["javac", "-nowarn", *javac_options, "-cp", jars, "-d", classes, source], ROOT)
     return ["java", "-cp", f"{classes}:{jars}", program]
 
 

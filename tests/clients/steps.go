@@ -80,7 +80,10 @@ func walk(c client) {
 
 // way is one to get into a secured cluster; secured.py writes them.
 type way struct {
-	Name, Servers, Topic, Mechanism, User, Password, Token, Authority, Certificate string
+	Name, Servers, Topic, Mechanism, User, Password, Token, Authority, Certificate, Keytab, Realm string
+
+	Delegated bool
+	PauseMs   int `json:"pause_ms"`
 }
 
 // ways are those to go; none: the cluster is open.
@@ -96,7 +99,37 @@ func ways() []way {
 	return all
 }
 
+// tryAll tries the ways at the same time, and prints how each has ended.
+func tryAll(all []way, attempt func(way) error) {
+	ends := make(chan string)
+	for _, w := range all {
+		go func() {
+			if err := attempt(w); err != nil {
+				ends <- fmt.Sprintf("%s: %v", w.Name, err)
+			} else {
+				ends <- "written and read: " + w.Name
+			}
+		}()
+	}
+	for range all {
+		fmt.Println(<-ends)
+	}
+}
+
+// write sends two records, with the pause between them.
+func (w way) write(send func(value string) error) error {
+	if err := send("first"); err != nil {
+		return err
+	}
+	time.Sleep(time.Duration(w.PauseMs) * time.Millisecond)
+	return send(w.Name)
+}
+
+// tls returns nil for a way without TLS.
 func (w way) tls() *tls.Config {
+	if w.Authority == "" {
+		return nil
+	}
 	pem, err := os.ReadFile(w.Authority)
 	must(err, "authority")
 	config := &tls.Config{RootCAs: x509.NewCertPool()}

@@ -150,11 +150,14 @@ class Guarded(Node):
     def start(self) -> None:
         self.launch()
 
-        def serves() -> bool:
+        def has_started() -> bool:
             self.check()
-            self.disconnect()
-            return bool(self.broker("admin").call("Metadata", 12, Topics=[])["Brokers"])
-        wait_for(serves, 240, "the node serves")
+            return self.serves()
+        wait_for(has_started, 240, "the node serves")
+
+    def serves(self) -> bool:
+        self.disconnect()
+        return bool(self.broker("admin").call("Metadata", 12, Topics=[])["Brokers"])
 
     def disconnect(self) -> None:
         for session in self.sessions.values():

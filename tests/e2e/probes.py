@@ -493,6 +493,7 @@ class Scene:
         self.must("FindCoordinator", 4, coordinator(Names.txn, 1))
         self.must("Produce", 9, produce(self.names))
         self.add_groups()
+        self.add_newer_groups()
         self.add_transactions()
         token = self.add_user()
         self.restore()
@@ -520,6 +521,8 @@ class Scene:
         member = self.must("JoinGroup", 3, join(self.names))["MemberId"]
         self.names = replace(self.names, member=member)
         self.must("SyncGroup", 3, sync(self.names))
+
+    def add_newer_groups(self) -> None:
         self.must("ConsumerGroupHeartbeat", 1,
                   subscribe(self.names, SubscribedTopicNames=[Names.topic]),
                   lambda r: bool(r["Assignment"] and r["Assignment"]["TopicPartitions"]))
@@ -555,8 +558,11 @@ class Scene:
         n = replace(self.names, doomed_topic_id=self.node.create_topic(Names.doomed_topic))
         self.must("Produce", 9, produce(replace(n, topic=n.doomed_topic)))
         self.must("OffsetCommit", 8, dict(GroupId=n.doomed_group, Topics=offsets(n)))
-        self.must("AlterShareGroupOffsets", 0, share_offsets(n))
         self.names = n
+        self.restore_share_offsets()
+
+    def restore_share_offsets(self) -> None:
+        self.must("AlterShareGroupOffsets", 0, share_offsets(self.names))
 
     def revealed(self, probe: Probe, version: int, body: Body, response: Body) -> set[str]:
         """The secrets that the response holds and the request did not."""

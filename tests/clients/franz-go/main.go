@@ -199,9 +199,7 @@ func main() {
 		return
 	}
 	if all := ways(); all != nil {
-		for _, w := range all {
-			secured(w)
-		}
+		tryAll(all, secured)
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 150*time.Second)

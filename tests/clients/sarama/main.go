@@ -212,16 +212,17 @@ func (w *world) remove() {
 	must(w.admin.DeleteTopic(w.topic), "delete topic")
 }
 
+// The older sarama has no constant for this version.
+var version, _ = sarama.ParseKafkaVersion("3.6.0")
+
 func main() {
 	if all := ways(); all != nil {
-		for _, w := range all {
-			secured(w)
-		}
+		tryAll(all, secured)
 		return
 	}
 	name := newName("sarama")
 	config := sarama.NewConfig()
-	config.Version = sarama.V3_6_0_0
+	config.Version = version
 	config.Producer.RequiredAcks = sarama.WaitForAll
 	config.Producer.Idempotent = true
 	config.Producer.Return.Successes = true

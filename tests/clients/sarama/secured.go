@@ -2,7 +2,10 @@
 package main
 
 import (
-	"fmt"
+	"context"
+	"errors"
+	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,15 +38,22 @@ func (b bearer) Token() (*sarama.AccessToken, error) {
 
 func configOf(w way) *sarama.Config {
 	config := sarama.NewConfig()
-	config.Version = sarama.V3_6_0_0
+	if !slices.Contains(os.Args, "default-version") {
+		config.Version = version
+	}
+	config.ClientID = w.Name
+	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	config.Producer.Return.Successes = true
-	config.Net.TLS.Enable = true
+	config.Net.TLS.Enable = w.Authority != ""
 	config.Net.TLS.Config = w.tls()
 	config.Net.SASL.Enable = w.Mechanism != ""
 	config.Net.SASL.Mechanism = sarama.SASLMechanism(w.Mechanism)
 	config.Net.SASL.User = w.User
 	config.Net.SASL.Password = w.Password
 	config.Net.SASL.TokenProvider = bearer(w.Token)
+	config.Net.SASL.GSSAPI = sarama.GSSAPIConfig{
+		AuthType: sarama.KRB5_KEYTAB_AUTH, KeyTabPath: w.Keytab, Username: w.User, Realm: w.Realm,
+		ServiceName: "kafka", KerberosConfigPath: os.Getenv("KRB5_CONFIG")}
 	hash := scram.SHA256
 	if w.Mechanism == "SCRAM-SHA-512" {
 		hash = scram.SHA512
@@ -54,24 +64,48 @@ func configOf(w way) *sarama.Config {
 	return config
 }
 
-func secured(w way) {
+// finder reads up to the record with its value, and commits.
+type finder struct {
+	value string
+	found bool
+}
+
+func (f *finder) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (f *finder) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+func (f *finder) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
+	for message := range c.Messages() {
+		if f.found = string(message.Value) == f.value; f.found {
+			s.MarkMessage(message, "")
+			s.Commit()
+			break
+		}
+	}
+	return nil
+}
+
+func secured(w way) error {
 	client, err := sarama.NewClient(strings.Split(w.Servers, ","), configOf(w))
-	must(err, w.Name)
+	if err != nil {
+		return err
+	}
 	defer client.Close()
 	producer, err := sarama.NewSyncProducerFromClient(client)
 	must(err, w.Name)
-	message := &sarama.ProducerMessage{Topic: w.Topic, Value: sarama.StringEncoder(w.Name)}
-	partition, offset, err := producer.SendMessage(message)
-	must(err, w.Name)
-	consumer, err := sarama.NewConsumerFromClient(client)
-	must(err, w.Name)
-	part, err := consumer.ConsumePartition(w.Topic, partition, offset)
-	must(err, w.Name)
-	select {
-	case read := <-part.Messages():
-		check(string(read.Value) == w.Name, "%s: another record", w.Name)
-	case <-time.After(30 * time.Second):
-		check(false, "%s: nothing was read", w.Name)
+	if err := w.write(func(value string) error {
+		_, _, err := producer.SendMessage(
+			&sarama.ProducerMessage{Topic: w.Topic, Value: sarama.StringEncoder(value)})
+		return err
+	}); err != nil {
+		return err
 	}
-	fmt.Println("written and read:", w.Name)
+	group, err := sarama.NewConsumerGroupFromClient(w.Name, client)
+	must(err, w.Name)
+	defer group.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
+	defer cancel()
+	reader := finder{value: w.Name}
+	if err := group.Consume(ctx, []string{w.Topic}, &reader); err != nil || reader.found {
+		return err
+	}
+	return errors.New("the record was not read")
 }

@@ -7,6 +7,8 @@ use rskafka::record::Record;
 use std::collections::{BTreeMap, HashSet};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+mod secured;
+
 const PARTITIONS: i32 = 6;
 const COUNT: i64 = 3000;
 
@@ -52,6 +54,9 @@ async fn read(
 
 #[tokio::main]
 async fn main() -> Result<(), Failure> {
+    if let Ok(path) = std::env::var("CRAFT_WAYS") {
+        return secured::try_all(&path).await;
+    }
     let servers = std::env::args().nth(1).ok_or("usage: client BOOTSTRAP")?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH)?;
     let base = now.as_millis() as i64 - 3_600_000;
