@@ -59,7 +59,7 @@ def check_lag(site: Any, port: int, stage: int) -> None:
     site.wait_until_served()
     site.wait_for_preferred_leaders()
     produce_all(site, TOPIC, [{"value": b"x", "partition": p} for p in PARTITIONS] * 100,
-                **{"enable.idempotence": True})
+                **{"enable.idempotence": True, "log_level": 0})
     expected = {p: (40 * stage + p, 60 * stage - p) for p in PARTITIONS}  # offset and lag
     for group in GROUPS:
         consumer = Consumer({"bootstrap.servers": site.bootstrap, "group.id": group})
