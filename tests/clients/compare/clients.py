@@ -8,7 +8,6 @@ import socket
 import struct
 import threading
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 import kdc
@@ -144,7 +143,6 @@ def compare(servers: list[Server], commands: dict[str, list[str]], chosen: list[
         server.set_up()
     for client, command in commands.items():
         if own := [case for case in chosen if case.split()[1] == client]:
-            with ThreadPoolExecutor() as pool:
-                outcomes = pool.map(lambda server: server.outcomes(client, command, own), servers)
+            outcomes = [server.outcomes(client, command, own) for server in servers]
             for case, kafka, craft in zip(own, *outcomes):
                 yield case, verdict(kafka, craft, kafka == WORKS)

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.file.*;
 import java.time.Duration;
 import java.util.*;
+import java.util.concurrent.*;
 import javax.security.auth.callback.Callback;
 import javax.security.auth.callback.UnsupportedCallbackException;
 import javax.security.auth.login.AppConfigurationEntry;
@@ -19,21 +20,24 @@ public class Secured {
     private static final String TOKEN_FILE = "org.apache.kafka.sasl.oauthbearer.allowed.files";
 
     public static void main(String[] files) throws Exception {
+        // With all ways at once, the handshakes of a cold JVM time out on a busy machine.
+        ExecutorService pool = Executors.newFixedThreadPool(6);
         for (String file : files) {
             Properties p = new Properties();
             try (FileReader in = new FileReader(file)) {
                 p.load(in);
             }
             String name = p.getProperty("client.id");
-            new Thread(() -> {
+            pool.execute(() -> {
                 try {
                     go(p, name, (String) p.remove("topic"), Long.parseLong((String) p.remove("pause.ms")));
                     System.out.println("written and read: " + name);
                 } catch (Exception failure) {
-                    throw new RuntimeException(failure);
+                    throw new RuntimeException(name, failure);
                 }
-            }, name).start();
+            });
         }
+        pool.shutdown();
     }
 
     private static void go(Properties p, String name, String topic, long pauseMs) throws Exception {
