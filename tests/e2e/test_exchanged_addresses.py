@@ -85,7 +85,6 @@ def exchanged(relays: list[ByteRelay]) -> Iterator[None]:
         relay.port = port
 
 
-@case
 def nodes_recover_with_sasl_and_one_certificate() -> None:
     with site("secured") as at:
         cluster = Relayed(at, 3, "SASL_SSL")
@@ -108,6 +107,10 @@ def nodes_recover_with_sasl_and_one_certificate() -> None:
         wait_for(lambda: not cluster.reports_wrong_address(), 60, "the finding's end")
 
 
+if os.environ.get("CRAFT_ALL_EXCHANGES"):  # it waits for two health checks; the night sets this
+    case(nodes_recover_with_sasl_and_one_certificate)
+
+
 @case_with(RELEASES[-1])
 def a_follower_recovers_beside_leaders_of_release(commit: str) -> None:
     with site("released") as at:
@@ -118,7 +121,8 @@ def a_follower_recovers_beside_leaders_of_release(commit: str) -> None:
             cluster.start()
             cluster.wait_until_serving()
             cluster.create("1:3", "2:3")
-            wait_for(cluster.reports_wrong_address, 60, "the finding")
+            for relay in cluster.to_brokers[:2]:
+                cluster.nodes[2].wait_for_line(f'peer={relay.address} reason="{WRONG_PEER}')
         cluster.write(0)
         cluster.write(1)
 
