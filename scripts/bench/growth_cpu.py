@@ -5,7 +5,7 @@ patterns    20,000 topics, 2,200 ACLs, and 200 consumer groups that each subscri
             of each group; the median of five. Then costly patterns: the most CPU time of the main
             loop for one request, which bounds its longest iteration.
 compaction  500 and 5,000 small partitions come due at once. Fails if ten times as many cost more
-            than 15 times as much.
+            than 15 times as much. The periodic checkpoint is off, as its cost goes by the time.
 
 CRAFT_BIN selects the programs of another build.
 """
@@ -30,7 +30,8 @@ COSTLY = {"60 alternatives": "|".join(rf".*\.app{i}\..*" for i in range(60)),
 COMPACTED_PARTITIONS, COMPACTION_BOUND = 5000, 15
 TOPIC_RESOURCE = 2
 # On a busy machine, thousands of new logs outlast the timeout of a forwarded request.
-SETTINGS = {**STILL, "log.cleaner.backoff.ms": 1000, "request.timeout.ms": DEADLINE_S * 1000}
+SETTINGS = {**STILL, "log.cleaner.backoff.ms": 1000, "request.timeout.ms": DEADLINE_S * 1000,
+            "replica.high.watermark.checkpoint.interval.ms": 3_600_000}
 
 
 def main_loop_ms(node: Guarded) -> float:
