@@ -64,6 +64,7 @@ class PatternSite:
             response: Body = self.node.broker("reader").call(api, version, **body)
             self.longest_ms = max(self.longest_ms, main_loop_ms(self.node) - before)
             if response["ErrorCode"] not in (Error.COORDINATOR_LOAD_IN_PROGRESS,
+                                             Error.COORDINATOR_NOT_AVAILABLE,
                                              Error.NOT_COORDINATOR):
                 break
             time.sleep(0.1)
