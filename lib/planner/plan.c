@@ -196,17 +196,18 @@ static bool has_less(const struct mover *m, const struct move_topic *topic, int3
     return gap != 0 ? gap < 0 : fullness(m, a) < fullness(m, b);
 }
 
-/* Returns by how much a replica would exceed the broker's free space, or -1 if the broker cannot
- * take it. */
-static int64_t overflow(const struct mover *m, const struct move_partition *part, int32_t broker,
-                        bool uses_spare)
+/* Returns the fraction of its spare bytes that a broker would use with a replica, or -1 if it
+ * cannot take it. By equal bytes, a small disk would fill beside a large one. */
+static double overflow(const struct mover *m, const struct move_partition *part, int32_t broker,
+                       bool uses_spare)
 {
     if (mover_fits(m, part, broker)) {
         return 0;
     }
     int64_t bytes = m->loads[broker][MOVE_BYTES] + part->bytes - m->bytes_max[broker];
-    bool is_spare = bytes <= m->plan->spaces[broker].spare_bytes;
-    return uses_spare && is_spare && !mover_has_lost(m, part, broker) ? bytes : -1;
+    int64_t spare = m->plan->spaces[broker].spare_bytes;
+    bool can_take = uses_spare && bytes <= spare && !mover_has_lost(m, part, broker);
+    return can_take ? (double)bytes / (double)spare : -1;
 }
 
 /* Returns the broker that may have the replica that is at `but`, or one more (−1): the one with the
@@ -216,14 +217,14 @@ static int32_t choose(const struct mover *m, const struct move_partition *part, 
 {
     int32_t best = -1;
     int32_t best_rack = 0;
-    int64_t best_over = 0;
+    double best_over = 0;
     for (int32_t i = 0; i < mover_open(m); i++) {
-        int64_t over = mover_find(part, i) >= 0 ? -1 : overflow(m, part, i, but < 0);
+        double over = mover_find(part, i) >= 0 ? -1 : overflow(m, part, i, but < 0);
         if (over < 0) {
             continue;
         }
         int32_t rack = mover_in_rack(m, part, i, but);
-        int64_t order = rack != best_rack ? rack - best_rack : over - best_over;
+        int order = rack != best_rack ? rack - best_rack : (over > best_over) - (over < best_over);
         if (best < 0 || order < 0 || (order == 0 && has_less(m, mover_topic(m, part), i, best))) {
             best = i;
             best_rack = rack;

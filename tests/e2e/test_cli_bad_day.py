@@ -310,10 +310,11 @@ def records_without_a_key_are_spread(cluster: Cluster) -> None:
 
 class Disks(Front):
     """Each disk holds 1,000 MB, of which `used` says how many are used; None: that is not told. A
-    replica of the topic `big` has 100 MB. One of `moving` has 40 MB on broker 1, and else 30 MB."""
+    replica of the topic `big` has 100 MB. One of `moving` has 40 MB on broker 1, and else 30 MB.
+    `added` has the used MB of each broker's further disks, which have no logs."""
 
-    def __init__(self, ports: list[int], used: list[int] | None) -> None:
-        self.used = used
+    def __init__(self, ports: list[int], used: list[int] | None, added: Sequence[int]) -> None:
+        self.used, self.added = used, added
         super().__init__(ports)
 
     def respond(self, request: Request, forward: Callable[[], bytes]) -> bytes:
@@ -325,6 +326,9 @@ class Disks(Front):
                 for partition in topic["Partitions"]:
                     partition["PartitionSize"] = 10**6 * (
                         100 if topic["Name"] == "big" else 30 if request.relay else 40)
+            response["Results"] += [
+                {**disk, "LogDir": f"/added{i}", "Topics": [], "UsableBytes": 10**9 - mb * 10**6}
+                for i, mb in enumerate(self.added)]
         body = forward()
         is_edited = request.api == "DescribeLogDirs"
         return edited(body, request.api, request.version, resize) if is_edited else body
@@ -335,13 +339,27 @@ def a_drain_refuses_to_fill_a_disk(_: Cluster) -> None:
     cluster = Cluster("racks", 0, 4, racks=2, combined=1)  # 1 and 3, 2 and 4
 
     def drain(broker: int, used: list[int] | None, status: int = 0,
-              words: Sequence[str] = ()) -> str:
-        with closing(Disks(cluster.awake_ports(), used)) as front:
+              words: Sequence[str] = (), added: Sequence[int] = ()) -> str:
+        with closing(Disks(cluster.awake_ports(), used, added)) as front:
             return str(craft("broker", "drain", str(broker), *words, "-b", front.bootstrap,
                              status=status)[1])
 
     try:
         cluster.start()
+        at(cluster, "topic", "create", "big", "--assignment", "1:2:3,1:2:4")
+        # A replica needs one disk, and goes to that with the fewest logs.
+        assert "broker 3 would be 100 % full" in drain(4, [900] * 4, FAILED, added=[900])
+        drain(4, [980] * 4, words=["--wait"], added=[0])
+        at(cluster, "broker", "drain", "4", "--undo")
+        at(cluster, "topic", "delete", "big")
+
+        at(cluster, "topic", "create", "big", "--assignment", "4,2,3")
+        at(cluster, "config", "set", "defaults", "craft.balancer.disk.percent=100")
+        drain(4, [865, 200, 200, 200], words=["--wait"])  # even counts would choose broker 1
+        at(cluster, "config", "set", "defaults", "craft.balancer.disk.percent=85")
+        at(cluster, "broker", "drain", "4", "--undo")
+        at(cluster, "topic", "delete", "big")
+
         at(cluster, "topic", "create", "big", "--assignment", "4:1,4:1,4:3,4:3")
         before = json_at(cluster, "topic", "describe"), at(cluster, "config", "get", "defaults")
         said = drain(4, [900, 900, 900, 900], FAILED)

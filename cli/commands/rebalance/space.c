@@ -7,6 +7,10 @@
 #include "cli/frame/hints.h"
 #include "metadata/disk_limits.h"
 
+/* Doctor fails one point later, which is the margin for indexes and for the records that arrive
+ * meanwhile. */
+enum { DRAIN_PERCENT_MAX = METADATA_DISK_CRITICAL_PERCENT - 1 };
+
 static int compare_partitions(const void *a, const void *b)
 {
     const struct move_partition *x = a;
@@ -48,14 +52,20 @@ static int64_t ask_limit(struct cli *cli, int32_t id)
 
 static int64_t fill_percent(const struct survey *survey)
 {
-    return survey->disk_percent == METADATA_DISK_NO_LIMIT
-               ? METADATA_DISK_CRITICAL_PERCENT
-               : survey->disk_percent - METADATA_DISK_FILL_POINTS;
+    if (survey->disk_percent != METADATA_DISK_NO_LIMIT) {
+        return survey->disk_percent - METADATA_DISK_FILL_POINTS;
+    }
+    return survey->drained == SURVEY_NOBODY ? METADATA_DISK_CRITICAL_PERCENT : DRAIN_PERCENT_MAX;
 }
 
 static int64_t bytes_until(const struct log_dir *dir, int64_t percent)
 {
     return dir->usable_bytes - dir->total_bytes / 100 * (100 - percent);
+}
+
+static bool may_fill(const struct log_dir *dir)
+{
+    return dir->error == ERR_NONE && !dir->is_cordoned && dir->total_bytes > 0;
 }
 
 /* The broker chooses the directory of a new replica, so the fullest one counts for all. */
@@ -65,7 +75,7 @@ static int64_t free_bytes(const struct log_dirs *dirs, int64_t percent)
     int64_t count = 0;
     for (int32_t i = 0; i < dirs->count; i++) {
         const struct log_dir *dir = &dirs->items[i];
-        if (dir->error == ERR_NONE && !dir->is_cordoned && dir->total_bytes > 0) {
+        if (may_fill(dir)) {
             least = min_i64(least, bytes_until(dir, percent));
             count++;
         }
@@ -145,6 +155,8 @@ struct flow {
     int64_t arriving; /* -1: no replica, not even an empty one */
     int64_t leaving;
     int64_t largest; /* of all partitions */
+    int64_t largest_arrival;
+    int32_t arrivals; /* in replicas */
 };
 
 static struct flow flow_of(const struct move_plan *plan, int32_t id)
@@ -155,28 +167,61 @@ static struct flow flow_of(const struct move_plan *plan, int32_t id)
         bool had = move_plan_contains(part->replicas, part->replica_count, id);
         bool has = move_plan_contains(part->target, part->target_count, id);
         flow.largest = max_i64(flow.largest, part->bytes);
-        flow.arriving = has && !had ? max_i64(flow.arriving, 0) + part->bytes : flow.arriving;
+        if (has && !had) {
+            flow.arriving = max_i64(flow.arriving, 0) + part->bytes;
+            flow.largest_arrival = max_i64(flow.largest_arrival, part->bytes);
+            flow.arrivals++;
+        }
         flow.leaving += had && !has ? part->bytes : 0;
     }
     return flow;
 }
 
-/* Percentages are rounded up, as doctor's are. It fails one point later, which is the margin for
- * indexes and for the records that arrive meanwhile. */
-void space_refuse_overfill(struct cli *cli, const struct survey *survey)
+/* Returns how many of these new replicas each directory gets: a broker takes the one with the
+ * fewest logs. */
+static const int32_t *place(struct arena *arena, const struct log_dirs *dirs, int32_t replicas)
+{
+    int32_t *gains = ARENA_ARRAY(arena, (size_t)dirs->count + 1, int32_t);
+    for (; replicas > 0; replicas--) {
+        int32_t best = dirs->count; /* none */
+        int32_t fewest = INT32_MAX;
+        for (int32_t i = 0; i < dirs->count; i++) {
+            int32_t logs = dirs->items[i].partition_count + gains[i];
+            if (may_fill(&dirs->items[i]) && logs < fewest) {
+                best = i;
+                fewest = logs;
+            }
+        }
+        gains[best]++;
+    }
+    return gains;
+}
+
+/* Of the fullest directory that gets a replica, rounded up as doctor's is. The order of arrival is
+ * not known, so any of them may get the largest. */
+static int percent_after(struct arena *arena, const struct survey_disks *disks, struct flow flow)
 {
     enum { PERCENT_MAX = 999 };
+    const int32_t *gains = place(arena, &disks->dirs, flow.arrivals);
+    int percent = 0;
+    for (int32_t i = 0; flow.arrivals > 0 && i < disks->dirs.count; i++) {
+        int64_t share = (flow.arriving + disks->pending_bytes) / flow.arrivals * gains[i];
+        while (gains[i] > 0 && percent < PERCENT_MAX &&
+               bytes_until(&disks->dirs.items[i], percent) < max_i64(share, flow.largest_arrival)) {
+            percent++;
+        }
+    }
+    return percent;
+}
+
+void space_refuse_overfill(struct cli *cli, const struct survey *survey)
+{
     const struct move_plan *plan = &survey->plan;
     bool overfills = false;
     for (int32_t i = 0; i < plan->broker_count - plan->closed_count; i++) {
-        const struct survey_disks *disks = &survey->disks[i];
-        int64_t arriving = flow_of(plan, plan->brokers[i].id).arriving;
-        int percent = METADATA_DISK_CRITICAL_PERCENT - 1;
-        while (percent < PERCENT_MAX &&
-               free_bytes(&disks->dirs, percent) < arriving + disks->pending_bytes) {
-            percent++;
-        }
-        if (arriving > 0 && percent >= METADATA_DISK_CRITICAL_PERCENT) {
+        struct flow flow = flow_of(plan, plan->brokers[i].id);
+        int percent = percent_after(&cli->arena, &survey->disks[i], flow);
+        if (flow.arriving > 0 && percent > DRAIN_PERCENT_MAX) {
             cli_complain(cli, "a disk of broker %" PRId32 " would be %d %% full",
                          plan->brokers[i].id, percent);
             overfills = true;

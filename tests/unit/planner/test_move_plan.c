@@ -151,6 +151,27 @@ START_TEST(spare_bytes_are_used_only_for_want_of_a_broker_or_a_rack)
 }
 END_TEST
 
+START_TEST(a_small_disk_fills_no_faster_than_a_large_one)
+{
+    struct fixture f;
+    init(&f, 2, 0);
+    for (int i = 0; i < 10; i++) {
+        ADD(&f, 9);
+        f.partitions[i].bytes = 10;
+    }
+    struct move_space spaces[] = {{.spare_bytes = 40}, {.spare_bytes = 160}};
+    f.plan.spaces = spaces;
+    f.plan.only_needed = true;
+    make(&f);
+    int on_small = 0;
+    for (int i = 0; i < 10; i++) {
+        on_small += f.partitions[i].target[0] == 1;
+    }
+    ck_assert_int_eq(on_small, 2);
+    fini(&f);
+}
+END_TEST
+
 static bool always(const void *arg)
 {
     (void)arg;
@@ -376,6 +397,7 @@ END_TEST
 
 UNIT_MAIN("move_plan", fewer_brokers_than_replicas, what_is_good_stays, a_broker_is_drained,
           spare_bytes_are_used_only_for_want_of_a_broker_or_a_rack,
+          a_small_disk_fills_no_faster_than_a_large_one,
           an_interrupted_plan_places_what_must_move_and_no_more, a_new_broker_gets_its_share,
           replicas_are_added_and_removed, random_clusters,
           no_random_plan_exceeds_the_space_of_a_broker, new_replicas_spread_over_racks,
