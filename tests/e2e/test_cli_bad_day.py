@@ -361,13 +361,18 @@ def a_drain_refuses_to_fill_a_disk(_: Cluster) -> None:
         at(cluster, "topic", "delete", "big")
 
         at(cluster, "topic", "create", "big", "--assignment", "4:1,4:1,4:3,4:3")
+        assert "two replicas in one rack" in drain(4, [200, 650, 200, 400], words=["--wait"])
+        at(cluster, "broker", "drain", "4", "--undo")
+        at(cluster, "topic", "delete", "big")
+
+        at(cluster, "topic", "create", "big", "--assignment", "4:1,4:1,4:3,4:3")
         before = json_at(cluster, "topic", "describe"), at(cluster, "config", "get", "defaults")
         said = drain(4, [900, 900, 900, 900], FAILED)
         assert "broker 2 would be 130 % full" in said and "Add a broker" in said, said
         assert "broker 2 would be 97 % full" in drain(4, [200, 565, 200, 400], FAILED)
         assert before == (json_at(cluster, "topic", "describe"),
                           at(cluster, "config", "get", "defaults"))
-        drain(3, None, words=["--wait"])
+        assert "rack" not in drain(3, None, words=["--wait"])
         drain(3, [990, 990, 0, 990], words=["--wait"])  # it is empty
 
         # This move waits for broker 3, and has yet to copy 10 MB to broker 2.

@@ -260,10 +260,50 @@ static void explain_broker(struct cli *cli, const struct survey *survey, int32_t
     }
 }
 
+static int32_t count_in_rack(const struct move_plan *plan, const struct move_partition *part,
+                             struct slice rack)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < plan->broker_count; i++) {
+        count += move_plan_contains(part->target, part->target_count, plan->brokers[i].id) &&
+                 slice_eq(plan->brokers[i].rack, rack);
+    }
+    return count;
+}
+
+/* Does a new replica share its rack, although another rack has none? */
+static bool misses_a_rack(const struct move_plan *plan, const struct move_partition *part)
+{
+    int32_t open = plan->broker_count - plan->closed_count;
+    bool shares = false;
+    for (int32_t i = 0; i < open && !shares; i++) {
+        const struct move_broker *broker = &plan->brokers[i];
+        shares = move_plan_contains(part->target, part->target_count, broker->id) &&
+                 !move_plan_contains(part->replicas, part->replica_count, broker->id) &&
+                 count_in_rack(plan, part, broker->rack) > 1;
+    }
+    for (int32_t i = 0; i < open && shares; i++) {
+        if (count_in_rack(plan, part, plan->brokers[i].rack) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void space_explain(struct cli *cli, const struct survey *survey)
 {
     const struct move_plan *plan = &survey->plan;
     for (int32_t i = 0; i < plan->broker_count - plan->closed_count; i++) {
         explain_broker(cli, survey, plan->brokers[i].id, &plan->spaces[i]);
+    }
+    int32_t count = 0;
+    for (int32_t i = 0; i < plan->partition_count; i++) {
+        count += misses_a_rack(plan, &plan->partitions[i]);
+    }
+    if (count > 0) {
+        cli_say(cli,
+                "another rack is short of space, so %" PRId32 " of the partitions will have "
+                "two replicas in one rack",
+                count);
     }
 }
