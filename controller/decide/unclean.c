@@ -285,9 +285,10 @@ struct decide_unclean_choice decide_unclean_confirm(const struct decide_input *i
     if (*evidence == DECIDE_UNCLEAN_UNREFUTED && has_more(best.log, own.log)) {
         *evidence = DECIDE_UNCLEAN_UNCONFIRMED;
     }
-    /* Any other replica may have missed a DeleteRecords. Uncommitted records are not worth that. */
+    /* Any other replica may have missed a DeleteRecords. Uncommitted records are not worth that.
+     * But logs that end at 0 have seen no deletion, and may have been lost. */
     struct decide_unclean_choice complete = best_containing(in, among, own, false);
-    bool suffices = *evidence == DECIDE_UNCLEAN_CONFIRMED &&
+    bool suffices = *evidence == DECIDE_UNCLEAN_CONFIRMED && complete.log->end_offset > 0 &&
                     complete.log->end_offset >= best.log->high_watermark;
     return suffices ? complete : best;
 }

@@ -214,7 +214,8 @@ enum decide_unclean_evidence {
  * an ISR. That is as clean as electing the candidate. It waits for evidence, at most for
  * `fenced_wait_ms`. If the candidate is shown to lack committed records, a replica that had them is
  * waited for, as an eligible one always is. With CONFIRMED, a replica that left the ISR
- * earlier wins only if its high watermark shows that the others lack committed records. */
+ * earlier wins only if its high watermark shows that the others lack committed records, or if
+ * their logs end at 0. */
 struct decide_unclean_choice decide_unclean_confirm(const struct decide_input *in,
                                                     const struct decide_unclean_candidates *among,
                                                     enum decide_unclean_evidence *evidence);

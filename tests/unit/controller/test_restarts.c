@@ -109,6 +109,23 @@ START_TEST(only_committed_records_beat_two_eligible_replicas)
 }
 END_TEST
 
+/* Both have lost the partition's directory, and broker 1 has no checkpoint yet. */
+START_TEST(any_record_beats_two_eligible_replicas_that_end_at_0)
+{
+    struct asking a;
+    stop_all(&a, true);
+    for (int32_t id = 1; id <= 3; id++) {
+        unfence(&a, id);
+    }
+    elect_again(&a);
+    report(&a, 1, 100, 0);
+    report(&a, 2, 0, 0);
+    report(&a, 3, 0, 0);
+    ck_assert_int_eq(leader_now(&a), 1);
+    tear_down(&a);
+}
+END_TEST
+
 /* Only broker 3 is eligible, and it is damaged or lacks its first segments. */
 START_TEST(a_whole_log_leads_in_place_of_a_damaged_one_unless_it_has_less)
 {
@@ -403,6 +420,7 @@ END_TEST
 UNIT_MAIN("restarts", after_a_stop_of_all_a_short_log_leads_in_no_start_order,
           two_eligible_replicas_do_not_wait_for_the_third,
           only_committed_records_beat_two_eligible_replicas,
+          any_record_beats_two_eligible_replicas_that_end_at_0,
           a_whole_log_leads_in_place_of_a_damaged_one_unless_it_has_less,
           a_lone_replica_leads_after_the_wait_and_a_loss_is_possible,
           a_replica_that_was_only_fenced_leads_at_once,
