@@ -157,13 +157,6 @@ enum err store_log_append(struct store_log *log, const struct slice *parts, size
 size_t store_log_segment_bytes_max(const struct store_log *log);
 size_t store_log_segment_bytes_left(const struct store_log *log);
 
-/* Private. */
-struct store_reserve {
-    uint32_t from;
-    uint32_t to; /* 0: nothing is set aside */
-    enum err result;
-};
-
 /* An append in three steps: begin and done on the owner's thread, run on any. Only run calls the
  * file system, also for a roll and for the indexes. The batches are in the log after `done` and not
  * before. Until then the log is read, flushed, compacted and loses old segments as usual, but
@@ -182,7 +175,6 @@ struct store_write {
     bool pinned;
     bool damaged; /* a failed write could not be taken back */
     uint32_t position;
-    struct store_reserve reserve;
     enum store_reserve_use disk_reserve;
     struct store_write_extras *extras;
 };
