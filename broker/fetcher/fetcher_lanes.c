@@ -9,6 +9,8 @@ enum {
     LARGE_MS = 10 * 1000,
     /* In-sync replicas that are behind copy so many bytes for each that a catch-up costs them. */
     IN_SYNC_WEIGHT = 8,
+    /* A catch-up has sent its next fetch by the time that a response is charged. */
+    RESPONSES_OWED_MAX = 2,
     /* After so long their rate without catch-ups is measured again. */
     ALONE_KNOWN_US = 5 * 1000 * 1000,
 };
@@ -94,12 +96,20 @@ void fetch_lanes_note(struct fetch_source *source, struct fetch_copied copied)
     int64_t bytes_max = source->limits.bytes_max;
     bool is_full = copied.all > bytes_max - min_i64(partition_limit(source), bytes_max / 2);
     bool is_behind = copied.is_cut_off || (is_full && (copied.in_sync > 0 || source->has_in_sync));
+    /* Another lane's response arrives at any point of the in-sync replicas' round trip. Only their
+     * next response shows what it has cost them. */
+    link->uncharged_bytes += copied.catch_up;
+    if (copied.in_sync == 0 && link->lanes_behind > 0 && !source->is_behind && !is_behind) {
+        return;
+    }
+    copied.catch_up = link->uncharged_bytes;
+    link->uncharged_bytes = 0;
     note_rates(link, copied, net_now_us(source->broker->loop));
     link->lanes_behind += is_behind - source->is_behind;
     source->is_behind = is_behind;
     int64_t owed = link->owed_bytes + cost_of_catch_up(link, copied.catch_up) * IN_SYNC_WEIGHT -
                    copied.in_sync;
-    link->owed_bytes = min_i64(max_i64(owed, 0), bytes_max * IN_SYNC_WEIGHT);
+    link->owed_bytes = min_i64(max_i64(owed, 0), bytes_max * RESPONSES_OWED_MAX * IN_SYNC_WEIGHT);
     if (copied.catch_up > 0) {
         link->shared = (struct fetch_rate){0};
         link->alone = link->owed_bytes > 0 ? (struct fetch_rate){0} : link->alone;

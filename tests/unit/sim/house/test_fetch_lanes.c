@@ -600,11 +600,12 @@ END_TEST
 
 /* ---- a catch-up on a long link, where the fetch size keeps "t" behind ---- */
 
-static void begin_distant_catch_up(int batches)
+static void begin_distant_catch_up(int batches, int64_t phase_us)
 {
     begin_catch_up(configure_endless_lag, batches);
     sim_net_link(w.net, broker(1)->host, broker(2)->host)->bytes_per_second = 0;
     lengthen_the_link();
+    house_run_for(&w, phase_us);
     for (int i = 0; i < 50; i++) {
         produce("t", 1, LARGE);
     }
@@ -622,10 +623,11 @@ static void write_for_a_round_trip(int to_each_backlog)
     house_run_for(&w, (int64_t)2 * ONE_WAY_US);
 }
 
-/* With a ninth of the bytes it would never end. Without "t" it would take 25 round trips. */
+/* With a ninth of the bytes it would never end. Without "t" it would take 25 round trips.
+ * The two lanes begin at different points of each other's round trip. */
 START_TEST(a_catch_up_takes_the_room_that_a_long_round_trip_leaves)
 {
-    begin_distant_catch_up(LINK_BACKLOG_BATCHES);
+    begin_distant_catch_up(LINK_BACKLOG_BATCHES, (int64_t)_i * ONE_WAY_US / 2);
     for (int trips = 0; !has_caught_up(); trips++) {
         write_for_a_round_trip(1);
         ck_assert_int_lt(trips, 150);
@@ -636,7 +638,7 @@ END_TEST
 
 START_TEST(it_yields_again_when_that_room_is_gone)
 {
-    begin_distant_catch_up(4 * LINK_BACKLOG_BATCHES);
+    begin_distant_catch_up(4 * LINK_BACKLOG_BATCHES, (int64_t)_i * ONE_WAY_US / 2);
     for (int trips = 0; trips < 50; trips++) {
         write_for_a_round_trip(0);
     }
@@ -758,8 +760,6 @@ int main(void)
         a_catch_up_takes_what_small_writes_leave,
         a_catch_up_ends_although_in_sync_replicas_fill_the_link,
         it_pushes_none_out_if_it_is_written_to_beyond_the_link,
-        a_catch_up_takes_the_room_that_a_long_round_trip_leaves,
-        it_yields_again_when_that_room_is_gone,
         catch_ups_that_yield_take_turns,
         a_mirrored_append_yields_only_if_no_other_partition_waits_for_it,
         lone_oversized_batches_of_another_fetcher_starve_no_catch_up,
@@ -767,6 +767,8 @@ int main(void)
         an_idle_partition_is_not_behind_at_a_fetch_size_of_0};
     TCase *tc = tcase_create("fetch_lanes");
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
+    tcase_add_loop_test(tc, a_catch_up_takes_the_room_that_a_long_round_trip_leaves, 0, 4);
+    tcase_add_loop_test(tc, it_yields_again_when_that_room_is_gone, 0, 4);
     /* The night runs all cells. */
     for (int i = 0; i < CELLS; i += getenv("CRAFT_ALL_CELLS") != NULL ? 1 : 7) {
         tcase_add_loop_test(tc, a_writer_keeps_its_share, i, i + 1);
