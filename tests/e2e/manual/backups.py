@@ -61,7 +61,7 @@ def copies_and_exports_are_restored(site: Site) -> None:
     assert site.run(describe) == offsets
 
 
-@procedure("restore", **TIERED)
+@procedure("restore", installs=False, **TIERED)
 def topics_and_the_cluster_are_restored_from_the_archive(site: Site) -> None:
     archives, whole, deleted, backups, earlier = blocks_in("restore")
     move_to_store(site, "orders")
@@ -90,7 +90,7 @@ def topics_and_the_cluster_are_restored_from_the_archive(site: Site) -> None:
     assert "User:shop" in site.run("craft acl list")
 
 
-@procedure("archive", "tiered-storage#Back to local disks", **TIERED)
+@procedure("archive", "tiered-storage#Back to local disks", installs=False, **TIERED)
 def a_damaged_archive_is_repaired_and_a_topic_recalled(site: Site) -> None:
     status, release, verify, give_up = blocks_in("archive")
     site.run("craft topic create clicks; seq 100 | craft produce clicks")
