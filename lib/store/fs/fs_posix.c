@@ -26,6 +26,10 @@
 #include "base/page_cache.h"
 #include "store/fs/fs_syncfs.h"
 
+#ifndef F_OFD_SETLK
+#define F_OFD_SETLK 37 /* Linux 3.15; glibc 2.17 lacks the name */
+#endif
+
 /* Parts of one pwritev; well below IOV_MAX, and small enough for the stack. */
 enum { PARTS_MAX = 128 };
 
