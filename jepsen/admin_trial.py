@@ -3,6 +3,7 @@ All work must then finish, and each replica must have every record that was not 
 import glob
 import math
 import re
+import time
 from dataclasses import replace
 
 import object_store
@@ -10,7 +11,7 @@ import replicas
 import verdict as judge
 from drivers.driver import Driver, Refused
 from features import FEATURES
-from history import Writer
+from lag import Missed
 from nemesis import FAMILIES, admin, store
 from nemesis.schedule import Nemesis
 from trial import Options, Trial
@@ -58,14 +59,15 @@ class AdminTrial(Trial):
         return [f"{path} is still moving" for path in moves] + \
             [f"{path} is still in the store" for path in object_store.manifests()]
 
-    def recover(self, history: Writer) -> None:
+    def recover(self) -> None:
         self.start_members()
+        began_s = time.monotonic()
         is_undone = store.wait_until(self.undo, self.driver.recovery_deadline_s)
-        super().recover(history)
+        super().recover()
         store.wait_until(lambda: not self.unfinished(), self.driver.recovery_deadline_s)
         wrong = self.unfinished() if is_undone else ["the settings could not be reset"]
-        self.verdict.add("admin", judge.INVALID if wrong else judge.VALID, "; ".join(wrong[:10]) or
-                         f"all work has finished; completed: {self.administration.summary()}")
+        self.verdict.add_timed("admin", [Missed(text, began_s) for text in wrong],
+                               f"all work has finished; completed: {self.administration.summary()}")
 
     def finish_clients(self) -> None:
         super().finish_clients()

@@ -111,7 +111,7 @@ def allowed_by(incidents: list[Incident], settings: dict[str, str]) -> str:
     if settings.get("min.insync.replicas") == "1" and any(one.fate == LOST for one in incidents):
         parts.append("With its min.insync.replicas=1, a leader acknowledges records that no other "
                      "replica has.")
-    return " ".join(parts) or "The test set nothing that allows this."
+    return " ".join(parts) or "No setting that the test gave to the nodes allows this."
 
 
 def sentences(incidents: list[Incident], faults: list[Fault], names: dict[int, str],

@@ -2,32 +2,51 @@
 import threading
 import time
 from collections.abc import Callable
+from dataclasses import dataclass, field
 
 PERIOD_S = 0.1
-# The harness is too slow to judge a deadline once it has lost this much time within one window.
-LOST_MAX_S, WINDOW_S = 6, 30
+LOST_SHARE_MAX = 0.2  # of a window; then the harness is too slow to judge a deadline
+WINDOW_S = 30
+
+
+@dataclass
+class Missed:
+    """A missed deadline, and when the harness waited for it, by the monotonic clock."""
+
+    text: str
+    from_s: float
+    to_s: float = field(default_factory=time.monotonic)
+    window_s: float = WINDOW_S  # the deadline, if that is shorter
+
+    def __str__(self) -> str:
+        return self.text
 
 
 class Lag:
     def __init__(self) -> None:
-        self.ticks = [time.monotonic()]
+        self.start_s = 0.0  # when the history begins
+        self.ticks: list[float] = []
 
-    def start(self, round_trip: Callable[[], None]) -> None:
+    def start(self, start_s: float, round_trip: Callable[[], None]) -> None:
         """round_trip: returns when the part of the network that the harness runs has responded."""
         def tick() -> None:
             while True:
                 time.sleep(PERIOD_S)
                 round_trip()
                 self.ticks.append(time.monotonic())
+        self.start_s, self.ticks = start_s, [start_s]
         threading.Thread(target=tick, daemon=True).start()
 
-    def excuse(self, from_s: float, to_s: float) -> str | None:
-        """Says why a deadline between these times of the monotonic clock proves nothing."""
-        ticks = [from_s, *(one for one in self.ticks if from_s < one < to_s), to_s]
+    def excuse(self, missed: Missed) -> str | None:
+        """Says why it proves nothing."""
+        if not self.ticks:
+            return None
+        ticks = [missed.from_s, *(one for one in self.ticks if missed.from_s < one < missed.to_s),
+                 missed.to_s]
         first, lost_s = 0, 0.0
         for last, now_s in enumerate(ticks):
-            while first + 1 < last and now_s - ticks[first] > WINDOW_S:
+            while first + 1 < last and now_s - ticks[first] > missed.window_s:
                 first += 1
             lost_s = max(lost_s, now_s - ticks[first] - (last - first) * PERIOD_S)
         return f"this machine is too busy: the harness itself was {lost_s:.0f} s late" \
-            if lost_s >= LOST_MAX_S else None
+            if lost_s >= LOST_SHARE_MAX * missed.window_s else None

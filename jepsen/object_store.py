@@ -8,6 +8,7 @@ import time
 from drivers.driver import Node
 from isolate import scratch
 
+LACKS = "lacks the object"  # the one flaw that time does not mend
 SWEEP_DEADLINE_S = 60
 # A manifest or page (lib/remote/manifest.h): its head, a count, a page, a segment.
 HEAD_BYTES = 24
@@ -65,7 +66,7 @@ def flaw_of(partition: str) -> str | None:
     used = list(manifests)
     for key in used:  # it grows
         if key not in paths:
-            return f"{partition} lacks the object {key}"
+            return f"{partition} {LACKS} {key}"
         if not paths[key].endswith(".segment"):
             used += listed_in(paths[key])
     orphans = sorted(paths.keys() - used)

@@ -4,7 +4,7 @@ import os
 import re
 import shlex
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
 import disk
@@ -22,7 +22,7 @@ from drivers.driver import BROKER_PORT, CONTROLLER_PORT, Driver, Node, Refused
 from features import RECORDS
 from history import Writer
 from isolate import must, scratch
-from lag import Lag
+from lag import Missed
 from nemesis import FAMILIES, membership, preload, store
 from nemesis.fault import Family, Fault, Scene
 from nemesis.process import FREEZE
@@ -41,7 +41,6 @@ FIRST_OPERATION_S = 10
 # Families and features.
 NEED_SHIM = {"clock", "disk", "power-roll", "partial", "shared", "slow-disks"}
 SLOW_DISK = {"read_delay_ms": 20, "write_kb_per_s": 4000}
-DEADLINE_CHECKS = {"recovery", "final reads", "progress", "diagnosis", "admin", "migration"}
 
 
 @dataclass
@@ -146,10 +145,8 @@ class Trial:
         if "--no-idempotent" in options.load.flags and self.workload.client == "append":
             self.workload = replace(self.workload, checks=NOT_IDEMPOTENT)
         self.assigned: dict[str, list[int]] | None = None  # at the end, if all are in sync then
-        self.fault_may_last = False  # one that the harness has not made
+        self.fault_may_last = False  # one that the harness has not made, or its own slowness
         self.has_broken_client = False
-        self.lag = Lag()
-        self.was_late = False  # the harness, in the last step that had deadlines
         os.makedirs(scratch("disks"))
         self.network = self.make_network()
         self.families = self.try_faults()
@@ -190,8 +187,8 @@ class Trial:
             return self.verdict
         self.check_settings()
         self.driver.provision()
-        self.lag.start(self.network.round_trip)
         start_ns = time.monotonic_ns()
+        self.verdict.lag.start(start_ns / 1e9, self.network.round_trip)
         watcher = Watcher(self.driver, start_ns)
         watcher.start()
         history = Writer(self.path("nemesis.edn"), start_ns)
@@ -204,14 +201,14 @@ class Trial:
         scene.programs = dict(zip(self.clients.names, self.clients.programs))
         if not options.replay:
             self.wait_for_load(watcher)
-        with self.deadlines():
-            self.inject(nemesis)
+        self.inject(nemesis)
         membership.settle()
         membership.finish_replacements(scene)
         nemesis.look_for_deaths()
         nemesis.save(self.path("faults.json"))
         failure.check_threads()
-        self.finish(history)
+        self.recover()
+        self.finish_clients()
         if "tiered" in options.features:
             self.check_bucket()
         watcher.stop()
@@ -227,24 +224,6 @@ class Trial:
             said = [judge.logged(unknown, {node.name: node.log}) for node in members]
             if all(said):
                 raise failure.Unusable("--set:" + unknown.findall(said[0][0])[0])
-
-    @contextlib.contextmanager
-    def deadlines(self) -> Iterator[None]:
-        """A deadline that is missed within this step counts only if the harness was in time."""
-        began_s, before = time.monotonic(), len(self.verdict.findings)
-        yield
-        excuse = self.lag.excuse(began_s, time.monotonic())
-        self.was_late = excuse is not None
-        for finding in self.verdict.findings[before:]:
-            if excuse and finding.status == judge.INVALID and finding.check in DEADLINE_CHECKS:
-                finding.status, finding.text = judge.UNKNOWN, f"{excuse}; {finding.text}"
-                self.fault_may_last |= finding.check == "recovery"
-
-    def finish(self, history: Writer) -> None:
-        with self.deadlines():
-            self.recover(history)
-        with self.deadlines():
-            self.finish_clients()
 
     def wait_for_load(self, watcher: Watcher) -> None:
         """Delays the first fault, which would hit nothing before the clients have begun."""
@@ -269,31 +248,42 @@ class Trial:
             if node.member:
                 self.driver.start(node)
 
-    def recover(self, history: Writer) -> None:
+    def recover(self) -> None:
         """All faults are over: the cluster has to come back by itself."""
         self.start_members()
-        began_s = history.now_s()
+        began_s = time.monotonic()
         missing = wait_until_well(self.driver, self.driver.recovery_deadline_s)
-        took = f"{history.now_s() - began_s:.1f} s after the last fault"
-        self.verdict.add("recovery", judge.INVALID if missing else judge.VALID,
-                         f"unhealthy {took}: {missing}" if missing else f"healthy {took}")
+        took = f"{time.monotonic() - began_s:.1f} s after the last fault"
+        missed = [Missed(f"unhealthy {took}: {missing}", began_s)] if missing else []
+        self.verdict.add_timed("recovery", missed, f"healthy {took}")
+        self.fault_may_last = any(map(self.verdict.lag.excuse, missed))
 
     def finish_clients(self) -> None:
         """A cluster that has recovered has to serve them in time (G-WRITABLE)."""
+        began_s = time.monotonic()
         late, broken = self.clients.finish()
+        self.fault_may_last |= bool(self.verdict.lag.excuse(Missed("the probes", began_s)))
         self.has_broken_client = bool(broken)  # the others may have waited for its work
         was_due = self.verdict.has_passed("recovery") and not broken
         limit_s = self.options.load.final_time_limit_s
         wrong = [f"{name} has not read to the end within {limit_s} s" for name in late] + broken
-        status = judge.INVALID if late and was_due else judge.UNKNOWN if wrong else judge.VALID
-        self.verdict.add("final reads", status, "; ".join(wrong) or "all clients read to the end")
+        if wrong and not was_due:
+            self.verdict.add("final reads", judge.UNKNOWN, "; ".join(wrong))
+        else:
+            self.verdict.add_timed("final reads", [Missed(text, began_s) for text in wrong],
+                                   "all clients read to the end")
 
     def check_bucket(self) -> None:
-        flaws = store.wait_until_copied(self.driver) or object_store.wait_until_swept()
+        began_s = time.monotonic()
+        flaws = store.wait_until_copied(self.driver) + object_store.wait_until_swept()
         deletions = object_store.local_deletions(self.driver.brokers)
-        status = judge.INVALID if flaws else judge.VALID if deletions else judge.UNKNOWN
-        self.verdict.add("bucket", status, "; ".join(flaws[:10]) or
-                         f"all is copied; no orphans; local copies were deleted {deletions} times")
+        if flaws:
+            self.verdict.add_timed("bucket", [
+                text if object_store.LACKS in text else Missed(text, began_s) for text in flaws])
+        else:
+            self.verdict.add(
+                "bucket", judge.VALID if deletions else judge.UNKNOWN,
+                f"all is copied; no orphans; local copies were deleted {deletions} times")
 
     def note_assignment(self) -> None:
         """Which brokers must have which partition on their disks."""
@@ -305,8 +295,8 @@ class Trial:
 
     def check_nodes(self, nemesis: Nemesis) -> None:
         """Stops the nodes, and checks how they ended."""
-        for text in self.driver.violations():
-            self.verdict.add("driver", judge.INVALID, text)
+        for wrong in self.driver.violations():
+            self.verdict.add_timed("driver", [wrong])
         self.note_assignment()
         nemesis.look_for_deaths()
         self.driver.term(*self.driver.brokers)
@@ -350,7 +340,7 @@ class Trial:
     def has_partial_reads(self) -> bool:
         """A partition that takes no write may also hold back its high watermark."""
         has_served = self.verdict.has_passed("final reads") and self.verdict.has_passed("probes")
-        return self.has_broken_client or (self.fault_may_last or self.was_late) and not has_served
+        return self.has_broken_client or (self.fault_may_last and not has_served)
 
     def needs_operations(self, fault: Fault) -> bool:
         """A frozen client attempts nothing: that fault is tested by what follows it."""
@@ -388,7 +378,7 @@ class Trial:
             self.check_disks()
         for name, brokers in (self.assigned or {}).items():
             watcher.note_replicas(name, brokers)
-        judge.check_probes(self.verdict, history, self.fault_may_last or self.was_late)
+        judge.check_probes(self.verdict, history, self.fault_may_last)
         counts = judge.check_history(self.verdict, self.workload, history, [
             *judge.clock_flags(nemesis.past, self.driver, watcher.holders, watcher.epochs),
             *self.leader_flags(watcher), *self.removal_flags(nemesis, stopped_s)],

@@ -42,15 +42,16 @@ import math
 import os
 import re
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from itertools import product
 from typing import Any
 
 import failure
 import refusals
-from drivers.driver import Death, Driver, Node
+from drivers.driver import STOP_DEADLINE_S, Death, Driver, Node
 from epochs import Epochs, Period
+from lag import Lag, Missed
 from nemesis import MILD, preload
 from nemesis.fault import Fault
 from paths import PROGRAMS
@@ -107,9 +108,19 @@ class Floors:
 class Verdict:
     findings: list[Finding] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)  # they do not change the status
+    lag: Lag = field(default_factory=Lag)
 
     def add(self, check: str, status: int, text: str, detail: Any = None) -> None:
         self.findings.append(Finding(check, status, text, detail))
+
+    def add_timed(self, check: str, wrong: Sequence[str | Missed], if_valid: str = "",
+                  detail: Any = None) -> None:
+        """For a check with deadlines. A missed one counts only if the harness was in time."""
+        excuses = [self.lag.excuse(one) if isinstance(one, Missed) else None for one in wrong]
+        counted = [str(one) for one, excuse in zip(wrong, excuses) if not excuse]
+        texts = counted or [*filter(None, excuses[:1]), *map(str, wrong)]
+        self.add(check, INVALID if counted else UNKNOWN if wrong else VALID,
+                 "; ".join(texts[:10]) or if_valid, detail)
 
     @contextlib.contextmanager
     def surviving(self, step: str) -> Iterator[None]:
@@ -209,13 +220,32 @@ def leader_flags(watcher: Watcher, group: str) -> list[str]:
                                                                      watcher.holders[name] - gone)]
 
 
+def probes(history: str) -> list[tuple[bool, str, str]]:
+    """Returns whether each passed, its kind, and the name of what it tried."""
+    with open(history, encoding="utf-8") as file:
+        return [(found[1] == "ok", found[2], found[3]) for line in file
+                if ":probe" in line and (found := PROBE.search(line))]
+
+
+def partial_read_flags(verdict: Verdict, history: str) -> list[str]:
+    """If the last reads have finished, only a partition that took no write can have held records
+    back, or a transaction that could not end."""
+    failed = [(what, key_of(name[name.rfind("t"):])) for is_ok, what, name in probes(history)
+              if not is_ok and what != "group"]
+    if verdict.has_passed("final reads") and all(what == "partition" and key is not None
+                                                 for what, key in failed):
+        return [f"--partial-reads={key}" for _, key in failed]
+    return ["--partial-reads"]
+
+
 def check_history(verdict: Verdict, workload: Workload, history: str,
                   seen: list[str], partial_reads: bool = False) -> dict[str, int]:
     """Runs the checkers of a workload; returns what they counted. seen: flags that tell what
     the harness saw. partial_reads: the last reads may have stopped early, through no fault of the
     cluster."""
     counts: dict[str, int] = {}
-    flags = [*workload.removal_flags(), *seen, *["--partial-reads"] * partial_reads]
+    flags = [*workload.removal_flags(), *seen,
+             *(partial_read_flags(verdict, history) if partial_reads else [])]
     for name, words in workload.checks:
         path = os.path.join(os.path.dirname(history), f"{name}.json")
         run = subprocess.run([CHECKER, *words.split(), *flags, "--json", path, history],
@@ -244,13 +274,12 @@ def check_probes(verdict: Verdict, history: str, fault_may_last: bool = False) -
     passed: dict[str, int] = {}
     wrong = []
     is_explained = fault_may_last
-    with open(history, encoding="utf-8") as file:
-        for found in filter(None, (PROBE.search(line) for line in file if ":probe" in line)):
-            if found[1] == "ok":
-                passed[found[2]] = passed.get(found[2], 0) + 1
-            else:
-                wrong.append(PROBE_FAILURES[found[2]].format(found[3]))
-                is_explained &= found[2] != "fenced"
+    for is_ok, what, name in probes(history):
+        if is_ok:
+            passed[what] = passed.get(what, 0) + 1
+        else:
+            wrong.append(PROBE_FAILURES[what].format(name))
+            is_explained &= what != "fenced"
     if passed or wrong:
         status = VALID if not wrong else UNKNOWN if is_explained else INVALID
         verdict.add("probes", status, "; ".join(wrong[:10]) or
@@ -306,9 +335,11 @@ def logged(pattern: re.Pattern[str], logs: dict[str, str]) -> list[str]:
 
 def check_nodes(verdict: Verdict, deaths: list[Death], logs: dict[str, str]) -> None:
     """Nodes end only as they are told to, and report no error in their code (G-NO-CRASH)."""
-    wrong = [str(death) for death in deaths] + logged(FATAL_LINES, logs)
-    verdict.add("nodes", INVALID if wrong else VALID,
-                "; ".join(wrong) or "none ended by itself, and all stopped when told to")
+    ends: list[str | Missed] = [
+        Missed(str(death), death.noted_s - STOP_DEADLINE_S, death.noted_s)
+        if death.status is None else str(death) for death in deaths]
+    verdict.add_timed("nodes", [*ends, *logged(FATAL_LINES, logs)],
+                      "none ended by itself, and all stopped when told to")
 
 
 def check_disk_use(verdict: Verdict, nodes: list[Node], faults: list[Fault], time_s: float) -> None:

@@ -72,6 +72,8 @@ struct check_options {
     bool compacts;        /* they are compacted, with `delete_retention_ms` */
     int64_t retention_ms;
     int64_t delete_retention_ms;
+    int64_t *partial_keys; /* `partial_reads`, for these keys alone */
+    uint32_t partial_key_count;
     struct wrong_clock *clocks;
     uint32_t clock_count;
     struct one_leader *one_leaders;

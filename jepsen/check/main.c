@@ -66,7 +66,7 @@ static const struct option long_options[] = {
     {"delete-retention-ms", required_argument, NULL, OPTION_DELETE_RETENTION},
     {"clock", required_argument, NULL, OPTION_CLOCK},
     {"one-leader", required_argument, NULL, OPTION_ONE_LEADER},
-    {"partial-reads", no_argument, NULL, OPTION_PARTIAL_READS},
+    {"partial-reads", optional_argument, NULL, OPTION_PARTIAL_READS},
     {"unknown-faults", no_argument, NULL, OPTION_UNKNOWN_FAULTS},
     {"replica-start", required_argument, NULL, OPTION_REPLICA_START},
     {"deleted", required_argument, NULL, OPTION_DELETED},
@@ -101,7 +101,8 @@ static void usage(FILE *out)
           "                      retained: then a replica of the key had a wrong clock; in ms\n"
           "  --one-leader KEY,FROM,TO\n"
           "                      retained: then no deposed leader served the key (-1: the group)\n"
-          "  --partial-reads     retained: the last reads may have stopped before the end\n"
+          "  --partial-reads[=KEY]\n"
+          "                      retained: the last reads may have stopped before the end\n"
           "  --unknown-faults    retained: there may have been faults that the history lacks\n"
           "  --replica-start KEY,OFFSET,TIME\n"
           "                      retained: by then a replica of the key began at this offset\n"
@@ -206,6 +207,17 @@ static void add_log_start(struct check_options *options, const char *text)
     options->log_starts[options->log_start_count++] = (struct log_start){numbers[0], numbers[1]};
 }
 
+static void add_partial_reads(struct check_options *options, const char *key)
+{
+    if (key == NULL) {
+        options->partial_reads = true;
+        return;
+    }
+    options->partial_keys = array_room(options->partial_keys, options->partial_key_count,
+                                       sizeof *options->partial_keys);
+    options->partial_keys[options->partial_key_count++] = number_of(key);
+}
+
 static void add_blackout(struct check_options *options, const char *text)
 {
     int64_t numbers[2];
@@ -287,7 +299,7 @@ static void take_option(struct check_options *options, int option)
         options->delete_retention_ms = number_of(optarg);
         break;
     case OPTION_PARTIAL_READS:
-        options->partial_reads = true;
+        add_partial_reads(options, optarg);
         break;
     case OPTION_UNKNOWN_FAULTS:
         options->unknown_faults = true;
@@ -326,6 +338,7 @@ int main(int argc, char **argv)
             }
             options.paths = (const char *const *)argv + optind;
             enum verdict verdict = command->run(&options);
+            mem_free(options.partial_keys);
             mem_free(options.clocks);
             mem_free(options.starts);
             mem_free(options.one_leaders);

@@ -17,6 +17,7 @@ from typing import Any
 
 from disk import Disk
 from isolate import must, scratch
+from lag import Missed
 from network import Network
 from paths import BIN, KAFKA_NAMES, ROOT  # noqa: F401 (drivers import ROOT from here)
 
@@ -107,6 +108,7 @@ class Death:
     stopping: bool = False  # it had been sent SIGTERM or SIGKILL
     output: bytes = READY  # of the process
     started_s: float = 0  # by time.monotonic()
+    noted_s: float = field(default_factory=time.monotonic)
 
     @property
     def had_served(self) -> bool:
@@ -182,7 +184,7 @@ class Driver(ABC):
     def provision(self) -> None:
         """Called once the cluster serves, before clients start."""
 
-    def violations(self) -> list[str]:
+    def violations(self) -> list[str | Missed]:
         """A driver's own checks of the running cluster, after the last reads."""
         return []
 

@@ -6,6 +6,7 @@ import time
 from drivers.craft import Cluster as CraftCluster
 from drivers.driver import CRAFT, Node, Refused
 from isolate import must, scratch
+from lag import Missed
 
 NODES_PORT = 9094
 CLIENT = "jepsen"
@@ -58,13 +59,17 @@ class Cluster(CraftCluster):
                 if time.monotonic() > deadline:
                     raise Refused(f"{broker.name} has not got the ACLs")
 
-    def violations(self) -> list[str]:
+    def violations(self) -> list[str | Missed]:
         """After all restarts and snapshots each broker still refuses what the ACL denies."""
-        found = []
+        found: list[str | Missed] = []
         for broker in (node for node in self.brokers if node.member):
-            run = self.run_tool(["topic", "create", FORBIDDEN, "-b", broker.address], 10,
+            began_s, timeout_s = time.monotonic(), 10
+            run = self.run_tool(["topic", "create", FORBIDDEN, "-b", broker.address], timeout_s,
                                 self.client_access)
-            if run.returncode == 0 or "authoriz" not in run.stderr.lower():
-                found.append(f"{broker.name} did not refuse a topic that an ACL denies: "
-                             f"{(run.stderr or run.stdout).strip()}")
+            text = f"{broker.name} did not refuse a topic that an ACL denies: " \
+                f"{(run.stderr or run.stdout).strip()}"
+            if run.returncode == 0:
+                found.append(text)
+            elif "authoriz" not in run.stderr.lower():
+                found.append(Missed(text, began_s, window_s=timeout_s))
         return found

@@ -3,9 +3,10 @@ silent after the healing."""
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from lag import Missed
 from lasting.kinds import Link, cut_links, required, smallest_covers, title
 from nemesis.fault import Fault
-from verdict import INVALID, VALID, Verdict
+from verdict import Verdict
 
 NAMING_S = 30
 SILENCE_S = 60  # the cluster has this long to recover
@@ -97,10 +98,14 @@ def examine(case: Case, truth: Truth) -> tuple[list[str], list[str]]:
 
 def check(verdict: Verdict, cases: list[Case], brokers: set[str], voters: set[str]) -> None:
     found = [examine(case, truth_of(case.fault, brokers, voters)) for case in cases]
-    wrong = [text for texts, _ in found for text in texts]
+    start_s = verdict.lag.start_s
+    # A busy machine also makes a healthy node miss the doctor's own deadlines.
+    wrong = [Missed(text, start_s + case.fault.from_s,
+                    start_s + (case.after[-1].ended_s if case.after else case.fault.to_s))
+             for case, (texts, _) in zip(cases, found) for text in texts]
     reports = sum(len(case.during + case.after) for case in cases)
-    verdict.add("diagnosis", INVALID if wrong else VALID, "; ".join(wrong) or
-                f"{reports} reports of craft doctor on {len(cases)} faults were right", {
-                    "heading": "Diagnosis", "note": "doctor.jsonl has every report.",
-                    "rows": [["fault", "faulty", "named after, s", "silent after the healing, s"],
-                             *(row for _, row in found)]})
+    verdict.add_timed(
+        "diagnosis", wrong, f"{reports} reports of craft doctor on {len(cases)} faults were right",
+        {"heading": "Diagnosis", "note": "doctor.jsonl has every report.",
+         "rows": [["fault", "faulty", "named after, s", "silent after the healing, s"],
+                  *(row for _, row in found)]})

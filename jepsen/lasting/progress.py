@@ -4,9 +4,10 @@ from dataclasses import dataclass
 from itertools import combinations
 
 from canary import CLIENT_TIMEOUTS_S, READ, WRITE, Event, longest_gap, times_of
+from lag import Missed
 from lasting.kinds import cut_links, required, smallest_covers, title
 from nemesis.fault import Fault
-from verdict import INVALID, VALID, Verdict
+from verdict import Verdict
 
 
 @dataclass
@@ -50,14 +51,16 @@ def check(verdict: Verdict, faults: list[Fault], events: list[Event], layout: La
     times = {noun: [times_of(events, what, one) for one in partitions]
              for what, noun in ((WRITE, "write"), (READ, "read"))}
     rows = [["fault", "no acks=all write, s", "no read, s", "deadline, s"]]
-    wrong, checked = [], 0
+    wrong, checked, start_s = [], 0, verdict.lag.start_s
     for fault in faults:
         deadline_s = layout.deadline_s(fault)
         due_s = fault.from_s + deadline_s
         promised = [one for one in partitions if is_craft and is_promised(fault, layout, one) and
                     due_s + CLIENT_TIMEOUTS_S < fault.to_s]
         checked += bool(promised)
-        wrong += [f"{title(fault)}: partition {one} had no {noun} for {gap} s after the deadline"
+        wrong += [Missed(f"{title(fault)}: partition {one} had no {noun} for {gap} s after the "
+                         "deadline", start_s + fault.from_s, start_s + fault.to_s,
+                         CLIENT_TIMEOUTS_S)
                   for noun in times for one in promised
                   if (gap := longest_gap(times[noun][one], due_s, fault.to_s)).length_s >
                   CLIENT_TIMEOUTS_S]
@@ -65,7 +68,7 @@ def check(verdict: Verdict, faults: list[Fault], events: list[Event], layout: La
                  for by_partition in times.values()]
         rows.append([title(fault), *map(str, waits), f"{deadline_s:g}" if promised else "none"])
     text = f"required and seen under {checked} of {len(faults)} faults"
-    verdict.add("progress", INVALID if wrong else VALID, "; ".join(wrong[:10]) or text, {
+    verdict.add_timed("progress", wrong, text, {
         "heading": "Time without progress", "rows": rows,
         "note": f"The longest wait of any partition. Up to {CLIENT_TIMEOUTS_S} s of it are the "
                 "client's own timeouts. +: it lasted until the end of the fault."})

@@ -9,13 +9,14 @@ from random import Random
 
 from canary import Canary, create_topic
 from drivers.driver import CRAFT, Refused
+from lag import Missed
 from lasting import diagnosis, kinds, progress
 from lasting.diagnosis import Case, Problem, Report
 from nemesis.fault import Fault, Scene
 from nemesis.partition import names
 from nemesis.schedule import PATIENCE_S, RETRY_S, Nemesis, Replayed
 from trial import Trial, wait_until_well
-from verdict import INVALID, UNKNOWN
+from verdict import UNKNOWN
 
 TOPIC = "canary"
 REPORT_PERIOD_S = 2
@@ -72,7 +73,7 @@ class LastingTrial(Trial):
     def restore_leaders(self, scene: Scene) -> bool:
         """Waits until all replicas are in sync and the canary's preferred ones lead."""
         driver = self.driver
-        deadline = time.monotonic() + driver.recovery_deadline_s
+        began_s = time.monotonic()
         while not (missing := wait_until_well(driver, driver.recovery_deadline_s)):
             with contextlib.suppress(Refused):
                 driver.tell("partition", "elect", "--all", "-b", driver.bootstrap)
@@ -81,10 +82,11 @@ class LastingTrial(Trial):
             if [one and one.node for one in leaders] == [one.id for one in driver.brokers] and \
                     scene.is_whole():
                 return True
-            if time.monotonic() > deadline:
+            if time.monotonic() > began_s + driver.recovery_deadline_s:
                 break
-        self.verdict.add("recovery", INVALID, f"between faults, at {scene.history.now_s():.0f} s: "
-                         f"{missing or 'the preferred replicas cannot be elected'}")
+        self.verdict.add_timed("recovery", [Missed(
+            f"between faults, at {scene.history.now_s():.0f} s: "
+            f"{missing or 'the preferred replicas cannot be elected'}", began_s)])
         return False
 
     def observe(self, nemesis: Nemesis, fault: Fault) -> Case:
@@ -114,12 +116,14 @@ class LastingTrial(Trial):
         return report
 
     def run_doctor(self, machine: str) -> list[Problem]:
-        driver = self.driver
+        driver, began_s = self.driver, time.monotonic()
         run = subprocess.run([*self.network.inside(machine), CRAFT, "doctor", "--format", "json",
                               "-b", driver.bootstrap, *driver.access],
                              capture_output=True, text=True, timeout=2 * kinds.LASTS_S)
         if run.returncode not in (0, 1) or not run.stdout:
-            self.verdict.add("doctor", INVALID, f"no report, status {run.returncode}: {run.stderr}")
+            text = f"no report, status {run.returncode}: {run.stderr}"
+            has_crashed = run.returncode < 0
+            self.verdict.add_timed("doctor", [text if has_crashed else Missed(text, began_s)])
             return [Problem("doctor", [], "no report")]
         known = {node.id: node.name for node in driver.nodes}
         # Uncommitted records that a failover has set aside outlast the fault; lost ones fail.

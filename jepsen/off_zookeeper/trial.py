@@ -9,16 +9,18 @@ from random import Random
 import failure
 import replicas
 from drivers.driver import Driver, Node
+from lag import Missed
 from off_zookeeper.cluster import ZOOKEEPER_PORT, ZOOKEEPERS, Cluster, host_of
 from off_zookeeper.faults import CHANGING_STAGES, POSSIBLE, Stages, aim
 from off_zookeeper.step import Step
 from nemesis.schedule import Nemesis
 from trial import Trial, machines, make_node
-from verdict import INVALID, UNKNOWN, VALID
+from verdict import UNKNOWN, VALID
 
 STEP_S = 50  # at least
 FIRST_ZOOKEEPER_ID = 4001
 TICK_S = 0.005
+TOO_EARLY = "the quorum has taken over from"
 POLL_S = 0.5
 
 
@@ -67,10 +69,12 @@ class MigrationTrial(Trial):
         planned = steps(self.cluster.brokers, limit_s, self.rng)
         for number, (verb, node) in enumerate(planned, 1):
             step = Step(self.cluster, nemesis.scene, verb, node)
-            now_s = nemesis.history.now_s()
+            now_s, began_s = nemesis.history.now_s(), time.monotonic()
             self.run_step(nemesis, step, now_s + (limit_s - now_s) / (len(planned) - number + 1))
             if missing := self.await_recovery(nemesis):
-                self.verdict.add("migration", INVALID, f"step {number}, {step.name}: {missing}")
+                text = f"step {number}, {step.name}: {missing}"
+                self.verdict.add_timed(
+                    "migration", [text if missing.startswith(TOO_EARLY) else Missed(text, began_s)])
                 return
         self.verdict.add("migration", VALID if self.entered["taken over"] else UNKNOWN,
                          f"{len(planned)} steps; under load {self.entered['taken over']} takeovers "
@@ -126,7 +130,7 @@ class MigrationTrial(Trial):
         if self.stages.now not in ("following", "taken over"):
             return f"the stage is {self.stages.now}"
         if self.stages.now == "taken over" and left > 0:
-            return f"the quorum has taken over from {left} brokers"
+            return f"{TOO_EARLY} {left} brokers"
         return self.cluster.unready()
 
     def check_metadata(self, members: list[Node]) -> None:

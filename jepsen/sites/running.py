@@ -20,7 +20,6 @@ from disk import Disk
 from drivers.driver import Driver, Node, Refused
 from failure import Unusable
 from features import Control
-from history import Writer
 from nemesis.fault import Family
 from nemesis.schedule import Nemesis
 from network import Network
@@ -163,7 +162,7 @@ class RunningTrial(Trial):
               f"{self.cluster.prefix}*\nmake your faults in the next "
               f"{self.options.load.time_limit_s} s", flush=True)
 
-    def recover(self, history: Writer) -> None:
+    def recover(self) -> None:
         """Only the user knows whether the faults are over, so no recovery is no anomaly."""
         limit_s = self.options.load.final_time_limit_s
         print(f"end your faults now: waiting up to {limit_s} s for all replicas", flush=True)

@@ -21,7 +21,8 @@ import incidents  # noqa: E402
 import isolate  # noqa: E402
 import main as command_line  # noqa: E402
 import verdict as judge  # noqa: E402
-from lag import Lag  # noqa: E402
+from drivers.driver import Death  # noqa: E402
+from lag import Lag, Missed  # noqa: E402
 from nemesis.fault import Fault, Scene  # noqa: E402
 from nemesis.schedule import Nemesis  # noqa: E402
 from sites import running  # noqa: E402
@@ -84,8 +85,8 @@ def operation(process: int, f: str, asked: str, result: str, end: str = "ok") ->
                    for kind, value in (("invoke", asked), (end, result)))
 
 
-def failed_probe(what: str) -> str:
-    return operation(2, "probe", f'[:{what} "x"]', f'[:{what} "x"]', "fail")
+def failed_probe(what: str, name: str = "t0-0") -> str:
+    return operation(2, "probe", f'[:{what} "{name}"]', f'[:{what} "{name}"]', "fail")
 
 
 def verdict_of(read: str, more: str = "", down: bool = False, ends: str = "",
@@ -110,7 +111,7 @@ def verdict_of(read: str, more: str = "", down: bool = False, ends: str = "",
     watcher.note("t0-0", 1, 0, [1, 2])
     watcher.note("t0-0", 1, 0, list(isr))
     nemesis: Any = SimpleNamespace(past=[], struck=list)
-    trial.lag = Mock(excuse=lambda *_: "too busy" if is_slow else None)
+    trial.verdict.lag = Mock(excuse=lambda *_: "too busy" if is_slow else None)
     recover = running.RunningTrial.recover if is_slow is None else Trial.recover
     with patch.object(running, "wait_until_well", return_value="down" if down else None), \
             patch("trial.wait_until_well", return_value="down" if down else None), \
@@ -118,7 +119,8 @@ def verdict_of(read: str, more: str = "", down: bool = False, ends: str = "",
             patch.object(trial.clients, "finish",
                          return_value=(["c"] * (ends == "late"), ["c"] * (ends == "broken"))), \
             contextlib.redirect_stdout(io.StringIO()):
-        trial.finish(Mock(now_s=lambda: 0))
+        trial.recover()
+        trial.finish_clients()
         trial.judge(nemesis, watcher)
     return trial.verdict
 
@@ -151,11 +153,36 @@ def a_slow_harness_excuses_deadlines_and_no_record() -> None:
 
 
 @case
+def a_failed_probe_hides_no_lost_tail_of_another_partition() -> None:
+    for probe, status in ((failed_probe("partition", "test-t0-0"), UNKNOWN),
+                          (failed_probe("transactional-id"), UNKNOWN),
+                          (failed_probe("partition", "t0-1"), INVALID),
+                          (failed_probe("group"), INVALID)):
+        assert verdict_of(SHORT, probe, is_slow=True).status == status, probe
+
+
+@case
+def a_slow_harness_excuses_a_slow_stop_or_sweep_but_no_crash_or_lost_object() -> None:
+    for excuse, if_slow in ("too busy", UNKNOWN), (None, INVALID):
+        lag = Mock(excuse=Mock(return_value=excuse))
+        for other, status in (None, if_slow), (1, INVALID):
+            verdict = Verdict(lag=lag)
+            judge.check_nodes(verdict, [Death("a", None), Death("b", other)], {})
+            assert verdict.status == status, other
+        for flaw, status in ("nothing refers to 7", if_slow), ("t lacks the object 7", INVALID):
+            trial = Mock(verdict=Verdict(lag=lag), driver=Mock(brokers=[]))
+            with patch("nemesis.store.wait_until_copied", return_value=["t is not copied"]), \
+                    patch("object_store.wait_until_swept", return_value=[flaw]):
+                Trial.check_bucket(trial)
+            assert trial.verdict.status == status, flaw
+
+
+@case
 def the_harness_is_late_once_it_loses_six_seconds_in_thirty() -> None:
     def is_late(period_s: float, frozen_s: float = 0, from_s: float = 0) -> bool:
         lag = Lag()
         lag.ticks = [i * period_s + frozen_s * (i > 100) for i in range(6001)]
-        return lag.excuse(from_s, 600) is not None
+        return lag.excuse(Missed("", from_s, 600)) is not None
     assert is_late(0.13) and is_late(0.1, 7) and is_late(0.1, 50) and is_late(0.1, 1000)
     assert not (is_late(0.12) or is_late(0.1, 5) or is_late(0.1, 50, from_s=60))
 
@@ -173,7 +200,7 @@ def a_setting_is_refused_only_if_no_node_knows_it() -> None:
 def a_loss_is_told_with_its_fault_its_election_and_its_setting() -> None:
     verdict = verdict_of("[2 12]")
     opening, _, rest = Path(DIR, "index.html").read_text(encoding="utf-8").partition("<h2>")
-    assert "2 records of t0-0 were lost" in opening and "set nothing that allows" in opening
+    assert "2 records of t0-0 were lost" in opening and "No setting that the test" in opening
     assert rest.count("<title>2 records of t0-0 were lost</title>") == 2, rest
     assert "<td>a record that was acknowledged or read is not in the last reads</td>" in rest
     log = saved("controller.log", "".join(

@@ -16,7 +16,7 @@ from lasting.diagnosis import Case, Problem, Report  # noqa: E402
 from nemesis import FAMILIES  # noqa: E402
 from nemesis.fault import Fault  # noqa: E402
 from network import both_ways  # noqa: E402
-from verdict import INVALID, VALID, Verdict  # noqa: E402
+from verdict import INVALID, UNKNOWN, VALID, Verdict  # noqa: E402
 
 BROKERS, VOTERS = ["b1", "b2", "b3"], ["c1", "c2", "c3"]
 LAYOUT = progress.Layout(VOTERS, [BROKERS, BROKERS], "client", {})
@@ -32,12 +32,14 @@ def hit(nodes: str, family: str = "kill", kind: str = "node") -> Fault:
     return Fault(family, kind, {"nodes": nodes.split()}, FROM_S, TO_S)
 
 
-def stalled(fault: Fault, what: str, from_s: int, to_s: int) -> Verdict:
-    """Everything else goes on once a second, also on the other partition."""
+def stalled(fault: Fault, what: str, from_s: int, to_s: int, frozen_s: range = range(0)) -> Verdict:
+    """Everything else goes on once a second, also on the other partition. frozen_s: the seconds
+    in which the harness did not run."""
     events = [Event(one, partition, "", second) for one in (WRITE, WEAK_WRITE, READ)
               for partition in (0, 1) for second in range(100)
               if (one, partition) != (what, 1) or not from_s < second < to_s]
     verdict = Verdict()
+    verdict.lag.ticks = [i / 10 for i in range(1000) if i // 10 not in frozen_s]
     progress.check(verdict, [fault], events, LAYOUT)
     return verdict
 
@@ -50,6 +52,12 @@ def a_stall_just_beyond_the_limit_is_invalid() -> None:
             assert stalled(fault, what, from_s, to_s).status == VALID
             found = stalled(fault, what, from_s, to_s + 1)
             assert found.status == INVALID and f"partition 1 had no {noun}" in found.text()
+
+
+@case
+def a_slow_harness_excuses_only_a_stall_during_the_same_fault() -> None:
+    assert stalled(hit("b1"), WRITE, 35, 41, frozen_s=range(36, 38)).status == UNKNOWN
+    assert stalled(hit("b1"), WRITE, 35, 41, frozen_s=range(TO_S, 90)).status == INVALID
 
 
 @case

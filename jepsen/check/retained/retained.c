@@ -134,9 +134,12 @@ static void check_writer(struct model *model, const struct model_log *log,
 /* How many of the log's records the last reads have passed, or should have. */
 static uint32_t count_passed(const struct model *model, const struct model_log *log)
 {
+    bool is_partial = model->options->partial_reads;
+    for (uint32_t i = 0; i < model->options->partial_key_count; i++) {
+        is_partial |= model->options->partial_keys[i] == log->name;
+    }
     uint32_t count = log->record_count;
-    while (model->options->partial_reads && count > 0 &&
-           log->records[count - 1].last_reader == MODEL_NONE) {
+    while (is_partial && count > 0 && log->records[count - 1].last_reader == MODEL_NONE) {
         count--;
     }
     return count;
