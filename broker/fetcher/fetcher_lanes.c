@@ -96,14 +96,16 @@ void fetch_lanes_note(struct fetch_source *source, struct fetch_copied copied)
     int64_t bytes_max = source->limits.bytes_max;
     bool is_full = copied.all > bytes_max - min_i64(partition_limit(source), bytes_max / 2);
     bool is_behind = copied.is_cut_off || (is_full && (copied.in_sync > 0 || source->has_in_sync));
-    /* Another lane's response arrives at any point of the in-sync replicas' round trip. Only their
-     * next response shows what it has cost them. */
+    /* Another lane's response arrives at any point of the round trip of a lane that is behind.
+     * Only that lane's next response shows what it has cost. */
     link->uncharged_bytes += copied.catch_up;
-    if (copied.in_sync == 0 && link->lanes_behind > 0 && !source->is_behind && !is_behind) {
+    link->uncredited_bytes += copied.in_sync;
+    if (link->lanes_behind > 0 && !source->is_behind && !is_behind) {
         return;
     }
     copied.catch_up = link->uncharged_bytes;
-    link->uncharged_bytes = 0;
+    copied.in_sync = link->uncredited_bytes;
+    link->uncharged_bytes = link->uncredited_bytes = 0;
     note_rates(link, copied, net_now_us(source->broker->loop));
     link->lanes_behind += is_behind - source->is_behind;
     source->is_behind = is_behind;

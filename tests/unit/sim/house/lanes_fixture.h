@@ -85,4 +85,63 @@ static inline void lengthen_the_link(void)
     sim_net_link(w.net, broker(2)->host, broker(1)->host)->delay = delay;
 }
 
+/* ---- backlogs on a slow link ---- */
+
+enum { LINK_BYTES = 50 * LARGE, BACKLOGS = 4, LINK_BACKLOG_BATCHES = 150 };
+
+static const char *const backlogs[BACKLOGS] = {"old", "old1", "old2", "old3"};
+
+static inline void configure_slow_link(void)
+{
+    restart(broker(1), "replica.lag.time.max.ms=10000");
+    restart(broker(2), "replica.fetch.max.bytes=8000\nreplica.fetch.response.max.bytes=30000");
+}
+
+static inline void configure_slow_link_without_sessions(void)
+{
+    configure_slow_link();
+    restart(broker(1), "max.incremental.fetch.session.cache.slots=0");
+}
+
+static inline void configure_slow_link_with_four_fetchers(void)
+{
+    configure_slow_link();
+    restart(broker(2), "num.replica.fetchers=4");
+}
+
+static inline void begin_with_backlogs(void (*configure)(void), int batches)
+{
+    begin(configure);
+    for (int t = 0; t < BACKLOGS; t++) {
+        create(backlogs[t], 1);
+        for (int i = 0; i < batches; i++) {
+            produce(backlogs[t], 1, LARGE);
+        }
+    }
+    sim_net_link(w.net, broker(1)->host, broker(2)->host)->bytes_per_second = LINK_BYTES;
+}
+
+static inline void add_replicas(void)
+{
+    for (int t = 0; t < BACKLOGS; t++) {
+        add_replica(backlogs[t]);
+    }
+}
+
+static inline void begin_catch_up(void (*configure)(void), int batches)
+{
+    begin_with_backlogs(configure, batches);
+    add_replicas();
+}
+
+static inline bool has_caught_up(void)
+{
+    for (int t = 0; t < BACKLOGS; t++) {
+        if (!partition_in_isr(&replica_at(1, backlogs[t])->part, 2)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 #endif

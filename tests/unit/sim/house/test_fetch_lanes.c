@@ -216,63 +216,6 @@ END_TEST
 
 /* ---- a catch-up on a slow link ---- */
 
-enum { LINK_BYTES = 50 * LARGE, BACKLOGS = 4, LINK_BACKLOG_BATCHES = 150 };
-
-static const char *const backlogs[BACKLOGS] = {"old", "old1", "old2", "old3"};
-
-static void configure_slow_link(void)
-{
-    restart(broker(1), "replica.lag.time.max.ms=10000");
-    restart(broker(2), "replica.fetch.max.bytes=8000\nreplica.fetch.response.max.bytes=30000");
-}
-
-static void configure_slow_link_without_sessions(void)
-{
-    configure_slow_link();
-    restart(broker(1), "max.incremental.fetch.session.cache.slots=0");
-}
-
-static void configure_slow_link_with_four_fetchers(void)
-{
-    configure_slow_link();
-    restart(broker(2), "num.replica.fetchers=4");
-}
-
-static void begin_with_backlogs(void (*configure)(void), int batches)
-{
-    begin(configure);
-    for (int t = 0; t < BACKLOGS; t++) {
-        create(backlogs[t], 1);
-        for (int i = 0; i < batches; i++) {
-            produce(backlogs[t], 1, LARGE);
-        }
-    }
-    sim_net_link(w.net, broker(1)->host, broker(2)->host)->bytes_per_second = LINK_BYTES;
-}
-
-static void add_replicas(void)
-{
-    for (int t = 0; t < BACKLOGS; t++) {
-        add_replica(backlogs[t]);
-    }
-}
-
-static void begin_catch_up(void (*configure)(void), int batches)
-{
-    begin_with_backlogs(configure, batches);
-    add_replicas();
-}
-
-static bool has_caught_up(void)
-{
-    for (int t = 0; t < BACKLOGS; t++) {
-        if (!partition_in_isr(&replica_at(1, backlogs[t])->part, 2)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Writes so many percent of the link to "t" until the catch-up ends. Returns the seconds. */
 static int64_t write_beside_catch_up(int64_t percent)
 {
@@ -600,15 +543,20 @@ END_TEST
 
 /* ---- a catch-up on a long link, where the fetch size keeps "t" behind ---- */
 
-static void begin_distant_catch_up(int batches, int64_t phase_us)
+static void fall_behind_on_a_long_link(int64_t phase_us)
 {
-    begin_catch_up(configure_endless_lag, batches);
     sim_net_link(w.net, broker(1)->host, broker(2)->host)->bytes_per_second = 0;
     lengthen_the_link();
     house_run_for(&w, phase_us);
     for (int i = 0; i < 50; i++) {
         produce("t", 1, LARGE);
     }
+}
+
+static void begin_distant_catch_up(int batches, int64_t phase_us)
+{
+    begin_catch_up(configure_endless_lag, batches);
+    fall_behind_on_a_long_link(phase_us);
 }
 
 /* A round trip copies seven batches of a partition. */
@@ -629,6 +577,31 @@ START_TEST(a_catch_up_takes_the_room_that_a_long_round_trip_leaves)
 {
     begin_distant_catch_up(LINK_BACKLOG_BATCHES, (int64_t)_i * ONE_WAY_US / 2);
     for (int trips = 0; !has_caught_up(); trips++) {
+        write_for_a_round_trip(1);
+        ck_assert_int_lt(trips, 150);
+    }
+    end();
+}
+END_TEST
+
+static void configure_endless_lag_with_four_fetchers(void)
+{
+    configure_endless_lag();
+    restart(broker(2), "num.replica.fetchers=4");
+}
+
+START_TEST(it_does_so_beside_small_writes_of_other_fetchers)
+{
+    begin_with_backlogs(configure_endless_lag_with_four_fetchers, LINK_BACKLOG_BATCHES);
+    for (size_t i = 0; i < ARRAY_LEN(backfills); i++) {
+        create(backfills[i], 2);
+    }
+    add_replicas();
+    fall_behind_on_a_long_link(0);
+    for (int trips = 0; !has_caught_up(); trips++) {
+        for (size_t i = 0; i < ARRAY_LEN(backfills); i++) {
+            produce(backfills[i], 1, SMALL);
+        }
         write_for_a_round_trip(1);
         ck_assert_int_lt(trips, 150);
     }
@@ -760,6 +733,7 @@ int main(void)
         a_catch_up_takes_what_small_writes_leave,
         a_catch_up_ends_although_in_sync_replicas_fill_the_link,
         it_pushes_none_out_if_it_is_written_to_beyond_the_link,
+        it_does_so_beside_small_writes_of_other_fetchers,
         catch_ups_that_yield_take_turns,
         a_mirrored_append_yields_only_if_no_other_partition_waits_for_it,
         lone_oversized_batches_of_another_fetcher_starve_no_catch_up,
