@@ -9,7 +9,7 @@ enum {
     LARGE_MS = 10 * 1000,
     /* In-sync replicas that are behind copy so many bytes for each that a catch-up costs them. */
     IN_SYNC_WEIGHT = 8,
-    /* A catch-up has sent its next fetch by the time that a response is charged. */
+    /* Each bulk lane has sent its next fetch by the time that a response is charged. */
     RESPONSES_OWED_MAX = 2,
     /* After so long their rate without catch-ups is measured again. */
     ALONE_KNOWN_US = 5 * 1000 * 1000,
@@ -111,7 +111,8 @@ void fetch_lanes_note(struct fetch_source *source, struct fetch_copied copied)
     source->is_behind = is_behind;
     int64_t owed = link->owed_bytes + cost_of_catch_up(link, copied.catch_up) * IN_SYNC_WEIGHT -
                    copied.in_sync;
-    link->owed_bytes = min_i64(max_i64(owed, 0), bytes_max * RESPONSES_OWED_MAX * IN_SYNC_WEIGHT);
+    int64_t owed_max = bytes_max * link->bulk_lanes * RESPONSES_OWED_MAX * IN_SYNC_WEIGHT;
+    link->owed_bytes = min_i64(max_i64(owed, 0), owed_max);
     if (copied.catch_up > 0) {
         link->shared = (struct fetch_rate){0};
         link->alone = link->owed_bytes > 0 ? (struct fetch_rate){0} : link->alone;

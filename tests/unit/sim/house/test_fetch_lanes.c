@@ -1,6 +1,8 @@
 /* Bulk is fetched in a lane of its own, and a catch-up yields to in-sync replicas. Broker 1 leads
  * "t", which is in sync, and "old", of which broker 2 gets one batch in each round trip. All times
  * are simulated. */
+#include <stdio.h>
+
 #include "tests/unit/sim/house/lanes_fixture.h"
 
 /* Of "old" at broker 2. */
@@ -517,6 +519,33 @@ START_TEST(a_writer_keeps_its_share)
 }
 END_TEST
 
+static void configure_shared_link_with_four_fetchers(void)
+{
+    configure_shared_link();
+    restart(broker(1), "replica.lag.time.max.ms=30000");
+    restart(broker(2), "num.replica.fetchers=4");
+}
+
+START_TEST(full_responses_of_four_fetchers_push_no_replica_out)
+{
+    char names[32][16];
+    begin(configure_shared_link_with_four_fetchers);
+    for (size_t t = 0; t < ARRAY_LEN(names); t++) {
+        snprintf(names[t], sizeof names[t], "m%zu", t);
+        create(names[t], 1);
+        for (int i = 0; i < BACKLOG_BATCHES / 2; i++) {
+            produce(names[t], 1, LARGE);
+        }
+    }
+    sim_net_link(w.net, broker(1)->host, broker(2)->host)->bytes_per_second = LINK_BYTES;
+    for (size_t t = 0; t < ARRAY_LEN(names); t++) {
+        add_replica(names[t]);
+    }
+    overload_the_link(70, 0);
+    end();
+}
+END_TEST
+
 /* The catch-up is paused, so no response makes its lane notice that it has gone. */
 START_TEST(bulk_returns_to_its_lane_when_a_catch_up_is_deleted)
 {
@@ -734,6 +763,7 @@ int main(void)
         a_catch_up_ends_although_in_sync_replicas_fill_the_link,
         it_pushes_none_out_if_it_is_written_to_beyond_the_link,
         it_does_so_beside_small_writes_of_other_fetchers,
+        full_responses_of_four_fetchers_push_no_replica_out,
         catch_ups_that_yield_take_turns,
         a_mirrored_append_yields_only_if_no_other_partition_waits_for_it,
         lone_oversized_batches_of_another_fetcher_starve_no_catch_up,
