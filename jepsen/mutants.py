@@ -16,10 +16,12 @@ the faults and their times, as jepsen/run --replay reads them. A schedule names 
 what is drawn anew in each test, and a third of the partitions goes through what it is about.
 """
 import argparse
+import contextlib
 import os
 import re
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -44,7 +46,7 @@ QUEUE = "--workload queue --nemesis= --rate 100 --time-limit 20"
 BLACKOUT = ("--nemesis blackout --kinds late-broker --rate 40 --time-limit 70 "
             "--set craft.unclean.recovery.wait.ms=5000")
 MISTAKES = {
-    "partition_plants/07-acknowledges-before-the-isr": APPEND,
+    "partition_plants/07-acknowledges-before-the-isr": f"{APPEND} --rate 200",
     "partition_plants/16-cuts-too-little": "quick-elections",
     "partition_plants/18-proposed-members-fill-the-isr": "proposed-member",
     "cluster_plants/08-replies-before-commit":
@@ -150,6 +152,12 @@ ANOMALIES = {
     "jepsen/22-recovery-ends-at-the-recovery-point": "not-retained",
     "jepsen/23-recovery-forgets-aborts": "G1a",
 }
+# These tests run with a harness that is stopped for a third of the time. That excuses every missed
+# deadline (lag.py), but must hide no lost, moved or duplicated record.
+LATE = {MISTAKES[name] for name in ("jepsen/04-any-log-loses-its-beginning",
+                                    "jepsen/14-retry-is-stored-again",
+                                    "partition_plants/07-acknowledges-before-the-isr")}
+RUNNING_S, STOPPED_S = 2, 1
 # Schedules that once raised a false alarm. They run with the tests that have no bug.
 SOUND = ["old-copy-then-power"]
 # Those that only the simulators find, and why.
@@ -215,13 +223,31 @@ def plant(name: str) -> str:
     return programs
 
 
+def hold_up(run: subprocess.Popen[str]) -> None:
+    """Stops the harness for a moment. It is the grandchild of jepsen/run (isolate.py)."""
+    pid = run.pid
+    with contextlib.suppress(OSError, IndexError):  # it is starting or ending
+        for _ in range(2):
+            with open(f"/proc/{pid}/task/{pid}/children", encoding="utf-8") as children:
+                pid = int(children.read().split()[0])
+        os.kill(pid, signal.SIGSTOP)
+        time.sleep(STOPPED_S)
+        os.kill(pid, signal.SIGCONT)
+
+
 def run_test(programs: str, test: str, seed: int, out: str) -> tuple[int, str]:
     """The exit status of jepsen/run, and what the verdict found."""
     words = [*DRAWN, *test.split()] if test.startswith("--") else \
         ["--replay", os.path.join(SCHEDULES, test)]
-    run = subprocess.run([os.path.join(HERE, "run"), "--bin", programs, "--seed", str(seed),
-                          "--out", out, *words], capture_output=True, text=True)
-    return run.returncode, "; ".join(re.findall(r"^INVALID +(.*)", run.stdout, re.M))
+    run = subprocess.Popen([os.path.join(HERE, "run"), "--bin", programs, "--seed", str(seed),
+                            "--out", out, *words], stdout=subprocess.PIPE,
+                           stderr=subprocess.DEVNULL, text=True)
+    while True:
+        try:
+            output, _ = run.communicate(timeout=RUNNING_S if test in LATE else None)
+            return run.returncode, "; ".join(re.findall(r"^INVALID +(.*)", output, re.M))
+        except subprocess.TimeoutExpired:
+            hold_up(run)
 
 
 def find_false_alarms(tests: list[str], pool: ThreadPoolExecutor) -> bool:
