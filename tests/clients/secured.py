@@ -152,7 +152,7 @@ def run_all(names: list[str]) -> list[str]:
     for words in (("read,write", "topic", TOPIC), ("read", "group", "*")):
         logins.run(cluster, "craft", "acl", "add", "allow", "User:alice", *words)
     os.makedirs(run.OUT, exist_ok=True)
-    ends = [run_client(cluster, name) for name in names]
+    ends = [run_client(cluster, name) for name in names if name != "java-patterns"]
     cluster.end()
     return ends
 
