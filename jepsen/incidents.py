@@ -8,12 +8,15 @@ from datetime import datetime
 from headline import targets
 from nemesis.fault import Fault
 from series import fields, operations
-from verdict import Verdict
+from verdict import INVALID, UNREAD, Verdict
 from watcher import Leader
 from workloads import partition_of_key
 
 LOST = "lost"
-FATES = {"not-retained": LOST, "removed-early": "removed too early", "duplicate": "stored twice"}
+FATES = {"not-retained": LOST, "removed-early": "removed too early", "duplicate": "stored twice",
+         "not-processed": "never processed", "processed-twice": "processed twice",
+         "undelivered": "given up too early",
+         "redelivered": "delivered again after a consumer's acknowledgement"}
 UNCLEAN = re.compile(r"^(\S+)Z +WARN +controller: unclean election topic=(\S+) partition=(\d+) "
                      r"leader=(\d+)", re.M)
 SHOWN_MAX = 5
@@ -59,12 +62,24 @@ def seen_elections(partition: str, leaders: list[Leader]) -> list[Election]:
             for a, b in zip(led, led[1:]) if (a.node, a.epoch) != (b.node, b.epoch)]
 
 
+def affected(verdict: Verdict) -> list[tuple[str, str, int]]:
+    """Returns each record's fate, its partition, and the operation that acknowledged it."""
+    found = []
+    for finding in (one for one in verdict.findings if one.status == INVALID):
+        for kind, one in (finding.detail or {}).get("types", {}).items():
+            records = [(kind, key, op) for key, op in one.get("records", [])]
+            if kind in FATES and not one["allowed"]:
+                found += sorted(set(records)) if kind == "redelivered" else records
+    # Of a lost record it is no news that nobody has processed it.
+    lost = {(key, op) for kind, key, op in found if FATES[kind] == LOST}
+    return [(FATES[kind], partition_of_key(key), op) for kind, key, op in found
+            if kind not in UNREAD or (key, op) not in lost]
+
+
 def find(verdict: Verdict, history: str, leaders: dict[str, list[Leader]],
          unclean: list[Election]) -> list[Incident]:
     """Returns the largest first. An unclean election is preferred to an earlier clean one."""
-    records = [(FATES[kind], partition_of_key(key), op) for finding in verdict.findings
-               for kind, one in (finding.detail or {}).get("types", {}).items()
-               if kind in FATES and not one["allowed"] for key, op in one.get("records", [])]
+    records = affected(verdict)
     lines = operations(history, (op for _, _, op in records))
     elections = {name: [one for one in unclean if one.partition == name] +
                  seen_elections(name, leaders.get(name, []))

@@ -23,6 +23,7 @@ struct input {
     uint32_t again;    /* the first that polled it from another place there */
     int64_t key;       /* where it was polled first */
     int64_t offset;
+    int64_t sent_key;
 };
 
 #define EOS_NONE UINT32_MAX
@@ -49,7 +50,7 @@ static struct input *input_of(struct eos *eos, int64_t value)
         at = eos->count++;
         eos->inputs = array_room(eos->inputs, at, sizeof *eos->inputs);
         eos->inputs[at] =
-            (struct input){value, OP_INVOKE, EOS_NONE, EOS_NONE, EOS_NONE, EOS_NONE, 0, 0};
+            (struct input){value, OP_INVOKE, EOS_NONE, EOS_NONE, EOS_NONE, EOS_NONE, 0, 0, 0};
         numbers_put(&eos->by_value, value, at);
     }
     return &eos->inputs[at];
@@ -66,6 +67,7 @@ static void take_sent(struct eos *eos, const struct op *op, const struct part *p
         edn_refuse(&eos->edn, part->token, "this value was sent before: each is sent once");
     }
     input->sent = (uint32_t)op->index;
+    input->sent_key = part->key;
     input->type = op->type;
     eos->acks += op->type == OP_OK;
 }
@@ -116,6 +118,10 @@ static void read_history(struct eos *eos)
 static void tell(struct eos *eos, const struct input *input, const char *type, const char *meaning)
 {
     struct finding *finding = report_find(eos->report, type, meaning);
+    uint32_t op = input->type == OP_OK || input->taken == EOS_NONE ? input->sent : input->taken;
+    if (input->sent != EOS_NONE) {
+        report_record(eos->report, type, input->sent_key, op);
+    }
     if (finding == NULL) {
         return;
     }

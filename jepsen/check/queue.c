@@ -121,6 +121,11 @@ static void take_op(struct reading *r, const struct op *op)
 static void tell(void *arg, const struct queue_anomaly *anomaly)
 {
     struct finding *finding = report_find(arg, anomaly->type, anomaly->meaning);
+    const struct queue_event *ack =
+        anomaly->event->kind == QUEUE_SENT ? anomaly->event : anomaly->other;
+    if (ack != NULL) {
+        report_record(arg, anomaly->type, ack->key, ack->line);
+    }
     if (finding == NULL) {
         return;
     }
