@@ -7,8 +7,8 @@ import time
 
 from drivers.driver import Node
 from isolate import scratch
+from lag import Missed
 
-LACKS = "lacks the object"  # the one flaw that time does not mend
 SWEEP_DEADLINE_S = 60
 # A manifest or page (lib/remote/manifest.h): its head, a count, a page, a segment.
 HEAD_BYTES = 24
@@ -56,41 +56,42 @@ def listed_in(path: str) -> list[ObjectId]:
     return found
 
 
-def flaw_of(partition: str) -> str | None:
-    """A partition at rest has no objects, or one manifest and exactly what that refers to."""
+def flaw_of(partition: str, since_s: float) -> str | Missed | None:
+    """A partition at rest has no objects, or one manifest and exactly what that refers to.
+    since_s: when the wait for a sweep began."""
     paths = {id_of(path): path for path in glob.glob(f"{partition}/*")
              if not path.endswith(".offsets")}
     manifests = [key for key, path in paths.items() if path.endswith(".manifest")]
     if len(manifests) > 1:
-        return f"{partition} has {len(manifests)} manifests"
+        return Missed(f"{partition} has {len(manifests)} manifests", since_s)
     used = list(manifests)
     for key in used:  # it grows
         if key not in paths:
-            return f"{partition} {LACKS} {key}"
+            return f"{partition} lacks the object {key}"
         if not paths[key].endswith(".segment"):
             used += listed_in(paths[key])
     orphans = sorted(paths.keys() - used)
-    return f"nothing refers to {paths[orphans[0]]}" if orphans else None
+    return Missed(f"nothing refers to {paths[orphans[0]]}", since_s) if orphans else None
 
 
 def manifests() -> list[str]:
     return sorted(glob.glob(f"{root()}/*/topics/*/*/*.manifest"))
 
 
-def flaws() -> list[str]:
+def flaws(since_s: float) -> list[str | Missed]:
     found = []
     for partition in sorted(glob.glob(f"{root()}/*/topics/*/*")):
         try:
-            found.append(flaw_of(partition))
+            found.append(flaw_of(partition, since_s))
         except FileNotFoundError as error:
-            found.append(f"{error.filename} is being deleted")
+            found.append(Missed(f"{error.filename} is being deleted", since_s))
     return [flaw for flaw in found if flaw]
 
 
-def wait_until_swept() -> list[str]:
+def wait_until_swept() -> list[str | Missed]:
     """G-TIER-SWEEP. What is still wrong at the deadline."""
-    deadline = time.monotonic() + SWEEP_DEADLINE_S
-    while (found := flaws()) and time.monotonic() < deadline:
+    began_s = time.monotonic()
+    while (found := flaws(began_s)) and time.monotonic() < began_s + SWEEP_DEADLINE_S:
         time.sleep(0.2)
     return found
 

@@ -275,11 +275,11 @@ class Trial:
 
     def check_bucket(self) -> None:
         began_s = time.monotonic()
-        flaws = store.wait_until_copied(self.driver) + object_store.wait_until_swept()
+        uncopied = [Missed(text, began_s) for text in store.wait_until_copied(self.driver)]
+        flaws: list[str | Missed] = [*uncopied, *object_store.wait_until_swept()]
         deletions = object_store.local_deletions(self.driver.brokers)
         if flaws:
-            self.verdict.add_timed("bucket", [
-                text if object_store.LACKS in text else Missed(text, began_s) for text in flaws])
+            self.verdict.add_timed("bucket", flaws)
         else:
             self.verdict.add(
                 "bucket", judge.VALID if deletions else judge.UNKNOWN,

@@ -68,8 +68,7 @@ class Cluster(CraftCluster):
                                 self.client_access)
             text = f"{broker.name} did not refuse a topic that an ACL denies: " \
                 f"{(run.stderr or run.stdout).strip()}"
-            if run.returncode == 0:
-                found.append(text)
-            elif "authoriz" not in run.stderr.lower():
-                found.append(Missed(text, began_s, window_s=timeout_s))
+            if run.returncode == 0 or "authoriz" not in run.stderr.lower():
+                has_timed_out = run.returncode == 1 and time.monotonic() >= began_s + timeout_s
+                found.append(Missed(text, began_s, window_s=timeout_s) if has_timed_out else text)
         return found

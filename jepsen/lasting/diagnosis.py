@@ -75,34 +75,37 @@ def truth_of(fault: Fault, brokers: set[str], voters: set[str]) -> Truth:
     return Truth(hit | set.intersection(*covers), hit.union(*covers), cuts, brokers, brokers <= hit)
 
 
-def examine(case: Case, truth: Truth) -> tuple[list[str], list[str]]:
-    """What is wrong, and the case's row on the page."""
+def examine(case: Case, truth: Truth, start_s: float) -> tuple[list[Missed], list[str]]:
+    """What is wrong, and the case's row on the page. start_s: when the history begins."""
+    def missed(text: str, from_s: float, to_s: float) -> Missed:
+        return Missed(f"{title(case.fault)}: {text}", start_s + from_s, start_s + to_s)
     fault, wanted = case.fault, required(case.fault.family, case.fault.kind)
     named_s = next((one.ended_s - fault.from_s for one in case.during if truth.is_told_by(one)),
                    None)
     silent_s = next((one.ended_s - fault.to_s for one in case.after if not one.problems), None)
     whom = ", ".join(sorted(truth.faulty)) or \
         ", ".join(sorted(" to ".join(sorted(link)) for link in truth.cuts))
-    wrong = [f"blamed {', '.join(problem.nodes)} at {report.ended_s:.0f} s ({problem.text})"
+    # A busy machine also makes a healthy node miss the doctor's own deadlines.
+    wrong = [missed(f"blamed {', '.join(problem.nodes)} at {report.ended_s:.0f} s ({problem.text})",
+                    fault.from_s, report.ended_s)
              for report in case.during + case.after for problem in report.problems
              if truth.is_unjust(problem)][:1]
     if wanted and wanted.naming and (named_s is None or named_s > NAMING_S):
-        wrong.append(f"did not name {whom} within {NAMING_S} s")
+        wrong.append(missed(f"did not name {whom} within {NAMING_S} s", fault.from_s,
+                            fault.from_s + NAMING_S))
     if silent_s is None or silent_s > SILENCE_S:
         said = [problem.text for report in case.after for problem in report.problems]
-        wrong.append(f"not silent within {SILENCE_S} s of the healing ({''.join(said[-1:])})")
-    return ([f"{title(fault)}: {text}" for text in wrong],
-            [title(fault), whom,
-             *("never" if one is None else f"{one:.1f}" for one in (named_s, silent_s))])
+        wrong.append(missed(
+            f"not silent within {SILENCE_S} s of the healing ({''.join(said[-1:])})",
+            fault.to_s, fault.to_s + SILENCE_S))
+    return wrong, [title(fault), whom,
+                   *("never" if one is None else f"{one:.1f}" for one in (named_s, silent_s))]
 
 
 def check(verdict: Verdict, cases: list[Case], brokers: set[str], voters: set[str]) -> None:
-    found = [examine(case, truth_of(case.fault, brokers, voters)) for case in cases]
-    start_s = verdict.lag.start_s
-    # A busy machine also makes a healthy node miss the doctor's own deadlines.
-    wrong = [Missed(text, start_s + case.fault.from_s,
-                    start_s + (case.after[-1].ended_s if case.after else case.fault.to_s))
-             for case, (texts, _) in zip(cases, found) for text in texts]
+    found = [examine(case, truth_of(case.fault, brokers, voters), verdict.lag.start_s)
+             for case in cases]
+    wrong = [one for missed, _ in found for one in missed]
     reports = sum(len(case.during + case.after) for case in cases)
     verdict.add_timed(
         "diagnosis", wrong, f"{reports} reports of craft doctor on {len(cases)} faults were right",

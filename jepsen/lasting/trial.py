@@ -16,7 +16,7 @@ from nemesis.fault import Fault, Scene
 from nemesis.partition import names
 from nemesis.schedule import PATIENCE_S, RETRY_S, Nemesis, Replayed
 from trial import Trial, wait_until_well
-from verdict import UNKNOWN
+from verdict import INVALID, UNKNOWN
 
 TOPIC = "canary"
 REPORT_PERIOD_S = 2
@@ -116,14 +116,13 @@ class LastingTrial(Trial):
         return report
 
     def run_doctor(self, machine: str) -> list[Problem]:
-        driver, began_s = self.driver, time.monotonic()
+        """It has to report even if no node responds in time."""
+        driver = self.driver
         run = subprocess.run([*self.network.inside(machine), CRAFT, "doctor", "--format", "json",
                               "-b", driver.bootstrap, *driver.access],
                              capture_output=True, text=True, timeout=2 * kinds.LASTS_S)
         if run.returncode not in (0, 1) or not run.stdout:
-            text = f"no report, status {run.returncode}: {run.stderr}"
-            has_crashed = run.returncode < 0
-            self.verdict.add_timed("doctor", [text if has_crashed else Missed(text, began_s)])
+            self.verdict.add("doctor", INVALID, f"no report, status {run.returncode}: {run.stderr}")
             return [Problem("doctor", [], "no report")]
         known = {node.id: node.name for node in driver.nodes}
         # Uncommitted records that a failover has set aside outlast the fault; lost ones fail.

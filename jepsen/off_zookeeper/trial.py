@@ -20,7 +20,6 @@ from verdict import UNKNOWN, VALID
 STEP_S = 50  # at least
 FIRST_ZOOKEEPER_ID = 4001
 TICK_S = 0.005
-TOO_EARLY = "the quorum has taken over from"
 POLL_S = 0.5
 
 
@@ -69,12 +68,13 @@ class MigrationTrial(Trial):
         planned = steps(self.cluster.brokers, limit_s, self.rng)
         for number, (verb, node) in enumerate(planned, 1):
             step = Step(self.cluster, nemesis.scene, verb, node)
-            now_s, began_s = nemesis.history.now_s(), time.monotonic()
+            now_s = nemesis.history.now_s()
             self.run_step(nemesis, step, now_s + (limit_s - now_s) / (len(planned) - number + 1))
+            began_s = time.monotonic()
             if missing := self.await_recovery(nemesis):
                 text = f"step {number}, {step.name}: {missing}"
                 self.verdict.add_timed(
-                    "migration", [text if missing.startswith(TOO_EARLY) else Missed(text, began_s)])
+                    "migration", [text if self.mistake() else Missed(text, began_s)])
                 return
         self.verdict.add("migration", VALID if self.entered["taken over"] else UNKNOWN,
                          f"{len(planned)} steps; under load {self.entered['taken over']} takeovers "
@@ -116,21 +116,26 @@ class MigrationTrial(Trial):
         while True:
             failure.check_threads()
             self.follow_stages(nemesis)
-            if not (missing := self.unready()) or time.monotonic() > deadline:
+            if not (missing := self.mistake() or self.unready()) or time.monotonic() > deadline:
                 return missing
             time.sleep(POLL_S)
 
-    def unready(self) -> str | None:
+    def mistake(self) -> str | None:
+        """Returns what slowness cannot explain. A command that times out is run again (Step)."""
         left = len(self.cluster.brokers) - len(self.cluster.replaced)
         for one in self.begun:
             if one.status:
                 return f"{one.name} ended with status {one.status}: {one.last_line}"
-            if one.status is None:
+        if all(one.status == 0 for one in self.begun) and self.stages.now == "taken over" and left:
+            return f"the quorum has taken over from {left} brokers"
+        return None
+
+    def unready(self) -> str | None:
+        for one in self.begun:
+            if one.status != 0:
                 return f"{one.name} does not finish: {one.last_line}"
         if self.stages.now not in ("following", "taken over"):
             return f"the stage is {self.stages.now}"
-        if self.stages.now == "taken over" and left > 0:
-            return f"{TOO_EARLY} {left} brokers"
         return self.cluster.unready()
 
     def check_metadata(self, members: list[Node]) -> None:

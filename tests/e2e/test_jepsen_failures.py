@@ -11,7 +11,7 @@ import threading
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
-from unittest.mock import Mock, patch
+from unittest.mock import MagicMock, Mock, patch
 
 from lib import BIN, DIR, ROOT, case, main
 
@@ -21,14 +21,18 @@ import incidents  # noqa: E402
 import isolate  # noqa: E402
 import main as command_line  # noqa: E402
 import verdict as judge  # noqa: E402
+from drivers import secure  # noqa: E402
 from drivers.driver import Death  # noqa: E402
 from lag import Lag, Missed  # noqa: E402
+from lasting.trial import LastingTrial  # noqa: E402
 from nemesis.fault import Fault, Scene  # noqa: E402
 from nemesis.schedule import Nemesis  # noqa: E402
+from off_zookeeper.trial import MigrationTrial  # noqa: E402
 from sites import running  # noqa: E402
 from trial import Options, Trial  # noqa: E402
 from verdict import INVALID, NO_FAULT, UNKNOWN, VALID, Verdict  # noqa: E402
 from watcher import Watcher  # noqa: E402
+from workloads import WORKLOADS  # noqa: E402
 
 judge.CHECKER = os.path.join(os.path.dirname(os.path.realpath(BIN)), "jepsen/jepsen-check")
 
@@ -169,12 +173,50 @@ def a_slow_harness_excuses_a_slow_stop_or_sweep_but_no_crash_or_lost_object() ->
             verdict = Verdict(lag=lag)
             judge.check_nodes(verdict, [Death("a", None), Death("b", other)], {})
             assert verdict.status == status, other
-        for flaw, status in ("nothing refers to 7", if_slow), ("t lacks the object 7", INVALID):
+        for flaw, status in (Missed("an orphan", 0), if_slow), ("t lacks the object 7", INVALID):
             trial = Mock(verdict=Verdict(lag=lag), driver=Mock(brokers=[]))
             with patch("nemesis.store.wait_until_copied", return_value=["t is not copied"]), \
                     patch("object_store.wait_until_swept", return_value=[flaw]):
                 Trial.check_bucket(trial)
             assert trial.verdict.status == status, flaw
+
+
+def late_verdict() -> Verdict:
+    return Verdict(lag=Mock(excuse=Mock(return_value="too busy")))
+
+
+@case
+def a_slow_harness_excuses_the_probe_of_an_acl_only_if_it_timed_out() -> None:
+    for code, said, took_s, status in ((1, "not authorized", 0, VALID), (1, "silent", 10, UNKNOWN),
+                                       (1, "it exists", 9, INVALID), (0, "created", 10, INVALID),
+                                       (-11, "crashed", 10, INVALID)):
+        verdict, run = late_verdict(), Mock(returncode=code, stderr=said)
+        with patch.object(secure, "time", Mock(monotonic=Mock(side_effect=[0, took_s]))):
+            verdict.add_timed("driver", secure.Cluster.violations(
+                Mock(brokers=[Mock()], run_tool=Mock(return_value=run))))
+        assert verdict.status == status, said
+
+
+@case
+def a_slow_harness_excuses_no_doctor_without_a_report() -> None:
+    trial = Mock(verdict=late_verdict(), network=Mock(inside=list), driver=Mock(access=()))
+    with patch("subprocess.run", return_value=Mock(returncode=1, stdout="")):
+        LastingTrial.run_doctor(trial, "")
+    assert trial.verdict.status == INVALID
+
+
+@case
+def a_slow_harness_excuses_a_slow_migration_but_no_crash_or_early_takeover() -> None:
+    for code, stage, status in ((None, "following", UNKNOWN), (None, "taken over", UNKNOWN),
+                                (-11, "following", INVALID), (0, "taken over", INVALID)):
+        trial: Any = MigrationTrial.__new__(MigrationTrial)
+        trial.verdict, trial.options = late_verdict(), Mock(load=Mock(time_limit_s=0))
+        trial.cluster = Mock(brokers=[Mock()], replaced=[], recovery_deadline_s=0)
+        trial.make_plan = trial.await_clients = Mock()
+        with patch("off_zookeeper.trial.Step", return_value=MagicMock(status=code)), \
+                patch("off_zookeeper.trial.Stages", return_value=Mock(now=stage, changes=list)):
+            trial.inject(Mock(history=Mock(now_s=float)))
+        assert trial.verdict.status == status, trial.verdict.text()
 
 
 @case
@@ -218,6 +260,35 @@ def a_loss_is_told_with_its_fault_its_election_and_its_setting() -> None:
     assert what.endswith("during fault 1 (kill: b-3). At 5.0 s, during fault 2 (pause: b-1), an "
                          "unclean election made b-3 the leader.") and "X-UNCLEAN" in why, what
     assert "X-UNCLEAN" not in told(20)[1], "that election came before the records"
+
+
+def incidents_of(workload: str, *lines: str) -> list[str]:
+    verdict, history = Verdict(), f"{DIR}/history.edn"
+    judge.merge([saved("client-1.edn", "".join(lines))], history)
+    judge.check_history(verdict, WORKLOADS[workload], history, [])
+    return sorted(map(str, incidents.find(verdict, history, {}, [])))
+
+
+@case
+def the_records_of_a_copy_or_a_queue_are_told_once() -> None:
+    def event(f: str, time_us: int, count: int) -> str:
+        return f"{{:process 5 :type :ok :f :{f} :value {{:key 1 :offset 0 :record 10 :member 7 " \
+            f":count {count} :sent-us {time_us} :answered-us {time_us + 1}}} :time 1}}\n"
+    rewind = "[1 2] :seek-to-beginning? true"
+    sends = [operation(0, "send", f"[[:send 1 1{i}]]", f"[[:send 1 [{i} 1{i}]]]") for i in range(3)]
+    reads = [operation(1, "assign", rewind, rewind),
+             operation(1, "poll", "[[:poll]]", "[[:poll {1 [[0 10] [1 11]]}]]")]
+    copies = [operation(2, "txn", f"[[:send {key} 10]]", f"[[:send {key} [0 10]]]")
+              for key in (2, 3)]
+    outputs = operation(1, "poll", "[[:poll]]", "[[:poll {2 [[0 10]] 3 [[0 10]]}]]")
+    told = incidents_of("eos", *sends, *copies, *reads, outputs)
+    assert told == [f"1 record of t0-1 was {fate}"
+                    for fate in ("lost", "never processed", "processed twice")], told
+    told = incidents_of("queue", "{:process 5 :type :ok :f :delivery-limit :value 4 :time 1}\n",
+                        *sends, event("deliver", 10, 1), event("accept", 20, 0),
+                        event("deliver", 30, 2), event("deliver", 40, 3), *reads)
+    assert told == [f"1 record of t0-1 was {fate}" for fate in (
+        "delivered again after a consumer's acknowledgement", "given up too early", "lost")], told
 
 
 @case

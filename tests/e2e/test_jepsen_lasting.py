@@ -32,14 +32,19 @@ def hit(nodes: str, family: str = "kill", kind: str = "node") -> Fault:
     return Fault(family, kind, {"nodes": nodes.split()}, FROM_S, TO_S)
 
 
+def frozen(seconds: range) -> Verdict:
+    """Of a harness that did not run in these."""
+    verdict = Verdict()
+    verdict.lag.ticks = [i / 10 for i in range(1200) if i // 10 not in seconds]
+    return verdict
+
+
 def stalled(fault: Fault, what: str, from_s: int, to_s: int, frozen_s: range = range(0)) -> Verdict:
-    """Everything else goes on once a second, also on the other partition. frozen_s: the seconds
-    in which the harness did not run."""
+    """Everything else goes on once a second, also on the other partition."""
     events = [Event(one, partition, "", second) for one in (WRITE, WEAK_WRITE, READ)
               for partition in (0, 1) for second in range(100)
               if (one, partition) != (what, 1) or not from_s < second < to_s]
-    verdict = Verdict()
-    verdict.lag.ticks = [i / 10 for i in range(1000) if i // 10 not in frozen_s]
+    verdict = frozen(frozen_s)
     progress.check(verdict, [fault], events, LAYOUT)
     return verdict
 
@@ -55,9 +60,13 @@ def a_stall_just_beyond_the_limit_is_invalid() -> None:
 
 
 @case
-def a_slow_harness_excuses_only_a_stall_during_the_same_fault() -> None:
-    assert stalled(hit("b1"), WRITE, 35, 41, frozen_s=range(36, 38)).status == UNKNOWN
-    assert stalled(hit("b1"), WRITE, 35, 41, frozen_s=range(TO_S, 90)).status == INVALID
+def a_late_harness_has_the_deadline_of_one_more_fault() -> None:
+    """One fault has 15 s, several have 30 s, and the client needs 5 s more."""
+    for from_s, to_s, frozen_s, status in (
+            (35, 41, 36, UNKNOWN), (35, 41, 41, INVALID), (FROM_S, TO_S, 14, UNKNOWN),
+            (FROM_S, TO_S, 12, INVALID), (FROM_S, TO_S, 28, UNKNOWN), (FROM_S, TO_S, 30, INVALID)):
+        found = stalled(hit("b1"), WRITE, from_s, to_s, range(frozen_s, frozen_s + 2))
+        assert found.status == status, (from_s, to_s, frozen_s)
 
 
 @case
@@ -82,8 +91,9 @@ def report(ended_s: float, *rows: str) -> Report:
     return Report(ended_s, [Problem(row.split()[0], row.split()[1:], row) for row in rows], "c1")
 
 
-def complaint(fault: Fault, *during: Report, after: list[Report] | None = None) -> str:
-    verdict = Verdict()
+def complaint(fault: Fault, *during: Report, after: list[Report] | None = None,
+              frozen_s: range = range(0)) -> str:
+    verdict = frozen(frozen_s)
     diagnosis.check(verdict, [Case(fault, list(during), after or [report(TO_S + 1)])],
                     set(BROKERS), set(VOTERS))
     return verdict.text() if verdict.status == INVALID else ""
@@ -130,6 +140,16 @@ def a_finding_that_outlasts_the_healing_is_invalid() -> None:
     assert not complaint(hit("b1"), right, after=[report(55, "broker b1"), report(due_s)])
     assert "not silent" in complaint(hit("b1"), right, after=[report(due_s + 1)])
     assert "not silent" in complaint(hit("b1"), right, after=[report(due_s, "partitions")])
+
+
+@case
+def a_slow_harness_excuses_a_diagnosis_only_at_its_own_time() -> None:
+    early, late, right = range(12, 20), range(52, 60), report(20, "broker b1")
+    for during, after, excusing, other in (([right, report(25, "broker b2")], 70, early, late),
+                                           ([report(20)], 70, early, late),
+                                           ([right], 111, late, early)):
+        assert not complaint(hit("b1"), *during, after=[report(after)], frozen_s=excusing)
+        assert complaint(hit("b1"), *during, after=[report(after)], frozen_s=other)
 
 
 @case

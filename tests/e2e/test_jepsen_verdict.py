@@ -722,7 +722,9 @@ def a_bucket_has_exactly_what_its_manifests_list() -> None:
         return path
 
     def flaw() -> str:
-        return object_store.flaw_of(partition) or ""
+        found = object_store.flaw_of(partition, 0)
+        assert isinstance(found, str) == ("lacks" in str(found)), "only that is no missed deadline"
+        return str(found or "")
     put(1, ".manifest", (2,), 4)
     put(2, ".page", (), 3)
     put(4, ".segment")
