@@ -129,6 +129,10 @@ MISTAKES = {
     "jepsen/21-delete-records-takes-one-more": "--workload append --nemesis admin --rate 40",
     "jepsen/22-recovery-ends-at-the-recovery-point": f"--workload append {BLACKOUT}",
     "jepsen/23-recovery-forgets-aborts": f"--workload txn {BLACKOUT}",
+    "jepsen/24-a-denial-is-ignored":
+        "--workload append --nemesis= --with secure --rate 40 --time-limit 10",
+    "jepsen/25-sweep-takes-listed-segments":
+        "--workload append --nemesis= --with tiered --rate 40 --time-limit 20",
 }
 # Those that count as found only by this anomaly, a regular expression.
 ANOMALIES = {
@@ -138,6 +142,8 @@ ANOMALIES = {
     "jepsen/01-each-abort-reads-the-index": "main loop",
     "jepsen/02-a-move-ends-with-all-aborts": "main loop",
     "jepsen/03-main-loop-makes-late-writes": "main loop",
+    "jepsen/05-crashes-at-sigterm": "nodes:",
+    "jepsen/07-copies-stop-after-a-failure": "is not copied",
     "jepsen/10-follower-changes-a-value": "wrong-record",
     "jepsen/11-coordinator-keeps-an-older-offset": "wrong-resume",
     "jepsen/12-followers-retain-for-less": "removed-early",
@@ -151,13 +157,23 @@ ANOMALIES = {
     "jepsen/21-delete-records-takes-one-more": "not-retained|poll-skip",
     "jepsen/22-recovery-ends-at-the-recovery-point": "not-retained",
     "jepsen/23-recovery-forgets-aborts": "G1a",
+    "jepsen/24-a-denial-is-ignored": "an ACL denies",
+    "jepsen/25-sweep-takes-listed-segments": "lacks the object",
 }
-# These tests run with a harness that is stopped for a third of the time. That excuses every missed
-# deadline (lag.py), but must hide no lost, moved or duplicated record.
-LATE = {MISTAKES[name] for name in ("jepsen/04-any-log-loses-its-beginning",
-                                    "jepsen/14-retry-is-stored-again",
-                                    "partition_plants/07-acknowledges-before-the-isr")}
-RUNNING_S, STOPPED_S = 2, 1
+# In these tests the harness runs and is stopped by turns, for so many seconds (lag.py).
+ALWAYS_LATE = 2, 1  # excuses every missed deadline, and nothing else
+NEARLY_LATE = 14, 2  # 4 s in 30 excuse nothing
+ONCE_LATE = 35, 2  # once in each lasting fault: a stall outlasts the excuse
+LATE = {MISTAKES[name]: turns for name, turns in {
+    "partition_plants/07-acknowledges-before-the-isr": ALWAYS_LATE,
+    "jepsen/04-any-log-loses-its-beginning": ALWAYS_LATE,
+    "jepsen/05-crashes-at-sigterm": ALWAYS_LATE,
+    "jepsen/07-copies-stop-after-a-failure": NEARLY_LATE,
+    "jepsen/14-retry-is-stored-again": ALWAYS_LATE,
+    "jepsen/20-redirected-consumer-stays": ONCE_LATE,
+    "jepsen/24-a-denial-is-ignored": ALWAYS_LATE,
+    "jepsen/25-sweep-takes-listed-segments": ALWAYS_LATE,
+}.items()}
 # Schedules that once raised a false alarm. They run with the tests that have no bug.
 SOUND = ["old-copy-then-power"]
 # Those that only the simulators find, and why.
@@ -223,7 +239,7 @@ def plant(name: str) -> str:
     return programs
 
 
-def hold_up(run: subprocess.Popen[str]) -> None:
+def hold_up(run: subprocess.Popen[str], stopped_s: int) -> None:
     """Stops the harness for a moment. It is the grandchild of jepsen/run (isolate.py)."""
     pid = run.pid
     with contextlib.suppress(OSError, IndexError):  # it is starting or ending
@@ -231,7 +247,7 @@ def hold_up(run: subprocess.Popen[str]) -> None:
             with open(f"/proc/{pid}/task/{pid}/children", encoding="utf-8") as children:
                 pid = int(children.read().split()[0])
         os.kill(pid, signal.SIGSTOP)
-        time.sleep(STOPPED_S)
+        time.sleep(stopped_s)
         os.kill(pid, signal.SIGCONT)
 
 
@@ -244,10 +260,10 @@ def run_test(programs: str, test: str, seed: int, out: str) -> tuple[int, str]:
                            stderr=subprocess.DEVNULL, text=True)
     while True:
         try:
-            output, _ = run.communicate(timeout=RUNNING_S if test in LATE else None)
+            output, _ = run.communicate(timeout=LATE[test][0] if test in LATE else None)
             return run.returncode, "; ".join(re.findall(r"^INVALID +(.*)", output, re.M))
         except subprocess.TimeoutExpired:
-            hold_up(run)
+            hold_up(run, LATE[test][1])
 
 
 def find_false_alarms(tests: list[str], pool: ThreadPoolExecutor) -> bool:
