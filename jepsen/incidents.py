@@ -8,15 +8,16 @@ from datetime import datetime
 from headline import targets
 from nemesis.fault import Fault
 from series import fields, operations
-from verdict import INVALID, UNREAD, Verdict
+from verdict import INVALID, Verdict
 from watcher import Leader
 from workloads import partition_of_key
 
-LOST = "lost"
+LOST, STORED_AGAIN = "lost", "stored again after being lost"
+MISSED = {"not-processed": "never processed", "undelivered": "not delivered, or given up too early"}
 FATES = {"not-retained": LOST, "removed-early": "removed too early", "duplicate": "stored twice",
-         "not-processed": "never processed", "processed-twice": "processed twice",
-         "undelivered": "given up too early",
+         "processed-twice": "processed twice", **MISSED,
          "redelivered": "delivered again after a consumer's acknowledgement"}
+NEVER_ALLOWED = FATES["removed-early"], FATES["duplicate"]  # not even by an unclean election
 UNCLEAN = re.compile(r"^(\S+)Z +WARN +controller: unclean election topic=(\S+) partition=(\d+) "
                      r"leader=(\d+)", re.M)
 SHOWN_MAX = 5
@@ -32,7 +33,7 @@ class Election:
 
 @dataclass
 class Incident:
-    """Records of one partition that had the same fate, and the same election after them."""
+    """Records of one partition that had the same fate, and the same election."""
 
     fate: str
     partition: str
@@ -72,13 +73,21 @@ def affected(verdict: Verdict) -> list[tuple[str, str, int]]:
                 found += sorted(set(records)) if kind == "redelivered" else records
     # Of a lost record it is no news that nobody has processed it.
     lost = {(key, op) for kind, key, op in found if FATES[kind] == LOST}
-    return [(FATES[kind], partition_of_key(key), op) for kind, key, op in found
-            if kind not in UNREAD or (key, op) not in lost]
+    return [(STORED_AGAIN if kind == "duplicate" and (key, op) in lost else FATES[kind],
+             partition_of_key(key), op)
+            for kind, key, op in found if kind not in MISSED or (key, op) not in lost]
+
+
+def election_of(fate: str, time_s: float, elections: list[Election]) -> Election | None:
+    """Prefers an unclean one. A group can also miss records that were written after it."""
+    later = [one for one in elections if one.time_s >= time_s]
+    earlier = [one for one in reversed(elections) if one.is_unclean and fate in MISSED.values()]
+    return next(iter([*(one for one in later if one.is_unclean), *earlier, *later]), None)
 
 
 def find(verdict: Verdict, history: str, leaders: dict[str, list[Leader]],
          unclean: list[Election]) -> list[Incident]:
-    """Returns the largest first. An unclean election is preferred to an earlier clean one."""
+    """Returns the largest first."""
     records = affected(verdict)
     lines = operations(history, (op for _, _, op in records))
     elections = {name: [one for one in unclean if one.partition == name] +
@@ -87,7 +96,7 @@ def find(verdict: Verdict, history: str, leaders: dict[str, list[Leader]],
     found: dict[tuple[str, str, Election | None], Incident] = {}
     for fate, name, op in records:
         time_s = int(fields(lines[op])["time"]) / 1e9
-        key = fate, name, next((one for one in elections[name] if one.time_s >= time_s), None)
+        key = fate, name, election_of(fate, time_s, elections[name])
         found.setdefault(key, Incident(*key)).acked_s.append(time_s)
     return sorted(found.values(), key=lambda incident: -len(incident.acked_s))
 
@@ -115,13 +124,16 @@ def describe(incident: Incident, faults: list[Fault], names: dict[int, str]) -> 
 def allowed_by(incidents: list[Incident], settings: dict[str, str]) -> str:
     """settings: those that the test gave to the nodes."""
     allows_unclean = settings.get("unclean.leader.election.enable", "").lower() == "true"
-    allowed = sum(len(one.acked_s) for one in incidents if allows_unclean and one.fate == LOST and
-                  one.election and one.election.is_unclean)
-    others = sum(len(one.acked_s) for one in incidents) - allowed
+    allowed = [one for one in incidents if allows_unclean and one.fate not in NEVER_ALLOWED and
+               one.election and one.election.is_unclean]
+    others = sum(len(one.acked_s) for one in incidents if one not in allowed)
     parts = []
     if allowed:
         parts.append("This test set unclean.leader.election.enable=true, which allows a replica "
                      "without those records to lead (X-UNCLEAN).")
+        if any(one.fate in MISSED.values() for one in allowed):
+            parts.append("Offsets are then used again, and a group that has passed them misses "
+                         "the new records.")
         parts += [f"That does not explain {others:,} of the records."] * bool(others)
     if settings.get("min.insync.replicas") == "1" and any(one.fate == LOST for one in incidents):
         parts.append("With its min.insync.replicas=1, a leader acknowledges records that no other "

@@ -36,6 +36,8 @@ END_COLORS = {"acknowledged": "#178a3a", "outcome unknown": "#e08a00", "failed":
 QUANTILES = {"median": (0.5, "#3b6fb6"), "99th percentile": (0.99, "#5a1a7a")}
 FAULT_COLOR, NO_LEADER_COLOR = "#c9ced6", "#eee"
 INCIDENT_COLOR = "#000"
+UNCLEAN_NOTE = ("An election after all replicas have crashed also counts as one, whatever the "
+                "settings: a power cut could have taken records.")
 FAULTS_NOTE = ("Attempts are the writes, and reads of registers, that were in progress during the "
                "fault; acknowledged are those that succeeded before its end. "
                "An outage lasts from a write until the next acknowledgement, if that takes "
@@ -284,12 +286,12 @@ def write(path: str, run: Run, verdict: Verdict, history: str) -> None:
     length_s = 1 + int(max([0, *(one.ended_s for one in found), *(one.to_s for one in faults)]))
     word = WORDS[verdict.status]
     marked = incidents.find(verdict, history, run.leaders, run.unclean)
-    marks = {"where the affected records were acknowledged, and the election after that":
+    marks = {"where the affected records were acknowledged, and their election":
              INCIDENT_COLOR} if marked else {}
     sentences = [*incidents.sentences(marked, faults, run.names, run.settings),
                  *headline.failed_checks(verdict), headline.outage(progress),
-                 headline.coverage(faults, run.leaders) +
-                 f" Unclean elections: {len(run.unclean)}." * bool(run.unclean),
+                 headline.coverage(faults, run.leaders),
+                 *[f"Unclean elections: {len(run.unclean)}. {UNCLEAN_NOTE}"] * bool(run.unclean),
                  *(f"Warning: {text}." for text in verdict.warnings)]
     node_colors = {run.names[node]: NODE_COLORS[i % len(NODE_COLORS)]
                    for i, node in enumerate(sorted(run.names))}

@@ -223,7 +223,8 @@ class Trial:
             unknown = re.compile(rf" {re.escape(name)} is not a known setting[^\"\n]*")
             said = [judge.logged(unknown, {node.name: node.log}) for node in members]
             if all(said):
-                raise failure.Unusable("--set:" + unknown.findall(said[0][0])[0])
+                warning = unknown.findall(said[0][0])[0]
+                raise failure.Unusable("--set:" + warning.replace(" and is ignored", ""))
 
     def wait_for_load(self, watcher: Watcher) -> None:
         """Delays the first fault, which would hit nothing before the clients have begun."""

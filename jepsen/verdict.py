@@ -65,8 +65,8 @@ PROBE = re.compile(r':type :(ok|fail),? :f :probe,? :value \[:([\w-]+) "([^"]*)"
 PROBE_FAILURES = {"partition": "partition {} took no write", "group": "group {} took no commit",
                   "transactional-id": "transactional id {} took no transaction",
                   "fenced": "a fenced producer of {} was told that it had committed"}
-# Last reads that stopped early explain these, and no other anomaly. `retained` is told instead: it
-# checks each log as far as it was read.
+# Last reads that stopped early explain these, unless consumers have passed the record.
+# `retained` is told instead: it checks each log as far as it was read.
 UNREAD = {"unseen", "lost-write", "not-processed", "undelivered", "letter-dropped"}
 NO_FAULT = "no fault was seen, so this test shows nothing about fault tolerance"
 DAMAGED = re.compile(r":damaged \[(\d+) (-?\d+|nil) (-?\d+)\].* :time (\d+)")
@@ -263,8 +263,8 @@ def check_history(verdict: Verdict, workload: Workload, history: str,
         if "unsynced-lost" in found["counts"]:
             text += f"; {counts['unsynced-lost']} unsynced records were lost, as is allowed"
         kinds = {kind for kind, one in found["types"].items() if not one["allowed"]}
-        verdict.add(name, UNKNOWN if partial_reads and kinds <= UNREAD else run.returncode, text,
-                    found)
+        is_unread = partial_reads and kinds <= UNREAD and "passed-over" not in found["counts"]
+        verdict.add(name, UNKNOWN if is_unread else run.returncode, text, found)
     return counts
 
 

@@ -24,6 +24,7 @@ struct input {
     int64_t key;       /* where it was polled first */
     int64_t offset;
     int64_t sent_key;
+    int64_t sent_offset; /* or PART_NO_OFFSET */
 };
 
 #define EOS_NONE UINT32_MAX
@@ -34,7 +35,9 @@ struct eos {
     struct input *inputs;
     uint32_t count;
     struct numbers by_value;
-    struct numbers outputs; /* keys */
+    struct numbers outputs;     /* keys */
+    struct numbers last_copied; /* by input key: the copied input with the highest offset */
+    int64_t passed_over;
     int64_t operations;
     int64_t acks;
     int64_t taken; /* inputs in :ok transactions */
@@ -49,8 +52,13 @@ static struct input *input_of(struct eos *eos, int64_t value)
     if (at == NUMBERS_NONE) {
         at = eos->count++;
         eos->inputs = array_room(eos->inputs, at, sizeof *eos->inputs);
-        eos->inputs[at] =
-            (struct input){value, OP_INVOKE, EOS_NONE, EOS_NONE, EOS_NONE, EOS_NONE, 0, 0, 0};
+        eos->inputs[at] = (struct input){.value = value,
+                                         .type = OP_INVOKE,
+                                         .sent = EOS_NONE,
+                                         .taken = EOS_NONE,
+                                         .seen = EOS_NONE,
+                                         .again = EOS_NONE,
+                                         .sent_offset = PART_NO_OFFSET};
         numbers_put(&eos->by_value, value, at);
     }
     return &eos->inputs[at];
@@ -68,6 +76,7 @@ static void take_sent(struct eos *eos, const struct op *op, const struct part *p
     }
     input->sent = (uint32_t)op->index;
     input->sent_key = part->key;
+    input->sent_offset = part->offset;
     input->type = op->type;
     eos->acks += op->type == OP_OK;
 }
@@ -79,6 +88,7 @@ static void take_polled(struct eos *eos, const struct op *op, const struct part 
     if (numbers_get(&eos->outputs, part->key) == NUMBERS_NONE) {
         if (op->type == OP_OK && op->f == NAME_TXN) {
             input->taken = input->taken == EOS_NONE ? line : input->taken;
+            input->sent_offset = part->offset;
             eos->taken++;
         }
     } else if (input->seen == EOS_NONE) {
@@ -141,6 +151,23 @@ static void tell(struct eos *eos, const struct input *input, const char *type, c
     }
 }
 
+/* Inputs are copied in order, so the last reads have then passed the place of its copy. */
+static bool has_copied_successor(const struct eos *eos, const struct input *input)
+{
+    uint32_t at = numbers_get(&eos->last_copied, input->sent_key);
+    return at != NUMBERS_NONE && input->sent_offset < eos->inputs[at].sent_offset;
+}
+
+static void find_last_copied(struct eos *eos)
+{
+    for (uint32_t i = 0; i < eos->count; i++) {
+        const struct input *input = &eos->inputs[i];
+        if (input->seen != EOS_NONE && !has_copied_successor(eos, input)) {
+            numbers_put(&eos->last_copied, input->sent_key, i);
+        }
+    }
+}
+
 static void check(struct eos *eos, const struct input *input)
 {
     /* An input whose send has no outcome may be missing (X-UNKNOWN), unless somebody took it. */
@@ -150,6 +177,8 @@ static void check(struct eos *eos, const struct input *input)
     }
     if (input->seen == EOS_NONE && must_be) {
         tell(eos, input, "not-processed", "an input is not in the output");
+        eos->passed_over +=
+            input->sent_offset != PART_NO_OFFSET && has_copied_successor(eos, input);
     }
     if (input->sent == EOS_NONE) {
         tell(eos, input, "no-writer-of-value", "a value that nobody sent");
@@ -170,14 +199,17 @@ enum verdict check_eos(const struct check_options *options)
     report_count(&report, "acks", eos.acks);
     report_count(&report, "polls", eos.polls);
     report_count(&report, "taken", eos.taken);
+    find_last_copied(&eos);
     for (uint32_t i = 0; i < eos.count; i++) {
         check(&eos, &eos.inputs[i]);
     }
+    report_passed_over(&report, eos.passed_over);
     report_floors(&report, options);
     enum verdict verdict = report_end(&report);
     mem_free(eos.inputs);
     numbers_fini(&eos.by_value);
     numbers_fini(&eos.outputs);
+    numbers_fini(&eos.last_copied);
     edn_close(&eos.edn);
     return verdict;
 }

@@ -23,6 +23,10 @@ struct reading {
     struct numbers by_value; /* of the sends */
     int64_t counts[QUEUE_KINDS];
     int64_t operations;
+    struct report *report;
+    struct numbers starts; /* by key: the group's highest start offset */
+    bool has_finished;     /* every client */
+    int64_t passed_over;
 };
 
 static const enum queue_outcome outcomes[] = {[OP_INVOKE] = QUEUE_UNKNOWN,
@@ -84,6 +88,12 @@ static void take_field(const struct reading *r, uint32_t token, struct queue_eve
     edn_refuse(&r->edn, token, "this is no field of a share consumer's event");
 }
 
+static int64_t start_of(const struct reading *r, int64_t key)
+{
+    uint32_t start = numbers_get(&r->starts, key);
+    return start == NUMBERS_NONE ? 0 : start;
+}
+
 static void take_event(struct reading *r, const struct op *op, enum queue_kind kind)
 {
     struct queue_event event = {.kind = kind, .outcome = outcomes[op->type], .line = op->index};
@@ -94,6 +104,9 @@ static void take_event(struct reading *r, const struct op *op, enum queue_kind k
         take_field(r, at, &event);
     }
     queue_history_add(&r->history, &event);
+    if (kind == QUEUE_STARTS && event.offset > start_of(r, event.key)) {
+        numbers_put(&r->starts, event.key, (uint32_t)min_i64(event.offset, NUMBERS_NONE - 1));
+    }
     r->counts[kind] += op->type == OP_OK || kind == QUEUE_LOST_FETCH;
     uint32_t at = kind == QUEUE_DELIVERED && event.value >= 0
                       ? numbers_get(&r->by_value, event.value * KEYS_MAX + event.key)
@@ -118,13 +131,24 @@ static void take_op(struct reading *r, const struct op *op)
     }
 }
 
+/* A client that has not finished may have left out dead letters, and its last acknowledgements. */
+static bool is_passed_over(const struct reading *r, const struct queue_anomaly *anomaly)
+{
+    const struct queue_event *sent = anomaly->event;
+    bool reached_nobody = strcmp(anomaly->type, "undelivered") == 0 && anomaly->other == NULL;
+    return sent->kind == QUEUE_SENT && sent->offset < start_of(r, sent->key) &&
+           (r->has_finished || reached_nobody);
+}
+
 static void tell(void *arg, const struct queue_anomaly *anomaly)
 {
-    struct finding *finding = report_find(arg, anomaly->type, anomaly->meaning);
+    struct reading *r = arg;
+    r->passed_over += is_passed_over(r, anomaly);
+    struct finding *finding = report_find(r->report, anomaly->type, anomaly->meaning);
     const struct queue_event *ack =
         anomaly->event->kind == QUEUE_SENT ? anomaly->event : anomaly->other;
     if (ack != NULL) {
-        report_record(arg, anomaly->type, ack->key, ack->line);
+        report_record(r->report, anomaly->type, ack->key, ack->line);
     }
     if (finding == NULL) {
         return;
@@ -140,7 +164,9 @@ static void tell(void *arg, const struct queue_anomaly *anomaly)
 enum verdict check_queue(const struct check_options *options)
 {
     struct report report = {.title = "queue", .json_path = options->json_path};
-    struct reading r = {.rules = {.letters = true, .copies = true}};
+    struct reading r = {.rules = {.letters = true, .copies = true},
+                        .report = &report,
+                        .has_finished = !options->partial_reads};
     struct op op = OP_BEFORE_FIRST;
     edn_open(&r.edn, options->paths[0]);
     while (op_next(&r.edn, &op)) {
@@ -162,13 +188,15 @@ enum verdict check_queue(const struct check_options *options)
     if (r.rules.delivery_limit == 0) {
         report.unknown = "the history does not say the delivery limit";
     } else {
-        queue_history_check(&r.history, &r.rules, tell, &report);
+        queue_history_check(&r.history, &r.rules, tell, &r);
+        report_passed_over(&report, r.passed_over);
     }
     report_floors(&report, options);
     enum verdict verdict = report_end(&report);
     queue_history_fini(&r.history);
     mem_free(r.sends);
     numbers_fini(&r.by_value);
+    numbers_fini(&r.starts);
     edn_close(&r.edn);
     return verdict;
 }

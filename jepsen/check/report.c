@@ -49,6 +49,13 @@ void report_record(struct report *report, const char *type, int64_t key, int64_t
     one->records[one->record_count++] = (struct report_record){key, op};
 }
 
+void report_passed_over(struct report *report, int64_t count)
+{
+    if (count > 0) {
+        report_count(report, "passed-over", count);
+    }
+}
+
 void report_allow(struct report *report, const char *type)
 {
     anomaly_of(report, type, "")->allowed = true;

@@ -60,6 +60,10 @@ void finding_add_op(struct finding *finding, int64_t index);
  * acknowledged or polled it. Unlike findings, all are listed. */
 void report_record(struct report *report, const char *type, int64_t key, int64_t op);
 
+/* So many anomalies are of records that consumers are seen to have passed: last reads that have
+ * stopped early do not explain them. */
+void report_passed_over(struct report *report, int64_t count);
+
 /* Anomalies of the type are told, and no failure. */
 void report_allow(struct report *report, const char *type);
 

@@ -224,7 +224,9 @@ static void check_record(const struct check *c, const struct queue_event *delive
     const struct queue_event *sent = NULL;
     EACH_EVENT(e, c)
     {
-        sent = e->kind == QUEUE_SENT ? e : sent;
+        if (e->kind == QUEUE_SENT && (sent == NULL || sent->value != delivery->value)) {
+            sent = e;
+        }
     }
     if (delivery->value == QUEUE_NO_VALUE) {
         if (sent != NULL && sent->outcome == QUEUE_CONFIRMED && find(c, QUEUE_REMOVED) == NULL) {
@@ -388,6 +390,21 @@ static const struct queue_event *skipped_by(const struct check *c)
     return NULL;
 }
 
+/* The log has used the offset twice, and no consumer got this record. */
+static bool is_displaced(const struct check *c, const struct queue_event *sent)
+{
+    bool has_other = false;
+    EACH_EVENT(e, c)
+    {
+        if (e->kind == QUEUE_DELIVERED && e->value == sent->value) {
+            return false;
+        }
+        has_other |=
+            e->kind == QUEUE_SENT && e->outcome == QUEUE_CONFIRMED && e->value != sent->value;
+    }
+    return has_other;
+}
+
 /* G-SHARE-DELIVER and G-SHARE-LETTER. A record with a dead letter is left to check_letter(). */
 static void check_end(struct check *c, const struct queue_event *sent)
 {
@@ -397,13 +414,15 @@ static void check_end(struct check *c, const struct queue_event *sent)
     bool is_owed = is_covered && find(c, QUEUE_ACCEPTED) == NULL &&
                    find(c, QUEUE_REMOVED) == NULL; /* X-DELETED, X-COMPACTED */
     const struct queue_event *later = is_covered ? skipped_by(c) : NULL;
+    const struct queue_anomaly undelivered = {
+        "undelivered", "a record was given up before it was finished or at its limit", sent,
+        find(c, QUEUE_DELIVERED)};
     if (later != NULL) {
         report(c, "skipped", "a record was passed over before it was removed", sent, later);
+    } else if (is_covered && is_displaced(c, sent)) {
+        c->report(c->arg, &undelivered);
     } else if (is_owed && find(c, QUEUE_REJECTED) == NULL && find(c, QUEUE_LETTER) == NULL) {
-        check_used_up(c, (struct queue_anomaly){
-                             "undelivered",
-                             "a record was given up before it was finished or at its limit", sent,
-                             find(c, QUEUE_DELIVERED)});
+        check_used_up(c, undelivered);
     }
     if (lacks_letter && (is_owed || rejected != NULL)) {
         report(c, "letter-dropped", "a record was given up without a dead letter", sent, rejected);

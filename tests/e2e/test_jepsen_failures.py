@@ -231,7 +231,7 @@ def the_harness_is_late_once_it_loses_six_seconds_in_thirty() -> None:
 
 @case
 def a_setting_is_refused_only_if_no_node_knows_it() -> None:
-    fails("min.insync.replica is not a known setting and is ignored; did you mean", "--bin", BIN,
+    fails("min.insync.replica is not a known setting; did you mean", "--bin", BIN,
           *"--proxy --controllers 1 --brokers 1 --set min.insync.replica=1".split())
     logs = saved("old.log", "x: new.one is not a known setting\n"), saved("new.log", "")
     Trial.check_settings(Mock(options=Mock(named_settings=["new.one"]),
@@ -262,33 +262,81 @@ def a_loss_is_told_with_its_fault_its_election_and_its_setting() -> None:
     assert "X-UNCLEAN" not in told(20)[1], "that election came before the records"
 
 
-def incidents_of(workload: str, *lines: str) -> list[str]:
-    verdict, history = Verdict(), f"{DIR}/history.edn"
-    judge.merge([saved("client-1.edn", "".join(lines))], history)
-    judge.check_history(verdict, WORKLOADS[workload], history, [])
-    return sorted(map(str, incidents.find(verdict, history, {}, [])))
+SENDS = [operation(0, "send", f"[[:send 1 1{i}]]", f"[[:send 1 [{i} 1{i}]]]") for i in range(3)]
+LIMIT = "{:process 5 :type :ok :f :delivery-limit :value 4 :time 1}\n"
+
+
+def copy(value: int, offset: int, key: int = 2) -> str:
+    return operation(2, "txn", f"[[:send {key} {value}]]", f"[[:send {key} [{offset} {value}]]]")
+
+
+def event(f: str, offset: int, time_us: int, count: int = 1) -> str:
+    return f"{{:process 5 :type :ok :f :{f} :value {{:key 1 :offset {offset} :record 1{offset} " \
+        f":member 7 :count {count} :sent-us {time_us} :answered-us {time_us + 1}}} :time 1}}\n"
+
+
+def finished(offset: int, how: str = "accept") -> str:
+    return event("deliver", offset, 10) + event(how, offset, 20)
+
+
+def later(lines: str) -> str:
+    return lines.replace(":time 1}", f":time {2 * 10**9}}}")
+
+
+def checked(workload: str, read: str, *lines: str, ends: int | None = None) -> Verdict:
+    """Key 1 has got SENDS. ends: the harness was late, and this is the status of the last reads."""
+    verdict, history, rewind = Verdict(), f"{DIR}/history.edn", "[1 2 3] :seek-to-beginning? true"
+    reads = operation(1, "assign", rewind, rewind) + \
+        operation(1, "poll", "[[:poll]]", f"[[:poll {{{read}}}]]")
+    judge.merge([saved("client-1.edn", "".join([LIMIT, *SENDS, *lines, later(reads)]))], history)
+    verdict.add("final reads", ends or VALID, "")
+    judge.check_history(verdict, WORKLOADS[workload], history, [], partial_reads=ends is not None)
+    return verdict
+
+
+@case
+def a_slow_harness_excuses_no_record_that_a_group_has_passed() -> None:
+    for ends in VALID, UNKNOWN:
+        for value, status in (11, UNKNOWN), (12, INVALID):
+            assert checked("eos", f"1 [{ALL}] 2 [[0 10] [1 {value}]]", copy(10, 0),
+                           copy(value, 1), ends=ends).status == status
+        for second, start, status in (("", 1, UNKNOWN), ("", 2, INVALID),
+                                      (event("deliver", 1, 10), 3, ends or INVALID),
+                                      (finished(1, "reject"), 3, ends or INVALID)):
+            found = checked("queue", f"1 [{ALL}]", finished(0), second, finished(2),
+                            event("start-offset", start, 30), ends=ends)
+            assert found.status == status, (ends, start, found.text())
 
 
 @case
 def the_records_of_a_copy_or_a_queue_are_told_once() -> None:
-    def event(f: str, time_us: int, count: int) -> str:
-        return f"{{:process 5 :type :ok :f :{f} :value {{:key 1 :offset 0 :record 10 :member 7 " \
-            f":count {count} :sent-us {time_us} :answered-us {time_us + 1}}} :time 1}}\n"
-    rewind = "[1 2] :seek-to-beginning? true"
-    sends = [operation(0, "send", f"[[:send 1 1{i}]]", f"[[:send 1 [{i} 1{i}]]]") for i in range(3)]
-    reads = [operation(1, "assign", rewind, rewind),
-             operation(1, "poll", "[[:poll]]", "[[:poll {1 [[0 10] [1 11]]}]]")]
-    copies = [operation(2, "txn", f"[[:send {key} 10]]", f"[[:send {key} [0 10]]]")
-              for key in (2, 3)]
-    outputs = operation(1, "poll", "[[:poll]]", "[[:poll {2 [[0 10]] 3 [[0 10]]}]]")
-    told = incidents_of("eos", *sends, *copies, *reads, outputs)
-    assert told == [f"1 record of t0-1 was {fate}"
-                    for fate in ("lost", "never processed", "processed twice")], told
-    told = incidents_of("queue", "{:process 5 :type :ok :f :delivery-limit :value 4 :time 1}\n",
-                        *sends, event("deliver", 10, 1), event("accept", 20, 0),
-                        event("deliver", 30, 2), event("deliver", 40, 3), *reads)
-    assert told == [f"1 record of t0-1 was {fate}" for fate in (
-        "delivered again after a consumer's acknowledgement", "given up too early", "lost")], told
+    def fates(verdict: Verdict) -> set[str]:
+        return {str(one).removeprefix("1 record of t0-1 was ")
+                for one in incidents.find(verdict, f"{DIR}/history.edn", {}, [])}
+    short = "1 [[0 10] [1 11]]"
+    assert fates(checked("eos", f"{short} 2 [[0 10]] 3 [[0 10]]", copy(10, 0), copy(10, 0, 3))) == \
+        {"lost", "never processed", "processed twice"}
+    assert fates(checked("queue", short, finished(0), event("deliver", 0, 30, 2),
+                         event("deliver", 0, 40, 3))) == \
+        {incidents.FATES[kind] for kind in ("not-retained", "undelivered", "redelivered")}
+
+
+@case
+def what_follows_from_an_unclean_election_is_told_with_it() -> None:
+    def told(verdict: Verdict) -> str:
+        unclean = [incidents.Election(1, name, 3, True) for name in ("t0-1", "t1-0")]
+        text = " ".join(incidents.sentences(
+            incidents.find(verdict, f"{DIR}/history.edn", {}, unclean), [], {},
+            {"unclean.leader.election.enable": "true"}))
+        assert "X-UNCLEAN" in text and "does not explain" not in text, text
+        return text
+    assert "1 record of t1-0 was stored again" in told(checked(
+        "eos", f"1 [{ALL}] 2 [[0 10] [1 11] [3 12]]", copy(10, 0), copy(11, 1), copy(12, 2),
+        later(copy(12, 3))))
+    queue = checked("queue", "1 [[0 10] [1 11] [2 13]]", *map(finished, range(3)),
+                    later(copy(13, 2, key=1)))
+    assert "1 record of t0-1 was not delivered" in told(queue)
+    assert "queue: 1 undelivered\n" in queue.text(), queue.text()
 
 
 @case

@@ -22,6 +22,7 @@ struct model_record {
     /* When the first later record with its key was sent that is committed, or may be. */
     int64_t replaced_ns;
     uint32_t sent_line;     /* MODEL_NONE: nobody sent it */
+    uint32_t acked_line;    /* at this offset; the value may have been sent again */
     uint32_t polled_line;   /* the first; MODEL_NONE */
     uint32_t last_reader;   /* the process of one of the last reads that had it; MODEL_NONE */
     bool committed;         /* it was acknowledged or polled */

@@ -16,7 +16,7 @@ void model_report(struct model *model, const struct model_log *log,
                   uint32_t line)
 {
     struct finding *finding = report_find(model->report, type_and_meaning[0], type_and_meaning[1]);
-    uint32_t op = record->sent_line != MODEL_NONE ? record->sent_line : record->polled_line;
+    uint32_t op = record->acked_line != MODEL_NONE ? record->acked_line : record->polled_line;
     if (op != MODEL_NONE) {
         report_record(model->report, type_and_meaning[0], log->name, op);
     }
@@ -78,6 +78,7 @@ static struct model_record *record_of(struct model_log *log, int64_t value)
         log->records[at] = (struct model_record){.value = value,
                                                  .offset = MODEL_NEVER,
                                                  .sent_line = MODEL_NONE,
+                                                 .acked_line = MODEL_NONE,
                                                  .polled_line = MODEL_NONE,
                                                  .last_reader = MODEL_NONE};
     }
@@ -178,7 +179,7 @@ static void take_send(struct model *model, const struct op *op, const struct par
         record->failed = record->failed && model->options->no_transactions;
     } else if (is_acked) {
         model->acks++;
-        commit(model, log, record, part->offset, MODEL_NONE);
+        commit(model, log, record, part->offset, MODEL_NONE)->acked_line = (uint32_t)op->index;
     } else if (has_offset && !record->committed) {
         record->offset = part->offset;
     }
