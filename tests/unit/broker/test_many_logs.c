@@ -333,6 +333,17 @@ END_TEST
 
 /* ---- running ---- */
 
+/* As happens during any case that runs for longer than the default. */
+START_TEST(the_broker_runs_on_when_its_absent_follower_falls_behind)
+{
+    start("replica.lag.time.max.ms=10");
+    f.r = broker_replica(&f.broker, fixture_topic, 0);
+    FIXTURE_UNTIL(&f, f.r->part.proposal_in_flight);
+    produce_to_all(1);
+    fixture_stop(&f);
+}
+END_TEST
+
 /* Returns the main loop's CPU time. */
 static double create_large_topic(struct uuid id)
 {
@@ -447,6 +458,7 @@ UNIT_MAIN("many_logs", a_broker_waits_for_its_logs_and_says_how_many_are_left,
           an_election_ends_the_wait_and_new_logs_overtake_the_recovery,
           after_a_kill_the_synced_part_is_not_read, one_failed_sync_makes_a_stop_unclean,
           logs_are_closed_together_and_durably, open_files_and_threads_follow_the_descriptor_limit,
+          the_broker_runs_on_when_its_absent_follower_falls_behind,
           creating_a_deleted_topic_again_costs_a_few_creations,
           a_large_topic_enters_the_queues_in_batches,
           deleting_records_visits_no_other_log_and_writes_one_file,

@@ -6,7 +6,6 @@
 #include "broker/coordinator/txns.h"
 #include "broker/link/producer_ids.h"
 #include "broker/link/assign.h"
-#include "broker/link/channel.h"
 #include "broker/link/lifecycle.h"
 #include "broker/publish.h"
 #include "raft/node/node.h"
@@ -89,7 +88,6 @@ static void start(struct told *t)
     fixture_start(&t->f, FIXTURE_ME, NULL);
     const struct metadata_image *before = b->image;
     metadata_supported_init(&b->supported);
-    b->channel = broker_channel_new(b);
     b->assign = broker_assign_new(b);
     b->lifecycle = broker_lifecycle_new(b);
     b->groups = broker_groups_new(b);
@@ -117,7 +115,6 @@ static void stop(struct told *t)
     broker_groups_free(b->groups);
     broker_lifecycle_free(b->lifecycle);
     broker_assign_free(b->assign);
-    broker_channel_free(b->channel);
     fixture_stop(&t->f);
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "broker/fetcher/fetcher_private.h"
+#include "broker/link/channel.h"
 #include "broker/link/isr.h"
 #include "broker/news.h"
 #include "broker/replica/replicas.h"
@@ -105,6 +106,7 @@ static void fixture_make_on(struct replica_fixture *f, struct sim_disk *disk, in
                          .tell = broker_news,
                          .inter_broker_listener = "PLAINTEXT",
                          .image = fixture_image(leader)};
+    b->channel = broker_channel_new(b); /* no controller ever responds */
     broker_dirs_add(b, "/data", fixture_dir);
 }
 
@@ -153,6 +155,7 @@ static void fixture_kill(struct replica_fixture *f)
     broker_isr_free(b);
     broker_replicas_free(b);
     broker_dirs_free(b);
+    broker_channel_free(b->channel);
     metadata_image_unref(b->image);
     net_loop_free(b->loop);
     settings_free(f->settings);

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "broker/fetcher/fetcher.h"
+#include "broker/link/channel.h"
 #include "broker/link/isr.h"
 #include "broker/news.h"
 #include "broker/replica/log/cut.h"
@@ -168,6 +169,7 @@ static void start(struct fixture *f)
     struct metadata_image *before = metadata_image_new(slice_str("cluster"));
     b->image = make_image(f->leader, f->leader_epoch);
     broker_dirs_add(b, f->dir, dir_id);
+    b->channel = broker_channel_new(b);
     broker_fetchers_start(b);
     broker_isr_start(b);
     broker_replicas_start(b);
@@ -186,6 +188,7 @@ static void stop(struct fixture *f)
     broker_isr_free(b);
     broker_replicas_free(b);
     broker_dirs_free(b);
+    broker_channel_free(b->channel);
     metadata_image_unref(b->image);
     net_loop_free(b->loop);
 }

@@ -6,7 +6,6 @@
 #include "broker/coordinator/state_log.h"
 #include "broker/coordinator/state_records.h"
 #include "broker/coordinator/txns.h"
-#include "broker/link/channel.h"
 #include "broker/link/producer_ids.h"
 #include "broker/repair/repair.h"
 #include "tests/unit/broker/test_replica_fixture.h"
@@ -249,7 +248,6 @@ START_TEST(transactions_are_not_served_without_a_batch_of_their_log)
     struct replica_fixture f;
     fixture_start(&f, FIXTURE_ME, NULL);
     append_unreadable(&f);
-    f.broker.channel = broker_channel_new(&f.broker);
     f.broker.producer_ids = broker_producer_ids_new(&f.broker);
     add_state_topic(&f.broker);
     struct broker_txns *txns = f.broker.txns = broker_txns_new(&f.broker);
@@ -262,7 +260,6 @@ START_TEST(transactions_are_not_served_without_a_batch_of_their_log)
     broker_txns_free(txns);
     broker_repairs_stop(&f.broker);
     broker_producer_ids_free(f.broker.producer_ids);
-    broker_channel_free(f.broker.channel);
     fixture_stop(&f);
 }
 END_TEST
