@@ -62,13 +62,17 @@ START_TEST(a_worker_that_overflows_its_stack_is_named)
 }
 END_TEST
 
+/* The room that is left takes qemu-user's line about the signal, but not the report's first. */
 static void abort_with_a_full_pipe(void)
 {
+    enum { ROOM = 64 };
     int ends[2];
-    ASSERT(pipe2(ends, O_NONBLOCK) == 0);
-    while (write(ends[1], ends, sizeof ends) > 0) {
+    ASSERT(pipe(ends) == 0);
+    int room = fcntl(ends[1], F_SETPIPE_SZ, 1);
+    ASSERT(room > ROOM);
+    for (; room > ROOM; room--) {
+        ASSERT(write(ends[1], "", 1) == 1);
     }
-    fcntl(ends[1], F_SETFL, 0);
     dup2(ends[1], STDERR_FILENO);
     install();
     abort();
