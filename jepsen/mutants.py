@@ -49,8 +49,7 @@ MISTAKES = {
     "partition_plants/07-acknowledges-before-the-isr": f"{APPEND} --rate 200",
     "partition_plants/16-cuts-too-little": "quick-elections",
     "partition_plants/18-proposed-members-fill-the-isr": "proposed-member",
-    "cluster_plants/08-replies-before-commit":
-        "--workload registers --nemesis partition,pause,kill",
+    "cluster_plants/08-replies-before-commit": "controllers-alone",
     "cluster_plants/18-acknowledges-before-the-flush":
         "--workload append --nemesis power --durable",
     "cluster_plants/80-journal-commit-is-not-synced":
