@@ -44,9 +44,13 @@ class Gap(NamedTuple):
         return f"{self.length_s:.1f}" + "+" * (self.is_open and self.length_s >= 1)
 
 
-def longest_gap(times_s: Sequence[float], from_s: float, to_s: float) -> Gap:
+def gaps(times_s: Sequence[float], from_s: float, to_s: float) -> list[tuple[float, float]]:
     points = [from_s, *sorted(one for one in times_s if from_s < one < to_s), to_s]
-    return max(Gap(b - a, b == to_s) for a, b in zip(points, points[1:]))
+    return list(zip(points, points[1:]))
+
+
+def longest_gap(times_s: Sequence[float], from_s: float, to_s: float) -> Gap:
+    return max(Gap(b - a, b == to_s) for a, b in gaps(times_s, from_s, to_s))
 
 
 def create_topic(driver: Driver, topic: str, leaders: list[Node], syncs: bool) -> list[list[Node]]:

@@ -4,7 +4,7 @@ import math
 from dataclasses import dataclass
 from itertools import combinations
 
-from canary import CLIENT_TIMEOUTS_S, READ, WRITE, Event, longest_gap, times_of
+from canary import CLIENT_TIMEOUTS_S, READ, WRITE, Event, gaps, longest_gap, times_of
 from lag import Lag, Missed
 from lasting.kinds import cut_links, required, smallest_covers, title
 from nemesis.fault import Fault
@@ -49,8 +49,7 @@ def stall(lag: Lag, text: str, times_s: list[float], fault: Fault, layout: Layou
     """A late harness counts as one more fault, which has its own deadline. Returns a part of the
     stall that this does not explain, if there is one."""
     due_s, again_s = fault.from_s + layout.deadline_s(fault), layout.deadline_s(fault, others=1)
-    points = [due_s, *sorted(one for one in times_s if due_s < one < fault.to_s), fault.to_s]
-    starts = [a + second for a, b in zip(points, points[1:])
+    starts = [a + second for a, b in gaps(times_s, due_s, fault.to_s)
               for second in range(math.ceil(b - a - CLIENT_TIMEOUTS_S))]
     parts = [Missed(text, lag.start_s + max(fault.from_s, one - again_s),
                     lag.start_s + one + CLIENT_TIMEOUTS_S, CLIENT_TIMEOUTS_S) for one in starts]

@@ -70,11 +70,8 @@ class MigrationTrial(Trial):
             step = Step(self.cluster, nemesis.scene, verb, node)
             now_s = nemesis.history.now_s()
             self.run_step(nemesis, step, now_s + (limit_s - now_s) / (len(planned) - number + 1))
-            began_s = time.monotonic()
-            if missing := self.await_recovery(nemesis):
-                text = f"step {number}, {step.name}: {missing}"
-                self.verdict.add_timed(
-                    "migration", [text if self.mistake() else Missed(text, began_s)])
+            if flaw := self.await_recovery(nemesis, f"step {number}, {step.name}"):
+                self.verdict.add_timed("migration", [flaw])
                 return
         self.verdict.add("migration", VALID if self.entered["taken over"] else UNKNOWN,
                          f"{len(planned)} steps; under load {self.entered['taken over']} takeovers "
@@ -110,14 +107,18 @@ class MigrationTrial(Trial):
                     nemesis.scene, self.rng, self.rng.choice(self.families).name, controller)):
                 nemesis.begin(fault)
 
-    def await_recovery(self, nemesis: Nemesis) -> str | None:
-        """What is missing when the time is up."""
-        deadline = time.monotonic() + self.cluster.recovery_deadline_s
+    def await_recovery(self, nemesis: Nemesis, title: str) -> str | Missed | None:
+        """Returns what is wrong when the time is up."""
+        began_s = time.monotonic()
         while True:
             failure.check_threads()
             self.follow_stages(nemesis)
-            if not (missing := self.mistake() or self.unready()) or time.monotonic() > deadline:
-                return missing
+            # In this order, a command that ends between the two is not taken for a success.
+            missing, mistake = self.unready(), self.mistake()
+            if not (missing or mistake):
+                return None
+            if time.monotonic() > began_s + self.cluster.recovery_deadline_s:
+                return f"{title}: {mistake}" if mistake else Missed(f"{title}: {missing}", began_s)
             time.sleep(POLL_S)
 
     def mistake(self) -> str | None:

@@ -222,21 +222,27 @@ static void check_used_up(struct check *c, struct queue_anomaly anomaly)
 static void check_record(const struct check *c, const struct queue_event *delivery)
 {
     const struct queue_event *sent = NULL;
+    const struct queue_event *other = NULL; /* a send of another value to this offset */
     EACH_EVENT(e, c)
     {
-        if (e->kind == QUEUE_SENT && (sent == NULL || sent->value != delivery->value)) {
+        if (e->kind == QUEUE_SENT && e->value == delivery->value) {
             sent = e;
+        } else if (e->kind == QUEUE_SENT) {
+            other = e;
         }
     }
     if (delivery->value == QUEUE_NO_VALUE) {
-        if (sent != NULL && sent->outcome == QUEUE_CONFIRMED && find(c, QUEUE_REMOVED) == NULL) {
+        if (other != NULL && other->outcome == QUEUE_CONFIRMED && find(c, QUEUE_REMOVED) == NULL) {
             report(c, "acquired-without-record", "an offset was acquired without its record",
-                   delivery, sent);
+                   delivery, other);
         }
-    } else if (sent == NULL || sent->value != delivery->value) {
-        report(c, "no-writer-of-value", "a record that nobody sent to this offset", delivery, sent);
+    } else if (sent == NULL) {
+        report(c, "no-writer-of-value", "a record that nobody sent to this offset", delivery,
+               other);
     } else if (sent->outcome == QUEUE_REFUSED) {
         report(c, "G1a", "a record of an aborted transaction was delivered", delivery, sent);
+    } else if (other != NULL) {
+        report(c, "inconsistent-offsets", "one offset held several values", delivery, other);
     }
 }
 

@@ -11,7 +11,7 @@ import threading
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
-from unittest.mock import MagicMock, Mock, patch
+from unittest.mock import MagicMock, Mock, PropertyMock, patch
 
 from lib import BIN, DIR, ROOT, case, main
 
@@ -220,6 +220,17 @@ def a_slow_harness_excuses_a_slow_migration_but_no_crash_or_early_takeover() -> 
 
 
 @case
+def an_early_takeover_is_found_whenever_its_command_ends() -> None:
+    for looks in range(4):
+        step = Mock()
+        type(step).status = PropertyMock(side_effect=[None] * looks + [0] * 9)
+        trial: Any = MigrationTrial.__new__(MigrationTrial)
+        trial.begun, trial.stages = [step], Mock(now="taken over", changes=list)
+        trial.cluster = Mock(brokers=[Mock()], replaced=[], recovery_deadline_s=0, unready=str)
+        assert trial.await_recovery(Mock(), ""), looks
+
+
+@case
 def the_harness_is_late_once_it_loses_six_seconds_in_thirty() -> None:
     def is_late(period_s: float, frozen_s: float = 0, from_s: float = 0) -> bool:
         lag = Lag()
@@ -336,7 +347,7 @@ def what_follows_from_an_unclean_election_is_told_with_it() -> None:
     queue = checked("queue", "1 [[0 10] [1 11] [2 13]]", *map(finished, range(3)),
                     later(copy(13, 2, key=1)))
     assert "1 record of t0-1 was not delivered" in told(queue)
-    assert "queue: 1 undelivered\n" in queue.text(), queue.text()
+    assert "queue: 1 inconsistent-offsets, 1 undelivered\n" in queue.text(), queue.text()
 
 
 @case

@@ -10,6 +10,9 @@
 #define SENDS(type, sent) \
     LIMIT "{:process 0 :type :invoke :f :send :value [[:send 3 5]]}" \
           "{:process 0 :type :" type " :f :send :value [[:send 3 " sent "]]}"
+#define OTHER(type, sent) \
+    "{:process 1 :type :invoke :f :send :value [[:send 3 6]]}" \
+    "{:process 1 :type :" type " :f :send :value [[:send 3 " sent "]]}"
 #define EVENT(type, f, sent, more) \
     "{:process 9 :type :" type " :f :" f " :value {:key 3 :offset 8 :sent-us " sent "0" \
     " :answered-us " sent "5 " more "}}"
@@ -38,6 +41,10 @@ static const struct history {
     {SENDS("info", "5") GETS("1"), NULL},
     {SENDS("fail", "5") GETS("1"), "G1a"},
     {LIMIT GETS("1"), "no-writer-of-value"},
+    /* A delivered record was committed, whatever its producer knows. */
+    {SENDS("info", "5") GETS("1") OTHER("info", "[8 6]"), "inconsistent-offsets"},
+    {OTHER("fail", "[8 6]") SENDS("info", "5") GETS("1"), "inconsistent-offsets"},
+    {SENDS("info", "5") GETS("1") OTHER("info", "6"), NULL},
 };
 
 START_TEST(history_is_read)
