@@ -51,6 +51,13 @@ struct uuid replica_dir_of(const struct replica *r, int32_t broker_id)
                      : metadata_directory_of(r->broker->image, p, broker_id);
 }
 
+bool replica_is_active_on(const struct replica *r, int32_t broker_id)
+{
+    const struct metadata_broker *known = metadata_broker(r->broker->image, broker_id);
+    return known != NULL && metadata_broker_is_active(known) &&
+           metadata_broker_dir_online(known, replica_dir_of(r, broker_id));
+}
+
 bool replica_is_online(const struct replica *r)
 {
     return r->log != NULL && r->dir->online && !store_log_is_offline(r->log);
@@ -386,9 +393,8 @@ static bool may_join_isr(void *arg, int32_t broker_id, int64_t *broker_epoch)
     const struct replica *r = arg;
     const struct metadata_broker *known = metadata_broker(r->broker->image, broker_id);
     *broker_epoch = known == NULL ? -1 : known->epoch;
-    return known != NULL && metadata_broker_is_active(known) &&
-           metadata_broker_dir_online(known, replica_dir_of(r, broker_id)) &&
-           !replica_follower_may_have_gap(r, broker_id) && !is_held_down(r, broker_id);
+    return replica_is_active_on(r, broker_id) && !replica_follower_may_have_gap(r, broker_id) &&
+           !is_held_down(r, broker_id);
 }
 
 struct partition_eligibility replica_eligibility(const struct replica *r)

@@ -240,6 +240,9 @@ const struct metadata_partition *replica_in_image(const struct replica *r);
 /* The directory id that the newest image has for a broker's replica of the partition. */
 struct uuid replica_dir_of(const struct replica *r, int32_t broker_id);
 
+/* Does the newest image have that broker as active, and the directory of its replica as online? */
+bool replica_is_active_on(const struct replica *r, int32_t broker_id);
+
 /* Is there a log that works? */
 bool replica_is_online(const struct replica *r);
 

@@ -1,5 +1,5 @@
 """What a leader tells a consumer while it cannot know whether it has a successor."""
-from lib import Cluster, Error, case, create_topic, main, unique, wait_for
+from lib import Cluster, Error, case, create_topic, main, produce_all, unique, wait_for
 from wire import Connection
 
 
@@ -48,4 +48,36 @@ def a_consumer_beyond_the_log_end_keeps_its_position(cluster: Cluster) -> None:
     cluster.wait_until_whole()
 
 
-main(needs_nodes=True, controllers=1, brokers=2, overrides=["broker.session.timeout.ms=120000"])
+@case
+def an_eligible_replica_may_be_a_successor_until_it_is_fenced(cluster: Cluster) -> None:
+    """Only below min.insync.replicas does a replica that leaves the ISR stay eligible."""
+    port = cluster.port("broker-1")
+    topics = {unique(f"alone-{min_isr}"): min_isr for min_isr in (1, 2)}
+    for topic, min_isr in topics.items():
+        assert cluster.craft("topic", "create", topic, "--assignment", "1:2", "--config",
+                             f"min.insync.replicas={min_isr}", "-b", cluster.bootstrap)[0] == 0
+    cluster.wait_until_whole()
+
+    def is_alone() -> bool:
+        with Connection("127.0.0.1", port) as connection:
+            found = connection.call("Metadata", 1, Topics=[{"Name": name} for name in topics])
+        return all(topic["Partitions"][0]["IsrNodes"] == [1] for topic in found["Topics"])
+
+    def errors() -> list[int]:
+        return [fetch_error(port, topic, 9) for topic in topics]
+    cluster.pause("broker-2")
+    try:
+        for topic in topics:
+            produce_all(cluster, topic, [{"value": b"only here"}], acks=1,
+                        **{"bootstrap.servers": cluster.address("broker-1")})
+        wait_for(is_alone, 30, "the leader alone in its ISRs")
+        assert errors() == [Error.OFFSET_OUT_OF_RANGE, Error.NOT_LEADER_OR_FOLLOWER], errors()
+    finally:
+        cluster.kill("broker-2")
+    wait_for(lambda: errors() == [Error.OFFSET_OUT_OF_RANGE] * 2, 30, "a reset without broker 2")
+    cluster.start("broker-2")
+    cluster.wait_until_whole()
+
+
+main(needs_nodes=True, controllers=1, brokers=2,
+     overrides=["broker.session.timeout.ms=120000", "replica.lag.time.max.ms=4000"])

@@ -32,6 +32,15 @@ bool replica_has_authority(struct replica *r)
                r, now_ms - settings_int(broker->settings, "broker.session.timeout.ms"));
 }
 
+/* The controller may have accepted a proposed member. An eligible replica (KIP-966) that is down
+ * stays eligible, and must not keep clients waiting for as long. */
+static bool may_be_elected(const struct replica *r, int32_t id)
+{
+    const struct metadata_partition *p = replica_in_image(r);
+    return partition_in_maximal_isr(&r->part, id) ||
+           (p != NULL && metadata_ids_contain(metadata_elr(p), id) && replica_is_active_on(r, id));
+}
+
 bool replica_may_have_successor(struct replica *r)
 {
     const struct broker *broker = r->broker;
@@ -41,7 +50,7 @@ bool replica_may_have_successor(struct replica *r)
     replica_state_changed(r); /* updates last_fetch_ms of idle followers */
     for (int i = 0; i < r->part.remotes_count; i++) {
         const struct partition_remote *follower = &r->part.remotes[i];
-        if (partition_in_isr(&r->part, follower->id) && follower->last_fetch_ms < since_ms) {
+        if (follower->last_fetch_ms < since_ms && may_be_elected(r, follower->id)) {
             return true;
         }
     }
