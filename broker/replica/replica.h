@@ -139,6 +139,7 @@ struct replica {
     } waiting;
     struct outbox_item isr_item; /* of broker/link/isr.c */
     int isr_counted;             /* size of the ISR that the last change was counted from */
+    int64_t successor_due_ms;    /* of log/authority.c; 0: it has never waited */
 
     /* As a follower. */
     int32_t copied_from; /* the leader that a new log is copied from, or REPLICA_COPY_… */

@@ -32,13 +32,25 @@ bool replica_has_authority(struct replica *r)
                r, now_ms - settings_int(broker->settings, "broker.session.timeout.ms"));
 }
 
-/* The controller may have accepted a proposed member. An eligible replica (KIP-966) that is down
- * stays eligible, and must not keep clients waiting for as long. */
+/* The controller may have accepted a proposed member, and elects eligible replicas (KIP-966). */
 static bool may_be_elected(const struct replica *r, int32_t id)
 {
     const struct metadata_partition *p = replica_in_image(r);
     return partition_in_maximal_isr(&r->part, id) ||
            (p != NULL && metadata_ids_contain(metadata_elr(p), id) && replica_is_active_on(r, id));
+}
+
+/* A replica outside the ISR can be overdue for good. So a client waits for one session, by when a
+ * deposed leader has learned of its successor or lost the session. Retries then have as long to get
+ * their error, before the next wait can begin. */
+static bool waits_for_successor(struct replica *r)
+{
+    int64_t now_ms = net_now_ms(r->broker->loop);
+    int64_t session_ms = settings_int(r->broker->settings, "broker.session.timeout.ms");
+    if (r->successor_due_ms == 0 || now_ms >= r->successor_due_ms + session_ms) {
+        r->successor_due_ms = now_ms + session_ms;
+    }
+    return now_ms < r->successor_due_ms;
 }
 
 bool replica_may_have_successor(struct replica *r)
@@ -50,7 +62,8 @@ bool replica_may_have_successor(struct replica *r)
     replica_state_changed(r); /* updates last_fetch_ms of idle followers */
     for (int i = 0; i < r->part.remotes_count; i++) {
         const struct partition_remote *follower = &r->part.remotes[i];
-        if (follower->last_fetch_ms < since_ms && may_be_elected(r, follower->id)) {
+        if (follower->last_fetch_ms < since_ms && may_be_elected(r, follower->id) &&
+            (partition_in_isr(&r->part, follower->id) || waits_for_successor(r))) {
             return true;
         }
     }

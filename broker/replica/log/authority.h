@@ -17,7 +17,7 @@ bool replica_has_authority(struct replica *r);
 /* Could a client of this leader have been at a successor already? A session does not exclude that:
  * a deposed controller may have renewed it, or the active one before the metadata with the
  * successor arrived. So it is also true while a follower that can be elected is overdue with its
- * fetch. */
+ * fetch; if that one is outside the ISR, only for a session from the first such call. */
 bool replica_may_have_successor(struct replica *r);
 
 #endif
