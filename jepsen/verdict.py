@@ -230,12 +230,13 @@ def probes(history: str) -> list[tuple[bool, str, str]]:
 def partial_read_flags(verdict: Verdict, history: str) -> list[str]:
     """If the last reads have finished, only a partition that took no write can have held records
     back, or a transaction that could not end."""
+    if not verdict.has_passed("final reads"):
+        return ["--partial-reads"]
     failed = [(what, key_of(name[name.rfind("t"):])) for is_ok, what, name in probes(history)
               if not is_ok and what != "group"]
-    if verdict.has_passed("final reads") and all(what == "partition" and key is not None
-                                                 for what, key in failed):
+    if all(what == "partition" and key is not None for what, key in failed):
         return [f"--partial-reads={key}" for _, key in failed]
-    return ["--partial-reads"]
+    return ["--partial-reads", "--finished"]
 
 
 def check_history(verdict: Verdict, workload: Workload, history: str,

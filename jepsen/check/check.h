@@ -67,6 +67,7 @@ struct check_options {
     bool no_idempotent;   /* a record may be stored twice (X-WEAK-ACKS) */
     bool in_sync;         /* every replica was in its ISR when the brokers stopped */
     bool partial_reads;   /* the last reads may have stopped before the end of a log */
+    bool has_finished;    /* every client has, in spite of `partial_reads` */
     bool unknown_faults;  /* the history does not have the faults */
     bool deletes;         /* the clients' topics have `retention_ms` */
     bool compacts;        /* they are compacted, with `delete_retention_ms` */

@@ -42,6 +42,7 @@ enum {
     OPTION_CLOCK,
     OPTION_ONE_LEADER,
     OPTION_PARTIAL_READS,
+    OPTION_FINISHED,
     OPTION_UNKNOWN_FAULTS,
     OPTION_REPLICA_START,
     OPTION_DELETED,
@@ -67,6 +68,7 @@ static const struct option long_options[] = {
     {"clock", required_argument, NULL, OPTION_CLOCK},
     {"one-leader", required_argument, NULL, OPTION_ONE_LEADER},
     {"partial-reads", optional_argument, NULL, OPTION_PARTIAL_READS},
+    {"finished", no_argument, NULL, OPTION_FINISHED},
     {"unknown-faults", no_argument, NULL, OPTION_UNKNOWN_FAULTS},
     {"replica-start", required_argument, NULL, OPTION_REPLICA_START},
     {"deleted", required_argument, NULL, OPTION_DELETED},
@@ -103,6 +105,7 @@ static void usage(FILE *out)
           "                      retained: then no deposed leader served the key (-1: the group)\n"
           "  --partial-reads[=KEY]\n"
           "                      retained: the last reads may have stopped before the end\n"
+          "  --finished          queue: in spite of that, every client has finished\n"
           "  --unknown-faults    retained: there may have been faults that the history lacks\n"
           "  --replica-start KEY,OFFSET,TIME\n"
           "                      retained: by then a replica of the key began at this offset\n"
@@ -300,6 +303,9 @@ static void take_option(struct check_options *options, int option)
         break;
     case OPTION_PARTIAL_READS:
         add_partial_reads(options, optarg);
+        break;
+    case OPTION_FINISHED:
+        options->has_finished = true;
         break;
     case OPTION_UNKNOWN_FAULTS:
         options->unknown_faults = true;

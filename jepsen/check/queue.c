@@ -166,7 +166,7 @@ enum verdict check_queue(const struct check_options *options)
     struct report report = {.title = "queue", .json_path = options->json_path};
     struct reading r = {.rules = {.letters = true, .copies = true},
                         .report = &report,
-                        .has_finished = !options->partial_reads};
+                        .has_finished = options->has_finished || !options->partial_reads};
     struct op op = OP_BEFORE_FIRST;
     edn_open(&r.edn, options->paths[0]);
     while (op_next(&r.edn, &op)) {

@@ -315,7 +315,8 @@ def a_slow_harness_excuses_no_record_that_a_group_has_passed() -> None:
                                       (event("deliver", 1, 10), 3, ends or INVALID),
                                       (finished(1, "reject"), 3, ends or INVALID)):
             found = checked("queue", f"1 [{ALL}]", finished(0), second, finished(2),
-                            event("start-offset", start, 30), ends=ends)
+                            event("start-offset", start, 30), failed_probe("transactional-id"),
+                            ends=ends)
             assert found.status == status, (ends, start, found.text())
 
 
