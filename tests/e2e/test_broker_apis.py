@@ -500,7 +500,8 @@ def clients_over_their_quota_wait(cluster):
     send(10, other)  # another client does not wait
     assert send(10) > 0.5
     quota(cluster, "unset", "client", client, "producer_byte_rate")
-    assert send(10) < 1
+    send(10)  # it still waits for as long as the last response has said
+    assert throttled[-1].throttle_time == 0, throttled[-1].throttle_time
 
 
 @case
