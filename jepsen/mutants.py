@@ -48,7 +48,6 @@ BLACKOUT = ("--nemesis blackout --kinds late-broker --rate 40 --time-limit 70 "
 MISTAKES = {
     "partition_plants/07-acknowledges-before-the-isr": f"{APPEND} --rate 200",
     "partition_plants/16-cuts-too-little": "quick-elections",
-    "partition_plants/18-proposed-members-fill-the-isr": "proposed-member",
     "cluster_plants/08-replies-before-commit": "controllers-alone",
     "cluster_plants/18-acknowledges-before-the-flush":
         "--workload append --nemesis power --durable",
@@ -87,7 +86,7 @@ MISTAKES = {
     "cluster_plants/q09-aborted-records-are-delivered": QUEUE,
     "cluster_plants/q08-new-leader-forgets-counts":
         "--workload queue --nemesis term,kill --rate 100",
-    "cluster_plants/t02-local-copy-goes-early": "--workload append --nemesis store --rate 100",
+    "cluster_plants/t02-local-copy-goes-early": "store-outage",
     "cluster_plants/t05-unclean-leader-is-not-rebuilt": "--workload append --nemesis unclean",
     "cluster_plants/t06-aborted-list-is-dropped":
         "--workload txn --nemesis= --with tiered,aborts --rate 100 --time-limit 20",
@@ -173,12 +172,14 @@ LATE = {MISTAKES[name]: turns for name, turns in {
     "jepsen/24-a-denial-is-ignored": ALWAYS_LATE,
     "jepsen/25-sweep-takes-listed-segments": ALWAYS_LATE,
 }.items()}
-# Schedules that once raised a false alarm. They run with the tests that have no bug.
-SOUND = ["old-copy-then-power"]
+# Schedules that once made a test INVALID. They run with the tests that have no bug.
+SOUND = ["old-copy-then-power", "proposed-member"]
 # Those that only the simulators find, and why.
 HIDDEN = {
     "partition_plants/01-truncates-to-high-watermark":
         "the follower has the records again a millisecond later, and would have to lead before",
+    "partition_plants/18-proposed-members-fill-the-isr":
+        "the proposed member has the records, and nearly always takes over before they are lost",
     "cluster_plants/40-late-ends-count":
         "it takes protocol 2, and an EndTxn that arrives after its retry and within the next "
         "transaction",
