@@ -14,7 +14,7 @@ struct broker_cluster_id {
     struct metadata_quorum_address *controllers;
     int count;
     int next;
-    struct net_client *client;
+    struct net_client **clients; /* as `controllers`; each remembers the addresses that it tried */
     struct net_call *call; /* in flight, or NULL */
     struct net_timer retry;
 };
@@ -35,6 +35,8 @@ static void on_response(void *arg, enum err e, const void *body, struct net_resp
     } else if (e != ERR_NONE || response->cluster_id.len == 0 ||
                response->cluster_id.len > STORE_CLUSTER_ID_MAX) {
         log_debug(broker->log, "server", "no cluster id yet", "error=%s", err_name(e));
+        net_client_disconnect(query->clients[query->next]);
+        query->next = (query->next + 1) % query->count;
         net_timer_set(&query->retry, RETRY_MS);
     } else {
         query->done(query->arg, response->cluster_id);
@@ -46,15 +48,14 @@ static void ask_next(void *arg)
     struct broker_cluster_id *query = arg;
     struct broker *broker = query->broker;
     const struct metadata_quorum_address *to = &query->controllers[query->next];
-    query->next = (query->next + 1) % query->count;
-    net_client_free(query->client);
+    struct net_client **client = &query->clients[query->next];
     struct net_client_options options = {.host = to->address.host,
                                          .port = to->address.port,
                                          .client_id = "broker-cluster-id",
                                          .log = broker->log,
                                          .security = broker->to_controllers,
                                          .negotiate = true};
-    query->client = net_client_new(broker->loop, &options);
+    *client = *client != NULL ? *client : net_client_new(broker->loop, &options);
     struct wire_describe_cluster_request request;
     wire_init(wire_request(WIRE_API_DESCRIBE_CLUSTER), &request);
     request.endpoint_type = ENDPOINT_CONTROLLERS;
@@ -64,7 +65,7 @@ static void ask_next(void *arg)
                                  .timeout_ms = TIMEOUT_MS,
                                  .done = on_response,
                                  .arg = query};
-    query->call = net_call(query->client, &args);
+    query->call = net_call(*client, &args);
 }
 
 enum err broker_cluster_id_ask(struct broker *broker, broker_cluster_id_fn *done, void *arg,
@@ -76,6 +77,7 @@ enum err broker_cluster_id_ask(struct broker *broker, broker_cluster_id_fn *done
     net_timer_init(&query->retry, broker->loop, ask_next, query);
     TRY(metadata_quorum_read(broker->settings, &query->arena, &query->controllers, &query->count,
                              why));
+    query->clients = ARENA_ARRAY(&query->arena, (size_t)query->count, struct net_client *);
     net_timer_set(&query->retry, 0);
     return ERR_NONE;
 }
@@ -88,7 +90,9 @@ void broker_cluster_id_free(struct broker_cluster_id *query)
     if (query->call != NULL) {
         net_call_cancel(query->call);
     }
-    net_client_free(query->client);
+    for (int i = 0; query->clients != NULL && i < query->count; i++) {
+        net_client_free(query->clients[i]);
+    }
     net_timer_stop(&query->retry);
     arena_fini(&query->arena);
     mem_free(query);

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cli/frame/profiles.h"
 #include "metadata/metadata.h"
+#include "net/client/rotation.h"
 
 enum {
     SERVERS_MAX = 64,
@@ -211,6 +212,10 @@ const struct net_security *client_security(const struct cli *cli)
 void client_turn(struct cli *cli)
 {
     struct list *first = cli->client->servers.next;
+    struct net_client *net = LIST_ENTRY(first, struct peer, link)->net;
+    if (net_client_is_open(net) && net_client_address_count(net) > 1) {
+        net_client_disconnect(net);
+    }
     list_remove(first);
     list_add_tail(&cli->client->servers, first);
 }

@@ -32,6 +32,7 @@ struct visit {
     bool was_source;
     const struct survey_step *step; /* in a list that ends with one without `take` */
     int repeats;
+    int silent_addresses; /* of a bootstrap name */
     struct net_client *client;
     struct net_call *call;
     struct net_timer timer;

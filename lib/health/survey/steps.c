@@ -1,6 +1,7 @@
 /* The requests of a survey, and the facts that each response gives. */
 #include "base/version.h"
 #include "health/survey/private.h"
+#include "net/client/rotation.h"
 
 enum { WATCH_REPEATS_MAX = 10 }; /* 2 s, in which a healthy voter fetches four times */
 
@@ -58,6 +59,11 @@ static enum survey_next next_unless_silent(struct visit *visit, enum err e)
 static enum survey_next take_versions(struct visit *visit, enum err e, const void *response)
 {
     (void)response;
+    if (e == ERR_TIMED_OUT && is_bootstrap(visit) &&
+        ++visit->silent_addresses < net_client_address_count(visit->client)) {
+        net_client_disconnect(visit->client);
+        return SURVEY_REPEAT;
+    }
     visit->seen.vendor = net_client_vendor(visit->client);
     if (e == ERR_NONE && !visit->survey->options.of_controllers &&
         !offers(visit, WIRE_API_METADATA, 0)) {

@@ -24,6 +24,11 @@ enum {
 static void dialled(void *arg, const struct dial_end *end);
 static void redial(void *arg);
 
+static void on_tls_deadline(void *arg)
+{
+    client_break(arg, STREAM_END_SLOW, "no TLS handshake before the timeout");
+}
+
 struct net_client *net_client_new(struct net_loop *loop, const struct net_client_options *options)
 {
     struct net_client *client = MEM_NEW(struct net_client);
@@ -50,6 +55,7 @@ struct net_client *net_client_new(struct net_loop *loop, const struct net_client
     list_init(&client->failing);
     list_init(&client->token.link);
     net_timer_init(&client->redial, loop, redial, client);
+    net_timer_init(&client->tls_deadline, loop, on_tls_deadline, client);
     net_timer_init(&client->login_again, loop, client_login_again, client);
     client_forget_ranges(client);
     return client;
@@ -83,6 +89,13 @@ static void log_failure(struct net_client *client, const char *reason)
 void client_connecting_failed(struct net_client *client, const char *reason)
 {
     log_failure(client, reason);
+    bool was_accepted =
+        client->ended_at == NET_STEP_TLS || client->ended_at == NET_STEP_API_VERSIONS;
+    if (client->state == CLIENT_IDLE && was_accepted &&
+        client->failures % net_client_address_count(client) != 0) {
+        redial(client);
+        return;
+    }
     snprintf(client->failure, sizeof client->failure, "%s", reason);
     calls_fail(&client->waiting, ERR_CLOSED);
 }
@@ -140,6 +153,7 @@ static void let_go(struct net_client *client)
     client->link = NULL;
     client->receiving = false;
     client->state = CLIENT_IDLE;
+    net_timer_stop(&client->tls_deadline);
     client_login_lost(client);
     calls_fail(&client->sent, ERR_CLOSED);
     if (worked) {
@@ -181,6 +195,9 @@ static void on_closed(struct stream *s, enum stream_end why, const char *reason)
     bool was_secured = client->state != CLIENT_SECURING;
     log_debug(client->options.log, "net", "connection lost", "peer=%s:%d reason=\"%s\"",
               client->host, client->options.port, reason);
+    if (was_open && list_empty(&client->sent) && list_empty(&client->failing)) {
+        client->rotation.tried.count = 0;
+    }
     let_go(client);
     /* In TLS 1.3 a server refuses the client's certificate after the client's handshake is over. */
     const struct net_security *security = client->options.security;
@@ -206,6 +223,7 @@ static void on_abandoned(struct stream *s)
 static void on_secured(struct stream *s)
 {
     if (link_of(s)->client != NULL) {
+        net_timer_stop(&link_of(s)->client->tls_deadline);
         handshake_begin(link_of(s)->client);
     }
 }
@@ -224,13 +242,16 @@ static const struct stream_ops link_ops = {
 
 static void become_dialing(struct net_client *client)
 {
+    bool rotates = client->options.api_versions && client->cluster_id == NULL;
     client->state = CLIENT_DIALING;
+    client->rotation.count = 0;
     struct dial_options options = {
         .host = client->host,
         .port = client->options.port,
         .timeout_ms = client->options.connect_timeout_ms,
         .sizes = {.send_bytes = client->options.send_buffer_bytes,
                   .receive_bytes = client->options.receive_buffer_bytes},
+        .rotation = rotates ? &client->rotation : NULL,
     };
     client->dial = dial_start(client->loop, &options, dialled, client);
 }
@@ -292,6 +313,9 @@ static void dialled(void *arg, const struct dial_end *end)
         return;
     }
     client->state = CLIENT_SECURING;
+    if (net_client_address_count(client) > 1) {
+        net_timer_set(&client->tls_deadline, client->options.connect_timeout_ms);
+    }
     stream_secure(s, security->tls, client->host);
 }
 

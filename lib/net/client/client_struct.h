@@ -33,6 +33,11 @@ struct version_range {
     bool refusal_logged;
 };
 
+struct rotation {
+    struct address_list tried; /* the most recent one is last */
+    int count;                 /* of the host's addresses in that one's family */
+};
+
 struct net_client {
     struct net_loop *loop;
     struct net_client_options options; /* defaults filled in; the strings are owned */
@@ -45,6 +50,8 @@ struct net_client {
     struct dial *dial;
     struct link *link;
     struct net_timer redial;
+    struct net_timer tls_deadline; /* only if there is another address to try */
+    struct rotation rotation;
     int failures;                     /* in a row */
     char failure[CLIENT_FAILURE_MAX]; /* of the last attempt; "": it did not fail */
     bool refused;                     /* the last attempt: nobody listens there */
@@ -99,7 +106,8 @@ void client_forget_ranges(struct net_client *client);
 /* The connection is of no use, though it works. */
 void client_refuse(struct net_client *client, const char *reason);
 
-/* The connection in the making is lost: all that waits for it becomes failing. */
+/* The connection in the making is lost: all that waits for it becomes failing, unless the next
+ * address is dialed (rotation.h). */
 void client_connecting_failed(struct net_client *client, const char *reason);
 
 /* The connection cannot be trusted any more: the peer is hung or talks nonsense. */

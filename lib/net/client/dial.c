@@ -128,6 +128,9 @@ static void try_next(void *arg)
         finish(dial);
         return;
     }
+    if (dial->options.rotation != NULL) {
+        rotation_pick(dial->options.rotation, &dial->addresses, dial->next);
+    }
     const struct address *to = &dial->addresses.items[dial->next++];
     dial->fd = os_dial(to, dial->options.sizes);
     bool has_no_socket = dial->fd < 0 && (errno == EMFILE || errno == ENFILE);

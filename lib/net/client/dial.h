@@ -3,6 +3,7 @@
 #define NET_CLIENT_DIAL_H
 
 #include "net/client/client.h"
+#include "net/client/rotation.h"
 #include "net/os/socket.h"
 
 struct dial;
@@ -12,6 +13,7 @@ struct dial_options {
     int port;
     int64_t timeout_ms; /* of one address */
     struct os_buffer_sizes sizes;
+    struct rotation *rotation; /* outlives the dial; NULL: the order is the resolver's */
 };
 
 /* How it ended. The text is valid during the call. */
