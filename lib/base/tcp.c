@@ -31,6 +31,18 @@ enum err tcp_resolve(const char *host, int port, struct tcp_addresses *out, stru
     return ERR_NONE;
 }
 
+void tcp_keep_alive(int fd)
+{
+    static const int on = 1;
+    static const int idle_max_s = 60;
+    int idle_s = 0;
+    socklen_t size = sizeof idle_s;
+    if (getsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, &size) != 0 || idle_s > idle_max_s) {
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_max_s, sizeof idle_max_s);
+    }
+    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+}
+
 /* Returns 0 or an errno. */
 static int connect_socket(int fd, const struct tcp_address *address, int timeout_ms)
 {
@@ -61,5 +73,6 @@ enum err tcp_connect(const struct tcp_address *address, int timeout_ms, int *fd,
         return ERR_CLOSED;
     }
     (void)setsockopt(*fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    tcp_keep_alive(*fd);
     return ERR_NONE;
 }

@@ -30,4 +30,9 @@ enum err tcp_resolve(const char *host, int port, struct tcp_addresses *out,
 enum err tcp_connect(const struct tcp_address *address, int timeout_ms, int *fd,
                      struct buf *why) MUST_USE;
 
+/* Probes the connection when it has been idle for 60 s, or sooner if the system says so. Firewalls
+ * forget idle connections after minutes, and Linux would first probe after two hours. Accepted
+ * sockets inherit this from their listener. It does not block. */
+void tcp_keep_alive(int fd);
+
 #endif

@@ -14,6 +14,7 @@
 #pragma pop_macro("LIST_ENTRY")
 
 #include "base/mem.h"
+#include "base/tcp.h"
 #include "net/os/http_conns.h"
 
 enum {
@@ -112,6 +113,7 @@ struct os_http *os_http_new(const struct os_http_options *options)
     struct os_http *http = MEM_NEW(struct os_http);
     http->options = *options;
     http->conns = http_conns_new(&http->options);
+    tcp_keep_alive(options->fd);
     http->server = evhttp_new(base);
     http->listener = evconnlistener_new(base, NULL, NULL, LEV_OPT_CLOSE_ON_FREE, 0, options->fd);
     ASSERT(http->server != NULL);

@@ -8,6 +8,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/tcp.h"
+
 static const struct sockaddr *sockaddr_of(const struct address *address)
 {
     return (const struct sockaddr *)&address->storage;
@@ -35,7 +37,7 @@ static void set_int(int fd, int level, int name, int value)
 void os_socket_set_options(int fd, struct os_buffer_sizes sizes)
 {
     set_int(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-    set_int(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+    tcp_keep_alive(fd);
     if (sizes.send_bytes > 0) {
         set_int(fd, SOL_SOCKET, SO_SNDBUF, sizes.send_bytes);
     }

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/system.h"
+#include "base/tcp.h"
 #include "net/net.h"
 #include "net/os/os.h"
 
@@ -263,6 +264,14 @@ static int64_t abort_unwanted(struct s3_transport *t, bool all)
 
 #define SET(option, value) (void)t->curl->easy_setopt(call->transfer->easy, CURLOPT_##option, value)
 
+static int on_new_socket(void *arg, curl_socket_t fd, curlsocktype purpose)
+{
+    (void)arg;
+    (void)purpose;
+    tcp_keep_alive(fd);
+    return CURL_SOCKOPT_OK;
+}
+
 static void set_connection(const struct s3_transport *t, struct s3_call *call)
 {
     SET(PROXY, call->proxy == NULL ? "" : call->proxy);
@@ -274,7 +283,7 @@ static void set_connection(const struct s3_transport *t, struct s3_call *call)
         SET(CAPATH, (const char *)NULL);
     }
     SET(NOSIGNAL, 1L);
-    SET(TCP_KEEPALIVE, 1L);
+    SET(SOCKOPTFUNCTION, on_new_socket);
     SET(BUFFERSIZE, (long)BUFFER_BYTES);
     SET(UPLOAD_BUFFERSIZE, (long)BUFFER_BYTES);
 #if CURL_AT_LEAST_VERSION(7, 87, 0)
