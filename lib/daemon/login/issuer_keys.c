@@ -186,7 +186,11 @@ static enum err read_now(struct issuer_keys *keys, struct buf *why)
         net_timer_set(&keys->next, keys->options.refresh_ms);
     }
     reading_free(first);
-    return keys->now == NULL ? ERR_CONFIG : ERR_NONE;
+    /* An issuer may come up later than this node, and its proxy may return anything until then. */
+    bool is_remote = strncasecmp(keys->url, "http://", strlen("http://")) == 0 ||
+                     strncasecmp(keys->url, "https://", strlen("https://")) == 0;
+    enum err failure = is_remote ? ERR_NETWORK_EXCEPTION : ERR_CONFIG;
+    return keys->now == NULL ? failure : ERR_NONE;
 }
 
 enum err issuer_keys_new(const struct issuer_keys_options *options, struct issuer_keys **out,

@@ -27,7 +27,7 @@ struct issuer_keys_options {
     int64_t retry_max_ms; /* up to ….retry.backoff.max.ms */
 };
 
-/* Errors, if it may wait: ERR_CONFIG with a sentence in `why`. */
+/* Errors, if it may wait: NETWORK_EXCEPTION for an HTTP URL, else CONFIG; a sentence in `why`. */
 enum err issuer_keys_new(const struct issuer_keys_options *options, struct issuer_keys **out,
                          struct buf *why) MUST_USE;
 
