@@ -205,6 +205,7 @@ static void on_authenticate(void *arg, enum err e, const void *body, struct net_
     }
     char reason[CLIENT_FAILURE_MAX];
     struct slice told = response->error_message;
+    tokens_refused(login_of(client)->tokens);
     if (told.len > 0) {
         snprintf(reason, sizeof reason, "%.*s", SLICE_ARG(told));
     } else {

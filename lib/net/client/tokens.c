@@ -18,6 +18,7 @@ enum {
     BYTES_MAX = 64 << 10,
     TIMEOUT_S = 10,
     PROBLEM_MAX = 200,
+    REFUSED_MS = 10 * 1000, /* between requests, since a server may refuse every token */
     RENEW_PERCENT = 80 /* of a token's life: then there is time for another attempt */
 };
 
@@ -36,6 +37,7 @@ struct net_tokens {
     struct sasl_login *now;   /* with a token; NULL: there is none */
     int64_t renew_ms;         /* since 1970, as the next one */
     int64_t expires_ms;
+    int64_t taken_ms;
     struct net_loop *loop;
     struct asking *asking; /* under way, or NULL */
     struct list waiting;
@@ -128,6 +130,7 @@ static void take(struct net_tokens *tokens, const struct bearer_grant *grant)
     if (grant->lifetime_ms > 0) {
         expires_ms = now_ms + grant->lifetime_ms;
     }
+    tokens->taken_ms = now_ms;
     sasl_login_free(tokens->now);
     tokens->now = sasl_login_dup(tokens->login);
     secret_free(tokens->now->password);
@@ -191,6 +194,13 @@ bool tokens_want(struct net_tokens *tokens, struct net_loop *loop, struct token_
 const struct sasl_login *tokens_login(const struct net_tokens *tokens)
 {
     return tokens->now;
+}
+
+void tokens_refused(struct net_tokens *tokens)
+{
+    if (tokens != NULL) {
+        tokens->renew_ms = min_i64(tokens->renew_ms, tokens->taken_ms + REFUSED_MS);
+    }
 }
 
 const char *tokens_problem(const struct net_tokens *tokens)

@@ -36,6 +36,10 @@ bool tokens_want(struct net_tokens *tokens, struct net_loop *loop, struct token_
 /* The login with the token as its password; NULL: there is none. */
 const struct sasl_login *tokens_login(const struct net_tokens *tokens);
 
+/* A server has refused the token, maybe because the issuer has replaced its key. Once the token is
+ * 10 s old, the next authentication requests another. NULL is allowed. */
+void tokens_refused(struct net_tokens *tokens);
+
 /* Why the last attempt to get one failed; NULL: it did not. */
 const char *tokens_problem(const struct net_tokens *tokens);
 
