@@ -4,6 +4,7 @@
 #include <openssl/ssl.h>
 
 #include "base/mem.h"
+#include "net/address.h"
 #include "net/server/bind.h"
 #include "net/loop/loop_struct.h"
 #include "net/os/http.h"
@@ -183,11 +184,17 @@ const char *net_http_peer(const struct net_http_request *req)
     return os_http_peer((const struct os_http_request *)req);
 }
 
+/* The kernel gives a local caller 127.0.0.1, ::1, or the address that it has dialed. Any other
+ * source was chosen by a proxy: Istio's sidecar forwards remote callers from 127.0.0.6. */
 bool net_http_is_from_loopback(const struct net_http_request *req)
 {
     const char *peer = net_http_peer(req); /* numeric, in the canonical form */
-    return strncmp(peer, "127.", strlen("127.")) == 0 ||
-           strncmp(peer, "::ffff:127.", strlen("::ffff:127.")) == 0 || strcmp(peer, "::1") == 0;
+    struct address dialed;
+    peer += strncmp(peer, "::ffff:", strlen("::ffff:")) == 0 ? strlen("::ffff:") : 0;
+    return strcmp(peer, "127.0.0.1") == 0 || strcmp(peer, "::1") == 0 ||
+           (strncmp(peer, "127.", strlen("127.")) == 0 &&
+            os_socket_local(os_http_socket((const struct os_http_request *)req), &dialed) &&
+            strcmp(peer, address_host(&dialed).text) == 0);
 }
 
 bool net_http_is_secured(const struct net_http_request *req)

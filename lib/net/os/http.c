@@ -187,6 +187,12 @@ const char *os_http_peer(const struct os_http_request *req)
     return address == NULL ? "" : address;
 }
 
+int os_http_socket(const struct os_http_request *req)
+{
+    struct evhttp_connection *conn = evhttp_request_get_connection(request_of(req));
+    return bufferevent_getfd(evhttp_connection_get_bufferevent(conn));
+}
+
 struct ssl_st *os_http_session(const struct os_http_request *req)
 {
     struct evhttp_connection *conn = evhttp_request_get_connection(request_of(req));

@@ -43,6 +43,7 @@ bool os_http_parameter(const struct os_http_request *req, const char *name, stru
 bool os_http_is_post(const struct os_http_request *req);
 struct slice os_http_body(const struct os_http_request *req);
 const char *os_http_peer(const struct os_http_request *req);
+int os_http_socket(const struct os_http_request *req);
 
 /* That of its connection, or NULL. */
 struct ssl_st *os_http_session(const struct os_http_request *req);

@@ -52,6 +52,12 @@ const char *os_http_peer(const struct os_http_request *req)
     UNREACHABLE();
 }
 
+int os_http_socket(const struct os_http_request *req)
+{
+    (void)req;
+    UNREACHABLE();
+}
+
 struct ssl_st *os_http_session(const struct os_http_request *req)
 {
     (void)req;
