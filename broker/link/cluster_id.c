@@ -15,7 +15,7 @@ struct broker_cluster_id {
     int count;
     int next;
     struct net_client **clients; /* as `controllers`; each remembers the addresses that it tried */
-    struct net_call *call; /* in flight, or NULL */
+    struct net_call *call;       /* in flight, or NULL */
     struct net_timer retry;
 };
 

@@ -19,7 +19,7 @@ enum {
     TIMEOUT_S = 10,
     PROBLEM_MAX = 200,
     REFUSED_MS = 10 * 1000, /* between requests, since a server may refuse every token */
-    RENEW_PERCENT = 80 /* of a token's life: then there is time for another attempt */
+    RENEW_PERCENT = 80      /* of a token's life: then there is time for another attempt */
 };
 
 /* One question, which a thread asks. */
