@@ -52,6 +52,11 @@ def a_cluster_of_73a96241_that_was_killed_during_a_move_between_log_directories(
     its_move_between_log_directories_ends(opened("73a96241", "killed"))
 
 
+@case
+def a_cluster_of_8147e975_that_was_killed_during_a_move_between_log_directories() -> None:
+    its_move_between_log_directories_ends(opened("8147e975", "killed"))
+
+
 def its_mirror_goes_on_and_its_held_records_come_back(commit: str) -> None:
     clusters = sites.clusters()
     for name, cluster in clusters.items():
@@ -88,6 +93,11 @@ def a_mirror_of_73a96241_goes_on_and_its_held_records_come_back() -> None:
     its_mirror_goes_on_and_its_held_records_come_back("73a96241")
 
 
+@case
+def a_mirror_of_8147e975_goes_on_and_its_held_records_come_back() -> None:
+    its_mirror_goes_on_and_its_held_records_come_back("8147e975")
+
+
 def its_accepted_losses_hold_no_late_replica(commit: str) -> None:
     cluster = losses.new_cluster()
     unpack(f"{commit}-losses", "stopped", cluster.dir)
@@ -109,6 +119,11 @@ def losses_that_49ba8717_has_accepted_hold_no_late_replica() -> None:
 @case
 def losses_that_73a96241_has_accepted_hold_no_late_replica() -> None:
     its_accepted_losses_hold_no_late_replica("73a96241")
+
+
+@case
+def losses_that_8147e975_has_accepted_hold_no_late_replica() -> None:
+    its_accepted_losses_hold_no_late_replica("8147e975")
 
 
 enter_own_network()

@@ -26,20 +26,32 @@ def lease_warning(cluster: Cluster) -> str:
     return err
 
 
+def restart_from(cluster: Cluster, node: str, directory: str) -> None:
+    cluster.stop(node)
+    cluster.options[cluster.options.index("--bin") + 1] = directory
+    cluster.start(node)
+    with open(f"{cluster.dir}/{node}.pid") as pid:
+        assert os.path.samefile(os.path.dirname(os.readlink(f"/proc/{int(pid.read())}/exe")),
+                                directory)
+    cluster.wait_until_whole()
+
+
+@case_with(TESTED[-1])
+def a_secured_cluster_upgrades_under_load(commit: str) -> None:
+    cluster = Cluster("secured", secure=True, overrides=["offsets.topic.num.partitions=4"])
+    cluster.options[cluster.options.index("--bin") + 1] = bin_of(commit)
+    cluster.start()
+    with Load(cluster) as load:
+        for node in cluster.nodes:
+            load.fault(f"{node} is upgraded", partial(restart_from, cluster, node, BIN))
+
+
 @case_with(*TESTED)
 def upgrade_node_by_node_and_back(commit: str) -> None:
     old = bin_of(commit)
     cluster = stored(commit, "clean")
     programs = cluster.options.index("--bin") + 1
-
-    def restart(node: str, directory: str) -> None:
-        cluster.stop(node)
-        cluster.options[programs] = directory
-        cluster.start(node)
-        with open(f"{cluster.dir}/{node}.pid") as pid:
-            assert os.path.samefile(os.path.dirname(os.readlink(f"/proc/{int(pid.read())}/exe")),
-                                    directory)
-        cluster.wait_until_whole()
+    restart = partial(restart_from, cluster)
     cluster.options[programs] = old
     cluster.start()
     cluster.wait_until_whole()
