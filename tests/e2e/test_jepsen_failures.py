@@ -322,15 +322,16 @@ def a_slow_harness_excuses_no_record_that_a_group_has_passed() -> None:
 
 @case
 def the_records_of_a_copy_or_a_queue_are_told_once() -> None:
-    def fates(verdict: Verdict) -> set[str]:
-        return {str(one).removeprefix("1 record of t0-1 was ")
-                for one in incidents.find(verdict, f"{DIR}/history.edn", {}, [])}
+    def told(verdict: Verdict) -> list[str]:
+        return sorted(map(str, incidents.find(verdict, f"{DIR}/history.edn", {}, [])))
     short = "1 [[0 10] [1 11]]"
-    assert fates(checked("eos", f"{short} 2 [[0 10]] 3 [[0 10]]", copy(10, 0), copy(10, 0, 3))) == \
-        {"lost", "never processed", "processed twice"}
-    assert fates(checked("queue", short, finished(0), event("deliver", 0, 30, 2),
-                         event("deliver", 0, 40, 3))) == \
-        {incidents.FATES[kind] for kind in ("not-retained", "undelivered", "redelivered")}
+    assert told(checked("eos", f"{short} 2 [[0 10]] 3 [[0 10]]", copy(10, 0), copy(10, 0, 3))) == [
+        "1 record of t0-1 was lost", "1 record of t0-1 was never processed",
+        "1 record of t0-1 was processed twice"]
+    assert told(checked("queue", short, finished(0), event("deliver", 0, 30, 2),
+                        event("deliver", 0, 40, 3))) == [
+        "1 record of t0-1 was delivered again after a consumer's acknowledgement",
+        "1 record of t0-1 was lost", "1 record of t0-1 was not delivered"]
 
 
 @case
