@@ -141,6 +141,7 @@ static enum err open_front(struct broker *broker, struct buf *why)
     broker->guard = &broker->door->guard;
     broker_zookeeper_add_apis(broker->zookeeper, &options.server, &server->arena);
     TRY(daemon_front_init(broker->front, &options, why));
+    broker->door->authorizing_handler = broker_api_query;
     if (server->options.own_controller != NULL) {
         broker->door->times = server->options.own_controller->times;
     }
@@ -328,6 +329,7 @@ static void close_connections(struct broker *broker)
 {
     broker_aside_stop(broker); /* it responds to the requests that wait for it */
     broker_listening_close(broker);
+    daemon_queries_stop(&broker->front->queries);
 }
 
 static void start_sessions(struct broker *broker)

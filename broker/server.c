@@ -18,6 +18,7 @@
  *                    dead letters
  *   craft-locate     4 per log directory: the same for followers and coordinators
  *   cold-read        4 for the main loop, 4 for all others: uncached records of a fetch response
+ *   craft-query      2: large responses that only read the metadata image
  *   craft-cleaner    1 per running compaction, at low priority; 1 stays
  *   craft-scrub      up to 3: verifying and repairing segments
  *   craft-move       1, at low priority: copying replicas between directories

@@ -128,7 +128,7 @@ PUBLIC = {
     "raft/node": ["node.h", "follow.h", "snapshot.h", "log_reader.h", "change.h", "recover.h",
                   "history.h", "scrub.h", "space.h"],
     "lib/daemon": "daemon.h format/format_logs.h format/format_state.h front/front.h "
-                  "front/wildcard.h "
+                  "front/query.h front/wildcard.h "
                   "front/groups_file.h isr_log.h "
                   "settings/jvm_options.h migration.h login/node_login.h settings/providers.h "
                   "http/quorum_report.h settings/settings_load.h",
@@ -136,7 +136,7 @@ PUBLIC = {
                             "settings_load.h", "trial.h"],
     "lib/daemon/format": ["format.h", "format_logs.h", "format_state.h"],
     "lib/daemon/login": ["logins.h", "node_login.h"],
-    "lib/daemon/front": ["door.h", "front.h", "groups_file.h", "secure.h"],
+    "lib/daemon/front": ["door.h", "front.h", "groups_file.h", "query.h", "secure.h"],
     "lib/daemon/metrics": ["metrics.h"],
     "lib/daemon/http": ["pages.h", "quorum_report.h"],
     "migrate": "migrate.h census.h principals.h",

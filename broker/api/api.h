@@ -23,17 +23,17 @@ void broker_api_delete_records(void *broker, struct net_request *req);
 
 /* The cluster. */
 void broker_api_api_versions(void *broker, struct net_request *req);
-void broker_api_metadata(void *broker, struct net_request *req);
 void broker_api_describe_cluster(void *broker, struct net_request *req);
 void broker_api_describe_quotas(void *broker, struct net_request *req);
 void broker_api_describe_acls(void *broker, struct net_request *req);
-void broker_api_describe_configs(void *broker, struct net_request *req);
-void broker_api_describe_topic_partitions(void *broker, struct net_request *req);
 void broker_api_list_config_resources(void *broker, struct net_request *req);
 void broker_api_describe_quorum(void *broker, struct net_request *req);
 void broker_api_find_coordinator(void *broker, struct net_request *req);
 void broker_api_share_state(void *arg, struct net_request *req); /* 83 to 87 */
 void broker_api_init_producer_id(void *broker, struct net_request *req);
+
+/* Metadata, DescribeConfigs and DescribeTopicPartitions; it authorizes them itself (query.h). */
+void broker_api_query(void *broker, struct net_request *req);
 
 /* CreateTopics, DeleteTopics, CreatePartitions, …: to the controller. */
 void broker_api_forward(void *broker, struct net_request *req);

@@ -30,7 +30,7 @@ static void fill_brokers(const struct broker *broker, struct net_request *req,
     if (out->brokers_count > 0) {
         int32_t pick = req->header.correlation_id % out->brokers_count;
         out->controller_id =
-            topic_view_controller(broker, out->brokers[pick < 0 ? 0 : pick].broker_id);
+            topic_view_controller(broker->image, out->brokers[pick < 0 ? 0 : pick].broker_id);
     }
 }
 

@@ -1,15 +1,26 @@
 /* DescribeConfigs: settings in effect, from the newest image and this broker's file. */
-#include "broker/api/api.h"
+#include "broker/api/query.h"
+#include "broker/broker.h"
 #include "daemon/settings/loggers.h"
 #include "proto/kafka/wire.h"
 
-void broker_api_describe_configs(void *arg, struct net_request *req)
+enum { RESOURCE_US = 60 };
+
+static int64_t plan(const void *node, struct net_request *req)
 {
-    const struct broker *broker = arg;
-    struct wire_describe_configs_response response;
-    struct settings_view view = broker_settings_view(broker);
-    wire_init(wire_response(WIRE_API_DESCRIBE_CONFIGS), &response);
-    metadata_describe_configs(&view, req->body, req->header.api_version, &req->arena, &response);
-    daemon_loggers_describe(broker->log, broker->id, &req->arena, &response);
-    net_reply(req, &response);
+    (void)node;
+    const struct wire_describe_configs_request *request = req->body;
+    return (int64_t)request->resources_count * RESOURCE_US;
 }
+
+static void build(struct daemon_query *query, void *response)
+{
+    const struct broker *broker = query->node;
+    const struct acl_request *r = &query->request;
+    struct settings_view view = {
+        .settings = broker->given, .image = r->image, .broker_id = broker->id};
+    metadata_describe_configs(&view, r->body, r->version, r->arena, response);
+    daemon_loggers_describe(broker->log, broker->id, r->arena, response);
+}
+
+const struct daemon_query_type broker_query_configs = {.plan = plan, .build = build};

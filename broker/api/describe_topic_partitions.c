@@ -2,9 +2,8 @@
  * time, and a cursor to where the next request goes on. */
 #include <stdlib.h>
 
-#include "broker/api/api.h"
 #include "broker/api/operations.h"
-#include "broker/permit.h"
+#include "broker/api/query.h"
 #include "broker/api/topic_view.h"
 #include "proto/kafka/wire.h"
 
@@ -13,22 +12,22 @@
 #define CURSOR struct wire_describe_topic_partitions_response_next_cursor
 
 struct describing {
-    struct broker *broker;
-    struct net_request *req;
-    struct slice listener;
+    struct daemon_query *query;
+    const struct acl_request *req;
+    struct topic_view view;
     struct slice from_topic; /* of the cursor; empty: from the beginning */
     int32_t from_partition;
     int32_t room; /* partitions that still fit */
     int32_t topics_cap;
-    struct wire_describe_topic_partitions_response out;
+    struct wire_describe_topic_partitions_response *out;
 };
 
-static void fill_partition(const struct describing *d, const struct metadata_partition *p,
-                           int32_t index, PARTITION *out)
+static void fill_partition(struct describing *d, const struct metadata_partition *p, int32_t index,
+                           PARTITION *out)
 {
-    struct arena *arena = &d->req->arena;
+    struct arena *arena = d->req->arena;
     out->partition_index = index;
-    out->leader_id = topic_view_leader(d->broker, p, d->listener);
+    out->leader_id = topic_view_leader(&d->view, p);
     out->leader_epoch = p->leader_epoch;
     out->replica_nodes = topic_view_ids(arena, metadata_replicas(p), &out->replica_nodes_count);
     out->isr_nodes = topic_view_ids(arena, metadata_isr(p), &out->isr_nodes_count);
@@ -36,23 +35,22 @@ static void fill_partition(const struct describing *d, const struct metadata_par
         topic_view_ids(arena, metadata_elr(p), &out->eligible_leader_replicas_count);
     out->last_known_elr =
         topic_view_ids(arena, metadata_last_known_elr(p), &out->last_known_elr_count);
-    out->offline_replicas =
-        topic_view_offline(d->broker, p, d->listener, arena, &out->offline_replicas_count);
+    out->offline_replicas = topic_view_offline(&d->view, p, arena, &out->offline_replicas_count);
 }
 
 /* The array grows: how many topics fit depends on their partitions. */
 static TOPIC *add_topic(struct describing *d, struct slice name)
 {
-    if (d->out.topics_count == d->topics_cap) {
+    if (d->out->topics_count == d->topics_cap) {
         d->topics_cap = d->topics_cap == 0 ? 16 : 2 * d->topics_cap;
         TOPIC *more = wire_new_array(&wire_msg_describe_topic_partitions_response_topics,
-                                     &d->req->arena, d->topics_cap);
-        if (d->out.topics_count > 0) {
-            memcpy(more, d->out.topics, (size_t)d->out.topics_count * sizeof *more);
+                                     d->req->arena, d->topics_cap);
+        if (d->out->topics_count > 0) {
+            memcpy(more, d->out->topics, (size_t)d->out->topics_count * sizeof *more);
         }
-        d->out.topics = more;
+        d->out->topics = more;
     }
-    TOPIC *topic = &d->out.topics[d->out.topics_count++];
+    TOPIC *topic = &d->out->topics[d->out->topics_count++];
     topic->name = name;
     topic->topic_authorized_operations = OPERATIONS_TOPIC;
     return topic;
@@ -60,10 +58,10 @@ static TOPIC *add_topic(struct describing *d, struct slice name)
 
 static void set_cursor(struct describing *d, struct slice topic, int32_t partition)
 {
-    d->out.next_cursor =
-        wire_new(&wire_msg_describe_topic_partitions_response_next_cursor, &d->req->arena);
-    d->out.next_cursor->topic_name = topic;
-    d->out.next_cursor->partition_index = partition;
+    d->out->next_cursor =
+        wire_new(&wire_msg_describe_topic_partitions_response_next_cursor, d->req->arena);
+    d->out->next_cursor->topic_name = topic;
+    d->out->next_cursor->partition_index = partition;
 }
 
 static void describe(struct describing *d, const struct metadata_topic *topic)
@@ -75,7 +73,7 @@ static void describe(struct describing *d, const struct metadata_topic *topic)
     out->topic_id = topic->id;
     out->is_internal = broker_topic_is_internal(topic->name);
     out->partitions = wire_new_array(&wire_msg_describe_topic_partitions_response_topics_partitions,
-                                     &d->req->arena, count);
+                                     d->req->arena, count);
     out->partitions_count = count;
     for (int32_t i = 0; i < count; i++) {
         fill_partition(d, metadata_partition(topic, from + i), from + i, &out->partitions[i]);
@@ -89,19 +87,20 @@ static void describe(struct describing *d, const struct metadata_topic *topic)
 /* No room for this one: the cursor points to it, unless it points into the one before. */
 static bool stops_before(struct describing *d, struct slice topic)
 {
-    if (d->room == 0 && d->out.next_cursor == NULL) {
+    if (d->room == 0 && d->out->next_cursor == NULL) {
         set_cursor(d, topic, 0);
     }
-    return d->out.next_cursor != NULL;
+    return d->out->next_cursor != NULL;
 }
 
 static void describe_all(struct describing *d)
 {
-    struct metadata_iter it = metadata_topics_from(d->broker->image, d->from_topic);
+    struct metadata_iter it = metadata_topics_from(d->view.image, d->from_topic);
     const struct metadata_topic *topic;
     while ((topic = metadata_topic_next(&it)) != NULL) {
-        if (!broker_permits_topic(d->broker, d->req, METADATA_OPERATION_DESCRIBE, topic->name,
-                                  false)) {
+        struct acl_question question = {METADATA_OPERATION_DESCRIBE, METADATA_RESOURCE_TOPIC,
+                                        topic->name};
+        if (!acl_guard_may(d->query->guard, d->req, &question, false)) {
             continue;
         }
         if (stops_before(d, topic->name)) {
@@ -136,7 +135,7 @@ static void describe_named(struct describing *d,
         if (stops_before(d, name)) {
             return;
         }
-        const struct metadata_topic *topic = metadata_topic_by_name(d->broker->image, name);
+        const struct metadata_topic *topic = metadata_topic_by_name(d->view.image, name);
         if (topic != NULL) {
             describe(d, topic);
         } else {
@@ -165,16 +164,37 @@ static void refuse(struct describing *d,
     }
 }
 
-void broker_api_describe_topic_partitions(void *arg, struct net_request *req)
+/* Applies this broker's limit to the request. Denied topics take time, but are not limited. */
+static int64_t plan(const void *node, struct net_request *req)
 {
+    const struct broker *broker = node;
     struct wire_describe_topic_partitions_request *request = req->body;
-    struct describing d = {.broker = arg,
-                           .req = req,
-                           .listener = slice_str(net_conn_listener(req->conn)),
-                           .from_topic = slice_str("")};
-    int32_t limit = settings_int(d.broker->settings, "max.request.partition.size.limit");
-    d.room = (int32_t)max_i64(1, min_i64(limit, request->response_partition_limit));
-    wire_init(wire_response(WIRE_API_DESCRIBE_TOPIC_PARTITIONS), &d.out);
+    int64_t limit = settings_int(broker->settings, "max.request.partition.size.limit");
+    limit = max_i64(1, min_i64(limit, request->response_partition_limit));
+    request->response_partition_limit = (int32_t)limit;
+    int64_t topics = request->topics_count > 0 ? request->topics_count
+                                               : (int64_t)metadata_topic_count(broker->image);
+    int64_t partitions =
+        request->topics_count > 0 ? 0 : (int64_t)metadata_partition_count(broker->image);
+    for (int32_t i = 0;
+         i < request->topics_count && topic_view_cost_us(topics, 0, true) < DAEMON_QUERY_LARGE_US;
+         i++) {
+        const struct metadata_topic *topic =
+            metadata_topic_by_name(broker->image, request->topics[i].name);
+        partitions += topic == NULL ? 0 : topic->partition_count;
+    }
+    return topic_view_cost_us(topics, min_i64(partitions, limit), true);
+}
+
+static void build(struct daemon_query *query, void *response)
+{
+    struct wire_describe_topic_partitions_request *request = query->request.body;
+    struct describing d = {.query = query,
+                           .req = &query->request,
+                           .view = {.image = query->request.image, .listener = query->listener},
+                           .from_topic = slice_str(""),
+                           .room = request->response_partition_limit,
+                           .out = response};
     if (request->cursor != NULL) {
         d.from_topic = request->cursor->topic_name;
         d.from_partition = request->cursor->partition_index;
@@ -188,5 +208,6 @@ void broker_api_describe_topic_partitions(void *arg, struct net_request *req)
     } else {
         describe_all(&d);
     }
-    net_reply(req, &d.out);
 }
+
+const struct daemon_query_type broker_query_topic_partitions = {.plan = plan, .build = build};

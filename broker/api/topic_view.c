@@ -15,17 +15,23 @@ bool topic_view_name_is_legal(struct slice name)
            !slice_eq_str(name, "..");
 }
 
-bool topic_view_is_alive(const struct broker *broker, int32_t id, struct slice listener)
+const struct metadata_broker *topic_view_alive(struct topic_view *view, int32_t id)
 {
-    const struct metadata_broker *known = metadata_broker(broker->image, id);
-    return known != NULL && !known->fenced &&
-           metadata_endpoint_find(known->endpoints, listener) != NULL;
+    const struct metadata_broker **slot = &view->alive[(uint32_t)id % TOPIC_VIEW_SLOTS];
+    if (*slot == NULL || (*slot)->id != id) {
+        const struct metadata_broker *known = metadata_broker(view->image, id);
+        if (known == NULL || known->fenced ||
+            metadata_endpoint_find(known->endpoints, view->listener) == NULL) {
+            return NULL;
+        }
+        *slot = known;
+    }
+    return *slot;
 }
 
-int32_t topic_view_leader(const struct broker *broker, const struct metadata_partition *p,
-                          struct slice listener)
+int32_t topic_view_leader(struct topic_view *view, const struct metadata_partition *p)
 {
-    return p->leader >= 0 && topic_view_is_alive(broker, p->leader, listener) ? p->leader : -1;
+    return p->leader >= 0 && topic_view_alive(view, p->leader) != NULL ? p->leader : -1;
 }
 
 int32_t *topic_view_ids(struct arena *arena, struct metadata_ids ids, int32_t *count)
@@ -38,25 +44,32 @@ int32_t *topic_view_ids(struct arena *arena, struct metadata_ids ids, int32_t *c
     return copy;
 }
 
-int32_t *topic_view_offline(const struct broker *broker, const struct metadata_partition *p,
-                            struct slice listener, struct arena *arena, int32_t *count)
+int32_t *topic_view_offline(struct topic_view *view, const struct metadata_partition *p,
+                            struct arena *arena, int32_t *count)
 {
     struct metadata_ids replicas = metadata_replicas(p);
     int32_t *offline = arena_array(arena, replicas.count, sizeof *offline);
     *count = 0;
     for (size_t i = 0; i < replicas.count; i++) {
         int32_t id = replicas.items[i];
-        if (!topic_view_is_alive(broker, id, listener) ||
-            !metadata_broker_dir_online(metadata_broker(broker->image, id),
-                                        metadata_directory(broker->image, p, i))) {
+        const struct metadata_broker *alive = topic_view_alive(view, id);
+        if (alive == NULL ||
+            !metadata_broker_dir_online(alive, metadata_directory(view->image, p, i))) {
             offline[(*count)++] = id;
         }
     }
     return offline;
 }
 
-int32_t topic_view_controller(const struct broker *broker, int32_t any)
+int32_t topic_view_controller(const struct metadata_image *image, int32_t any)
 {
-    int32_t id = metadata_kafka_controller(broker->image);
+    int32_t id = metadata_kafka_controller(image);
     return id >= 0 ? id : any;
+}
+
+int64_t topic_view_cost_us(int64_t topics, int64_t partitions, bool with_operations)
+{
+    enum { DECISIONS = 2, DECISIONS_WITH_OPERATIONS = 10, DECISION_US = 2, PARTITIONS_PER_US = 2 };
+    int64_t decisions = topics * (with_operations ? DECISIONS_WITH_OPERATIONS : DECISIONS);
+    return decisions * DECISION_US + partitions / PARTITIONS_PER_US;
 }

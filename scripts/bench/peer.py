@@ -45,6 +45,16 @@ FACTORS = ("default.replication.factor", "offsets.topic.replication.factor",
            "transaction.state.log.replication.factor")
 
 
+def java_command(jars: str, properties: str) -> list[str]:
+    settings = os.path.join(os.path.dirname(jars), "log4j2.properties")
+    command = ["java", f"-Xmx{HEAP}", f"-Xms{HEAP}", "-XX:+UseG1GC"]
+    command += ["-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
+    command += ["-XX:-UseDynamicNumberOfCompilerThreads"]  # warmup.py watches them
+    command += ["-Djava.awt.headless=true", f"-Dlog4j2.configurationFile={settings}"]
+    command += ["-cp", f"{jars}/*", "kafka.Kafka", properties]
+    return command
+
+
 class Kafka(Cluster):
     name = "kafka"
 
@@ -114,13 +124,7 @@ class Kafka(Cluster):
                  "Apache Kafka")
 
     def command(self, node: str) -> list[str]:
-        settings = os.path.join(os.path.dirname(self.jars_dir), "log4j2.properties")
-        command = ["java", f"-Xmx{HEAP}", f"-Xms{HEAP}", "-XX:+UseG1GC"]
-        command += ["-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
-        command += ["-XX:-UseDynamicNumberOfCompilerThreads"]  # warmup.py watches them
-        command += ["-Djava.awt.headless=true", f"-Dlog4j2.configurationFile={settings}"]
-        command += ["-cp", f"{self.jars_dir}/*", "kafka.Kafka", self.file(node, "properties")]
-        return command
+        return java_command(self.jars_dir, self.file(node, "properties"))
 
     def start(self, node):
         command = self.command(node)

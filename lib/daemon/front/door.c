@@ -159,6 +159,14 @@ static const struct metadata_image *quotas_of(const struct daemon_door *door)
     return image != NULL && metadata_quota_count(image) > 0 ? image : NULL;
 }
 
+/* The same, if quotas apply to this request. */
+static const struct metadata_image *quotas_for(const struct daemon_door *door,
+                                               const struct net_request *req)
+{
+    const struct pass *pass = req->pass;
+    return pass != NULL && pass->counted ? quotas_of(door) : NULL;
+}
+
 static double records_of(const struct wire_fetch_response *response)
 {
     size_t bytes = 0;
@@ -238,7 +246,7 @@ static const void *answer(struct net_door *net, struct net_request *req, const v
     if (pass->acl != NULL) {
         response = acl_guard_leave(&door->guard, pass->acl, door->image(door->arg), response);
     }
-    const struct metadata_image *image = pass->counted ? quotas_of(door) : NULL;
+    const struct metadata_image *image = quotas_for(door, req);
     return image == NULL ? response : throttled(door, image, req, response);
 }
 
@@ -252,9 +260,8 @@ static int64_t knock(struct net_door *net, const char *host)
 
 void daemon_door_reply_raw(struct daemon_door *door, struct net_request *req, struct slice body)
 {
-    const struct pass *pass = req->pass;
     const struct wire_message *m = wire_response(req->header.api_key);
-    if (pass != NULL && pass->counted && quotas_of(door) != NULL) {
+    if (quotas_for(door, req) != NULL) {
         void *response = arena_alloc(&req->arena, wire_size(m));
         struct wire_input input = net_input_of(body, req->header.api_version);
         if (wire_decode_within(m, &input, &req->arena, response) == ERR_NONE) {
@@ -263,6 +270,20 @@ void daemon_door_reply_raw(struct daemon_door *door, struct net_request *req, st
         }
     }
     net_reply_raw(req, body);
+}
+
+int32_t daemon_door_charge(struct daemon_door *door, const struct net_request *req, int64_t us)
+{
+    const struct metadata_image *image = quotas_for(door, req);
+    if (image == NULL) {
+        return 0;
+    }
+    daemon_throttle_count(&door->throttle, image, req, METADATA_QUOTA_REQUEST, (double)us);
+    int32_t delay_ms = daemon_throttle_delay_ms(&door->throttle, image, req);
+    if (delay_ms > 0 && !net_request_cancelled(req)) {
+        net_conn_mute(req->conn, min_i64(delay_ms, DAEMON_THROTTLE_MS_MAX));
+    }
+    return delay_ms;
 }
 
 /* ---- in and out ---- */
@@ -280,7 +301,8 @@ static void handle_if_allowed(struct daemon_door *door, const struct net_api *ap
         log_warn(door->log, "requests", "request refused", "peer=%s api=%s reason=\"%s\"",
                  net_conn_peer(req->conn), wire_api(api->key)->name, why);
         net_reply(req, refusal);
-    } else if (!daemon_door_is_guarded(door) || may_enter(door, req)) {
+    } else if (!daemon_door_is_guarded(door) || api->handle == door->authorizing_handler ||
+               may_enter(door, req)) {
         api->handle(arg, req);
     }
 }

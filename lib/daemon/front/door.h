@@ -57,6 +57,8 @@ struct daemon_door {
     bool (*may_deny)(void *arg, int16_t api);
     /* May change the names in a request before it is authorized. NULL: they stay. */
     void (*resolve_names)(void *arg, struct net_request *req);
+    /* The handler whose requests the door does not authorize: see query.h. May be NULL. */
+    void (*authorizing_handler)(void *arg, struct net_request *req);
     void *arg;
 };
 
@@ -87,6 +89,10 @@ const struct daemon_door_count *daemon_door_count(const struct daemon_door *door
 /* Answers with a body that a controller has encoded, and holds the client up for as long as either
  * of us says. */
 void daemon_door_reply_raw(struct daemon_door *door, struct net_request *req, struct slice body);
+
+/* For a response that a thread has encoded: counts the thread's time towards the client's quota,
+ * and mutes a client that is over it. Returns the ThrottleTimeMs. */
+int32_t daemon_door_charge(struct daemon_door *door, const struct net_request *req, int64_t us);
 
 /* For a request inside of another one. Returns `since_us`, for its answer. */
 int64_t daemon_door_enter(struct daemon_door *door, int16_t api_key, size_t bytes);

@@ -34,6 +34,7 @@ enum err daemon_front_init(struct daemon_front *front, const struct daemon_front
     front->logins = daemon_logins_new(&(struct daemon_logins_options){
         options->loop, server.log, settings, options->users, server.arg});
     daemon_door_init(&front->door, options->loop, server.log);
+    daemon_queries_init(&front->queries, &front->door);
     TRY(token_check_secret(settings, why));
     TRY(daemon_door_guard(&front->door, settings, &door, why));
     struct daemon_groups_file_options groups = {.loop = options->loop,

@@ -112,6 +112,17 @@ enum err acl_authorizer_new(const struct settings *settings, struct acl_authoriz
     return ERR_NONE;
 }
 
+struct acl_authorizer *acl_authorizer_copy(const struct acl_authorizer *a)
+{
+    if (a == NULL) {
+        return NULL;
+    }
+    struct acl_authorizer *copy =
+        acl_authorizer_of(slice_str(a->super_users), a->rules.allow_everyone);
+    copy->rules.groups = a->rules.groups == NULL ? NULL : acl_groups_ref(a->rules.groups);
+    return copy;
+}
+
 void acl_authorizer_free(struct acl_authorizer *a)
 {
     if (a == NULL) {

@@ -61,6 +61,10 @@ enum err acl_authorizer_new(const struct settings *settings, struct acl_authoriz
 
 /* With these super users ("User:a;User:b"), for who asks about another node's rules. */
 struct acl_authorizer *acl_authorizer_of(struct slice super_users, bool allow_everyone);
+
+/* An authorizer for another thread, with the same rules and the present groups. NULL gives NULL. */
+struct acl_authorizer *acl_authorizer_copy(const struct acl_authorizer *authorizer);
+
 void acl_authorizer_free(struct acl_authorizer *authorizer);
 
 /* The answer and its reason. `image` NULL or empty: there are no metadata yet. */

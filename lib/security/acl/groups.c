@@ -7,6 +7,7 @@
 #include "base/arena.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/ref.h"
 #include "metadata/security/acls.h"
 
 #define REFUSE(why, ...) (buf_printf(why, __VA_ARGS__), ERR_CONFIG)
@@ -17,6 +18,7 @@ struct membership {
 };
 
 struct acl_groups {
+    struct ref ref;
     struct map by_user; /* of struct membership */
     struct map names;   /* of struct slice, by the group's principal */
     struct arena arena;
@@ -32,12 +34,20 @@ struct slice acl_principal_name(struct slice principal, const char *prefix)
 
 struct acl_groups *acl_groups_new(void)
 {
-    return MEM_NEW(struct acl_groups);
+    struct acl_groups *groups = MEM_NEW(struct acl_groups);
+    ref_init(&groups->ref);
+    return groups;
+}
+
+struct acl_groups *acl_groups_ref(struct acl_groups *groups)
+{
+    ref_get(&groups->ref);
+    return groups;
 }
 
 void acl_groups_free(struct acl_groups *groups)
 {
-    if (groups != NULL) {
+    if (groups != NULL && ref_put(&groups->ref)) {
         map_fini(&groups->by_user);
         map_fini(&groups->names);
         arena_fini(&groups->arena);

@@ -28,6 +28,9 @@ struct acl_groups;
 struct acl_groups *acl_groups_new(void);
 void acl_groups_free(struct acl_groups *groups); /* NULL is allowed */
 
+/* Adds an owner, which may be another thread. Each owner frees them, and none may change them. */
+struct acl_groups *acl_groups_ref(struct acl_groups *groups);
+
 /* Both are principals. `user` is copied, and `group` is borrowed. */
 void acl_groups_add(struct acl_groups *groups, struct slice group, struct slice user);
 
