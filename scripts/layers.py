@@ -116,7 +116,8 @@ PUBLIC = {
     "lib/security": "*",
     "lib/security/security": "*", "lib/security/refusal": "*",
     "lib/net/os": ["os.h", "socket.h", "http.h"],
-    "lib/net": "net.h client/tokens.h http/url.h http/http_request.h http/http_status.h "
+    "lib/net": "server/response.h "
+               "net.h client/tokens.h http/url.h http/http_request.h http/http_status.h "
                "http/http_rest.h http/libcurl.h loop/stalls.h server/failures.h "
                "server/families.h client/rotation.h",
     "lib/objects": "objects.h backend.h",
@@ -208,7 +209,7 @@ LIBRARIES = {
     r"zlib\.h": ["proto/kafka/compress", "proto/kafka/legacy", "lib/store/"],
     r"xxhash\.h": ["lib/store/clean/", "broker/coordinator/state_records"],
     r"protobuf-c/|proto/\w+\.pb-c\.h": ["metadata/record", "proto/"],
-    r"isa-l/": ["lib/base/crc32c"],
+    r"isa-l/": ["lib/base/crc32c", "proto/kafka/compress"],
     r"gssapi/": ["lib/security/"],
     r"pcre2\.h": ["metadata/pattern", "lib/security/"],
     r"librdkafka/": ["jepsen/client/"],

@@ -3,6 +3,7 @@
 
 #include <check.h>
 #include <stdlib.h>
+#include <zlib.h>
 
 #include "base/mem.h"
 #include "base/prng.h"
@@ -197,6 +198,102 @@ START_TEST(names)
 }
 END_TEST
 
+static bool zlib_reads(struct slice in, uint8_t *out, size_t len)
+{
+    z_stream z = {
+        .next_in = (Bytef *)(uintptr_t)in.data, .avail_in = (uInt)in.len, .avail_out = (uInt)len};
+    z.next_out = out;
+    ck_assert_int_eq(inflateInit2(&z, MAX_WBITS + 16), Z_OK);
+    bool reads = inflate(&z, Z_FINISH) == Z_STREAM_END && z.avail_in == 0;
+    inflateEnd(&z);
+    return reads;
+}
+
+static bool gzip_gives(struct slice expected)
+{
+    buf_reset(&plain);
+    return wire_decompress(WIRE_COMPRESSION_GZIP, buf_slice(&packed), BYTES_MAX, &plain) ==
+               ERR_NONE &&
+           slice_eq(buf_slice(&plain), expected);
+}
+
+/* Consumers use zlib, and a large member goes to another library here. */
+START_TEST(large_gzip_agrees_with_zlib)
+{
+    enum { EDGE_BITS = 8 * 100, TAIL_MAX = 24 };
+    struct slice in = sample(6000);
+    uint8_t *scratch = arena_alloc(&arena, in.len);
+    wire_compress(WIRE_COMPRESSION_GZIP, 6, in, &packed);
+    struct slice member = arena_dup(&arena, buf_slice(&packed));
+    ck_assert_uint_gt(member.len, 3000);
+    for (size_t i = 0; i < (size_t)2 * EDGE_BITS; i++) { /* the header, the codes and the trailer */
+        size_t bit = (8 * member.len - EDGE_BITS + i) % (8 * member.len);
+        packed.data[bit / 8] ^= (uint8_t)(1 << bit % 8);
+        ck_assert_msg(gzip_gives(in) == zlib_reads(buf_slice(&packed), scratch, in.len), "%zu",
+                      bit);
+        packed.data[bit / 8] = member.data[bit / 8];
+    }
+    for (size_t tail = 1; tail <= TAIL_MAX; tail++) { /* garbage that ends with the right length */
+        buf_put(&packed, member.data + member.len - tail, tail);
+        ck_assert_msg(!gzip_gives(in), "%zu", tail);
+        packed.len = member.len;
+    }
+    buf_put_slice(&packed, member);
+    ck_assert(!gzip_gives(in));
+    ck_assert_uint_eq(plain.len, 2 * in.len);
+}
+END_TEST
+
+static void put_bits(size_t *at, uint32_t value, int count)
+{
+    for (int i = 0; i < count; i++, ++*at) {
+        if (*at % 8 == 0) {
+            buf_put_u8(&packed, 0);
+        }
+        packed.data[packed.len - 1] |= (uint8_t)((value >> i & 1) << *at % 8);
+    }
+}
+
+/* A block of zeros with two unused distance codes: complete if both have one bit. */
+static void put_block(size_t *at, size_t zeros, bool is_last, bool is_complete)
+{
+    enum { LENGTH_1 = 1, LENGTH_2 = 3 }; /* in two bits; the length 0 is one zero bit */
+    put_bits(at, is_last, 1);
+    put_bits(at, 2, 2);  /* dynamic codes (RFC 1951, 3.2.7) */
+    put_bits(at, 0, 5);  /* 257 literals */
+    put_bits(at, 1, 5);  /* 2 distances */
+    put_bits(at, 14, 4); /* 18 code lengths */
+    for (int i = 0; i < 18; i++) {
+        put_bits(at, i == 3 ? 1 : i == 15 || i == 17 ? 2 : 0, 3);
+    }
+    for (int literal = 0; literal <= 256; literal++) {
+        put_bits(at, literal % 256 == 0 ? LENGTH_1 : 0, literal % 256 == 0 ? 2 : 1);
+    }
+    put_bits(at, LENGTH_1, 2);
+    put_bits(at, is_complete ? LENGTH_1 : LENGTH_2, 2);
+    for (size_t i = 0; i <= zeros; i++) {
+        put_bits(at, i == zeros, 1);
+    }
+}
+
+START_TEST(refuses_incomplete_huffman_codes_in_any_block)
+{
+    enum { ZEROS = 30000 };
+    bool is_complete = _i % 2 == 0;
+    struct slice in = slice_of(arena_alloc(&arena, ZEROS), ZEROS);
+    size_t at = 0;
+    buf_put(&packed, (uint8_t[10]){0x1f, 0x8b, Z_DEFLATED}, 10);
+    if (_i >= 2) {
+        put_block(&at, 0, false, true);
+    }
+    put_block(&at, ZEROS, true, is_complete);
+    at = 0;
+    put_bits(&at, (uint32_t)crc32(0, in.data, ZEROS), 32);
+    put_bits(&at, ZEROS, 32);
+    ck_assert(gzip_gives(in) == is_complete);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("compress");
@@ -211,6 +308,8 @@ int main(void)
     tcase_add_test(tc, survives_any_flipped_byte);
     tcase_add_test(tc, what_goes_in_comes_out);
     tcase_add_test(tc, reads_other_forms);
+    tcase_add_test(tc, large_gzip_agrees_with_zlib);
+    tcase_add_loop_test(tc, refuses_incomplete_huffman_codes_in_any_block, 0, 4);
     tcase_add_test(tc, names);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
