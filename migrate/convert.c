@@ -3,6 +3,7 @@
 #include "metadata/settings/unsupported.h"
 #include "migrate/convert_private.h"
 #include "migrate/tree/support.h"
+#include "net/net.h"
 
 #define LONG_MAX_TEXT "9223372036854775807"
 #define TIMESTAMP_DIFFERENCE "log.message.timestamp.difference.max.ms"
@@ -144,6 +145,17 @@ static bool is_for_same_zookeeper(const struct converting *c, const char *name)
                : strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
+/* Apache Kafka decompresses on its I/O threads, and craft on its network threads. The broker's
+ * cores are not known here, so the value is compared with the most that craft has by default. */
+static bool limits_decompression(const struct converting *c, const char *name)
+{
+    enum { KAFKA_IO_THREADS = 8 };
+    const struct settings *old = c->broker->settings;
+    return strcmp(name, "num.network.threads") == 0 &&
+           settings_int_or(old, name, INT32_MAX) <
+               net_threads_default_count(settings_int_or(old, "num.io.threads", KAFKA_IO_THREADS));
+}
+
 static void convert_line(struct converting *c, const struct settings_line *line)
 {
     const struct migrate_conversion *options = c->options;
@@ -170,6 +182,11 @@ static void convert_line(struct converting *c, const struct settings_line *line)
                      row == NULL  ? "craft does not know this setting"
                      : is_ignored ? "--ignore names it"
                                   : "it has no effect in craft");
+    } else if (options->is_for_file && limits_decompression(c, line->name)) {
+        migrate_find(options->findings, MIGRATE_NOTE, about,
+                     "line %d is left out: craft's network threads also decompress batches, so it "
+                     "has one for each core, at most 8",
+                     line->line);
     } else {
         keep(c, line, line->value);
     }

@@ -18,7 +18,8 @@ struct migrate_conversion {
     const char *ignored; /* names of settings to do without, separated by commas; or NULL */
     const char *controller_password; /* for PLAIN in place of SCRAM, or NULL */
     bool is_rolling;                 /* the nodes get what they need of ZooKeeper */
-    struct arena *arena;             /* of all results */
+    bool is_for_file;    /* the operator can edit the result, so it may leave out tuning */
+    struct arena *arena; /* of all results */
     struct migrate_findings *findings;
 };
 

@@ -401,7 +401,8 @@ const struct setting settings_server_rows[] = {
          "Threads of each log directory that append to its logs, at most. It counts from the next "
          "start on, and only in the file."),
     ACTS("num.network.threads", INT, NULL, "1..", CLUSTER_WIDE, NULL,
-         "Network threads for client connections; 1: the main loop serves them. Not set: one for "
+         "Network threads for client connections. Unlike Kafka's, they also decompress and "
+         "validate produced batches. 1: the main loop does their work. Not set: one for "
          "each core within the CPU quota, at most 8. It is read from the file at startup."),
     ACTS("num.partitions", INT, "1", "1..", READ_ONLY, NULL,
          "Partitions of a new topic. Set it on all nodes, like default.replication.factor."),

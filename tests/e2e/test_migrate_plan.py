@@ -132,6 +132,18 @@ def what_would_keep_a_broker_from_starting_stops_it() -> None:
 
 
 @case
+def fewer_network_threads_than_kafka_decompressed_on_are_left_out() -> None:
+    site = Site("threads", None)
+    for network, io, is_kept in (3, 8, False), (7, 0, False), (8, 16, True), (2, 2, True):
+        new = f"{site.data(1)}.new-{network}"
+        found = plan(site, f"num.network.threads={network}\n" + f"num.io.threads={io}" * bool(io),
+                     "--write", new, "--controllers", "127.0.0.1:9193")
+        with open(f"{new}/broker-1.properties", encoding="utf-8") as file:
+            assert ("num.network.threads" in file.read()) == is_kept, (network, io)
+        assert any("threads: line 3 is left out" in text for _, text in found) != is_kept, found
+
+
+@case
 def ignored_lines_and_other_defaults_are_named() -> None:
     site = Site("named", None)
     found = plan(site, "host.name=10.0.0.7\nport=9094\nadvertised.host.name=kafka-1\n"

@@ -308,6 +308,7 @@ static struct new_settings make(struct migration *m, bool writes)
     struct cli *cli = m->cli;
     const char *jaas = migration_jaas_path(m);
     struct migrate_conversion conversion = {
+        .is_for_file = true,
         .jaas = jaas == NULL ? NULL : arena_str(&cli->arena, migration_path(cli, jaas)),
         .ignored = migration_ignored(m),
         .is_rolling = m->is_rolling,
