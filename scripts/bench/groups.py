@@ -45,6 +45,7 @@ class Member(threading.Thread):
 
 
 def site(partitions: int, rate: int, jars: str) -> Load:
+    """A rate of 0 is full speed."""
     @contextlib.contextmanager
     def load(cluster: Cluster) -> Iterator[Run]:
         def deliver(seconds: float, *options: object) -> Figures:
@@ -67,6 +68,8 @@ def site(partitions: int, rate: int, jars: str) -> Load:
             return {kind: count / records for kind, count in counts.items()}
 
         def run(seconds: float) -> Figures:
+            if not rate:
+                return deliver(seconds)
             figures = offered(rate, deliver(seconds, "--rate", rate))
             return figures | counts_per_record() if cluster.has_main_loop else figures
 

@@ -90,6 +90,7 @@ SOCKET_BYTES = 1 << 20
 FLUSHES_FIELD = 15  # of a block device's stat file
 JOB_FIGURES = {"plain_p50_ms": "median, ms", "plain_p99_ms": "p99, ms",
                "flushed_p99_ms": "p99 with `flush.messages=1`, ms",
+               "bare_sync_max_ms": "– the longest sync of an unrelated file meanwhile, ms",
                "plain_max_ms": "longest, ms", "MB/s": "the job's rate, MB/s",
                "job_s": "the job's time, s"}
 ROWS = [

@@ -4,8 +4,11 @@ import os
 import struct
 import subprocess
 import sys
+import tempfile
+import threading
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
@@ -61,6 +64,29 @@ def busy_processes(count: int) -> Iterator[None]:
         for _ in range(count):
             undo.callback(undo.enter_context(subprocess.Popen([sys.executable, "-c", BUSY])).kill)
         yield
+
+
+@contextlib.contextmanager
+def bare_syncs(directory: str, figures: Figures) -> Iterator[None]:
+    """Syncs a file of its own ten times a second, which shows whether the machine stalls."""
+    def longest_s() -> float:
+        longest = 0.0
+        with tempfile.TemporaryFile(dir=directory) as file:
+            while not done.wait(GLANCE_S):
+                began = time.monotonic()
+                os.pwrite(file.fileno(), bytes(1024), 0)
+                os.fdatasync(file)
+                longest = max(longest, time.monotonic() - began)
+        return longest
+
+    done = threading.Event()
+    with ThreadPoolExecutor(1) as pool:
+        result = pool.submit(longest_s)
+        try:
+            yield
+        finally:
+            done.set()
+    figures["bare_sync_max_ms"] = result.result() * 1000
 
 
 class SlowCluster(Craft):
@@ -298,6 +324,8 @@ class SlowCluster(Craft):
             self.write_to_each(FLUSHED)  # or the rolls that came due since the last window count
         with contextlib.ExitStack() as undo:
             undo.enter_context(busy_processes(self.busy))
+            if FLUSHED in topics:
+                undo.enter_context(bare_syncs(self.dir, figures))
             producers = [undo.enter_context(self.producer(topic, RATE)) for topic in topics]
             began, cpu_s = time.monotonic(), self.cpu_s()
             yield figures

@@ -23,6 +23,7 @@ Parts, for --only:
   fleet-3000  fleet with 3,000 partitions
   site        fleet with 3,000 partitions at 1,000 records a second (or --rate), read by a group of
               librdkafka's consumers and one of Java's; site-300: with 300 partitions
+  site-full   site at full speed
   fleet-sync  fleet with flush.messages=1
   single      one record of 200 B at a time to each broker
   single-sync the same with flush.messages=1
@@ -92,7 +93,7 @@ from released import builds
 from rows import CURVE, Results, digits, markdown
 
 SHORT_PARTS = "fleet,fleet-sync"
-JAVA_PARTS = ("site", "site-300", "java", "perf-tools")
+JAVA_PARTS = ("site", "site-300", "site-full", "java", "perf-tools")
 BASELINE_PARTS = ("idle", "fleet", "fleet-3000", "site", "quiet", "flood1k")
 ONE_BROKER_PARTS = ("idle", "fleet", "flood1k")
 BASELINE = builds.RELEASES[-1]
@@ -341,6 +342,8 @@ class Bench(Report):
                                    few._replace(warm_s=10, renews=True)),
             "site": lambda: site(groups.PARTITIONS),
             "site-300": lambda: site(fleet.PARTITIONS),
+            "site-full": lambda: (groups.site(groups.PARTITIONS, 0, self.jars()),
+                                  few._replace(warm_s=10)),
             "floor": lambda: (floor, Plan(many.runs, 0.5, warm_s=0)),
             "fleet-sync": lambda: (fleet.producers(fleet.SYNCED), many._replace(renews=True)),
             "single": lambda: (fleet.light(*fleet.SINGLE), many),
