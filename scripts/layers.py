@@ -116,8 +116,8 @@ PUBLIC = {
     "lib/security": "*",
     "lib/security/security": "*", "lib/security/refusal": "*",
     "lib/net/os": ["os.h", "socket.h", "http.h"],
-    "lib/net": "server/response.h "
-               "net.h client/tokens.h http/url.h http/http_request.h http/http_status.h "
+    "lib/net": "net.h server/response.h "
+               "client/tokens.h http/url.h http/http_request.h http/http_status.h "
                "http/http_rest.h http/libcurl.h loop/stalls.h server/failures.h "
                "server/families.h client/rotation.h",
     "lib/objects": "objects.h backend.h",

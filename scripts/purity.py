@@ -34,7 +34,7 @@ LIBRARY = {
     "metadata": ["protobuf_c_*", "pcre2_*"],
     "migrate/tree": ["json_*"],
     "migrate/rolling": ["json_*"],
-    "proto/kafka": ["LZ4*", "ZSTD_*", "snappy_*", "deflate*", "inflate*", "isal_inflate*", "crc32*"],
+    "proto/kafka": ["LZ4*", "ZSTD_*", "snappy_*", "deflate*", "inflate*", "isal_*", "crc32*"],
 }
 
 # Simulated systems: what they may call besides the list, base and each other. So nothing of the

@@ -63,7 +63,7 @@ def compare_topics(site: LargeSite) -> None:
     ids = [{"Name": None, "TopicId": topic["TopicId"]} for topic in site.topics().values()]
     requests: list[tuple[str, int, Body]] = [
         *(("Metadata", version, {"Topics": topics, **operations}) for version in range(14)
-          for topics in (wanted, named([WIDE]), None if version else [])
+          for topics in (wanted, named([WIDE]), None if version else named([]))
           for operations in (dict.fromkeys(OPERATIONS, False), OPERATIONS)),
         ("Metadata", 12, {"Topics": [*ids, {"Name": None, "TopicId": b"?" * 16}, *named([WIDE])]}),
         *(("DescribeTopicPartitions", 0,
