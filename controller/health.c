@@ -4,19 +4,6 @@
 #include "controller/server_struct.h"
 #include "health/probes.h"
 
-static bool is_voter(const struct controller_server *s, struct uuid directory_id)
-{
-    const struct node_voter *voters;
-    int count = node_voters(s->node, &voters);
-    for (int i = 0; i < count; i++) {
-        if (voters[i].id == s->config.node_id) {
-            return uuid_is_zero(voters[i].directory_id) ||
-                   uuid_eq(voters[i].directory_id, directory_id);
-        }
-    }
-    return false;
-}
-
 /* A known leader is no evidence: after a lost pre-vote a voter follows the dead one again. */
 static struct health_own_controller observe(const struct controller_server *s)
 {
@@ -26,7 +13,7 @@ static struct health_own_controller observe(const struct controller_server *s)
     return (struct health_own_controller){
         .has_full_disk = daemon_space_state(s->space).full,
         .has_live_leader = quorum.leader_id >= 0 && node_leader_silence_ms(s->node) < timeout_ms,
-        .is_joining = s->config.auto_join && !is_voter(s, quorum.directory_id),
+        .is_joining = s->config.auto_join && !controller_is_voter(&s->registration),
         .knows_high_watermark = quorum.high_watermark >= 0};
 }
 

@@ -3,13 +3,28 @@
 
 #include "controller/decide/brokers.h"
 
-enum { RETRY_MS = 500, TIMEOUT_MS = 5000 };
+enum { RETRY_MS = 500, TIMEOUT_MS = 5000, TAKE_BACK_MS = 1000 };
 
 bool controller_is_registered(const struct registration *r)
 {
     const struct metadata_controller *self =
         metadata_controller(controller_committed(r->controller), r->config->node_id);
     return self != NULL && uuid_eq(self->record.incarnation_id, r->incarnation_id);
+}
+
+bool controller_is_voter(const struct registration *r)
+{
+    struct node_glance quorum;
+    const struct node_voter *voters;
+    node_glance(r->node, &quorum);
+    int count = node_voters(r->node, &voters);
+    for (int i = 0; i < count; i++) {
+        if (voters[i].id == r->config->node_id) {
+            return uuid_is_zero(voters[i].directory_id) ||
+                   uuid_eq(voters[i].directory_id, quorum.directory_id);
+        }
+    }
+    return false;
 }
 
 static void build_request(struct registration *r)
@@ -51,7 +66,8 @@ static void attempt_done(struct registration *r, enum err e, int16_t code)
         log_debug(r->log, "controller", "registration failed", "error=%s code=%d", err_name(e),
                   code);
     }
-    if (!controller_is_registered(r)) {
+    r->was_registered = controller_is_registered(r);
+    if (!r->was_registered) {
         net_timer_set(&r->timer, RETRY_MS);
     }
 }
@@ -82,10 +98,23 @@ void controller_registration_poke(struct registration *r)
     if (r->asking || r->closing) {
         return;
     }
-    if (controller_is_registered(r)) {
+    int64_t now_ms = net_now_ms(r->loop);
+    bool is_registered = controller_is_registered(r);
+    r->lost_ms = r->was_registered && !is_registered ? now_ms : r->lost_ms;
+    r->was_registered = is_registered;
+    if (is_registered) {
         net_timer_stop(&r->timer);
-        net_client_free(r->client);
-        r->client = NULL;
+        if (r->client != NULL) {
+            net_client_disconnect(r->client);
+        }
+        return;
+    }
+    /* A replacement waits beside its voter, and a former voter may have been unregistered. */
+    if (r->lost_ms != 0 && !controller_is_voter(r)) {
+        return;
+    }
+    if (r->lost_ms != 0 && now_ms < r->lost_ms + TAKE_BACK_MS) {
+        net_timer_set(&r->timer, r->lost_ms + TAKE_BACK_MS - now_ms);
         return;
     }
     if (controller_is_active(r->controller)) {
@@ -134,7 +163,8 @@ void controller_registration_leader(struct registration *r, int32_t id, const ch
 {
     net_client_free(r->client);
     r->client = NULL;
-    if (host != NULL && !controller_is_registered(r)) {
+    r->lost_ms = 0;
+    if (host != NULL) {
         r->client = net_client_new(r->loop, &(struct net_client_options){.host = host,
                                                                          .port = port,
                                                                          .log = r->log,

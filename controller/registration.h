@@ -1,5 +1,6 @@
 /* A controller registers itself with the active one (possibly itself), so that its endpoints and
- * features are in the image (KIP-919). Once per process: each start is a new incarnation. */
+ * features are in the image (KIP-919). Each start is a new incarnation. A voter whose registration
+ * is replaced registers again after a second. */
 #ifndef CONTROLLER_REGISTRATION_H
 #define CONTROLLER_REGISTRATION_H
 
@@ -12,6 +13,7 @@ struct registration {
     struct net_loop *loop;
     struct log *log;
     struct controller *controller;
+    struct node *node;
     const struct controller_config *config;
     const struct net_security *security; /* towards the other controllers */
     struct uuid incarnation_id;
@@ -21,8 +23,10 @@ struct registration {
     struct net_timer timer;    /* next attempt */
     struct arena arena;        /* of `request` */
     struct wire_controller_registration_request request;
-    bool asking;  /* an attempt is under way */
-    bool closing; /* fini was called; what ends now begins nothing new */
+    bool asking;         /* an attempt is under way */
+    bool closing;        /* fini was called; what ends now begins nothing new */
+    bool was_registered; /* at the last poke */
+    int64_t lost_ms;     /* when that ended; 0: not under this leader */
     struct controller_op op;
     struct arena op_arena;
 };
@@ -35,6 +39,9 @@ void controller_registration_fini(struct registration *r);
 
 /* Whether the committed image has this incarnation, and so all that was committed at its start. */
 bool controller_is_registered(const struct registration *r);
+
+/* Whether a voter has this node id and directory id. */
+bool controller_is_voter(const struct registration *r);
 
 /* The leader is known (NULL: not any more, or it is this node). */
 void controller_registration_leader(struct registration *r, int32_t id, const char *host,

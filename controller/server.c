@@ -100,6 +100,7 @@ static void on_commit(void *arg, const struct node_batch *batch)
     } else {
         controller_on_commit(s->controller, batch);
     }
+    controller_copies_on_commit(&s->copies, batch);
     daemon_snapshots_committed(&s->snapshots, s->node, batch, controller_replayed(s->controller));
 }
 
@@ -111,6 +112,7 @@ static void on_leader(void *arg, int32_t leader_id, int32_t epoch, const char *h
     log_info(s->options.log, "controller", "leader", "id=%d epoch=%d host=%s port=%d", leader_id,
              epoch, host == NULL ? "unknown" : host, port);
     controller_registration_leader(&s->registration, leader_id, other ? host : NULL, port);
+    controller_copies_on_leader(&s->copies, leader_id >= 0);
     if (other) {
         controller_standbys_on_leader(&s->standbys, leader_id);
     }
@@ -358,11 +360,13 @@ static void make_registration(struct controller_server *s)
         .loop = s->options.loop,
         .log = s->options.log,
         .controller = s->controller,
+        .node = s->node,
         .config = &s->config,
         .security = s->security,
         .incarnation_id = decide_new_id(&prng),
     };
     controller_registration_init(&s->registration);
+    controller_copies_init(&s->copies, &s->registration);
 }
 
 /* Users are known when the quorum has a leader, who tells how far the log is committed. */
@@ -666,6 +670,7 @@ void controller_server_free(struct controller_server *server)
     daemon_space_free(server->space);
     controller_metrics_fini(&server->metrics);
     if (server->registration.loop != NULL) {
+        controller_copies_stop(&server->copies);
         controller_registration_fini(&server->registration);
     }
     controller_archive_stop(server->archive);

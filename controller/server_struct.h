@@ -14,6 +14,7 @@
 #include "controller/liveness/failover.h"
 #include "controller/liveness/heartbeats.h"
 #include "controller/liveness/standbys.h"
+#include "controller/copies.h"
 #include "controller/metrics.h"
 #include "controller/periodic.h"
 #include "controller/registration.h"
@@ -52,6 +53,7 @@ struct controller_server {
     struct balancer *balancer;
     struct controller_rolling *rolling; /* NULL: craft.migration.rolling is not set */
     struct registration registration;
+    struct copies copies;
     /* It has all ACLs that were committed at its start: it has been active, or has replayed its own
      * registration. Before metadata version 3.7 there are no registrations. */
     bool has_acls;

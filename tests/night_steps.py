@@ -143,6 +143,7 @@ STEPS = [
          env={"CRAFT_ALL_CELLS": "1"}),
     end_to_end("cli-bad-day", CRAFT_ALL_COMMANDS="1"),
     end_to_end("exchanged-addresses", CRAFT_ALL_EXCHANGES="1"),
+    end_to_end("start-order", CRAFT_START_ORDER_S="600"),
     end_to_end("networks", CRAFT_ALL_NETWORKS="1"),
     end_to_end("many-topics"),
     end_to_end("manual", "root"),

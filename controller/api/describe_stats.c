@@ -9,7 +9,7 @@
 
 void controller_serve_describe_stats(struct rpc *rpc)
 {
-    struct wire_condition conditions[2 + DAEMON_FRONT_CONDITIONS_MAX] = {
+    struct wire_condition conditions[3 + DAEMON_FRONT_CONDITIONS_MAX] = {
         {WIRE_CONDITION_RELEASE, 0, slice_str(CRAFT_VERSION)}};
     struct wire_describe_broker_stats_response response;
     wire_init(&wire_msg_describe_broker_stats_response, &response);
@@ -20,6 +20,11 @@ void controller_serve_describe_stats(struct rpc *rpc)
     if (daemon_migration_condition(controller_committed(rpc->server->controller),
                                    &conditions[response.conditions_count])) {
         response.conditions_count++;
+    }
+    const char *both = controller_copies_describe(&rpc->server->copies, controller_rpc_arena(rpc));
+    if (both != NULL) {
+        conditions[response.conditions_count++] =
+            (struct wire_condition){WIRE_CONDITION_COPY, 0, slice_str(both)};
     }
     controller_rpc_reply(rpc, &response);
 }

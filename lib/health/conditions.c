@@ -3,6 +3,23 @@
 
 enum { FAILOVER_WARNS_MS = 15 * 60 * 1000 };
 
+/* As a broker has passed them on. */
+static struct health_conditions probed_conditions(const struct health_facts *facts, int32_t id,
+                                                  bool is_controller)
+{
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        const struct wire_describe_broker_stats_response *stats = facts->brokers[i].stats;
+        for (int32_t k = 0; stats != NULL && k < stats->links_count; k++) {
+            const struct wire_probed_link *link = &stats->links[k];
+            if (link->node_id == id && link->is_controller == is_controller &&
+                link->conditions_count > 0) {
+                return (struct health_conditions){link->conditions, link->conditions_count};
+            }
+        }
+    }
+    return (struct health_conditions){0};
+}
+
 struct health_conditions health_conditions_of(const struct health_facts *facts, int32_t id)
 {
     const struct health_broker *broker = health_find_broker(facts, id);
@@ -10,17 +27,7 @@ struct health_conditions health_conditions_of(const struct health_facts *facts, 
         return (struct health_conditions){broker->stats->conditions,
                                           broker->stats->conditions_count};
     }
-    for (size_t i = 0; i < facts->broker_count; i++) {
-        const struct wire_describe_broker_stats_response *stats = facts->brokers[i].stats;
-        for (int32_t k = 0; stats != NULL && k < stats->links_count; k++) {
-            const struct wire_probed_link *link = &stats->links[k];
-            if (link->node_id == id && link->is_controller == (broker == NULL) &&
-                link->conditions_count > 0) {
-                return (struct health_conditions){link->conditions, link->conditions_count};
-            }
-        }
-    }
-    return (struct health_conditions){0};
+    return probed_conditions(facts, id, broker == NULL);
 }
 
 const struct wire_condition *health_find_condition(struct health_conditions conditions,
@@ -160,6 +167,22 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
     }
 }
 
+/* Of a combined node, only the controller knows it. */
+static void check_copy(const struct evaluation *e, int32_t id)
+{
+    const struct wire_condition *copy =
+        health_find_condition(probed_conditions(e->facts, id, true), WIRE_CONDITION_COPY, NULL);
+    if (copy != NULL) {
+        health_fail(health_add(e->report, HEALTH_CONTROLLER,
+                               arena_printf(e->arena, "controller %" PRId32, id),
+                               "two processes run as this controller: %.*s",
+                               SLICE_ARG(copy->detail)),
+                    "controller_copy", id,
+                    "the next election can lose metadata: stop the copied machine for good, and "
+                    "restart no controller until then");
+    }
+}
+
 void health_check_conditions(const struct evaluation *e)
 {
     for (size_t i = 0; i < e->blame.node_count; i++) {
@@ -168,6 +191,7 @@ void health_check_conditions(const struct evaluation *e)
         for (int32_t k = 0; k < conditions.count; k++) {
             check_condition(e, id, &conditions.items[k]);
         }
+        check_copy(e, id);
     }
 }
 

@@ -13,7 +13,7 @@ from confluent_kafka.admin import AdminClient
 from kafka import KafkaConsumer
 from kafka.errors import KafkaError
 
-from issuer import ISSUER, KEYS, TRUSTED, TokenEndpoint, Tokens
+from issuer import ISSUER, KEYS, TRUSTED, PrivateIssuer, TokenEndpoint, Tokens
 from lib import BIN, Cluster, case, wait_for
 
 MODULES = "org.apache.kafka.common.security"
@@ -129,19 +129,6 @@ def tools_get_tokens_from_their_issuer(cluster: Cluster) -> None:
             assert good or "no token for the login" in done.stderr, done.stderr
             assert secret not in done.stderr
         server.shutdown()
-
-
-class PrivateIssuer(TokenEndpoint):
-    def do_GET(self) -> None:  # noqa: N802
-        if self.path == "/keys":
-            self.send_response(302)
-            self.send_header("Location", "/current-keys")
-            self.end_headers()
-            return
-        self.send_response(200)
-        self.end_headers()
-        with open(KEYS, "rb") as keys:
-            self.wfile.write(b" " * 200000 + keys.read())  # many records of TLS
 
 
 @case

@@ -29,8 +29,8 @@ NO_COMMAND = {
         "store_missing controller_without_store controller_duplicate",
     "the groups file, the directory or the issuer of tokens needs attention":
         "groups_file_refused deny_without_group ldap_unavailable issuer_keys_unreadable",
-    "a process must be started":
-        "broker_silent controller_down no_controller mirror_stop_stuck",
+    "a process must be started or stopped":
+        "controller_copy broker_silent controller_down no_controller mirror_stop_stuck",
     "a machine, its disk, its limits or its clock need attention":
         "clock no_descriptors slow_disk slow_loop disk_hangs metadata_disk_full node_slow "
         "follower_slow failover",

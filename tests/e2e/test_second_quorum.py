@@ -10,6 +10,7 @@ from own_nodes import Node, Site, listeners, must, site, tool
 from ports import free_port
 
 JOIN = "--no-initial-controllers"
+COPY = "another process runs as this controller"
 AUTO_JOIN = {"controller.quorum.auto.join.enable": "true"}
 COMMON = {"controller.listener.names": "CONTROLLER", "craft.disk.reserve.bytes": "0",
           "controller.quorum.election.timeout.ms": "300"}
@@ -37,6 +38,8 @@ def grow_quorum(at: Site, *format_words: str) -> list[Node]:
         must("craft", "quorum", "add", str(node.id), *via(*controllers))
     broker = at.add(9, {**controllers[0].settings, "node.id": "9", "process.roles": "broker",
                         "log.dirs": f"{at.dir}/node-9",
+                        "offsets.topic.replication.factor": "1",
+                        "offsets.topic.num.partitions": "1",
                         "listeners": listeners(PLAINTEXT=free_port())})
     del broker.settings["controller.quorum.election.timeout.ms"]
     broker.format()
@@ -224,7 +227,55 @@ def two_controllers_with_one_id_do_not_evict_each_other() -> None:
         wait_for(lambda: voters(first, second).get(3) not in (None, before[3]), 60, "the change")
         wait_for(lambda: "two running nodes" not in
                  tool("craft", "doctor", "-b", broker.address).stdout, 60, "no such finding")
+        assert not any(COPY in node.log() for node in [first, third, *twins])
         broker.stop()
+
+
+def copy_of(original: Node) -> Node:
+    copy = Node(f"{original.path}-copy", {**original.settings, "log.dirs": f"{original.path}-copy",
+                                          "listeners": listeners(CONTROLLER=free_port())})
+    shutil.copytree(original.path, copy.path)
+    return copy
+
+
+def expect_reports(original: Node, copy: Node, broker: Node) -> None:
+    def doctor_fails() -> bool:
+        done = tool("craft", "doctor", "-b", broker.address)
+        return done.returncode == 1 and "two processes run as this controller" in done.stdout
+
+    copy.start()
+    for node in original, copy:
+        node.wait_for_line(COPY)
+        line = next(line for line in node.log().splitlines() if COPY in line)
+        assert "ERROR" in line and original.address in line and copy.address in line, line
+    assert "(from 127.0.0.1)" in original.log()
+    wait_for(doctor_fails, 60, "doctor's finding")
+    copy.kill()
+    wait_for(lambda: not doctor_fails(), 60, "its end")
+    create_topic(broker, "after")
+    broker.stop()
+
+
+@case
+def a_running_copy_of_a_standby_is_reported() -> None:
+    with site("standby-copy") as at:
+        _, _, third, broker = grow_quorum(at)
+        expect_reports(third, copy_of(third), broker)
+
+
+@case
+def a_running_copy_of_the_active_controller_is_reported() -> None:
+    """The copy is from before the election. A later one would cause another, and vote in it."""
+    with site("active-copy") as at:
+        first, *others, broker = grow_quorum(at)
+        copies = {node: copy_of(node) for node in others}
+        first.stop()
+        create_topic(broker, "before")
+        first.start()
+        first.wait_for_line("role=follower")
+        status = tool("craft", "quorum", "status", "--format", "json", *via(*others))
+        active = at.nodes[json.loads(status.stdout)["leaderId"] - 1]
+        expect_reports(active, copies[active], broker)
 
 
 main(own_clusters=True)

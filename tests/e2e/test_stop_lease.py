@@ -13,8 +13,8 @@ KUBELET = "192.0.2.1"  # a second address of this test's own loopback device
 TIMEOUT_S = 90
 
 
-def get(node: Node, path: str, source: str) -> tuple[int, str]:
-    with closing(HTTPConnection("127.0.0.1", http_port(node), TIMEOUT_S, (source, 0))) as to:
+def get(node: Node, path: str, source: str, host: str = "127.0.0.1") -> tuple[int, str]:
+    with closing(HTTPConnection(host, http_port(node), TIMEOUT_S, (source, 0))) as to:
         to.request("GET", path)
         response = to.getresponse()
         return response.status, response.read().decode()
@@ -66,6 +66,18 @@ def with_tls_only_the_nodes_own_machine_gets_it() -> None:
     Path(f"{cluster.secure}/node.pem").write_text("not a key\n")
     wait_for(lambda: "certificate files" in get(controller, "/health/may-stop", KUBELET)[1],
              TIMEOUT_S, "the controller's own refusal")
+
+
+@case
+def a_sidecar_is_not_local_but_every_loopback_address_is() -> None:
+    cluster = start("sidecar", "authorizer.class.name=", "craft.http.listener=:0", secure=True)
+    subprocess.run(["ip", "address", "replace", "127.0.0.2/32", "dev", "lo"], check=True)
+    for source, host, is_local in [
+            ("127.0.0.6", KUBELET, False), ("127.0.0.6", "127.0.0.1", False), ("", KUBELET, False),
+            ("", "127.0.1.1", True),  # the machine's name on Debian
+            ("", "127.0.0.2", True), ("", "localhost", True)]:
+        status, text = get(cluster.node("controller-1"), HOOK, source, host)
+        assert status == 200 and ("nothing is reserved" in text) != is_local, (source, host, text)
 
 
 enter_own_network()

@@ -184,7 +184,39 @@ START_TEST(slow_acknowledgements_are_named)
 }
 END_TEST
 
-UNIT_MAIN("diagnosis", a_busy_healthy_cluster_has_no_finding, a_wrong_password_is_named,
+static void forbid_copy(void *arg, enum log_level level, const char *line)
+{
+    (void)arg;
+    (void)level;
+    ck_assert_msg(strstr(line, "another process runs") == NULL, "%s", line);
+}
+
+START_TEST(crash_loops_and_a_lost_quorum_do_not_look_like_a_copied_controller)
+{
+    begin(NULL);
+    for (int i = 0; i < w.controllers; i++) {
+        w.nodes[i].log.write = forbid_copy;
+    }
+    for (int64_t i = 0; i < 30; i++) {
+        restart(&w.nodes[i / 10], "");
+        house_run_for(&w, i % 10 * HOUSE_SECOND_US / 5);
+    }
+    for (int i = 0; i < 2; i++) {
+        house_node_crash(&w.nodes[i], SIM_CRASH_KILL);
+    }
+    run_s(30);
+    for (int i = 0; i < 2; i++) {
+        sim_host_boot(w.nodes[i].host);
+        house_node_start(&w.nodes[i], false);
+    }
+    run_s(20);
+    ck_assert_ptr_nonnull(house_active(&w));
+    end();
+}
+END_TEST
+
+UNIT_MAIN("diagnosis", crash_loops_and_a_lost_quorum_do_not_look_like_a_copied_controller,
+          a_busy_healthy_cluster_has_no_finding, a_wrong_password_is_named,
           a_changed_password_is_found_before_and_during_the_roll,
           a_connection_limit_is_named_through_an_old_connection, a_lack_of_descriptors_is_named,
           a_throttle_that_keeps_a_follower_out_is_named, slow_appends_are_named,
