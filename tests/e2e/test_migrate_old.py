@@ -314,6 +314,9 @@ def only_what_the_old_release_reads_is_written() -> None:
     at(cluster, "feature", "upgrade", "--latest")
     join_and_leave(cluster, "later")
     assert value_versions(old, 2, "later") == {3}
+    cluster.stop("broker-1")
+    cluster.start("broker-1")
+    assert "version=1" in old.text("broker-1.2/meta.properties").split()
 
 
 main(own_clusters=True)

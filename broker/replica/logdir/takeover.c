@@ -1,6 +1,7 @@
 /* The first start after a copy from ZooKeeper: do the log directories fit the metadata? */
 #include "broker/replica/logdir/dirs.h"
 
+#include "broker/replica/log/journal.h"
 #include "metadata/way_back.h"
 #include "migrate/census.h"
 #include "store/fs/cause.h"
@@ -149,6 +150,27 @@ static enum err write_cluster_ids(struct broker *broker, struct buf *why)
     return ERR_NONE;
 }
 
+/* Apache Kafka on ZooKeeper rejects version 1 before it changes a file; the way back writes 0. A
+ * directory that fails, or whose file a journal replay is about to write, waits for the next start.
+ */
+static void keep_kafka_out(const struct broker *broker)
+{
+    for (size_t i = 0; i < broker->dirs->count; i++) {
+        const struct broker_dir *dir = broker->dirs->items[i];
+        struct store_error problem = {""};
+        struct store_meta meta = {.other = NULL};
+        if (dir->online && !broker_journal_awaits_replay(dir) &&
+            store_meta_read(broker->fs, dir->path, &meta, NULL) == ERR_NONE && meta.version == 0) {
+            meta.version = 1;
+            if (store_meta_write(broker->fs, dir->path, &meta, &problem) != ERR_NONE) {
+                log_warn(broker->log, "dirs", "Apache Kafka could still open the directory",
+                         "reason=\"%s\"", problem.text);
+            }
+        }
+        store_meta_fini(&meta);
+    }
+}
+
 void broker_dirs_set_cluster_id(struct broker *broker, struct slice id)
 {
     struct broker_dirs *dirs = broker->dirs;
@@ -203,13 +225,16 @@ enum err broker_dirs_take_over(struct broker *broker, const struct metadata_imag
                          .is_foreign = meets_foreign_metadata(broker, image)};
     bool is_first =
         t.is_foreign || broker->dirs->lacks_cluster_id || broker_dirs_are_migrating(broker, image);
-    /* A disk that was formatted since the cutover may go back to Apache Kafka as well. */
-    broker->dirs->from_zookeeper |=
-        metadata_migration_stage(image) == METADATA_STAGE_COPIED || metadata_is_rolling(image);
     enum err e = is_first ? check(&t, why) : ERR_NONE;
     if (e == ERR_NONE && broker->dirs->lacks_cluster_id) {
         e = write_cluster_ids(broker, why);
     }
+    /* `craft migrate copy` records no stage, so only version 0 shows that a broker may go back. */
+    if (e == ERR_NONE && broker->dirs->from_zookeeper &&
+        (metadata_awaits_finalize(image) || !metadata_can_return_to_kafka(image))) {
+        keep_kafka_out(broker);
+    }
+    broker->dirs->from_zookeeper |= metadata_awaits_finalize(image);
     broker->waits = NULL;
     buf_fini(&t.missing_names);
     migrate_census_fini(&t.census);
