@@ -114,7 +114,9 @@ static void on_fatal(void *arg, enum err error, const char *what)
         broker_replicas_close(broker);
     }
     if (observer->own != NULL) { /* otherwise the controller exits */
-        broker->failed(broker->failed_arg, what);
+        struct store_error cause;
+        broker->failed(broker->failed_arg,
+                       store_cause_in(broker->fs, broker->metadata_dir, what, &cause));
     }
 }
 

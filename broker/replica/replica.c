@@ -7,6 +7,7 @@
 #include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replicas_private.h"
 #include "metadata/metadata.h"
+#include "store/fs/cause.h"
 
 /* ---- the table of replicas ---- */
 
@@ -371,6 +372,8 @@ void replica_end_waits(struct replica *r, enum err e)
 
 void replica_offline(struct replica *r, const char *why)
 {
+    struct store_error cause;
+    why = store_cause_in(r->broker->fs, r->dir->path, why, &cause);
     log_error(r->broker->log, "replica", "log is offline", "partition=%s-%d dir=%s reason=\"%s\"",
               r->topic, r->index, r->dir->path, why);
     broker_dir_fail(r->dir, why);

@@ -1,6 +1,8 @@
 /* The write operation: gathers appends, checks and stamps them, has them written, takes note. */
 #include "broker/replica/log/append.h"
 
+#include <errno.h>
+
 #include "base/mem.h"
 #include "broker/clock.h"
 #include "broker/replica/logdir/io.h"
@@ -12,6 +14,7 @@
 #include "broker/replica/replicas_private.h"
 #include "broker/replica/ingest/validate.h"
 #include "broker/replica/log/mirrored.h"
+#include "store/fs/cause.h"
 
 enum {
     GATHER_MAX = 32,           /* appends of one write; beyond 16 each saves little */
@@ -31,6 +34,7 @@ struct write {
     bool on_disk;        /* store_log_write_begin() has succeeded */
     int64_t next_offset;
     struct store_write store;
+    int error_number; /* errno after the latest call on `store` */
     struct store_aborted_txn aborted;
     struct store_snapshot snapshot; /* for the segment that a roll begins */
     enum err snapshot_result;
@@ -380,6 +384,7 @@ static void begin(struct dir_write *io)
         w->store.aborted = &w->aborted;
     }
     enum err e = store_log_write_begin(r->log, &w->store);
+    w->error_number = errno;
     w->on_disk = e == ERR_NONE;
     if (!w->on_disk) {
         w->store.result = e;
@@ -400,6 +405,7 @@ static void run(struct dir_write *io)
         return;
     }
     store_write_run(&w->store);
+    w->error_number = errno;
     /* A snapshot at each segment's base bounds how much has to be scanned after a crash. */
     if (store_write_has_rolled(&w->store)) {
         const struct replica *r = w->replica;
@@ -414,6 +420,7 @@ static void run(struct dir_write *io)
 /* Logged once for a stretch of failures. */
 static enum err write_failed(struct replica *r, enum err e, size_t bytes)
 {
+    const char *cause = store_cause(e);
     if (replica_note_no_space(r, e, bytes)) {
         return ERR_KAFKA_STORAGE_ERROR;
     }
@@ -425,7 +432,7 @@ static enum err write_failed(struct replica *r, enum err e, size_t bytes)
     if (!replica_is_disk_error(r, e)) {
         return e;
     }
-    replica_offline(r, err_text(e));
+    replica_offline(r, cause);
     return ERR_KAFKA_STORAGE_ERROR;
 }
 
@@ -464,6 +471,7 @@ static enum err note_write(struct write *w)
         e = w->syncs_snapshot && w->snapshot_result == ERR_IO ? ERR_IO : e;
     }
     if (e != ERR_NONE || !replica_is_online(r)) {
+        errno = w->store.result == ERR_IO ? w->error_number : 0;
         return write_failed(r, e == ERR_NONE ? ERR_IO : e, w->io.bytes);
     }
     r->failing.append = false;

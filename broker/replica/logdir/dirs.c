@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "store/fs/cause.h"
 
 #define REFUSE(why, e, ...) (buf_printf(why, __VA_ARGS__), (e))
 
@@ -190,6 +191,12 @@ static enum err check_owner(struct opening *o, const char *path, const struct st
     return ERR_NONE;
 }
 
+static enum err refuse_dir(struct opening *o, enum err e, const char *path,
+                           struct store_error *problem)
+{
+    return REFUSE(o->why, e, "%s", store_cause_in(o->broker->fs, path, problem->text, problem));
+}
+
 static enum err read_meta(struct opening *o, const char *path, struct uuid *id)
 {
     struct store_error problem = {""};
@@ -199,14 +206,14 @@ static enum err read_meta(struct opening *o, const char *path, struct uuid *id)
         return e;
     }
     if (e != ERR_NONE) {
-        return REFUSE(o->why, e, "%s", problem.text);
+        return refuse_dir(o, e, path, &problem);
     }
     e = check_owner(o, path, &meta);
     if (e == ERR_NONE && uuid_is_zero(meta.directory_id)) {
         /* Written by a release before directories had ids. */
         meta.directory_id = uuid_random();
         if (store_meta_write(o->broker->fs, path, &meta, &problem) != ERR_NONE) {
-            e = REFUSE(o->why, ERR_IO, "%s", problem.text);
+            e = refuse_dir(o, ERR_IO, path, &problem);
         }
     }
     *id = meta.directory_id;
@@ -255,7 +262,7 @@ static enum err lock_dir(struct opening *o, struct broker_dir *dir)
     }
     struct store_error problem = {""};
     enum err e = store_lock(o->broker->fs, dir->path, &dir->lock_fd, &problem);
-    return e == ERR_NONE ? e : REFUSE(o->why, e, "%s", problem.text);
+    return e == ERR_NONE ? e : refuse_dir(o, e, dir->path, &problem);
 }
 
 static enum err open_one(struct opening *o, struct broker_dir *dir)

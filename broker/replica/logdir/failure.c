@@ -1,6 +1,8 @@
 /* A log directory fails: its replicas go offline, the controller is told in time. */
 #include "broker/replica/logdir/dirs.h"
 
+#include "store/fs/cause.h"
+
 static void end_broker(struct broker *broker, const char *what)
 {
     broker->failed(broker->failed_arg, what);
@@ -39,11 +41,12 @@ static void take_offline(void *arg)
 void broker_dir_fail(struct broker_dir *dir, const char *why)
 {
     struct broker *broker = dir->broker;
+    struct store_error cause;
     if (!dir->online) {
         return;
     }
     log_error(broker->log, "dirs", "log directory has failed", "dir=%s logs=%zu reason=\"%s\"",
-              dir->path, dir->logs, why);
+              dir->path, dir->logs, store_cause_in(broker->fs, dir->path, why, &cause));
     dir->online = false;
     if (!broker_dirs_suffice(broker)) {
         end_broker(broker, "the directory of the metadata log has failed, or no other is left; "
