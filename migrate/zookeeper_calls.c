@@ -84,6 +84,7 @@ static enum err take_call(void *arg, size_t at, int32_t code, struct reader *bod
         call->data = arena_dup(&c->calls->arena, got.data);
         call->version = got.version;
         call->czxid = got.czxid;
+        call->created_ms = got.created_ms;
     } else if (call->kind == MIGRATE_CALL_LIST) {
         struct zookeeper_names names = zookeeper_read_names(body, &c->calls->arena);
         call->names = names.items;

@@ -276,10 +276,5 @@ enum err migrate_zookeeper_read_heartbeats(struct migrate_zookeeper *z, struct m
 enum err migrate_zookeeper_read_notifications(struct migrate_zookeeper *z,
                                               struct migrate_tree *tree, struct buf *why)
 {
-    static const struct migrate_shape changes[] = {{"changes", false, data}, {0}};
-    static const struct migrate_shape all[] = {{"config", false, changes},
-                                               {"kafka-acl-changes", false, data},
-                                               {"kafka-acl-extended-changes", false, data},
-                                               {0}};
-    return read_shape(z, all, tree, why);
+    return read_shape(z, migrate_notifications_shape, tree, why);
 }

@@ -91,7 +91,7 @@ struct zookeeper_data zookeeper_read_data(struct reader *r)
     struct zookeeper_data out = {.code = ZOOKEEPER_OK, .data = zookeeper_read_bytes(r)};
     out.czxid = reader_i64(r);
     (void)reader_i64(r); /* mzxid */
-    (void)reader_i64(r); /* ctime */
+    out.created_ms = reader_i64(r);
     out.modified_ms = reader_i64(r);
     out.version = reader_i32(r);
     (void)reader_i32(r); /* cversion */

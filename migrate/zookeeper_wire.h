@@ -58,6 +58,7 @@ struct zookeeper_data {
     int32_t code; /* the rest is valid with ZOOKEEPER_OK */
     struct slice data;
     int64_t czxid;
+    int64_t created_ms;
     int64_t modified_ms;
     int32_t version;
     int64_t owner;

@@ -2,6 +2,7 @@
  * request them with their probes, because the user of a survey may not reach the controllers. */
 #include "base/version.h"
 #include "controller/api/handlers.h"
+#include "controller/rolling.h"
 #include "controller/server_struct.h"
 #include "daemon/front/front.h"
 #include "proto/kafka/diagnosis.h"
@@ -9,7 +10,7 @@
 
 void controller_serve_describe_stats(struct rpc *rpc)
 {
-    struct wire_condition conditions[3 + DAEMON_FRONT_CONDITIONS_MAX] = {
+    struct wire_condition conditions[4 + DAEMON_FRONT_CONDITIONS_MAX] = {
         {WIRE_CONDITION_RELEASE, 0, slice_str(CRAFT_VERSION)}};
     struct wire_describe_broker_stats_response response;
     wire_init(&wire_msg_describe_broker_stats_response, &response);
@@ -25,6 +26,15 @@ void controller_serve_describe_stats(struct rpc *rpc)
     if (both != NULL) {
         conditions[response.conditions_count++] =
             (struct wire_condition){WIRE_CONDITION_COPY, 0, slice_str(both)};
+    }
+    const struct metadata_image *latest = controller_latest(rpc->server->controller);
+    size_t problems =
+        rpc->server->rolling == NULL || latest == NULL || !metadata_is_rolling(latest)
+            ? 0
+            : controller_rolling_problems(rpc->server->rolling, controller_rpc_arena(rpc)).count;
+    if (problems > 0) { /* their texts name users and ACLs, which needs more permission */
+        conditions[response.conditions_count++] =
+            (struct wire_condition){WIRE_CONDITION_MIGRATION, (int64_t)problems, slice_str("")};
     }
     controller_rpc_reply(rpc, &response);
 }

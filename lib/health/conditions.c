@@ -105,6 +105,15 @@ static void check_access(const struct evaluation *e, const char *target,
                     "it refuses tokens of new keys, and would not start again: check "
                     "sasl.oauthbearer.jwks.endpoint.url");
         break;
+    case WIRE_CONDITION_MIGRATION:
+        if (!e->facts->by_node) { /* the controller has a metric with its own alert */
+            health_warn(health_add(e->report, HEALTH_CONTROLLER, target,
+                                   "problems of the migration off ZooKeeper: %" PRId64, c->value),
+                        "migration_problems", HEALTH_NOBODY,
+                        "a setting, ACL, quota or user that was changed in ZooKeeper may have no "
+                        "effect: the migration's status lists each problem with its remedy");
+        }
+        break;
     default:
         break;
     }

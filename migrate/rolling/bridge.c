@@ -23,7 +23,8 @@ struct migrate_bridge *migrate_bridge_new(const struct migrate_bridge_options *o
     struct migrate_bridge *b = MEM_NEW(struct migrate_bridge);
     b->options = *options;
     b->all_changed = true;
-    mirror_init(&b->mirror, on_changed, b);
+    mirror_init(&b->mirror, migrate_root_shape, on_changed, b);
+    mirror_init(&b->notifications, migrate_notifications_shape, on_changed, b);
     b->mirror.tree.protocol_version = options->protocol_version;
     return b;
 }
@@ -34,6 +35,7 @@ void migrate_bridge_free(struct migrate_bridge *b)
         return;
     }
     mirror_fini(&b->mirror);
+    mirror_fini(&b->notifications);
     bridge_clear(&b->changed_topics);
     bridge_clear(&b->unassigned);
     bridge_clear(&b->broken_topics);
@@ -47,7 +49,8 @@ void migrate_bridge_free(struct migrate_bridge *b)
 static void poll_unwatched(struct migrate_bridge *b)
 {
     mirror_retry_denied(&b->mirror);
-    b->must_review |= b->ignored.count > 0;
+    mirror_retry_denied(&b->notifications);
+    b->must_review |= b->ignored.count + b->problems.count > 0;
 }
 
 void migrate_bridge_sync(struct migrate_bridge *b)
@@ -105,7 +108,8 @@ void migrate_bridge_step(struct migrate_bridge *b, struct migrate_step *step)
         migrate_calls_add(&step->calls, MIGRATE_CALL_SYNC, slice_str(""));
     }
     mirror_read(&b->mirror, &step->calls);
-    if (step->calls.count == 0 && is_listed(b, step) && bridge_claim(b, step)) {
+    if (step->calls.count == 0 && is_listed(b, step) && bridge_claim(b, step) &&
+        bridge_knows_znodes(b, step)) {
         stages[metadata_migration_stage(step->image)](b, step);
     }
 }
@@ -114,6 +118,7 @@ bool migrate_bridge_apply(struct migrate_bridge *b, const struct migrate_calls *
 {
     bool has_conflict = false;
     mirror_apply(&b->mirror, calls);
+    mirror_apply(&b->notifications, calls);
     if (calls->count == 0 && calls->fired.len == 0) {
         poll_unwatched(b);
     }

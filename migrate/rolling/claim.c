@@ -26,6 +26,12 @@ struct migrate_claim migrate_claim_read(const struct migrate_tree *tree, struct 
     return claim;
 }
 
+bool migrate_has_taken_over(const struct migrate_tree *tree, struct arena *arena)
+{
+    return !slice_is_null(migrate_guard(tree, arena)) ||
+           migrate_claim_read(tree, arena).has_taken_over;
+}
+
 static struct slice encode(const struct migrate_bridge *b, struct migrate_step *step)
 {
     enum metadata_stage stage = metadata_migration_stage(step->image);

@@ -21,4 +21,7 @@ struct migrate_claim {
 
 struct migrate_claim migrate_claim_read(const struct migrate_tree *tree, struct arena *arena);
 
+/* Whether the guard or the claim says that craft's controllers are in charge. */
+bool migrate_has_taken_over(const struct migrate_tree *tree, struct arena *arena);
+
 #endif

@@ -3,7 +3,6 @@
 #include "migrate/rolling/mirror.h"
 
 #include "base/mem.h"
-#include "migrate/tree/shape.h"
 
 /* In a batch, so that applying it does not stall the main loop. A listing adds many nodes. */
 enum { READS_MAX = 20000, LISTINGS_MAX = 100 };
@@ -170,6 +169,7 @@ static void apply_read(struct mirror *m, struct node *n, const struct migrate_ca
         n->znode.version = call->version;
         n->znode.is_denied = call->is_denied;
         n->znode.czxid = call->czxid;
+        n->znode.created_ms = call->created_ms;
         m->changed(m->arg, n->znode.path);
     }
 }
@@ -230,13 +230,13 @@ void mirror_each_unlisted(const struct mirror *m, void (*each)(void *arg, struct
     }
 }
 
-void mirror_init(struct mirror *m, void (*changed)(void *arg, struct slice path), void *arg)
+void mirror_init(struct mirror *m, const struct migrate_shape *shape,
+                 void (*changed)(void *arg, struct slice path), void *arg)
 {
-    static const struct migrate_shape root = {"", false, migrate_root_shape};
-    *m = (struct mirror){.changed = changed, .arg = arg};
+    *m = (struct mirror){.root = {"", false, shape}, .changed = changed, .arg = arg};
     list_init(&m->stale);
     list_init(&m->denied);
-    add(m, NULL, slice_str(""), &root);
+    add(m, NULL, slice_str(""), &m->root);
 }
 
 void mirror_fini(struct mirror *m)

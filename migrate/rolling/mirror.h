@@ -8,10 +8,12 @@
 
 #include "base/list.h"
 #include "migrate/tree/calls.h"
+#include "migrate/tree/shape.h"
 #include "migrate/tree/tree.h"
 
 struct mirror {
     struct migrate_tree tree;
+    struct migrate_shape root;
     struct list stale;  /* the znodes to read */
     struct list denied; /* those whose ACL has refused a read, so that they have no watch */
     /* A znode was read or removed. */
@@ -19,7 +21,8 @@ struct mirror {
     void *arg;
 };
 
-void mirror_init(struct mirror *m, void (*changed)(void *arg, struct slice path), void *arg);
+void mirror_init(struct mirror *m, const struct migrate_shape *shape,
+                 void (*changed)(void *arg, struct slice path), void *arg);
 void mirror_fini(struct mirror *m);
 
 /* Adds the reads that are due. */

@@ -19,6 +19,7 @@ enum { BRIDGE_STEP_PARTITIONS = 5000 };
 struct migrate_bridge {
     struct migrate_bridge_options options;
     struct mirror mirror;
+    struct mirror notifications; /* read only after the takeover */
     bool wants_sync;
     bool has_claimed;
     bool has_written_back;
@@ -90,6 +91,11 @@ void bridge_clear(struct map *of_heap_values);
 
 /* False: the step has the write of the claim, or an obstacle. */
 bool bridge_claim(struct migrate_bridge *b, struct migrate_step *step);
+
+/* ---- moved.c ---- */
+
+/* False: the znodes are new or were copied, and the step has what follows from that. */
+bool bridge_knows_znodes(const struct migrate_bridge *b, struct migrate_step *step);
 
 /* ---- guard.c ---- */
 

@@ -1,7 +1,8 @@
 /* The stage TAKEN_OVER; see bridge.h. Tools that write to ZooKeeper still report success, so what
- * they do to topics is listed as a problem. The commands find changed settings, users and ACLs
- * (tree/drift.h). */
+ * they change is listed as a problem. */
 #include "migrate/rolling/private.h"
+#include "migrate/tree/back.h"
+#include "migrate/tree/drift.h"
 #include "migrate/tree/topic_ids.h"
 
 static void ignore(struct migrate_bridge *b, struct slice path, const char *text)
@@ -37,8 +38,25 @@ static void review_topic(struct migrate_bridge *b, const struct metadata_image *
     json_decref(root);
 }
 
-/* In place of these the log has an older value, or an ACL that denies everything. */
-static void review_unreadable(struct migrate_bridge *b, struct migrate_step *step)
+/* Unlike changed topics, these do not prevent a hand back, which overwrites them. */
+static void review_drift(struct migrate_bridge *b, const struct reading *r,
+                         const struct metadata_image *quorum)
+{
+    struct migrate_changes back = {.items = NULL};
+    struct migrate_findings drift = {.items = NULL};
+    migrate_back_settings(r->tree, r->image, quorum, &back);
+    migrate_find_drift(&b->notifications.tree, migrate_tree_at(r->tree, BRIDGE_CONTROLLER)->czxid,
+                       &back, &drift);
+    for (size_t i = 0; i < drift.count; i++) {
+        const struct migrate_finding *f = &drift.items[i];
+        bridge_note_text(&b->problems, f->about, f->about, f->text);
+    }
+    migrate_findings_fini(&drift);
+    migrate_changes_fini(&back);
+}
+
+/* In place of an unreadable znode the log has an older value, or an ACL that denies everything. */
+static void review_settings(struct migrate_bridge *b, struct migrate_step *step)
 {
     struct reading *r = step_reading(step, b);
     const struct migrate_znode *all = migrate_tree_at(r->tree, "/config/topics");
@@ -52,6 +70,7 @@ static void review_unreadable(struct migrate_bridge *b, struct migrate_step *ste
     reading_acls(r);
     reading_tokens(r);
     bridge_note(&b->problems, slice_str("/"), r->findings);
+    review_drift(b, r, step->image);
 }
 
 static void review(struct migrate_bridge *b, struct migrate_step *step)
@@ -70,7 +89,7 @@ static void review(struct migrate_bridge *b, struct migrate_step *step)
     if (!bridge_guard_has_held(b, step)) {
         ignore(b, slice_str("/controller"), BRIDGE_GUARD_BROKEN);
     }
-    review_unreadable(b, step);
+    review_settings(b, step);
 }
 
 void bridge_watch(struct migrate_bridge *b, struct migrate_step *step)
@@ -79,7 +98,10 @@ void bridge_watch(struct migrate_bridge *b, struct migrate_step *step)
     b->has_written_back = false;
     if (!bridge_has_guard(b, step)) {
         bridge_put_guard(b, step);
-    } else if (b->must_review) {
+        return;
+    }
+    mirror_read(&b->notifications, &step->calls);
+    if (step->calls.count == 0 && b->must_review) {
         b->must_review = false;
         review(b, step);
     }

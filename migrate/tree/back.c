@@ -55,6 +55,28 @@ int32_t migrate_controller_epoch(const struct migrate_tree *tree)
     return (int32_t)strtol(text, NULL, 10);
 }
 
+static void write_differences(struct writing *w, struct metadata_visitor visitor)
+{
+    visitor.arg = w;
+    visitor.config = writing_settings;
+    visitor.scram = writing_scram;
+    visitor.acl = writing_acl;
+    visitor.quotas = writing_quotas;
+    metadata_diff(w->before, w->after, &visitor);
+    map_fini(&w->made);
+    map_fini(&w->removed);
+    arena_fini(&w->arena);
+}
+
+void migrate_back_settings(const struct migrate_tree *tree, const struct metadata_image *before,
+                           const struct metadata_image *after, struct migrate_changes *changes)
+{
+    struct migrate_findings lost = {.items = NULL};
+    struct writing w = {tree, before, after, changes, &lost, .skips_topics = true};
+    write_differences(&w, (struct metadata_visitor){.arg = NULL});
+    migrate_findings_fini(&lost);
+}
+
 void migrate_back(const struct migrate_tree *tree, const struct metadata_image *before,
                   const struct metadata_image *after, struct migrate_changes *changes,
                   struct migrate_findings *findings)
@@ -67,17 +89,8 @@ void migrate_back(const struct migrate_tree *tree, const struct metadata_image *
                         .topic_version = version_of_topics(tree),
                         .has_topic_ids = has_topic_ids(tree),
                         .controller_epoch = migrate_controller_epoch(tree)};
-    const struct metadata_visitor visitor = {.arg = &w,
-                                             .topic = writing_topic,
-                                             .partition = writing_partition,
-                                             .config = writing_settings,
-                                             .producer_ids = writing_producer_ids,
-                                             .scram = writing_scram,
-                                             .token = writing_token,
-                                             .acl = writing_acl,
-                                             .quotas = writing_quotas};
-    metadata_diff(before, after, &visitor);
-    map_fini(&w.made);
-    map_fini(&w.removed);
-    arena_fini(&w.arena);
+    write_differences(&w, (struct metadata_visitor){.topic = writing_topic,
+                                                    .partition = writing_partition,
+                                                    .producer_ids = writing_producer_ids,
+                                                    .token = writing_token});
 }

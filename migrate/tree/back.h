@@ -19,6 +19,11 @@ void migrate_back(const struct migrate_tree *tree, const struct metadata_image *
                   const struct metadata_image *after, struct migrate_changes *changes,
                   struct migrate_findings *findings);
 
+/* Only the changes of settings, quotas, users and ACLs, for a comparison. Topics are matched by
+ * name, and `before` need not have them. */
+void migrate_back_settings(const struct migrate_tree *tree, const struct metadata_image *before,
+                           const struct metadata_image *after, struct migrate_changes *changes);
+
 /* False: migrate_back() reports it instead. */
 bool migrate_acl_can_go_back(const struct metadata_acl *acl);
 

@@ -140,7 +140,7 @@ void writing_settings(void *arg, const struct metadata_config_resource *before,
     const struct metadata_config_resource *any = after == NULL ? before : after;
     const struct metadata_config_resource *const sides[2] = {before, after};
     bool of_topic = any->key.type == METADATA_CONFIG_TOPIC;
-    if (of_topic && !is_same_topic(w, any->key.name)) {
+    if (of_topic && !w->skips_topics && !is_same_topic(w, any->key.name)) {
         return; /* removed or written with its topic */
     }
     if (any->key.type == METADATA_CONFIG_MIGRATION) {

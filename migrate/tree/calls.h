@@ -46,6 +46,7 @@ struct migrate_call {
     struct slice data;
     int32_t version;
     int64_t czxid;
+    int64_t created_ms;
     struct slice *names;
     size_t name_count;
 };

@@ -14,6 +14,11 @@ static const char *config_path(struct slice data, const json_t *root, struct are
 {
     (void)data;
     struct slice entity = text_of(root, "entity_path");
+    struct slice type = text_of(root, "entity_type"); /* version 1, which CMAK writes */
+    struct slice name = text_of(root, "entity_name");
+    if (entity.len == 0 && type.len > 0 && name.len > 0) {
+        return arena_printf(arena, "/config/%.*s/%.*s", SLICE_ARG(type), SLICE_ARG(name));
+    }
     return entity.len == 0 ? NULL : arena_printf(arena, "/config/%.*s", SLICE_ARG(entity));
 }
 
@@ -70,16 +75,19 @@ void migrate_find_drift(const struct migrate_tree *notifications, int64_t since_
             const char *path = kinds[i].path_of(z->data, root, &arena);
             json_decref(root);
             if (path != NULL) {
-                (void)map_put(&named, slice_str(path), &named);
+                (void)map_put(&named, slice_str(path), (void *)z);
             }
         }
     }
     for (size_t i = 0; i < back->count; i++) {
-        if (map_remove(&named, back->items[i].path) != NULL) {
+        const struct migrate_znode *notification = map_remove(&named, back->items[i].path);
+        if (notification != NULL) {
             migrate_find(
                 findings, MIGRATE_STOP, back->items[i].path,
                 "a tool has changed it in ZooKeeper since the cutover. That has no effect on "
-                "craft, and a rollback undoes it: repeat the change with --bootstrap-server");
+                "craft, and a rollback undoes it: repeat the change with --bootstrap-server, "
+                "and delete the znode %.*s",
+                SLICE_ARG(notification->path));
         }
     }
     map_fini(&named);

@@ -8,7 +8,7 @@
 #include "migrate/tree/findings.h"
 
 /* A MIGRATE_STOP, about its path, for each znode that a notification after the transaction
- * `since_zxid` names, and in which the quorum differs. `back` are the changes of migrate_back(). */
+ * `since_zxid` names, and in which the quorum differs. `back` is from migrate_back_settings(). */
 void migrate_find_drift(const struct migrate_tree *notifications, int64_t since_zxid,
                         const struct migrate_changes *back, struct migrate_findings *findings);
 

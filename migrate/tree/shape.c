@@ -32,6 +32,7 @@ const struct migrate_shape migrate_root_shape[] = {{"cluster", false, cluster},
                                                    {"controller_epoch", true, NULL},
                                                    {"migration", true, NULL},
                                                    {MIGRATE_ROLLING_ZNODE, true, NULL},
+                                                   {MIGRATE_COPIED_ZNODE, true, NULL},
                                                    {"latest_producer_id_block", true, NULL},
                                                    {"admin", false, admin},
                                                    {"brokers", false, brokers},
@@ -41,3 +42,10 @@ const struct migrate_shape migrate_root_shape[] = {{"cluster", false, cluster},
                                                    {"kafka-acl-extended", false, prefixed},
                                                    {"delegation_token", false, tokens},
                                                    {0}};
+
+static const struct migrate_shape changes[] = {{"changes", false, data}, {0}};
+const struct migrate_shape migrate_notifications_shape[] = {
+    {"config", false, changes},
+    {"kafka-acl-changes", false, data},
+    {"kafka-acl-extended-changes", false, data},
+    {0}};

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 
 #define MIGRATE_ROLLING_ZNODE "craft_rolling" /* rolling/claim.h */
+#define MIGRATE_COPIED_ZNODE "craft_copied"   /* rolling/moved.c */
 
 /* What stands below a znode. The row {0} ends a list of them. */
 struct migrate_shape {
@@ -14,5 +15,6 @@ struct migrate_shape {
 };
 
 extern const struct migrate_shape migrate_root_shape[];
+extern const struct migrate_shape migrate_notifications_shape[]; /* drift.h */
 
 #endif

@@ -13,6 +13,7 @@ struct migrate_znode {
     struct slice data;                 /* null: none */
     int32_t version;                   /* of the data: how often it was set */
     int64_t czxid;                     /* the transaction that made it */
+    int64_t created_ms;                /* known only to the bridge */
     int64_t modified_ms;               /* when the data was set, since 1970; 0: not known */
     int64_t owner;                     /* the session that it ends with; 0: none, it stays */
     bool is_seen;                      /* it was asked for; else it only stands above others */

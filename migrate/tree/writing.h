@@ -15,6 +15,7 @@ struct writing {
     struct migrate_findings *findings;
     struct map made;    /* paths that were put already */
     struct map removed; /* paths of the tree that are gone */
+    bool skips_topics;
     bool has_topic_ids;
     int topic_version;        /* the form in which topics are written */
     int32_t controller_epoch; /* of the last controller */

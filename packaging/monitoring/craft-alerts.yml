@@ -382,7 +382,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "the migration off ZooKeeper has {{ $value }} problems; craft's brokers may miss elections"
+          summary: "the migration off ZooKeeper has {{ $value }} problems; craft's brokers may miss elections, or ignore ACLs and settings that were changed in ZooKeeper"
           action: "craft migrate status lists them"
       - alert: CraftHealthError
         expr: max by (cluster, check, target) (craft_health_finding{severity="error", problem=~"|disk_full|leader_lacks_records"}) > 0

@@ -173,6 +173,7 @@ void model_call(struct zookeeper_model *zk, int connection, struct migrate_calls
         call->data = z->data;
         call->version = z->version;
         call->czxid = z->czxid;
+        call->created_ms = z->created_ms;
     } else if (z != NULL && call->kind == MIGRATE_CALL_LIST) {
         size_t place = 0;
         z->child_watches |= 1U << connection;

@@ -13,6 +13,7 @@ struct model_znode {
     struct slice data; /* with a NUL behind it */
     int32_t version;
     int64_t czxid;
+    int64_t created_ms;
     bool is_denied;        /* for reads */
     unsigned data_watches; /* a bit for each connection */
     unsigned child_watches;

@@ -235,16 +235,6 @@ START_TEST(without_a_controller_a_new_process_keeps_neither_its_isr_nor_its_epoc
 }
 END_TEST
 
-/* After a run: the only problem has that text. NULL: there is none. */
-static void expect_problem(const char *text)
-{
-    run();
-    struct metadata_texts all = migrate_bridge_problems(bridge, image, &zk.arena);
-    const char *first = all.count == 0 ? "none" : arena_str(&zk.arena, all.items[0]);
-    ck_assert_msg(text == NULL ? all.count == 0 : all.count == 1 && strstr(first, text) != NULL,
-                  "not \"%s\", but %zu: %s", text == NULL ? "" : text, all.count, first);
-}
-
 START_TEST(an_id_that_a_tool_drops_or_changes_stays)
 {
     begin();
@@ -269,24 +259,6 @@ START_TEST(an_id_that_a_tool_drops_or_changes_stays)
         metadata_config_resource(image, METADATA_CONFIG_MIGRATION, slice_str(id.text)));
 }
 END_TEST
-
-static void order_takeover(void)
-{
-    migrate_bridge_check_take_over(bridge, &step);
-    ck_assert_ptr_null(step.obstacle);
-    struct metadata_record stage = metadata_stage_record(METADATA_STAGE_TAKING_OVER);
-    append(&stage, 1);
-    run();
-}
-
-static void take_over(void)
-{
-    replace(3);
-    replace(2);
-    stop(1);
-    order_takeover();
-    ck_assert_int_eq(metadata_migration_stage(image), METADATA_STAGE_TAKEN_OVER);
-}
 
 START_TEST(an_unusable_setting_never_becomes_the_default)
 {

@@ -1,4 +1,4 @@
-/* The cluster of test_bridge.c, and the steps that its cases share. */
+/* The cluster of test_bridge.c and test_bridge_tools.c, and the steps that their cases share. */
 #ifndef TESTS_UNIT_MIGRATE_TEST_BRIDGE_FIXTURE_H
 #define TESTS_UNIT_MIGRATE_TEST_BRIDGE_FIXTURE_H
 
@@ -95,12 +95,12 @@ static const struct metadata_topic *topic(const char *name)
     return metadata_topic_by_name(image, slice_str(name));
 }
 
-static const struct metadata_partition *partition(void)
+static inline const struct metadata_partition *partition(void)
 {
     return metadata_partition(topic("t"), 0);
 }
 
-static struct slice setting(const char *name)
+static inline struct slice setting(const char *name)
 {
     return metadata_config_get(image, METADATA_CONFIG_TOPIC, slice_str("t"), slice_str(name));
 }
@@ -111,7 +111,7 @@ static void expect_obstacle(const char *text)
                   "not \"%s\", but %s", text, step.obstacle == NULL ? "none" : step.obstacle);
 }
 
-static size_t problem_count(void)
+static inline size_t problem_count(void)
 {
     return migrate_bridge_problems(bridge, image, &zk.arena).count;
 }
@@ -139,12 +139,12 @@ static void replace(int id)
     run();
 }
 
-static enum err submit(struct metadata_record record)
+static inline enum err submit(struct metadata_record record)
 {
     return migrate_bridge_write(bridge, &step, &record, 1);
 }
 
-static struct metadata_record acl_on(int8_t type, int8_t pattern, const char *name)
+static inline struct metadata_record acl_on(int8_t type, int8_t pattern, const char *name)
 {
     struct metadata_acl acl = {type,
                                pattern,
@@ -162,6 +162,34 @@ static struct metadata_record config_of(int8_t type, const char *resource, const
     return (struct metadata_record){
         .type = METADATA_RECORD_CONFIG,
         .config = {type, slice_str(resource), slice_str(name), slice_str("77")}};
+}
+
+/* After a run: the only problem has that text. NULL: there is none. */
+static void expect_problem(const char *text)
+{
+    run();
+    struct metadata_texts all = migrate_bridge_problems(bridge, image, &zk.arena);
+    const char *first = all.count == 0 ? "none" : arena_str(&zk.arena, all.items[0]);
+    ck_assert_msg(text == NULL ? all.count == 0 : all.count == 1 && strstr(first, text) != NULL,
+                  "not \"%s\", but %zu: %s", text == NULL ? "" : text, all.count, first);
+}
+
+static void order_takeover(void)
+{
+    migrate_bridge_check_take_over(bridge, &step);
+    ck_assert_ptr_null(step.obstacle);
+    struct metadata_record stage = metadata_stage_record(METADATA_STAGE_TAKING_OVER);
+    append(&stage, 1);
+    run();
+}
+
+static void take_over(void)
+{
+    replace(3);
+    replace(2);
+    stop(1);
+    order_takeover();
+    ck_assert_int_eq(metadata_migration_stage(image), METADATA_STAGE_TAKEN_OVER);
 }
 
 #endif
