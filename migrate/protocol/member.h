@@ -110,6 +110,7 @@ struct migrate_view {
     bool kafka_runs;
     bool craft_runs;
     bool is_marked;
+    bool has_stale_mark; /* the settings have changed since */
     bool is_interrupted;
     int64_t now_ms;
     int64_t timeout_ms;

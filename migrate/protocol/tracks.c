@@ -29,7 +29,7 @@ static bool lacks_craft(const struct migrate_member *m, const struct migrate_vie
 
 static bool is_untouched(const struct migrate_member *m, const struct migrate_view *v)
 {
-    return !v->is_marked && lacks_craft(m, v);
+    return (!v->is_marked || v->has_stale_mark) && lacks_craft(m, v);
 }
 
 /* The marker alone does not tell: it is lost with a disk, and a new broker never had it. */

@@ -27,7 +27,7 @@ from released.builds import bin_of
 from released.cases import case_with
 from rolling_scene import STATE, Scene, make_replica_hold, new_scene, records, state
 from wire import Connection
-from zookeeper import read_all
+from zookeeper import copy_in_place, read_all
 
 from harness.errors import Error  # isort: skip
 from harness.node import Node  # isort: skip
@@ -285,8 +285,14 @@ def what_the_operator_sees() -> None:
         check_end_of_way_back(scene)
 
         scene.put("/config/topics/old", config={"retention.ms": "5"})
-        scene.put("/config/changes/config_change_1", version=2, entity_path="topics/old")
-        assert "/config/topics/old" in craft("migrate", "status", *scene.words)[0]
+        scene.put("/config/changes/config_change_1", entity_type="topics", entity_name="old")
+        expect_gauges(0, 1)
+        await_finding(scene.broker.address, "migration_problems")
+        said = craft("migrate", "status", *scene.words)[0]
+        assert "/config/topics/old" in said and "Next: repeat with craft" in said, said
+        craft("config", "set", "topic", "old", "retention.ms=5", "-b", scene.broker.address)
+        expect_gauges(0, 0)
+        scene.client.delete("/config/topics/old")
         assert "/config/topics/old" in craft("migrate", "finalize", *scene.words, status=FAILED)[1]
         said = craft("migrate", "finalize", *scene.words, "--discard-zookeeper-changes")[0]
         assert "The voters are dynamic" in said, said
@@ -440,7 +446,67 @@ def replace_continues_after_it_has_stopped_kafka() -> None:
         assert "--ignore retention" in said and "127.0.0.9" in said, said
         Path(broker.path, ".craft-migration").touch()
         said = craft(*words, status=FAILED)[1]
-        assert "`false` failed" in said, said
+        assert "`false` failed" in said and "at boot is unchanged" in said, said
+
+        # An interrupted `revert` leaves the marker too, and either file may be edited later.
+        del words[-2:]
+        for file, hours in (f"{broker.path}.old", 720), (broker.properties, 1):
+            marker = Path(broker.path, ".craft-migration")
+            marker.touch()
+            with open(file, "a", encoding="utf-8") as settings:
+                settings.write(f"log.retention.hours={hours}\n")
+            while os.stat(file).st_ctime_ns == marker.stat().st_mtime_ns:  # the clock is coarse
+                os.utime(file)
+            said = craft(*words, status=FAILED)[1]
+            assert "log.retention" in said and "`false` failed" not in said, said
+
+
+@case
+def copied_znodes_empty_no_topic_and_fill_no_new_one() -> None:
+    with new_scene() as scene:
+        scene.start_controller()
+        scene.start_broker()
+        for name in "kept", "again":
+            scene.add_topic(name, 1)
+            wait_for(lambda: scene.produce(name) == 0, 30, "its leader")
+        scene.controller.stop()
+        scene.client.delete("/brokers/topics/again", recursive=True)
+        scene.add_topic("again", 1)
+        copy_in_place(scene.client)
+        scene.controller.start()
+        scene.controller.wait_for_line("Create the znode /craft_copied")
+        scene.client.create("/craft_copied", b"again")
+        wait_for(lambda: not scene.client.exists("/craft_copied"), 30, "the end of the stall")
+        wait_for(lambda: scene.strays() == ["again"], 30, "the old log to be renamed")
+        for name, count in ("kept", 2), ("again", 1):
+            wait_for(lambda: scene.produce(name) == 0, 30, "its leader")
+            found = read_all(scene.broker.address, [(name, 0)], "read_committed")
+            assert found[name, 0]["records"] == count, found
+
+
+@case
+def a_backup_of_zookeeper_is_no_way_back() -> None:
+    with new_scene() as scene:
+        for path in "/controller", "/brokers/ids/2":
+            scene.client.delete(path)
+        os.mkdir(scene.broker.path)
+        meta = Path(scene.broker.path, "meta.properties")
+        meta.write_text("version=0\nbroker.id=1\n")
+        scene.start_controller()
+        scene.broker.start()
+        scene.broker.wait_for_line("unfenced")
+        craft("migrate", "take-over", *scene.words)
+        for path in "/craft_rolling", "/controller":
+            scene.client.delete(path)
+        machine = scene.machine_words(scene.broker)
+        for is_finalized in False, True:
+            if is_finalized:
+                craft("migrate", "finalize", *scene.words, "--discard-zookeeper-changes")
+            for words in (["revert", *machine], ["revert", "--force", *machine],
+                          ["rollback", *machine], ["abandon", *scene.words]):
+                said = craft("migrate", *words, status=FAILED)[1]
+                assert "A backup of ZooKeeper is no way back" in said, said
+        assert scene.broker.runs() and "version=1" in meta.read_text()
 
 
 @case

@@ -14,14 +14,18 @@ import subprocess
 import sys
 import threading
 import urllib.request
+from pathlib import Path
 from typing import Any
 
 from browser import Browser, is_installed
 from cli_lib import FAILED, craft
-from lib import BIN, DIR, REFUSALS, Error, Skip, case, enter_own_network, main, wait_for
+from lib import (BIN, DIR, REFUSALS, Error, Node, Skip, case, enter_own_network, fresh_dir, main,
+                 wait_for)
 from machines import NEW, Machines, cable
 from migration import AUTHORIZER, compare_with_stored, line_of
 from old_site import write
+from ports import free_port
+from rolling_scene import records
 from wire import Connection
 from zookeeper import ZooKeeper
 
@@ -77,6 +81,11 @@ def owners(site: Machines) -> set[int]:
     return {os.lstat(os.path.join(directory, name)).st_uid
             for n in site.brokers for directory, _, names in os.walk(site.log_dirs(n)[0])
             for name in [".", *names] if name != ".craft-migration"}
+
+
+def versions(site: Machines) -> set[str]:
+    return {word for n in site.brokers for directory in site.log_dirs(n)
+            for word in Path(directory, "meta.properties").read_text().split() if "version" in word}
 
 
 def leaders(site: Machines, topic: str) -> list[int]:
@@ -143,7 +152,7 @@ def the_lines_of_the_manual() -> None:
         site.start_controllers((3001, 3002, 3003))
         old_leaders_lead_again(site)
         site.assert_craft()
-        assert owners(site) == {CRAFT_ID if has_users else 0}
+        assert owners(site) == {CRAFT_ID if has_users else 0} and versions(site) == {"version=1"}
         compare_with_stored(site.address(1))
         with Connection(*site.address(1).split(":")) as connection:
             connection.fetch_too_old("billing")
@@ -161,6 +170,7 @@ def the_lines_of_the_manual() -> None:
             typed(site, "rollback")
         site.assert_kafka()
         assert owners(site) == {kafka_id} and site.znode("/brokers/topics/new") is not None
+        assert versions(site) == {"version=0"}
 
         typed(site, "run")
         site.shell(2, line_of("finalize")).end()
@@ -420,8 +430,16 @@ def a_machine_that_is_down_is_left_out() -> None:
         site.prepare()
         site.stop_kafka(1)
         site.migrate(2, "run", "--absent 1").end()
-        site.migrate(1, "run").end()
+        os.utime(write(f"{site.log_dirs(1)[0]}/.craft-migration", ""), (0, 0))  # a leftover
+        assert "cannot be asked for its settings" in site.migrate(1, "run").end()
         site.assert_craft()
+        guard = {path: site.client.get(path)[0]
+                 for path in (f"{site.root}/controller", f"{site.root}/craft_migration")}
+        for path, cause in zip(guard, ("removed by hand", "A backup of ZooKeeper is no way back")):
+            site.client.delete(path, recursive=True)
+            assert cause in site.migrate(2, "rollback").end(FAILED)
+        for path, data in guard.items():
+            site.client.create(path, data)
         assert "is running" in site.migrate(2, "rollback", "--absent 1").end(FAILED)
         site.stop("craft-broker@1")
         shorter, loss = "--override log.retention.bytes=1", "would lose records"
@@ -446,6 +464,38 @@ def a_machine_that_is_down_is_left_out() -> None:
                       f"{site.settings_dir}/controller-3001.properties").end()
         site.everywhere("rollback")
         site.assert_kafka()
+
+
+@case
+def a_directory_with_the_wrong_owner_is_reported_as_that() -> None:
+    """The node is root without its capabilities."""
+    def produce() -> int:
+        with Connection("127.0.0.1", port) as connection:
+            [topic] = connection.call("Produce", 7, **records("t"))["Responses"]
+        return int(topic["PartitionResponses"][0]["ErrorCode"])
+    port, quorum = free_port(), f"127.0.0.1:{free_port()}"
+    node = Node(f"{fresh_dir('owner')}/data", {
+        "process.roles": "broker,controller", "node.id": 1,
+        "metadata.log.dir": f"{DIR}/owner/metadata", "controller.listener.names": "CONTROLLER",
+        "listeners": f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://{quorum}",
+        "controller.quorum.voters": f"1@{quorum}", "log.roll.ms": 1})
+    node.command = ["setpriv", "--bounding-set=-all", "--inh-caps=-all", *node.usual_command()]
+    node.format()
+    if subprocess.run(["setpriv", f"--reuid={KAFKA_ID}", "true"], capture_output=True).returncode:
+        raise Skip("a second user needs root")
+    node.start()
+    node.wait_for_line("unfenced")
+    craft("topic", "create", "t", "-b", node.address)
+    wait_for(lambda: produce() == 0, 30, "its leader")
+    subprocess.check_call(["chown", "-R", str(KAFKA_ID), node.path])
+    wait_for(lambda: not node.runs() or produce() != 0, 30, "a failed write")
+    for said in node.exits(1), node.refuses():
+        assert f"has the wrong owner. It belongs to uid {KAFKA_ID}" in said, said
+        assert "the disk failed" not in said, said
+    subprocess.check_call(["chown", "-R", "0", node.path])
+    node.start()
+    wait_for(lambda: produce() == 0, 30, "its leader again")
+    node.stop()
 
 
 def enter_own_mounts() -> None:

@@ -305,6 +305,7 @@ static void observe(struct drive *d)
     v->kafka_runs = holder == HANDOVER_KAFKA;
     v->craft_runs = holder == HANDOVER_CRAFT;
     v->is_marked = handover_is_marked(machine->dirs);
+    v->has_stale_mark = v->is_marked && !machine_has_valid_mark(machine);
     v->is_interrupted = is_interrupted;
     v->now_ms = system_now_ms();
     v->timeout_ms = machine->timeout_ms;

@@ -187,7 +187,6 @@ void give_back_find_drift(struct migration *m, const struct metadata_image *quor
 {
     struct migrate_tree notifications = {.znodes = {0}};
     struct migrate_changes back = {.items = NULL};
-    struct migrate_findings lost = {.items = NULL};
     if (m->zookeeper == NULL || m->image == NULL || slice_is_null(m->guard.attempt)) {
         return;
     }
@@ -195,10 +194,9 @@ void give_back_find_drift(struct migration *m, const struct metadata_image *quor
         ERR_NONE) {
         cli_fail_why(m->cli);
     }
-    migrate_back(&m->tree, m->image, metadata_image_stable(quorum), &back, &lost);
+    migrate_back_settings(&m->tree, m->image, metadata_image_stable(quorum), &back);
     migrate_find_drift(&notifications, migrate_tree_at(&m->tree, "/controller")->czxid, &back,
                        findings);
-    migrate_findings_fini(&lost);
     migrate_changes_fini(&back);
     migrate_tree_fini(&notifications);
 }

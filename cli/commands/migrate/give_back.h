@@ -8,6 +8,8 @@
     "the level of a feature was raised, and Apache Kafka on ZooKeeper cannot read what is " \
     "written since; there is no way back"
 
+#define GIVE_BACK_DRIFT_STEP "repeat with craft what was changed in ZooKeeper only"
+
 /* What `status` advises once there is no way back; NULL while there is one. `quorum` may be NULL.
  */
 const char *give_back_ended_step(const struct metadata_image *quorum, bool is_finalized);

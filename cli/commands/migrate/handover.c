@@ -90,6 +90,22 @@ bool handover_is_marked(char *const *dirs)
     return is_found;
 }
 
+bool handover_is_marked_after(char *const *dirs, const char *file)
+{
+    char path[PATH_MAX];
+    struct stat marker;
+    struct stat other;
+    return lstat(path_in(dirs[0], MARKER, path), &marker) == 0 && stat(file, &other) == 0 &&
+           (other.st_ctime != marker.st_mtime ? other.st_ctime < marker.st_mtime
+                                              : other.st_ctim.tv_nsec <= marker.st_mtim.tv_nsec);
+}
+
+void handover_renew_mark(char *const *dirs)
+{
+    char path[PATH_MAX];
+    (void)utimensat(AT_FDCWD, path_in(dirs[0], MARKER, path), NULL, AT_SYMLINK_NOFOLLOW);
+}
+
 static enum err sync_dir(struct cli *cli, const char *dir)
 {
     return store_fs_sync_dir(store_fs_posix(), dir) == ERR_NONE ? ERR_NONE : fail(cli, "sync", dir);

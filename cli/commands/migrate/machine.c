@@ -24,7 +24,8 @@ enum {
 
 static struct service read_service(struct cli *cli, const char *name, const char *unit)
 {
-    struct service service = {.start = cli_text(cli, arena_printf(&cli->arena, "start-%s", name)),
+    struct service service = {.name = name,
+                              .start = cli_text(cli, arena_printf(&cli->arena, "start-%s", name)),
                               .stop = cli_text(cli, arena_printf(&cli->arena, "stop-%s", name))};
     cli_require(cli, (service.start == NULL) == (service.stop == NULL),
                 "--start-%s and --stop-%s belong together", name, name);
@@ -271,6 +272,15 @@ enum err machine_mark(struct machine *machine)
         return ERR_CONFIG;
     }
     return handover_mark(cli, machine->dirs, user);
+}
+
+bool machine_has_valid_mark(const struct machine *machine)
+{
+    const struct migrate_broker *broker = &machine->m->brokers[0];
+    return migrate_broker_has_metadata_log(store_fs_posix(), broker)
+               ? handover_is_marked(machine->dirs)
+               : handover_is_marked_after(machine->dirs, broker->file) &&
+                     handover_is_marked_after(machine->dirs, machine->remote.file);
 }
 
 enum err machine_unmark(struct machine *machine)

@@ -104,4 +104,8 @@ enum err machine_enable_kafka(struct machine *machine) MUST_USE;
 enum err machine_await_kafka(struct machine *machine) MUST_USE;
 enum err machine_unmark(struct machine *machine) MUST_USE;
 
+/* Whether the marker still shows that the settings were compared. An interrupted way back leaves it
+ * behind, so unless craft has the directories, neither broker's file may have changed since. */
+bool machine_has_valid_mark(const struct machine *machine);
+
 #endif

@@ -9,6 +9,7 @@
 #include "cli/commands/metadata/metadata.h"
 #include "cli/frame/node_settings.h"
 #include "daemon/front/secure.h"
+#include "migrate/rolling/claim.h"
 
 enum { CALL_MS = 3000, PART_BYTES = 1 << 20, STORE_MS = 30000, BROKER_SERVING = 1 };
 
@@ -300,6 +301,42 @@ enum err remote_decide(struct remote *remote, enum daemon_migrate_action action)
     bool is_open = e == ERR_INVALID_REQUEST && response != NULL &&
                    response->stage != METADATA_STAGE_ROLLING_BACK;
     return action == DAEMON_MIGRATE_RESUME && is_open ? ERR_NONE : e;
+}
+
+/* ZooKeeper is read before and after the quorum, so that a takeover or a hand back in between does
+ * not count. */
+void remote_need_current_zookeeper(struct remote *remote)
+{
+    struct migration *m = remote->m;
+    struct migrate_tree tree = {.znodes = {0}};
+    const struct wire_migrate_response *p;
+    if (!migrate_has_taken_over(&m->tree, &tree.arena) &&
+        remote_order(remote, DAEMON_MIGRATE_PROGRESS, -1, &p) == ERR_NONE &&
+        (p->stage == METADATA_STAGE_COPIED || p->stage == METADATA_STAGE_FINALIZED ||
+         p->stage == METADATA_STAGE_TAKEN_OVER || p->stage == METADATA_STAGE_HANDING_BACK) &&
+        (migrate_zookeeper_glance(m->zookeeper, &tree, &m->cli->why) != ERR_NONE ||
+         !migrate_has_taken_over(&tree, &tree.arena))) {
+        cli_fail(m->cli, "nothing was changed. craft's controllers are in charge, but ZooKeeper "
+                         "does not show that, so Apache Kafka would elect leaders of its own. A "
+                         "backup of ZooKeeper is no way back: start it with its latest data");
+    }
+    buf_reset(&m->cli->why);
+    migrate_tree_fini(&tree);
+}
+
+void remote_check_zookeeper(struct migration *m)
+{
+    const char *file = remote_config_file(m);
+    struct migrate_cutover cutover = {.agreed.phase = MIGRATE_PHASE_NONE};
+    if (file != NULL && access(file, R_OK) == 0 &&
+        migrate_cutover_read(m->zookeeper, &cutover, &m->cli->why) == ERR_NONE &&
+        !migrate_phase_is_guarded(cutover.agreed.phase)) { /* else only the guard was deleted */
+        struct remote *remote = ARENA_NEW(&m->cli->arena, struct remote);
+        remote_open(m, file, remote);
+        remote_need_current_zookeeper(remote);
+        remote_close(remote);
+    }
+    migrate_cutover_fini(&cutover);
 }
 
 /* It names all controllers, since any of them may be the one that is down. */

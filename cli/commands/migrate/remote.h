@@ -77,6 +77,13 @@ enum err remote_decide(struct remote *remote, enum daemon_migrate_action action)
 enum err remote_order(struct remote *remote, enum daemon_migrate_action action, int32_t broker_id,
                       const struct wire_migrate_response **out) MUST_USE;
 
+/* Ends the command if the quorum responds and is in charge, while ZooKeeper shows no sign of that,
+ * as after a restore. */
+void remote_need_current_zookeeper(struct remote *remote);
+
+/* The same with a remote of its own, if this machine has settings for one. */
+void remote_check_zookeeper(struct migration *m);
+
 /* Raises kraft.version to 1, so that a controller that loses its disk can be replaced. It may be at
  * 1 already. That needs all voters; after a failure cli->why has lines that say what to do. */
 enum err remote_make_voters_dynamic(struct remote *remote) MUST_USE;

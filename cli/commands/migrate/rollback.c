@@ -376,6 +376,9 @@ static void run_rollback(struct cli *cli)
     migration_need_own(m);
     need_own_dirs(m);
     bool returns_broker = m->broker_count > 0 && !cli_has(cli, "cancel") && !cli_has(cli, "retire");
+    if (returns_broker && slice_is_null(m->guard.attempt)) {
+        remote_check_zookeeper(m);
+    }
     if (leave_applies(m)) {
         if (returns_broker &&
             (slice_is_null(m->guard.attempt) || m->guard.stage == MIGRATE_ROLLING_BACK) &&

@@ -42,6 +42,10 @@ enum err service_do(struct cli *cli, const struct service *service, enum service
         return run(cli, argv, true,
                    arena_printf(&cli->arena, "systemctl %s %s", verbs[verb], service->unit));
     }
+    if (verb == SERVICE_ENABLE || verb == SERVICE_DISABLE) {
+        cli_say(cli, "what starts at boot is unchanged: %s the service of --start-%s yourself",
+                verbs[verb], service->name);
+    }
     if (verb != SERVICE_START && verb != SERVICE_STOP) {
         return ERR_NONE;
     }

@@ -6,6 +6,7 @@
 #include "cli/frame/cli.h"
 
 struct service {
+    const char *name; /* "kafka" or "craft", as in its options */
     const char *unit; /* NULL: the commands are used */
     const char *start;
     const char *stop;

@@ -59,7 +59,7 @@ static void adopt_guard(struct migration *m)
     }
 }
 
-/* Returns whether the controllers were asked in vain. `*next` is set if there is no way back. */
+/* Returns whether the controllers were asked in vain. `*next` is set if the log decides it. */
 static bool print_brokers(struct migration *m, struct moved *moved, const char **next,
                           struct buf *out)
 {
@@ -84,6 +84,9 @@ static bool print_brokers(struct migration *m, struct moved *moved, const char *
         *next = give_back_ended_step(local.items[0].image, m->state.stage == MIGRATE_FINALIZED);
         give_back_find_drift(m, local.items[0].image, &drift);
         (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", out);
+        if (drift.stops > 0 && m->state.stage == MIGRATE_COPIED && m->guard.retired_count == 0) {
+            *next = GIVE_BACK_DRIFT_STEP;
+        }
         migrate_findings_fini(&drift);
     }
     controllers_fini(&local);

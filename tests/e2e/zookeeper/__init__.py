@@ -100,6 +100,21 @@ def committed(bootstrap: str, group: str, offsets: dict[str, int], **login: str)
 
 
 # ---- a real server ----
+def copy_in_place(client: KazooClient, root: str = "") -> None:
+    """Creates the persistent znodes below `root` again, as a restore from a dump does."""
+    def dump(path: str) -> Iterator[tuple[str, bytes]]:
+        for child in (f"{path}/{name}" for name in client.get_children(path or "/")):
+            data, stat = client.get(child)
+            if not stat.ephemeralOwner:
+                yield child, data
+                yield from dump(child)
+    znodes = list(dump(root))
+    for path, _ in reversed(znodes):
+        client.delete(path, recursive=True)
+    for path, data in znodes:
+        client.create(path, data)
+
+
 class ZooKeeper:
     """The server of Debian's package on loopback, with data of the archive or none."""
 

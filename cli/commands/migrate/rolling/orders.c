@@ -12,6 +12,11 @@ static void need_nothing_left_in_zookeeper(struct remote *remote,
 {
     struct cli *cli = remote->m->cli;
     struct local_controller quorum;
+    if (remote->m->image != NULL && progress->problems_count > 0) { /* they may just be fixed */
+        const struct wire_migrate_response *fresh;
+        progress =
+            remote_order(remote, DAEMON_MIGRATE_SYNC, -1, &fresh) == ERR_NONE ? fresh : progress;
+    }
     if (remote->m->image == NULL || progress->problems_count > 0) {
         struct slice problem = remote->m->image == NULL ? slice_str("ZooKeeper cannot be read")
                                                         : progress->problems[0];
@@ -67,7 +72,7 @@ static void need_kafka_everywhere(struct migration *m)
     struct cli *cli = m->cli;
     const struct migrate_znode *ids = migrate_tree_at(&m->tree, "/brokers/ids");
     struct moved all;
-    if (rolling_has_taken_over(&m->tree, &cli->arena) ||
+    if (migrate_has_taken_over(&m->tree, &cli->arena) ||
         migrate_tree_at(&m->tree, "/controller") == NULL) {
         cli_fail(cli, "Apache Kafka's controller is not in charge: run `craft migrate revert` on "
                       "each broker first");
@@ -96,6 +101,7 @@ static void run_abandon(struct cli *cli)
     struct migration *m = rolling_open(cli, true);
     const struct migrate_change removal = {MIGRATE_REMOVE, slice_str(MIGRATE_CLAIM_PATH),
                                            SLICE_NULL};
+    remote_check_zookeeper(m);
     if (migration_rolling_has_begun(m)) {
         need_kafka_everywhere(m);
         if (migrate_zookeeper_write(m->zookeeper, &removal, 1, &cli->why) != ERR_NONE) {

@@ -125,7 +125,7 @@ static void check(struct machine *machine)
             machine->remote.file);
     }
     machine_read_tree(machine);
-    if (m->image != NULL && !handover_is_marked(machine->dirs)) {
+    if (m->image != NULL && !machine_has_valid_mark(machine)) {
         running_check_dirs(m, &m->brokers[0]);
         migration_check_support(m);
     }
@@ -138,9 +138,8 @@ static void check(struct machine *machine)
 static bool has_stopped_kafka(struct machine *machine)
 {
     const char *path = arena_printf(&machine->cli->arena, "/brokers/ids/%" PRId32, machine->id);
-    return handover_is_marked(machine->dirs) &&
-           (handover_holder(machine->dirs) == HANDOVER_NOBODY ||
-            migrate_tree_at(&machine->m->tree, path) == NULL);
+    return machine_has_valid_mark(machine) && (handover_holder(machine->dirs) == HANDOVER_NOBODY ||
+                                               migrate_tree_at(&machine->m->tree, path) == NULL);
 }
 
 static void replace(struct machine *machine)
@@ -156,6 +155,7 @@ static void replace(struct machine *machine)
         machine_ignore_signal(SIGHUP);
         machine->step = "stop";
         need(machine, machine_mark(machine));
+        handover_renew_mark(machine->dirs);
         need(machine, machine_disable_kafka(machine));
         stop_kafka(machine);
         machine_say(machine, "start", "starting craft");
@@ -177,7 +177,7 @@ static bool has_taken_over(struct machine *machine)
 {
     struct migrate_tree tree = {.znodes = {0}};
     machine_glance(machine, &tree);
-    bool has = rolling_has_taken_over(&tree, &tree.arena);
+    bool has = migrate_has_taken_over(&tree, &tree.arena);
     migrate_tree_fini(&tree);
     return has;
 }
@@ -339,6 +339,9 @@ static void run(struct cli *cli, bool goes_back, void (*change)(struct machine *
                 "give --broker, or --container in a container of a broker");
     struct migration *m = rolling_open(cli, goes_back);
     machine_open(m, machine);
+    if (goes_back) {
+        remote_need_current_zookeeper(&machine->remote);
+    }
     change(machine);
     machine_close(machine);
     migration_end(m);

@@ -6,7 +6,6 @@
 #include "base/system.h"
 #include "cli/client/ask.h"
 #include "cli/commands/migrate/access.h"
-#include "migrate/rolling/claim.h"
 
 enum { ORDER_S = 10 };
 
@@ -64,12 +63,6 @@ struct migration *rolling_open(struct cli *cli, bool goes_back)
                       "`craft migrate plan --rolling --write`");
     }
     return m;
-}
-
-bool rolling_has_taken_over(const struct migrate_tree *tree, struct arena *arena)
-{
-    return !slice_is_null(migrate_guard(tree, arena)) ||
-           migrate_claim_read(tree, arena).has_taken_over;
 }
 
 struct remote *rolling_remote(struct migration *m)

@@ -22,9 +22,6 @@ bool rolling_read(struct migration *m);
  * caller `goes_back` to a cluster that Apache Kafka has. */
 struct migration *rolling_open(struct cli *cli, bool goes_back);
 
-/* By the tree that was read. */
-bool rolling_has_taken_over(const struct migrate_tree *tree, struct arena *arena);
-
 /* The controllers of craft's settings; they live as long as the command. */
 struct remote *rolling_remote(struct migration *m);
 

@@ -5,6 +5,7 @@
 #include "cli/commands/migrate/moved.h"
 #include "cli/commands/migrate/refused.h"
 #include "cli/commands/migrate/rolling/rolling.h"
+#include "migrate/rolling/claim.h"
 #include "migrate/rolling/progress.h"
 #include "migrate/rolling/registration.h"
 
@@ -69,7 +70,7 @@ static const char *next_step(struct remote *remote, const struct wire_migrate_re
     return "watch your clients for as long as you like; then craft migrate finalize";
 }
 
-/* The sections that need the quorum's log. Returns give_back_ended_step(), or NULL. */
+/* The sections that need the quorum's log. Returns the next step by them, or NULL. */
 static const char *print_by_log(struct remote *remote, bool with_drift, bool with_clients)
 {
     struct cli *cli = remote->m->cli;
@@ -84,6 +85,7 @@ static const char *print_by_log(struct remote *remote, bool with_drift, bool wit
     if (with_drift) {
         give_back_find_drift(remote->m, quorum.image, &drift);
         (void)migration_print(&drift, MIGRATE_STOP, "Changed in ZooKeeper only", &out);
+        next = drift.stops > 0 ? GIVE_BACK_DRIFT_STEP : next;
     }
     if (with_clients) {
         refused_query(remote, quorum.image, &out);
@@ -136,7 +138,7 @@ static const char *next_without_quorum(struct migration *m)
     if (!migration_rolling_has_begun(m)) {
         return "start the controllers, to begin the migration";
     }
-    if (rolling_has_taken_over(&m->tree, &m->cli->arena)) {
+    if (migrate_has_taken_over(&m->tree, &m->cli->arena)) {
         return "start a majority of the controllers. They have taken over, so no leader is elected "
                "and no broker can go back without them";
     }
