@@ -165,7 +165,8 @@ class Machine:
         os.chmod(f"{self.dir}/tmp", 0o1777)
         self.holder = subprocess.Popen(
             ["unshare", "--net", "--mount", "sh", "-euc", FURNISH, "sh", self.dir,
-             os.path.dirname(os.path.realpath(f"{BIN}/craft"))], stdout=subprocess.PIPE)
+             os.path.dirname(os.path.realpath(f"{BIN}/craft"))], stdout=subprocess.PIPE,
+            start_new_session=True)
         assert self.holder.stdout is not None and self.holder.stdout.readline() == b"ready\n"
         self.enter = ("nsenter", f"--target={self.holder.pid}", "--net", "--mount")
         ip(f"link add name {self.name} type veth peer name eth0 netns {self.holder.pid}",

@@ -72,15 +72,16 @@ class Writer(threading.Thread):
         else:
             self.acked.append((time.monotonic(), message.partition(), message.offset(), number))
 
-    @contextmanager
-    def cold_start(self) -> Iterator[None]:
+    def excuse_cold_start(self) -> None:
         """A broker of Apache Kafka 2.8 or later serves before it has metadata. It then tries to
         create the topic that a producer asks for, on no brokers. On that error librdkafka fails the
         queued records and drops the partitions; a record that it was retrying gets _DESTROY."""
-        refused: list[Any] = []
-        dropped: list[Any] = []
-        self.refused = {KafkaError.INVALID_REPLICATION_FACTOR: refused,
-                        KafkaError._DESTROY: dropped}
+        self.refused = {KafkaError.INVALID_REPLICATION_FACTOR: [], KafkaError._DESTROY: []}
+
+    @contextmanager
+    def cold_start(self) -> Iterator[None]:
+        self.excuse_cold_start()
+        refused, dropped = self.refused.values()
         yield
         self.refused = {}
         if not refused:

@@ -27,7 +27,7 @@ from upstream.verdict import Expected, Result
 
 NO_TESTS = {"all", "clean", "cluster", "cluster-stop", "deb", "format", "help", "image", "install",
             "install-jepsen", "docs", "manifest", "manual", "night", "prometheus", "uninstall",
-            "dist"}
+            "dist", "migrate-demo"}
 # For a part of test-all, for the search "clusters", and for the stages of static checks.
 SHORTCUTS = {"unit", "sim", "check", "check-changed"}
 
