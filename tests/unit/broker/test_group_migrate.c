@@ -507,6 +507,31 @@ START_TEST(no_assignment_is_computed_before_an_expression_is_matched)
 }
 END_TEST
 
+/* It has the group's epoch, and partitions were released for it. In the second run it rejoins. */
+START_TEST(a_classic_member_that_only_heartbeats_is_removed)
+{
+    enum { REBALANCE_MS = 60000, STEP_MS = 5000 };
+    struct fix *f = start();
+    struct fix_consumer c = {.f = f, .id = "new", .topics = {"t"}};
+    struct old o = {.f = f, .id = ""};
+    fix_beat(&c);
+    old_join(&o);
+    old_sync(&o, false);
+    settle(NULL, 0, &c, 1);
+    ck_assert(o.owned == 0 && c.owned_count == 2);
+    struct fix_who who = {.member = o.id, .generation = o.generation};
+    for (int ms = STEP_MS; ms <= REBALANCE_MS; ms += STEP_MS) {
+        ck_assert_int_eq(fix_heartbeat(f, who), ERR_REBALANCE_IN_PROGRESS);
+        settle(&o, _i == 1 && ms == REBALANCE_MS, &c, 1);
+        fix_pass(f, STEP_MS);
+    }
+    ck_assert_int_eq(fix_heartbeat(f, who), _i == 0 ? ERR_UNKNOWN_MEMBER_ID : ERR_NONE);
+    settle(NULL, 0, &c, 1);
+    ck_assert_uint_eq(c.owned_count, _i == 0 ? 4 : 2);
+    fix_free(f);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("migrate");
@@ -529,5 +554,6 @@ int main(void)
     tcase_add_test(tc, a_refused_join_converts_no_group);
     tcase_add_test(tc, the_rebalance_after_going_down_survives_a_failover);
     tcase_add_test(tc, a_static_member_returns_to_the_topics_of_its_expression);
+    tcase_add_loop_test(tc, a_classic_member_that_only_heartbeats_is_removed, 0, 2);
     return fix_run(tc);
 }
