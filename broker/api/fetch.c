@@ -2,8 +2,9 @@
  *
  * A pass over the session's entries that are due reads (as file ranges, nothing is copied) and adds
  * up the bytes. Enough, an error, or no time left: answer. Otherwise the request is parked and the
- * pass is made again when one of its partitions has news. While it collects min.bytes, only those
- * partitions are read again. fetch_order.c decides which partitions are served first.
+ * pass is made again when one of its partitions has news. While it collects min.bytes, only their
+ * new batches are counted. It does not wait for bytes that its response could not take.
+ * fetch_order.c decides which partitions are served first.
  *
  * A position that cannot be found without a disk is looked up by a thread
  * (broker/replica/log/read.h). The request waits for all its lookups, beyond max.wait if need be,
@@ -264,6 +265,14 @@ static int64_t limit_of(const struct fetch *fetch, const struct fetch_result *re
     return fetch->committed ? result->stable_offset : part->high_watermark;
 }
 
+/* A read ends with its segment. */
+static bool ends_before_limit(const struct fetch_result *result, int64_t offset)
+{
+    const struct store_log *log = result->replica->log;
+    return store_log_segments_behind(log, offset) >
+           store_log_segments_behind(log, result->limit - 1);
+}
+
 static enum err read_log(struct fetch *fetch, struct fetch_result *result,
                          const struct store_read_query *query)
 {
@@ -289,7 +298,8 @@ static enum err read_log(struct fetch *fetch, struct fetch_result *result,
         result->read = (struct store_read){0};
         return ERR_KAFKA_STORAGE_ERROR;
     }
-    result->is_cut = read.is_cut && result->read.length > 0;
+    result->is_cut = fetch->min_bytes > 1 && result->read.length > 0 &&
+                     (read.is_cut || ends_before_limit(result, result->read.base_offset));
     r->traffic->counts.failed_fetches += e != ERR_NONE;
     return e == ERR_NONE ? e : replica_read_failed(r, read.query.offset, e);
 }
@@ -347,8 +357,26 @@ static enum err read_records(struct fetch *fetch, struct fetch_result *result,
         pass->awaited_bytes += query.max_bytes;
     } else if (result->read.length == 0 && result->follows_records && !result->remote) {
         pass->misfits += pass->bytes_left < entry->max_bytes;
+        result->is_cut = true;
     }
     pass->bytes_left -= result->read.length;
+    result->found_bytes = result->read.length;
+    return ERR_NONE;
+}
+
+/* Adds the batches behind the last count. Unlike the fetch offset, they are found in memory. */
+static enum err count_new_records(struct fetch *fetch, struct fetch_result *result)
+{
+    const struct fetch_entry *entry = result->entry;
+    int64_t capacity = (int64_t)entry->max_bytes - entry->found_bytes;
+    result->found_bytes = entry->found_bytes;
+    result->is_cut = ends_before_limit(result, entry->found_limit - 1);
+    if (!result->is_cut && capacity > 0 && entry->found_limit < result->limit) {
+        struct store_read_query query = {entry->found_limit, result->limit, (uint32_t)capacity,
+                                         true};
+        TRY(read_log(fetch, result, &query));
+        result->found_bytes += (uint32_t)min_i64(result->read.length, capacity);
+    }
     return ERR_NONE;
 }
 
@@ -394,7 +422,9 @@ static enum err read_partition(struct fetch *fetch, struct fetch_result *result,
     if (entry->max_bytes < 0 || fetch->is_over_quota || is_held_up(fetch, r)) {
         return ERR_NONE;
     }
-    return read_records(fetch, result, pass);
+    return pass->only_counts && entry->found_bytes > 0 && !result->remote
+               ? count_new_records(fetch, result)
+               : read_records(fetch, result, pass);
 }
 
 /* Whether nothing is to be said of the entry, or done about it, until something happens to the
@@ -522,8 +552,9 @@ static bool read_entry(struct fetch *fetch, struct fetch_result *result, struct 
 {
     struct fetch_entry *entry = result->entry;
     result->error = read_partition(fetch, result, pass);
-    entry->found_bytes = result->read.length;
-    fetch->found_bytes += result->read.length;
+    entry->found_bytes = result->found_bytes;
+    entry->found_limit = result->limit;
+    fetch->found_bytes += result->found_bytes;
     fetch_entry_watch(entry, result->replica);
     list_remove(&entry->changed_node);
     if ((pass->is_first || !fetch_is_follower(fetch)) && may_rest(fetch, result)) {
@@ -572,8 +603,8 @@ static bool read_changed(struct fetch *fetch)
         struct fetch_entry *entry = LIST_ENTRY(changed->next, struct fetch_entry, changed_node);
         struct fetch_result result = {.entry = entry, .read_at = BROKER_READ_AT_LEADER};
         fetch->found_bytes -= entry->found_bytes;
-        is_urgent =
-            read_entry(fetch, &result, &(struct fetch_pass){.bytes_left = fetch->max_bytes});
+        struct fetch_pass pass = {.only_counts = true, .bytes_left = fetch->max_bytes};
+        is_urgent = read_entry(fetch, &result, &pass);
         drop_read(&result);
     }
     return fetch->lookups_running == 0 && (is_urgent || !is_collecting(fetch));
@@ -708,6 +739,17 @@ static struct broker_reader who_reads(struct net_request *req)
                                   .listener = slice_str(net_conn_listener(req->conn))};
 }
 
+/* Lowers min.bytes to the limits of the response and of its partitions, but not below 1. */
+static int32_t reachable_min_bytes(const struct fetch *fetch, int32_t min_bytes)
+{
+    const struct list *entries = &fetch->session->entries;
+    int64_t sum = 0;
+    for (struct list *node = entries->next; node != entries && sum < min_bytes; node = node->next) {
+        sum += max_i64(LIST_ENTRY(node, struct fetch_entry, node)->max_bytes, 0);
+    }
+    return (int32_t)min_i64(min_bytes, max_i64(min_i64(sum, fetch->max_bytes), 1));
+}
+
 static struct fetch *fetch_new(struct broker *broker, struct net_request *req,
                                struct fetch_session *session)
 {
@@ -725,7 +767,6 @@ static struct fetch *fetch_new(struct broker *broker, struct net_request *req,
     fetch->broker_epoch = has_state ? request->replica_state.replica_epoch : -1;
     fetch->committed = !fetch_is_follower(fetch) && request->isolation_level == READ_COMMITTED;
     fetch->reader = who_reads(req);
-    fetch->min_bytes = request->min_bytes;
     int32_t limit =
         fetch_is_follower(fetch) ? INT32_MAX : settings_int(broker->settings, "fetch.max.bytes");
     if (!fetch_is_follower(fetch) && broker->door != NULL) {
@@ -735,6 +776,7 @@ static struct fetch *fetch_new(struct broker *broker, struct net_request *req,
                                !(is_debugging(fetch) && may_replicate(fetch));
     }
     fetch->max_bytes = (int32_t)min_i64(max_i64(request->max_bytes, 0), limit);
+    fetch->min_bytes = reachable_min_bytes(fetch, request->min_bytes);
     net_timer_init(&fetch->timer, req->loop, on_timer, fetch);
     session->parked = fetch;
     session->hurry = answer_late;

@@ -25,18 +25,20 @@ struct fetch_result {
     bool is_unchecked;    /* a lookup must still tell whether it is diverging */
     bool diverging;
     bool remote; /* the consumer's offset is only in the object store */
-    bool is_cut; /* `read` ends at a placeholder, so waiting would not add to it */
+    bool is_cut; /* the log has more, but waiting would not add it to `read` */
     struct store_epoch_end diverging_end;
     struct store_read read;
     struct buf aborted;    /* for read_committed: the struct store_aborted_txn of `read` */
     int64_t stable_offset; /* when it was read */
     int64_t limit;         /* how far it could be read */
+    uint32_t found_bytes;  /* from the fetch offset on: they count towards min.bytes */
     int32_t read_at;       /* the follower that the consumer should ask, or BROKER_READ_AT_LEADER */
 };
 
 struct fetch_pass {
-    bool is_first;         /* of its request */
-    int64_t bytes_left;    /* of the response; the first batch may make it negative */
+    bool is_first;      /* of its request */
+    bool only_counts;   /* it adds what is new to the entries' `found_bytes`, and sends nothing */
+    int64_t bytes_left; /* of the response; the first batch may make it negative */
     int64_t awaited_bytes; /* the most that the running lookups may find */
     int misfits;           /* partitions whose first batch exceeded `bytes_left` */
 };

@@ -130,7 +130,7 @@ static bool has_min_bytes(const struct share_request *request)
     EACH_ENTRY(node, request)
     {
         if (ENTRY_OF(node)->fetches && bytes < request->min_bytes) {
-            bytes += queue_use_ready_bytes(&ENTRY_OF(node)->use);
+            bytes += queue_use_ready_bytes(&ENTRY_OF(node)->use, request->demand);
         }
     }
     return bytes >= request->min_bytes;
@@ -399,7 +399,8 @@ static void set_demand(struct share_request *request, const struct wire_share_fe
                               .bytes_max = (uint32_t)min_i64(max_i64(body->max_bytes, 0), limit),
                               .min_one = true,
                               .record_limit = body->share_acquire_mode == MODE_RECORD_LIMIT};
-    request->min_bytes = (int32_t)min_i64(body->min_bytes, QUEUE_READ_BYTES_MAX);
+    request->min_bytes =
+        (int32_t)min_i64(body->min_bytes, min_i64(request->demand.bytes_max, QUEUE_READ_BYTES_MAX));
     request->timed_out = body->max_wait_ms <= 0 || body->min_bytes <= 0;
     if (!request->timed_out) {
         net_timer_set(&request->timer, body->max_wait_ms);

@@ -52,6 +52,7 @@ struct fetch_entry {
     bool was_overtaken;
 
     uint32_t found_bytes;     /* when it was last read */
+    int64_t found_limit;      /* the offset up to which those bytes were counted */
     struct list changed_node; /* in session->changed, or alone */
     struct fetch_session *session;
     struct uuid topic_id; /* by id; by name: zero */

@@ -74,9 +74,9 @@ struct queue_records {
 enum err queue_use_acquire(struct queue_use *use, struct share_demand demand,
                            struct queue_records *out) MUST_USE;
 
-/* After queue_use_attach(): about how many bytes could be acquired. If that cannot be told without
- * a disk there are many. */
-int64_t queue_use_ready_bytes(struct queue_use *use);
+/* After queue_use_attach(): about how many bytes could be acquired. QUEUE_READ_BYTES_MAX if
+ * waiting would not add to them, or if counting them would need a disk or the object store. */
+int64_t queue_use_ready_bytes(struct queue_use *use, struct share_demand demand);
 
 /* ---- acknowledging ---- */
 

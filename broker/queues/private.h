@@ -53,6 +53,12 @@ struct queue_partition {
     int64_t cold_until_ms;
     int64_t deliveries;
 
+    struct queue_count {
+        int64_t from;
+        int64_t to;
+        int64_t bytes;
+    } counted; /* for the fetches that wait for min.bytes */
+
     struct {
         struct queue_letter_job *job;
         int64_t from; /* a round goes through the window once */

@@ -68,24 +68,32 @@ static void on_cold_read(void *arg)
     queue_partition_kick(p);
 }
 
-/* `*out` has the batches that the demand may take, or is NULL; the caller frees it. */
-static enum err read_headers(struct queue_partition *p, struct replica *r,
-                             struct share_demand *demand, struct queue_headers **out)
+/* Completes the demand, and finds the offsets that it may take. False: there are none. */
+static bool plan_read(struct queue_partition *p, struct replica *r, struct share_demand *demand,
+                      struct queue_headers_query *out)
 {
-    *out = NULL;
     if (!queue_partition_serves(p)) {
-        return ERR_NONE;
+        return false;
     }
     queue_partition_configure(p);
     share_window_retain(&p->window, r->part.log_start_offset);
     demand->end_offset = queue_partition_end(p, r);
     demand->now_ms = queue_now_ms(p);
     demand->bytes_max = (uint32_t)min_i64(demand->bytes_max, QUEUE_READ_BYTES_MAX);
-    struct queue_headers_query query = {.piece = {.end_offset = demand->end_offset,
+    *out = (struct queue_headers_query){.piece = {.end_offset = demand->end_offset,
                                                   .max_bytes = demand->bytes_max,
                                                   .min_one = true},
                                         .with_aborted = p->read_committed};
-    if (!share_window_plan(&p->window, demand, &query.piece.offset, &query.last_offset)) {
+    return share_window_plan(&p->window, demand, &out->piece.offset, &out->last_offset);
+}
+
+/* `*out` has the batches that the demand may take, or is NULL; the caller frees it. */
+static enum err read_headers(struct queue_partition *p, struct replica *r,
+                             struct share_demand *demand, struct queue_headers **out)
+{
+    struct queue_headers_query query;
+    *out = NULL;
+    if (!plan_read(p, r, demand, &query)) {
         return ERR_NONE;
     }
     p->cold = p->cold != NULL ? p->cold : queue_headers_new(r->broker->loop, on_cold_read, p);
@@ -192,16 +200,39 @@ enum err queue_use_acquire(struct queue_use *use, struct share_demand demand,
     return e;
 }
 
-int64_t queue_use_ready_bytes(struct queue_use *use)
+/* Reads only behind the last count, as the newest batches are found in memory. */
+static int64_t count_bytes(struct queue_count *count, struct store_log *log, int64_t from,
+                           int64_t to)
 {
-    struct share_demand demand = {.records_max = 1, .bytes_max = QUEUE_READ_BYTES_MAX};
+    if (count->from != from || count->to > to) {
+        *count = (struct queue_count){from, from, 0};
+    }
+    struct store_read_query query = {count->to, to, QUEUE_READ_BYTES_MAX, true};
+    struct store_read read;
+    store_log_nowait_begin(log);
+    enum err e = store_log_read(log, &query, &read);
+    (void)store_log_nowait_end(log);
+    store_read_done(&read);
+    count->to = to;
+    count->bytes += e == ERR_NONE ? read.length : QUEUE_READ_BYTES_MAX;
+    return count->bytes;
+}
+
+int64_t queue_use_ready_bytes(struct queue_use *use, struct share_demand demand)
+{
     struct replica *r = NULL;
-    struct queue_headers *headers = NULL;
-    enum err e = queue_partition_leader(use->partition, &r);
-    e = e == ERR_NONE ? read_headers(use->partition, r, &demand, &headers) : e;
-    int64_t bytes = headers == NULL ? 0 : headers->piece.length;
-    queue_headers_free(headers);
-    return e == ERR_NONE ? bytes : QUEUE_READ_BYTES_MAX;
+    struct queue_headers_query query;
+    if (queue_partition_leader(use->partition, &r) != ERR_NONE ||
+        !plan_read(use->partition, r, &demand, &query)) {
+        return 0;
+    }
+    int64_t from = query.piece.offset;
+    int64_t to = demand.end_offset;
+    bool is_complete =
+        query.last_offset - from + 1 >= demand.records_max || replica_is_remote(r, from) ||
+        store_log_segments_behind(r->log, from) > store_log_segments_behind(r->log, to - 1);
+    return is_complete ? QUEUE_READ_BYTES_MAX
+                       : count_bytes(&use->partition->counted, r->log, from, to);
 }
 
 /* ---- acknowledging ---- */

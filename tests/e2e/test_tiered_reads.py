@@ -145,7 +145,8 @@ def a_store_in_trouble_delays_only_what_needs_it(cluster: Cluster) -> None:
                     {"Name": topic, "Partitions": [{"Timestamp": MAX_TIMESTAMP}]}])
         assert wait_for(lambda: offsets_in(fetch(leader, [(topic, 0, 0)])[0]), PATIENCE_S,
                         "records")[0] == 0
-        assert member.take()[0][0] == 0
+        assert offsets_in(fetch(leader, [(topic, 0, 0), (local, 0, 1)], MinBytes=2 << 20)[0])
+        assert acquired(member.fetch(MaxWaitMs=LONG_MS, MinBytes=2 << 20))[0][0] == 0
 
 
 def fetch_one_batch(leader: Connection, starts: list[tuple[str, int, int]]) -> list[list[int]]:

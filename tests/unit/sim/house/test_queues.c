@@ -20,6 +20,7 @@ static struct {
     struct house_node *leader;
     struct house_node *other;
     struct net_client *to_other;
+    struct net_client *producer;
     struct arena arena;
     struct buf responses[3];
     int32_t partitions;
@@ -114,7 +115,7 @@ static void produce(int32_t records)
         topic.partition_data[i].index = i;
         topic.partition_data[i].records = buf_slice(&bytes);
     }
-    must(t.house.client, WIRE_API_PRODUCE, 9,
+    must(t.producer, WIRE_API_PRODUCE, 9,
          &(struct wire_produce_request){
              .acks = -1, .timeout_ms = CALL_MS, .topic_data = &topic, .topic_data_count = 1});
     buf_fini(&bytes);
@@ -151,6 +152,7 @@ static void start(int32_t partitions, int64_t start_offset)
     t.leader->log.write = on_line;
     HOUSE_UNTIL(&t.house, 30, house_all_unfenced(&t.house));
     sim_host_enter(t.house.client_host);
+    t.producer = t.house.client;
     t.to_other = net_client_new(
         t.house.client_loop, &(struct net_client_options){.host = "b2", .port = HOUSE_BROKER_PORT});
     sim_host_leave();
@@ -187,8 +189,8 @@ static void send_fetch(int slot, struct wire_share_fetch_request request,
     request.group_id = slice_str(t.group);
     request.member_id = slice_is_null(request.member_id) ? slice_str("m") : request.member_id;
     request.share_session_epoch = t.epoch++;
-    request.min_bytes = 1;
-    request.max_bytes = INT32_MAX;
+    request.min_bytes = request.min_bytes > 0 ? request.min_bytes : 1;
+    request.max_bytes = request.max_bytes > 0 ? request.max_bytes : INT32_MAX;
     request.topics = &topic;
     request.topics_count = 1;
     send_to(t.house.client, slot,
@@ -474,6 +476,46 @@ START_TEST(an_idle_share_partition_is_small)
 }
 END_TEST
 
+/* The request waits for `batches` new ones, and then gets `records`. */
+static void assert_collects(struct wire_share_fetch_request request, int batches, int records)
+{
+    request.max_wait_ms = 60000;
+    send_fetch(1, request, NULL);
+    for (int i = 0; i < batches; i++) {
+        house_run_for(&t.house, HOUSE_SECOND_US / 2);
+        ck_assert_uint_eq(t.responses[1].len, 0);
+        produce(1);
+    }
+    HOUSE_UNTIL(&t.house, 1, t.responses[1].len > 0);
+    const FETCHED *got = fetched(1);
+    ck_assert_int_eq(got->acquired_records->last_offset - got->acquired_records->first_offset + 1,
+                     records);
+}
+
+START_TEST(a_fetch_waits_only_while_waiting_can_add_to_it)
+{
+    typedef struct wire_share_fetch_request request;
+    enum { MANY = 1 << 20 };
+    start(1, 0);
+    produce(1);
+    sim_host_enter(t.house.client_host);
+    t.producer = net_client_new(
+        t.house.client_loop, &(struct net_client_options){.host = "b1", .port = HOUSE_BROKER_PORT});
+    sim_host_leave();
+    int32_t bytes = (int32_t)fetch(1, 60000)->records.len;
+    assert_collects((request){.max_records = MANY, .min_bytes = 4 * bytes}, 4, 4);
+    assert_collects((request){.max_records = 3, .min_bytes = MANY}, 3, 3);
+    assert_collects((request){.max_records = MANY, .min_bytes = MANY, .max_bytes = 2 * bytes}, 2,
+                    2);
+    alter(METADATA_CONFIG_TOPIC, "t", "segment.ms", "1");
+    assert_collects((request){.max_records = MANY, .min_bytes = MANY}, 2, 1);
+    sim_host_enter(t.house.client_host);
+    net_client_free(t.producer);
+    sim_host_leave();
+    end();
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("queues");
@@ -487,5 +529,6 @@ int main(void)
     tcase_add_test(tc, an_acknowledgement_that_is_not_stored_is_not_confirmed);
     tcase_add_test(tc, the_next_request_ends_a_waiting_fetch);
     tcase_add_test(tc, an_idle_share_partition_is_small);
+    tcase_add_test(tc, a_fetch_waits_only_while_waiting_can_add_to_it);
     return unit_run(suite_create("queues"), tc);
 }

@@ -35,6 +35,7 @@ static struct {
 
     int visits; /* of a partition by a request */
     int lookups;
+    int old_reads; /* that begin before a log's last batch */
 } t;
 
 /* ---- counting the broker's work, by the linker's --wrap ---- */
@@ -43,6 +44,15 @@ __typeof__(broker_replica_find) real_find __asm__("__real_broker_replica_find");
 __typeof__(broker_replica_find) counted_find __asm__("__wrap_broker_replica_find");
 __typeof__(store_log_find_span) real_lookup __asm__("__real_store_log_find_span");
 __typeof__(store_log_find_span) counted_lookup __asm__("__wrap_store_log_find_span");
+__typeof__(store_log_read) real_read __asm__("__real_store_log_read");
+__typeof__(store_log_read) counted_read __asm__("__wrap_store_log_read");
+
+enum err counted_read(struct store_log *log, const struct store_read_query *query,
+                      struct store_read *out)
+{
+    t.old_reads += query->offset < store_log_end_offset(log) - 1;
+    return real_read(log, query, out);
+}
 
 enum err counted_find(struct broker *broker, struct slice topic, int32_t index,
                       struct replica **out)
@@ -459,6 +469,122 @@ START_TEST(each_response_without_a_session_follows_its_request)
 }
 END_TEST
 
+/* ---- min.bytes: a fetch waits only while waiting can add to it ---- */
+
+static void assert_waits(void)
+{
+    house_run_for(&t.house, HOUSE_SECOND_US);
+    ck_assert(!t.has_response);
+}
+
+static void assert_gets(int batches)
+{
+    await_fetch();
+    ck_assert_int_eq(t.batches, batches);
+}
+
+static void roll(int32_t partition)
+{
+    struct broker_server_partition p;
+    for (size_t at = 0; broker_server_partition_next(t.leader->broker, &at, &p);) {
+        if (p.index == partition) {
+            sim_host_enter(t.leader->host);
+            ck_assert_int_eq(store_log_roll(p.log, net_wall_ms(t.leader->loop)), ERR_NONE);
+            sim_host_leave();
+        }
+    }
+}
+
+enum reader_kind { SESSIONLESS, WITH_SESSION, COMMITTED, READER_KINDS };
+
+static void start_waiting(int kind)
+{
+    start(1, kind == WITH_SESSION);
+    t.request.isolation_level = (int8_t)(kind == COMMITTED);
+    t.request.min_bytes = 1 << 20;
+    t.request.max_wait_ms = 60000;
+}
+
+START_TEST(a_wait_ends_with_the_segment_and_counts_only_new_batches)
+{
+    start_waiting(_i);
+    produce(0);
+    roll(0);
+    produce(0);
+    send_fetch(0, 2);
+    assert_gets(1);
+    send_fetch(0, 2);
+    produce(0);
+    assert_waits();
+    roll(0);
+    produce(0);
+    assert_gets(2);
+
+    t.request.min_bytes = 40 * t.batch_bytes;
+    t.old_reads = 0;
+    send_fetch(0, 2);
+    assert_waits();
+    for (int i = 1; i < 40; i++) {
+        ck_assert(!t.has_response);
+        produce(0);
+    }
+    assert_gets(40);
+    ck_assert_int_eq(t.old_reads, 1);
+    end();
+}
+END_TEST
+
+START_TEST(a_full_response_does_not_wait)
+{
+    start_waiting(SESSIONLESS);
+    t.request.max_bytes = 0;
+    send_fetch(0, 2);
+    assert_waits(); /* there is nothing to read */
+    produce(0);
+    assert_gets(1);
+
+    t.request.max_bytes = t.batch_bytes + 10; /* the second partition's batch does not fit */
+    send_fetch(0, 2);
+    produce(0);
+    assert_waits();
+    produce(1);
+    assert_gets(1);
+
+    t.request.max_bytes = INT32_MAX;
+    t.partition_bytes = 2 * t.batch_bytes;
+    send_fetch(0, 2);
+    for (int i = 0; i < 4; i++) {
+        produce(0);
+    }
+    assert_waits(); /* only the first partition is full */
+    produce(1);
+    assert_gets(4);
+    end();
+}
+END_TEST
+
+START_TEST(a_follower_does_not_wait_at_the_end_of_each_segment)
+{
+    enum { SEGMENTS = 20 };
+    struct buf why = {0};
+    start(2, true);
+    struct house_node *follower = &t.house.nodes[2];
+    house_node_crash(follower, SIM_CRASH_KILL);
+    house_run_for(&t.house, 20 * HOUSE_SECOND_US);
+    for (int i = 0; i < SEGMENTS; i++) {
+        produce(0);
+        roll(0);
+    }
+    ck_assert_int_eq(settings_set_pair(follower->settings, "replica.fetch.min.bytes=65536", &why),
+                     ERR_NONE);
+    sim_host_boot(follower->host);
+    house_node_start(follower, true);
+    HOUSE_UNTIL(&t.house, 30, records_at(follower) > 0);
+    HOUSE_UNTIL(&t.house, 2, records_at(follower) == SEGMENTS);
+    end();
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("wide_fetches");
@@ -472,5 +598,9 @@ int main(void)
     tcase_add_loop_test(tc, collecting_min_bytes_reads_only_what_has_changed, 0, 2);
     tcase_add_test(tc, idle_partitions_get_their_errors);
     tcase_add_test(tc, each_response_without_a_session_follows_its_request);
+    tcase_add_loop_test(tc, a_wait_ends_with_the_segment_and_counts_only_new_batches, 0,
+                        READER_KINDS);
+    tcase_add_test(tc, a_full_response_does_not_wait);
+    tcase_add_test(tc, a_follower_does_not_wait_at_the_end_of_each_segment);
     return unit_run(suite_create("wide_fetches"), tc);
 }
