@@ -4,8 +4,8 @@
  *
  * A response normally refers to the block. So that clients that stop reading do not stall others,
  * all responses together hold at most a quarter of the cache. Beyond that a response gets a copy of
- * its records, outside the cache. One Fetch or ShareFetch response holds or copies at most an
- * eighth of the cache's size and one block.
+ * its records, outside the cache. A Fetch or ShareFetch response takes no further partition once
+ * it holds an eighth of the cache's size, or has copied a 512th.
  *
  * A read skips what compaction has removed or emptied, and ends before the next empty batch
  * (store/log/placeholders.h). If nothing is left up to the end of the remote part, it goes on in
@@ -22,6 +22,8 @@ enum {
     /* One download from S3 carries 50 to 100 MB/s. */
     AHEAD_BLOCKS = 8,
     RESPONSE_PARTS = 8,
+    /* Only the number of readers limits the sum of the copies, so each response gets few. */
+    COPY_WEIGHT = 64,
 };
 
 /* ---- readers ---- */
@@ -95,7 +97,8 @@ static struct source *source_of(const struct store_read *piece)
 size_t tiered_piece_held_bytes(const struct store_read *piece)
 {
     const struct source *source = source_of(piece);
-    return source == NULL ? 0 : source->memory.bytes.len;
+    return source == NULL ? 0
+                          : source->memory.bytes.len * (source->block == NULL ? COPY_WEIGHT : 1);
 }
 
 bool tiered_response_is_full(const struct broker *broker, size_t held_bytes)

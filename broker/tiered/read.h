@@ -58,7 +58,7 @@ struct tiered_read {
 enum err tiered_read(struct replica *r, const struct tiered_read *read,
                      struct store_read *out) MUST_USE;
 
-/* The memory that a piece holds; 0 if it is local. */
+/* The memory that a piece holds, where a copy counts many times; 0 if the piece is local. */
 size_t tiered_piece_held_bytes(const struct store_read *piece);
 
 /* Do the pieces of a response hold an eighth of the cache's size? Then it takes no more, as its

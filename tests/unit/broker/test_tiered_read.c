@@ -268,6 +268,8 @@ START_TEST(pieces_that_are_never_given_back_do_not_stall_other_readers)
         pieces[i] = read_at((struct store_read_query){(2 * i) + 1, 2 * SEGMENTS, 1, true}, NULL);
         tiered_piece_sent(f.r, &pieces[i]);
     }
+    /* The last one is a copy. Nothing limits the sum of those, so it ends its response. */
+    ck_assert(tiered_response_is_full(&f.broker, tiered_piece_held_bytes(&pieces[SEGMENTS - 1])));
     for (int64_t i = 0; i < SEGMENTS; i++) {
         struct buf bytes = {0};
         struct store_batch batch;
