@@ -139,7 +139,8 @@ void shard_hosts_add(struct shard_hosts *hosts, struct shard_host *host, struct 
                                     .failed = on_failed,
                                     .append_done = on_append_done,
                                     .arg = host,
-                                    .alone_max = hosts->type->alone_max};
+                                    .alone_max = hosts->type->alone_max,
+                                    .loading_bytes = &hosts->loading_bytes};
     host->hosts = hosts;
     host->partition = r->index;
     net_timer_init(&host->timer, hosts->broker->loop, on_timer, host);

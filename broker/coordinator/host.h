@@ -46,6 +46,7 @@ struct shard_hosts {
     const struct shard_type *type;
     struct broker *broker;
     struct map by_partition;
+    int64_t loading_bytes; /* see struct state_log_owner */
 };
 
 /* May be embedded in a larger structure of its coordinator. */

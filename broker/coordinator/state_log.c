@@ -14,6 +14,11 @@
 /* The larger a piece, the more of its records are replaced by others. */
 enum { LOAD_BYTES = 16 << 20, LOAD_RETRY_MS = 500, REPLAY_MAX = 2000 /* records, some ms */ };
 
+/* Transactional commits take five times their size until they are replayed, and a failover loads
+ * many logs at once. So a piece waits while others have more than LOAD_BYTES, unless it is small.
+ */
+enum { SMALL_PIECE_BYTES = 64 << 10, LOADING_RETRY_MS = 10 };
+
 /* A batch from the replica's queue until it is replicated. */
 struct state_append {
     struct list node;
@@ -44,9 +49,29 @@ struct state_piece {
     enum err result;
 };
 
+/* False: the piece must wait. */
+static bool admit_piece(int64_t *loading_bytes, uint32_t bytes)
+{
+    if (loading_bytes == NULL) {
+        return true;
+    }
+    bool admits = bytes <= SMALL_PIECE_BYTES || *loading_bytes <= LOAD_BYTES;
+    *loading_bytes += admits ? bytes : 0;
+    return admits;
+}
+
+static void detach_piece(struct state_piece *piece)
+{
+    if (piece->log != NULL && piece->log->owner.loading_bytes != NULL) {
+        *piece->log->owner.loading_bytes -= piece->read.length;
+    }
+    piece->log = NULL;
+}
+
 static void free_piece(struct state_piece *piece)
 {
     if (piece != NULL) {
+        detach_piece(piece);
         state_records_fini(&piece->records);
         mem_free(piece);
     }
@@ -175,6 +200,11 @@ static enum err load_piece(struct state_log *log, struct replica *r)
         next_step(log, 0);
         return ERR_NONE;
     }
+    if (!admit_piece(log->owner.loading_bytes, read.length)) {
+        store_read_done(&read);
+        next_step(log, LOADING_RETRY_MS);
+        return ERR_NONE;
+    }
     struct state_piece *piece = MEM_NEW(struct state_piece);
     piece->log = log;
     piece->read = read;
@@ -253,7 +283,7 @@ void state_log_open(struct state_log *log, struct replica *r, const struct state
 void state_log_close(struct state_log *log)
 {
     if (log->piece != NULL) {
-        log->piece->log = NULL;
+        detach_piece(log->piece);
         log->piece = NULL;
     }
     replica_lookup_free(log->lookup);

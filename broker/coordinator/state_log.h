@@ -22,6 +22,8 @@ struct state_log_owner {
     void *arg;
     /* Only the last record of a key is replayed when its key's type is at most this one. */
     int16_t alone_max;
+    /* The bytes of log that are being loaded. Logs that share it share a limit; may be NULL. */
+    int64_t *loading_bytes;
 };
 
 struct state_log {

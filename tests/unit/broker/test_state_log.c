@@ -264,6 +264,51 @@ START_TEST(transactions_are_not_served_without_a_batch_of_their_log)
 }
 END_TEST
 
+/* ---- many logs at once ---- */
+
+static void count_loaded(void *arg)
+{
+    ++*(int *)arg;
+}
+
+/* One log is closed while it has a piece. The last one is small. */
+START_TEST(large_logs_wait_for_one_another_and_small_ones_do_not)
+{
+    enum { LOGS = 5, RECORDS = 10000, LIMIT = 16 << 20 };
+    struct replica_fixture f;
+    struct state_log logs[LOGS];
+    int loaded = 0;
+    int64_t bytes = LIMIT; /* of other logs, so that one piece reaches the limit */
+    int64_t offset;
+    struct state_log_owner owner = {
+        .replay = ignore_record, .loaded = count_loaded, .arg = &loaded, .loading_bytes = &bytes};
+    fixture_start(&f, FIXTURE_ME, NULL);
+    ck_assert_int_eq(fixture_produce(&f, 0, 1, &offset), ERR_NONE);
+    ck_assert_int_eq(fixture_produce(&f, 1, RECORDS, &offset), ERR_NONE);
+    f.r->part.high_watermark = f.r->part.epoch_start_offset = RECORDS + 1;
+    for (int i = 0; i < LOGS; i++) {
+        state_log_open(&logs[i], f.r, &owner);
+    }
+    logs[LOGS - 1].load_end = 1;
+    bytes++;
+    FIXTURE_UNTIL(&f, loaded == 1);
+    ck_assert_int_eq(bytes--, LIMIT + 1);
+    FIXTURE_UNTIL(&f, bytes > LIMIT);
+    ck_assert_int_eq(bytes, LIMIT + store_log_size(f.r->log));
+    int holder = 0;
+    while (logs[holder].piece == NULL && logs[holder].ready == NULL) {
+        holder++;
+    }
+    state_log_close(&logs[holder]);
+    FIXTURE_UNTIL(&f, loaded == LOGS - 1);
+    ck_assert_int_eq(bytes, LIMIT);
+    for (int i = 0; i < LOGS; i++) {
+        state_log_close(&logs[i]);
+    }
+    fixture_stop(&f);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("state_log");
@@ -275,6 +320,7 @@ int main(void)
     tcase_add_test(tc, transactions_are_not_served_without_a_batch_of_their_log);
     tcase_add_test(tc, an_append_that_a_full_disk_refuses_is_reported_later);
     tcase_add_test(tc, an_append_of_an_earlier_epoch_is_neither_written_nor_reported);
+    tcase_add_test(tc, large_logs_wait_for_one_another_and_small_ones_do_not);
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
