@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <getopt.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +22,7 @@
 #include "net/net.h"
 #include "store/store.h"
 
-enum { NO_EXIT = -1 };
+enum { NO_EXIT = -1, TRIM_INTERVAL_MS = 30000 };
 
 static const char usage[] =
     "usage: %s --config FILE [--override NAME=VALUE]...\n"
@@ -50,6 +51,7 @@ struct daemon {
     struct settings *settings;
     struct net_loop *loop;
     void *server;
+    struct net_timer trim;
     bool stopping;
     int exit_code;
 };
@@ -254,14 +256,31 @@ void daemon_defer_signals(void)
     }
 }
 
+/* By itself, glibc returns free memory to the kernel only from the top of each heap. */
+static void trim_heaps(void *arg)
+{
+    (void)arg;
+    malloc_trim(0);
+}
+
+static void on_trim_due(void *arg)
+{
+    struct daemon *d = arg;
+    net_work(d->loop, trim_heaps, NULL, NULL);
+    net_timer_set(&d->trim, TRIM_INTERVAL_MS);
+}
+
 static void serve(struct daemon *d)
 {
+    net_timer_init(&d->trim, d->loop, on_trim_due, d);
+    net_timer_set(&d->trim, TRIM_INTERVAL_MS);
     net_signal(d->loop, SIGTERM, on_signal, d);
     net_signal(d->loop, SIGINT, on_signal, d);
     mask_signals(SIG_UNBLOCK);
     d->program->start(d->server);
     net_loop_watch_stalls(d->loop);
     net_loop_run(d->loop);
+    net_timer_stop(&d->trim);
     d->program->free_server(d->server);
     log_info(&d->log, "daemon", "stopped", "code=%d", d->exit_code);
 }
