@@ -44,6 +44,19 @@ makes, and change no other network.
   stop      the device flushes of a clean stop with 1,500 logs; nothing else may use that device
   resume    the age of resume points while 3,000 logs each take 5.5 kB a second; one round
 
+These measure one broker that has many clients. Peak memory is measured in one round.
+
+  min-bytes       2,000 small batches a second to 12 partitions, which 20 consumers read with
+                  fetch.min.bytes=1000000
+  backlog         librdkafka reads 24 hourly segments with fetch.min.bytes=65536, and 40 MB with
+                  2000000; also from Apache Kafka, if `make bench` has fetched its jars
+  remote-readers  200 consumers read 48 tiered partitions, at 0.5 MB/s each
+  commits         a start with 3,000,000 transactional offset commits in 50 partitions
+  overload        300 producers of 1 MB before a disk of 10 MB/s, 200 slow consumers, and half of
+                  those commits to load from a killed broker; then a minute of light writes
+  batches         the CPU time for small and large batches at full speed
+  distant-read    one consumer with a round trip of 30 ms; needs a network namespace
+
 A part that fails is reported and the others go on; the exit status is then 1.
 """
 import argparse
@@ -68,6 +81,7 @@ from stalls_link import (BACKFILL_LINK_RATE, CATCH_UP_LINK_RATE, CatchUpPair, Di
                          acks_beside_catch_up, can_limit, catch_up, narrow_links)
 
 import mirror
+import stalls_clients as clients
 from fleet import Figures, pump_fleet
 from lib import enter_own_network, wait_for
 from measure import BENCH_DIR, Cluster, FullPageCache, machine, save
@@ -78,7 +92,7 @@ Clusters = dict[str, SlowCluster]  # by build
 Measurement = Callable[[SlowCluster], Figures]
 
 PARTS = [*JOBS, "link", "acks-all", "catch-up", "distant", "crash", "busy-crash", "stop",
-         "resume"]
+         "resume", "min-bytes", "backlog", *clients.PEAKS, "batches", "distant-read"]
 CRASHED = Topic("crashed", 1000, 1)
 CRASHED_RECORDS = 200_000
 STOPPED = Topic("stopped", 1500, 1)
@@ -87,6 +101,7 @@ ACTIVE_BYTES = 5500  # a second, to each log: in 50 s that is the 256 KiB that a
 SAMPLE_S = 10  # less than the time between two resume points
 # With larger ones a copy saturates the process that delays packets, and all packets queue there.
 SOCKET_BYTES = 1 << 20
+DEFAULT_SOCKET_BYTES = 4 << 20  # Linux's limit on a send buffer
 FLUSHES_FIELD = 15  # of a block device's stat file
 JOB_FIGURES = {"plain_p50_ms": "median, ms", "plain_p99_ms": "p99, ms",
                "flushed_p99_ms": "p99 with `flush.messages=1`, ms",
@@ -130,6 +145,7 @@ ROWS = [
     Row("logs that have none by then", "resume", "missing"),
     Row("greatest age of a log's point: median, s", "resume", "median_s"),
     Row("– of the worst log, s", "resume", "max_s"),
+    *clients.ROWS,
 ]
 
 
@@ -290,14 +306,40 @@ class Bench(Report):
             self.at_once("resume", nodes,
                          partial(resume_points, seconds=self.options.resume_seconds))
 
+    def single(self, part: str, measure: Measurement) -> None:
+        with self.running(clients.Single, part) as nodes:
+            self.in_turn(part, nodes, measure)
+
+    def peak(self, part: str) -> None:
+        new, measure = clients.PEAKS[part]
+        for build, programs in self.programs.items():
+            with new(programs, f"{build}-{part}") as cluster:
+                self.record(part, build, measure(cluster))
+
+    def backlog(self) -> None:
+        self.single("backlog", clients.backlog)
+        with clients.apache_kafka(self.programs["craft"]) as kafka:
+            for _ in range(self.options.rounds):
+                if kafka:
+                    self.record("backlog", "kafka", clients.backlog(kafka))
+
+    def distant_read(self) -> None:
+        with mirror.long_link(DEFAULT_SOCKET_BYTES), \
+                self.running(clients.DistantSingle, "distant-read") as nodes:
+            self.in_turn("distant-read", nodes, clients.distant_read)
+
     def run(self) -> None:
         wanted = {"jobs" if name in JOBS else name.removeprefix("busy-")
                   for name in self.options.only}
         parts = {"link": self.link, "acks-all": self.acks_all, "catch-up": self.catch_up,
                  "crash": self.crash, "stop": self.stop, "jobs": self.jobs,
-                 "distant": self.distant, "resume": self.resume}
+                 "distant": self.distant, "resume": self.resume,
+                 "min-bytes": partial(self.single, "min-bytes", clients.beside_waiting_consumers),
+                 "backlog": self.backlog, "distant-read": self.distant_read,
+                 "batches": partial(self.single, "batches", clients.batches),
+                 **{part: partial(self.peak, part) for part in clients.PEAKS}}
         possible = {**dict.fromkeys(("link", "acks-all", "catch-up"), can_limit()),
-                    "distant": mirror.can_delay()}
+                    **dict.fromkeys(("distant", "distant-read"), mirror.can_delay())}
         for name, part in parts.items():
             if name in wanted and not possible.get(name, True):
                 self.say(f"SKIPPED {name}: it needs a network namespace; distant also /dev/net/tun")
@@ -342,6 +384,9 @@ def main() -> None:
     except KeyboardInterrupt:
         bench.failed.append("interrupted")
     print("\n" + markdown(bench.results, {build: build for build in programs}, ROWS))
+    if "kafka" in bench.results.get("backlog", {}):
+        print("\n" + markdown({"backlog": bench.results["backlog"]},
+                              {"craft": "craft", "kafka": "Apache Kafka"}, ROWS))
     if bench.failed:
         sys.exit(f"\nFAILED: {'; '.join(bench.failed)}. The clusters are in {Cluster.data}")
     print(f"\n# removing {Cluster.data}", flush=True)

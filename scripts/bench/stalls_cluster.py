@@ -166,9 +166,12 @@ class SlowCluster(Craft):
                     "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,FAR:PLAINTEXT"}
 
     def delay_syncs(self, ms: int) -> None:
-        offset, kind = preload.FIELDS["sync_delay_ms"]
+        self.set_fault("sync_delay_ms", ms)
+
+    def set_fault(self, name: str, value: int) -> None:
+        offset, kind = preload.FIELDS[name]
         with open(self.environment["JEPSEN_FAULTS"], "r+b") as faults:
-            os.pwrite(faults.fileno(), struct.pack(kind, ms), offset)
+            os.pwrite(faults.fileno(), struct.pack(kind, value), offset)
 
     def command(self, *words: str) -> None:
         done = subprocess.run([self.craft, *words, "--bootstrap-server", self.address],

@@ -4,6 +4,7 @@
  *     pump consume HOST:PORT TOPIC
  *
  *     --consumers N       1
+ *     --min-bytes N       of a fetch: 1
  *     --rate N            reads from the start of the logs, N records a second, not at their end
  *
  * Prints "ready" when all sessions exist. A line on the standard input, or its end, stops the
@@ -43,6 +44,7 @@ struct session {
 
 struct consumers {
     size_t count;
+    size_t min_bytes;
     size_t rate; /* 0: at the end of the logs */
     struct topic topic;
     int64_t began_ns;
@@ -67,7 +69,7 @@ static void send_fetch(const struct consumers *all, struct session *s)
     struct wire_fetch_request request;
     wire_init(&wire_msg_fetch_request, &request);
     request.max_wait_ms = s->epoch == 0 ? 0 : MAX_WAIT_MS;
-    request.min_bytes = 1;
+    request.min_bytes = (int32_t)all->min_bytes;
     request.max_bytes = RESPONSE_BYTES_MAX;
     request.session_id = s->id;
     request.session_epoch = s->epoch++;
@@ -198,8 +200,9 @@ static void read_options(struct consumers *all, int argc, char **argv)
 {
     static const struct option options[] = {{"consumers", required_argument, NULL, 0},
                                             {"rate", required_argument, NULL, 0},
+                                            {"min-bytes", required_argument, NULL, 0},
                                             {NULL, 0, NULL, 0}};
-    size_t *values[] = {&all->count, &all->rate};
+    size_t *values[] = {&all->count, &all->rate, &all->min_bytes};
     int which = 0;
     int got = 0;
     while ((got = getopt_long(argc, argv, "", options, &which)) == 0) {
@@ -213,7 +216,7 @@ static void read_options(struct consumers *all, int argc, char **argv)
 void pump_consume(int argc, char **argv)
 {
     struct arena arena = {0};
-    struct consumers all = {.count = 1};
+    struct consumers all = {.count = 1, .min_bytes = 1};
     read_options(&all, argc, argv);
     int epoll = epoll_create1(EPOLL_CLOEXEC);
     if (epoll_ctl(epoll, EPOLL_CTL_ADD, STDIN_FILENO, &(struct epoll_event){EPOLLIN, {NULL}}) !=
