@@ -156,6 +156,7 @@ void controller_metrics_gather(void *metrics_of, struct metrics_page *page)
     daemon_metrics_gather(&m->node, page);
     gather_listeners(m, page);
     daemon_secure_metrics(m->server->front.secure, "controller", page);
+    daemon_front_metrics(&m->server->front, "controller", page);
     gather_cluster(m, page);
     gather_migration(m->server, page);
     gather_channel(m, page);

@@ -143,12 +143,8 @@ static bool has_active(const struct fetch_source *source)
     return false;
 }
 
-bool fetch_request_build(struct fetch_source *source, struct arena *arena,
-                         struct wire_fetch_request *out)
+static void begin_request(const struct fetch_source *source, struct wire_fetch_request *out)
 {
-    if (!has_active(source)) {
-        return false;
-    }
     wire_init(wire_request(WIRE_API_FETCH), out);
     if (source->by_name) {
         out->replica_id = source->broker->id;
@@ -156,6 +152,26 @@ bool fetch_request_build(struct fetch_source *source, struct arena *arena,
         out->replica_state.replica_id = source->broker->id;
         out->replica_state.replica_epoch = source->broker->epoch;
     }
+}
+
+bool fetch_request_introduction(const struct fetch_source *source, struct wire_fetch_request *out)
+{
+    enum { SMALL_BY_ID = 40, SMALL_BY_NAME = 12 }; /* partitions that always fit into 4 KiB */
+    if (source->answered || source->is_introduced ||
+        count_changed(source) <= (source->by_name ? SMALL_BY_NAME : SMALL_BY_ID)) {
+        return false;
+    }
+    begin_request(source, out);
+    return true;
+}
+
+bool fetch_request_build(struct fetch_source *source, struct arena *arena,
+                         struct wire_fetch_request *out)
+{
+    if (!has_active(source)) {
+        return false;
+    }
+    begin_request(source, out);
     /* The first answer brings the session's id, without which a partition that comes meanwhile
      * would have to wait for the end of the poll. */
     out->max_wait_ms = source->answered && !source->is_checking ? source->limits.wait_ms_max : 0;

@@ -8,6 +8,9 @@
 #include "daemon/front/front.h"
 #include "daemon/migration.h"
 #include "metadata/mirror.h"
+#include "net/server/pool.h"
+
+enum { POOL_FULL_MS = 5000 }; /* a burst may fill the request pool for less */
 
 struct conditions {
     const struct broker *broker;
@@ -44,6 +47,10 @@ static void add_connections(struct conditions *c)
     }
     if (shortage.lacks_descriptors) {
         add(c, WIRE_CONDITION_DESCRIPTORS, 0, slice_str(""));
+    }
+    int64_t full_ms = net_server_pool(broker->front->server, net_now_ms(broker->loop)).full_ms;
+    if (full_ms >= POOL_FULL_MS) {
+        add(c, WIRE_CONDITION_POOL_FULL, full_ms / 1000, slice_str(""));
     }
 }
 

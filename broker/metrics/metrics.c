@@ -67,6 +67,7 @@ void broker_metrics_gather(void *metrics, struct metrics_page *page)
     } else {
         daemon_metrics_gather(&m->node, page);
     }
+    daemon_front_metrics(m->broker->front, "broker", page);
     for (size_t i = 0; i < ARRAY_LEN(subjects); i++) {
         subjects[i](m, page);
     }

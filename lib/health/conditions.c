@@ -147,6 +147,13 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
                                "it has no file descriptors for new connections"),
                     "no_descriptors", id, "raise its limit of open files (ulimit -n, LimitNOFILE)");
         break;
+    case WIRE_CONDITION_POOL_FULL:
+        health_warn(health_add(e->report, HEALTH_BROKER, target,
+                               "its request pool has been full for %" PRId64 " s", c->value),
+                    "request_pool_full", HEALTH_NOBODY,
+                    "producers wait: check its disks, or set quotas; a larger "
+                    "queued.max.request.bytes helps only with bursts");
+        break;
     case WIRE_CONDITION_SLOW_APPENDS:
         health_warn(health_add(e->report, HEALTH_DISK, target,
                                "a slow disk: writes to %.*s take %" PRId64 " ms",

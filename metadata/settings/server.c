@@ -445,7 +445,8 @@ const struct setting settings_server_rows[] = {
          "A partition forgets a producer that has not written for this long."),
     KNOWN("producer.purgatory.purge.interval.requests", INT, "1000", NULL, READ_ONLY, NULL),
     ACTS("queued.max.request.bytes", LONG, "-1", NULL, READ_ONLY, NULL,
-         "Bytes of queued requests at which the server stops reading; -1: 512 MiB. Other nodes "
+         "Bytes of queued requests at which the server stops reading those above 4 KiB; -1: 512 "
+         "MiB. Requests other than Produce have a reserve of an eighth more. Other nodes "
          "have a separate pool of the same size, at most 128 MiB."),
     KNOWN("queued.max.requests", INT, "500", "1..", READ_ONLY, NULL),
     ACTS("quota.window.num", INT, "11", "1..", READ_ONLY, NULL,

@@ -35,6 +35,7 @@ enum wire_condition_kind {
     WIRE_CONDITION_LDAP = 12,          /* Detail: why no server has decided the latest bind */
     WIRE_CONDITION_ISSUER_KEYS = 13,   /* Detail: why the keys for OAuth cannot be read */
     WIRE_CONDITION_LOST_RECORDS = 14,  /* Value: the partitions that it has led without them */
+    WIRE_CONDITION_POOL_FULL = 17,     /* Value: for how many seconds requests have lacked memory */
     WIRE_CONDITION_WAY_BACK = 20,      /* no fault: the cluster can go back to ZooKeeper */
     WIRE_CONDITION_KEPT_BACK = 21,     /* Detail: a feature to raise after a finalized migration */
     WIRE_CONDITION_MIGRATION = 22,     /* Value: the problems of a rolling migration */

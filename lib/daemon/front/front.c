@@ -5,15 +5,17 @@
  * On a broker, a connection counts as a node's when it fetches as a registered broker on the
  * inter-broker listener. On a controller, a connection counts as a node's from its first
  * authorized Raft request, heartbeat or other request that nodes send for themselves. Forwarded
- * requests count as clients'. While the clients' pool is full, a controller still reads requests
- * of up to 4 KiB, so that nodes can reconnect. */
+ * requests count as clients'. While the clients' pool is full, requests of up to 4 KiB are still
+ * read, so that nodes can reconnect; net/stream/budget.h describes the reserve for larger ones. */
 #include "daemon/front/front.h"
 
 #include "base/mem.h"
+#include "base/metrics.h"
 #include "daemon/front/wildcard.h"
 #include "daemon/settings/limits.h"
 #include "metadata/settings/addresses.h"
 #include "metadata/settings/settings.h"
+#include "net/server/pool.h"
 #include "proto/kafka/diagnosis.h"
 #include "security/sasl/token.h"
 
@@ -60,8 +62,8 @@ enum err daemon_front_init(struct daemon_front *front, const struct daemon_front
     server.budget = front->client_pool = net_budget_new(pool_bytes);
     server.node_budget = front->node_pool =
         net_budget_new(min_i64(pool_bytes, NODE_POOL_BYTES_MAX));
-    /* An election needs new connections, which count as clients until their first request. */
-    server.admits_tiny_frames = door.on_controller;
+    /* Heartbeats must pass, and nodes count as clients until their first request. */
+    server.admits_tiny_frames = true;
     server.request_bytes_max = settings_int(settings, "socket.request.max.bytes");
     front->server = net_server_new(&server);
     return daemon_limits_apply(front->server, settings, why);
@@ -147,4 +149,24 @@ int daemon_front_conditions(const struct daemon_front *front,
         }
     }
     return count;
+}
+
+enum { POOL_USED, POOL_AVAILABLE };
+
+static const struct metric pool[] = {
+    [POOL_USED] = {"kafka_network_socketserver_memorypoolused", METRIC_GAUGE,
+                   "Bytes that clients' requests hold in the request pool and its reserve."},
+    [POOL_AVAILABLE] = {"kafka_network_socketserver_memorypoolavailable", METRIC_GAUGE,
+                        "Unused bytes of the request pool. Large requests may wait below 25 %."},
+};
+
+void daemon_front_metrics(const struct daemon_front *front, const char *role,
+                          struct metrics_page *page)
+{
+    struct net_server_pool state = net_server_pool(front->server, net_now_ms(front->door.loop));
+    struct metrics_sheet *sheet = metrics_sheet(page, pool, ARRAY_LEN(pool));
+    metrics_label(sheet, "role", slice_str(role));
+    double *row = metrics_row(sheet);
+    row[POOL_USED] = (double)state.used_bytes;
+    row[POOL_AVAILABLE] = (double)state.available_bytes;
 }

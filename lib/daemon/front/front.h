@@ -66,6 +66,10 @@ enum { DAEMON_FRONT_CONDITIONS_MAX = 5 };
 int daemon_front_conditions(const struct daemon_front *front,
                             struct wire_condition out[DAEMON_FRONT_CONDITIONS_MAX]);
 
+/* Adds the metrics of the clients' pool. A combined node has one pool for each `role`. */
+void daemon_front_metrics(const struct daemon_front *front, const char *role,
+                          struct metrics_page *page);
+
 /* A row without a max_version is served up to the newest version of its schema. */
 static inline int16_t daemon_api_max_version(const struct net_api *api)
 {

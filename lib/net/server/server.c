@@ -5,6 +5,7 @@
 #include "net/server/conn_struct.h"
 #include "net/server/server_struct.h"
 #include "net/server/request.h"
+#include "net/stream/budget.h"
 
 enum {
     REQUEST_BYTES_MAX = 100 << 20,
@@ -103,6 +104,11 @@ struct net_server_stats net_server_stats(const struct net_server *server)
         .closed_idle = server->closed_idle,
         .closed_stalled = server->closed_stalled,
     };
+}
+
+struct net_server_pool net_server_pool(const struct net_server *server, int64_t now_ms)
+{
+    return budget_state(server->options.budget, now_ms);
 }
 
 struct net_server_loops net_server_loops(const struct net_server *server)

@@ -9,10 +9,14 @@
 /* Several loops may read into the same room at once. From a budget of 8 MiB on, it takes 16 of them
  * to fill the last quarter. */
 enum { READS_PER_BUDGET = 64, READ_LIMIT_MIN_BYTES = 128 << 10 };
+enum { RESERVE_DIVISOR = 8, RELIEVED_AFTER_MS = 1000 };
 
 struct net_budget {
     int64_t bytes_max;
-    int64_t parts_max; /* of unfinished frames */
+    int64_t parts_max;          /* of unfinished frames */
+    struct net_budget *reserve; /* NULL: this is one */
+    _Atomic int64_t full_since_ms;
+    _Atomic int64_t full_until_ms;
     _Atomic int64_t used;
     _Atomic int64_t parts;    /* of `used`, or a little more for a moment */
     _Atomic bool passed;      /* a stream has the pass */
@@ -22,7 +26,7 @@ struct net_budget {
     int refs;                 /* the owner, and the seats of loops, which may live longer */
 };
 
-struct net_budget *net_budget_new(int64_t bytes_max)
+static struct net_budget *budget_new(int64_t bytes_max, struct net_budget *take_reserve)
 {
     ASSERT(bytes_max > 0);
     struct net_budget *budget = MEM_NEW(struct net_budget);
@@ -31,7 +35,13 @@ struct net_budget *net_budget_new(int64_t bytes_max)
     pthread_mutex_init(&budget->lock, NULL);
     list_init(&budget->waiting);
     budget->refs = 1;
+    budget->reserve = take_reserve;
     return budget;
+}
+
+struct net_budget *net_budget_new(int64_t bytes_max)
+{
+    return budget_new(bytes_max, budget_new(max_i64(bytes_max / RESERVE_DIVISOR, 1), NULL));
 }
 
 static void unref(struct net_budget *budget)
@@ -48,13 +58,14 @@ static void unref(struct net_budget *budget)
 void net_budget_free(struct net_budget *budget)
 {
     if (budget != NULL) {
+        unref(budget->reserve);
         unref(budget);
     }
 }
 
 int64_t net_budget_used(const struct net_budget *budget)
 {
-    return budget->used;
+    return budget->used + budget->reserve->used;
 }
 
 struct budget_seat *budget_seat_new(struct net_budget *budget, struct mailbox *mailbox,
@@ -84,6 +95,19 @@ void budget_seat_free(struct budget_seat *seat)
     mem_free(seat);
 }
 
+/* For large frames. */
+static int64_t free_bytes(const struct net_budget *budget)
+{
+    return min_i64(budget->bytes_max - budget->used, budget->parts_max - budget->parts);
+}
+
+struct net_budget *budget_or_reserve(struct net_budget *budget, size_t size)
+{
+    bool takes_reserve =
+        budget != NULL && free_bytes(budget->reserve) > max_i64((int64_t)size, free_bytes(budget));
+    return takes_reserve ? budget->reserve : budget;
+}
+
 bool budget_has_room(const struct net_budget *budget)
 {
     return budget == NULL || budget->used < budget->bytes_max;
@@ -91,8 +115,7 @@ bool budget_has_room(const struct net_budget *budget)
 
 bool budget_has_room_inside(const struct net_budget *budget)
 {
-    return budget == NULL ||
-           (budget->used < budget->bytes_max && budget->parts < budget->parts_max);
+    return budget == NULL || free_bytes(budget) > 0;
 }
 
 size_t budget_read_bytes_max(const struct net_budget *budget)
@@ -125,10 +148,19 @@ static void wake_all(struct net_budget *budget)
     pthread_mutex_unlock(&budget->lock);
 }
 
+/* Whole frames will give their memory back. While they have more than their quarter, a pass would
+ * only add to them, and the first bytes of the next frames would soon ask for another. */
+static bool needs_pass(const struct net_budget *budget)
+{
+    int64_t parts = budget->parts;
+    return !budget->passed && parts >= budget->parts_max &&
+           budget->used - parts <= budget->bytes_max - budget->parts_max;
+}
+
 /* Something was given back: those who wait look again. */
 static void wake(struct net_budget *budget)
 {
-    if (budget->has_waiting && budget_has_room(budget)) {
+    if (budget->has_waiting && (budget_has_room(budget) || needs_pass(budget))) {
         wake_all(budget);
     }
 }
@@ -163,7 +195,7 @@ void budget_end_part(struct net_budget *budget, size_t bytes)
 
 bool budget_offers_pass(const struct budget_seat *seat)
 {
-    return !seat->budget->passed && seat->budget->parts >= seat->budget->parts_max;
+    return needs_pass(seat->budget);
 }
 
 bool budget_take_pass(struct budget_seat *seat)
@@ -192,4 +224,29 @@ bool budget_wait(struct budget_seat *seat, bool inside)
     }
     pthread_mutex_unlock(&budget->lock);
     return waits;
+}
+
+static bool stays_full(const struct net_budget *budget, int64_t now_ms)
+{
+    return budget->has_waiting || now_ms < budget->full_until_ms;
+}
+
+void budget_note_blocked(struct net_budget *budget, int64_t now_ms)
+{
+    if (!stays_full(budget, now_ms)) {
+        budget->full_since_ms = now_ms;
+    }
+}
+
+void budget_note_resumed(struct net_budget *budget, int64_t now_ms)
+{
+    budget->full_until_ms = now_ms + RELIEVED_AFTER_MS;
+}
+
+struct net_server_pool budget_state(const struct net_budget *budget, int64_t now_ms)
+{
+    return (struct net_server_pool){
+        .used_bytes = net_budget_used(budget),
+        .available_bytes = max_i64(budget->bytes_max - budget->used, 0),
+        .full_ms = stays_full(budget, now_ms) ? now_ms - budget->full_since_ms : 0};
 }

@@ -7,11 +7,15 @@
  * The rest of the budget is for small frames, which always go on, and for what is whole.
  *
  * Bytes are counted after they are read, so reads are limited too. Otherwise one read could take
- * that rest, and small frames would wait until the sender of a large one goes on or times out. */
+ * that rest, and small frames would wait until the sender of a large one goes on or times out.
+ *
+ * Writes behind a slow disk keep a budget full for long. So it has a reserve, a second budget of an
+ * eighth of its size, for other requests: large heartbeats, joins, commits and fetches. */
 #ifndef NET_STREAM_BUDGET_H
 #define NET_STREAM_BUDGET_H
 
 #include "net/loop/task.h"
+#include "net/server/pool.h"
 
 /* A loop's place in the queue for room; one for each loop and budget, kept by the loop. */
 struct budget_seat {
@@ -40,6 +44,10 @@ void budget_release(struct net_budget *budget, size_t bytes);
 void budget_charge_part(struct net_budget *budget, size_t bytes);
 void budget_end_part(struct net_budget *budget, size_t bytes);
 
+/* Returns the reserve if a frame of `size` bytes fits there and the budget itself has less space.
+ */
+struct net_budget *budget_or_reserve(struct net_budget *budget, size_t size);
+
 /* True if a new frame may begin. */
 bool budget_has_room(const struct net_budget *budget);
 
@@ -61,5 +69,10 @@ void budget_return_pass(struct budget_seat *seat);
 /* Asks for a call of `feed` when there may be room; `inside` a large frame, else for a
  * new one. False: there is room already, or the pass. */
 bool budget_wait(struct budget_seat *seat, bool inside);
+
+/* A stream is about to wait, or waiting streams are resumed: keeps the time for budget_state(). */
+void budget_note_blocked(struct net_budget *budget, int64_t now_ms);
+void budget_note_resumed(struct net_budget *budget, int64_t now_ms);
+struct net_server_pool budget_state(const struct net_budget *budget, int64_t now_ms);
 
 #endif

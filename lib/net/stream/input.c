@@ -55,7 +55,7 @@ static void give_scratch(struct stream *s, struct frame_buf *scratch)
 /* Counts bytes of the frame in progress. */
 static void charge(struct stream *s, size_t bytes)
 {
-    struct net_budget *budget = s->limits->budget;
+    struct net_budget *budget = input_budget(s);
     if (s->in.large) {
         frame_buf_charge_part(s->in.buf, budget, bytes);
     } else {
@@ -68,6 +68,10 @@ static void begin_frame(struct stream *s, size_t size, const uint8_t *bytes, siz
 {
     struct input *in = &s->in;
     in->buf = frame_buf_new(&s->loop->pool, max_size(len, min_size(size, FRAME_START_BYTES)));
+    bool may_use_reserve = s->limits->admits_tiny_frames && len >= sizeof(int16_t) &&
+                           load_u16(bytes) != WIRE_API_PRODUCE;
+    in->buf->budget =
+        may_use_reserve ? budget_or_reserve(s->limits->budget, size) : s->limits->budget;
     in->size = size;
     in->have = len;
     memcpy(in->buf->data, bytes, len);
@@ -189,7 +193,7 @@ static void finish_frame(struct stream *s)
     struct frame_buf *buf = in->buf;
     in->buf = NULL;
     frame_buf_is_whole(buf);
-    frame_buf_charge(buf, s->limits->budget, in->uncharged);
+    frame_buf_charge(buf, buf->budget, in->uncharged);
     return_pass(in);
     s->ops->frame(s, slice_of(buf->data, in->size), buf);
     frame_buf_unref(buf);
@@ -209,7 +213,7 @@ static void count_part(struct stream *s, size_t bytes)
 /* Of a read that may begin or continue a large frame. */
 static size_t read_bytes_max(const struct stream *s)
 {
-    return max_size(budget_read_bytes_max(s->limits->budget), READ_AFTER_LARGE_BYTES);
+    return max_size(budget_read_bytes_max(input_budget(s)), READ_AFTER_LARGE_BYTES);
 }
 
 /* How much to read of frames that have not begun, into a buffer with `room` bytes left. */

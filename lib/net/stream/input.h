@@ -19,6 +19,12 @@ enum input_status {
     INPUT_CLOSED   /* the stream is closed, or has to be */
 };
 
+/* The budget of the frame in progress, or else of the stream. */
+static inline struct net_budget *input_budget(const struct stream *s)
+{
+    return s->in.buf != NULL ? s->in.buf->budget : s->limits->budget;
+}
+
 /* One read, and hands over the frames that are complete. */
 enum input_status input_read(struct stream *s);
 

@@ -319,7 +319,7 @@ static void feed_streams(void *seat);
 static struct budget_seat *seat_of(struct stream *s)
 {
     struct net_loop *loop = s->loop;
-    struct net_budget *budget = s->limits->budget;
+    struct net_budget *budget = input_budget(s);
     LIST_EACH(node, &loop->seats)
     {
         struct budget_seat *seat = LIST_ENTRY(node, struct budget_seat, link);
@@ -342,7 +342,7 @@ static void note_pass(struct stream *s, struct budget_seat *seat)
 /* May the stream read now: a new frame, or more of the one in progress? */
 static bool has_room(struct stream *s)
 {
-    struct net_budget *budget = s->limits->budget;
+    struct net_budget *budget = input_budget(s);
     if (s->in.buf == NULL) {
         return s->limits->admits_tiny_frames || budget_has_room(budget);
     }
@@ -364,6 +364,7 @@ static bool goes_hungry(struct stream *s)
         return false;
     }
     struct budget_seat *seat = seat_of(s);
+    budget_note_blocked(seat->budget, net_now_ms(s->loop));
     if (!budget_wait(seat, inside)) {
         return false;
     }
@@ -513,6 +514,7 @@ static void feed(struct budget_seat *seat, struct list *list)
 {
     while (!list_empty(list)) {
         struct stream *s = LIST_ENTRY(list->next, struct stream, hungry_link);
+        budget_note_resumed(seat->budget, net_now_ms(s->loop));
         if (!has_room(s) && budget_wait(seat, s->in.buf != NULL)) {
             return;
         }

@@ -341,6 +341,40 @@ START_TEST(what_was_made_of_a_frame_counts_and_goes_with_it)
 }
 END_TEST
 
+/* With tiny frames admitted, the first bytes of all large ones are read, and fill their share. */
+START_TEST(many_beginnings_do_not_lift_the_bound)
+{
+    enum { SMALL_BUDGET = 64 << 10, PEERS = 40, FRAME = 20 << 10 };
+    struct fix f;
+    struct net_budget *budget = net_budget_new(SMALL_BUDGET);
+    fix_init(&f, &(struct net_server_options){.budget = budget, .admits_tiny_frames = true}, NULL);
+    f.park_produce = true;
+    struct buf out = {0};
+    int fds[PEERS];
+    fix_put_produce(&out, 1, -1, FRAME);
+    budget_charge(budget, SMALL_BUDGET);
+    for (int i = 0; i < PEERS; i++) {
+        fds[i] = fix_connect(&f);
+        fix_send(&f, fds[i], buf_slice(&out));
+    }
+    FIX_UNTIL(&f, net_budget_used(budget) >= SMALL_BUDGET + PEERS * (FRAME_TINY_BYTES - 4));
+    ask(&f);
+    ck_assert_int_eq(f.parked_count, 0);
+    ck_assert_int_ge(net_server_pool(f.server, net_now_ms(f.loop) + 60000).full_ms, 50000);
+    f.park_produce = false;
+    budget_release(budget, SMALL_BUDGET);
+    for (int i = 0; i < PEERS; i++) {
+        ck_assert_int_eq(fix_recv_id(&f, fds[i]), 1);
+        os_close(fds[i]);
+    }
+    FIX_UNTIL(&f, net_budget_used(budget) == 0);
+    ck_assert_int_eq(net_server_pool(f.server, net_now_ms(f.loop) + 60000).full_ms, 0);
+    buf_fini(&out);
+    fix_fini(&f);
+    net_budget_free(budget);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("budget");
@@ -355,6 +389,7 @@ int main(void)
     tcase_add_test(tc, who_is_muted_inside_of_a_frame_costs_nobody);
     tcase_add_test(tc, what_was_read_before_a_client_was_muted_is_handled);
     tcase_add_test(tc, what_was_made_of_a_frame_counts_and_goes_with_it);
+    tcase_add_test(tc, many_beginnings_do_not_lift_the_bound);
     suite_add_tcase(suite, tc);
     return fix_run(suite);
 }

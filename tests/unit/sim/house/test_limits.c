@@ -309,11 +309,22 @@ static void nodes_beside_a_full_pool(void)
     (void)fill_pool(20, 60 * KIB, false);
     EXPECT(!is_served(dial(t.role->port), client_request(10 * KIB)));
     EXPECT(is_served(node, node_request(200 * KIB)));
-    if (t.role->port == CONTROLLER) { /* as after an election */
-        node = dial(CONTROLLER);
-        EXPECT(is_served(node, client_request(0)) && is_served(node, node_request(0)));
-        EXPECT(is_served(node, node_request(200 * KIB)));
+    node = dial(t.role->port); /* as after an election */
+    EXPECT(is_served(node, client_request(0)) && is_served(node, node_request(0)));
+    EXPECT(is_served(node, node_request(200 * KIB)));
+}
+
+static void reserve_beside_writes(void)
+{
+    struct wire_produce_request produce = {.acks = 1};
+    for (int i = 0; i < 20; i++) {
+        struct slice frame = frame_of(WIRE_API_PRODUCE, 9, &produce, 60 * KIB);
+        (void)offer(dial(t.role->port), slice_of(frame.data, frame.len - 1));
     }
+    EXPECT(!is_served(dial(t.role->port), frame_of(WIRE_API_PRODUCE, 9, &produce, 10 * KIB)));
+    EXPECT(is_served(dial(t.role->port), client_request(80 * KIB)));
+    EXPECT(is_served(dial(t.role->port), node_request(80 * KIB)));
+    EXPECT(!is_served(dial(t.role->port), client_request(MIB / 8)));
 }
 
 /* The first listener of a broker is the inter-broker one, which never waits. */
@@ -372,6 +383,7 @@ static const struct limit {
     {client_pool, SMALL_POOL, false},
     {node_pool, SMALL_POOL, true},
     {nodes_beside_a_full_pool, SMALL_POOL, true},
+    {reserve_beside_writes, SMALL_POOL, true},
     {connections, "max.connections=10", false},
     {connections, "max.connections.per.ip=10", false},
     {connections, "max.connections.per.ip.overrides=localhost:10", false},

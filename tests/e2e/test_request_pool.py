@@ -1,0 +1,103 @@
+#!/usr/bin/python3
+"""A full request pool: what still passes, and how an operator learns of it. Members that wait in a
+rebalance fill the pool and its reserve."""
+import select
+from collections.abc import Callable
+from contextlib import ExitStack
+
+from guarded import Guarded, Session
+from lib import Cluster, Error, Node, case, main, metric, new_topic, wait_for
+from wire import Connection
+
+POOL_BYTES = 256 << 10
+JOIN_BYTES = 5000
+IN_FLIGHT = 8  # a broker reads no more requests of one connection
+LONG_MS = 600_000
+DEADLINE_S = 60
+SETTINGS = {"queued.max.request.bytes": POOL_BYTES, "group.initial.rebalance.delay.ms": LONG_MS,
+            "craft.http.listener": "127.0.0.1:0", "offsets.topic.num.partitions": 1,
+            "offsets.topic.replication.factor": 1}
+PADDING = "x" * 30_000  # a client id that makes a request too large for the reserve
+
+
+def pool_bytes(node: Node, which: str) -> float:
+    return metric(node, f"kafka_network_socketserver_memorypool{which}", role="broker")
+
+
+def heartbeat(client: Connection) -> bool:
+    """Has the group's coordinator responded?"""
+    code: int = client.call("Heartbeat", 4, GroupId="other", MemberId="m")["ErrorCode"]
+    return code == Error.UNKNOWN_MEMBER_ID
+
+
+def coordinator(client: Connection) -> int:
+    return int(wait_for(lambda: max(client.call("FindCoordinator", 3, Key="g")["NodeId"], 0),
+                        DEADLINE_S, "a coordinator"))
+
+
+def fill_pool(node: Node, connect: Callable[[], Connection]) -> None:
+    def join(client: Connection) -> None:
+        client.send("JoinGroup", 3, GroupId="g", SessionTimeoutMs=LONG_MS,
+                    RebalanceTimeoutMs=LONG_MS, ProtocolType="test",
+                    Protocols=[{"Name": "any", "Metadata": bytes(JOIN_BYTES)}])
+
+    first = connect()
+    wait_for(lambda: heartbeat(first), DEADLINE_S, "the coordinator's load")
+    join(first)
+    wait_for(lambda: JOIN_BYTES < pool_bytes(node, "used") < 2 * JOIN_BYTES, DEADLINE_S,
+             "a charge of about the request's size")
+    for _ in range(2 * POOL_BYTES // (IN_FLIGHT * JOIN_BYTES)):
+        client = connect()
+        assert heartbeat(client)
+        for _ in range(IN_FLIGHT):
+            join(client)
+    wait_for(lambda: pool_bytes(node, "available") == 0, DEADLINE_S, "a full pool")
+    assert heartbeat(connect())
+
+
+@case
+def a_follower_of_many_partitions_rejoins_and_doctor_names_the_pool() -> None:
+    def connect(broker: str) -> Connection:
+        return clients.enter_context(Connection("127.0.0.1", cluster.port(broker), DEADLINE_S))
+
+    def is_named() -> bool:
+        return "request pool has been full" in cluster.craft(
+            "doctor", "-b", cluster.address(follower), timeout=DEADLINE_S)[1]
+
+    cluster = Cluster("pool", controllers=1, brokers=2,
+                      overrides=[f"{key}={value}" for key, value in SETTINGS.items()])
+    cluster.start()
+    new_topic(cluster, "wide", partitions=200, replicas=2)
+    with ExitStack() as clients:
+        number = coordinator(connect("broker-1"))
+        leader, follower = f"broker-{number}", f"broker-{3 - number}"
+        assert not is_named()
+        cluster.stop(follower)
+        fill_pool(cluster.node(leader), lambda: connect(leader))
+        cluster.start(follower)
+        cluster.wait_until_whole()
+        wait_for(is_named, DEADLINE_S, "the finding")
+    cluster.check()
+    cluster.stop()
+
+
+@case
+def only_an_authorized_follower_leaves_the_clients_pool() -> None:
+    with Guarded("claims", ["nobody"], SETTINGS) as node, ExitStack() as clients:
+        def connect(user: str) -> Connection:
+            return clients.enter_context(Session(node.nodes_port, user))
+
+        coordinator(connect("admin"))
+        fill_pool(node, lambda: connect("admin"))
+        denied, allowed = connect("nobody"), connect("node")
+        for client in denied, allowed:
+            client.call("Fetch", 12, ReplicaId=1, SessionEpoch=-1)
+        before = pool_bytes(node, "used")
+        denied.send("Fetch", 12, ReplicaId=1, SessionEpoch=-1, client_id=PADDING)
+        wait_for(lambda: pool_bytes(node, "used") > before, DEADLINE_S, "its first bytes")
+        response = allowed.call("Fetch", 12, ReplicaId=1, SessionEpoch=-1, client_id=PADDING)
+        assert response["ErrorCode"] == 0
+        assert not select.select([denied.socket], [], [], 0)[0], "the denied client was served"
+
+
+main(own_clusters=True)
