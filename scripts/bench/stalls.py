@@ -55,7 +55,7 @@ These measure one broker that has many clients. Peak memory is measured in one r
   overload        300 producers of 1 MB before a disk of 10 MB/s, 200 slow consumers, and half of
                   those commits to load from a killed broker; then a minute of light writes
   batches         the CPU time for small and large batches at full speed
-  distant-read    one consumer with a round trip of 30 ms; needs a network namespace
+  distant-read    one consumer with TLS and a round trip of 30 ms; needs a network namespace
 
 A part that fails is reported and the others go on; the exit status is then 1.
 """

@@ -56,8 +56,9 @@ ROWS = [
     Row("per small batch, µs", "batches", "small_us"),
     Row("per GB of large batches produced, s", "batches", "produce_s/GB"),
     Row("– fetched, s", "batches", "fetch_s/GB"),
-    Row("A consumer with a round trip of 30 ms"),
+    Row("A consumer with TLS and a round trip of 30 ms"),
     Row("MB/s", "distant-read", "MB/s"),
+    Row("the broker's CPU time per GB, s", "distant-read", "s/GB"),
 ]
 
 
@@ -80,10 +81,14 @@ class TieredSingle(Single):
 
 
 class DistantSingle(Single):
-    """Needs mirror.long_link()."""
+    """Has a listener with TLS at mirror.HERE, and so needs mirror.long_link()."""
 
     def listeners(self, broker: int) -> dict[str, str]:
-        return self.replication_listener(broker, mirror.HERE, mirror.THERE)
+        self.make_certificates()
+        far = f"{mirror.HERE}:{self.replication_port(broker)}"
+        return {key: value.replace(self.tls_address(broker), far)
+                for key, value in self.tls_listener(broker).items()} | {
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL"}
 
 
 class SingleKafka(Kafka):
@@ -313,14 +318,15 @@ def pump_large(node: SlowCluster, *words: object) -> Figures:
     return {"MB/s": done["MB/s"], "s/GB": (node.cpu_s() - before) * 1e9 / done["bytes"]}
 
 
-def fetch_large(node: SlowCluster, address: str) -> Figures:
+def fetch_large(node: SlowCluster, address: str, *options: str) -> Figures:
     with node.temporary(LARGE) as topic:
         node.fill(topic, 12_000)
-        return pump_large(node, "fetch", address, topic.name, 1, 10 * MIB, LOAD_S, 1)
+        return pump_large(node, "fetch", address, topic.name, 1, 10 * MIB, LOAD_S, 1, *options)
 
 
 def distant_read(node: SlowCluster) -> Figures:
-    return fetch_large(node, f"{mirror.THERE}:{node.replication_port(1)}")
+    return fetch_large(node, f"{mirror.THERE}:{node.replication_port(1)}",
+                       "--tls", f"{node.secured()}/ca.pem")
 
 
 def batches(node: SlowCluster) -> Figures:
