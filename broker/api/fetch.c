@@ -25,7 +25,6 @@
 #include "broker/replica/log/start.h"
 #include "broker/replica/log/txn.h"
 #include "daemon/front/door.h"
-#include "metadata/moves.h"
 #include "metadata/way_back.h"
 
 enum {
@@ -234,27 +233,6 @@ static enum err note_follower(struct fetch *fetch, struct fetch_result *result)
     return ERR_NONE;
 }
 
-static bool is_added_by_balancer(const struct fetch *fetch, const struct replica *r)
-{
-    int32_t id = fetch->session->replica_id;
-    return !partition_in_isr(&r->part, id) &&
-           metadata_move_adds(fetch->broker->image, r->topic_id, r->index, id);
-}
-
-/* A follower that catches up while its partition is moved, and the rate for that is used up. */
-static bool is_held_up(const struct fetch *fetch, const struct replica *r)
-{
-    struct broker *broker = fetch->broker;
-    if (!fetch_is_follower(fetch) || partition_in_isr(&r->part, fetch->session->replica_id)) {
-        return false;
-    }
-    int64_t now_ms = net_now_ms(broker->loop);
-    return (r->config.leader_throttled &&
-            broker_throttle_exceeded(&broker->leader_throttle, now_ms)) ||
-           (is_added_by_balancer(fetch, r) &&
-            broker_throttle_exceeded(&broker->balancer_leader_throttle, now_ms));
-}
-
 /* How far this fetcher may read. */
 static int64_t limit_of(const struct fetch *fetch, const struct fetch_result *result)
 {
@@ -419,7 +397,7 @@ static enum err read_partition(struct fetch *fetch, struct fetch_result *result,
         entry->caught_up_offset = result->limit;
         return ERR_NONE;
     }
-    if (entry->max_bytes < 0 || fetch->is_over_quota || is_held_up(fetch, r)) {
+    if (entry->max_bytes < 0 || fetch->is_over_quota || fetch_is_throttled(fetch, r)) {
         return ERR_NONE;
     }
     return pass->only_counts && entry->found_bytes > 0 && !result->remote
@@ -500,24 +478,6 @@ static void finish(struct fetch *fetch)
     mem_free(fetch);
 }
 
-static void count_throttled(struct fetch *fetch)
-{
-    for (size_t i = 0; fetch_is_follower(fetch) && i < fetch->count; i++) {
-        const struct fetch_result *result = &fetch->results[i];
-        if (result->replica == NULL || result->read.length == 0) {
-            continue;
-        }
-        if (result->replica->config.leader_throttled) {
-            broker_throttle_take(&fetch->broker->leader_throttle, result->read.length,
-                                 net_now_ms(fetch->broker->loop));
-        }
-        if (is_added_by_balancer(fetch, result->replica)) {
-            broker_throttle_take(&fetch->broker->balancer_leader_throttle, result->read.length,
-                                 net_now_ms(fetch->broker->loop));
-        }
-    }
-}
-
 static void note_served(const struct fetch *fetch)
 {
     struct served_connection *connection = NULL;
@@ -537,7 +497,7 @@ static void note_served(const struct fetch *fetch)
 static void answer(struct fetch *fetch)
 {
     net_timer_stop(&fetch->timer);
-    count_throttled(fetch);
+    fetch_count_throttled(fetch);
     note_served(fetch);
     fetch_order_advance(fetch);
     fetch_respond(fetch);
@@ -739,17 +699,6 @@ static struct broker_reader who_reads(struct net_request *req)
                                   .listener = slice_str(net_conn_listener(req->conn))};
 }
 
-/* Lowers min.bytes to the limits of the response and of its partitions, but not below 1. */
-static int32_t reachable_min_bytes(const struct fetch *fetch, int32_t min_bytes)
-{
-    const struct list *entries = &fetch->session->entries;
-    int64_t sum = 0;
-    for (struct list *node = entries->next; node != entries && sum < min_bytes; node = node->next) {
-        sum += max_i64(LIST_ENTRY(node, struct fetch_entry, node)->max_bytes, 0);
-    }
-    return (int32_t)min_i64(min_bytes, max_i64(min_i64(sum, fetch->max_bytes), 1));
-}
-
 static struct fetch *fetch_new(struct broker *broker, struct net_request *req,
                                struct fetch_session *session)
 {
@@ -776,7 +725,7 @@ static struct fetch *fetch_new(struct broker *broker, struct net_request *req,
                                !(is_debugging(fetch) && may_replicate(fetch));
     }
     fetch->max_bytes = (int32_t)min_i64(max_i64(request->max_bytes, 0), limit);
-    fetch->min_bytes = reachable_min_bytes(fetch, request->min_bytes);
+    fetch->min_bytes = fetch_reachable_min_bytes(fetch, request->min_bytes);
     net_timer_init(&fetch->timer, req->loop, on_timer, fetch);
     session->parked = fetch;
     session->hurry = answer_late;

@@ -66,6 +66,16 @@ bool fetch_order_is_full(const struct fetch *fetch, const struct fetch_pass *pas
     return awaits_enough || pass->misfits >= MISFITS_MAX;
 }
 
+int32_t fetch_reachable_min_bytes(const struct fetch *fetch, int32_t min_bytes)
+{
+    const struct list *entries = &fetch->session->entries;
+    int64_t sum = 0;
+    for (struct list *node = entries->next; node != entries && sum < min_bytes; node = node->next) {
+        sum += max_i64(LIST_ENTRY(node, struct fetch_entry, node)->max_bytes, 0);
+    }
+    return (int32_t)min_i64(min_bytes, max_i64(min_i64(sum, fetch->max_bytes), 1));
+}
+
 void fetch_order_advance(struct fetch *fetch)
 {
     bool is_head = true;

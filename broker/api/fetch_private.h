@@ -95,8 +95,19 @@ void fetch_order_collect(struct fetch *fetch);
 /* Should the pass read no more logs? */
 bool fetch_order_is_full(const struct fetch *fetch, const struct fetch_pass *pass);
 
+/* Lowers min.bytes to the limits of the response and of its partitions, but not below 1. */
+int32_t fetch_reachable_min_bytes(const struct fetch *fetch, int32_t min_bytes);
+
 /* The results are about to be sent: prepares the order of the next response. */
 void fetch_order_advance(struct fetch *fetch);
+
+/* ---- fetch_throttle.c ---- */
+
+/* Does a follower catch up on `r` under a throttle whose rate is used up? */
+bool fetch_is_throttled(const struct fetch *fetch, const struct replica *r);
+
+/* Counts the results, which are about to be sent. */
+void fetch_count_throttled(struct fetch *fetch);
 
 /* ---- fetch_remote.c ---- */
 

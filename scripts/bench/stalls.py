@@ -331,6 +331,7 @@ class Bench(Report):
     def run(self) -> None:
         wanted = {"jobs" if name in JOBS else name.removeprefix("busy-")
                   for name in self.options.only}
+        parts: dict[str, Callable[[], None]]
         parts = {"link": self.link, "acks-all": self.acks_all, "catch-up": self.catch_up,
                  "crash": self.crash, "stop": self.stop, "jobs": self.jobs,
                  "distant": self.distant, "resume": self.resume,

@@ -13,6 +13,7 @@
 
 enum { CALL_MS = 120 * 1000, READ_US = 100 * 1000, LOCK_MS = 30000, IDLE_BYTES_MAX = 4096 };
 
+#define REQUEST struct wire_share_fetch_request
 #define FETCHED struct wire_share_fetch_response_responses_partitions
 
 static struct {
@@ -494,7 +495,6 @@ static void assert_collects(struct wire_share_fetch_request request, int batches
 
 START_TEST(a_fetch_waits_only_while_waiting_can_add_to_it)
 {
-    typedef struct wire_share_fetch_request request;
     enum { MANY = 1 << 20 };
     start(1, 0);
     produce(1);
@@ -503,12 +503,12 @@ START_TEST(a_fetch_waits_only_while_waiting_can_add_to_it)
         t.house.client_loop, &(struct net_client_options){.host = "b1", .port = HOUSE_BROKER_PORT});
     sim_host_leave();
     int32_t bytes = (int32_t)fetch(1, 60000)->records.len;
-    assert_collects((request){.max_records = MANY, .min_bytes = 4 * bytes}, 4, 4);
-    assert_collects((request){.max_records = 3, .min_bytes = MANY}, 3, 3);
-    assert_collects((request){.max_records = MANY, .min_bytes = MANY, .max_bytes = 2 * bytes}, 2,
+    assert_collects((REQUEST){.max_records = MANY, .min_bytes = 4 * bytes}, 4, 4);
+    assert_collects((REQUEST){.max_records = 3, .min_bytes = MANY}, 3, 3);
+    assert_collects((REQUEST){.max_records = MANY, .min_bytes = MANY, .max_bytes = 2 * bytes}, 2,
                     2);
     alter(METADATA_CONFIG_TOPIC, "t", "segment.ms", "1");
-    assert_collects((request){.max_records = MANY, .min_bytes = MANY}, 2, 1);
+    assert_collects((REQUEST){.max_records = MANY, .min_bytes = MANY}, 2, 1);
     sim_host_enter(t.house.client_host);
     net_client_free(t.producer);
     sim_host_leave();
