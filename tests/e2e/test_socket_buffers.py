@@ -3,12 +3,13 @@ socket.send.buffer.bytes and socket.receive.buffer.bytes say, and clients yet to
 import contextlib
 import socket
 
-from lib import case, main, wait_for
+from lib import Cluster, case, main, wait_for
 from wire import Connection, request
 
 BUFFER_BYTES = 16384
 SMALL = [f"socket.{way}.buffer.bytes={BUFFER_BYTES}" for way in ("send", "receive")]
 QUEUE_BYTES_MAX = 4 * BUFFER_BYTES  # the kernel doubles what it is told, and fills its last page
+TLS_UNSENT_BYTES_MAX = (2 << 20) + (256 << 10)  # the limit, and what is in flight
 STALL_S = 1
 CLIENTS = 400  # who come back at once
 
@@ -47,6 +48,20 @@ def buffers_are_as_large_as_the_settings_say(cluster):
                                       and found, 30, f"{node} is stuck, too")
         assert unsent < QUEUE_BYTES_MAX, f"{node} has {unsent} bytes in its send buffer"
         assert unread < QUEUE_BYTES_MAX, f"{node} has {unread} bytes in its receive buffer"
+
+
+@case
+def a_slow_tls_reader_has_little_unsent_data(_: Cluster) -> None:
+    cluster = Cluster("tls", controllers=1, brokers=1)
+    cluster.secure = cluster.dir + "/secure"
+    cluster.options.append("--certificates")
+    cluster.start()
+    port = cluster.port("broker-1")
+    with cluster.connect(port) as client:
+        ask_until_stuck(client.socket)
+        unsent = queues(port, client.socket.getsockname()[1])[0]
+    assert 0 < unsent < TLS_UNSENT_BYTES_MAX, unsent
+    cluster.stop()
 
 
 @case

@@ -41,6 +41,9 @@ void os_socket_set_options(int fd, struct os_buffer_sizes sizes)
     if (sizes.send_bytes > 0) {
         set_int(fd, SOL_SOCKET, SO_SNDBUF, sizes.send_bytes);
     }
+    if (sizes.unsent_bytes > 0) {
+        set_int(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, sizes.unsent_bytes);
+    }
     if (sizes.receive_bytes > 0) {
         set_int(fd, SOL_SOCKET, SO_RCVBUF, sizes.receive_bytes);
     }

@@ -35,6 +35,7 @@ bool os_socket_peer(int fd, struct address *out);
 struct os_buffer_sizes {
     int send_bytes;
     int receive_bytes;
+    int unsent_bytes; /* the part of the send buffer that is not in flight yet */
 };
 
 /* Begins to connect. The socket becomes ready to write when that has ended, and os_socket_error()

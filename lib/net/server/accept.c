@@ -47,13 +47,19 @@ static void adopt(void *arg)
     mem_free(h);
 }
 
+/* What the kernel holds for a slow reader. A lower limit, or this one without the cost of TLS
+ * beside it, adds over 10 % to the CPU time of sending on a long link. */
+enum { TLS_UNSENT_BYTES = 2 << 20 };
+
 static void hand_to_loop(struct net_listener *listener, int fd, const struct address *peer)
 {
     struct listener_branch *branch = &listener->branches[listener->next_branch];
     listener->next_branch = (listener->next_branch + 1) % listener->client_branches;
     os_socket_set_options(
         fd, (struct os_buffer_sizes){.send_bytes = listener->options.send_buffer_bytes,
-                                     .receive_bytes = listener->options.receive_buffer_bytes});
+                                     .receive_bytes = listener->options.receive_buffer_bytes,
+                                     .unsent_bytes =
+                                         listener->options.tls != NULL ? TLS_UNSENT_BYTES : 0});
     listener->server->connections++;
     listener->server->connections_total++;
     if (branch->loop == listener->loop) {
