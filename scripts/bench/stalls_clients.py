@@ -31,8 +31,7 @@ READ_RATE = 500_000  # bytes a second, of each slow reader
 RETURN_S = 60  # recycled buffers expire, and then the heaps are trimmed
 WAITED = Topic("waited", 12, 1)
 LARGE = Topic("large", 1, 1, {"segment.bytes": str(64 * MIB), "retention.bytes": str(256 * MIB)})
-TIERED = Topic("tiered", 48, 1, {"remote.storage.enable": "true", "segment.bytes": str(4 * MIB),
-                                 "local.retention.bytes": "1"})
+TIERED = Topic("tiered", 48, 1, {"segment.bytes": str(4 * MIB), "local.retention.bytes": "1"})
 COMMITTED = Topic("committed", 200, 1)
 GROUPS = [f"group-{chr(ord('A') + n)}" for n in range(50)]  # one in each offsets partition
 COMMITS = 300  # of a group: 3.5 MB
@@ -199,6 +198,7 @@ def remote_readers(node: SlowCluster) -> Figures:
     node.add(TIERED)
     for _ in range(24):
         node.write_to_each(TIERED, 200_000)
+    node.configure(TIERED, "remote.storage.enable", "true")  # only now, for whole segments
     poll(lambda: all(int(segment.stem) > 0 for segment in node.segments(TIERED, 1)), "the uploads")
     with connect(node) as broker:  # as if an earlier reader had filled the cache
         for p in range(TIERED.partitions):
@@ -300,6 +300,7 @@ def overload(pair: SlowCluster) -> Figures:
     pair.measured = [WAITED]
     with slow_readers(pair, WAITED), blocked_producers(pair):
         pair.nodes[1].kill()
+        os.remove(pair.nodes[1].path + ".pid")
         time.sleep(2 * LOAD_S)
         queues = socket_queues(pair)
     await_groups(pair)

@@ -5,12 +5,15 @@ import select
 from collections.abc import Callable
 from contextlib import ExitStack
 
+from batches import batch
 from guarded import Guarded, Session
-from lib import Cluster, Error, Node, case, main, metric, new_topic, wait_for
+from lib import Cluster, Error, Node, case, main, metric, wait_for
+from probes import errors
 from wire import Connection
 
 POOL_BYTES = 256 << 10
 JOIN_BYTES = 5000
+PARTITIONS = 200  # their fetch is larger than that
 IN_FLIGHT = 8  # a broker reads no more requests of one connection
 LONG_MS = 600_000
 DEADLINE_S = 60
@@ -56,7 +59,7 @@ def fill_pool(node: Node, connect: Callable[[], Connection]) -> None:
 
 
 @case
-def a_follower_of_many_partitions_rejoins_and_doctor_names_the_pool() -> None:
+def a_follower_of_many_partitions_connects_and_doctor_names_the_pool() -> None:
     def connect(broker: str) -> Connection:
         return clients.enter_context(Connection("127.0.0.1", cluster.port(broker), DEADLINE_S))
 
@@ -67,15 +70,25 @@ def a_follower_of_many_partitions_rejoins_and_doctor_names_the_pool() -> None:
     cluster = Cluster("pool", controllers=1, brokers=2,
                       overrides=[f"{key}={value}" for key, value in SETTINGS.items()])
     cluster.start()
-    new_topic(cluster, "wide", partitions=200, replicas=2)
     with ExitStack() as clients:
         number = coordinator(connect("broker-1"))
         leader, follower = f"broker-{number}", f"broker-{3 - number}"
         assert not is_named()
-        cluster.stop(follower)
-        fill_pool(cluster.node(leader), lambda: connect(leader))
-        cluster.start(follower)
+        connect(follower).call("CreateTopics", 7, timeoutMs=LONG_MS, Topics=[{
+            "Name": "wide", "NumPartitions": -1, "ReplicationFactor": -1,
+            "Configs": [{"Name": "min.insync.replicas", "Value": "2"}],
+            "Assignments": [{"PartitionIndex": p, "BrokerIds": [number, 3 - number]}
+                            for p in range(PARTITIONS)]}])
+        cluster.stop(leader)
+        cluster.start(leader)
         cluster.wait_until_whole()
+        fill_pool(cluster.node(leader), lambda: connect(leader))
+        # All partitions return to their leader at once, so the first fetch names them all.
+        connect(follower).call("ElectLeaders", 2, TopicPartitions=None, TimeoutMs=LONG_MS)
+        producer = connect(leader)
+        wait_for(lambda: not errors(producer.call("Produce", 9, Acks=-1, TimeoutMs=1000, TopicData=[
+            {"Name": "wide", "PartitionData": [{"Records": bytes(batch([1000]))}]}])),
+                 DEADLINE_S, "a replicated write")
         wait_for(is_named, DEADLINE_S, "the finding")
     cluster.check()
     cluster.stop()
