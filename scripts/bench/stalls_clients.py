@@ -206,7 +206,7 @@ def remote_readers(node: SlowCluster) -> Figures:
                  ["Responses"][0]["Partitions"][0]["Records"], "a download")
     Path(f"/proc/{node.nodes[0].pid}/clear_refs").write_text("5")  # resets the peak
     with slow_readers(node, TIERED):
-        time.sleep(LOAD_S)
+        time.sleep(5 * LOAD_S)  # more than a response takes
     return {"peak_MiB": memory_mib(node, "VmHWM")}
 
 
