@@ -483,6 +483,16 @@ def copied_znodes_empty_no_topic_and_fill_no_new_one() -> None:
             found = read_all(scene.broker.address, [(name, 0)], "read_committed")
             assert found[name, 0]["records"] == count, found
 
+        # Before the takeover, an older snapshot does not close the way back.
+        scene.client.set(STATE.format("kept", 0), state(-1, 1, [1]))
+        wait_for(lambda: scene.leader("kept") == -1, 30, "the new epoch")
+        scene.client.set(STATE.format("kept", 0), state(1, 0, [1]))
+        wait_for(lambda: "has gone back" in craft("migrate", "status", *scene.words)[0], 30,
+                 "the problem")
+        assert "`false` failed" in craft("migrate", "revert", "--force",
+                                         *scene.machine_words(scene.broker), status=FAILED)[1]
+        scene.broker.exits(0)
+
 
 @case
 def a_backup_of_zookeeper_is_no_way_back() -> None:
