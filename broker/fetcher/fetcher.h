@@ -1,5 +1,5 @@
 /* Followers pull: num.replica.fetchers fetch loops per leader, each with an incremental session.
- * Bulk has as many again, so that it delays no small acks=all write.
+ * Bulk and catch-ups each have as many again, so that they delay no small acks=all write.
  *
  * A partition is given to its leader's fetcher when this broker becomes its follower and taken away
  * when that ends. A response's batches are appended straight from the received frame. Divergence is

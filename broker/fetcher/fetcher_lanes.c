@@ -9,7 +9,7 @@ enum {
     LARGE_MS = 10 * 1000,
     /* In-sync replicas that are behind copy so many bytes for each that a catch-up costs them. */
     IN_SYNC_WEIGHT = 8,
-    /* Each bulk lane has sent its next fetch by the time that a response is charged. */
+    /* Each catch-up lane has sent its next fetch by the time that a response is charged. */
     RESPONSES_OWED_MAX = 2,
     /* After so long their rate without catch-ups is measured again. */
     ALONE_KNOWN_US = 5 * 1000 * 1000,
@@ -30,17 +30,13 @@ static bool has_recent_large(const struct fetch_partition *p)
 /* No producer waits for a mirrored partition. */
 static bool is_bulk(const struct fetch_partition *p)
 {
-    return !fetch_partition_is_in_sync(p) || p->replica->mirror.is_mirrored ||
-           (p->repeats_large && has_recent_large(p));
+    return p->replica->mirror.is_mirrored || (p->repeats_large && has_recent_large(p));
 }
 
-bool fetch_partition_is_misplaced(const struct fetch_partition *p)
+struct fetch_source *fetch_partition_lane(const struct fetch_partition *p)
 {
-    /* Beside a catch-up, each acks=all write would wait for a whole response of the backlog. */
-    const struct fetch_source *bulk = fetch_source_is_bulk(p->source) ? p->source : p->source->twin;
-    bool keeps_out =
-        bulk->has_out_of_sync && fetch_partition_is_in_sync(p) && !p->replica->mirror.is_mirrored;
-    return (is_bulk(p) && !keeps_out) != (p->source == bulk);
+    enum fetch_lane_kind in_sync = is_bulk(p) ? FETCH_BULK : FETCH_QUICK;
+    return p->source->lanes[fetch_partition_is_in_sync(p) ? in_sync : FETCH_CATCH_UP];
 }
 
 static int64_t partition_limit(const struct fetch_source *source)
@@ -111,7 +107,7 @@ void fetch_lanes_note(struct fetch_source *source, struct fetch_copied copied)
     source->is_behind = is_behind;
     int64_t owed = link->owed_bytes + cost_of_catch_up(link, copied.catch_up) * IN_SYNC_WEIGHT -
                    copied.in_sync;
-    int64_t owed_max = bytes_max * link->bulk_lanes * RESPONSES_OWED_MAX * IN_SYNC_WEIGHT;
+    int64_t owed_max = bytes_max * link->fetchers * RESPONSES_OWED_MAX * IN_SYNC_WEIGHT;
     link->owed_bytes = min_i64(max_i64(owed, 0), owed_max);
     if (copied.catch_up > 0) {
         link->shared = (struct fetch_rate){0};

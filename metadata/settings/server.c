@@ -411,8 +411,8 @@ const struct setting settings_server_rows[] = {
          "the next start on."),
     KNOWN("num.replica.alter.log.dirs.threads", INT, NULL, NULL, READ_ONLY, NULL),
     ACTS("num.replica.fetchers", INT, "1", NULL, CLUSTER_WIDE, NULL,
-         "Fetch connections from a follower to each leader, and as many again while it copies "
-         "bulk. Read only from the file, at startup."),
+         "Fetch connections from a follower to each leader, and as many again each for bulk and "
+         "for catch-ups. Read only from the file, at startup."),
     ACTS("offset.metadata.max.bytes", INT, "4096", NULL, READ_ONLY, NULL,
          "Largest metadata text of a committed offset."),
     ACTS("offsets.commit.timeout.ms", INT, "5000", "1..", READ_ONLY, NULL,

@@ -1,6 +1,6 @@
-/* Bulk is fetched in a lane of its own, and a catch-up yields to in-sync replicas. Broker 1 leads
- * "t", which is in sync, and "old", of which broker 2 gets one batch in each round trip. All times
- * are simulated. */
+/* Bulk and catch-ups have lanes of their own, and a catch-up yields to in-sync replicas. Broker 1
+ * leads "t", which is in sync, and "old", of which broker 2 gets one batch in each round trip. All
+ * times are simulated. */
 #include <stdio.h>
 
 #include "tests/unit/sim/house/lanes_fixture.h"
@@ -77,7 +77,8 @@ static void wait_for_the_copy_to_begin(void)
 static void end_in_one_lane(int lane_changes)
 {
     WATCH_UNTIL(is_in_sync() && !has_own_lane());
-    WATCH_UNTIL(!net_client_is_open(lane_of("t")->twin->client));
+    WATCH_UNTIL(!net_client_is_open(lane_of("t")->lanes[FETCH_BULK]->client) &&
+                !net_client_is_open(lane_of("t")->lanes[FETCH_CATCH_UP]->client));
     produce("old", -1, SMALL);
     ck_assert_int_eq(copied_of("old"), BACKLOG_BATCHES + 1);
     ck_assert_int_eq(seen.lane_changes, lane_changes);
@@ -114,7 +115,7 @@ static void leave_the_isr_and_return(void)
     ck_assert(is_in_sync());
     expect_quick_writes_beside_the_backlog("t");
     WATCH_UNTIL(!is_in_sync());
-    end_in_one_lane(2);
+    end_in_one_lane(4); /* through the bulk lane, on both ways */
 }
 
 START_TEST(a_backlog_in_the_isr_delays_no_write)
@@ -141,7 +142,7 @@ START_TEST(a_throttled_replica_changes_lanes_and_keeps_its_rate)
     int64_t before = copied_of("old");
     run_s(10);
     ck_assert_int_le(copied_of("old"), before + 11);
-    end_in_one_lane(2);
+    end_in_one_lane(3);
 }
 END_TEST
 
@@ -167,7 +168,7 @@ END_TEST
 START_TEST(it_shares_the_connection_also_in_the_protocol_of_a_leader_on_zookeeper)
 {
     begin_with_backlog(configure_follower, 1);
-    lane_of("t")->twin->by_name = true;
+    lane_of("t")->lanes[FETCH_CATCH_UP]->by_name = true;
     sim_host_fail_accepts(broker(1)->host, UINT32_MAX);
     add_replica("old");
     end_in_one_lane(1);
@@ -266,7 +267,7 @@ START_TEST(it_pushes_none_out_on_a_single_connection)
     sim_host_fail_accepts(broker(1)->host, UINT32_MAX);
     add_replicas();
     ck_assert_int_lt(write_beside_catch_up(65), 75);
-    ck_assert(!net_client_is_open(lane_of("t")->twin->client));
+    ck_assert(!net_client_is_open(lane_of("t")->lanes[FETCH_CATCH_UP]->client));
     end();
 }
 END_TEST
@@ -340,16 +341,19 @@ END_TEST
 /* ---- every writer beside every load ---- */
 
 enum batches { SMALL_BATCHES, LARGE_BATCHES, MIXED_BATCHES, BATCH_KINDS };
+enum load { NO_LOAD, BACKFILL, STREAM, LOADS };
 enum {
-    CELLS = BATCH_KINDS << 5,
+    CELLS = LOADS * BATCH_KINDS << 4,
     CELL_BACKLOG_BATCHES = 75,
     BACKLOG_MS = BACKLOGS * CELL_BACKLOG_BATCHES * (LARGE + 70) / (LINK_BYTES / 1000),
     CELL_MS_MIN = 8000,
     BULKY = 2400,    /* as 300 kB are to the default fetch size */
     BULKY_MS = 4000, /* between those of mixed batches */
     PACE_MS = 150,
-    BACKFILL_LAG = 10, /* batches of each topic: more than a response has */
-    RESPONSE_MS = 600, /* of the greatest size, on the whole link */
+    STREAM_MS = 90,     /* between its bulky batches, which take 55 % of the link */
+    BACKFILL_LAG = 10,  /* batches of each topic: more than a response has */
+    RESPONSE_MS = 600,  /* of the greatest size, on the whole link */
+    PARTITION_MS = 160, /* of one partition's share in it */
 };
 
 static const char *const backfills[] = {"fill", "fill1", "fill2", "fill3"};
@@ -358,6 +362,7 @@ static struct cell {
     int16_t acks;
     enum batches batches;
     bool has_backfill;
+    bool has_stream;
     bool has_catch_up;
     bool is_distant;
     bool is_throttled; /* to half of the link, for every replica outside the ISR */
@@ -372,6 +377,8 @@ static struct {
     int64_t writes;
     int64_t waited_ms;
 } writer;
+
+static int64_t stream_due_ms;
 
 static int64_t now_ms(void)
 {
@@ -403,10 +410,11 @@ static void send_as_writer(int16_t api, int16_t version, const void *request)
 }
 
 /* Large batches take a third of the link. Beside a backfill "t" is one of five busy partitions, and
- * would fall behind at that pace whatever the lanes do. */
+ * would fall behind at that pace whatever the lanes do. Beside the stream, little would be left. */
 static int64_t pace_ms(void)
 {
-    return cell.batches == LARGE_BATCHES && cell.has_backfill ? 4 * PACE_MS : PACE_MS;
+    return cell.batches == LARGE_BATCHES && (cell.has_backfill || cell.has_stream) ? 4 * PACE_MS
+                                                                                   : PACE_MS;
 }
 
 static void run_loads(void)
@@ -417,7 +425,12 @@ static void run_loads(void)
         writer.bulky_ms = is_bulky ? now_ms() : writer.bulky_ms;
         produce_by(send_as_writer, "t", cell.acks, is_bulky ? BULKY : SMALL);
     }
-    bool are_in_sync = true;
+    while (cell.has_stream && now_ms() >= stream_due_ms) {
+        produce("stream", 1, BULKY);
+        /* On the long link, the fetch size limits one partition to less. */
+        stream_due_ms += cell.is_distant ? 2 * STREAM_MS : STREAM_MS;
+    }
+    bool are_in_sync = !cell.has_stream || partition_in_isr(&replica_at(1, "stream")->part, 2);
     for (size_t i = 0; cell.has_backfill && i < ARRAY_LEN(backfills); i++) {
         const struct partition *leader = &replica_at(1, backfills[i])->part;
         if (leader->log_end_offset - leader->high_watermark < BACKFILL_LAG) {
@@ -443,6 +456,9 @@ static void begin_cell(void)
     for (size_t i = 0; cell.has_backfill && i < ARRAY_LEN(backfills); i++) {
         create(backfills[i], 2);
     }
+    if (cell.has_stream) {
+        create("stream", 2);
+    }
     if (cell.is_distant) {
         lengthen_the_link();
     }
@@ -457,13 +473,14 @@ static void begin_cell(void)
     writer.client = net_client_new(
         w.client_loop, &(struct net_client_options){.host = "b1", .port = HOUSE_BROKER_PORT});
     sim_host_leave();
+    stream_due_ms = now_ms();
     for (int64_t until_ms = now_ms() + BULKY_MS + 1000; now_ms() < until_ms;) {
         run_loads(); /* until each partition is in its lane */
     }
     writer.writes = writer.waited_ms = 0;
 }
 
-/* Of the mean. A lane has half of the link while the other is busy. */
+/* Of the mean. A lane has half of the link while another is busy. */
 static int64_t latency_ms_max(void)
 {
     enum { HANDLING_MS = 10, SHORT_WINDOW_MS = 20 };
@@ -472,12 +489,15 @@ static int64_t latency_ms_max(void)
     if (cell.acks == 1) {
         return HANDLING_MS;
     }
-    if (cell.has_backfill && (cell.has_catch_up || cell.batches != SMALL_BATCHES)) {
-        /* In the backfill's lane: the response under way, and its own. */
-        return 2 * (RESPONSE_MS * (cell.has_catch_up ? 2 : 1) + 2 * trip_ms);
+    bool has_bulk = cell.has_backfill || cell.has_stream;
+    int64_t busy_lanes = has_bulk + cell.has_catch_up;
+    if (has_bulk && cell.batches != SMALL_BATCHES) {
+        /* In the bulk lane: the response under way, and its own. */
+        return 2 * ((cell.has_backfill ? RESPONSE_MS : PARTITION_MS) * busy_lanes + 2 * trip_ms);
     }
-    if (cell.has_backfill || cell.has_catch_up) {
-        return HANDLING_MS + trip_ms + 2 * batch_ms + max_i64(trip_ms, SHORT_WINDOW_MS);
+    if (busy_lanes > 0) {
+        return HANDLING_MS + trip_ms + 2 * batch_ms +
+               max_i64(trip_ms, busy_lanes * SHORT_WINDOW_MS);
     }
     return HANDLING_MS + trip_ms + batch_ms;
 }
@@ -486,6 +506,9 @@ static int64_t latency_ms_max(void)
 static int64_t catch_up_ms_max(void)
 {
     int64_t fetch_ms = RESPONSE_MS + (cell.is_distant ? 4 * ONE_WAY_US / 1000 : 0);
+    if (cell.has_stream) {
+        return 4 * (int64_t)BACKLOG_MS; /* the stream and the writer leave over a third */
+    }
     return cell.has_backfill ? fetch_ms * 9 * BACKLOG_MS / RESPONSE_MS : 5 * BACKLOG_MS / 2;
 }
 
@@ -493,10 +516,11 @@ START_TEST(a_writer_keeps_its_share)
 {
     cell = (struct cell){.is_throttled = _i & 1,
                          .is_distant = _i & 2,
-                         .has_backfill = _i & 4,
-                         .has_catch_up = _i & 8,
-                         .acks = _i & 16 ? -1 : 1,
-                         .batches = (enum batches)(_i >> 5)};
+                         .has_catch_up = _i & 4,
+                         .acks = _i & 8 ? -1 : 1,
+                         .has_backfill = (_i >> 4) % LOADS == BACKFILL,
+                         .has_stream = (_i >> 4) % LOADS == STREAM,
+                         .batches = (enum batches)((_i >> 4) / LOADS)};
     begin_cell();
     int64_t began_ms = now_ms();
     int64_t copied = copied_of("t");
@@ -546,26 +570,21 @@ START_TEST(full_responses_of_four_fetchers_push_no_replica_out)
 }
 END_TEST
 
-/* The catch-up is paused, so no response makes its lane notice that it has gone. */
-START_TEST(bulk_returns_to_its_lane_when_a_catch_up_is_deleted)
+START_TEST(three_kinds_share_two_connections_if_the_leader_accepts_no_more)
 {
     begin_with_backlog(configure_follower, 1);
-    set_config(METADATA_CONFIG_TOPIC, "old", "follower.replication.throttled.replicas", "*");
-    set_config(METADATA_CONFIG_BROKER, "2", "follower.replication.throttled.rate", "10");
-    add_replica("old");
-    wait_for_the_copy_to_begin();
-    for (int i = 0; i < WRITES; i++) {
-        produce("t", -1, LARGE);
-        ck_assert(!fetch_source_is_bulk(lane_of("t")));
+    create("stream", 2);
+    for (int i = 0; !is_in_sync(); i++) {
+        produce("stream", -1, LARGE);
+        if (i == WRITES) {
+            ck_assert_int_eq(lane_of("stream")->lane.kind, FETCH_BULK);
+            sim_host_fail_accepts(broker(1)->host, UINT32_MAX);
+            add_replica("old");
+        }
+        ck_assert(lane_of("old") != lane_of("t") || copied_of("old") == BACKLOG_BATCHES);
+        ck_assert_int_lt(i, 1000);
     }
-    struct slice name = slice_str("old");
-    call(WIRE_API_DELETE_TOPICS, 5,
-         &(struct wire_delete_topics_request){
-             .topic_names = &name, .topic_names_count = 1, .timeout_ms = 20000});
-    for (int i = 0; !fetch_source_is_bulk(lane_of("t")); i++) {
-        produce("t", -1, LARGE);
-        ck_assert_int_lt(i, WRITES);
-    }
+    ck_assert(!has_words(&warnings[2], "unreachable"));
     end();
 }
 END_TEST
@@ -743,7 +762,7 @@ END_TEST
 int main(void)
 {
     const TTest *const tests[] = {
-        bulk_returns_to_its_lane_when_a_catch_up_is_deleted,
+        three_kinds_share_two_connections_if_the_leader_accepts_no_more,
         a_new_replica_delays_no_write,
         an_idle_replica_that_joins_the_isr_leaves_the_backlog_behind,
         a_backlog_in_the_isr_delays_no_write,
@@ -774,7 +793,7 @@ int main(void)
     tcase_add_loop_test(tc, a_catch_up_takes_the_room_that_a_long_round_trip_leaves, 0, 4);
     tcase_add_loop_test(tc, it_yields_again_when_that_room_is_gone, 0, 4);
     /* The night runs all cells. */
-    for (int i = 0; i < CELLS; i += getenv("CRAFT_ALL_CELLS") != NULL ? 1 : 7) {
+    for (int i = 0; i < CELLS; i += getenv("CRAFT_ALL_CELLS") != NULL ? 1 : 11) {
         tcase_add_loop_test(tc, a_writer_keeps_its_share, i, i + 1);
     }
     return unit_run(suite_create("fetch_lanes"), tc);
