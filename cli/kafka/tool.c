@@ -167,7 +167,7 @@ static const char *config_option(const struct cli *cli)
     static const char *const names[] = {"command-config", "admin.config"};
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         for (const struct args_option *row = cli->verb->options; row->name != NULL; row++) {
-            if (strcmp(row->name, names[i]) == 0 && cli_has(cli, names[i])) {
+            if (slice_eq_str(args_name(row), names[i]) && cli_has(cli, names[i])) {
                 return names[i];
             }
         }
