@@ -92,6 +92,18 @@ class Browser:
         yield
         self.driver.execute_script("release()")
 
+    @contextmanager
+    def replacing(self, node: str, reply: object) -> Iterator[None]:
+        """Within the block no broker looks fenced, and requests to this one get `reply`."""
+        self.driver.execute_script("""const [id, reply] = arguments, send = fetch;
+            window.release = () => { window.fetch = send; };
+            window.fetch = async (url, options) => JSON.parse(options.body ?? "{}").broker === id
+                ? Response.json(reply)
+                : new Response((await (await send(url, options)).text())
+                    .replaceAll('"fenced"', '"serving"'))""", int(node[-1]), reply)
+        yield
+        self.driver.execute_script("release()")
+
     def has(self, selector: str) -> bool:
         return bool(self.driver.execute_script("return !!document.querySelector(arguments[0])",
                                                selector))

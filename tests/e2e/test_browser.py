@@ -409,6 +409,28 @@ def a_queue_shows_what_waits_and_is_reset(cluster: Cluster) -> None:
 
 
 @case
+def a_sum_that_lacks_a_broker_is_not_shown(cluster: Cluster) -> None:
+    def shows(*rates: str) -> None:
+        wait_for(lambda: [row[5] for row in browser.rows("Topics") if row[0].startswith("sum-")]
+                 == list(rates), 60, f"the rates {rates}")
+    cli_lib.at(cluster, "topic", "create", "sum-a", "--assignment", "1")
+    cli_lib.at(cluster, "topic", "create", "sum-b", "--assignment", "1,2")
+    with Browser(place(cluster, "broker-1")) as browser:
+        browser.open("/topics", "sum-b")
+        shows("0 B/s", "0 B/s")
+        with browser.replacing("broker-2", {"error": {"message": "no response"}}):
+            shows("0 B/s", "–")
+        shows("0 B/s", "0 B/s")
+        assert browser.driver.execute_script("""
+            const { groupTotals } = await import("/console/queues.js");
+            const one = { groupId: "g", acquired: 3, deadLetterFailure: null };
+            const queues = Object.assign([one], { incomplete: true });
+            return [[0], [0, 1]].map((offsets) =>
+                groupTotals({ id: "g", offsets }, queues).acquired)""") == [3, None]
+    cli_lib.at(cluster, "topic", "delete", "sum-a", "sum-b")
+
+
+@case
 def tables_sort_filter_and_page(cluster: Cluster) -> None:
     topic = unique("wide")
     create_topic(cluster, topic, 60, 1)
@@ -445,7 +467,9 @@ def a_reassignment_shows_its_progress(cluster: Cluster) -> None:
     assert cluster.craft("partition", "reassign", "apply", plan, "-b", cluster.bootstrap)[0] == 0
     with Browser(place(cluster, shown_at)) as browser:
         browser.open("/operations", f"{topic}-0")
-        assert browser.rows("Reassignments")[0][1:4] == [target[-1], leader[-1], "0 %"]
+        assert browser.rows("Reassignments")[0][1:4] == [target[-1], leader[-1], "–"]
+        with browser.replacing(target, {"response": {"results": []}}):
+            wait_for(lambda: browser.rows("Reassignments")[0][3] == "0 %", 60, "the progress")
         cluster.start(target)
         browser.wait_for_text("No reassignment is running.")
     assert cluster.craft("topic", "delete", topic, "-b", cluster.bootstrap)[0] == 0

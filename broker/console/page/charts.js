@@ -1,5 +1,5 @@
 /* Traffic and lag over the last hour, summed over brokers. */
-import { h, note, short } from "./dom.js";
+import { h, note, short, sum } from "./dom.js";
 
 const SVG = "http://www.w3.org/2000/svg";
 const HEIGHT = 60;
@@ -50,23 +50,22 @@ export function charts(stats) {
   });
 }
 
-/* Returns a function that turns successive responses of askBrokers() into rates by topic name. */
+/* Returns a function that turns successive responses of askBrokers() into rates by topic name. A
+ * topic has no rate if one of its leaders is missing in these responses, or in the ones before. */
 export function topicRates() {
-  const previous = new Map();
-  return (responses) => {
-    const rates = new Map();
-    for (const { id, value } of responses.filter((response) => response.value !== undefined)) {
-      const before = previous.get(id);
-      previous.set(id, { ms: value.nowMs, topics: new Map(value.topics.map((t) => [t.name, t])) });
-      for (const topic of before === undefined || value.nowMs <= before.ms ? [] : value.topics) {
-        const rate = rates.get(topic.name) ?? { name: topic.name, bytesIn: 0, bytesOut: 0, messagesIn: 0 };
-        for (const key of ["bytesIn", "bytesOut", "messagesIn"]) {
-          const grown = topic[key] - (before.topics.get(topic.name)?.[key] ?? 0);
-          rate[key] += Math.max(grown, 0) * 1000 / (value.nowMs - before.ms);
-        }
-        rates.set(topic.name, rate);
-      }
-    }
+  let previous = new Map();
+  return (responses, topics) => {
+    const current = new Map(responses.filter(({ value }) => value !== undefined).map(({ id, value }) =>
+      [id, { ms: value.nowMs, topics: new Map(value.topics.map((t) => [t.name, t])) }]));
+    const measured = [...current.keys()].filter((id) => current.get(id).ms > previous.get(id)?.ms);
+    const rate = (name, key) => sum(measured.map((id) => {
+      const [before, now] = [previous.get(id), current.get(id)];
+      const grown = (now.topics.get(name)?.[key] ?? 0) - (before.topics.get(name)?.[key] ?? 0);
+      return Math.max(grown, 0) * 1000 / (now.ms - before.ms);
+    }));
+    const rates = new Map(topics.filter(({ partitions }) => partitions.every((p) => measured.includes(p.leader)))
+      .map(({ name }) => [name, { name, bytesIn: rate(name, "bytesIn"), bytesOut: rate(name, "bytesOut") }]));
+    previous = current;
     return rates;
   };
 }

@@ -2,7 +2,7 @@
 import { attempt, getGroups, kafka } from "./api.js";
 import { address, brokerLink, button, confirmDelete, duration, fill, groupLink, h, note, number, partitionLink,
   section, stateBadge, tiles } from "./dom.js";
-import { getQueues, sharePartitions, totals } from "./queues.js";
+import { getQueues, groupTotals, sharePartitions } from "./queues.js";
 import { resetOffsets } from "./reset.js";
 import { table } from "./table.js";
 
@@ -133,18 +133,18 @@ export function group([id], cluster) {
       }
       const { value, error } = await attempt(MEMBERS[current.kind](current));
       const isQueue = current.kind === "share";
-      const queues = isQueue ? (await getQueues(cluster)).filter((q) => q.groupId === id) : [];
+      const queues = isQueue ? await getQueues(cluster) : [];
       const open = uncommitted(current, value ?? []);
       const isUnknown = hasNoCommit(current) || (open.length > 0 && current.lag === 0);
       fill(facts, tiles([["Kind", current.kind], ["State", stateBadge(current)], ["Members", number(value?.length)],
         ["Lag", isUnknown ? NO_COMMIT : number(current.lag)],
-        isQueue ? ["Oldest waiting", duration(totals(queues).oldestSeconds)] : ["Lag in time", duration(isUnknown ? undefined : current.lagSeconds)],
+        isQueue ? ["Oldest waiting", duration(groupTotals(current, queues).oldestSeconds)] : ["Lag in time", duration(isUnknown ? undefined : current.lagSeconds)],
         ["Coordinator", brokerLink(current.coordinator)]]));
       members.update(value ?? [], error?.message ?? "No members.");
       sections.offsets.hidden = isQueue;
       sections.shares.hidden = !isQueue;
       offsets.update(isQueue ? [] : [...current.offsets, ...open]);
-      shares.update(isQueue ? current.offsets : [], queues);
+      shares.update(isQueue ? current.offsets : [], queues.filter((q) => q.groupId === id));
       return current.lag === null;
     },
   };

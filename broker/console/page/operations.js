@@ -20,7 +20,8 @@ async function getMoves(cluster) {
   return moves.map((move) => {
     const on = (broker) => sizes.get(`${broker} ${move.topic}-${move.id}`);
     const size = on(move.leader);
-    return { ...move, total: size === undefined ? undefined : size * move.addingReplicas.length,
+    const isKnown = size !== undefined && move.addingReplicas.every((broker) => dirs.some(({ id, value }) => id === broker && value));
+    return { ...move, total: isKnown ? size * move.addingReplicas.length : undefined,
       copied: sum(move.addingReplicas.map((broker) => on(broker) ?? 0)) };
   });
 }

@@ -97,11 +97,10 @@ export function overview() {
     { title: "Topic", value: (t) => t.name, show: (t) => topicLink(t.name) },
     { title: "In", numeric: true, value: (t) => t.bytesIn, format: perSecond("B") },
     { title: "Out", numeric: true, value: (t) => t.bytesOut, format: perSecond("B") }] });
-  const lagging = table({ label: "Groups with most lag", empty: "No group lags.", sort: ~1, columns: [
+  const lagging = table({ label: "Groups with most lag", empty: "", sort: ~1, columns: [
     { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
     { title: "Lag", numeric: true, value: (g) => g.lag }] });
   const ratesOf = topicRates();
-  let measured = false; /* a rate takes two refreshes */
 
   async function refresh(cluster) {
     /* The findings are shown first: the other requests may wait long for a node that is down. */
@@ -130,10 +129,10 @@ export function overview() {
     disks.update(dirs, logDirs[0]?.error?.message);
     const top = (rows, weight) => rows.filter((row) => weight(row) > 0)
       .sort((a, b) => weight(b) - weight(a)).slice(0, TOP_ROWS);
-    busiest.update(top([...ratesOf(stats).values()], (t) => t.bytesIn + t.bytesOut),
-      stats.find(({ error }) => error)?.error.message ?? (measured ? "No traffic since the last refresh." : "Measuring…"));
-    measured = true;
-    lagging.update(top(groups, (g) => g.lag));
+    const rates = ratesOf(stats, topics);
+    busiest.update(top([...rates.values()], (t) => t.bytesIn + t.bytesOut),
+      stats.find(({ error }) => error)?.error.message ?? (rates.size === topics.length ? "No traffic since the last refresh." : "Measuring…"));
+    lagging.update(top(groups, (g) => g.lag), groups.incomplete ? "The lag of some groups is unknown." : "No group lags.");
     return groups.incomplete;
   }
 

@@ -3,23 +3,29 @@ import { askBrokers, getGroups } from "./api.js";
 import { badge, duration, groupLink, h, partitionLink, stateBadge, sum } from "./dom.js";
 import { table } from "./table.js";
 
-/* What the leaders report of their share partitions, from DescribeBrokerStats responses. */
-const queuesIn = (stats) => stats.flatMap(({ value }) => value?.queues ?? []);
-
-export const getQueues = async (cluster) =>
-  queuesIn(await askBrokers(cluster, "DescribeBrokerStats", () => ({})));
+/* What the leaders report of their share partitions. It is `incomplete` if a broker has not. */
+export async function getQueues(cluster) {
+  const stats = await askBrokers(cluster, "DescribeBrokerStats", () => ({}));
+  return Object.assign(stats.flatMap(({ value }) => value?.queues ?? []), { incomplete: stats.some(({ error }) => error) });
+}
 
 /* The leader is still reading the timestamp of the oldest record. */
 const isPending = ({ oldestAgeMs }) => oldestAgeMs < 0;
 
 /* Of several share partitions. Empty if their leaders report none. */
-export const totals = (queues) => queues.length === 0 ? {} : {
+const totals = (queues) => queues.length === 0 ? {} : {
   acquired: sum(queues.map((q) => q.acquired)),
   backingOff: sum(queues.map((q) => q.backingOff)),
   archiving: sum(queues.map((q) => q.archiving)),
   oldestSeconds: queues.every(isPending) ? undefined : queues.reduce((age, q) => Math.max(age, q.oldestAgeMs), 0) / 1000,
   failure: queues.find((q) => q.deadLetterFailure !== null)?.deadLetterFailure.replaceAll("_", " "),
 };
+
+/* Has no figures if a partition of the group may be on a broker that has not responded. */
+export function groupTotals({ id, offsets }, queues) {
+  const own = queues.filter((q) => q.groupId === id);
+  return queues.incomplete && own.length !== offsets.length ? {} : totals(own);
+}
 
 const COLUMNS = [
   { title: "Lag", numeric: true, value: (q) => q.lag },
@@ -52,7 +58,7 @@ export function queues() {
     async refresh(cluster) {
       const [all, loaded] = await Promise.all([getGroups(), getQueues(cluster)]);
       list.update(all.filter(({ kind }) => kind === "share").map((group) =>
-        ({ ...group, ...totals(loaded.filter((q) => q.groupId === group.id)) })));
+        ({ ...group, ...groupTotals(group, loaded) })));
       return all.incomplete || loaded.some(isPending);
     },
   };

@@ -50,7 +50,7 @@ async function getSizes(cluster) {
 }
 
 export function topics(_path, cluster) {
-  const perSecond = (value) => value ? `${short(value, "B")}/s` : "–";
+  const perSecond = (value) => value === undefined ? "–" : `${short(value, "B")}/s`;
   const list = table({ label: "Topics", empty: "No topics.", sort: ~1, columns: [
     { title: "Topic", value: (t) => t.name,
       show: (t) => t.readOnly ? [topicLink(t.name), " ", readOnlyBadge(t.readOnly)] : topicLink(t.name) },
@@ -76,7 +76,7 @@ export function topics(_path, cluster) {
       }
       const [found, sizeOf, stats] = await Promise.all([getTopics(), sizes.pending,
         askBrokers(now, "DescribeBrokerStats", () => ({}))]);
-      const rates = ratesOf(stats);
+      const rates = ratesOf(stats, found);
       all = found.map((t) => ({ ...t, health: health(t.partitions), bytes: sizeOf(t.partitions), rate: rates.get(t.name) }))
         .sort((a, b) => a.name < b.name ? -1 : 1);
       show();
