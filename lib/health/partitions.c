@@ -199,7 +199,7 @@ void health_check_replicas(const struct evaluation *e)
                           HINT("partition reassign plan", .names = {sole},
                                .options = {"--replication-factor", factor, "--format", "json"},
                                .output = "replicas.json"));
-            health_advise(e->report, "and copy them",
+            health_advise(e->report, "and copy them, if the disks have the space",
                           HINT("partition reassign apply", .names = {slice_str("replicas.json")}));
         }
     }

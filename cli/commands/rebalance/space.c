@@ -214,38 +214,55 @@ static int percent_after(struct arena *arena, const struct survey_disks *disks, 
     return percent;
 }
 
+/* Returns how full the plan makes its broker at `index`, or 0 if that is within a drain's limit. */
+static int overfill_percent(struct cli *cli, const struct survey *survey, int32_t index)
+{
+    struct flow flow = flow_of(&survey->plan, survey->plan.brokers[index].id);
+    int percent = percent_after(&cli->arena, &survey->disks[index], flow);
+    return flow.arriving > 0 && percent > DRAIN_PERCENT_MAX ? percent : 0;
+}
+
+bool space_overfills(struct cli *cli, const struct survey *survey)
+{
+    for (int32_t i = 0; i < survey->plan.broker_count - survey->plan.closed_count; i++) {
+        if (overfill_percent(cli, survey, i) > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void space_refuse_overfill(struct cli *cli, const struct survey *survey)
 {
     const struct move_plan *plan = &survey->plan;
-    bool overfills = false;
+    if (!space_overfills(cli, survey)) {
+        return;
+    }
     for (int32_t i = 0; i < plan->broker_count - plan->closed_count; i++) {
-        struct flow flow = flow_of(plan, plan->brokers[i].id);
-        int percent = percent_after(&cli->arena, &survey->disks[i], flow);
-        if (flow.arriving > 0 && percent > DRAIN_PERCENT_MAX) {
+        int percent = overfill_percent(cli, survey, i);
+        if (percent > 0) {
             cli_complain(cli, "a disk of broker %" PRId32 " would be %d %% full",
                          plan->brokers[i].id, percent);
-            overfills = true;
         }
     }
-    if (overfills) {
-        const char *id = arena_printf(&cli->arena, "%" PRId32, survey->drained);
-        cli_fail(cli,
-                 "the drain is refused. Add a broker (in the same rack, if there are racks), grow "
-                 "the disks, "
-                 "or keep less. A plan from a file is not checked: %s",
-                 hints_text(cli, HINT("partition reassign plan",
-                                      .options = {"--drain", id, "--format", "json"})));
-    }
+    const char *id = arena_printf(&cli->arena, "%" PRId32, survey->drained);
+    cli_fail(cli,
+             "the drain is refused. Add a broker (in the same rack, if there are racks), grow "
+             "the disks, or keep less. This plan ignores space, and overfills the disks unless you "
+             "edit it: `%s`",
+             hints_text(cli, HINT("partition reassign plan",
+                                  .options = {"--drain", id, "--format", "json"})));
 }
 
-static void explain_broker(struct cli *cli, const struct survey *survey, int32_t id,
-                           const struct move_space *space)
+static void explain_broker(struct cli *cli, const struct survey *survey, int32_t index)
 {
+    int32_t id = survey->plan.brokers[index].id;
+    const struct move_space *space = &survey->plan.spaces[index];
     struct flow flow = flow_of(&survey->plan, id);
-    if (flow.arriving >= 0 && flow.arriving > space->free_bytes) {
-        cli_say(cli,
-                "broker %" PRId32 " is short of space, and may get more than %" PRId64 " %% full",
-                id, fill_percent(survey));
+    int percent = percent_after(&cli->arena, &survey->disks[index], flow);
+    if (percent > fill_percent(survey)) {
+        cli_say(cli, "broker %" PRId32 " is short of space: a disk will be %d %% full", id,
+                percent);
     } else if (survey->drained == SURVEY_NOBODY && flow.largest > space->free_bytes) {
         cli_say(cli,
                 "broker %" PRId32 " may get less than its share: a plan fills no disk beyond "
@@ -294,7 +311,7 @@ void space_explain(struct cli *cli, const struct survey *survey)
 {
     const struct move_plan *plan = &survey->plan;
     for (int32_t i = 0; i < plan->broker_count - plan->closed_count; i++) {
-        explain_broker(cli, survey, plan->brokers[i].id, &plan->spaces[i]);
+        explain_broker(cli, survey, i);
     }
     int32_t count = 0;
     for (int32_t i = 0; i < plan->partition_count; i++) {

@@ -7,7 +7,10 @@
 /* Asks the brokers that serve, and fills in the plan's sizes and spaces. */
 void space_read(struct cli *cli, struct survey *survey);
 
-/* Ends the command if the plan of a drain fills a disk to the level at which doctor fails. */
+/* Does the plan of a drain fill a disk to the level at which doctor fails? */
+bool space_overfills(struct cli *cli, const struct survey *survey);
+
+/* Ends the command if it does. */
 void space_refuse_overfill(struct cli *cli, const struct survey *survey);
 
 /* Says where the disks have limited the plan that was made, or where it exceeds their limits. */

@@ -261,8 +261,9 @@ void survey_plan(struct cli *cli, struct survey *survey)
 {
     struct move_plan *plan = &survey->plan;
     enum err e = move_plan_make(plan, &cli->arena, &cli->why);
-    if (e == ERR_NONE && lacks_replicas(plan)) {
-        /* A drain must place every replica; space_refuse_overfill() judges the result. */
+    if (e == ERR_NONE && (lacks_replicas(plan) ||
+                          (survey->drained != SURVEY_NOBODY && space_overfills(cli, survey)))) {
+        /* A refusal must name what all replicas need in their racks, not the planner's limit. */
         for (int32_t i = 0; i < plan->broker_count; i++) {
             survey->spaces[i].spare_bytes = INT64_MAX;
         }
