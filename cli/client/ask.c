@@ -161,6 +161,7 @@ enum err ask_try(struct cli *cli, const char *about, const struct client_call *c
                  const void **answer)
 {
     int lost = client_lost_changes(cli);
+    bool was_waiting = client_begin_step(cli);
     enum err e = ERR_NONE;
     do {
         struct client_call to = *call;
@@ -183,6 +184,7 @@ enum err ask_try(struct cli *cli, const char *about, const struct client_call *c
             client_turn(cli); /* another server may know more */
         }
     } while (may_pass(e) && client_retry(cli, e));
+    client_end_step(cli, was_waiting, may_pass(e) ? e : ERR_NONE);
     if (client_lost_changes(cli) > lost) {
         enum err first =
             e != ERR_NONE ? e : wire_error(wire_response(call->api), *answer, true, &cli->message);
@@ -217,7 +219,8 @@ void ask_complain(struct cli *cli, const char *about, enum err e)
     } else if (why[0] != '\0') {
         cli_complain(cli, "%s", why);
     } else if (about == NULL) {
-        cli_complain(cli, "the cluster refuses: %s (%s)", err_text(e), err_name(e));
+        cli_complain(cli, "the cluster refuses: %s (%s)%s%s", err_text(e), err_name(e),
+                     has_text ? ": " : "", has_text ? text : "");
     } else {
         /* A message that repeats the name would add the lines that the name has. */
         has_text &= strchr(about, '\n') == NULL;
@@ -237,6 +240,9 @@ void ask_need_most(struct cli *cli, const char *missing, enum err e)
 {
     if (e != ERR_NONE && (err_class(e) != ERR_CLASS_RETRY || !client_name_silent(cli, missing))) {
         ask_fail(cli, NULL, e);
+    }
+    if (e != ERR_NONE && e != ERR_TIMED_OUT && e != ERR_CLOSED) {
+        cli_say(cli, "further %s are missing: %s", missing, err_text(e));
     }
     cli->has_failed |= e != ERR_NONE;
 }

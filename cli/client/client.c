@@ -1,72 +1,23 @@
-/* Blocking calls to the servers of a cluster; see client.h. */
+/* A command's servers, nodes and clock; see client.h. */
 #include "cli/client/client.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "cli/client/client_struct.h"
 #include "cli/frame/profiles.h"
-#include "metadata/metadata.h"
 #include "net/client/rotation.h"
 
 enum {
     SERVERS_MAX = 64,
     TIMEOUT_S = 10,
-    STEP_MS = 1000,
     PAUSE_FIRST_MS = 50,
-    PAUSE_MAX_MS = 500,
-    /* One server that hangs must not use up the time of the others. */
-    ATTEMPT_MS = 5000,
-    REQUEST_MS = 30000,
     CONNECT_MS_MAX = 10000, /* Kafka's socket.connection.setup.timeout.ms */
-    OPTIONAL_MS = 2000,
     STALL_MS = 5000,
     STALL_REPEAT_MS = 30000,
     /* The servers share the timeout, so brokers extend their list only up to this length. */
     SERVERS_LEARNED_MAX = 8,
-    /* About a second of attempts, in which a user that was just created reaches all servers. */
-    REJECTIONS_MAX = 6,
-};
-
-struct peer {
-    struct list link;
-    int32_t id; /* CLIENT_ANY: of the list of servers */
-    const char *address;
-    struct metadata_address given;
-    struct net_client *net;
-    struct net_client *coordinator_net; /* NULL: not needed yet */
-    char *reason;   /* why it could not be reached the last time; NULL: it could */
-    int rejections; /* consecutive attempts in which it rejected the credentials */
-    bool is_silent; /* its last call got no response */
-    bool is_named;  /* by client_name_silent() */
-};
-
-struct kept {
-    struct list link;
-    struct net_kept *response;
-};
-
-struct client {
-    struct net_loop *loop;
-    struct list servers; /* the first is asked next */
-    struct list nodes;
-    struct list kept;
-    struct buf why;
-    int64_t timeout_ms;
-    int64_t deadline_ms;
-    int64_t pause_ms;
-    int64_t slowest_ms;      /* the longest wait for a response that came */
-    int64_t longest_ms;      /* or that did not come, since the clock was restarted */
-    int64_t optional_end_ms; /* INT64_MAX: no call is optional */
-    int64_t stall_report_ms; /* the earliest time for the next report */
-    int lost_changes;
-    int turns; /* of servers that the time must do for: that of the one asked, and of the next */
-    const char *client_id;
-    const struct net_security *security;
-    bool tells_of_waiting; /* once */
-    bool controllers;
-    bool outlasts_failures;
-    bool has_met_silence; /* of a node, not of a server in the list */
 };
 
 /* ---- servers ---- */
@@ -94,15 +45,17 @@ static struct peer *add_peer(struct cli *cli, struct list *list, int32_t id,
                              const struct metadata_address *address)
 {
     struct peer *peer = ARENA_NEW(&cli->arena, struct peer);
+    peer->loop = cli->client->loop;
     peer->id = id;
     peer->given = *address;
     peer->address = client_address(&cli->arena, slice_str(address->host), address->port);
     peer->net = new_net(cli, address);
+    peer->probe_net = new_net(cli, address);
     list_add_tail(list, &peer->link);
     return peer;
 }
 
-static struct peer *find_node(const struct client *client, int32_t id)
+struct peer *client_find_node(const struct client *client, int32_t id)
 {
     LIST_EACH(at, &client->nodes)
     {
@@ -139,7 +92,7 @@ static void expect_node(const struct cli *cli, struct net_client *net, int32_t i
 void client_set_node(struct cli *cli, int32_t id, struct slice host, int32_t port)
 {
     struct metadata_address address = {arena_str(&cli->arena, host), port};
-    struct peer *peer = find_node(cli->client, id);
+    struct peer *peer = client_find_node(cli->client, id);
     if (peer == NULL) {
         peer = add_peer(cli, &cli->client->nodes, id, &address);
     } else {
@@ -154,7 +107,7 @@ void client_set_node(struct cli *cli, int32_t id, struct slice host, int32_t por
 
 struct net_client *client_coordinator_net(struct cli *cli, int32_t id)
 {
-    struct peer *peer = find_node(cli->client, id);
+    struct peer *peer = client_find_node(cli->client, id);
     ASSERT(peer != NULL);
     if (peer->coordinator_net == NULL) {
         peer->coordinator_net = new_net(cli, &peer->given);
@@ -166,23 +119,23 @@ struct net_client *client_coordinator_net(struct cli *cli, int32_t id)
 
 bool client_has_node(const struct cli *cli, int32_t id)
 {
-    return find_node(cli->client, id) != NULL;
+    return client_find_node(cli->client, id) != NULL;
 }
 
 const char *client_node_address(const struct cli *cli, int32_t id)
 {
-    struct peer *peer = find_node(cli->client, id);
+    struct peer *peer = client_find_node(cli->client, id);
     return peer == NULL ? "(unknown)" : peer->address;
 }
 
 struct net_client *client_node_net(struct cli *cli, int32_t id)
 {
     struct peer *peer = id == CLIENT_ANY ? LIST_ENTRY(cli->client->servers.next, struct peer, link)
-                                         : find_node(cli->client, id);
+                                         : client_find_node(cli->client, id);
     return peer == NULL ? NULL : peer->net;
 }
 
-static int server_count(const struct client *client)
+int client_server_count(const struct client *client)
 {
     int count = 0;
     LIST_EACH(at, &client->servers)
@@ -211,13 +164,22 @@ const struct net_security *client_security(const struct cli *cli)
 
 void client_turn(struct cli *cli)
 {
-    struct list *first = cli->client->servers.next;
-    struct net_client *net = LIST_ENTRY(first, struct peer, link)->net;
-    if (net_client_is_open(net) && net_client_address_count(net) > 1) {
-        net_client_disconnect(net);
+    struct list *servers = &cli->client->servers;
+    struct peer *peer = LIST_ENTRY(servers->next, struct peer, link);
+    if (net_client_is_open(peer->net) && net_client_address_count(peer->net) > 1) {
+        net_client_disconnect(peer->net);
+        peer->forwarding = FORWARDING_UNKNOWN;
     }
-    list_remove(first);
-    list_add_tail(&cli->client->servers, first);
+    /* If all servers are suspect, this ends after a full circle at the second one. */
+    for (int left = client_server_count(cli->client); left >= 0; left--) {
+        struct list *first = servers->next;
+        list_remove(first);
+        list_add_tail(servers, first);
+        if (!LIST_ENTRY(servers->next, struct peer, link)->is_suspect) {
+            break;
+        }
+        client_probe(cli->client, servers); /* it may be back */
+    }
 }
 
 /* ---- opening ---- */
@@ -270,6 +232,7 @@ static void close_peers(struct list *peers)
     {
         struct peer *peer = LIST_ENTRY(at, struct peer, link);
         net_client_free(peer->net);
+        net_client_free(peer->probe_net);
         net_client_free(peer->coordinator_net);
         mem_free(peer->reason);
     }
@@ -345,6 +308,7 @@ int64_t client_now_ms(const struct cli *cli)
 void client_pause(struct cli *cli, int64_t ms)
 {
     int64_t until_ms = client_now_ms(cli) + ms;
+    cli->client->is_waiting = true;
     do {
         net_loop_step(cli->client->loop, until_ms - client_now_ms(cli));
     } while (client_now_ms(cli) < until_ms);
@@ -355,11 +319,42 @@ int64_t client_left_ms(const struct cli *cli)
     return max_i64(cli->client->deadline_ms - client_now_ms(cli), 0);
 }
 
-void client_restart_clock(struct cli *cli)
+int32_t client_request_timeout_ms(const struct cli *cli)
+{
+    return (int32_t)max_i64(client_left_ms(cli), min_i64(cli->client->timeout_ms, ATTEMPT_MS));
+}
+
+static void restart_clock(struct cli *cli)
 {
     cli->client->deadline_ms = client_now_ms(cli) + cli->client->timeout_ms;
     cli->client->pause_ms = PAUSE_FIRST_MS;
     cli->client->longest_ms = cli->client->slowest_ms;
+    cli->client->is_waiting = cli->client->has_tested_forwarding = false;
+}
+
+void client_restart_clock(struct cli *cli)
+{
+    restart_clock(cli);
+    LIST_EACH(at, &cli->client->nodes)
+    {
+        struct peer *peer = LIST_ENTRY(at, struct peer, link);
+        peer->probe_ms = peer->is_suspect ? 0 : peer->probe_ms;
+        peer->is_suspect = false;
+    }
+}
+
+bool client_begin_step(struct cli *cli)
+{
+    bool was_waiting = cli->client->is_waiting;
+    cli->client->is_waiting = true;
+    return was_waiting;
+}
+
+void client_end_step(struct cli *cli, bool was_waiting, enum err e)
+{
+    if (!was_waiting && err_class(e) != ERR_CLASS_RETRY) {
+        restart_clock(cli);
+    }
 }
 
 void client_outlast_failures(struct cli *cli, int64_t timeout_ms)
@@ -387,14 +382,8 @@ int64_t client_slowest_ms(const struct cli *cli)
 
 void client_begin_optional(struct cli *cli)
 {
-    if (cli->client->optional_end_ms != INT64_MAX) {
-        return;
-    }
-    cli->client->optional_end_ms = client_now_ms(cli) + OPTIONAL_MS;
-    LIST_EACH(at, &cli->client->nodes)
-    {
-        net_client_connect(LIST_ENTRY(at, struct peer, link)->net);
-    }
+    cli->client->optional_end_ms =
+        min_i64(cli->client->optional_end_ms, client_now_ms(cli) + OPTIONAL_MS);
 }
 
 /* ---- reports ---- */
@@ -432,351 +421,4 @@ bool client_name_silent(struct cli *cli, const char *missing)
         has_any |= peer->is_silent;
     }
     return has_any;
-}
-
-const char *client_why(const struct cli *cli)
-{
-    const struct buf *why = &cli->client->why;
-    return why->len == 0 ? "" : (const char *)why->data;
-}
-
-PRINTF_LIKE(3, 4)
-static enum err fail(struct client *client, enum err e, const char *fmt, ...)
-{
-    char text[512];
-    va_list args;
-    va_start(args, fmt);
-    (void)vsnprintf(text, sizeof text, fmt, args);
-    va_end(args);
-    buf_reset(&client->why);
-    buf_put(&client->why, text, strlen(text) + 1);
-    return e;
-}
-
-int client_lost_changes(const struct cli *cli)
-{
-    return cli->client->lost_changes;
-}
-
-enum err client_outcome(struct cli *cli, int lost_before, enum err e)
-{
-    if (e == ERR_NONE || cli->client->lost_changes == lost_before) {
-        return e;
-    }
-    cli->message = SLICE_NULL;
-    return fail(cli->client, ERR_REQUEST_TIMED_OUT,
-                "the outcome is unknown, so check whether the change was made: %s",
-                cli->client->why.len > 0 ? client_why(cli)
-                                         : "one attempt got no result, and the next was refused");
-}
-
-/* ---- connecting ---- */
-
-static void wait_for_peer(struct cli *cli, const struct peer *peer, int64_t ms)
-{
-    client_report_stall(cli, cli->client->deadline_ms - cli->client->timeout_ms, "waiting for %s",
-                        peer->address);
-    net_loop_step(cli->client->loop, ms);
-}
-
-/* craft and Apache Kafka begin their message for wrong credentials with these words. */
-static bool is_rejection(const char *failure)
-{
-    static const char prefix[] = "Authentication failed";
-    return strncmp(failure, prefix, sizeof prefix - 1) == 0;
-}
-
-static enum err connect_peer(struct cli *cli, struct peer *peer, int64_t until_ms)
-{
-    struct client *client = cli->client;
-    net_client_connect(peer->net);
-    while (!net_client_is_open(peer->net)) {
-        const char *failure = net_client_failure(peer->net);
-        if (failure != NULL && strcmp(failure, err_text(ERR_CLOSED)) == 0) {
-            failure = client->security != NULL && client->security->tls != NULL
-                          ? "it closes the connection at once (does this listener require a client "
-                            "certificate, or another security.protocol?)"
-                          : "it closes the connection at once, or does not speak the Kafka "
-                            "protocol in plain text (is it a TLS listener?)";
-        }
-        if (failure != NULL) {
-            mem_free(peer->reason);
-            peer->reason = mem_strdup(failure);
-            peer->rejections = is_rejection(failure) ? peer->rejections + 1 : 0;
-            return fail(client, ERR_CLOSED, "cannot reach %s: %s", peer->address, failure);
-        }
-        int64_t left_ms = until_ms - net_now_ms(client->loop);
-        if (left_ms <= 0) {
-            return fail(client, ERR_TIMED_OUT, "cannot reach %s: %s", peer->address,
-                        peer->reason == NULL ? "no answer in time" : peer->reason);
-        }
-        wait_for_peer(cli, peer, min_i64(left_ms, STEP_MS));
-    }
-    mem_free(peer->reason);
-    peer->reason = NULL;
-    peer->rejections = 0;
-    return ERR_NONE;
-}
-
-/* `wanted`, or the highest below that the peer has; −1: none. */
-static int16_t version_for(const struct net_client *peer, int16_t api, int16_t wanted)
-{
-    int16_t max = net_client_max_version(peer, api);
-    int16_t min = net_client_min_version(peer, api);
-    if (max < 0 || min > wanted) {
-        return -1;
-    }
-    return max < wanted ? max : wanted;
-}
-
-/* ---- calls ---- */
-
-/* A call that is waited for. */
-struct pending_call {
-    struct client *client;
-    bool is_done;
-    enum err error;
-    const void *response;
-};
-
-static void answered(void *arg, enum err e, const void *response, struct net_response *raw)
-{
-    struct pending_call *wait = arg;
-    wait->is_done = true;
-    wait->error = e;
-    wait->response = response;
-    if (e == ERR_NONE) {
-        struct kept *kept = MEM_NEW(struct kept);
-        kept->response = net_response_take(raw);
-        list_add_tail(&wait->client->kept, &kept->link);
-    }
-}
-
-/* A second attempt at a change would not report what the first one did, so the first gets longer.
- */
-enum change {
-    CHANGE_NONE,         /* or one with the same result however often it is sent */
-    CHANGE_CONFLICTING,  /* it leaves a quarter of the time for other servers */
-    CHANGE_IRREVERSIBLE, /* it gets time even when --timeout is nearly over */
-    CHANGE_UNREPEATABLE, /* likewise, and a second attempt would make it twice */
-};
-
-static enum change change_of(int16_t api)
-{
-    switch (api) {
-    case WIRE_API_CREATE_TOPICS:
-    case WIRE_API_CREATE_PARTITIONS:
-    case WIRE_API_DELETE_ACLS:
-    case WIRE_API_DELETE_SHARE_GROUP_OFFSETS:
-    case WIRE_API_ALTER_USER_SCRAM_CREDENTIALS:
-    case WIRE_API_EXPIRE_DELEGATION_TOKEN:
-    case WIRE_API_ADD_RAFT_VOTER:
-    case WIRE_API_REMOVE_RAFT_VOTER:
-    case WIRE_API_UNREGISTER_CONTROLLER:
-    case WIRE_API_ALTER_MIRROR:
-    case WIRE_API_ALTER_SET_ASIDE:
-    case WIRE_API_RESTORE_ARCHIVE:
-        return CHANGE_CONFLICTING;
-    case WIRE_API_ELECT_LEADERS:
-    case WIRE_API_DELETE_RECORDS:
-    case WIRE_API_DELETE_TOPICS:
-    case WIRE_API_DELETE_GROUPS:
-    case WIRE_API_OFFSET_DELETE:
-    case WIRE_API_WRITE_TXN_MARKERS:
-    case WIRE_API_ALTER_PARTITION_REASSIGNMENTS:
-    case WIRE_API_UNREGISTER_BROKER:
-    case WIRE_API_UPDATE_FEATURES:
-        return CHANGE_IRREVERSIBLE;
-    case WIRE_API_CREATE_DELEGATION_TOKEN:
-        return CHANGE_UNREPEATABLE;
-    default:
-        return CHANGE_NONE;
-    }
-}
-
-static enum err fail_call(struct client *client, const struct peer *peer,
-                          const struct client_call *call, enum err e)
-{
-    const char *api = wire_api(call->api)->name;
-    const char *doubt =
-        change_of(call->api) != CHANGE_NONE ? "; the request may still take effect" : "";
-    switch ((int)e) {
-    case ERR_CLOSED:
-        return fail(client, e, "%s closed the connection while it was asked (%s)%s", peer->address,
-                    api, doubt);
-    case ERR_TIMED_OUT:
-        return fail(client, e, "%s did not answer in time (%s)%s", peer->address, api, doubt);
-    case ERR_MALFORMED:
-        return fail(client, e, "%s gave an answer that cannot be read (%s)", peer->address, api);
-    default:
-        return fail(client, e, "%s cannot be asked this (%s): %s", peer->address, api, err_text(e));
-    }
-}
-
-static int64_t attempt_ms_max(const struct client *client, const struct peer *peer)
-{
-    bool has_others = server_count(client) > 1;
-    if (client->outlasts_failures && (peer->id != CLIENT_ANY || !has_others)) {
-        return max_i64(client_attempt_ms(client->timeout_ms, 0),
-                       min_i64(client->timeout_ms / 2, ATTEMPT_MS));
-    }
-    return has_others ? max_i64(ATTEMPT_MS, 2 * client->longest_ms) : INT64_MAX;
-}
-
-/* Returns how long to wait for the connection, or for the response to a request. */
-static int64_t attempt_ms(const struct cli *cli, const struct peer *peer, enum change change)
-{
-    const struct client *client = cli->client;
-    int64_t left_ms = client_left_ms(cli);
-    if (change >= CHANGE_IRREVERSIBLE) {
-        return max_i64(left_ms, min_i64(client->timeout_ms, ATTEMPT_MS));
-    }
-    if (client->optional_end_ms != INT64_MAX && peer->id != CLIENT_ANY) {
-        return client->has_met_silence && (peer->is_silent || !net_client_is_open(peer->net))
-                   ? client->optional_end_ms - client_now_ms(cli)
-                   : OPTIONAL_MS;
-    }
-    int64_t ms = max_i64(min_i64(left_ms / client->turns, attempt_ms_max(client, peer)),
-                         change == CHANGE_CONFLICTING ? left_ms / 4 * 3
-                                                      : min_i64(left_ms, 2 * client->slowest_ms));
-    bool may_overrun = client->has_met_silence && !peer->is_silent;
-    return max_i64(ms, may_overrun ? min_i64(client->timeout_ms, ATTEMPT_MS) : 0);
-}
-
-/* Records how a wait for the peer has ended, and returns `e`. */
-static enum err end_wait(struct client *client, struct peer *peer, int64_t begin_ms, enum err e)
-{
-    int64_t took_ms = net_now_ms(client->loop) - begin_ms;
-    client->longest_ms = max_i64(client->longest_ms, took_ms);
-    client->slowest_ms = max_i64(client->slowest_ms, e == ERR_NONE ? took_ms : 0);
-    peer->is_silent |= err_class(e) == ERR_CLASS_RETRY;
-    client->has_met_silence |= peer->is_silent && peer->id != CLIENT_ANY;
-    return e;
-}
-
-static enum err call_peer(struct cli *cli, struct peer *peer, const struct client_call *call,
-                          const void **response)
-{
-    struct client *client = cli->client;
-    enum change change = change_of(call->api);
-    int64_t begin_ms = client_now_ms(cli);
-    enum err e = connect_peer(cli, peer, begin_ms + attempt_ms(cli, peer, CHANGE_NONE));
-    TRY(end_wait(client, peer, begin_ms, e));
-    int16_t version = version_for(peer->net, call->api, call->version);
-    if (version < 0) {
-        return fail(client, ERR_UNSUPPORTED_VERSION, "%s does not support %s", peer->address,
-                    wire_api(call->api)->name);
-    }
-    begin_ms = client_now_ms(cli);
-    int64_t timeout_ms = attempt_ms(cli, peer, change) + call->wait_ms;
-    struct pending_call wait = {.client = client};
-    struct net_call_args args = {.api = call->api,
-                                 .version = version,
-                                 .request = call->request,
-                                 .timeout_ms = max_i64(timeout_ms, 1),
-                                 .done = answered,
-                                 .arg = &wait};
-    net_call(peer->net, &args);
-    while (!wait.is_done) {
-        wait_for_peer(cli, peer, STEP_MS);
-    }
-    *response = wait.response;
-    peer->is_silent = false;
-    e = end_wait(client, peer, begin_ms + call->wait_ms, wait.error);
-    if (e != ERR_NONE) {
-        client->lost_changes += change != CHANGE_NONE && peer->is_silent;
-        e = fail_call(client, peer, call, e);
-        return change == CHANGE_UNREPEATABLE ? ERR_UNKNOWN_SERVER_ERROR : e; /* ends the retries */
-    }
-    struct slice message;
-    client->lost_changes +=
-        change != CHANGE_NONE &&
-        wire_error(wire_response(call->api), *response, true, &message) == ERR_REQUEST_TIMED_OUT;
-    buf_reset(&client->why);
-    return ERR_NONE;
-}
-
-enum err client_call_once(struct cli *cli, const struct client_call *call, const void **response)
-{
-    *response = NULL;
-    if (call->node == CLIENT_ANY) {
-        struct peer *peer = LIST_ENTRY(cli->client->servers.next, struct peer, link);
-        enum err e = call_peer(cli, peer, call, response);
-        if (e != ERR_NONE) {
-            client_turn(cli);
-        }
-        return e;
-    }
-    struct peer *peer = find_node(cli->client, call->node);
-    if (peer == NULL) {
-        return fail(cli->client, ERR_NOT_FOUND, "broker %" PRId32 " is not known", call->node);
-    }
-    return call_peer(cli, peer, call, response);
-}
-
-/* Every server of the list has its turn before there is a pause; then all that failed is told. */
-static enum err call_around(struct cli *cli, const struct client_call *call, const void **response)
-{
-    int attempts = call->node == CLIENT_ANY ? server_count(cli->client) : 1;
-    struct buf why = {0};
-    enum err e;
-    do {
-        cli->client->turns = attempts;
-        e = client_call_once(cli, call, response);
-        buf_printf(&why, "%s%s", why.len == 0 ? "" : "; ", client_why(cli));
-    } while (err_class(e) == ERR_CLASS_RETRY && --attempts > 0 && client_left_ms(cli) > 0);
-    cli->client->turns = 1;
-    if (e != ERR_NONE) {
-        buf_put(&why, "", 1);
-        buf_fini(&cli->client->why);
-        cli->client->why = why;
-    } else {
-        buf_fini(&why);
-    }
-    return e;
-}
-
-/* Scripts let a tool wait until the cluster is there; people want to know why nothing happens. */
-static void maybe_tell(struct cli *cli, enum err e)
-{
-    if (cli->client->tells_of_waiting && err_class(e) == ERR_CLASS_RETRY) {
-        cli_say(cli, "%s; trying for another %" PRId64 " s", client_why(cli),
-                client_left_ms(cli) / 1000);
-        cli->client->tells_of_waiting = false;
-    }
-}
-
-enum err client_call(struct cli *cli, const struct client_call *call, const void **response)
-{
-    enum err e;
-    do {
-        e = call_around(cli, call, response);
-        maybe_tell(cli, e);
-    } while (client_retry(cli, e));
-    return e;
-}
-
-/* ---- trying again ---- */
-
-static bool is_rejected_everywhere(const struct client *client)
-{
-    LIST_EACH(at, &client->servers)
-    {
-        if (LIST_ENTRY(at, struct peer, link)->rejections < REJECTIONS_MAX) {
-            return false;
-        }
-    }
-    return !list_empty(&client->servers);
-}
-
-bool client_retry(struct cli *cli, enum err e)
-{
-    if (err_class(e) != ERR_CLASS_RETRY || is_rejected_everywhere(cli->client) ||
-        client_now_ms(cli) >= cli->client->optional_end_ms) {
-        return false;
-    }
-    int64_t pause_ms = min_i64(cli->client->pause_ms, client_left_ms(cli));
-    cli->client->pause_ms = min_i64(cli->client->pause_ms * 2, PAUSE_MAX_MS);
-    client_pause(cli, pause_ms);
-    return client_left_ms(cli) > 0;
 }

@@ -1,9 +1,15 @@
 /* A cluster as a command sees it: calls that block until they are answered or time is up. What most
  * commands call is above it, in cli/client/ask.h.
  *
- * What is not the command's fault is tried again, on the next server of the list, until the time of
- * --timeout is over. With several servers an attempt gets 5 s, and twice as long after each
- * timeout. Once a silent node has used up the time, each other node still gets a short attempt.
+ * --timeout limits how long a command waits, not how long it works:
+ * - What is not the command's fault is retried, on the next server, until the time is over. With
+ *   several servers an attempt gets 5 s, and twice as long after each timeout.
+ * - A step that gets its result restarts the clock. After a step that fails, or a pause between
+ *   steps, none does any more, so polling ends in time.
+ * - When the time is over, nothing is retried and a call to a silent peer fails at once. Any other
+ *   call still gets one short attempt.
+ * - While one peer is late, the others are probed, so that all silent ones share one wait.
+ *
  * Responses live as long as the command. */
 #ifndef CLI_CLIENT_CLIENT_H
 #define CLI_CLIENT_CLIENT_H
@@ -47,8 +53,16 @@ void client_pause(struct cli *cli, int64_t ms);
 /* Milliseconds until --timeout is over; ≥ 0. */
 int64_t client_left_ms(const struct cli *cli);
 
-/* Begins the time of --timeout anew, for a command that runs on and on. */
+/* Returns the value for a request's timeoutMs, which is never too short to finish a change. */
+int32_t client_request_timeout_ms(const struct cli *cli);
+
+/* Restarts --timeout, so that silent peers are waited for again. It is for the rounds of a
+ * long-running command, not for a loop over topics, groups or brokers. */
 void client_restart_clock(struct cli *cli);
+
+/* These enclose a step: a loop around client_retry() that has ended with `e`. Steps may nest. */
+bool client_begin_step(struct cli *cli);
+void client_end_step(struct cli *cli, bool was_waiting, enum err e);
 
 /* The default timeout for producing and consuming, Kafka's. It outlasts a failover. */
 enum { CLIENT_RECORDS_TIMEOUT_S = 120 };
@@ -102,6 +116,16 @@ enum err client_call(struct cli *cli, const struct client_call *call,
 /* The same without a second attempt: ERR_CLOSED when it failed. */
 enum err client_call_once(struct cli *cli, const struct client_call *call,
                           const void **response) MUST_USE;
+
+struct client_query {
+    struct client_call call;
+    enum err error; /* as of client_call_once() */
+    const void *response;
+    bool is_lost; /* it was a change, and may or may not have been made */
+};
+
+/* Makes one attempt at each call, all at the same time. They must be for different nodes. */
+void client_call_together(struct cli *cli, struct client_query *queries, int32_t count);
 
 /* True if `e` is worth another attempt and there is time for one, after a short pause. */
 bool client_retry(struct cli *cli, enum err e);

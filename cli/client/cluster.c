@@ -92,6 +92,43 @@ bool cluster_has_broker(const struct cli *cli, int64_t id)
     return false;
 }
 
+enum err cluster_query_brokers(struct cli *cli, const struct client_call *call,
+                               struct client_query **out)
+{
+    int32_t open = cli->metadata->brokers_count; /* the first ones, which have no result yet */
+    struct client_query *all = *out =
+        ARENA_ARRAY(&cli->arena, (size_t)open + 1, struct client_query);
+    for (int32_t i = 0; i < open; i++) {
+        all[i].call = *call;
+        all[i].call.node = cli->metadata->brokers[i].node_id;
+    }
+    bool was_waiting = client_begin_step(cli);
+    do {
+        client_call_together(cli, all, open);
+        for (int32_t i = open - 1; i >= 0; i--) {
+            struct client_query query = all[i];
+            if (query.error == ERR_NONE) {
+                query.error =
+                    wire_error(wire_response(call->api), query.response, false, &cli->message);
+            }
+            int32_t to = err_class(query.error) == ERR_CLASS_RETRY ? i : --open;
+            all[i] = all[to];
+            all[to] = query;
+        }
+    } while (client_retry(cli, all->error));
+    client_end_step(cli, was_waiting, all->error);
+    enum err e = ERR_NONE;
+    for (const struct client_query *q = all; q < all + cli->metadata->brokers_count; q++) {
+        if (q->error != ERR_NONE && e != ERR_NONE && q->error != e && q->response != NULL) {
+            cli_say(cli, "broker %" PRId32 " refuses: %s", q->call.node, err_text(q->error));
+        } else if (q->error != ERR_NONE && e == ERR_NONE) {
+            e = q->error;
+            cli->node = q->call.node;
+        }
+    }
+    return e;
+}
+
 enum err cluster_learn_nodes(struct cli *cli)
 {
     if (!client_asks_controllers(cli)) {
@@ -138,7 +175,7 @@ static bool has_leaders(const struct wire_metadata_response_topics *topic, int64
 static enum err wait_for_topic(struct cli *cli, struct slice name, int64_t needed,
                                const struct wire_metadata_response_topics **out)
 {
-    int64_t give_up_ms = client_left_ms(cli) - UNKNOWN_GRACE_MS;
+    int64_t give_up_ms = client_now_ms(cli) + UNKNOWN_GRACE_MS;
     enum err e;
     do {
         TRY(cluster_refresh(cli, &name, 1));
@@ -148,7 +185,7 @@ static enum err wait_for_topic(struct cli *cli, struct slice name, int64_t neede
         }
         e = (enum err)(*out)->error_code;
         if (e == ERR_UNKNOWN_TOPIC_OR_PARTITION && !cli->creates_topics &&
-            client_left_ms(cli) < give_up_ms) {
+            client_now_ms(cli) > give_up_ms) {
             return e;
         }
         if (e == ERR_NONE && needed != NO_LEADERS && !has_leaders(*out, needed)) {
@@ -278,39 +315,58 @@ struct question {
     const char *answer_field;
 };
 
-/* Asks one leader about those of its partitions that are still open. */
-static void ask_leader(struct cli *cli, int32_t leader, struct parts *parts,
-                       const struct question *question)
+static bool is_open_at(const struct cli *cli, struct part *part, int32_t leader)
 {
-    struct arena arena = {0};
+    return part->error != ERR_NONE &&
+           cluster_leader(cli, part->topic, part->partition, &part->error) == leader;
+}
+
+/* Returns the request for those of a leader's partitions that are still open; NULL: none is. */
+static void *leader_request(struct cli *cli, int32_t leader, struct parts *parts,
+                            const struct question *question, struct arena *arena)
+{
     struct parts its = {0};
     for (int32_t i = 0; i < parts->count; i++) {
         struct part *part = &parts->items[i];
-        if (part->error != ERR_NONE &&
-            cluster_leader(cli, part->topic, part->partition, &part->error) == leader) {
-            *parts_add(&its, &arena, part->topic, part->partition) = *part;
+        if (is_open_at(cli, part, leader)) {
+            *parts_add(&its, arena, part->topic, part->partition) = *part;
         }
     }
-    if (its.count > 0) {
-        void *request = parts_request(&its, question->api, question->field, &arena);
-        wire_field_set(wire_request(question->api), request, "timeoutMs", client_left_ms(cli));
-        if (question->api == WIRE_API_LIST_OFFSETS) {
-            struct wire_list_offsets_request *list = request;
-            list->replica_id = -1; /* no follower */
-            list->isolation_level = cli->reads_committed ? 1 : 0;
+    void *request = parts_request(&its, question->api, question->field, arena);
+    wire_field_set(wire_request(question->api), request, "timeoutMs",
+                   client_request_timeout_ms(cli));
+    if (question->api == WIRE_API_LIST_OFFSETS) {
+        struct wire_list_offsets_request *list = request;
+        list->replica_id = -1; /* no follower */
+        list->isolation_level = cli->reads_committed ? 1 : 0;
+    }
+    return its.count == 0 ? NULL : request;
+}
+
+static void ask_leaders_once(struct cli *cli, struct parts *parts, const struct question *question)
+{
+    struct arena arena = {0};
+    struct client_query *all =
+        ARENA_ARRAY(&arena, (size_t)cli->metadata->brokers_count + 1, struct client_query);
+    int32_t count = 0;
+    for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
+        int32_t leader = cli->metadata->brokers[i].node_id;
+        void *request = leader_request(cli, leader, parts, question, &arena);
+        all[count].call =
+            (struct client_call){leader, question->api, question->version, request, 0};
+        count += request != NULL;
+    }
+    client_call_together(cli, all, count);
+    for (const struct client_query *q = all; q < all + count; q++) {
+        for (int32_t i = 0; i < parts->count; i++) {
+            struct part *part = &parts->items[i];
+            if (is_open_at(cli, part, q->call.node)) {
+                part->error = q->error;
+                part->message = q->is_lost ? slice_str("the outcome is unknown") : part->message;
+            }
         }
-        const void *answer;
-        enum err e = client_call_once(
-            cli, &(struct client_call){leader, question->api, question->version, request, 0},
-            &answer);
-        for (int32_t i = 0; i < its.count; i++) {
-            its.items[i].error = e;
-        }
-        if (e == ERR_NONE) {
-            parts_take(&its, question->api, answer, question->answer_field);
-        }
-        for (int32_t i = 0; i < its.count; i++) {
-            *parts_find(parts, its.items[i].topic, its.items[i].partition) = its.items[i];
+        if (q->error == ERR_NONE) {
+            parts_take(parts, question->api, q->response, question->answer_field);
         }
     }
     arena_fini(&arena);
@@ -332,6 +388,7 @@ static enum err passing_error(const struct parts *parts)
 static enum err ask_leaders(struct cli *cli, struct parts *parts, const struct question *question)
 {
     const struct slice *topics = parts_topics(parts, &cli->arena);
+    bool was_waiting = client_begin_step(cli);
     bool has_results = false; /* a later failure must not hide what was done */
     for (int32_t i = 0; i < parts->count; i++) {
         parts->items[i].error = ERR_LEADER_NOT_AVAILABLE; /* until it is asked */
@@ -342,10 +399,9 @@ static enum err ask_leaders(struct cli *cli, struct parts *parts, const struct q
             return has_results ? ERR_NONE : e;
         }
         has_results = true;
-        for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
-            ask_leader(cli, cli->metadata->brokers[i].node_id, parts, question);
-        }
+        ask_leaders_once(cli, parts, question);
     } while (client_retry(cli, passing_error(parts)));
+    client_end_step(cli, was_waiting, passing_error(parts));
     return ERR_NONE;
 }
 
@@ -367,10 +423,22 @@ enum err cluster_offsets(struct cli *cli, struct parts *parts, int64_t timestamp
 
 enum err cluster_delete_records(struct cli *cli, struct parts *parts)
 {
-    client_restart_clock(cli);
     return ask_leaders(cli, parts,
                        &(struct question){WIRE_API_DELETE_RECORDS, DELETE_RECORDS_VERSION, "offset",
                                           "lowWatermark"});
+}
+
+void cluster_try_offsets(struct cli *cli, struct parts *parts, int64_t timestamp)
+{
+    enum err e = parts->count == 0 ? ERR_NONE : cluster_offsets(cli, parts, timestamp);
+    for (int32_t i = 0; i < parts->count; i++) {
+        const struct part *part = &parts->items[i];
+        if (part->error != ERR_NONE && part->error != ERR_TIMED_OUT && part->error != ERR_CLOSED) {
+            cli_say(cli, "offsets of %.*s are not shown: %s", SLICE_ARG(part->topic),
+                    err_text(e != ERR_NONE ? e : part->error));
+            return;
+        }
+    }
 }
 
 void cluster_need_offsets(struct cli *cli, struct parts *parts, int64_t timestamp)

@@ -30,6 +30,11 @@ void cluster_ask_brokers(struct cli *cli);
  * client_call(). */
 enum err cluster_learn_nodes(struct cli *cli) MUST_USE;
 
+/* Sends a call to all brokers of cli->metadata together, with retries. `*out` has a query for each,
+ * in any order. Returns the error of one of them, cli->node, and prints refusals that differ. */
+enum err cluster_query_brokers(struct cli *cli, const struct client_call *call,
+                               struct client_query **out) MUST_USE;
+
 /* Was it a live broker in the last metadata? */
 bool cluster_has_broker(const struct cli *cli, int64_t id);
 
@@ -93,8 +98,12 @@ enum err cluster_offsets(struct cli *cli, struct parts *parts, int64_t timestamp
 /* The same; an error of any partition ends the command. */
 void cluster_need_offsets(struct cli *cli, struct parts *parts, int64_t timestamp);
 
+/* The same for figures that may stay empty. It prints the first error, except a node's silence. */
+void cluster_try_offsets(struct cli *cli, struct parts *parts, int64_t timestamp);
+
 /* Deletes the records in front of each offset (CLUSTER_LATEST: all there are), which becomes that
- * where the log begins now (KIP-107). Errors: of client_call(). */
+ * where the log begins now (KIP-107). A partition with an error has a message if its records may
+ * have been deleted. Errors: of client_call(). */
 enum err cluster_delete_records(struct cli *cli, struct parts *parts) MUST_USE;
 
 /* ---- lists ---- */

@@ -77,7 +77,6 @@ static bool poll_broker(struct cli *cli, struct scrub *scrub, struct target *tar
         cli_complain(cli, "broker %" PRId32 " is not running and was not verified", target->broker);
         return true;
     }
-    client_restart_clock(cli);
     enum err e = ask_try(cli, NULL, CLIENT_CALL(target->broker, SCRUB_LOGS, 0, &request), &body);
     if (e != ERR_NONE) {
         ask_complain(cli, arena_printf(&cli->arena, "broker %" PRId32, target->broker), e);
@@ -96,6 +95,7 @@ static void wait_for_all(struct cli *cli, struct scrub *scrub)
     int32_t left = scrub->count;
     for (int64_t pause_ms = 0; left > 0; pause_ms = min_i64(pause_ms + POLL_MS_MIN, POLL_MS_MAX)) {
         client_pause(cli, pause_ms);
+        client_restart_clock(cli);
         for (int32_t i = 0; i < scrub->count; i++) {
             struct target *target = &scrub->targets[i];
             if (!target->done && poll_broker(cli, scrub, target)) {

@@ -142,6 +142,7 @@ static void ready(struct cli *cli)
     struct probe p = {
         .cli = cli, .brokers = cli_number(cli, "brokers", 1), .ids = cli_ids(cli, "broker")};
     bool is_good;
+    (void)client_begin_step(cli); /* all requests share one timeout */
     /* An attempt without time would hide the reason of the one before. */
     while (!(is_good = is_ready(&p)) && client_left_ms(cli) > PAUSE_MS * 2) {
         client_pause(cli, PAUSE_MS);

@@ -43,6 +43,7 @@ static struct parts find_partitions(struct cli *cli)
 static void tell(struct cli *cli, const struct parts *parts)
 {
     int failed = 0;
+    int unknown = 0;
     for (int32_t i = 0; i < parts->count; i++) {
         const struct part *part = &parts->items[i];
         bool is_good = part->error == ERR_NONE;
@@ -51,9 +52,19 @@ static void tell(struct cli *cli, const struct parts *parts)
                   !is_good                  ? err_name(part->error)
                   : cli_has(cli, "dry-run") ? "planned"
                                             : "deleted");
-        failed += !is_good;
+        failed += !is_good && part->message.len == 0;
+        unknown += !is_good && part->message.len > 0;
     }
     cli_print_rows(cli);
+    if (failed + unknown > 0) {
+        (void)client_name_silent(cli, "responses");
+    }
+    if (unknown > 0) {
+        cli_complain(cli,
+                     "the outcome is unknown for %d of %" PRId32
+                     " partitions, so check where they begin",
+                     unknown, parts->count);
+    }
     if (failed > 0) {
         cli_complain(cli, "%d of %" PRId32 " partitions failed", failed, parts->count);
     }

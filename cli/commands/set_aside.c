@@ -14,7 +14,6 @@ static const struct wire_describe_broker_stats_response *query(struct cli *cli, 
         cli_complain(cli, "broker %" PRId32 " is not running", broker);
         return NULL;
     }
-    client_restart_clock(cli);
     enum err e = ask_try(cli, NULL, CLIENT_CALL(broker, DESCRIBE_BROKER_STATS, 0, &request), &body);
     const struct wire_describe_broker_stats_response *stats = body;
     if (e == ERR_UNSUPPORTED_VERSION || (e == ERR_NONE && stats->set_aside_totals_count == 0)) {
@@ -101,7 +100,6 @@ static void send_request(struct cli *cli, int32_t broker,
         [WIRE_ASIDE_DELETE] = {"deleted", "would be deleted"},
         [WIRE_ASIDE_ACCEPT_LOSS] = {"accepted", "would be accepted"}};
     const void *body = NULL;
-    client_restart_clock(cli);
     enum err e = ask_try(cli, NULL, CLIENT_CALL(broker, ALTER_SET_ASIDE, 0, request), &body);
     ask_need(cli, arena_printf(&cli->arena, "broker %" PRId32, broker), e);
     const struct wire_alter_set_aside_response *response = body;

@@ -108,7 +108,6 @@ static void abort_hanging(struct cli *cli)
 {
     const char **topics = cli_texts(cli, "topic");
     for (int i = 0; i == 0 || i < args_times(&cli->args, "topic"); i++) {
-        client_restart_clock(cli);
         abort_in(cli, topics[i]);
     }
 }

@@ -107,7 +107,6 @@ static void plan(struct cli *cli)
     if (e != ERR_NONE) {
         quorum_fail(cli, &quorum, e);
     }
-    client_restart_clock(cli);
     cluster_ask_brokers(cli);
     add_controllers(cli, &quorum);
     add_brokers(cli, &quorum);

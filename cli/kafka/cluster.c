@@ -171,7 +171,6 @@ static void print_node_versions(struct cli *cli, const NODE *node)
     const void *response = NULL;
     buf_printf(&out, "%.*s:%" PRId32 " (id: %" PRId32 " rack: %s isFenced: false) -> ",
                SLICE_ARG(node->host), node->port, node->broker_id, rack_of(cli, node->rack));
-    client_restart_clock(cli);
     if (client_call_once(cli,
                          CLIENT_CALL(node->broker_id, API_VERSIONS, API_VERSIONS_VERSION, &request),
                          &response) == ERR_NONE) {

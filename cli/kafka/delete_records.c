@@ -35,7 +35,8 @@ static void delete_records(struct cli *cli)
         if (part->error == ERR_NONE) {
             printf("partition: %s\tlow_watermark: %" PRId64 "\n", name, part->offset);
         } else {
-            printf("partition: %s\terror: %s\n", name, tool_exception(cli, part->error, NULL));
+            printf("partition: %s\terror: %s\n", name,
+                   tool_exception(cli, part->error, arena_str(&cli->arena, part->message)));
         }
     }
 }

@@ -159,7 +159,7 @@ void quorum_tool_add(struct cli *cli)
     node_settings_load(cli, path, settings);
     read_node(cli, settings, &request);
     read_endpoints(cli, settings, &request);
-    request.timeout_ms = (int32_t)client_left_ms(cli);
+    request.timeout_ms = client_request_timeout_ms(cli);
     ask_leader(cli, WIRE_API_ADD_RAFT_VOTER, &request);
     struct buf out = {0};
     buf_printf(&out, "%s controller %" PRId32 " with directory id %s and endpoints: ",

@@ -91,7 +91,6 @@ static void describe(struct cli *cli)
     const struct groups_tool *tool = cli->state;
     struct group *groups = ARENA_ARRAY(&cli->arena, (size_t)tool->count + 1, struct group);
     for (int32_t i = 0; i < tool->count; i++) {
-        client_restart_clock(cli);
         ask_need(cli, NULL, group_describe_share(cli, tool->names[i], &groups[i]));
         if (tool_count(cli, "members,state") == 0) {
             ask_need(cli, NULL, group_add_offsets(cli, &groups[i]));

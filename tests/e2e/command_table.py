@@ -11,6 +11,7 @@ class Read(NamedTuple):
     lacks: bool = False  # it needs broker 1 for a part, and must then name what is missing
     is_optional: bool = False  # that part is, so it does not wait for the timeout
     in_ci: bool = False
+    each: tuple[int, str] = (0, "topics")  # the requests that it may send for each of these
 
 
 class Change(NamedTuple):
@@ -30,8 +31,8 @@ READS = [
     Read("topic configs t --all", "retention.ms"),
     Read("ready"),
     Read("doctor", "partitions", True),
-    Read("may-stop 2", "", True),
-    Read("top --interval 1", r"\nt ", True),
+    Read("may-stop 2 --accept-outage", "", True),
+    Read("top --interval 1", r"\n(t +3|many-1 +1 +0) ", True),
     Read("cluster describe", "3001"),
     Read("quorum status", "3001"),
     Read("broker list", r"\n *3 "),
@@ -40,7 +41,7 @@ READS = [
     Read("rebalance status"),
     Read("restore --list-backups"),
     Read("archive status", "GENERATION"),
-    Read("archive verify"),
+    Read("archive verify", each=(1, "topics")),
     Read("mirror status"),
     Read("partition recover --all --dry-run", "", True),  # any broker may have the best log
     Read("partition reassign plan t"),
@@ -83,6 +84,24 @@ READS = [
     Read("kafka-client-metrics --list"),
     Read("kafka-share-groups --list", "", True),
     Read("kafka-streams-groups --list", "", True),
+]
+
+# The large cluster also has the topic `wide`, and many topics and groups named `many-N`. The
+# coordinator of those groups is broker 2 or 3, and they read a partition of each broker.
+EVERY_TOPIC = r"(?s)\A(?>.*?many-\d){{{topics}}}"
+EVERY_GROUP = r"(?s)\A(?>.*?many-\d+ +wide +1 +0 +0 +0){{{groups}}}"
+LARGE_READS = [
+    Read("topic describe", EVERY_TOPIC, in_ci=True),
+    Read("topic describe --under-replicated"),
+    Read("topic describe wide", r"\n +{page} +1 ", True, True),
+    Read("topic describe --offsets --format tsv", r"\nwide\t2\t3\t.*\t0\t0\t\d+\n", True,
+         in_ci=True),
+    Read("kafka-topics --describe", EVERY_TOPIC + ".*wide\tPartition: {page}\t", in_ci=True),
+    Read("kafka-get-offsets", "wide:2:0", True),
+    Read("kafka-configs --describe --entity-type topics", EVERY_TOPIC, each=(1, "topics")),
+    Read("kafka-consumer-groups --describe --all-groups", EVERY_GROUP, True, in_ci=True,
+         each=(13, "groups")),
+    Read("txn abort --hanging --dry-run", "", True, each=(1, "partitions")),
 ]
 
 TOPIC = "topic create {name} --assignment 2"

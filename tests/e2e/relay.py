@@ -112,12 +112,15 @@ class Front:
         def forward() -> bytes:
             body = exchange(self.thread, port, frame)
             has_addresses = NAMES[api] in ("Metadata", "DescribeCluster", "FindCoordinator")
-            return edited(body, NAMES[api], version, self.redirect) if has_addresses else body
+            return self.redirect(body) if has_addresses else body
         return self.respond(Request(index, NAMES[api], version, frame), forward)
 
-    def redirect(self, response: Any) -> None:
-        for node in response.get("Brokers", [response]):
-            node["Port"] = self.ports.get(node["Port"], node["Port"])
+    def redirect(self, body: bytes) -> bytes:
+        """Without decoding, which takes too long for thousands of partitions."""
+        for port, own in self.ports.items():
+            body = body.replace(struct.pack(">9si", b"127.0.0.1", port),
+                                struct.pack(">9si", b"127.0.0.1", own))
+        return body
 
     def close(self) -> None:
         for listener in self.listeners:

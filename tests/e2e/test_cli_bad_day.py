@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""The commands of command_table.py meet a silent broker, slow brokers and a lost response.
+"""The commands of command_table.py meet a silent broker, slow brokers and a lost response. On a
+large cluster they meet three silent brokers, and a bootstrap server without a controller.
 
 Each command has its own relays in front of the brokers, so they all wait side by side. CI runs a
 sample, and CRAFT_ALL_COMMANDS=1 all. Any other value is a pattern that selects commands."""
@@ -9,21 +10,26 @@ import re
 import shlex
 import subprocess
 import threading
+import time
 import traceback
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
-from functools import partial
+from functools import partial, reduce
+from itertools import count, islice
 from pathlib import Path
-from typing import Any
+from typing import Any, NoReturn
 
+from advice import advised, paste
 from cli_lib import FAILED, at, craft, json_at
-from command_table import ALONE, NOT_RUN, READS, SAMPLE, STORIES, TOKENS, Change, Read, Story
-from guarded import MODULES, password_of
-from lib import (BIN, DIR, ROOT, Cluster, case, check_output, fresh_dir, main, require_free_space,
-                 unique, wait_for)
+from command_table import (ALONE, LARGE_READS, NOT_RUN, READS, SAMPLE, STORIES, TOKENS, Change,
+                           Read, Story)
+from guarded import MODULES, Guarded, password_of
+from lib import (BIN, DIR, ROOT, Cluster, Error, case, check_output, fresh_dir, main,
+                 require_free_space, unique, wait_for)
 from mirrors import Site
-from relay import Front, Request, edited
+from relay import NAMES, Front, Request, edited
 
 require_free_space()
 CHOSEN = os.environ.get("CRAFT_ALL_COMMANDS")
@@ -32,6 +38,13 @@ DEADLINE_S = 600 if CHOSEN else 90
 CHANGES = re.compile("Create|Delete|Alter|Elect|Unregister|Update|RaftVoter|Expire|Renew|Repair|"
                      "^Produce$|OffsetCommit")
 SEVEN = "".join(f"{i}\n" for i in range(7))
+FORWARDED = re.compile("(Create|Delete)(Topics|Partitions|Acls)|Elect|Reassign|Unregister|Update|"
+                       "Alter(Configs|Client|User|Mirror)|(Create|Renew|Expire)Delegation|Raft|"
+                       "Describe(Quorum|Brokers)|Archive|ReserveStop")
+# `page` is the size of a page of DescribeTopicPartitions.
+SIZES = ({"topics": 1000, "groups": 200, "page": 2000, "partitions": 3010} if CHOSEN else
+         {"topics": 100, "groups": 20, "page": 20})
+REQUESTS_MAX = 150  # of one command, with its handshakes, probes and retries
 Job = tuple[str, Callable[[], None]]
 
 
@@ -39,7 +52,16 @@ class Faulty(Front):
     def __init__(self, ports: list[int]) -> None:
         self.closed = threading.Event()
         self.has_lost = False
+        self.requests: list[tuple[int, str]] = []  # relay and API
         super().__init__(ports)
+
+    def handle(self, index: int, port: int, frame: bytes, key: str) -> bytes:
+        self.requests.append((index, NAMES[int(key.split("/")[0])]))
+        return super().handle(index, port, frame, key)
+
+    def hold(self) -> NoReturn:
+        self.closed.wait()
+        raise ConnectionError
 
     def close(self) -> None:
         self.closed.set()
@@ -49,16 +71,34 @@ class Faulty(Front):
 class Silent(Faulty):
     """The first broker accepts connections, and responds only to the APIs in `served`."""
     served: tuple[str, ...] = ()
+    relays: tuple[int, ...] = (0,)
 
     def respond(self, request: Request, forward: Callable[[], bytes]) -> bytes:
-        if request.relay == 0 and request.api not in self.served:
-            self.closed.wait()
-            raise ConnectionError
+        if request.relay in self.relays and request.api not in self.served:
+            self.hold()
         return forward()
 
 
 class Hung(Silent):
     served = ("ApiVersions",)
+
+
+class ThreeSilent(Silent):
+    """Brokers 1, 4 and 5, which are also the first bootstrap servers."""
+    relays = (0, 3, 4)
+
+    def __init__(self, ports: list[int]) -> None:
+        super().__init__(ports)
+        self.bootstrap = ",".join(self.addresses[i] for i in (0, 3, 4, 1, 2))
+
+
+class ThreeHung(ThreeSilent, Hung):
+    pass
+
+
+class NoController(Faulty):
+    def respond(self, request: Request, forward: Callable[[], bytes]) -> bytes:
+        return self.hold() if request.relay == 0 and FORWARDED.search(request.api) else forward()
 
 
 class Slow(Faulty):
@@ -106,17 +146,38 @@ def run(line: str, bootstrap: str, timeout_s: int = 60,
     return done
 
 
+def run_behind(front: Faulty, line: str, timeout_s: int,
+               login: str = "") -> subprocess.CompletedProcess[str]:
+    begin = time.monotonic()
+    done = run(line, front.bootstrap, timeout_s, login)
+    if CHOSEN:
+        print(f"{type(front).__name__}: {line}: exit {done.returncode}, {len(front.requests)} "
+              f"requests, {time.monotonic() - begin:.0f} s\n", end="", flush=True)
+    return done
+
+
 def read(row: Read, fault: type[Faulty], cluster: Cluster, txn: str = "") -> None:
-    is_partial = row.lacks and fault is not Slow and (fault is Silent or "api-v" not in row.line)
-    may_fail = is_partial and not row.is_optional
+    is_partial = row.lacks and issubclass(fault, Silent) and not (
+        fault.served and "api-v" in row.line)
+    is_unhealthy = fault is NoController and row.line.startswith(("may-stop", "upgrade plan"))
+    may_fail = is_unhealthy or (is_partial and not row.is_optional)
+    is_short = may_fail or fault not in (Silent, Hung, Slow)
     with closing(fault(cluster.awake_ports())) as front:
-        done = run(row.line.format(txn=txn), front.bootstrap, SHORT_S if may_fail else LONG_S)
+        done = run_behind(front, row.line.format(txn=txn), SHORT_S if is_short else LONG_S)
     assert done.returncode in ((0, 1) if may_fail else (0,)), done
-    assert re.search(row.shows.format(txn=txn), done.stdout) or (
+    assert len(front.requests) <= REQUESTS_MAX + row.each[0] * SIZES[row.each[1]], Counter(
+        front.requests)
+    assert re.search(row.shows.format(txn=txn, **SIZES), done.stdout) or (
         row.is_optional and fault is Slow and "are missing" in done.stderr), done
     is_report = row.line.startswith(("doctor", "may-stop", "kafka-broker-api-versions"))
     said = done.stderr + (done.stdout if is_report else "")
     assert not is_partial or re.search(rf"{front.addresses[0]}|broker 1\b|\bt-0", said), done
+
+
+def coordinator_of(group: str) -> int:
+    """With the __consumer_offsets of prepare()."""
+    code = reduce(lambda code, char: (31 * code + ord(char) + 2**31) % 2**32 - 2**31, group, 0)
+    return (2, 3, 1)[abs(code) % 3]
 
 
 def play(story: Story, fault: type[Faulty], ports: list[int], settle: Callable[[], object],
@@ -144,11 +205,16 @@ def play(story: Story, fault: type[Faulty], ports: list[int], settle: Callable[[
         if "{token}" in step.line:
             values["token"] = directly("token list").stdout.splitlines()[1].split()[0]
         with closing(fault(ports)) as front:
-            done = run(step.line.format(**values), front.bootstrap, LONG_S, login)
+            done = run_behind(front, step.line.format(**values),
+                              LONG_S if fault in (Slow, Lossy) else SHORT_S, login)
         said = done.stdout + done.stderr
         may_be_unknown = front.has_lost and "--if-" not in step.line
         assert done.returncode == 0 or (may_be_unknown and "outcome is unknown" in said), done
-        assert not re.search("(?i)already.?exists|not exist|no such", said), done
+        assert not re.search(r"was refused(?!: [A-Z_]+: \w)", said), done
+        claimed = re.sub("outcome is unknown.*", "", said)
+        assert not re.search("(?i)already.?exists|not exist|no such", claimed), done
+        batches = SIZES["partitions"] // 16 if step.line == "archive repair" else 0
+        assert len(front.requests) <= REQUESTS_MAX + batches, Counter(front.requests)
         settle()
         if step.check:
             assert front.has_lost or fault is not Lossy or re.search("share|queue", step.line), step
@@ -192,6 +258,12 @@ def settings(name: str) -> list[str]:
             f"craft.remote.directory={fresh_dir(name + '-store')}"]
 
 
+def login_of(user: str) -> str:
+    return ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="
+            f'{MODULES}.plain.PlainLoginModule required username="{user}" '
+            f'password="{password_of(user)}";\n')
+
+
 def is_chosen(row: object) -> bool:
     return CHOSEN in (None, "1") or bool(re.search(str(CHOSEN), str(row)))
 
@@ -226,14 +298,11 @@ def whole_table(cluster: Cluster, txn: str, stack: ExitStack) -> Iterator[Job]:
     for line in ("consume t --group g1", "consume t --queue g4", "consume t --queue g5",
                  "kafka-console-consumer --topic t --partition 0"):
         yield job(reports_its_retries, line, cluster)
-    login = ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="
-             f'{MODULES}.plain.PlainLoginModule required username="admin" '
-             f'password="{password_of("admin")}";\n')
-    for fault in Slow, Lossy:
+    for fault in Slow, Lossy, NoController:
         site = Site(fault.__name__)
         stack.enter_context(site)
-        yield job(play, TOKENS, fault, [site.port] * 2, site.settle, "", login)
-        for story in SAMPLE + STORIES:
+        yield job(play, TOKENS, fault, [site.port] * 2, site.settle, "", login_of("admin"))
+        for story in SAMPLE + STORIES if fault is not NoController else []:
             yield job(play, story, fault, shared.awake_ports(), shared.settle, site.bootstrap)
         for story in filter(is_chosen, ALONE):
             own = start(3 if "quorum" in str(story) else 1, False)
@@ -254,28 +323,225 @@ def every_command_is_in_the_table(_: Cluster) -> None:
     assert not (odd := left_out ^ set(", ".join(NOT_RUN.values()).split(", "))), odd
 
 
-@case
-def commands_meet_silence_slowness_and_loss(cluster: Cluster) -> None:
+def run_jobs(jobs: list[Job]) -> None:
     def passes(one: Job) -> bool:
         try:
             one[1]()
         except Exception:
-            print(f"FAILED {one[0]}\n{traceback.format_exc(limit=-1)}", flush=True)
+            trace = re.sub(r"(?s)\A(.{2000}).+(.{2000})", r"\1…\2", traceback.format_exc(limit=-1))
+            print(f"FAILED {one[0]}\n{trace}", flush=True)
             return False
         return True
 
-    txn = prepare(cluster)
-    with ExitStack() as stack:
-        jobs = list(whole_table(cluster, txn, stack) if CHOSEN else sample(cluster))
-        jobs += [job(reports_its_retries, f"{verb} t --partition 0", cluster)
-                 for verb in ("produce", "consume")]
-        # The relays share one interpreter, so too many busy commands would make all look silent.
-        with ThreadPoolExecutor(80) as waiting, ThreadPoolExecutor(16) as busy:
-            runs = [(waiting if "Slow" in one[0] else busy).submit(passes, one)
-                    for one in jobs if is_chosen(one[0])]
+    # The relays share one interpreter, so too many busy commands would make all look silent.
+    with ThreadPoolExecutor(80) as waiting, ThreadPoolExecutor(16) as busy:
+        runs = [(waiting if "Slow" in one[0] else busy).submit(passes, one)
+                for one in jobs if is_chosen(one[0])]
     results = [each.result() for each in runs]
     print(f"{sum(results)} of {len(results)} runs have passed")
     assert all(results)
+
+
+@case
+def commands_meet_silence_slowness_and_loss(cluster: Cluster) -> None:
+    txn = prepare(cluster)
+    with ExitStack() as stack:
+        jobs = list(whole_table(cluster, txn, stack) if CHOSEN else sample(cluster))
+        run_jobs(jobs + [job(reports_its_retries, f"{verb} t --partition 0", cluster)
+                         for verb in ("produce", "consume")])
+
+
+def enlarge(cluster: Cluster) -> None:
+    def topic(name: str, brokers: Sequence[int]) -> dict[str, Any]:
+        return {"Name": name, "NumPartitions": -1, "ReplicationFactor": -1, "Assignments": [
+            {"PartitionIndex": i, "BrokerIds": [at % 5 + 1]} for i, at in enumerate(brokers)]}
+
+    with cluster.connect(cluster.port("broker-2")) as broker:
+        created = broker.call("CreateTopics", 4, timeoutMs=60000, Topics=[
+            topic("wide", range(SIZES["page"] + 1)), topic("doomed", range(5)),
+            topic("__share_group_state", [1]),
+            *(topic(f"many-{i}", [i]) for i in range(SIZES["topics"]))])
+        assert not any(one["ErrorCode"] for one in created["Topics"]), created
+    cluster.settle()
+    assert run("kafka-get-offsets", cluster.bootstrap).stderr == ""  # all logs are open
+    for id, share in (2, 3), (3, 1):  # at night, broker 2 has more than a batch of groups
+        names = (f"many-{i}" for i in count() if coordinator_of(f"many-{i}") == id)
+        at(cluster, "group", "reset-offsets", *islice(names, SIZES["groups"] * share // 4),
+           "--topic", "wide:0,1,2,3,4", "--to-earliest", "--execute")
+    [log] = Path(cluster.dir).glob("broker-2*/**/t-0")
+    for i in range(1001 if CHOSEN else 0):  # more than one request of `set-aside delete`
+        stray = log.with_name(f"old-{i}.{'0' * 32}-stray")
+        stray.mkdir()
+        (stray / f"{0:020}.log").write_text("x")
+    for i in range(40 if CHOSEN else 0):  # more than one fetch of the metadata log
+        at(cluster, "config", "set", "topic", "doomed",
+           "leader.replication.throttled.replicas=" + ",".join(f"{k}:{i}" for k in range(4000)))
+    at(cluster, "config", "unset", "topic", "doomed", "leader.replication.throttled.replicas")
+
+
+class Scripted(Faulty):
+    def __init__(self, cluster: Cluster, api: str,
+                 script: Callable[[Request, Callable[[], bytes]], bytes]) -> None:
+        self.api, self.script = api, script
+        super().__init__(cluster.awake_ports())
+
+    def respond(self, request: Request, forward: Callable[[], bytes]) -> bytes:
+        return self.script(request, forward) if re.fullmatch(self.api, request.api) else forward()
+
+
+def brokers_are_queried_together(cluster: Cluster) -> None:
+    def meet(_: Request, forward: Callable[[], bytes]) -> bytes:
+        barrier.wait(DEADLINE_S)
+        return forward()
+    barrier = threading.Barrier(5)
+    with closing(Scripted(cluster, "List(Groups|Transactions|Offsets)", meet)) as front:
+        for line in "group list", "txn list", "kafka-get-offsets --topic wide":
+            done = run(line, front.addresses[0], SHORT_S)
+            assert (done.returncode, done.stderr) == (0, ""), done
+
+
+def silent_brokers_share_one_wait(cluster: Cluster) -> None:
+    with closing(ThreeHung(cluster.awake_ports())) as front:
+        done = run("broker log-dirs", front.addresses[1], SHORT_S)
+    assert [relay for relay, api in front.requests if api == "DescribeLogDirs"] == [0, 1, 2]
+    assert all(front.addresses[i] in done.stderr for i in front.relays), done
+
+
+def a_broker_that_comes_back_is_found(cluster: Cluster) -> None:
+    """Broker 4 loses its first request and its probe."""
+    def lose(request: Request, forward: Callable[[], bytes]) -> bytes:
+        is_lost = request.relay == 3 and front.requests.count((3, "ApiVersions")) <= 2
+        return front.hold() if is_lost else forward()
+    for line in "group list", "consume wide --partition 3 --from-beginning --until-end":
+        with closing(Scripted(cluster, ".*", lose)) as front:
+            done = run(line, front.bootstrap, 2 * SHORT_S)
+        assert done.returncode == 0 and "missing" not in done.stderr, done
+
+
+def the_last_page_is_shown_and_long_work_succeeds(cluster: Cluster) -> None:
+    """The pages together take longer than the timeout, and then one has to be retried."""
+    def add_elr(response: Any) -> None:
+        response["Topics"][-1]["Partitions"][-1]["EligibleLeaderReplicas"] = [77]
+
+    def delay(request: Request, forward: Callable[[], bytes]) -> bytes:
+        body, cursors = forward(), []
+        body = edited(body, request.api, 0, lambda page: cursors.append(page["NextCursor"]))
+        front.closed.wait(1.1 * SHORT_S / pages)
+        if cursors == [None] and not front.has_lost:
+            front.has_lost = True
+            raise ConnectionError
+        return edited(body, request.api, 0, add_elr)
+    pages = 2 + SIZES["topics"] // SIZES["page"]
+    with closing(Scripted(cluster, "DescribeTopicPartitions", delay)) as front:
+        done = run("topic describe --format json", front.addresses[0], SHORT_S)
+    assert json.loads(done.stdout)[-1]["partitions"][-1]["eligibleLeaderReplicas"] == [77]
+
+
+def a_server_that_goes_away_is_waited_for_once(cluster: Cluster) -> None:
+    front: Faulty = Scripted(cluster, "DescribeTopicPartitions", lambda *_: front.hold())
+    with closing(front):
+        done = run("topic describe --offsets", front.addresses[0], SHORT_S)
+    assert "eligible leader replicas are not shown" in done.stderr and "wide" in done.stdout, done
+    assert front.requests.count((0, "DescribeTopicPartitions")) == 1
+
+
+def deleted_records_are_not_reported_as_failed(cluster: Cluster) -> None:
+    def lose(request: Request, forward: Callable[[], bytes]) -> bytes:
+        if request.relay == 0:
+            front.hold()
+        body = forward()
+        return front.hold() if request.relay == 3 and request.api == "DeleteRecords" else body
+    for i in range(5):
+        at(cluster, "produce", "doomed", "--partition", str(i), text=SEVEN)
+    with closing(Scripted(cluster, ".*", lose)) as front:
+        done = run("records delete doomed --all", front.addresses[1], SHORT_S)
+    assert re.findall(r"(\d) +7 +deleted", done.stdout) == ["1", "2", "4"], done
+    assert "unknown for 1 of 5" in done.stderr and "1 of 5 partitions failed" in done.stderr, done
+
+
+def silence_hides_no_refusal(cluster: Cluster) -> None:
+    def refuse(request: Request, forward: Callable[[], bytes]) -> bytes:
+        return front.hold() if request.relay == 4 else edited(
+            forward(), request.api, request.version,
+            lambda response: response.update(ErrorCode=Error.CLUSTER_AUTHORIZATION_FAILED))
+    with closing(Scripted(cluster, "ListGroups|DescribeLogDirs", refuse)) as front:
+        said = run("group list", front.addresses[1], SHORT_S).stderr
+        assert front.addresses[4] in said and "authoriz" in said, said
+        said = run("topic describe t --offsets", front.addresses[1], SHORT_S).stderr
+        assert len(re.findall("sizes are not shown.*authoriz", said)) == 1, said
+
+
+def top_shows_what_is_missing_and_finds_the_broker_again(cluster: Cluster) -> None:
+    """Each refresh ends with DescribeQuorum. Broker 1 is silent in the second of four."""
+    def pause(request: Request, forward: Callable[[], bytes]) -> bytes:
+        is_paused = sum(api == "DescribeQuorum" for _, api in front.requests) == 1
+        return front.hold() if is_paused and request.relay == 0 else forward()
+    with closing(Scripted(cluster, ".*", pause)) as front:
+        shown = run("top --interval 1 --count 3", front.addresses[1], SHORT_S).stdout
+    assert re.findall(r"\nmany-0 +1 +(\S+) +(\S)", shown) == [("-", "-"), ("-", "0"), ("0", "0")]
+    assert re.findall(r"\n1 +serves .*(.)\n", shown) == ["-", "B", "B"], shown
+
+
+def a_broker_without_a_controller_gets_no_change(cluster: Cluster) -> None:
+    """That broker is real, and has a cluster of its own."""
+    other = Cluster("headless", 1, 1, overrides=settings("headless"))
+    try:
+        other.start()
+        other.kill("controller-1")
+        servers = f"{other.bootstrap},{cluster.bootstrap}"
+        said = run("topic create typo --config retention.mss=1", servers, SHORT_S).stderr
+        assert "retention.mss" in said and "outcome" not in said, said
+        at(cluster, "topic", "create", "unwanted")
+        assert run("topic delete unwanted", servers, SHORT_S).stdout == "deleted unwanted\n"
+        other.kill("broker-1")
+    finally:
+        other.end()
+
+
+@case
+def commands_are_bounded_and_truthful_on_a_large_cluster(_: Cluster) -> None:
+    cluster = Cluster("large", 1, 5, overrides=[
+        *settings("large"), f"max.request.partition.size.limit={SIZES['page']}"])
+    faults = (ThreeSilent, NoController, Faulty) if CHOSEN else (ThreeSilent,)
+    with ExitStack() as stack:
+        stack.callback(cluster.end)
+        cluster.start()
+        txn = prepare(cluster)
+        enlarge(cluster)
+        rows = LARGE_READS + READS if CHOSEN else [row for row in LARGE_READS if row.in_ci]
+        jobs = [job(read, row, fault, cluster, txn) for row in rows for fault in faults]
+        if CHOSEN:  # these run in reverse order after the reads, even if some fail
+            site = Site("source")
+            stack.enter_context(site)
+            for fault in faults:
+                stack.callback(run_jobs, [
+                    job(play, story, fault, cluster.awake_ports(), cluster.settle, site.bootstrap)
+                    for story in SAMPLE + STORIES])
+            stack.callback(at, cluster, "broker", "demote", "1")  # groups need their coordinators
+        else:
+            jobs += [(check.__name__, partial(check, cluster)) for check in (
+                brokers_are_queried_together, silent_brokers_share_one_wait,
+                the_last_page_is_shown_and_long_work_succeeds, silence_hides_no_refusal,
+                a_server_that_goes_away_is_waited_for_once, a_broker_that_comes_back_is_found,
+                deleted_records_are_not_reported_as_failed,
+                top_shows_what_is_missing_and_finds_the_broker_again,
+                a_broker_without_a_controller_gets_no_change)]
+        run_jobs(jobs)
+
+
+@case
+def probes_need_no_permission(_: Cluster) -> None:
+    with Guarded("probed", ["alice"]) as node:
+        node.allow("alice", ("DELETE", "TOPIC", "own"))
+        node.create_topic("own")
+        with closing(Hung([node.port] * 2)) as front:
+            for line in "topic delete own", "kafka-cluster cluster-id":
+                done = run(line, front.bootstrap, SHORT_S, login_of("alice"))
+                assert done.returncode == 0, done
+        assert {(1, "CreatePartitions"), (1, "Metadata")} <= set(front.requests)
+        assert run("topic create other", f"127.0.0.1:{node.port}", 60, login_of("alice")).returncode
+        denials = wait_for(lambda: re.findall(".* denied .*", node.log()), 30, "the audit line")
+        assert all("CreateTopics" in line for line in denials), denials
 
 
 @case
@@ -361,7 +627,16 @@ def a_drain_refuses_to_fill_a_disk(_: Cluster) -> None:
         at(cluster, "topic", "delete", "big")
 
         at(cluster, "topic", "create", "big", "--assignment", "4:1,4:1,4:3,4:3")
-        assert "two replicas in one rack" in drain(4, [200, 650, 200, 400], words=["--wait"])
+        # The planner stops at 97 %. The offered plan needs what the refusal says.
+        with closing(Disks(cluster.awake_ports(), [200, 665, 200, 400], ())) as front:
+            said = craft("broker", "drain", "4", "-b", front.bootstrap, status=FAILED)[1]
+            [line] = advised(said)
+            offered = json.loads(paste(line).stdout)["partitions"]
+        need_mb = 665 + 100 * sum(2 in part["replicas"] for part in offered)
+        assert need_mb == 1065 and "broker 2 would be 107 % full" in said, (said, offered)
+        assert "overfills the disks" in said, said
+        said = drain(4, [200, 650, 200, 400], words=["--wait"])
+        assert "two replicas in one rack" in said and "a disk will be 95 % full" in said, said
         at(cluster, "broker", "drain", "4", "--undo")
         at(cluster, "topic", "delete", "big")
 

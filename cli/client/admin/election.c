@@ -8,7 +8,7 @@ enum { ELECT_VERSION = 2 };
 struct parts election_send(struct cli *cli, struct wire_elect_leaders_request *request)
 {
     client_restart_clock(cli);
-    request->timeout_ms = (int32_t)client_left_ms(cli);
+    request->timeout_ms = client_request_timeout_ms(cli);
     const struct wire_elect_leaders_response *response =
         ask_cluster(cli, NULL, CLIENT_CALL(ASK_ACTIVE, ELECT_LEADERS, ELECT_VERSION, request));
     struct parts found = {0};

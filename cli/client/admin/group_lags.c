@@ -147,7 +147,6 @@ static enum err query_batch(struct cli *cli, struct entry *entries, int32_t coun
 
 static enum err query_first(struct cli *cli, struct entry *entries, int32_t count)
 {
-    client_restart_clock(cli);
     enum err e = query_batch(cli, entries, count);
     if (e == ERR_NONE && entries->has_members && entries->has_offsets) {
         return ERR_NONE;
@@ -206,7 +205,6 @@ static enum err query_logs(struct cli *cli, struct parts *read, int64_t old_befo
     if (read->count == 0) {
         return ERR_NONE;
     }
-    client_restart_clock(cli);
     TRY(cluster_refresh(cli, parts_topics(read, &cli->arena), read->count));
     for (int32_t i = 0; i < read->count; i++) {
         const struct part *part = &read->items[i];
@@ -224,7 +222,6 @@ static enum err query_logs(struct cli *cli, struct parts *read, int64_t old_befo
             parts_add(&out->stable, &cli->arena, end->topic, end->partition);
         }
     }
-    client_restart_clock(cli);
     if (out->young.count == 0) {
         return ERR_NONE;
     }
@@ -292,17 +289,18 @@ void group_lags_of(struct cli *cli, const struct group_list *list, struct group_
             entries[count++].listing = &list->items[i];
         }
     }
-    int32_t done = 0;
-    lags->count = 0;
-    /* After one timeout the other groups would probably time out, too. */
-    for (; done < count && client_left_ms(cli) > 0; done++) {
-        enum err e = query_first(cli, &entries[done], count - done);
-        entries[done].failure = e == ERR_NONE ? NULL : failure_of(cli, e);
-        if (e != ERR_GROUP_ID_NOT_FOUND) {
-            entries[lags->count++] = entries[done];
+    bool has_timed_out = false;
+    lags->count = lags->skipped = 0;
+    for (int32_t i = 0; i < count; i++) {
+        enum err e = query_first(cli, &entries[i], count - i);
+        entries[i].failure = e == ERR_NONE ? NULL : failure_of(cli, e);
+        if (has_timed_out && err_class(e) == ERR_CLASS_RETRY) {
+            lags->skipped++;
+        } else if (e != ERR_GROUP_ID_NOT_FOUND) {
+            entries[lags->count++] = entries[i];
         }
+        has_timed_out |= err_class(e) == ERR_CLASS_RETRY;
     }
-    lags->skipped = count - done;
     struct parts read = partitions_of(entries, lags->count, &cli->arena);
     struct positions positions = {.facts = lags->facts, .arena = &cli->arena};
     enum err e = query_logs(cli, &read, lags->old_before_ms, &positions);

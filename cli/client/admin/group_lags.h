@@ -25,11 +25,10 @@ struct group_lags {
     int64_t old_before_ms;   /* a timestamp, set by the caller; 0: `has_old` is not wanted */
     struct group_lag *items; /* in the order of the list, without groups that have been deleted */
     int32_t count;
-    int32_t skipped; /* further groups, which were given up after a timeout */
+    int32_t skipped; /* further groups that timed out, after the first one */
 };
 
-/* Each request has the time of --timeout. The groups that keep mirrors' checkpoints are left out.
- */
+/* The groups that keep mirrors' checkpoints are left out. */
 void group_lags_of(struct cli *cli, const struct group_list *list, struct group_lags *lags);
 
 #endif

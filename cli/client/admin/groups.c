@@ -256,7 +256,7 @@ enum err group_add_log_ends(struct cli *cli, struct group *group)
             parts_add(&ends, &cli->arena, offset->topic, offset->partition);
         }
     }
-    TRY(cluster_offsets(cli, &ends, CLUSTER_LATEST));
+    cluster_try_offsets(cli, &ends, CLUSTER_LATEST);
     (void)client_name_silent(cli, "end offsets");
     for (int32_t i = 0; i < ends.count; i++) {
         led[i]->log_end = ends.items[i].error == ERR_NONE ? ends.items[i].offset : -1;
@@ -297,17 +297,13 @@ enum err group_list(struct cli *cli, struct group_list *list)
     list->items = ARENA_ARRAY(&cli->arena, 1, struct group_listing);
     list->failed_broker = -1;
     TRY(cluster_refresh(cli, &SLICE_NULL, 0));
-    enum err failed = ERR_NONE;
+    struct client_query *all;
+    enum err failed = cluster_query_brokers(
+        cli, CLIENT_CALL(CLIENT_ANY, LIST_GROUPS, LIST_VERSION, &request), &all);
+    list->failed_broker = failed == ERR_NONE ? -1 : cli->node;
     for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
-        int32_t broker = cli->metadata->brokers[i].node_id;
-        const void *answer;
-        enum err e =
-            ask_try(cli, NULL, CLIENT_CALL(broker, LIST_GROUPS, LIST_VERSION, &request), &answer);
-        if (e == ERR_NONE) {
-            take(list, answer, broker, &cli->arena);
-        } else if (failed == ERR_NONE) {
-            failed = e;
-            list->failed_broker = broker;
+        if (all[i].error == ERR_NONE) {
+            take(list, all[i].response, all[i].call.node, &cli->arena);
         }
     }
     qsort(list->items, (size_t)list->count, sizeof *list->items, parts_compare_names);

@@ -44,6 +44,7 @@ static enum err describe(struct cli *cli, int32_t broker, bool once, struct log_
         CLIENT_CALL(broker, DESCRIBE_LOG_DIRS, DESCRIBE_VERSION, &request);
     TRY(once ? client_call_once(cli, call, &answer) : ask_try(cli, NULL, call, &answer));
     const struct wire_describe_log_dirs_response *response = answer;
+    TRY((enum err)response->error_code);
     size_t count = (size_t)max_i64(response->results_count, 0);
     *out = (struct log_dirs){.broker = broker,
                              .items = ARENA_ARRAY(&cli->arena, count + 1, struct log_dir),
@@ -59,8 +60,7 @@ enum err log_dirs_describe(struct cli *cli, int32_t broker, struct log_dirs *out
     return describe(cli, broker, false, out);
 }
 
-int64_t log_dirs_size(struct cli *cli, struct log_dir_sizes *sizes, int32_t broker,
-                      const struct part *part)
+const struct log_dirs *log_dirs_try(struct cli *cli, struct log_dir_sizes *sizes, int32_t broker)
 {
     int32_t at = 0;
     while (at < sizes->count && sizes->brokers[at].broker != broker) {
@@ -69,13 +69,22 @@ int64_t log_dirs_size(struct cli *cli, struct log_dir_sizes *sizes, int32_t brok
     if (at == sizes->count) {
         sizes->brokers = GROW(&cli->arena, sizes->brokers, sizes->count);
         sizes->count++;
-        client_restart_clock(cli);
-        if (!cluster_has_broker(cli, broker) ||
-            describe(cli, broker, true, &sizes->brokers[at]) != ERR_NONE) {
-            sizes->brokers[at] = (struct log_dirs){.broker = broker};
+        sizes->brokers[at] = (struct log_dirs){.broker = broker};
+        enum err e = cluster_has_broker(cli, broker) && !sizes->is_refused
+                         ? describe(cli, broker, true, &sizes->brokers[at])
+                         : ERR_NONE;
+        if (e != ERR_NONE && client_why(cli)[0] == '\0') {
+            cli_say(cli, "sizes are not shown: %s", err_text(e));
+            sizes->is_refused = e == ERR_CLUSTER_AUTHORIZATION_FAILED;
         }
     }
-    return log_dirs_replica_size(&sizes->brokers[at], part);
+    return &sizes->brokers[at];
+}
+
+int64_t log_dirs_size(struct cli *cli, struct log_dir_sizes *sizes, int32_t broker,
+                      const struct part *part)
+{
+    return log_dirs_replica_size(log_dirs_try(cli, sizes, broker), part);
 }
 
 int64_t log_dirs_replica_size(const struct log_dirs *dirs, const struct part *part)

@@ -42,7 +42,11 @@ int64_t log_dirs_replica_size(const struct log_dirs *dirs, const struct part *pa
 struct log_dir_sizes {
     struct log_dirs *brokers;
     int32_t count;
+    bool is_refused; /* so no further broker is queried */
 };
+
+/* Returns no directories if the broker is down or refuses. A refusal is printed. */
+const struct log_dirs *log_dirs_try(struct cli *cli, struct log_dir_sizes *sizes, int32_t broker);
 
 /* The bytes of a replica on its broker's disks; -1: the broker is down, refuses or lacks it. */
 int64_t log_dirs_size(struct cli *cli, struct log_dir_sizes *sizes, int32_t broker,

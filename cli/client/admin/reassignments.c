@@ -9,7 +9,7 @@ enum err reassignments_list(struct cli *cli,
     struct wire_list_partition_reassignments_request request;
     wire_init(&wire_msg_list_partition_reassignments_request, &request);
     request.topics_count = -1; /* all */
-    request.timeout_ms = (int32_t)client_left_ms(cli);
+    request.timeout_ms = client_request_timeout_ms(cli);
     const void *answer;
     enum err e = ask_try(
         cli, NULL, CLIENT_CALL(ASK_ACTIVE, LIST_PARTITION_REASSIGNMENTS, LIST_VERSION, &request),
@@ -93,7 +93,7 @@ void reassignments_alter(struct cli *cli, struct parts *parts, enum reassignment
     struct wire_alter_partition_reassignments_request request;
     wire_init(&wire_msg_alter_partition_reassignments_request, &request);
     request.allow_replication_factor_change = size == REASSIGNMENTS_MAY_RESIZE;
-    request.timeout_ms = (int32_t)client_left_ms(cli);
+    request.timeout_ms = client_request_timeout_ms(cli);
     request.topics = wire_new_array(&wire_msg_alter_partition_reassignments_request_topics,
                                     &cli->arena, parts->count);
     request.topics_count = parts->count;

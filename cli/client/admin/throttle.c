@@ -273,7 +273,6 @@ void throttle_release(struct cli *cli, struct slice own)
         if (is_rate ? needs_rates : is_moving(cli, entry, moving)) {
             continue;
         }
-        client_restart_clock(cli);
         enum err e = is_rate ? restore(cli, entry) : subtract(cli, entry->key, entry->value);
         if (e == ERR_NONE || e == ERR_UNKNOWN_TOPIC_OR_PARTITION) {
             if (undone.len + entry->text.len >= METADATA_CONFIG_BYTES_MAX) {

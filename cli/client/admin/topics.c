@@ -1,9 +1,62 @@
 /* What several commands do with topics; see topics.h. */
 #include "cli/client/admin/topics.h"
 
+#include "base/grow.h"
 #include "cli/client/admin/configs.h"
 
 enum { CREATE_VERSION = 7, DELETE_VERSION = 5, GROW_VERSION = 3 };
+
+/* ---- descriptions ---- */
+
+#define TOPIC struct wire_describe_topic_partitions_response_topics
+
+static void add_page(struct cli *cli, const TOPIC *page, struct map *topics)
+{
+    TOPIC *topic = map_get(topics, page->name);
+    if (topic == NULL) {
+        topic = ARENA_NEW(&cli->arena, TOPIC);
+        *topic = (TOPIC){.name = page->name, .topic_id = page->topic_id};
+        map_put(topics, topic->name, topic);
+    }
+    topic->error_code = page->error_code;
+    for (int32_t i = 0; i < page->partitions_count; i++) {
+        topic->partitions = GROW(&cli->arena, topic->partitions, topic->partitions_count);
+        topic->partitions[topic->partitions_count++] = page->partitions[i];
+    }
+}
+
+enum err topics_read_pages(struct cli *cli, const struct slice *names, int32_t count,
+                           struct map *out)
+{
+    struct wire_describe_topic_partitions_request request;
+    struct wire_describe_topic_partitions_request_cursor cursor = {0};
+    wire_init(&wire_msg_describe_topic_partitions_request, &request);
+    request.topics =
+        wire_new_array(&wire_msg_describe_topic_partitions_request_topics, &cli->arena, count);
+    request.topics_count = count;
+    for (int32_t i = 0; i < count; i++) {
+        request.topics[i].name = names[i];
+    }
+    for (request.cursor = NULL; count > 0; request.cursor = &cursor) {
+        const void *response;
+        TRY(client_call(cli, CLIENT_CALL(CLIENT_ANY, DESCRIBE_TOPIC_PARTITIONS, 0, &request),
+                        &response));
+        const struct wire_describe_topic_partitions_response *page = response;
+        for (int32_t i = 0; i < page->topics_count; i++) {
+            add_page(cli, &page->topics[i], out);
+        }
+        if (page->next_cursor == NULL) {
+            break;
+        }
+        if (slice_eq(cursor.topic_name, page->next_cursor->topic_name) &&
+            cursor.partition_index >= page->next_cursor->partition_index) {
+            return ERR_MALFORMED; /* it would never end */
+        }
+        cursor.topic_name = page->next_cursor->topic_name;
+        cursor.partition_index = page->next_cursor->partition_index;
+    }
+    return ERR_NONE;
+}
 
 /* ---- changes ---- */
 
@@ -11,7 +64,7 @@ enum err topics_create(struct cli *cli, struct wire_create_topics_request *reque
                        const struct wire_create_topics_response_topics **out)
 {
     struct client_call call = {ASK_ACTIVE, WIRE_API_CREATE_TOPICS, CREATE_VERSION, request, 0};
-    request->timeout_ms = (int32_t)client_left_ms(cli);
+    request->timeout_ms = client_request_timeout_ms(cli);
     const void *answer;
     enum err e = ask_try(cli, arena_str(&cli->arena, request->topics->name), &call, &answer);
     const struct wire_create_topics_response *response = answer;
@@ -28,7 +81,7 @@ enum err topics_delete(struct cli *cli, struct slice name)
     wire_init(&wire_msg_delete_topics_request, &request);
     request.topic_names = &name;
     request.topic_names_count = 1;
-    request.timeout_ms = (int32_t)client_left_ms(cli);
+    request.timeout_ms = client_request_timeout_ms(cli);
     struct client_call call = {ASK_ACTIVE, WIRE_API_DELETE_TOPICS, DELETE_VERSION, &request, 0};
     const void *answer;
     return ask_try(cli, arena_str(&cli->arena, name), &call, &answer);
@@ -45,7 +98,7 @@ void topics_grow(struct cli *cli, struct slice name, int32_t count, const struct
         topic.assignments[i].broker_ids_count = brokers->items[i].replica_count;
     }
     struct wire_create_partitions_request request = {
-        .topics = &topic, .topics_count = 1, .timeout_ms = (int32_t)client_left_ms(cli)};
+        .topics = &topic, .topics_count = 1, .timeout_ms = client_request_timeout_ms(cli)};
     (void)ask_cluster(cli, arena_str(&cli->arena, name),
                       CLIENT_CALL(ASK_ACTIVE, CREATE_PARTITIONS, GROW_VERSION, &request));
 }

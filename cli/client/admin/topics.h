@@ -1,8 +1,13 @@
-/* Topics of a cluster, created and changed. */
+/* Topics of a cluster, described, created and changed. */
 #ifndef CLI_CLIENT_ADMIN_TOPICS_H
 #define CLI_CLIENT_ADMIN_TOPICS_H
 
 #include "cli/client/cluster.h"
+
+/* Reads all pages of DescribeTopicPartitions (KIP-966). `out` maps each name to its struct
+ * wire_describe_topic_partitions_response_topics. Errors: of client_call(). */
+enum err topics_read_pages(struct cli *cli, const struct slice *names, int32_t count,
+                           struct map *out) MUST_USE;
 
 /* Asks for one topic; `*out` is its answer (NULL when the call itself failed) and has the error,
  * too. Errors: of ask_try(). */

@@ -58,16 +58,13 @@ enum err txns_list(struct cli *cli, const struct txn_filter *filter, struct txn_
     if (cli->metadata == NULL) {
         TRY(cluster_refresh(cli, &SLICE_NULL, 0));
     }
-    enum err failed = ERR_NONE;
+    struct client_query *all;
+    enum err failed = cluster_query_brokers(
+        cli, CLIENT_CALL(CLIENT_ANY, LIST_TRANSACTIONS, version, &request), &all);
     for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
-        int32_t broker = cli->metadata->brokers[i].node_id;
-        const void *answer;
-        enum err e =
-            ask_try(cli, NULL, CLIENT_CALL(broker, LIST_TRANSACTIONS, version, &request), &answer);
-        if (e == ERR_NONE) {
-            take(out, answer, broker, &cli->arena);
+        if (all[i].error == ERR_NONE) {
+            take(out, all[i].response, all[i].call.node, &cli->arena);
         }
-        failed = failed == ERR_NONE ? e : failed;
     }
     qsort(out->items, (size_t)out->count, sizeof *out->items, parts_compare_names);
     return failed;
@@ -120,10 +117,12 @@ static enum err ask_partition(struct cli *cli, const struct client_call *call, s
                               int32_t partition, const void **answer)
 {
     struct client_call to = *call;
-    enum err e;
+    enum err e = ERR_NONE;
     do {
         const struct wire_metadata_response_topics *found;
-        TRY(cluster_describe(cli, topic, &found));
+        if (e != ERR_NONE || cluster_find_partition(cli, topic, partition) == NULL) {
+            TRY(cluster_describe(cli, topic, &found));
+        }
         to.node = call->node >= 0 ? call->node : cluster_leader(cli, topic, partition, &e);
         if (to.node >= 0) {
             TRY(client_call(cli, &to, answer));

@@ -79,7 +79,6 @@ static int32_t start_moves(struct cli *cli, int32_t broker)
         }
     }
     for (int32_t i = 0; i < count; i++) {
-        client_restart_clock(cli);
         enum err e = log_dirs_move(cli, &moves[i]);
         if (e != ERR_REPLICA_NOT_AVAILABLE) { /* it was deleted or reassigned meanwhile */
             ask_need(cli, NULL, e);

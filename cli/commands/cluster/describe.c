@@ -34,7 +34,6 @@ static void describe(struct cli *cli)
     cluster_ask(cli, NULL, 0);
     struct cluster_health health = cluster_health(cli);
     struct quorum quorum;
-    client_restart_clock(cli);
     bool is_led = quorum_ask(cli, &quorum) == ERR_NONE;
     TABLE_ROW(&cli->out, cli->metadata->cluster_id,
               table_cell_known(is_led ? quorum.leader_id : -1),

@@ -39,7 +39,6 @@ void doctor_coordinator(struct doctor *d)
 void doctor_groups(struct doctor *d)
 {
     struct group_list list = {0};
-    client_restart_clock(d->cli);
     enum err e = group_list(d->cli, &list);
     if (e != ERR_NONE) {
         health_add_unchecked(&d->report, HEALTH_GROUP, "all groups", why_of(d->cli, e));
@@ -80,7 +79,6 @@ static const DESCRIPTION *find_stuck(struct cli *cli, struct slice id)
     const DESCRIPTION *first = NULL;
     const DESCRIPTION *txn = NULL;
     for (int waited_ms = 0; waited_ms < PREPARE_MS; waited_ms += PREPARE_POLL_MS) {
-        client_restart_clock(cli);
         if (txns_describe(cli, id, &txn) != ERR_NONE || !is_prepared(txn->transaction_state)) {
             return NULL;
         }
@@ -97,7 +95,6 @@ static const DESCRIPTION *find_stuck(struct cli *cli, struct slice id)
 static void check_prepared(struct doctor *d)
 {
     struct txn_listings all;
-    client_restart_clock(d->cli);
     enum err e = txns_list(d->cli, &(struct txn_filter){.only_prepared = true}, &all);
     if (e != ERR_NONE && e != ERR_UNSUPPORTED) {
         health_add_unchecked(&d->report, HEALTH_TRANSACTIONS, "all ids", why_of(d->cli, e));
@@ -136,7 +133,6 @@ void doctor_transactions(struct doctor *d)
                       HINT("txn abort", .options = {"--hanging", "--dry-run"}));
         return;
     }
-    client_restart_clock(d->cli);
     enum err e = txns_find_hanging(d->cli, &query, &hanging);
     if (e != ERR_NONE) {
         health_add_unchecked(&d->report, HEALTH_TRANSACTIONS, "all topics", why_of(d->cli, e));

@@ -209,7 +209,6 @@ static void reset(struct cli *cli)
         cli_say(cli, "selecting the first records at or after %s", instant);
     }
     for (int i = 0; i < cli->args.word_count; i++) {
-        client_restart_clock(cli);
         reset_group(cli, cli->args.words[i]);
     }
     table_sort(&cli->out);

@@ -7,11 +7,10 @@
 
 enum { POLL_MIN_MS = 100, POLL_MAX_MS = 2000, WAIT_S = 300, SAY_MS = 3000, PROBE_MS = 65000 };
 
-static const MIRROR_STATUS *describe(struct cli *cli, struct slice name, bool hurry)
+static const MIRROR_STATUS *query(struct cli *cli, struct slice name, bool hurry)
 {
     struct wire_describe_mirror_request request = {.name = name, .hurry = hurry};
     const void *body = NULL;
-    client_restart_clock(cli);
     cluster_ask_brokers(cli);
     enum err e = ask_try(cli, NULL, CLIENT_CALL(CLIENT_ANY, DESCRIBE_MIRROR, 0, &request), &body);
     if (e == ERR_RESOURCE_NOT_FOUND) {
@@ -26,13 +25,21 @@ static const MIRROR_STATUS *describe(struct cli *cli, struct slice name, bool hu
         ((const MIRROR_STATUS *)body)->version >= status->version) {
         status = body;
     }
+    return status;
+}
+
+/* One round of a wait, which has the whole timeout and leaves it to what follows. */
+static const MIRROR_STATUS *describe(struct cli *cli, struct slice name, bool hurry)
+{
+    client_restart_clock(cli);
+    const MIRROR_STATUS *status = query(cli, name, hurry);
     client_restart_clock(cli);
     return status;
 }
 
 const MIRROR_STATUS *mirror_status(struct cli *cli, struct slice name)
 {
-    const MIRROR_STATUS *status = describe(cli, name, false);
+    const MIRROR_STATUS *status = query(cli, name, false);
     if (status->error_code != ERR_NONE) {
         cli_fail(cli, "there is no mirror %.*s", SLICE_ARG(name));
     }
@@ -44,6 +51,7 @@ const MIRROR_STATUS *mirror_fresh_status(struct cli *cli, bool with_source)
     struct slice name = slice_str(cli->args.words[0]);
     const MIRROR_STATUS *first = mirror_status(cli, name);
     /* A round may wait for a broker that has just died. */
+    client_restart_clock(cli);
     int64_t end_ms = client_now_ms(cli) + 3 * client_left_ms(cli);
     while (client_now_ms(cli) < end_ms) {
         const MIRROR_STATUS *now = describe(cli, name, true);

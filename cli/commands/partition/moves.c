@@ -151,6 +151,7 @@ static void status(struct cli *cli)
     const struct parts *file = cli->state;
     bool waits = cli_has(cli, "wait");
     struct status s;
+    (void)client_begin_step(cli); /* all requests share one timeout */
     for (;;) {
         s = (struct status){.moves = reassignments_need(cli)};
         bool is_last = s.with_progress = !waits || client_left_ms(cli) <= PAUSE_MS * 2;

@@ -28,7 +28,6 @@ static bool wait_for_broker(struct cli *cli, int32_t id, const struct parts *mov
 {
     const struct slice *topics = parts_topics(moves, &cli->arena);
     int64_t pause_ms = PAUSE_MS;
-    client_restart_clock(cli);
     while (cluster_refresh_from(cli, id, topics, moves->count) == ERR_NONE &&
            is_any_elsewhere(cli, moves)) {
         if (client_left_ms(cli) <= 2 * pause_ms) {

@@ -17,10 +17,11 @@ static json_t *object_of(json_t *all, const char *list, struct slice name)
     return item;
 }
 
+/* A negative number is unknown, and so is every sum that it is a part of. */
 static void add(json_t *item, const char *name, int64_t number)
 {
-    json_int_t sum = json_integer_value(json_object_get(item, name)) + number;
-    json_object_set_new(item, name, json_integer(sum));
+    json_int_t sum = json_integer_value(json_object_get(item, name));
+    json_object_set_new(item, name, json_integer(sum < 0 || number < 0 ? -1 : sum + number));
 }
 
 static json_t *broker_of(struct cli *cli, json_t *look, int32_t id)
@@ -30,7 +31,7 @@ static json_t *broker_of(struct cli *cli, json_t *look, int32_t id)
 
 /* ---- topics ---- */
 
-static void look_at_topics(struct cli *cli, json_t *look)
+static void look_at_topics(struct cli *cli, json_t *look, struct log_dir_sizes *sizes)
 {
     struct parts ends = {0};
     for (int32_t t = 0; t < cli->metadata->topics_count; t++) {
@@ -40,38 +41,38 @@ static void look_at_topics(struct cli *cli, json_t *look)
         for (int32_t i = 0; i < topic->partitions_count; i++) {
             const struct wire_metadata_response_topics_partitions *p = &topic->partitions[i];
             add(look, "missing", p->replica_nodes_count - p->isr_nodes_count);
+            add(item, "bytes", p->offline_replicas_count > 0 ? -1 : 0);
             add(look, "unled", p->leader_id < 0);
             for (int32_t k = 0; k < p->replica_nodes_count; k++) {
                 add(broker_of(cli, look, p->replica_nodes[k]), "replicas", 1);
+                add(item, "bytes",
+                    log_dirs_try(cli, sizes, p->replica_nodes[k])->count > 0 ? 0 : -1);
             }
             if (p->leader_id >= 0) {
                 add(broker_of(cli, look, p->leader_id), "leaders", 1);
                 parts_add(&ends, &cli->arena, topic->name, p->partition_index);
+            } else {
+                add(item, "end", -1);
             }
         }
     }
-    if (ends.count > 0 && cluster_offsets(cli, &ends, CLUSTER_LATEST) != ERR_NONE) {
-        return; /* leaders change: the next look has them */
-    }
+    add(look, "at_ms", net_wall_ms(client_loop(cli))); /* after the wait for silent brokers */
+    cluster_try_offsets(cli, &ends, CLUSTER_LATEST);
     for (int32_t i = 0; i < ends.count; i++) {
         const struct part *part = &ends.items[i];
-        add(object_of(look, "topics", part->topic), "end",
-            part->error == ERR_NONE ? part->offset : 0);
+        add(object_of(look, "topics", part->topic), "end", part->offset);
     }
 }
 
 /* ---- brokers ---- */
 
-static void look_at_disks(struct cli *cli, json_t *look, int32_t broker)
+static void look_at_disks(struct cli *cli, json_t *look, const struct log_dirs *dirs)
 {
-    struct log_dirs dirs;
-    if (log_dirs_describe(cli, broker, &dirs) != ERR_NONE) {
-        return;
-    }
-    json_t *item = broker_of(cli, look, broker);
-    for (int32_t i = 0; i < dirs.count; i++) {
-        const struct log_dir *dir = &dirs.items[i];
-        add(item, "free", max_i64(dir->usable_bytes, 0));
+    json_t *item = broker_of(cli, look, dirs->broker);
+    for (int32_t i = 0; i < dirs->count; i++) {
+        const struct log_dir *dir = &dirs->items[i];
+        add(item, "free", dir->error == ERR_NONE ? dir->usable_bytes : 0);
+        add(item, "bytes", dir->error == ERR_NONE ? 0 : -1);
         for (int32_t k = 0; k < dir->partition_count; k++) {
             add(item, "bytes", dir->partitions[k].size);
             add(object_of(look, "topics", dir->partitions[k].topic), "bytes",
@@ -80,7 +81,7 @@ static void look_at_disks(struct cli *cli, json_t *look, int32_t broker)
     }
 }
 
-static void look_at_brokers(struct cli *cli, json_t *look)
+static void look_at_brokers(struct cli *cli, json_t *look, struct log_dir_sizes *sizes)
 {
     const struct wire_describe_cluster_response *cluster;
     if (ask_nodes(cli, CLIENT_ANY, ASK_BROKERS_AND_FENCED, &cluster) == ERR_NONE) {
@@ -90,7 +91,7 @@ static void look_at_brokers(struct cli *cli, json_t *look)
         }
     }
     for (int32_t i = 0; i < cli->metadata->brokers_count; i++) {
-        look_at_disks(cli, look, cli->metadata->brokers[i].node_id);
+        look_at_disks(cli, look, log_dirs_try(cli, sizes, cli->metadata->brokers[i].node_id));
     }
 }
 
@@ -120,19 +121,19 @@ static void look_at_groups(struct cli *cli, json_t *look)
 
 json_t *top_look(struct cli *cli)
 {
-    struct quorum quorum;
-    json_t *look =
-        json_pack("{s:I, s:{}, s:{}, s:{}}", "at_ms", (json_int_t)net_wall_ms(client_loop(cli)),
-                  "brokers", "topics", "groups");
+    struct quorum quorum = {0};
+    struct log_dir_sizes sizes = {0};
+    json_t *look = json_pack("{s:{}, s:{}, s:{}}", "brokers", "topics", "groups");
     cluster_ask(cli, NULL, 0);
-    bool is_led = quorum_ask_once(cli, &quorum) == ERR_NONE;
-    json_object_set_new(look, "controller", json_integer(is_led ? quorum.leader_id : -1));
     if (!cli_has(cli, "timeout")) {
         client_begin_optional(cli);
     }
-    look_at_topics(cli, look);
-    look_at_brokers(cli, look);
+    look_at_topics(cli, look, &sizes);
+    look_at_brokers(cli, look, &sizes);
     look_at_groups(cli, look); /* asks for topics of its own */
+    /* This is last, because without a controller all servers would count as silent. */
+    bool is_led = quorum_ask_once(cli, &quorum) == ERR_NONE;
+    json_object_set_new(look, "controller", json_integer(is_led ? quorum.leader_id : -1));
     (void)client_name_silent(cli, "figures");
     return look;
 }

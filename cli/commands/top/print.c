@@ -8,6 +8,12 @@ static int64_t number(const json_t *item, const char *name)
     return json_integer_value(json_object_get(item, name));
 }
 
+/* Returns -1 for a figure that is missing. */
+static int64_t figure(const json_t *item, const char *name)
+{
+    return json_object_get(item, name) == NULL ? -1 : number(item, name);
+}
+
 /* What grows in a second; −1: that is not known yet. */
 static int64_t rate(const json_t *before, const json_t *now, const char *list, const char *key,
                     const char *name)
@@ -15,7 +21,9 @@ static int64_t rate(const json_t *before, const json_t *now, const char *list, c
     const json_t *old = json_object_get(json_object_get(before, list), key);
     const json_t *item = json_object_get(json_object_get(now, list), key);
     int64_t ms = number(now, "at_ms") - number(before, "at_ms");
-    return old == NULL || ms <= 0 ? -1 : (number(item, name) - number(old, name)) * 1000 / ms;
+    return figure(old, name) < 0 || figure(item, name) < 0 || ms <= 0
+               ? -1
+               : (number(item, name) - number(old, name)) * 1000 / ms;
 }
 
 static json_t *bytes_cell(int64_t bytes)
@@ -29,7 +37,7 @@ static json_t *bytes_cell(int64_t bytes)
     }
     char text[40];
     snprintf(text, sizeof text, unit == 0 ? "%.0f %s" : "%.1f %s", value, units[unit]);
-    return table_cell_string(text);
+    return bytes < 0 ? json_null() : table_cell_string(text);
 }
 
 /* ---- rows, the busiest first ---- */
@@ -111,8 +119,8 @@ static void add_broker(const json_t *before, const json_t *now, const char *key,
     (void)before;
     const json_t *item = json_object_get(json_object_get(now, "brokers"), key);
     TABLE_ROW(table, key, number(item, "fenced") != 0 ? "fenced" : "serves",
-              number(item, "leaders"), number(item, "replicas"), bytes_cell(number(item, "bytes")),
-              bytes_cell(number(item, "free")));
+              number(item, "leaders"), number(item, "replicas"), bytes_cell(figure(item, "bytes")),
+              bytes_cell(figure(item, "free")));
 }
 
 /* ---- topics ---- */
@@ -133,7 +141,7 @@ static void add_topic(const json_t *before, const json_t *now, const char *key, 
     const json_t *item = json_object_get(json_object_get(now, "topics"), key);
     TABLE_ROW(table, key, number(item, "partitions"),
               table_cell_known(rate(before, now, "topics", key, "end")),
-              bytes_cell(number(item, "bytes")));
+              bytes_cell(figure(item, "bytes")));
 }
 
 /* ---- groups ---- */
@@ -155,7 +163,7 @@ static void add_group(const json_t *before, const json_t *now, const char *key, 
 {
     const json_t *item = json_object_get(json_object_get(now, "groups"), key);
     int64_t lag = number(item, "lag");
-    bool is_unknown = lag == 0 && number(item, "uncommitted") + number(item, "unknown") > 0;
+    bool is_unknown = number(item, "unknown") > 0 || (lag == 0 && number(item, "uncommitted") > 0);
     TABLE_ROW(table, key, number(item, "members"), table_cell_known(is_unknown ? -1 : lag),
               table_cell_known(rate(before, now, "groups", key, "committed")),
               number(item, "uncommitted"));

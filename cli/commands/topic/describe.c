@@ -1,11 +1,23 @@
 /* craft topic describe: partitions, replicas and settings of topics. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
 
 #include "base/uuid.h"
 #include "cli/client/admin/configs.h"
 #include "cli/client/admin/log_dirs.h"
 #include "cli/client/admin/topics.h"
+
+enum { START, LOCAL_START, LAST_TIERED, END, OFFSET_KINDS };
+
+/* What was requested for all topics together. */
+struct description {
+    const struct wire_metadata_response_topics **topics;
+    struct map configs; /* the results of DescribeConfigs, by topic */
+    struct map details; /* of topics_read_pages() */
+    struct parts offsets[OFFSET_KINDS];
+    struct log_dir_sizes sizes;
+};
 
 /* ---- which topics ---- */
 
@@ -42,8 +54,8 @@ static void report_unread(struct cli *cli,
     }
 }
 
-/* Settings of all topics; NULL, after a complaint, if the request fails. */
-static const struct wire_describe_configs_response *ask_configs(struct cli *cli)
+/* Reads the settings of all topics, or complains. */
+static void ask_configs(struct cli *cli, struct map *out)
 {
     int32_t count = cli->metadata->topics_count;
     struct configs_resource *resources =
@@ -60,31 +72,25 @@ static const struct wire_describe_configs_response *ask_configs(struct cli *cli)
     if (e != ERR_NONE) {
         ask_complain(cli, NULL, e);
         cli_say(cli, "the settings are not shown");
-        return NULL;
+        return;
     }
     for (int32_t i = 0; i < response->results_count; i++) {
         report_unread(cli, &response->results[i]);
+        map_put(out, response->results[i].resource_name, &response->results[i]);
     }
-    return response;
 }
 
 /* Those that were set for this topic. */
-static json_t *configs_of(const struct wire_describe_configs_response *configs, struct slice name)
+static json_t *configs_of(const struct map *configs, struct slice name)
 {
     json_t *json = json_object();
-    for (int32_t i = 0; configs != NULL && i < configs->results_count; i++) {
-        const struct wire_describe_configs_response_results *result = &configs->results[i];
-        if (!slice_eq(result->resource_name, name)) {
-            continue;
-        }
-        for (int32_t k = 0; k < result->configs_count; k++) {
-            const struct wire_describe_configs_response_results_configs *config =
-                &result->configs[k];
-            if (config->config_source == SETTINGS_SOURCE_TOPIC) {
-                json_t *key = table_json_text(config->name);
-                json_object_set_new(json, json_string_value(key), table_json_text(config->value));
-                json_decref(key);
-            }
+    const struct wire_describe_configs_response_results *result = map_get(configs, name);
+    for (int32_t k = 0; result != NULL && k < result->configs_count; k++) {
+        const struct wire_describe_configs_response_results_configs *config = &result->configs[k];
+        if (config->config_source == SETTINGS_SOURCE_TOPIC) {
+            json_t *key = table_json_text(config->name);
+            json_object_set_new(json, json_string_value(key), table_json_text(config->value));
+            json_decref(key);
         }
     }
     return json;
@@ -94,39 +100,36 @@ static json_t *configs_of(const struct wire_describe_configs_response *configs, 
 
 #define DETAILS struct wire_describe_topic_partitions_response_topics_partitions
 
-/* By number, what DescribeTopicPartitions says; empty where the cluster does not tell. */
-static const DETAILS *ask_details(struct cli *cli,
-                                  const struct wire_metadata_response_topics *topic)
+static void ask_details(struct cli *cli, struct description *all)
 {
-    struct wire_describe_topic_partitions_request request;
-    struct wire_describe_topic_partitions_request_cursor cursor = {.topic_name = topic->name};
-    DETAILS *all = arena_array(&cli->arena, (size_t)topic->partitions_count + 1, sizeof *all);
-    memset(all, 0, ((size_t)topic->partitions_count + 1) * sizeof *all);
-    wire_init(wire_request(WIRE_API_DESCRIBE_TOPIC_PARTITIONS), &request);
-    request.topics =
-        wire_new_array(&wire_msg_describe_topic_partitions_request_topics, &cli->arena, 1);
-    request.topics_count = 1;
-    request.topics[0].name = topic->name;
-    do {
-        const void *answer;
-        struct client_call call = {CLIENT_ANY, WIRE_API_DESCRIBE_TOPIC_PARTITIONS, 0, &request, 0};
-        request.cursor = NULL;
-        if (client_call(cli, &call, &answer) != ERR_NONE) {
-            break;
+    struct slice *names =
+        ARENA_ARRAY(&cli->arena, (size_t)cli->metadata->topics_count + 1, struct slice);
+    int32_t count = 0;
+    for (const struct wire_metadata_response_topics **at = all->topics; *at != NULL; at++) {
+        names[count] = (*at)->name;
+        count += (*at)->error_code == 0;
+    }
+    enum err e = topics_read_pages(cli, names, count, &all->details);
+    if (e != ERR_NONE && e != ERR_UNSUPPORTED_VERSION) {
+        cli_say(cli, "eligible leader replicas are not shown: %s",
+                client_why(cli)[0] == '\0' ? err_text(e) : client_why(cli));
+    }
+}
+
+/* Returns a topic's partitions by number. Those that were not described are empty. */
+static const DETAILS *details_of(struct cli *cli, const struct wire_metadata_response_topics *topic)
+{
+    const struct description *all = cli->state;
+    const struct wire_describe_topic_partitions_response_topics *found =
+        map_get(&all->details, topic->name);
+    DETAILS *details = ARENA_ARRAY(&cli->arena, (size_t)topic->partitions_count + 1, DETAILS);
+    for (int32_t i = 0; found != NULL && i < found->partitions_count; i++) {
+        const DETAILS *p = &found->partitions[i];
+        if (p->partition_index >= 0 && p->partition_index < topic->partitions_count) {
+            details[p->partition_index] = *p;
         }
-        const struct wire_describe_topic_partitions_response *page = answer;
-        for (int32_t i = 0; page->topics_count == 1 && i < page->topics[0].partitions_count; i++) {
-            const DETAILS *p = &page->topics[0].partitions[i];
-            if (p->partition_index >= 0 && p->partition_index < topic->partitions_count) {
-                all[p->partition_index] = *p;
-            }
-        }
-        if (page->next_cursor != NULL && page->next_cursor->partition_index > 0) {
-            cursor.partition_index = page->next_cursor->partition_index;
-            request.cursor = &cursor;
-        }
-    } while (request.cursor != NULL);
-    return all;
+    }
+    return details;
 }
 
 /* ---- rows ---- */
@@ -178,8 +181,7 @@ struct described {
 
 static struct described look_at(struct cli *cli, const struct wire_metadata_response_topics *topic)
 {
-    client_restart_clock(cli); /* the leaders of the topic before may have used up the time */
-    struct described d = {.topic = topic, .details = ask_details(cli, topic)};
+    struct described d = {.topic = topic, .details = details_of(cli, topic)};
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         d.has_elr = d.has_elr || d.details[i].eligible_leader_replicas_count > 0 ||
                     d.details[i].last_known_elr_count > 0;
@@ -195,50 +197,69 @@ static bool shows_offsets(const struct cli *cli)
             !cli_has(cli, "unavailable") && !cli_has(cli, "under-replicated"));
 }
 
-/* Asks the leaders of a topic where `timestamp` is. What they do not tell is -1. */
-static struct parts ask_offsets(struct cli *cli, const struct wire_metadata_response_topics *topic,
-                                int64_t timestamp)
+static bool shows_tiers(const struct cli *cli, struct slice topic)
 {
-    struct parts parts = {0};
-    for (const struct wire_metadata_response_topics_partitions **at =
-             cluster_partitions(cli, topic);
-         *at != NULL; at++) {
-        if ((*at)->leader_id >= 0) {
-            parts_add(&parts, &cli->arena, topic->name, (*at)->partition_index);
+    const struct description *all = cli->state;
+    json_t *configs = configs_of(&all->configs, topic);
+    const char *value = json_string_value(json_object_get(configs, "remote.storage.enable"));
+    bool is_tiered = value != NULL && strcasecmp(value, "true") == 0;
+    json_decref(configs);
+    return is_tiered && !cli_has(cli, "unavailable") && !cli_has(cli, "under-replicated");
+}
+
+static void ask_offsets(struct cli *cli, struct description *all)
+{
+    static const int64_t times[] = {CLUSTER_EARLIEST, CLUSTER_EARLIEST_LOCAL, CLUSTER_LATEST_TIERED,
+                                    CLUSTER_LATEST};
+    for (const struct wire_metadata_response_topics **at = all->topics; *at != NULL; at++) {
+        bool is_tiered = shows_tiers(cli, (*at)->name);
+        for (int kind = 0; kind < OFFSET_KINDS; kind++) {
+            bool is_shown = is_tiered || (shows_offsets(cli) && (kind == START || kind == END));
+            for (int32_t i = 0; is_shown && i < (*at)->partitions_count; i++) {
+                if ((*at)->partitions[i].leader_id >= 0) {
+                    parts_add(&all->offsets[kind], &cli->arena, (*at)->name,
+                              (*at)->partitions[i].partition_index);
+                }
+            }
         }
     }
     if (!cli_has(cli, "offsets")) {
         client_begin_optional(cli);
     }
-    client_restart_clock(cli);
-    enum err e = parts.count == 0 ? ERR_NONE : cluster_offsets(cli, &parts, timestamp);
-    if (e != ERR_NONE) {
-        cli_say(cli, "offsets of %.*s are not shown: %s", SLICE_ARG(topic->name), err_text(e));
+    for (int kind = 0; kind < OFFSET_KINDS; kind++) {
+        parts_sort(&all->offsets[kind]);
+        cluster_try_offsets(cli, &all->offsets[kind], times[kind]);
     }
-    return parts;
+}
+
+/* Returns -1 if the leader has not reported it. */
+static int64_t offset_of(const struct cli *cli, int kind, const struct part *key)
+{
+    struct description *all = cli->state;
+    const struct parts *parts = &all->offsets[kind];
+    const struct part *found = parts->count == 0 ? NULL
+                                                 : bsearch(key, parts->items, (size_t)parts->count,
+                                                           sizeof *key, parts_compare);
+    return found == NULL ? -1 : found->offset;
 }
 
 /* Adds the rows of one topic, with all columns. */
 static void add_rows(struct cli *cli, struct table *t, const struct described *d)
 {
-    struct parts starts =
-        shows_offsets(cli) ? ask_offsets(cli, d->topic, CLUSTER_EARLIEST) : (struct parts){0};
-    struct parts ends =
-        shows_offsets(cli) ? ask_offsets(cli, d->topic, CLUSTER_LATEST) : (struct parts){0};
+    struct description *all = cli->state;
     for (const struct wire_metadata_response_topics_partitions **at =
              cluster_partitions(cli, d->topic);
          *at != NULL; at++) {
         int32_t index = (*at)->partition_index;
         bool known = index >= 0 && index < d->topic->partitions_count;
         const DETAILS *details = &d->details[known ? index : d->topic->partitions_count];
-        const struct part *start = parts_find(&starts, d->topic->name, index);
-        const struct part *end = parts_find(&ends, d->topic->name, index);
-        bool has_end = end != NULL && end->offset >= 0;
+        struct part key = {.topic = d->topic->name, .partition = index};
+        int64_t end = shows_offsets(cli) ? offset_of(cli, END, &key) : -1;
         if (is_wanted(cli, *at)) {
-            int64_t bytes = has_end ? log_dirs_size(cli, cli->state, (*at)->leader_id, end) : -1;
+            int64_t bytes = end >= 0 ? log_dirs_size(cli, &all->sizes, (*at)->leader_id, &key) : -1;
             TABLE_ROW(t, d->topic->name, PARTITION(*at), ELR(details),
-                      table_cell_known(start == NULL ? -1 : start->offset),
-                      table_cell_known(has_end ? end->offset : -1), table_cell_known(bytes));
+                      table_cell_known(offset_of(cli, START, &key)), table_cell_known(end),
+                      table_cell_known(bytes));
         }
     }
 }
@@ -266,24 +287,17 @@ static const struct table_column tier_columns[] = {
 static void add_tier_rows(struct cli *cli, struct table *t,
                           const struct wire_metadata_response_topics *topic)
 {
-    static const int64_t times[] = {CLUSTER_EARLIEST, CLUSTER_EARLIEST_LOCAL, CLUSTER_LATEST_TIERED,
-                                    CLUSTER_LATEST};
-    struct parts found[ARRAY_LEN(times)] = {0};
-    for (size_t i = 0; i < ARRAY_LEN(times); i++) {
-        found[i] = ask_offsets(cli, topic, times[i]);
+    for (const struct wire_metadata_response_topics_partitions **at =
+             cluster_partitions(cli, topic);
+         *at != NULL; at++) {
+        struct part key = {.topic = topic->name, .partition = (*at)->partition_index};
+        if ((*at)->leader_id >= 0) {
+            TABLE_ROW(t, key.partition, table_cell_known(offset_of(cli, START, &key)),
+                      table_cell_known(offset_of(cli, LOCAL_START, &key)),
+                      table_cell_known(offset_of(cli, LAST_TIERED, &key)),
+                      table_cell_known(offset_of(cli, END, &key)));
+        }
     }
-    for (int32_t k = 0; k < found[0].count; k++) {
-        TABLE_ROW(t, found[0].items[k].partition, table_cell_known(found[0].items[k].offset),
-                  table_cell_known(found[1].items[k].offset),
-                  table_cell_known(found[2].items[k].offset),
-                  table_cell_known(found[3].items[k].offset));
-    }
-}
-
-static bool is_tiered(const json_t *configs)
-{
-    const char *value = json_string_value(json_object_get(configs, "remote.storage.enable"));
-    return value != NULL && strcasecmp(value, "true") == 0;
 }
 
 /* ---- printing ---- */
@@ -316,10 +330,10 @@ static void print_for_people(const struct wire_metadata_response_topics *topic, 
  * to see topics that have none. */
 static void print(struct cli *cli, struct buf *out)
 {
-    const struct wire_describe_configs_response *configs = ask_configs(cli);
+    const struct description *all = cli->state;
     bool only_faults = cli_has(cli, "unavailable") || cli_has(cli, "under-replicated");
     json_t *root = json_array();
-    for (const struct wire_metadata_response_topics **at = cluster_topics(cli); *at != NULL; at++) {
+    for (const struct wire_metadata_response_topics **at = all->topics; *at != NULL; at++) {
         struct table t;
         struct table tiers;
         if ((*at)->error_code != 0) {
@@ -330,9 +344,9 @@ static void print(struct cli *cli, struct buf *out)
         add_rows(cli, &t, &d);
         drop_columns(cli, &t, d.has_elr);
         table_drop(&t, 0); /* the name is in the heading */
-        json_t *own = configs_of(configs, (*at)->name);
+        json_t *own = configs_of(&all->configs, (*at)->name);
         table_init(&tiers, tier_columns, ARRAY_LEN(tier_columns));
-        if (is_tiered(own) && !only_faults) {
+        if (shows_tiers(cli, (*at)->name)) {
             add_tier_rows(cli, &tiers, *at);
         }
         if (cli->format == TABLE_JSON) {
@@ -360,10 +374,11 @@ static void print(struct cli *cli, struct buf *out)
 
 static void print_tsv(struct cli *cli, struct buf *out)
 {
+    const struct description *all = cli->state;
     struct table t;
     table_init(&t, columns, ARRAY_LEN(columns));
     bool has_elr = false;
-    for (const struct wire_metadata_response_topics **at = cluster_topics(cli); *at != NULL; at++) {
+    for (const struct wire_metadata_response_topics **at = all->topics; *at != NULL; at++) {
         if ((*at)->error_code == 0) {
             struct described d = look_at(cli, *at);
             has_elr = has_elr || d.has_elr;
@@ -380,9 +395,17 @@ static void print_tsv(struct cli *cli, struct buf *out)
 static void describe(struct cli *cli)
 {
     struct buf out = {0};
-    cli->state = ARENA_NEW(&cli->arena, struct log_dir_sizes);
+    struct description *all = cli->state = ARENA_NEW(&cli->arena, struct description);
     refresh(cli);
+    all->topics = cluster_topics(cli);
+    if (cli->format != TABLE_TSV) {
+        ask_configs(cli, &all->configs);
+    }
+    ask_details(cli, all);
+    ask_offsets(cli, all);
     (cli->format == TABLE_TSV ? print_tsv : print)(cli, &out);
+    map_fini(&all->configs);
+    map_fini(&all->details);
     cli_print(cli, &out);
     (void)client_name_silent(cli, "offsets and sizes");
 }

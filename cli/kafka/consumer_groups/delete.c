@@ -30,6 +30,10 @@ struct parts groups_delete_each(struct cli *cli)
             group->error = group_delete(cli, arena_str(&cli->arena, group->topic));
         }
         if (client_why(cli)[0] != '\0') {
+            for (const struct part *done = groups.items; done < group; done++) {
+                cli_say(cli, "%.*s: %s", SLICE_ARG(done->topic),
+                        done->error == ERR_NONE ? "deleted" : err_text(done->error));
+            }
             ask_fail(cli, NULL, group->error);
         }
         failed += group->error != ERR_NONE;

@@ -189,7 +189,6 @@ void groups_describe(struct cli *cli)
     const struct groups_tool *tool = cli->state;
     struct group *groups = ARENA_ARRAY(&cli->arena, (size_t)tool->count + 1, struct group);
     for (int32_t i = 0; i < tool->count; i++) {
-        client_restart_clock(cli);
         enum err e = find(cli, tool->names[i], &groups[i]);
         ask_need(cli, NULL, e);
     }

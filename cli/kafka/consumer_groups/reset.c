@@ -190,7 +190,6 @@ static struct reset_rows reset_one(struct cli *cli, struct slice name)
 {
     const struct groups_tool *tool = cli->state;
     struct group group;
-    client_restart_clock(cli);
     struct reset_rows rows = find_rows(cli, name, &group);
     for (int32_t k = 0; k < rows.count; k++) {
         tell_note(&rows.items[k]);

@@ -136,7 +136,6 @@ void streams_groups_describe(struct cli *cli)
     const struct groups_tool *tool = cli->state;
     for (int32_t i = 0; i < tool->count; i++) {
         struct group group;
-        client_restart_clock(cli);
         ask_need(cli, NULL, group_describe_streams(cli, tool->names[i], &group));
         if (cli_has(cli, "topology")) { /* only a Java plugin of Kafka's brokers stores one */
             groups_error("No topology description is stored for streams group '%.*s'.",

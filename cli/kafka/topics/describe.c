@@ -7,8 +7,7 @@
 #include "cli/client/admin/configs.h"
 #include "cli/kafka/java_order.h"
 #include "cli/client/admin/reassignments.h"
-
-enum { DETAILS_VERSION = 0 };
+#include "cli/client/admin/topics.h"
 
 /* As DescribeTopicPartitions (KIP-966) has them; partitions without ELR have −1 of them. */
 #define TOPIC struct wire_describe_topic_partitions_response_topics
@@ -23,32 +22,6 @@ struct described {
 };
 
 /* ---- asking ---- */
-
-/* Adds the partitions of a page to those that are there. */
-static void add_page(struct cli *cli, TOPIC *topic, const TOPIC *page)
-{
-    int32_t old = topic->partitions_count;
-    int32_t more = (int32_t)max_i64(page->partitions_count, 0);
-    PARTITION *all = arena_array(&cli->arena, (size_t)(old + more) + 1, sizeof *all);
-    for (int32_t i = 0; i < old + more; i++) {
-        all[i] = i < old ? topic->partitions[i] : page->partitions[i - old];
-    }
-    *topic = *page;
-    topic->partitions = all;
-    topic->partitions_count = old + more;
-}
-
-static void take_pages(struct cli *cli, struct described *all, int32_t count, const TOPIC *pages,
-                       int32_t page_count)
-{
-    for (int32_t i = 0; i < page_count; i++) {
-        for (int32_t k = 0; k < count; k++) {
-            if (slice_eq(all[k].name, pages[i].name)) {
-                add_page(cli, &all[k].details, &pages[i]);
-            }
-        }
-    }
-}
 
 /* What Metadata tells, for brokers that have nothing better. */
 static TOPIC *pages_of_metadata(struct cli *cli)
@@ -79,36 +52,22 @@ static TOPIC *pages_of_metadata(struct cli *cli)
 
 static void ask_details(struct cli *cli, struct described *all, struct slice *names, int32_t count)
 {
-    struct wire_describe_topic_partitions_request request;
-    struct wire_describe_topic_partitions_request_cursor cursor;
-    wire_init(&wire_msg_describe_topic_partitions_request, &request);
-    request.topics =
-        wire_new_array(&wire_msg_describe_topic_partitions_request_topics, &cli->arena, count);
-    request.topics_count = count;
-    for (int32_t i = 0; i < count; i++) {
-        request.topics[i].name = names[i];
-    }
-    do {
-        const void *answer;
-        enum err e = client_call(
-            cli, CLIENT_CALL(CLIENT_ANY, DESCRIBE_TOPIC_PARTITIONS, DETAILS_VERSION, &request),
-            &answer);
-        request.cursor = NULL;
-        if (e == ERR_UNSUPPORTED_VERSION) {
-            cluster_ask(cli, names, count);
-            take_pages(cli, all, count, pages_of_metadata(cli), cli->metadata->topics_count);
-        } else if (e != ERR_NONE) {
-            ask_fail(cli, NULL, e);
-        } else {
-            const struct wire_describe_topic_partitions_response *page = answer;
-            take_pages(cli, all, count, page->topics, page->topics_count);
-            if (page->next_cursor != NULL) {
-                cursor.topic_name = page->next_cursor->topic_name;
-                cursor.partition_index = page->next_cursor->partition_index;
-                request.cursor = &cursor;
-            }
+    struct map found = {0};
+    enum err e = topics_read_pages(cli, names, count, &found);
+    if (e == ERR_UNSUPPORTED_VERSION) {
+        cluster_ask(cli, names, count);
+        TOPIC *pages = pages_of_metadata(cli);
+        for (int32_t i = 0; i < cli->metadata->topics_count; i++) {
+            map_put(&found, pages[i].name, &pages[i]);
         }
-    } while (request.cursor != NULL);
+        e = ERR_NONE;
+    }
+    for (int32_t i = 0; i < count; i++) {
+        const TOPIC *topic = map_get(&found, names[i]);
+        all[i].details = topic == NULL ? all[i].details : *topic;
+    }
+    map_fini(&found);
+    ask_need(cli, NULL, e);
 }
 
 static int compare_partitions(const void *a, const void *b)
