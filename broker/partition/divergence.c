@@ -4,16 +4,18 @@
 enum fact {
     /* The metadata record at most one of these; see loss_facts(). */
     NO_LOSS = 1 << 0,
-    UNCLEAN = 1 << 1,
-    ACCEPTED = 1 << 2, /* by an operator, or by a controller before 0.6.0 */
-    CRASH = 1 << 3,
+    UNCLEAN = 1 << 1, /* the topic allows such elections */
+    UNCLEAN_BY_OPERATOR = 1 << 2,
+    ACCEPTED = 1 << 3, /* by an operator, or by a controller before 0.6.0 */
+    CRASH = 1 << 4,
     /* Of the records that the leader lacks. */
-    ABOVE_HIGH_WATERMARK = 1 << 4,
-    MAYBE_COMPACTED = 1 << 5,
+    ABOVE_HIGH_WATERMARK = 1 << 5,
+    MAYBE_COMPACTED = 1 << 6,
+    REPLACED_IN_STORE = 1 << 7, /* the remote part, which every leader continues, has others */
     /* The follower has every record that the leader may have committed, or is about to commit. */
-    COULD_LEAD = 1 << 6,
-    LEADER_CANNOT_COMMIT = 1 << 7,
-    MUST_FOLLOW = 1 << 8,
+    COULD_LEAD = 1 << 8,
+    LEADER_CANNOT_COMMIT = 1 << 9,
+    MUST_FOLLOW = 1 << 10,
 };
 
 /* The first row whose facts all hold decides. */
@@ -23,6 +25,7 @@ static const struct {
     const char *name;
 } rules[] = {
     {UNCLEAN, DIVERGENCE_TRUNCATE, "unclean election"},
+    {UNCLEAN_BY_OPERATOR, DIVERGENCE_SET_ASIDE, "unclean election by an operator"},
     {NO_LOSS | ABOVE_HIGH_WATERMARK, DIVERGENCE_TRUNCATE, "never committed"},
     {COULD_LEAD | LEADER_CANNOT_COMMIT, DIVERGENCE_TAKE_OVER, "leader below the minimum ISR"},
     {ABOVE_HIGH_WATERMARK, DIVERGENCE_SET_ASIDE, "not known to be committed"},
@@ -31,6 +34,7 @@ static const struct {
     {ACCEPTED, DIVERGENCE_SET_ASIDE, "accepted loss"},
     {CRASH, DIVERGENCE_SET_ASIDE_LOST, "conflict after a crash"},
     {MUST_FOLLOW, DIVERGENCE_SET_ASIDE_LOST, "conflict that no controller can end"},
+    {REPLACED_IN_STORE, DIVERGENCE_SET_ASIDE_LOST, "conflict with the remote part"},
     {0, DIVERGENCE_HOLD, "conflict"},
 };
 
@@ -48,7 +52,10 @@ static unsigned loss_facts(const struct divergence_follower *f, int64_t offset)
     if (m->loss == METADATA_LOSS_POSSIBLE || f->loss_start < f->part->log_end_offset) {
         return 0;
     }
-    return m->loss == METADATA_LOSS_UNCLEAN ? UNCLEAN : ACCEPTED;
+    if (m->loss == METADATA_LOSS_UNCLEAN) {
+        return m->crash_epoch == m->loss_epoch ? UNCLEAN_BY_OPERATOR : UNCLEAN;
+    }
+    return ACCEPTED;
 }
 
 /* Compaction can make an epoch seem to begin later, but never earlier. A topic may have been
@@ -69,7 +76,7 @@ static bool could_lead(const struct divergence_follower *f, const struct diverge
                        const struct divergence *d, unsigned facts)
 {
     /* Until the last round of a truncation, the offset is only a bound of the common prefix. */
-    if (d->again || f->must_follow) {
+    if (d->again || (facts & (MUST_FOLLOW | REPLACED_IN_STORE)) != 0) {
         return false;
     }
     int64_t common = min_i64(d->offset, leader->epoch_end);
@@ -83,15 +90,29 @@ static bool could_lead(const struct divergence_follower *f, const struct diverge
     return needed >= 0 && common >= max_i64(needed, leader->high_watermark);
 }
 
+/* The records that go may have replaced older ones with their keys, here or in the log that this
+ * one was copied from. A truncation does not bring those back, and the leader may still have them.
+ * Without a loss, the leader has the same committed records, and only its epochs differ. */
+static bool must_copy_again(const struct divergence_follower *f, int64_t offset, unsigned facts)
+{
+    bool is_lost =
+        (facts & NO_LOSS) == 0 || (facts & (ABOVE_HIGH_WATERMARK | MAYBE_COMPACTED)) == 0;
+    return is_lost && offset > f->local_start && offset < f->compacted_to && !f->is_electable;
+}
+
 static struct divergence decide(const struct divergence_follower *f,
                                 const struct divergence_leader *leader, int64_t offset, bool again)
 {
-    struct divergence d = {offset, again, leader->high_watermark, DIVERGENCE_NONE, NULL};
+    struct divergence d = {
+        .offset = offset, .again = again, .leader_high_watermark = leader->high_watermark};
     if (offset >= f->part->log_end_offset) {
         return d;
     }
     unsigned facts = loss_facts(f, offset) | (f->must_follow ? MUST_FOLLOW : 0);
     facts |= partition_check_min_isr(f->part) != ERR_NONE ? LEADER_CANNOT_COMMIT : 0;
+    facts |= min_i64(offset, max_i64(leader->epoch_end, f->local_start)) < f->remote_end
+                 ? REPLACED_IN_STORE
+                 : 0;
     facts |= record_facts(f, leader, offset, facts);
     facts |= could_lead(f, leader, &d, facts) ? COULD_LEAD : 0;
     size_t row = 0;
@@ -105,6 +126,7 @@ static struct divergence decide(const struct divergence_follower *f,
     }
     d.action = rules[row].action;
     d.rule = rules[row].name;
+    d.copies_again = must_copy_again(f, offset, facts);
     return d;
 }
 

@@ -6,7 +6,7 @@
  *
  * - The logs alone decide whether the follower takes over. Why the leader lacks the records only
  *   chooses between holding and setting aside, if each log has records that the other lacks.
- * - Committed records leave a replica unnoticed only if an operator has allowed that.
+ * - Committed records leave a replica unnoticed only if their topic allows unclean elections.
  *
  * tests/sim/elections searches all short orders of events with this code. */
 #ifndef BROKER_PARTITION_DIVERGENCE_H
@@ -31,8 +31,11 @@ struct divergence_follower {
     int64_t loss_start; /* where its records from that election on begin, or its log's end */
     int32_t own_epoch;  /* with `own_end`, as for partition_diverged() */
     int64_t own_end;
+    int64_t remote_end;   /* of the remote part; 0: there is none */
+    int64_t compacted_to; /* the records below it may have replaced older ones */
     bool is_compacted;
-    bool must_follow; /* the controller is Apache Kafka's or before 0.4.0, and can end no hold */
+    bool is_electable; /* cleanly, so it must keep the records that the leader has too */
+    bool must_follow;  /* the controller is Apache Kafka's or before 0.4.0, and can end no hold */
     bool has_newer_metadata; /* the partition epoch has changed since it sent the request */
 };
 
@@ -52,7 +55,8 @@ struct divergence {
     bool again;     /* the logs may part earlier, which the next response tells (KIP-279) */
     int64_t leader_high_watermark;
     enum divergence_action action;
-    const char *rule; /* the name of the table's row; NULL with DIVERGENCE_NONE */
+    const char *rule;  /* the name of the table's row; NULL with DIVERGENCE_NONE */
+    bool copies_again; /* an action that truncates does so fully, to undo a compaction */
 };
 
 /* Decides on a response that reports a diverging epoch. */

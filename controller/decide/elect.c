@@ -513,7 +513,9 @@ static bool is_explained_by_crash(const struct decide_input *in, const struct ta
  * committed ones, the first row that matches decides:
  *
  *     an operator has chosen one of two logs                ACCEPTED
- *     the topic or an operator allows an unclean election   UNCLEAN if it is one, else ACCEPTED
+ *     an unclean election is allowed, but this is none      ACCEPTED
+ *     the topic allows this unclean election                UNCLEAN
+ *     only an operator does                                 UNCLEAN, with crash_epoch
  *     a crash explains it                                   ACCEPTED, with crash_epoch
  *     otherwise                                             POSSIBLE
  *
@@ -542,9 +544,10 @@ static void write_loss(const struct decide_input *in, const struct target *t,
     if (change->election == DECIDE_ELECT_DESIGNATED) {
         return;
     }
-    if (change->election == DECIDE_ELECT_UNCLEAN ||
-        decide_unclean_enabled(in, change->topic->name)) {
+    bool by_topic = decide_unclean_enabled(in, change->topic->name);
+    if (change->election == DECIDE_ELECT_UNCLEAN || by_topic) {
         record->loss = winner->unclean ? METADATA_LOSS_UNCLEAN : METADATA_LOSS_ACCEPTED;
+        record->crash_epoch = winner->unclean && !by_topic ? record->loss_epoch : 0;
     } else if (is_explained_by_crash(in, t, is_pending)) {
         record->crash_epoch = record->loss_epoch;
     } else {

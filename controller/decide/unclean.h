@@ -205,8 +205,8 @@ int32_t decide_unclean_find_intact(const struct decide_input *in,
 enum decide_unclean_evidence {
     DECIDE_UNCLEAN_UNCONFIRMED, /* there is none of the next two */
     DECIDE_UNCLEAN_UNREFUTED,   /* all replicas have reported, and none has more */
-    /* The candidate was in sync since its broker started, or it and a second replica that once had
-     * every committed record have reported. */
+    /* The candidate was in sync since its broker started, or two eligible replicas have reported
+     * records. A crashed replica may be an old snapshot, and an empty one may have been emptied. */
     DECIDE_UNCLEAN_CONFIRMED,
 };
 
@@ -214,8 +214,7 @@ enum decide_unclean_evidence {
  * an ISR. That is as clean as electing the candidate. It waits for evidence, at most for
  * `fenced_wait_ms`. If the candidate is shown to lack committed records, a replica that had them is
  * waited for, as an eligible one always is. With CONFIRMED, a replica that left the ISR
- * earlier wins only if its high watermark shows that the others lack committed records, or if
- * their logs end at 0. */
+ * earlier wins only if its high watermark shows that the others lack committed records. */
 struct decide_unclean_choice decide_unclean_confirm(const struct decide_input *in,
                                                     const struct decide_unclean_candidates *among,
                                                     enum decide_unclean_evidence *evidence);

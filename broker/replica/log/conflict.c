@@ -20,6 +20,20 @@ struct replica_conflict {
 
 /* ---- a follower ---- */
 
+/* A replica of the former ELR may be elected as intact, but not after an unclean election. */
+static bool is_electable(const struct metadata_partition_record *m, int32_t id)
+{
+    return metadata_ids_contain(m->isr, id) || metadata_ids_contain(m->elr, id) ||
+           (metadata_ids_contain(m->former_elr, id) && m->leader_recovery != METADATA_RECOVERING);
+}
+
+/* `done_to` misses a round under way, and what was compacted before this replica copied it. */
+static int64_t compacted_to(const struct replica *r)
+{
+    bool compacts = r->config.compact && !replica_is_tiered(r);
+    return max_i64(r->compaction.done_to, compacts ? r->part.high_watermark : 0);
+}
+
 /* The result points to `metadata`, which this fills. */
 static struct divergence_follower follower_of(const struct replica *r,
                                               struct metadata_partition_record *metadata)
@@ -31,13 +45,18 @@ static struct divergence_follower follower_of(const struct replica *r,
     int64_t loss_start = has_grown
                              ? store_log_epoch_end(r->log, metadata->loss_epoch - 1).end_offset
                              : r->part.log_end_offset;
+    /* A suspended log is about to restart behind the remote part, so it can hold nothing. */
+    int64_t remote_end = r->part.suspended ? INT64_MAX : replica_pointer_end(r);
     return (struct divergence_follower){.part = &r->part,
                                         .metadata = metadata,
                                         .local_start = replica_local_start(r),
                                         .loss_start = loss_start,
                                         .own_epoch = -1,
                                         .own_end = r->part.log_end_offset,
+                                        .remote_end = remote_end,
+                                        .compacted_to = compacted_to(r),
                                         .is_compacted = r->config.compact,
+                                        .is_electable = is_electable(metadata, r->broker->id),
                                         .must_follow = r->broker->replicas->must_follow};
 }
 
@@ -116,11 +135,16 @@ bool replica_diverge(struct replica *r, const struct divergence *d)
               "partition=%s-%d from=%" PRId64 " rule=\"%s\"", r->topic, r->index, d->offset,
               d->rule);
     replica_end_conflict(r);
-    if (d->action == DIVERGENCE_TRUNCATE) {
+    enum replica_aside aside = d->action == DIVERGENCE_TRUNCATE    ? REPLICA_ASIDE_NOTHING
+                               : d->action == DIVERGENCE_SET_ASIDE ? REPLICA_ASIDE_KEPT
+                                                                   : REPLICA_ASIDE_LOST;
+    if (d->copies_again) { /* no further response will tell where the logs part */
+        replica_cut_to_copy(r, d->again ? replica_local_start(r) : d->offset, aside);
+    } else if (aside == REPLICA_ASIDE_NOTHING) {
         return replica_cut(r, d->offset);
+    } else {
+        replica_cut_aside(r, d->offset, aside);
     }
-    bool is_lost = d->action == DIVERGENCE_SET_ASIDE_LOST;
-    replica_cut_aside(r, d->offset, is_lost ? REPLICA_ASIDE_LOST : REPLICA_ASIDE_KEPT);
     return true;
 }
 
@@ -160,9 +184,12 @@ void broker_conflicts_describe(const struct broker *broker, struct arena *arena,
 {
     LIST_EACH(node, &broker->replicas->conflicts)
     {
-        response->conflicts = GROW(arena, response->conflicts, response->conflicts_count);
-        response->conflicts[response->conflicts_count++] =
-            LIST_ENTRY(node, struct replica_conflict, node)->description;
+        const struct replica_conflict *c = LIST_ENTRY(node, struct replica_conflict, node);
+        /* Otherwise its log cannot be chosen any more, and the next response ends the conflict. */
+        if (c->description.first_offset >= replica_pointer_end(c->replica)) {
+            response->conflicts = GROW(arena, response->conflicts, response->conflicts_count);
+            response->conflicts[response->conflicts_count++] = c->description;
+        }
     }
     response->conflict_count = response->conflicts_count;
 }

@@ -30,9 +30,11 @@ struct cut {
     bool syncs;               /* and that is made durable */
     bool read;                /* what is known of producers is not whole: the log has to say it */
     enum replica_aside aside; /* what is still to be done */
+    enum replica_aside tail;  /* and before that, with the records from `replaced_end` on */
     struct store_retention retention; /* if `anew`: a log that has expired is not set aside */
     struct store_names replaced;      /* the files that a copy sets aside */
     int64_t replaced_end;
+    int32_t leader_epoch;
 };
 
 static enum err load_producers(struct replica_job *job)
@@ -62,7 +64,10 @@ static enum err set_aside(struct cut *cut)
     if (cut->aside == REPLICA_ASIDE_NOTHING || (cut->anew && has_expired(log, &cut->retention))) {
         return ERR_NONE;
     }
-    cut->replaced_end = store_log_end_offset(log);
+    if (cut->tail != REPLICA_ASIDE_NOTHING) {
+        TRY(store_log_set_aside(log, cut->replaced_end, cut->tail == REPLICA_ASIDE_LOST));
+        cut->tail = REPLICA_ASIDE_NOTHING;
+    }
     if (cut->aside == REPLICA_ASIDE_UNTIL_COPIED) {
         return store_log_set_aside_all(log, &cut->replaced);
     }
@@ -128,6 +133,9 @@ static void note_replaced(struct replica *r, const struct cut *cut)
 {
     for (size_t i = 0; i < cut->replaced.count; i++) {
         struct replica_replaced *replaced = &replica_damage_of(r)->replaced;
+        if (replaced->paths.len == 0) {
+            replaced->leader_epoch = cut->leader_epoch;
+        }
         buf_put(&replaced->paths, cut->replaced.at[i], strlen(cut->replaced.at[i]) + 1);
         replaced->end = max_i64(replaced->end, cut->replaced_end);
     }
@@ -262,16 +270,35 @@ void replica_begin_anew(struct replica *r, int64_t offset)
     replica_begin_anew_aside(r, offset, REPLICA_ASIDE_NOTHING);
 }
 
+static struct cut *prepare_restart(struct replica *r, int64_t offset, enum replica_aside aside)
+{
+    struct cut *cut = cut_new(offset, aside);
+    cut->anew = true;
+    cut->replaced_end = store_log_end_offset(r->log);
+    cut->leader_epoch = r->part.state.leader_epoch;
+    cut->syncs = replica_has_flush_messages(r) || replica_lacks_space(r);
+    cut->retention = (struct store_retention){.bytes = -1, .ms = -1};
+    r->truncated_epoch = (int32_t)max_i64(r->truncated_epoch, store_log_latest_epoch(r->log));
+    return cut;
+}
+
 void replica_begin_anew_aside(struct replica *r, int64_t offset, enum replica_aside aside)
 {
     log_restart(r, offset);
-    struct cut *cut = cut_new(offset, aside);
-    cut->anew = true;
-    cut->syncs = replica_has_flush_messages(r) || replica_lacks_space(r);
+    struct cut *cut = prepare_restart(r, offset, aside);
     if (aside != REPLICA_ASIDE_NOTHING) {
         cut->retention = retention_by_age(r);
     }
-    r->truncated_epoch = (int32_t)max_i64(r->truncated_epoch, store_log_latest_epoch(r->log));
+    submit(r, cut);
+}
+
+void replica_cut_to_copy(struct replica *r, int64_t offset, enum replica_aside aside)
+{
+    log_warn(r->broker->log, "replica", "a compacted log loses records, and is copied again",
+             "partition=%s-%d from=%" PRId64, r->topic, r->index, offset);
+    struct cut *cut = prepare_restart(r, replica_local_start(r), REPLICA_ASIDE_UNTIL_COPIED);
+    cut->replaced_end = offset;
+    cut->tail = aside;
     submit(r, cut);
 }
 
@@ -297,6 +324,12 @@ void replica_note_copied(struct replica *r)
     struct replica_replaced *replaced = r->damage == NULL ? NULL : &r->damage->replaced;
     if (replaced == NULL || replaced->paths.len == 0 ||
         store_log_end_offset(r->log) < replaced->end) {
+        return;
+    }
+    const struct metadata_partition *p = replica_in_image(r);
+    if (p == NULL || metadata_partition_unpack(p).loss_epoch > replaced->leader_epoch) {
+        buf_fini(&replaced->paths); /* other records may have taken their offsets */
+        *replaced = (struct replica_replaced){0};
         return;
     }
     log_info(r->broker->log, "replica", "log is copied again, and its old files are removed",

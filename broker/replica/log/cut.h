@@ -10,7 +10,8 @@ enum replica_aside {
     REPLICA_ASIDE_KEPT,
     REPLICA_ASIDE_LOST,
     /* Of a whole log that is copied again. The leader may turn out to be damaged, so the files stay
-     * until replica_note_copied() finds that the log has reached its old end. */
+     * until replica_note_copied() finds that the log has reached its old end; for good, if an
+     * election has recorded a loss by then. */
     REPLICA_ASIDE_UNTIL_COPIED,
 };
 
@@ -39,6 +40,10 @@ void replica_begin_anew(struct replica *r, int64_t offset);
 
 /* The same, once the whole log is saved. */
 void replica_begin_anew_aside(struct replica *r, int64_t offset, enum replica_aside aside);
+
+/* Truncates the log fully, to copy it again. `aside` applies to the records from `offset` on, and
+ * REPLICA_ASIDE_UNTIL_COPIED to those before. */
+void replica_cut_to_copy(struct replica *r, int64_t offset, enum replica_aside aside);
 
 /* A follower has appended what it fetched. */
 void replica_note_copied(struct replica *r);

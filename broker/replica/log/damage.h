@@ -59,7 +59,8 @@ struct replica_damage {
     struct replica_replaced {
         struct buf paths; /* each ends with a zero */
         int64_t end;
-    } replaced; /* the files of REPLICA_ASIDE_UNTIL_COPIED (cut.h) */
+        int32_t leader_epoch; /* in which the first was set aside */
+    } replaced;               /* the files of REPLICA_ASIDE_UNTIL_COPIED (cut.h) */
     bool damaged;
     bool is_copying;   /* a repair has its turn (overlap.h), and writes segments */
     bool unrepairable; /* the last repair has failed with every replica */

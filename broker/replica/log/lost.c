@@ -9,12 +9,13 @@ void replica_lost_opened(struct replica *r, const struct checkpoint_entry *known
     const struct metadata_partition *p = replica_in_image(r);
     bool is_sole = p != NULL && metadata_replicas(p).count == 1;
     int64_t committed = max_i64(known->high_watermark, is_sole ? known->recovery_point : 0);
-    r->lost.end = committed > r->part.log_end_offset ? committed : 0;
+    int64_t end = max_i64(r->part.log_end_offset, replica_pointer_end(r));
+    r->lost.end = committed > end ? committed : 0;
     if (is_sole && r->lost.end > 0) {
         r->lost.is_proven = true;
         log_error(r->broker->log, "replica", "the only replica has lost committed records",
-                  "partition=%s-%d offset=%" PRId64 " end_offset=%" PRId64, r->topic, r->index,
-                  r->part.log_end_offset, r->lost.end);
+                  "partition=%s-%d offset=%" PRId64 " end_offset=%" PRId64, r->topic, r->index, end,
+                  r->lost.end);
     }
 }
 

@@ -1,5 +1,6 @@
-/* A loss that a broker can prove: a log ends below its checkpointed high watermark, and the replica
- * leads before it has been in sync again. Nothing is stored, and nothing waits for it. */
+/* A loss that a broker can prove: a log and its remote part end below the checkpointed high
+ * watermark, and the replica leads before it has been in sync again. Nothing is stored, and nothing
+ * waits for it. */
 #ifndef BROKER_REPLICA_LOG_LOST_H
 #define BROKER_REPLICA_LOG_LOST_H
 

@@ -12,12 +12,14 @@
 
 #include "base/mem.h"
 #include "broker/replica/log/compact.h"
+#include "broker/replica/log/conflict.h"
 #include "broker/replica/log/job.h"
 #include "broker/replica/log/log.h"
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/remote.h"
 #include "broker/replica/log/txn.h"
 #include "remote/segment.h"
+#include "store/log/aside.h"
 #include "store/log/prefix.h"
 
 enum { RETRY_MS = 500 /* without a descriptor or space left */ };
@@ -175,6 +177,7 @@ struct rebuild {
     struct store_aborted_txn *aborted; /* whose markers were at or behind the prefix's end */
     size_t aborted_count;
     bool restarts;
+    bool sets_aside;                 /* the whole log, before it restarts */
     struct store_snapshot producers; /* those of the prefix */
     bool reloads;                    /* the log stays, and its producers are read from there on */
     int32_t leader_epoch;            /* −1: it does not lead, or a mirror copies the markers */
@@ -231,6 +234,8 @@ static enum err rebuild_log(struct rebuild *rb)
     struct replica_job *job = &rb->job;
     if (rb->restarts) {
         rb->markers = 0;
+        TRY(rb->sets_aside ? store_log_set_aside(job->log, -1, false) : ERR_NONE);
+        rb->sets_aside = false;
         TRY(store_log_restart(job->log, &rb->prefix));
         TRY(replica_producers_load(&job->producers, job->broker->fs, job->log, job->now_ms));
     } else if (rb->reloads) { /* writes no snapshot: the disk may still be full */
@@ -323,6 +328,35 @@ static void copy_state(struct rebuild *rb, const struct remote_state *state, int
     }
 }
 
+/* Before a restart, the records that the remote part lacks are decided on as if a leader lacked
+ * them; the footer's epochs stand for its response. Returns whether the log is truncated first. */
+static bool cut_divergence(struct replica *r, const struct remote_state *state)
+{
+    int32_t last = store_log_latest_epoch(r->log);
+    struct divergence_leader remote = {last, replica_pointer_end(r), -1, -1, -1};
+    size_t count = state->epoch_count;
+    for (; count > 0 && state->epochs[count - 1].epoch > last; count--) {
+        remote.epoch_end = state->epochs[count - 1].start_offset;
+    }
+    remote.epoch = count > 0 ? state->epochs[count - 1].epoch : last;
+    struct divergence d = replica_compare_epochs(r, &remote, r->part.state.partition_epoch);
+    if (last < 0 || d.action == DIVERGENCE_NONE || (d.action == DIVERGENCE_TRUNCATE && !d.again)) {
+        return false;
+    }
+    d.copies_again = false;
+    r->rebuild.requested = true;
+    return replica_diverge(r, &d);
+}
+
+int64_t replica_elected_end(const struct replica *r)
+{
+    int32_t epoch = r->part.state.leader_epoch;
+    int64_t start = r->part.epoch_start_offset;
+    bool has_markers = r->remote != NULL && r->rebuild.markers_epoch == epoch &&
+                       store_log_epoch_at(r->log, start - 1) == epoch;
+    return has_markers ? store_log_epoch_end(r->log, epoch - 1).end_offset : start;
+}
+
 bool replica_rebuild(struct replica *r, const struct remote_state *state)
 {
     ASSERT(r->part.suspended);
@@ -333,6 +367,9 @@ bool replica_rebuild(struct replica *r, const struct remote_state *state)
     const struct metadata_remote *pointer = pointer_of(r);
     bool leads = r->part.state.leader == r->broker->id;
     const char *reason = restart_reason(r, pointer, leads);
+    if (reason != NULL && cut_divergence(r, state)) {
+        return false;
+    }
     if (reason != NULL) {
         log_info(r->broker->log, "replica", "log restarts at the end of the remote part",
                  "partition=%s-%d from=%" PRId64 " to=%" PRId64 " reason=\"%s\"", r->topic,
@@ -342,6 +379,7 @@ bool replica_rebuild(struct replica *r, const struct remote_state *state)
     rb->job = (struct replica_job){.work = work, .done = done, .free = rebuild_free};
     rb->owner = r;
     rb->restarts = reason != NULL;
+    rb->sets_aside = overlaps_damage(r, pointer->damage);
     rb->reloads = replica_has_lost_producers(r);
     rb->leader_epoch = leads && !r->mirror.is_mirrored ? r->part.state.leader_epoch : -1;
     copy_state(rb, state, pointer->end_offset);

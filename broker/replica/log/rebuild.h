@@ -10,6 +10,9 @@
  * - has lost its producer state, and is empty or ends below that end, as after a crash in the
  * middle of a rebuild.
  *
+ * First its records that the remote part lacks are set aside, as broker/partition/divergence.h
+ * decides. So is the whole log, if the store has lost objects with its records.
+ *
  * Any other log without a producer snapshot stays, and gets the producers of the footer. A crash or
  * a full disk may have kept the snapshot from being written when a segment was rolled.
  *
@@ -39,6 +42,10 @@ void replica_rebuild_not_due(struct replica *r);
 
 /* The pointer has changed: suspends or resumes the replica if need be. */
 void replica_rebuild_check(struct replica *r);
+
+/* Returns where a leader's log ended before it wrote in its epoch. The markers of a rebuild precede
+ * `part.epoch_start_offset`, but no earlier leader can have committed them. */
+int64_t replica_elected_end(const struct replica *r);
 
 /* Is it suspended, and waits for replica_rebuild()? */
 bool replica_rebuild_is_wanted(const struct replica *r);

@@ -67,6 +67,12 @@ static inline int64_t replica_pointer_version(const struct replica *r)
     return r->remote == NULL ? 0 : r->remote->pointer.version;
 }
 
+/* The records below it are those of the store, or deleted, whichever replica leads. */
+static inline int64_t replica_pointer_end(const struct replica *r)
+{
+    return r->remote == NULL ? 0 : r->remote->pointer.end_offset;
+}
+
 /* The log start offset that clients and followers are told. */
 static inline int64_t replica_log_start(const struct replica *r)
 {

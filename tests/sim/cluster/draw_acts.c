@@ -153,6 +153,19 @@ static void fill_logs(struct draw *d, enum need need)
     d->now_ms += WRITING_MS;
 }
 
+/* Where brokers start late, so that the remote part can pass what only they have. */
+static void add_tiered_topic(struct draw *d)
+{
+    sim_scenario_set(d->s, "all", "remote.log.storage.system.enable=true");
+    sim_scenario_set(d->s, "all", "craft.remote.max.lag.ms=2000");
+    sim_scenario_set(d->s, "all", "craft.remote.timeout.ms=2000");
+    sim_scenario_set(d->s, "all", "craft.remote.sweep.interval.ms=1000");
+    AT(d, 0, "load client-1 topic topic=tiered partitions=%d min.insync.replicas=1", BROKERS);
+    AT(d, 0, "load client-1 tier topic=tiered");
+    AT(d, 0, "load client-1 produce topic=tiered every=50ms..150ms batch=3 until=%" PRId64,
+       d->now_ms + 3 * (int64_t)WRITING_MS);
+}
+
 static void stop_brokers(struct draw *d, const char *sequence, const char *ending)
 {
     for (const char *c = sequence; *c != '\0'; c++) {
@@ -174,7 +187,9 @@ static void start_brokers(struct draw *d, const char *sequence)
             d->now_ms += WAIT_MS + FENCED_MS;
             /* Where the ISR suffices, the logs diverge. */
             AT(d, 0, "load client-1 produce topic=synced last=1 until=0");
-            d->now_ms += HEAD_START_MS;
+            AT(d, 0, "load client-1 produce topic=compacted last=1 until=0");
+            AT(d, 0, "load client-1 produce topic=tiered last=1 until=0");
+            d->now_ms += 2 * (int64_t)HEAD_START_MS;
         } else {
             AT(d, 0, "start broker-%c", *c);
         }
@@ -227,6 +242,9 @@ void sim_draw_operator_act(struct sim_scenario *s, uint64_t seed)
     s->may_lose = strchr(stops, '3') != NULL; /* X-ALL-LOSSY, which PeersKeep narrows */
     configure(&d);
     int64_t early_ms = d.now_ms + WRITING_MS;
+    if (strchr(starts, '_') != NULL) {
+        add_tiered_topic(&d);
+    }
     fill_logs(&d, act->need);
     if (lasts) {
         begin_lasting_act(&d, act);

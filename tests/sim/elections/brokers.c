@@ -149,7 +149,8 @@ static void note_metadata(struct move *m)
             }
         }
     }
-    buf_put_str(m->notes, k->loss_is_crash ? ", loss by a crash" : losses[k->loss]);
+    bool by_crash = k->loss == METADATA_LOSS_ACCEPTED && k->loss_is_crash;
+    buf_put_str(m->notes, by_crash ? ", loss by a crash" : losses[k->loss]);
 }
 
 static void apply_to_leader(struct move *m, const struct control *before)
@@ -219,6 +220,7 @@ void brokers_stall(struct move *m, struct step step)
     const struct control *k = &s->control;
     s->stall = (struct stall){
         .brokers = step.detail,
+        .forced = s->forced,
         .control = {.leader = k->leader, .epoch = k->epoch, .replicas = k->replicas}};
     struct control *view = &s->stall.control;
     memcpy(view->order, k->order, sizeof k->order);

@@ -10,6 +10,8 @@ const char *check_violation_text(enum violation violation)
         [VIOLATION_UNCOMMITTED_READ] = "G-READ: a high watermark is above an uncommitted record",
         [VIOLATION_LEADER_LACKS] = "G-DURABLE: a new leader lacks a committed record",
         [VIOLATION_TAKEOVER_LACKS] = "G-DURABLE: a takeover replaces a committed record",
+        [VIOLATION_OPERATOR_OVERRULED] =
+            "G-KEPT: a takeover follows an operator's unclean election",
         [VIOLATION_DEPOSED_COMMITS] = "G-OFFSET: two leaders commit different records",
         [VIOLATION_OLD_REPORT] = "G-ELECTION: a report counts although the log may have changed",
         [VIOLATION_NO_WAIT] = "G-DURABLE: an election does not wait for a complete replica",
@@ -86,8 +88,10 @@ static void check_loss(struct move *m, const struct control *before)
     const struct log *elected = &s->replicas[s->control.leader].log;
     bool has_waited = false;
     bool is_late = false;
+    bool has_records = !s->swapped;
     for (int b = 0; b < BROKERS; b++) {
         has_waited |= s->replicas[b].waited;
+        has_records |= s->replicas[b].log.count > 0;
     }
     for (int b = 0; b < BROKERS; b++) {
         const struct replica *r = &s->replicas[b];
@@ -107,7 +111,7 @@ static void check_loss(struct move *m, const struct control *before)
     if (!is_late && is_tolerated(m, before)) {
         violate(m, VIOLATION_LEADER_LACKS);
     }
-    if (!s->hidden) {
+    if (has_records) { /* if all logs are empty, nothing tells that they ever had a record */
         check_recorded(m);
     }
     m->excuses |= BIT(is_late ? EXCUSE_LATE : EXCUSE_ALL_LOSSY);
@@ -189,9 +193,11 @@ static void check_election(struct move *m, const struct control *before, struct 
     } else {
         violate(m, VIOLATION_TAKEOVER_LACKS);
     }
-    for (int b = 0; b < BROKERS && event.kind == EVENT_ELECT_UNCLEAN; b++) {
-        struct replica *r = &s->replicas[b];
-        r->acknowledged = (uint8_t)min_i64(r->acknowledged, log_common(&r->log, &leader->log));
+    if (s->forced && event.kind == EVENT_TAKEOVER) {
+        violate(m, VIOLATION_OPERATOR_OVERRULED);
+    }
+    if (s->control.loss_epoch == s->control.epoch) {
+        s->forced = event.kind == EVENT_ELECT_UNCLEAN && !has_eligible && s->control.recovering;
     }
     log_truncate(&s->committed, log_common(&s->committed, &leader->log));
     note_restored(s, before, is_designated);
@@ -226,6 +232,7 @@ void check_decision(struct move *m, const struct control *before, struct event e
     if (now->leader != NOBODY && now->epoch != before->epoch) {
         check_election(m, before, event);
     }
+    s->forced &= now->isr != now->replicas;
     if (event.kind == EVENT_OLD_REPORT && now->reports[event.broker] == REPORT_ANSWERED) {
         violate(m, VIOLATION_OLD_REPORT);
     }
@@ -266,6 +273,8 @@ void check_divergence(struct move *m, int follower, const struct log *leader,
     bool can_commit = __builtin_popcount(view_of(s, follower)->isr) >= m->config->min_isr;
     if (d->action == DIVERGENCE_TRUNCATE) {
         violate(m, VIOLATION_DESTROYED);
+    } else if (has(s->stall.brokers, follower) ? s->stall.forced : s->forced) {
+        m->excuses |= BIT(EXCUSE_UNCLEAN);
     } else if (log_contains(&r->log, leader) && (is_known || !can_commit)) {
         violate(m, VIOLATION_NOT_RESTORED);
     } else if (!is_known) {
@@ -299,8 +308,7 @@ static void check_stalled_leader(struct move *m, struct replica *leader)
     }
     if (s->stall.excuses != 0) {
         m->excuses |= s->stall.excuses;
-        leader->acknowledged =
-            has(s->stall.excuses, EXCUSE_UNCLEAN) ? leader->acknowledged : leader->high_watermark;
+        leader->acknowledged = leader->high_watermark;
     } else if (log_contains(&leader->log, &s->committed)) {
         note_committed(s, leader);
     } else {

@@ -294,7 +294,7 @@ static void save(const struct controller *c, const struct control *before, struc
         .recovering = p.leader_recovery == METADATA_RECOVERING,
         .loss = (uint8_t)p.loss,
         .loss_epoch = (uint8_t)p.loss_epoch,
-        .loss_is_crash = p.loss == METADATA_LOSS_ACCEPTED && p.crash_epoch == p.loss_epoch};
+        .loss_is_crash = p.loss >= METADATA_LOSS_ACCEPTED && p.crash_epoch == p.loss_epoch};
     for (size_t i = 0; i < BROKERS; i++) {
         out->control.order[i] = i < p.replicas.count ? (uint8_t)(p.replicas.items[i] - 1) : NOBODY;
     }

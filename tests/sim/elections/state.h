@@ -139,6 +139,7 @@ struct stall {
     struct control control;       /* as they know it */
     struct leadership leadership; /* if their leader is one of them */
     uint8_t excuses;              /* for the checks: of the elections that they have missed */
+    uint8_t forced;               /* likewise: as in struct state, when the stall began */
     uint8_t restorers;            /* likewise: those whose election brings lost records back */
     uint8_t restored_from;        /* the first offset of those records */
 };
@@ -154,7 +155,7 @@ struct state {
     /* For the checks. */
     struct log committed;
     uint8_t swapped; /* some disk was new, an image or emptied */
-    uint8_t hidden;  /* one was emptied, which no registration shows */
+    uint8_t forced;  /* the last election that has recorded a loss was an operator's unclean one */
     uint8_t chosen;  /* an operator has chosen between two logs */
 };
 
@@ -258,6 +259,7 @@ enum violation {
     VIOLATION_UNCOMMITTED_READ,
     VIOLATION_LEADER_LACKS,
     VIOLATION_TAKEOVER_LACKS,
+    VIOLATION_OPERATOR_OVERRULED,
     VIOLATION_DEPOSED_COMMITS,
     VIOLATION_OLD_REPORT,
     VIOLATION_NO_WAIT,

@@ -91,7 +91,6 @@ static enum mark find_disk(struct state *s, int broker, enum disk disk)
         r->listed = false;
         s->losses++;
         s->swapped |= disk >= DISK_NEW;
-        s->hidden |= disk == DISK_EMPTIED;
     }
     return disk == DISK_NEW ? MARK_NEW_DISK : disk == DISK_IMAGE ? MARK_OLD : mark;
 }

@@ -1,6 +1,7 @@
 /* A follower whose leader lacks some of its records. */
 #include "broker/replica/log/conflict.h"
 
+#include "broker/replica/log/cut.h"
 #include "broker/replica/log/job.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
@@ -12,11 +13,12 @@ enum { COMMON = 10, END = 20 };
 /* The follower has END records of epoch 0, and a leader of epoch 5 has the first COMMON. */
 struct divergence_case {
     enum metadata_loss loss;
-    bool by_crash;
+    bool by_crash; /* of an unclean election: by an operator */
     bool is_committed;
     bool has_moved_on;
     bool can_commit;
     bool must_follow;
+    bool is_replaced; /* in the remote part */
 };
 
 static enum divergence_action action_of(struct divergence_case c)
@@ -32,6 +34,7 @@ static enum divergence_action action_of(struct divergence_case c)
                                            .metadata = &metadata,
                                            .loss_start = END,
                                            .own_end = END,
+                                           .remote_end = COMMON + c.is_replaced,
                                            .must_follow = c.must_follow};
     int64_t end = COMMON + c.has_moved_on;
     return divergence_of_epochs(&follower, &(struct divergence_leader){0, COMMON, end, COMMON, end})
@@ -41,6 +44,11 @@ static enum divergence_action action_of(struct divergence_case c)
 static void check_case(struct divergence_case c)
 {
     enum divergence_action action = action_of(c);
+    if (c.loss == METADATA_LOSS_UNCLEAN && c.by_crash) {
+        ck_assert_int_eq(action, DIVERGENCE_SET_ASIDE);
+        return;
+    }
+    c.must_follow |= c.is_replaced;
     bool truncates =
         c.loss == METADATA_LOSS_UNCLEAN || (c.loss == METADATA_LOSS_NONE && !c.is_committed);
     bool could_lead = !c.has_moved_on && !c.must_follow && (c.is_committed || !c.can_commit);
@@ -56,9 +64,9 @@ static void check_case(struct divergence_case c)
 START_TEST(no_case_destroys_committed_records_or_waits_without_a_way_out)
 {
     for (enum metadata_loss loss = 0; loss <= METADATA_LOSS_UNCLEAN; loss++) {
-        for (int bits = 0; bits < 32; bits++) {
-            check_case(
-                (struct divergence_case){loss, bits & 1, bits & 2, bits & 4, bits & 8, bits & 16});
+        for (int bits = 0; bits < 64; bits++) {
+            check_case((struct divergence_case){loss, bits & 1, bits & 2, bits & 4, bits & 8,
+                                                bits & 16, bits & 32});
         }
     }
 }
@@ -274,6 +282,51 @@ START_TEST(without_space_to_set_records_aside_the_truncation_waits)
 }
 END_TEST
 
+START_TEST(only_lost_records_that_may_have_replaced_others_make_a_log_be_copied_again)
+{
+    for (int bits = 0; bits < 8; bits++) {
+        struct partition part;
+        partition_init(&part, 1, &(struct partition_config){.min_insync_replicas = 2});
+        partition_set_log(&part, 0, END, END);
+        struct metadata_partition_record metadata = {
+            .loss = bits & 1 ? METADATA_LOSS_NONE : METADATA_LOSS_UNCLEAN, .loss_epoch = 5};
+        struct divergence_follower follower = {.part = &part,
+                                               .metadata = &metadata,
+                                               .loss_start = END,
+                                               .own_end = COMMON,
+                                               .compacted_to = bits & 2 ? COMMON : COMMON + 1,
+                                               .is_compacted = true,
+                                               .is_electable = bits & 4};
+        struct divergence_leader leader = {0, END, END, END, END};
+        ck_assert(divergence_of_epochs(&follower, &leader).copies_again == (bits == 0));
+    }
+}
+END_TEST
+
+START_TEST(the_old_files_of_a_copy_go_unless_a_loss_is_recorded_meanwhile)
+{
+    for (int has_loss = 0; has_loss <= 1; has_loss++) {
+        const char *old = "/data/t-0/00000000000000000000.log.truncated";
+        struct replica_fixture f;
+        follow(&f);
+        replica_cut_to_copy(f.r, COMMON, REPLICA_ASIDE_LOST);
+        fixture_settle(&f);
+        ck_assert_int_eq(store_log_end_offset(f.r->log), 0);
+        ck_assert(store_fs_exists(f.broker.fs, old));
+        change_partition(&f, FIXTURE_OTHER, FIXTURE_EPOCH + 1, FIXTURE_EPOCH + has_loss);
+        fixture_replicate(&f, 0, COMMON, 0);
+        replica_note_copied(f.r);
+        FIXTURE_UNTIL(&f, has_loss || !store_fs_exists(f.broker.fs, old));
+        fixture_kill(&f); /* which ends the jobs of threads */
+        fixture_make_on(&f, f.disk, FIXTURE_OTHER, NULL);
+        fixture_begin(&f, 0);
+        ck_assert(store_fs_exists(f.broker.fs, old) == has_loss);
+        ck_assert(store_fs_exists(f.broker.fs, ASIDE ".lost.truncated"));
+        fixture_stop(&f);
+    }
+}
+END_TEST
+
 /* ---- a leader that lacks records (broker/replica/log/lost.h) ---- */
 
 /* The log ends at END, and the partition has no leader. */
@@ -335,4 +388,6 @@ UNIT_MAIN("conflict", no_case_destroys_committed_records_or_waits_without_a_way_
           a_loss_ends_if_the_records_return_but_not_if_their_offsets_are_used_again,
           under_kafkas_controller_a_holder_sets_its_records_aside_as_lost,
           an_epoch_that_compaction_may_have_emptied_needs_no_operator,
+          only_lost_records_that_may_have_replaced_others_make_a_log_be_copied_again,
+          the_old_files_of_a_copy_go_unless_a_loss_is_recorded_meanwhile,
           without_space_to_set_records_aside_the_truncation_waits)

@@ -1,4 +1,6 @@
 /* A replica whose log does not agree with the remote part. The test brings the footer. */
+#include <stdio.h>
+
 #include "broker/replica/log/flush.h"
 #include "broker/replica/log/trim.h"
 #include "broker/replica/move/move.h"
@@ -52,7 +54,7 @@ static void check_suspended(void)
 static void rebuild_with(const struct remote_state *state)
 {
     check_suspended();
-    FIXTURE_UNTIL(&f, replica_rebuild(f.r, state));
+    FIXTURE_UNTIL(&f, replica_rebuild_is_wanted(f.r) && replica_rebuild(f.r, state));
     fixture_settle(&f);
     ck_assert(!f.r->part.suspended);
     ck_assert(replica_matches_pointer(f.r));
@@ -121,6 +123,45 @@ START_TEST(an_empty_follower_skips_to_the_end_if_the_setting_says_so)
     cluster.pointer.end_offset += 5; /* or it might never catch up with the copying */
     publish();
     ck_assert(!f.r->part.suspended);
+    stop();
+}
+END_TEST
+
+static bool has_file(int64_t offset, const char *suffix)
+{
+    char path[64];
+    snprintf(path, sizeof path, "/data/t-0/%020" PRId64 ".log%s", offset, suffix);
+    return store_fs_exists(f.broker.fs, path);
+}
+
+/* The branch begins at offset 4. With a tail of epoch 4, only the second comparison shows that. */
+START_TEST(only_the_committed_records_of_a_lost_branch_are_set_aside)
+{
+    bool is_committed = _i & 1;
+    start(NULL);
+    replicate_to(6, 1);
+    replicate_to(END + 5, _i & 2 ? 4 : 1);
+    f.r->part.high_watermark = is_committed ? 6 : 4;
+    tier();
+    rebuild_with(&footer);
+    check_restarted(0);
+    ck_assert(has_file(4, ".lost.truncated") == is_committed);
+    ck_assert(!has_file(4, ".truncated"));
+    stop();
+}
+END_TEST
+
+START_TEST(a_log_that_is_behind_is_set_aside_only_if_the_store_has_lost_its_records)
+{
+    start(NULL);
+    replicate_to(2, 1);
+    tier();
+    cluster.pointer.damage = (struct metadata_damage){.from = 2 - _i, .to = 4};
+    elect(FIXTURE_ME);
+    rebuild_with(&footer);
+    ck_assert(has_file(0, ".truncated") == _i);
+    ck_assert_int_eq(f.r->part.epoch_start_offset, END + 2);
+    ck_assert_int_eq(replica_elected_end(f.r), END);
     stop();
 }
 END_TEST
@@ -394,6 +435,9 @@ int main(void)
     TCase *tc = tcase_create("rebuild");
     tcase_set_timeout(tc, 60);
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
+    tcase_add_loop_test(tc, only_the_committed_records_of_a_lost_branch_are_set_aside, 0, 4);
+    tcase_add_loop_test(
+        tc, a_log_that_is_behind_is_set_aside_only_if_the_store_has_lost_its_records, 0, 2);
     tcase_add_loop_test(tc, a_lost_branch_is_dropped, 0, 2);
     tcase_add_loop_test(tc, a_leader_that_is_behind_restarts_and_ends_the_open_transactions, 0, 2);
     tcase_add_loop_test(tc, the_next_leader_appends_the_markers_that_it_has_not_got, 0, 2);

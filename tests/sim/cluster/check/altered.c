@@ -3,7 +3,10 @@
  * An altered replica is lossy and may be damaged, until it is whole and in the ISR. Its partition
  * keeps all checks, unless it comes under X-ALL-LOSSY. PeersKeep holds even then: every committed
  * batch that an unaltered replica has on its disk is in all logs in the end. Only after an election
- * that waited for a replica in vain may it be in a .truncated file instead. */
+ * that waited for a replica in vain may it be in a .truncated file instead.
+ *
+ * It also holds in any scenario with the order `down`, unless the topic allows unclean elections.
+ */
 #include "store/segment/damage.h"
 #include "tests/sim/cluster/check/model.h"
 
@@ -21,8 +24,9 @@ void sim_check_note_altered(struct sim_checks *checks, struct sim_machine *m)
         struct check_partition *p = checks->partitions[i];
         const struct metadata_partition *state = check_state_of(checks, p);
         if (state != NULL && metadata_ids_contain(metadata_replicas(state), m->node_id)) {
-            p->was_altered = true;
+            p->was_altered = p->peers_keep = true;
             p->replicas[m->index].altered = true;
+            p->replicas[m->index].kept_batches = 0;
         }
     }
     sim_check_blackout(checks);
@@ -44,7 +48,7 @@ void check_note_kept(const struct sim_machine *m, struct check_partition *p,
                      const struct store_log *log)
 {
     struct check_replica *replica = &p->replicas[m->index];
-    if (!p->was_altered || m->altered) {
+    if (!p->peers_keep || m->altered) {
         return;
     }
     for (int64_t count = p->log.count; count > replica->kept_batches; count--) {
@@ -85,7 +89,7 @@ void check_altered_election(struct sim_checks *checks, const struct metadata_par
     enum { DEFAULT_WAIT_MS = 30000 };
     struct sim_world *world = checks->world;
     struct check_partition *p = check_partition_find(checks, d->topic->id, d->index);
-    if (!p->was_altered || d->before->leader >= 0 || d->after->leader < 0) {
+    if (!p->peers_keep || d->before == NULL || d->before->leader >= 0 || d->after->leader < 0) {
         return;
     }
     int64_t wait_ms =
@@ -97,7 +101,7 @@ void check_altered_election(struct sim_checks *checks, const struct metadata_par
     p->waited_in_vain = true;
     struct broker_server_partition view;
     const struct sim_machine *m = sim_machine_of_node(world, d->after->leader);
-    if (m->broker != NULL &&
+    if (p->was_altered && m->broker != NULL &&
         broker_server_partition_find(m->broker, p->topic_id, p->index, &view) && view.log != NULL &&
         !covers_committed(p, view.log) && !check_has_whole_holder(checks, p, d)) {
         p->may_have_lost = true;
@@ -165,12 +169,15 @@ static void search_set_aside(struct search *s, struct sim_machine *m, const char
     store_names_fini(&names);
 }
 
-/* X-DELETED, X-COMPACTED */
+/* X-DELETED, X-COMPACTED, or the remote part has this very batch. */
 static bool may_be_gone(const struct search *s, const struct check_batch *b)
 {
     const struct check_partition *p = s->p;
     int64_t age_ms = SIM_WALL_MS + sim_now_us(s->world) / SIM_MS - b->max_timestamp;
-    if (b->last_offset < max_i64(p->deleted_to, check_remote_end(p)) ||
+    const struct check_batch *copied = check_log_find(&p->copied, b->base_offset);
+    bool is_copied =
+        b->last_offset < check_remote_end(p) && copied != NULL && copied->epoch == b->epoch;
+    if (b->last_offset < p->deleted_to || is_copied ||
         (p->retention_ms >= 0 && age_ms > p->retention_ms)) {
         return true;
     }

@@ -27,9 +27,9 @@
  *
  * compaction.c (G-COMPACT): CompactionKeeps, CompactionForgets, ProducerIsCurrent, against a model
  * of each partition. remains.c (G-RECOVER): LogMatching of compacted logs without one, and
- * CompactionKeeps of those of coordinators.
+ * SameLastValue; CompactionKeeps of those of coordinators.
  *
- * altered.c (G-DURABLE, G-KEPT): PeersKeep, after an operator has changed the files of a broker.
+ * altered.c (G-DURABLE, G-KEPT): PeersKeep, after a change of a broker's files or an outage.
  *
  * loss.c (G-ISOLATED): MarkersDecide, in a partition that may have lost records.
  *

@@ -567,7 +567,7 @@ void check_partition_end(struct sim_checks *checks)
         if (p->standing == CHECK_ABANDONED) {
             continue;
         }
-        for (int k = 0; p->was_altered && k < checks->world->count; k++) {
+        for (int k = 0; p->peers_keep && k < checks->world->count; k++) {
             check_peers_keep(&checks->world->machines[k], p);
         }
         if (p->standing == CHECK_KEPT || !p->compacted) {

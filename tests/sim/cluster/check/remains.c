@@ -3,9 +3,11 @@
  *
  * No model says what is left, and each replica has compacted at its own time (X-COMPACTED). Where
  * two have a batch or a record at an offset, it must be the same. Unless records may be lost, each
- * has the newest committed record of every key (G-COMPACT). */
+ * has the newest committed record of every key (G-COMPACT). After a loss too, they agree on the
+ * last value of each key. */
 #include "base/crc32c.h"
 #include "base/grow.h"
+#include "base/map.h"
 #include "tests/sim/cluster/check/state.h"
 
 /* ---- the newest record of each key ---- */
@@ -56,7 +58,10 @@ enum err check_keys_add(struct sim_world *world, struct check_partition *p,
 /* What the replicas so far have at an offset. */
 struct remain {
     bool has_batch;
-    const struct sim_machine *holder; /* the last one with a record there; NULL: none */
+    uint32_t holders; /* the machines with a record there, as bits */
+    struct slice key;
+    bool is_tombstone;
+    bool is_transactional;
     struct check_batch batch;
     uint32_t record_crc; /* of its key and value */
 };
@@ -67,8 +72,10 @@ struct comparison {
     struct buf bytes;
     struct remain *remains; /* by offset */
     int64_t count;
-    const struct sim_machine *m; /* whose replica is read */
-    int64_t to;                  /* its high watermark */
+    const struct sim_machine *m;    /* whose replica is read */
+    int64_t to;                     /* its high watermark */
+    uint32_t compared;              /* the machines so far */
+    int64_t common_from, common_to; /* the committed offsets that all their logs span */
     int64_t wrong; /* the offset of a batch that differs or cannot be read; −1: none */
 };
 
@@ -104,10 +111,13 @@ static enum err compare_records(struct comparison *c, const struct store_batch *
         struct remain *r = &c->remains[record.offset];
         uint32_t crc =
             crc32c(crc32c(0, record.key.data, record.key.len), record.value.data, record.value.len);
-        if (r->holder != NULL && r->record_crc != crc) {
+        if (r->holders != 0 && r->record_crc != crc) {
             return ERR_CORRUPT;
         }
-        r->holder = c->m;
+        r->holders |= 1U << c->m->index;
+        r->key = arena_dup(&c->arena, record.key);
+        r->is_tombstone = slice_is_null(record.value);
+        r->is_transactional = wire_batch_has(&whole, WIRE_BATCH_TRANSACTIONAL);
         r->record_crc = crc;
     }
     return ERR_NONE;
@@ -130,16 +140,47 @@ static void check_keys(const struct comparison *c, const char *topic)
     const struct check_partition *p = c->partition;
     for (int i = 0; i < p->key_count; i++) {
         int64_t offset = p->keys[i].newest;
-        if (offset < c->to && (offset >= c->count || c->remains[offset].holder != c->m)) {
+        if (offset < c->to &&
+            (offset >= c->count || (c->remains[offset].holders & 1U << c->m->index) == 0)) {
             sim_fail(c->m->world, "CompactionKeeps: a replica lacks the newest record of a key",
                      "%s %s-%d at offset %" PRId64, c->m->name, topic, p->index, offset);
         }
     }
 }
 
+/* A value that is the last of its key on one replica is that on all. A transaction's record may be
+ * aborted, so what precedes it is not judged. */
+static void check_last_values(struct sim_world *world, struct comparison *c, const char *topic)
+{
+    struct map by_key = {0}; /* the machines that have a newer record */
+    for (int64_t offset = c->count - 1; offset >= c->common_from && !world->failed; offset--) {
+        const struct remain *r = &c->remains[offset];
+        if (r->key.len == 0) {
+            continue;
+        }
+        uint32_t *newer = map_get(&by_key, r->key);
+        if (newer == NULL) {
+            newer = ARENA_NEW(&c->arena, uint32_t);
+            map_put(&by_key, r->key, newer);
+        }
+        *newer |= r->is_transactional || offset >= c->common_to ? c->compared : 0;
+        uint32_t last_on = r->is_tombstone ? 0 : r->holders & ~*newer;
+        if (last_on != 0 && last_on != c->compared) {
+            sim_fail(world, "SameLastValue: replicas in sync differ in the last value of a key",
+                     "%s %s-%d at offset %" PRId64,
+                     world->machines[__builtin_ctz(c->compared & ~last_on)].name, topic,
+                     c->partition->index, offset);
+        }
+        *newer |= r->holders;
+    }
+    map_fini(&by_key);
+}
+
 void check_remains(struct sim_checks *checks, const struct check_partition *p)
 {
-    struct comparison c = {.partition = p, .wrong = -1};
+    struct comparison c = {
+        .partition = p, .common_from = check_remote_end(p), .common_to = INT64_MAX, .wrong = -1};
+    const char *topic = "";
     sim_tally(checks->world->report, "compacted logs compared after a loss",
               p->standing == CHECK_LOST);
     for (int i = 0; i < checks->world->count && !checks->world->failed; i++) {
@@ -153,6 +194,10 @@ void check_remains(struct sim_checks *checks, const struct check_partition *p)
         }
         c.m = m;
         c.to = view.state->high_watermark;
+        c.compared |= 1U << m->index;
+        c.common_from = max_i64(c.common_from, store_log_start_offset(view.log));
+        c.common_to = min_i64(c.common_to, c.to);
+        topic = view.topic;
         check_look(m);
         enum err e = store_log_scan(view.log, store_log_start_offset(view.log), each_batch, &c);
         check_look_done(m);
@@ -163,6 +208,7 @@ void check_remains(struct sim_checks *checks, const struct check_partition *p)
             check_keys(&c, view.topic);
         }
     }
+    check_last_values(checks->world, &c, topic);
     buf_fini(&c.bytes);
     arena_fini(&c.arena);
 }

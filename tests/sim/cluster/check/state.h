@@ -155,8 +155,10 @@ struct check_partition {
     struct check_share_state *share_state; /* of a share coordinator's log */
     struct check_key *keys;                /* of a compacted one without a model */
     int key_count;
-    bool was_altered;    /* one of its replicas */
-    bool waited_in_vain; /* an election since then, for a replica */
+    bool was_altered;         /* one of its replicas */
+    bool peers_keep;          /* PeersKeep applies: see altered.c */
+    bool waited_in_vain;      /* an election, for a replica */
+    bool has_allowed_unclean; /* its topic, at some time */
     bool is_deleted;
     int64_t deleted_us;      /* its topic */
     int64_t deleted_wall_ms; /* by the controller's clock */

@@ -89,10 +89,10 @@ static bool rolls_by_time(const struct sim_scenario *s)
     return sim_scenario_number(s, "log.roll.ms", -1) > 0;
 }
 
-static bool alters_files(const struct sim_scenario *s)
+static bool has_order(const struct sim_scenario *s, const char *name)
 {
     for (int i = 0; i < s->order_count; i++) {
-        if (strcmp(s->orders[i].argv[0], "files") == 0) {
+        if (strcmp(s->orders[i].argv[0], name) == 0) {
             return true;
         }
     }
@@ -154,10 +154,14 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
             p->share_state = check_share_state_new(world);
         }
         learn_tiering(checks, topic, &p->tiering);
+        p->has_allowed_unclean |= slice_eq_str(
+            check_topic_setting(checks, topic, "unclean.leader.election.enable"), "true");
+        p->peers_keep =
+            p->was_altered || (has_order(world->scenario, "down") && !p->has_allowed_unclean);
         list_remove(&p->watched_link);
         if (has_default_limit || p->retention_ms >= 0 || p->retention_bytes >= 0 || p->compacts ||
             p->may_journal || p->share_state != NULL || p->tiering.is_on ||
-            p->pointer.remote.version > 0 || alters_files(world->scenario)) {
+            p->pointer.remote.version > 0 || p->peers_keep || has_order(world->scenario, "files")) {
             list_add_tail(&checks->watched, &p->watched_link);
         }
     }
