@@ -6,20 +6,29 @@ CI runs the cases marked with @case. `make night ONLY=restart-orders` runs all o
 import fcntl
 import json
 import os
+import re
 import shutil
 import signal
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
+import tiers
+from advice import await_finding
 from lib import Cluster, case, main, produce_all, read_all, wait_for
 from moves import raw
+from released.builds import bin_of
+from released.cases import case_with
+from synced_logs import wait_until_listed
+from txn import producer_of
 
 TOPIC = "t"
 DEADLINE_S = 60
 EARLY = [b"early %d" % number for number in range(100)]
 LATER = [b"later %d" % number for number in range(900)]
+SINCE = [b"since %d" % number for number in range(5)]
+TIERED = "remote.storage.enable=true"
 
 
 def night_case(function: Callable[[], None]) -> None:
@@ -31,17 +40,20 @@ class Site:
     """One partition. An election waits `wait_s` for the logs of brokers that are down."""
 
     def __init__(self, name: str, min_isr: int, elr: bool = True, wait_s: int = 1,
-                 replicas: str = "1:2:3", brokers: int = 3) -> None:
-        self.cluster = Cluster(name, controllers=1, brokers=brokers,
+                 replicas: str = "1:2:3", brokers: int = 3, config: Sequence[str] = ()) -> None:
+        store = tiers.settings(tiers.new_store(f"{name}-store")) if TIERED in config else []
+        self.cluster = Cluster(name, controllers=1, brokers=brokers, overrides=store,
                                controller=[f"craft.unclean.recovery.wait.ms={wait_s * 1000}"],
                                broker=["broker.heartbeat.interval.ms=200",
                                        "replica.fetch.wait.max.ms=100",
+                                       "log.cleaner.backoff.ms=200",
                                        "replica.high.watermark.checkpoint.interval.ms=100"])
         self.cluster.start()
         if not elr:
             self.craft("feature", "downgrade", "eligible.leader.replicas.version=0")
         self.craft("topic", "create", TOPIC, "--assignment", replicas,
-                   "--config", f"min.insync.replicas={min_isr}")
+                   "--config", f"min.insync.replicas={min_isr}",
+                   *(word for each in config for word in ("--config", each)))
         self.cluster.wait_until_whole()
 
     def craft(self, *words: str) -> None:
@@ -105,6 +117,20 @@ class Site:
     def reads(self, values: list[bytes]) -> None:
         found = [message.value() for message in read_all(self.cluster, TOPIC)[0]]
         assert found == values, f"{len(found)} of {len(values)} records, from {found[:3]}"
+
+    def set_aside(self, broker: int, suffix: str = ".truncated") -> bytes:
+        return b"".join(file.read_bytes() for file in self.disk(broker).glob(f"*/*{suffix}"))
+
+    def copy_until(self, end: int) -> None:
+        """Copies to the object store, and then stops copying."""
+        self.craft("config", "set", "topic", TOPIC, "remote.log.copy.disable=false")
+        tiers.wait_until_tiered(self.cluster, TOPIC, 0, end)
+        self.craft("config", "set", "topic", TOPIC, "remote.log.copy.disable=true")
+
+    def recover(self) -> tuple[int, list[str]]:
+        status, out, _ = self.cluster.craft("partition", "recover", TOPIC, "--format", "json",
+                                            "-b", self.cluster.bootstrap, timeout=60)
+        return status, [row["status"] for row in json.loads(out)]
 
     def ends_with(self, values: list[bytes]) -> None:
         """All brokers return, and get in sync without a command."""
@@ -260,6 +286,199 @@ def a_late_replica_takes_over_from_a_new_disk_and_a_lagging_replica() -> None:
     site.start(1, 3)
     site.await_isr(1, 3)
     site.ends_with(EARLY + LATER)
+
+
+def elect_empty_disks(name: str, since: list[bytes], *config: str) -> Site:
+    """Broker 3 has the only copy, and returns after an unclean election."""
+    site = Site(name, min_isr=2)
+    site.write(EARLY)
+    site.stop(1, 2, 3)
+    site.replace_disk(1)
+    site.replace_disk(2)
+    site.start(1, 2)
+    if config:
+        site.craft("config", "set", "topic", TOPIC, *config)
+    else:
+        site.craft("partition", "elect", "--all", "--unclean")
+    site.await_isr(1, 2)
+    if since:
+        site.write(since)
+    site.ends_with(since)
+    assert "asks to lead" not in site.cluster.log_text("broker-3")
+    return site
+
+
+@case
+def an_operators_unclean_election_erases_no_disk_and_is_not_undone() -> None:
+    assert elect_empty_disks("operator", []).set_aside(3).count(b"early") == len(EARLY)
+
+
+@night_case
+def what_is_written_after_an_operators_unclean_election_stays() -> None:
+    assert elect_empty_disks("written", SINCE).set_aside(3).count(b"early") == len(EARLY)
+
+
+@night_case
+def a_topic_that_allows_unclean_elections_sets_nothing_aside() -> None:
+    assert not elect_empty_disks("allowed", [], "unclean.leader.election.enable=true").set_aside(3)
+
+
+def hold_tiered_records(name: str, since: list[bytes], program: str | None = None) -> Site:
+    """Broker 3 holds LATER, and the store has only EARLY."""
+    site = Site(name, min_isr=2, elr=False, config=[TIERED])
+    site.write(EARLY)
+    site.copy_until(len(EARLY))
+    site.write(LATER)
+    site.stop(3, 2, 1)
+    site.replace_disk(1)
+    site.replace_disk(2)
+    site.start(1, 2)
+    site.await_isr(1, 2)
+    site.write(since)
+    holder = site.cluster.node("broker-3")
+    if program:
+        holder.command = [program, "--config", holder.properties]
+    holder.start()
+    holder.wait_for_line("which are kept")
+    wait_for(lambda: site.cluster.unfenced() == {1, 2, 3}, DEADLINE_S, "broker 3 to serve")
+    site.cluster.settle()
+    return site
+
+
+@night_case
+def held_records_of_a_tiered_topic_are_restored_before_the_next_copy() -> None:
+    site = hold_tiered_records("restored", SINCE)
+    assert site.recover() == (0, ["restored"])
+    site.ends_with(EARLY + LATER)
+
+
+@night_case
+def held_records_of_a_tiered_topic_are_set_aside_after_the_next_copy() -> None:
+    for since in SINCE, SINCE * 400:
+        site = hold_tiered_records(f"copied-{len(since)}", since)
+        site.copy_until(len(EARLY + since))
+        site.cluster.settle()
+        assert site.recover() == (0, [])
+        site.ends_with(EARLY + since)
+        assert site.set_aside(3, ".lost.truncated").count(b"later") == len(LATER)
+        await_finding(site.cluster.bootstrap, "records_lost")
+
+
+@case_with("8147e975")
+def recover_reports_records_that_have_not_returned(commit: str) -> None:
+    """That release still offers its log after the copy, as any does just before it."""
+    site = hold_tiered_records("offered", SINCE * 400, bin_of(commit) + "/craft-broker")
+    site.copy_until(len(EARLY + SINCE * 400))
+    assert site.recover() == (1, ["lost"])
+
+
+@night_case
+def a_tiered_leaders_own_marker_prevents_no_takeover() -> None:
+    for knows_committed in True, False:
+        site = Site(f"marker-{knows_committed}", min_isr=2, elr=False, config=[TIERED])
+        first, second = producer_of(site.cluster, "first"), producer_of(site.cluster, "second")
+        first.begin_transaction()
+        second.begin_transaction()
+        for producer, value in zip((first, second, first), EARLY):
+            producer.produce(TOPIC, value)
+            assert producer.flush(DEADLINE_S) == 0
+        first.commit_transaction(DEADLINE_S)
+        site.copy_until(1)
+        second.commit_transaction(DEADLINE_S)
+        site.write(LATER)
+        for broker in 3, 2, 1:
+            site.kill(broker)
+            if not knows_committed:
+                (site.disk(broker) / "replication-offset-checkpoint").unlink()
+        os.truncate(site.segment(1), 0)
+        site.start(1)
+        site.cluster.node("broker-1").wait_for_line("markers=1")
+        site.ends_with(EARLY[:3] + LATER)
+
+
+@night_case
+def a_sole_tiered_replica_reports_only_the_loss_of_what_the_store_lacks() -> None:
+    for uncopied in [], SINCE:
+        site = Site(f"sole-{len(uncopied)}", min_isr=1, replicas="1", brokers=1, config=[TIERED])
+        site.write(EARLY)
+        site.copy_until(len(EARLY))
+        if uncopied:
+            site.write(uncopied)
+        site.kill(1)
+        os.truncate(site.segment(1), 0)
+        site.ends_with(EARLY)
+        losses = re.findall(r"has lost committed records (.*)", site.cluster.log_text("broker-1"))
+        assert losses == (["partition=t-0 offset=100 end_offset=105"] if uncopied else []), losses
+
+
+@night_case
+def replicas_of_a_compacted_topic_agree_after_an_unclean_election() -> None:
+    site = Site("compacted", min_isr=2, config=[
+        "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01"])
+    produce_all(site.cluster, TOPIC, [{"key": key, "value": b"old " + key} for key in EARLY])
+    site.stop(3)
+
+    def is_compacted() -> bool:
+        produce_all(site.cluster, TOPIC, [{"key": key, "value": b"new"} for key in EARLY[:60]])
+        return all(b"old early 59" not in site.segment(id).read_bytes() for id in (1, 2))
+    wait_for(is_compacted, DEADLINE_S, "the compaction")
+    site.stop(2, 1)
+    site.start(3)
+    site.craft("partition", "elect", "--all", "--unclean")
+    site.ends_with([b"old " + key for key in EARLY])
+    site.stop(3)
+    site.reads([b"old " + key for key in EARLY])
+
+
+@night_case
+def two_restored_snapshots_do_not_confirm_each_other() -> None:
+    site = Site("snapshots", min_isr=2, config=["flush.messages=1"])
+    site.write(EARLY)
+    wait_until_listed(site.cluster, 1)
+    checkpoint = site.disk(3) / "replication-offset-checkpoint"
+    stale = checkpoint.read_bytes()
+    for broker in 1, 2:
+        site.cluster.pause(f"broker-{broker}")
+        shutil.copytree(site.disk(broker), f"{site.disk(broker)}.image")
+        site.cluster.resume(f"broker-{broker}")
+    site.write(LATER)
+    for broker in 3, 2, 1:
+        site.kill(broker)
+    checkpoint.write_bytes(stale)
+    for broker in 1, 2:
+        site.replace_disk(broker)
+        os.rename(f"{site.disk(broker)}.image", site.disk(broker))
+    site.start(1, 2)
+    site.await_isr(1, 2)
+    site.ends_with(EARLY)
+    assert site.set_aside(3).count(b"later") == len(LATER)
+
+
+@night_case
+def ordinary_restarts_neither_wait_nor_set_anything_aside() -> None:
+    """An election that waited would outlast the deadline."""
+    site = Site("ordinary", min_isr=2, wait_s=300,
+                config=[TIERED, "segment.ms=100", "local.retention.ms=1"])
+    for topic in "empty", "keyed":
+        site.craft("topic", "create", topic, "--assignment", "1:2:3",
+                   "--config", "min.insync.replicas=2", "--config", "cleanup.policy=compact")
+    for broker in 1, 2, 3:
+        site.stop(broker)
+        site.write(EARLY)
+        produce_all(site.cluster, "keyed", [{"key": key, "value": key} for key in EARLY])
+        site.ends_with(EARLY * broker)
+    site.stop(3, 2, 1)
+    site.start(1, 2)
+    for topic in TOPIC, "empty", "keyed":
+        wait_for(lambda: len(site.cluster.metadata(topic).partitions[0].isrs) == 2, DEADLINE_S,
+                 f"a leader of {topic}")
+    site.write(LATER)
+    tiers.wait_until_local_start(site.cluster, TOPIC, 0, len(EARLY * 3 + LATER))
+    site.ends_with(EARLY * 3 + LATER)
+    assert "from=300 to=1200" in site.cluster.log_text("broker-3")  # it was behind the remote part
+    for broker in 1, 2, 3:
+        assert not site.set_aside(broker)
+        assert "copied again" not in site.cluster.log_text(f"broker-{broker}")
 
 
 main(own_clusters=True)

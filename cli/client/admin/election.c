@@ -43,3 +43,27 @@ struct parts election_hold(struct cli *cli, const struct parts *wanted, bool is_
     }
     return election_send(cli, &request);
 }
+
+enum err election_epoch_end(struct cli *cli, struct election_epoch *query)
+{
+    enum { EPOCH_VERSION = 3 };
+    struct wire_offset_for_leader_epoch_request_topics_partitions partition = {
+        .partition = query->partition,
+        .current_leader_epoch = query->current_epoch,
+        .leader_epoch = query->epoch};
+    struct wire_offset_for_leader_epoch_request_topics entry = {
+        .topic = query->topic, .partitions = &partition, .partitions_count = 1};
+    struct wire_offset_for_leader_epoch_request request = {
+        .replica_id = -1, .topics = &entry, .topics_count = 1};
+    const void *body = NULL;
+    TRY(client_call(
+        cli, CLIENT_CALL(query->leader, OFFSET_FOR_LEADER_EPOCH, EPOCH_VERSION, &request), &body));
+    const struct wire_offset_for_leader_epoch_response *response = body;
+    if (response->topics_count != 1 || response->topics[0].partitions_count != 1) {
+        return ERR_MALFORMED;
+    }
+    TRY((enum err)response->topics[0].partitions[0].error_code);
+    query->epoch = response->topics[0].partitions[0].leader_epoch;
+    query->end_offset = response->topics[0].partitions[0].end_offset;
+    return ERR_NONE;
+}

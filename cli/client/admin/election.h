@@ -13,4 +13,16 @@ struct parts election_hold(struct cli *cli, const struct parts *wanted, bool is_
 /* The same for any request, whose timeout it sets. */
 struct parts election_send(struct cli *cli, struct wire_elect_leaders_request *request);
 
+struct election_epoch {
+    struct slice topic;
+    int32_t partition;
+    int32_t leader;
+    int32_t current_epoch; /* in which it must lead; -1: any */
+    int32_t epoch;         /* becomes the newest one up to it that the leader's log has */
+    int64_t end_offset;    /* becomes the end of that epoch; -1: the leader does not know it */
+};
+
+/* Queries a leader for what elections have left of an epoch (KIP-320). */
+enum err election_epoch_end(struct cli *cli, struct election_epoch *query) MUST_USE;
+
 #endif

@@ -139,6 +139,45 @@ static struct parts designate(struct cli *cli, const struct holders *holders, bo
     return request.topic_partitions_count == 0 ? (struct parts){0} : election_send(cli, &request);
 }
 
+/* Queries a leader that was elected after the conflict for the holder's last epoch. */
+static enum err query_new_leader(struct cli *cli, const struct wire_log_conflict *log,
+                                 struct election_epoch *out)
+{
+    const struct wire_metadata_response_topics_partitions *p =
+        cluster_find_partition(cli, log->topic, log->partition);
+    if (p == NULL || p->leader_id < 0 || p->leader_epoch <= log->leader_epoch) {
+        return ERR_LEADER_NOT_AVAILABLE;
+    }
+    *out = (struct election_epoch){log->topic,      log->partition,  p->leader_id,
+                                   p->leader_epoch, log->last_epoch, -1};
+    return election_epoch_end(cli, out);
+}
+
+/* Returns the status after the holder's election. The former leader may have copied its own records
+ * to the object store just before, and then the holder had to give way to those. */
+static const char *check_restored(struct cli *cli, const struct wire_log_conflict *log)
+{
+    struct election_epoch found = {0};
+    enum err e = query_new_leader(cli, log, &found);
+    for (bool retries = e != ERR_NONE; retries; retries = client_retry(cli, e)) {
+        e = cluster_refresh(cli, &log->topic, 1);
+        e = e == ERR_NONE ? query_new_leader(cli, log, &found) : e;
+    }
+    if (e != ERR_NONE) {
+        cli_complain(cli,
+                     "%.*s:%" PRId32 ": the holder was elected, but its log cannot be checked: %s",
+                     SLICE_ARG(log->topic), log->partition, err_text(e));
+        return "unknown";
+    }
+    if (found.epoch != log->last_epoch || found.end_offset < log->end_offset) {
+        cli_complain(
+            cli, "%.*s:%" PRId32 ": the held records have not returned; see craft set-aside list",
+            SLICE_ARG(log->topic), log->partition);
+        return "lost";
+    }
+    return "restored";
+}
+
 /* `result` NULL: no election was requested. */
 static void add_row(struct cli *cli, const struct holder *h, const struct part *result)
 {
@@ -154,7 +193,7 @@ static void add_row(struct cli *cli, const struct holder *h, const struct part *
                      "keep the leader's log with --accept-loss",
                      SLICE_ARG(log->topic), log->partition, h->skipped);
     } else if (result != NULL && result->error == ERR_NONE) {
-        status = cli_has(cli, "accept-loss") ? "given up" : "restored";
+        status = cli_has(cli, "accept-loss") ? "given up" : check_restored(cli, log);
     } else if (result != NULL) {
         cli_complain(cli, "%s: %s; run the command again", part_name(result, &cli->arena),
                      err_text(result->error));

@@ -1,13 +1,14 @@
 /* A stopped broker cannot report the records that it holds (broker/replica/log/conflict.h). So its
  * checkpoints are compared with the leaders' epochs; see rolling.h. */
 #include "base/map.h"
+#include "cli/client/admin/election.h"
 #include "cli/client/client.h"
 #include "cli/commands/migrate/rolling/rolling.h"
 #include "cli/commands/migrate/running.h"
 #include "store/dir/epochs.h"
 #include "store/store.h"
 
-enum { EPOCH_REQUEST_VERSION = 3, CALL_MS = 10000 };
+enum { CALL_MS = 10000 };
 
 struct comparison {
     struct machine *machine;
@@ -48,8 +49,9 @@ static int32_t last_epoch(const char *path, int64_t end)
 static bool is_loss_accepted(const struct metadata_partition *p, int32_t epoch)
 {
     struct metadata_partition_record state = metadata_partition_unpack(p);
-    return state.loss_epoch > epoch && state.crash_epoch != state.loss_epoch &&
-           (state.loss == METADATA_LOSS_UNCLEAN || state.loss == METADATA_LOSS_ACCEPTED);
+    return state.loss_epoch > epoch &&
+           (state.loss == METADATA_LOSS_UNCLEAN ||
+            (state.loss == METADATA_LOSS_ACCEPTED && state.crash_epoch != state.loss_epoch));
 }
 
 /* Where that epoch ends in the leader's log; -1: it does not know the epoch. */
@@ -57,27 +59,13 @@ static int64_t query_epoch_end(const struct comparison *c, int32_t leader, struc
                                int32_t index, int32_t epoch)
 {
     struct cli *cli = c->machine->cli;
-    struct wire_offset_for_leader_epoch_request_topics_partitions partition = {
-        .partition = index, .current_leader_epoch = -1, .leader_epoch = epoch};
-    struct wire_offset_for_leader_epoch_request_topics entry = {
-        .topic = topic, .partitions = &partition, .partitions_count = 1};
-    struct wire_offset_for_leader_epoch_request request = {
-        .replica_id = -1, .topics = &entry, .topics_count = 1};
+    struct election_epoch query = {topic, index, leader, -1, epoch, -1};
     enum err e;
     client_restart_clock(cli);
     do {
-        const void *body = NULL;
-        e = client_call(
-            cli, CLIENT_CALL(leader, OFFSET_FOR_LEADER_EPOCH, EPOCH_REQUEST_VERSION, &request),
-            &body);
-        const struct wire_offset_for_leader_epoch_response *response = body;
+        e = election_epoch_end(cli, &query);
         if (e == ERR_NONE) {
-            e = response->topics_count == 1 && response->topics[0].partitions_count == 1
-                    ? (enum err)response->topics[0].partitions[0].error_code
-                    : ERR_MALFORMED;
-        }
-        if (e == ERR_NONE) {
-            return response->topics[0].partitions[0].end_offset;
+            return query.end_offset;
         }
     } while (client_retry(cli, e));
     cli_fail(cli,
