@@ -176,6 +176,7 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
                     "find the offsets in its log (\"has lost committed records\"), produce the "
                     "records again, and reset the groups that had read them; its next restart ends "
                     "this warning");
+        health_name_problem(e->report, "records_lost");
         break;
     default:
         check_access(e, target, c);

@@ -18,6 +18,12 @@ groups:
     rules:
       - record: craft:broker_target:info
         expr: label_replace(max without (address) (kafka_broker_info{job="craft"}), "target", "broker $1", "id", "(.*)")
+      # increase() misses what a process counts before its first scrape. These processes began within
+      # a day, and were first scraped within ten minutes: after a power cut Prometheus may be late too.
+      - record: craft:new_process:start_time_seconds
+        expr: >-
+          process_start_time_seconds{job="craft"} > time() - 86400
+          unless process_start_time_seconds == last_over_time(process_start_time_seconds{job="craft"}[1d] offset 10m)
       - alert: CraftNoActiveController
         expr: >-
           count by (cluster) (craft_health_finding{problem="no_controller"}) == count by (cluster) (craft_health_findings{severity="error"})
@@ -75,7 +81,10 @@ groups:
           summary: "partitions are under-replicated"
           action: "craft doctor names them and the lagging broker"
       - alert: CraftUncleanElection
-        expr: sum by (cluster) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
+        expr: >-
+          sum by (cluster) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m])) > 0
+          or sum by (cluster) (kafka_controller_controllerstats_uncleanleaderelections_total
+          and on (cluster, instance) craft:new_process:start_time_seconds) > 0
         labels: {severity: critical}
         annotations:
           summary: "an unclean election may have lost records"
@@ -100,8 +109,8 @@ groups:
         expr: max by (cluster, target) (craft_health_finding{problem="records_lost"}) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.target }} has set aside committed records that their partitions have lost"
-          action: "craft doctor names the files; read them with craft log dump, then run craft set-aside accept-loss"
+          summary: "{{ $labels.target }} has partitions that have lost committed records"
+          action: "craft doctor says where to find the offsets, or names files with the records: read those with craft log dump, then run craft set-aside accept-loss"
       - alert: CraftFilesSetAside
         expr: max by (cluster, target) (craft_health_finding{problem="set_aside"}) > 0
         for: 15m
@@ -110,7 +119,10 @@ groups:
           summary: "{{ $labels.target }} keeps truncated records or stray directories"
           action: "craft set-aside list shows them; they may be the last copy of acknowledged records, which craft set-aside delete removes for good"
       - alert: CraftDiskCorruptsData
-        expr: increase(craft_log_damaged_segments_total[1d]) > 0 or increase(craft_metadata_damage_total[1d]) > 0
+        expr: >-
+          increase(craft_log_damaged_segments_total[1d]) > 0 or increase(craft_metadata_damage_total[1d]) > 0
+          or (craft_log_damaged_segments_total > 0 or craft_metadata_damage_total > 0)
+          and on (cluster, instance) process_start_time_seconds{job="craft"} > time() - 86400
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has found damaged segments"
@@ -233,7 +245,9 @@ groups:
           summary: "the cluster has tiered storage, but {{ $labels.target }} has no object store"
           action: "give it the craft.remote.* settings of the other nodes"
       - alert: CraftRemoteObjectDamaged
-        expr: increase(craft_remote_damaged_objects_total[10m]) > 0
+        expr: >-
+          increase(craft_remote_damaged_objects_total[10m]) > 0
+          or craft_remote_damaged_objects_total > 0 and on (cluster, instance) craft:new_process:start_time_seconds
         for: 5m
         labels: {severity: critical}
         annotations:

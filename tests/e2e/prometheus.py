@@ -18,7 +18,7 @@ SHIPPED = Path(ROOT, "packaging/monitoring")
 RULES = (SHIPPED / "craft-alerts.yml").read_text()
 PATH = f"{os.environ['PATH']}:{ROOT}/build/prometheus/usr/bin"
 PROGRAM = shutil.which("prometheus", path=PATH)
-PROMTOOL = shutil.which("promtool", path=PATH)
+PROMTOOL = shutil.which("promtool", path=f"{PATH}:{ROOT}/build")
 TIMEOUT_S = 90
 # Routes and silences match these labels, which releases have had.
 LABELS = {"CraftLogDirectoryFailed": "instance job target",

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from advice import await_finding, follow
 from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
-from harness.metrics import metric
+from harness.metrics import metric, scrape
 from moves import move
 from released.builds import bin_of
 from released.cases import case_with
@@ -110,7 +110,8 @@ def after_a_power_cut_late_replicas_take_over_or_set_their_records_aside() -> No
 @case
 def a_loss_on_all_replicas_is_reported_and_a_mere_kill_is_not() -> None:
     cluster = Cluster("all-lossy", controllers=1,
-                      broker=["replica.high.watermark.checkpoint.interval.ms=100"])
+                      broker=["craft.http.listener=127.0.0.1:0",
+                              "replica.high.watermark.checkpoint.interval.ms=100"])
     cluster.start()
     nodes = "broker-1", "broker-2", "broker-3"
     holes = {"all": nodes, "two": nodes[:2], "none": ()}
@@ -129,6 +130,9 @@ def a_loss_on_all_replicas_is_reported_and_a_mere_kill_is_not() -> None:
     cluster.start()
     cluster.wait_until_whole()
     await_finding(cluster.bootstrap, "log_end_lost")
+    wait_for(lambda: any(scrape(cluster.node(node)).value(
+        "craft_health_finding", problem="records_lost") for node in nodes),
+        60, "the finding for the critical alert")
     [line] = [line for node in nodes for line in cluster.log_text(node).splitlines()
               if "has lost committed records" in line]
     assert "ERROR" in line and "partition=all-0 offset=0 end_offset=10" in line, line

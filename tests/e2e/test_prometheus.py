@@ -146,28 +146,62 @@ def limits_that_the_rules_repeat_are_those_of_the_servers() -> None:
     assert f"time() < {days} * 86400\n" in RULES
 
 
+def check_rules(tests: list[dict[str, Any]]) -> None:
+    if PROMTOOL is None:
+        raise Skip("promtool is not here; `make build/promtool` gets it")
+    test = Path(fresh_dir("promtool"), "test.yml")
+    test.write_text(json.dumps({"rule_files": [str(SHIPPED / "craft-alerts.yml")], "tests": tests}))
+    subprocess.run([PROMTOOL, "test", "rules", test], check=True)
+
+
+@case
+def what_a_process_counts_before_its_first_scrape_raises_its_alert() -> None:
+    """Each history is a cluster. Its start time and its counter are scraped from minute 30 on."""
+    histories = {"outage": ("0x17 _x12 1790x15", "0x17 _x12 1x15", True),
+                 "same-count": ("0x29 1790x15", "1x45", True),
+                 "late-prometheus": ("_x30 600x15", "_x30 1x15", True),
+                 "harmless-outage": ("0x17 _x12 1790x15", "1x17 _x12 0x15", False),
+                 "long-ago": ("_x30 -90000x15", "_x30 1x15", False)}
+    counters = [(rule.split()[0], *found) for rule in RULES.split("- alert: ")
+                for found in re.findall(r"increase\((\w+)\[(\w+)", rule)]
+    assert len(counters) >= 4
+    series, tests = [], []
+    for alert, counter, window in counters:
+        for name, (starts, counts, fires) in histories.items():
+            cluster = f'cluster="{counter} {name}"'
+            series += [{"series": f'{each}{{{cluster}, instance="n", job="craft"}}', "values": said}
+                       for each, said in (("process_start_time_seconds", starts), (counter, counts))]
+            tests += [{"expr": f'sum(ALERTS{{{cluster}, alertname="{alert}", alertstate="firing"}})',
+                       "eval_time": at, "exp_samples": [{"labels": "{}", "value": 1}] * expected}
+                      for at, expected in (("37m", fires), ("42m", fires and window == "1d"))]
+    check_rules([{"interval": "1m", "input_series": series, "promql_expr_test": tests}])
+
+
+@case
+def a_proven_loss_is_critical_at_once_although_doctor_only_warns() -> None:
+    check_rules([{"interval": "1m", "input_series": [{
+        "series": 'craft_health_finding{severity="warning", problem="records_lost"}',
+        "values": "1"}], "promql_expr_test": [{
+            "expr": 'sum by (alertname) (ALERTS{severity="critical", alertstate="firing"})',
+            "exp_samples": [{"labels": '{alertname="CraftCommittedRecordsLost"}', "value": 1}]}]}])
+
+
 @case
 def a_group_that_keeps_up_with_old_records_does_not_lag() -> None:
-    if PROMTOOL is None:
-        raise Skip("promtool is not here; `make prometheus` gets it")
     series = [{"series": f'kafka_consumergroup_{name}{{consumergroup="{group}"}}', "values": values}
               for group, lag in (("backfills", 10), ("slow", 1000))
               for name, values in (("current_offset", "0+100x20"), ("lag", f"{lag}+0x20"),
                                    ("lag_seconds", "9999+0x20"))]
-    test = Path(fresh_dir("promtool"), "test.yml")
-    test.write_text(json.dumps({"rule_files": [str(SHIPPED / "craft-alerts.yml")], "tests": [{
+    check_rules([{
         "interval": "1m", "input_series": series, "promql_expr_test": [{
             "expr": 'sum by (consumergroup) (ALERTS{consumergroup!="", alertstate="firing"})',
             "eval_time": "20m",
-            "exp_samples": [{"labels": '{consumergroup="slow"}', "value": 1}]}]}]}))
-    subprocess.run([PROMTOOL, "test", "rules", test], check=True)
+            "exp_samples": [{"labels": '{consumergroup="slow"}', "value": 1}]}]}])
 
 
 @case
 def alerts_name_the_instance_at_fault_and_fire_without_it() -> None:
     """Broker 1 exports findings about broker 2, which is scraped, and broker 3, which is not."""
-    if PROMTOOL is None:
-        raise Skip("promtool is not here; `make prometheus` gets it")
     series = [f'{name}instance="b{id}", job="craft"}}' for id in (1, 2) for name in (
         f'kafka_broker_info{{id="{id}", ', 'craft_log_directory_free_bytes{directory="/a", ',
         'craft_log_directory_free_bytes{directory="/b", ')]
@@ -181,11 +215,9 @@ def alerts_name_the_instance_at_fault_and_fire_without_it() -> None:
                       "eval_time": "9m", "exp_samples": [
                           {"labels": f'{{instance="b2", target="broker 2{path}"}}', "value": 1},
                           {"labels": f'{{target="broker 3{path}"}}', "value": 1}]})
-    test = Path(fresh_dir("promtool"), "test.yml")
-    test.write_text(json.dumps({"rule_files": [str(SHIPPED / "craft-alerts.yml")], "tests": [{
+    check_rules([{
         "interval": "1m", "promql_expr_test": tests,
-        "input_series": [{"series": each, "values": "1+0x10"} for each in series]}]}))
-    subprocess.run([PROMTOOL, "test", "rules", test], check=True)
+        "input_series": [{"series": each, "values": "1+0x10"} for each in series]}])
 
 
 def dashboard_queries(cluster: str) -> list[str]:
