@@ -152,6 +152,7 @@ static void check_keys(const struct comparison *c, const char *topic)
  * aborted, so what precedes it is not judged. */
 static void check_last_values(struct sim_world *world, struct comparison *c, const char *topic)
 {
+    ASSERT(c->common_from >= 0);
     struct map by_key = {0}; /* the machines that have a newer record */
     for (int64_t offset = c->count - 1; offset >= c->common_from && !world->failed; offset--) {
         const struct remain *r = &c->remains[offset];
