@@ -168,10 +168,10 @@ def what_a_process_counts_before_its_first_scrape_raises_its_alert() -> None:
     series, tests = [], []
     for alert, counter, window in counters:
         for name, (starts, counts, fires) in histories.items():
-            cluster = f'cluster="{counter} {name}"'
-            series += [{"series": f'{each}{{{cluster}, instance="n", job="craft"}}', "values": said}
-                       for each, said in (("process_start_time_seconds", starts), (counter, counts))]
-            tests += [{"expr": f'sum(ALERTS{{{cluster}, alertname="{alert}", alertstate="firing"}})',
+            label = f'cluster="{counter} {name}"'
+            series += [{"series": f'{each}{{{label}, instance="n", job="craft"}}', "values": v}
+                       for each, v in (("process_start_time_seconds", starts), (counter, counts))]
+            tests += [{"expr": f'sum(ALERTS{{{label}, alertname="{alert}", alertstate="firing"}})',
                        "eval_time": at, "exp_samples": [{"labels": "{}", "value": 1}] * expected}
                       for at, expected in (("37m", fires), ("42m", fires and window == "1d"))]
     check_rules([{"interval": "1m", "input_series": series, "promql_expr_test": tests}])

@@ -398,7 +398,7 @@ def a_tiered_leaders_own_marker_prevents_no_takeover() -> None:
 
 @night_case
 def a_sole_tiered_replica_reports_only_the_loss_of_what_the_store_lacks() -> None:
-    for uncopied in [], SINCE:
+    for uncopied in SINCE[:0], SINCE:
         site = Site(f"sole-{len(uncopied)}", min_isr=1, replicas="1", brokers=1, config=[TIERED])
         site.write(EARLY)
         site.copy_until(len(EARLY))
