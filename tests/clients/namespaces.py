@@ -36,7 +36,11 @@ sys.exit(int(manager.recv(8)))
 """
 FURNISH = """
     ip link set lo up
+    cp /etc/passwd /etc/group /etc/hosts "$1/etc"  # only root could write to the originals
+    own="craft kafka zookeeper"  # the host may have these too
+    for name in $own; do mkdir "$1/etc/$name" "$1/etc-$name"; done
     mount -t overlay -o "lowerdir=/etc,upperdir=$1/etc,workdir=$1/work" none /etc
+    for name in $own; do mount --bind "$1/etc-$name" "/etc/$name"; done
     mount --bind "$2" "$1/lib/programs"
     mount --rbind "$1/lib" /var/lib
     mount --bind "$1/tmp" /var/tmp
