@@ -143,6 +143,10 @@ def zookeeper(stack: ExitStack) -> Row:
     scene = stack.enter_context(rolling_scene.new_scene())
     scene.start_controller()
     scene.start_broker()
+    sessions = subprocess.check_output(
+        ["ss", "-Htnop", "dport", f":{rolling_scene.server().port}"], text=True).splitlines()
+    own = [line for line in sessions if "craft-" in line]
+    assert own and all("timer:" in line for line in own), f"no keepalive: {sessions}"
     scene.broker.stop()
     scene.controller.stop()
     return Row([scene.controller, scene.broker], "Connection refused",
@@ -151,7 +155,9 @@ def zookeeper(stack: ExitStack) -> Row:
 
 
 TABLE = [own_name, controllers_name, own_address, address_of_metrics, issuers_keys, issuers_tokens,
-         kerberos, ldap, object_store, zookeeper]
+         kerberos, ldap, object_store]
+if OUTAGE_S > 0:  # a JVM costs too much for CI; the night sets this
+    TABLE.append(zookeeper)
 
 
 def maybe_restart(node: Node) -> None:
