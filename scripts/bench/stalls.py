@@ -44,7 +44,7 @@ makes, and change no other network.
   stop      the device flushes of a clean stop with 1,500 logs; nothing else may use that device
   resume    the age of resume points while 3,000 logs each take 5.5 kB a second; one round
 
-These measure one broker that has many clients. Peak memory is measured in one round.
+These measure one broker that has many clients. Peak memory has one round, for both builds at once.
 
   min-bytes       2,000 small batches a second to 12 partitions, which 20 consumers read with
                   fetch.min.bytes=1000000
@@ -312,9 +312,8 @@ class Bench(Report):
 
     def peak(self, part: str) -> None:
         new, measure = clients.PEAKS[part]
-        for build, programs in self.programs.items():
-            with new(programs, f"{build}-{part}") as cluster:
-                self.record(part, build, measure(cluster))
+        with self.running(new, part) as clusters:
+            self.at_once(part, clusters, measure)
 
     def backlog(self) -> None:
         self.single("backlog", clients.backlog)

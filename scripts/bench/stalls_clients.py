@@ -339,6 +339,6 @@ def batches(node: SlowCluster) -> Figures:
             "fetch_s/GB": fetch_large(node, node.address)["s/GB"]}
 
 
-# Each run of these has a new cluster.
+# A process has one peak, so each of these runs once.
 PEAKS = {"remote-readers": (TieredSingle, remote_readers), "commits": (Single, load_commits),
          "overload": (FailingPair, overload)}
