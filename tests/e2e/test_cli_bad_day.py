@@ -23,8 +23,8 @@ from typing import Any, NoReturn
 
 from advice import advised, paste
 from cli_lib import FAILED, at, craft, json_at
-from command_table import (ALONE, LARGE_READS, NOT_RUN, READS, SAMPLE, STORIES, TOKENS, Change,
-                           Read, Story)
+from command_table import (ALONE, GROUP, LARGE_READS, NOT_RUN, READS, SAMPLE, STORIES, TOKENS,
+                           Change, Read, Story)
 from guarded import MODULES, Guarded, password_of
 from lib import (BIN, DIR, ROOT, Cluster, Error, case, check_output, fresh_dir, main,
                  require_free_space, unique, wait_for)
@@ -513,6 +513,9 @@ def commands_are_bounded_and_truthful_on_a_large_cluster(_: Cluster) -> None:
         if CHOSEN:  # these run in reverse order after the reads, even if some fail
             site = Site("source")
             stack.enter_context(site)
+            # A source is refused while it loads __consumer_offsets, which this creates.
+            play(["topic create {name}", GROUP, "group list"], Faulty,
+                 [site.open_port], site.settle)
             for fault in faults:
                 stack.callback(run_jobs, [
                     job(play, story, fault, cluster.awake_ports(), cluster.settle, site.bootstrap)
