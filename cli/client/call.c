@@ -319,8 +319,9 @@ static int64_t watch(struct cli *cli, const struct attempt *a)
     struct client *client = a->client;
     client_report_stall(cli, client->deadline_ms - client->timeout_ms, "waiting for %s",
                         a->peer->address);
-    if (client_now_ms(cli) - a->begin_ms >=
-        min_i64(PROBE_AFTER_MS, grace_ms(client, a->peer) / 2)) {
+    int64_t late_ms =
+        min_i64(client->slowest_ms + PROBE_AFTER_MS, grace_ms(client, a->peer) * 2 / 3);
+    if (client_now_ms(cli) - a->begin_ms >= late_ms) {
         client_probe(client, a->peer->id == CLIENT_ANY ? &client->servers : &client->nodes);
     }
     return min_i64(max_i64(a->until_ms - client_now_ms(cli), 1), STEP_MS);
