@@ -386,6 +386,17 @@ enum err client_call_once(struct cli *cli, const struct client_call *call, const
     return query.error;
 }
 
+static bool is_silent_everywhere(const struct client *client)
+{
+    LIST_EACH(at, &client->servers)
+    {
+        if (!LIST_ENTRY(at, struct peer, link)->is_silent) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Every server of the list has its turn before there is a pause; then all that failed is told. */
 static enum err call_around(struct cli *cli, const struct client_call *call, const void **response)
 {
@@ -397,7 +408,7 @@ static enum err call_around(struct cli *cli, const struct client_call *call, con
         e = client_call_once(cli, call, response);
         buf_printf(&why, "%s%s", why.len == 0 ? "" : "; ", client_why(cli));
     } while (err_class(e) == ERR_CLASS_RETRY && --attempts > 0 &&
-             (client_left_ms(cli) > 0 || !first_server(cli->client)->is_silent));
+             (client_left_ms(cli) > 0 || !is_silent_everywhere(cli->client)));
     cli->client->turns = 1;
     if (e != ERR_NONE) {
         buf_put(&why, "", 1);

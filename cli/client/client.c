@@ -178,7 +178,7 @@ void client_turn(struct cli *cli)
         if (!LIST_ENTRY(servers->next, struct peer, link)->is_suspect) {
             break;
         }
-        client_probe(cli->client, servers); /* it may be back */
+        client_probe_suspect(LIST_ENTRY(servers->next, struct peer, link)); /* it may be back */
     }
 }
 

@@ -71,6 +71,9 @@ int client_server_count(const struct client *client);
 /* Sends each peer a request in the background, unless it has lately responded to one. */
 void client_probe(struct client *client, struct list *peers);
 
+/* Repeats the probe of a peer that is suspect, unless one is in flight. */
+void client_probe_suspect(struct peer *peer);
+
 /* Puts a server first that reaches the active controller, if one shows that within `limit_ms`. */
 void client_choose_forwarder(struct client *client, int64_t limit_ms);
 

@@ -16,10 +16,21 @@ static void on_probe(void *arg, enum err e, const void *response, struct net_res
     peer->probe_sent_ms = 0;
 }
 
+void client_probe_suspect(struct peer *peer)
+{
+    struct wire_metadata_request request = {0};
+    if (peer->is_suspect && peer->probe_sent_ms == 0) {
+        peer->probe_sent_ms = net_now_ms(peer->loop);
+        net_client_set_address(peer->probe_net, peer->given.host, peer->given.port);
+        net_call(peer->probe_net,
+                 &(struct net_call_args){WIRE_API_METADATA, METADATA_VERSION, &request, REQUEST_MS,
+                                         .done = on_probe, .arg = peer});
+    }
+}
+
 void client_probe(struct client *client, struct list *peers)
 {
     int64_t now_ms = net_now_ms(client->loop);
-    struct wire_metadata_request request = {0};
     if (peers->next == peers->prev) {
         return; /* the call itself finds out about a sole peer */
     }
@@ -30,13 +41,7 @@ void client_probe(struct client *client, struct list *peers)
             peer->is_suspect = true;
             peer->probe_ms = now_ms;
         }
-        if (peer->is_suspect && peer->probe_sent_ms == 0) {
-            peer->probe_sent_ms = now_ms;
-            net_client_set_address(peer->probe_net, peer->given.host, peer->given.port);
-            net_call(peer->probe_net,
-                     &(struct net_call_args){WIRE_API_METADATA, METADATA_VERSION, &request,
-                                             REQUEST_MS, .done = on_probe, .arg = peer});
-        }
+        client_probe_suspect(peer);
     }
 }
 
