@@ -308,7 +308,7 @@ def elect_empty_disks(name: str, since: list[bytes], *config: str) -> Site:
     return site
 
 
-@case
+@night_case
 def an_operators_unclean_election_erases_no_disk_and_is_not_undone() -> None:
     assert elect_empty_disks("operator", []).set_aside(3).count(b"early") == len(EARLY)
 
