@@ -216,8 +216,8 @@ struct metadata_partition_record {
     struct metadata_ids former_elr; /* see metadata_former_elr() */
     int8_t loss;                    /* enum metadata_loss */
     int32_t loss_epoch;             /* the leader epoch that began with that election */
-    /* It equals `loss_epoch` if no operator has accepted that loss, but a crash explains it.
-     * Releases before 0.6.0 know only `loss`, and must see ACCEPTED there so as not to wait. */
+    /* If it equals `loss_epoch`, it refines `loss`, which is all that older releases know:
+     * ACCEPTED is by a crash, not an operator; UNCLEAN is by an operator, not the topic. */
     int32_t crash_epoch;
 };
 
