@@ -121,7 +121,8 @@ def writes(site: Site, seconds: float) -> Figures:
         count = 0
         while True:
             time.sleep(max(began + count + number / CLIENTS - time.monotonic(), 0))
-            if writer.poll() is not None:
+            # A system that has fallen behind must be able to catch up.
+            if writer.poll() is not None or time.monotonic() - began > 2 * seconds:
                 return count
             assert site.listers[number].list_topics(timeout=TIMEOUT_S).topics
             count += 1
