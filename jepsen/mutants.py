@@ -1,32 +1,27 @@
 #!/usr/bin/python3
 """Injects known bugs into brokers and controllers, and says how long it takes to find each.
 
-    jepsen/mutants.py                  every bug of the table below
-    jepsen/mutants.py epochs 28        those whose names hold one of these words
-    jepsen/mutants.py --tries 3 …      how many tests at most, each with another seed (5)
-    jepsen/mutants.py --jobs 3 …       how many clusters run side by side (1)
-
 `make jepsen-mutants` builds what it needs and calls it. The patches are those of the simulators, in
-tests/sim, and those of jepsen/plants. The changed files are compiled and linked in place of the
-true ones; then jepsen/run puts that cluster through the faults that may show the bug, until its
-verdict is "invalid".
+tests/sim, and those of jepsen/plants. jepsen/run puts a cluster with the bug through the faults
+that the table below names, until its verdict is "invalid".
 
 Some mistakes show only when several things happen in their order. For those jepsen/schedules has
 the faults and their times, as jepsen/run --replay reads them. A schedule names nodes; who leads
 what is drawn anew in each test, and a third of the partitions goes through what it is about.
 """
-import argparse
 import contextlib
 import os
 import re
-import shlex
-import shutil
 import signal
 import subprocess
 import sys
 import time
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests"))
+from injection import Bug, Escaped, options, run_all  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(HERE)
@@ -186,57 +181,10 @@ HIDDEN = {
 }
 
 
-def make_values(*names: str) -> dict[str, str]:
-    """The values of variables of the Makefile, for the optimised programs."""
-    env = {key: value for key, value in os.environ.items() if not key.startswith("MAKE")}
-    run = subprocess.run(["make", "-s", "show", "V=opt", "NAMES=" + " ".join(names)], cwd=ROOT,
-                         env=env, capture_output=True, text=True, check=True)
-    return dict(line.split("=", 1) for line in run.stdout.splitlines())
-
-
-def must(*command: str) -> None:
-    run = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
-    if run.returncode != 0:
-        sys.exit(f"{shlex.join(command[:3])} …: {run.stdout}{run.stderr}")
-
-
 def patch_of(name: str) -> str:
     if name.startswith("jepsen/"):
         return os.path.join(HERE, "plants", os.path.basename(name) + ".patch")
     return os.path.join(PLANTS, name + ".patch")
-
-
-def plant(name: str) -> str:
-    """The directory of programs that make the mistake."""
-    patch = patch_of(name)
-    folder = os.path.join(OUT, name)
-    shutil.rmtree(folder, ignore_errors=True)
-    with open(patch, encoding="utf-8") as file:
-        sources = re.findall(r"^\+\+\+ b/(\S+)", file.read(), re.M)
-    for source in sources:
-        os.makedirs(os.path.dirname(os.path.join(folder, source)), exist_ok=True)
-        shutil.copy(os.path.join(ROOT, source), os.path.join(folder, source))
-    must("patch", "-d", folder, "-p1", "--fuzz=0", "-s", "-i", patch)
-    make = make_values("CC", "ALL_CFLAGS", "ALL_LDFLAGS", "LDLIBS", "LINKED_broker",
-                       "LINKED_controller")
-    cflags = [flag for flag in shlex.split(make["ALL_CFLAGS"]) if not flag.startswith("-M")]
-    objects = []
-    for source in (source for source in sources if source.endswith(".c")):
-        objects.append(os.path.join(folder, source)[:-2] + ".o")
-        must(make["CC"], "-I" + folder, f"-I{folder}/lib", *cflags, "-w", "-c",
-             os.path.join(folder, source), "-o", objects[-1])
-    programs = os.path.join(folder, "bin")
-    os.makedirs(programs)
-    os.symlink(os.path.join(PROGRAMS, "craft"), os.path.join(programs, "craft"))
-    for daemon in ("broker", "controller"):
-        main, *libraries = make["LINKED_" + daemon].split()
-        # A controller has nothing of a broker's folders: it is built as it is.
-        mine = [path for path in objects if daemon == "broker" or "/broker/" not in path]
-        mine = [path for path in mine if daemon == "controller" or "/controller/" not in path]
-        must(make["CC"], *shlex.split(make["ALL_LDFLAGS"]), main, *mine, "-Wl,--start-group",
-             *libraries, "-Wl,--end-group", *shlex.split(make["LDLIBS"]),
-             "-o", os.path.join(programs, "craft-" + daemon))
-    return programs
 
 
 def hold_up(run: subprocess.Popen[str], stopped_s: int) -> None:
@@ -266,66 +214,41 @@ def run_test(programs: str, test: str, seed: int, out: str) -> tuple[int, str]:
             hold_up(run, LATE[test][1])
 
 
-def find_false_alarms(tests: list[str], pool: ThreadPoolExecutor) -> bool:
-    """With no mistake planted the same tests must find nothing."""
-    runs = [pool.submit(run_test, PROGRAMS, test, 1, os.path.join(OUT, "none", str(i)))
-            for i, test in enumerate(tests)]
-    for test, run in zip(tests, runs):
-        status, found = run.result()
-        if status == INVALID:
-            print(f"FAIL no mistake, {test}: {found[:300]}", flush=True)
-            return True
-    print(f"ok   no mistake: nothing is found in {len(tests)} tests", flush=True)
-    return False
+def has_false_alarm(number: int, test: str) -> bool:
+    status, found = run_test(PROGRAMS, test, 1, os.path.join(OUT, "none", str(number)))
+    if status == INVALID:
+        print(f"FAIL no mistake, {test}: {found[:300]}", flush=True)
+    return status == INVALID
 
 
-def hunt(name: str, tries: int) -> tuple[float, str] | None:
-    """After how many seconds it was found, and by what; None: it was not."""
-    programs = plant(name)
-    started = time.monotonic()
+def hunt(bug: Bug, tries: int) -> tuple[str, str]:
+    (bug.dir / "craft").symlink_to(os.path.join(PROGRAMS, "craft"))
+    bug.link("bin/craft-broker")
+    bug.link("bin/craft-controller")
     for seed in range(1, tries + 1):
-        status, found = run_test(programs, MISTAKES[name], seed, os.path.join(OUT, name, "result"))
-        if status == INVALID and re.search(ANOMALIES.get(name, ""), found):
-            took = time.monotonic() - started
-            print(f"ok   {name}: {took:.0f} s: {found[:300]}", flush=True)
-            return took, found
-    print(f"FAIL {name}: not found in {tries} tests", flush=True)
-    return None
-
-
-def sentence(name: str) -> str:
-    with open(patch_of(name), encoding="utf-8") as file:
-        return file.readline().strip()
+        status, found = run_test(str(bug.dir), MISTAKES[bug.name], seed, f"{OUT}/{bug.name}/result")
+        if status == INVALID and re.search(ANOMALIES.get(bug.name, ""), found):
+            return f"seed {seed}", found
+    raise Escaped(f"not found in {tries} tests")
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=(__doc__ or "").split("\n", maxsplit=1)[0])
-    parser.add_argument("words", nargs="*")
-    parser.add_argument("--tries", type=int, default=5)
-    parser.add_argument("--jobs", type=int, default=1)
-    parser.add_argument("--no-baseline", action="store_true")
-    arguments = parser.parse_args()
+    parser = options(__doc__, jobs=1)
+    parser.add_argument("--tries", type=int, default=5, help="seeds for each bug (%(default)s)")
+    given = parser.parse_args()
 
     def chosen(table: Iterable[str]) -> list[str]:
-        return [name for name in table
-                if not arguments.words or any(word in name for word in arguments.words)]
-    names = chosen(MISTAKES)
-    tests = sorted({*(MISTAKES[name] for name in names), *chosen(SOUND)})
-    pool = ThreadPoolExecutor(arguments.jobs)
-    try:
-        if not arguments.no_baseline and find_false_alarms(tests, pool):
-            sys.exit(1)
-        found = dict(zip(names, pool.map(lambda name: hunt(name, arguments.tries), names)))
-    finally:
-        pool.shutdown(cancel_futures=True)
+        return [name for name in table if any(word in name for word in given.words or [""])]
+    if not given.no_baseline:
+        tests = sorted({*(MISTAKES[name] for name in chosen(MISTAKES)), *chosen(SOUND)})
+        with ThreadPoolExecutor(given.jobs) as pool:
+            if any(pool.map(has_false_alarm, range(len(tests)), tests)):
+                sys.exit(1)
+        print(f"ok   no mistake: nothing is found in {len(tests)} tests", flush=True)
     for name in chosen(HIDDEN):
         print(f"skip {name}: only the simulators find it: {HIDDEN[name]}")
-    print("\n| mistake | found after |\n|---|---|")
-    for name, result in found.items():
-        print(f"| {sentence(name)} | {f'{result[0]:.0f} s' if result else 'not found'} |")
-    missed = sum(result is None for result in found.values())
-    print(f"{len(found) - missed} passed, {missed} failed, {len(chosen(HIDDEN))} skipped")
-    sys.exit(1 if missed else 0)
+    run_all([Bug(Path(patch_of(name))) for name in chosen(MISTAKES)],
+            lambda bug: hunt(bug, given.tries), given.jobs, True, len(chosen(HIDDEN)))
 
 
 if __name__ == "__main__":

@@ -35,7 +35,7 @@ UNTYPED = """
     tests/e2e/test_snapshots.py tests/e2e/test_socket_buffers.py tests/e2e/test_topics.py
     tests/e2e/test_transactions.py tests/e2e/test_upgrade.py tests/e2e/test_versions.py
     tests/e2e/test_voters.py tests/e2e/test_voters_snapshot.py tests/e2e/txn.py tests/e2e/wire.py
-    tests/sim/mutants.py proto/kafka/generate.py
+    proto/kafka/generate.py
 """.split()
 
 # JavaScript that is older than the eslint check. Nothing is added to this list.

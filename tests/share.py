@@ -70,12 +70,12 @@ def git(root: str, *arguments: str) -> list[str]:
                                    stderr=subprocess.DEVNULL).splitlines()
 
 
-def of_commit(root: str, base: str) -> tuple[int, list[str]] | None:
+def of_commit(root: str, base: str, count: int = COUNT) -> tuple[int, list[str]] | None:
     """The share of HEAD, and the files that differ from `base`; None without the history."""
     try:
         if git(root, "rev-parse", "--is-shallow-repository") == ["true"]:
             return None
-        return (int(git(root, "rev-list", "--count", "HEAD")[0]) % COUNT,
+        return (int(git(root, "rev-list", "--count", "HEAD")[0]) % count,
                 git(root, "diff", "--name-only", base, "--"))
     except (OSError, subprocess.CalledProcessError):
         return None

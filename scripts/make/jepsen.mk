@@ -40,9 +40,6 @@ jepsen-migrate: jepsen-ready ## faults while Apache Kafka leaves ZooKeeper broke
 	        --time-limit 300 --rate 40 $(JEPSEN_MIGRATE) || exit; done
 jepsen-soak: jepsen-ready ## two hours of drawn tests, with an account (SOAK="--jobs 3 --rate 50")
 	@$(PYTHON) -B jepsen/soak.py $(SOAK)
-# What the daemons are linked of, for programs with planted mistakes.
-LINKED_broker = $(O)/obj/broker/main.o $(call libs_for,broker/combined)
-LINKED_controller = $(O)/obj/controller/main.o $(call libs_for,controller)
 jepsen-mutants: jepsen-ready ## injects known bugs; jepsen/run must find each (PLANT="words")
 	@$(PYTHON) jepsen/mutants.py $(PLANT)
 .PHONY: e2e-java-faults

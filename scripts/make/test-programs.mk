@@ -85,14 +85,14 @@ SIM_RAFT_SOURCES := $(sort $(wildcard tests/sim/raft/*.c))
 SIM_ELECTIONS_SOURCES := $(sort $(wildcard tests/sim/elections/*.c))
 SIM_SOURCES := $(SIM_RAFT_SOURCES) $(SIM_ELECTIONS_SOURCES) tests/sim/cluster/main.c
 SIM_PROGRAMS := $(O)/tests/sim/sim_cluster $(O)/tests/sim/sim_raft $(O)/tests/sim/sim_elections
-SIM_LINKED_cluster := $(O)/obj/tests/sim/cluster/main.o $(TESTLIB) $(call libs_for,tests/sim/cluster)
-SIM_HOUSE_LIBS := $(TESTLIB) $(call libs_for,sim/house)
-$(O)/tests/sim/sim_cluster: $(SIM_LINKED_cluster)
+$(O)/tests/sim/sim_cluster: $(O)/obj/tests/sim/cluster/main.o $(TESTLIB) $(call libs_for,tests/sim/cluster)
 $(O)/tests/sim/sim_raft: $(SIM_RAFT_SOURCES:%.c=$(O)/obj/%.o) $(TESTLIB) $(call libs_for,raft)
-SIM_LINKED_elections := $(SIM_ELECTIONS_SOURCES:%.c=$(O)/obj/%.o) $(call libs_for,house)
-$(O)/tests/sim/sim_elections: $(SIM_LINKED_elections)
+$(O)/tests/sim/sim_elections: $(SIM_ELECTIONS_SOURCES:%.c=$(O)/obj/%.o) $(call libs_for,house)
 $(SIM_PROGRAMS):
 	$(call link,)
+# Those that find the injected bugs of tests/sim.
+mutant-programs: $(SIM_PROGRAMS) $(filter %_sim $(O)/tests/unit/sim/house/%,$(UNIT_PROGRAMS))
+	@:
 
 # tests/e2e/versions: the client of tests/e2e/test_versions.py.
 E2E_SOURCES := $(sort $(wildcard tests/e2e/versions/*.c tests/e2e/objects/*.c tests/e2e/settings/*.c \
@@ -124,4 +124,4 @@ e2e-programs: $(E2E_PROGRAMS) $(JEPSEN_PROGRAMS)
 test-programs: $(foreach f,$(FOLDERS),$(call lib_of,$(f))) $(UNIT_PROGRAMS) $(SIM_PROGRAMS) e2e-programs
 	@:
 
-.PHONY: unit unit-programs fuzz-programs e2e-programs test-programs
+.PHONY: mutant-programs unit unit-programs fuzz-programs e2e-programs test-programs
