@@ -8,10 +8,10 @@ RUN apt-get update && apt-get install -y --no-install-recommends \
     make ca-certificates busybox netcat-openbsd
 WORKDIR /craft
 COPY scripts/deps.sh scripts/packages.txt scripts/
-RUN scripts/deps.sh build
+RUN scripts/deps.sh build && scripts/deps.sh decoder
 COPY . .
 ARG COMMIT=unknown
-RUN make install PREFIX=/usr DESTDIR=/installed COMMIT="$COMMIT"
+RUN make install REQUIRE_DECODER=yes PREFIX=/usr DESTDIR=/installed COMMIT="$COMMIT"
 RUN strip --strip-debug /installed/usr/bin/* && cp packaging/debian/copyright /installed/usr/share/doc/craft/
 RUN packaging/image/make.py --files /installed > /files.tar && mkdir /files && tar -xf /files.tar -C /files
 

@@ -33,7 +33,8 @@ install: manual ## install programs, manual, completions and units below PREFIX 
 	@install -d $(addprefix $(DESTDIR),$(BINDIR) $(NAMESDIR) $(UNITDIR) $(EXAMPLES) $(DOCDIR)/docs \
 	    $(dir $(BASH_COMPLETION)) $(dir $(ZSH_COMPLETION)) $(PREFIX)/share/man/man1 \
 	    $(PREFIX)/share/man/man8)
-	@install -m 755 $(INSTALLED:%=build/$(PACKAGED)/bin/%) $(DESTDIR)$(BINDIR)
+	@for program in $(INSTALLED:%=build/$(PACKAGED)/bin/%); do \
+	    [ ! -e $$program ] || install -m 755 $$program $(DESTDIR)$(BINDIR) || exit; done
 	@for name in $(notdir $(KAFKA_LINKS)); do \
 	    ln -sfn ../../../bin/craft $(DESTDIR)$(NAMESDIR)/$$name; done
 	@install -D -m 644 -t $(DESTDIR)$(PREFIX)/lib/craft/config packaging/config/*.properties
@@ -73,6 +74,8 @@ uninstall: ## remove what install has put below PREFIX; settings and data stay
 	    $(DESTDIR)$(PREFIX)/share/man/man8/craft-*.8
 	@rm -rf $(DESTDIR)$(PREFIX)/lib/craft $(DESTDIR)$(DOCDIR) $(DESTDIR)$(JEPSENDIR) \
 	    $(DESTDIR)$(BINDIR)/craft-jepsen
+
+deb dist: export REQUIRE_DECODER := yes
 
 # FLAGS_opt has Debian's hardening. With debhelper's flags too, all would be compiled again.
 deb: export DEB_CFLAGS_SET ?=

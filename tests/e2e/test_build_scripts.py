@@ -70,8 +70,12 @@ def missing_packages_are_named_for_apt_and_dnf() -> None:
     machine = Machine("g++", "protoc-c", uid=0)
     machine.fake("apt-get")
     output = machine.run(DEPS, "build", status=1)
-    assert "apt-get install -y --no-install-recommends g++ protobuf-c-compiler\n" in output, output
-    assert "dnf install -y gcc-c++ protobuf-c-compiler\n" in output, output
+    assert "apt-get install -y --no-install-recommends protobuf-c-compiler\n" in output, output
+    assert "dnf install -y protobuf-c-compiler\n" in output, output
+    output = machine.run(DEPS, "decoder", status=1)
+    assert "recommends g++\n" in output and "dnf install -y gcc-c++\n" in output, output
+    machine.fake("protoc-gen-c")
+    assert machine.run(DEPS, "build") == ""
     assert not machine.calls()
 
 
@@ -84,8 +88,9 @@ def every_package_of_make_and_make_test_has_a_probe() -> None:
         machine.fake("dpkg-query", 'shift 3; echo "$@" > calls', logged=False)
         output = machine.run(DEPS, group, status=1)
         assert set(machine.calls()[0].split()) <= probed, machine.calls()
-        assert "No dnf package is known for: libavro-dev (avro.h -lavro)" in output, output
-        assert output.count("protobuf-devel") == output.count("librdkafka-devel") == 1, output
+        assert output.count("librdkafka-devel") == 1, output
+    assert "No dnf package is known for: libavro-dev (avro.h -lavro)" in output, output
+    assert output.count("protobuf-devel") == 1, output
 
 
 @case
@@ -114,11 +119,29 @@ def make_test_skips_only_what_needs_a_missing_client() -> None:
     assert "continuing" not in Machine("protoc-c").run(DEPS, "quick", status=1)
 
 
-@case
-def a_single_test_program_asks_for_its_packages() -> None:
+def unbuilt_tree() -> Path:
     clone = Path(tempfile.mkdtemp(dir=DIR))
     for name in set(os.listdir(ROOT)) - {"build", ".git"}:
         (clone / name).symlink_to(Path(ROOT, name))
+    return clone
+
+
+@case
+def a_newer_libprotobuf_costs_only_the_decoder() -> None:
+    clone = unbuilt_tree()
+    header = clone / "google/protobuf/stubs/common.h"
+    header.parent.mkdir(parents=True)
+    header.write_text("#define GOOGLE_PROTOBUF_VERSION 6033000\n")
+    only_decoder = "-C", str(clone), "all", "PROGRAMS=", "KAFKA_LINKS=", "GEN=", "CPPFLAGS=-I."
+    assert re.fullmatch("craft-decode is left out.*\n", make(*only_decoder))
+    assert "needs libprotobuf 3.x" in Machine().run(
+        "make", *only_decoder, "REQUIRE_DECODER=yes", status=2, PATH=os.environ["PATH"])
+    shutil.rmtree(clone)
+
+
+@case
+def a_single_test_program_asks_for_its_packages() -> None:
+    clone = unbuilt_tree()
     commands = make("-n", "-C", str(clone), "build/opt/obj/tests/unit/base/test_uuid.o")
     assert "scripts/deps.sh unit" in commands, commands
     shutil.rmtree(clone)
