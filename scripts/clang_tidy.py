@@ -93,7 +93,8 @@ def main() -> None:
                 report.error(path, "\n" + found)
             else:
                 passed.add(path)
-    report.finish(f"{len(paths)} files")
+    older = len(given.files or everything) - len(paths)
+    report.finish(f"{len(paths)} files, and {older} exempt by {EXEMPT}")
 
 
 if __name__ == "__main__":

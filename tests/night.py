@@ -8,6 +8,7 @@ Searches alternate with the steps that run once for each commit. Next seeds, the
 results are kept in build/night, so a night can be stopped at any time and the next one continues.
 A step that skips some of its tests is "partial", and has not passed. A failure does not end the
 night: its output is kept, its last lines are printed, and the exit status is 1.
+Each pass of a committed tree is also written to docs/developers/passed.md (night_record.py).
 """
 import argparse
 import json
@@ -17,8 +18,9 @@ import sys
 import time
 from dataclasses import asdict, dataclass, field
 
+import night_record
 from night_steps import STEPS, Step
-from programs import ROOT, fuzz_command, make_values
+from programs import ROOT, fuzz_command
 from run import OUR_SUMMARY, SETTINGS, SKIPPED, skips, supervised
 
 OUT = os.path.join(ROOT, "build/night")
@@ -71,17 +73,22 @@ def judge(status: int | None, output: str) -> tuple[str, str]:
 
 
 class Night:
-    def __init__(self, steps: list[Step], out: str, commit: str) -> None:
+    def __init__(self, steps: list[Step], out: str, commit: str, page: str) -> None:
         self.out, self.commit = out, commit
+        self.is_exact = not commit.endswith(("-dirty", "unknown"))
+        self.passes = night_record.Record(page, [step.name for step in steps])
         self.state = os.path.join(out, "state.json")
         self.done = {step.name: Done() for step in steps}
         self.tonight: dict[str, str] = {}  # the last result of each step that has run
         self.failed = False
+        for name, (passed, when) in self.passes.rows.items():  # all that a fresh clone knows
+            self.done[name] = Done(passed=passed, commit=passed, ended=when, result="passed")
         os.makedirs(out, exist_ok=True)
         if os.path.exists(self.state):
             with open(self.state, encoding="utf-8") as file:
                 self.done.update({name: Done(**values) for name, values in json.load(file).items()
-                                  if name in self.done})
+                                  if name in self.done
+                                  and values.get("ended", 0) >= self.done[name].ended})
 
     def save(self) -> None:
         with open(self.state + ".new", "w", encoding="utf-8") as file:
@@ -91,8 +98,7 @@ class Night:
     def result_on_this_code(self, step: Step) -> str:
         """A tree with changes or without a history may differ from that of an earlier night."""
         done = self.done[step.name]
-        is_exact = not self.commit.endswith(("-dirty", "unknown"))
-        is_same = step.name in self.tonight or (is_exact and done.commit == self.commit)
+        is_same = step.name in self.tonight or (self.is_exact and done.commit == self.commit)
         return done.result if is_same else ""
 
     def is_due(self, step: Step) -> bool:
@@ -165,6 +171,8 @@ class Night:
         elif done.result == "FAILED" and done.passed == self.commit:
             done.passed = ""
         done.commit, done.ended = self.commit, time.time()
+        if self.is_exact:
+            self.passes.note(step.name, self.commit, done.result)
         self.tonight[step.name] = result
         self.save()
 
@@ -190,7 +198,7 @@ def main() -> None:
              if any(word in f"{step.name} {step.parts}" for word in options.words or [""])]
     if not steps:
         parser.error("no step has such a name; --report lists them")
-    night = Night(STEPS, OUT, make_values("COMMIT")["COMMIT"])
+    night = Night(STEPS, OUT, night_record.tested_commit(ROOT), f"{ROOT}/{night_record.PAGE}")
     try:
         night.run(steps, 0 if options.report else options.hours)
     except KeyboardInterrupt:

@@ -128,6 +128,7 @@ STEPS = [
     target("test-kubernetes", "root micromamba"),
     target("test-engine", "root micromamba"),
     target("test-debian13", "root"),
+    target("test-newest", "root micromamba"),
     target("test-arm64"),
     target("jepsen-power", "root"),
     target("jepsen-lasting", "root"),

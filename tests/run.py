@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the tests that `make test-all` has built and says how each of them ended.
+"""Builds and runs tests, and says how each of them ended.
 
     tests/run.py                 all of them, but for those of `make night`
     tests/run.py e2e raft        only those whose names hold one of these words
@@ -17,7 +17,7 @@ The longest start first, by the list of measured times (times.py). Short program
 compute fill the gaps that waiting tests leave, at the lowest priority.
 
 CRAFT_VARIANT is the build that the programs are from (asan). CRAFT_BIN is where end-to-end tests
-find theirs instead.
+find theirs instead. With it, or under make, nothing is built.
 
 A test's own network has only a loopback device; a test that downloads clients or has
 CRAFT_BOOTSTRAP gets none of its own. The number of tests at a time follows from CPU affinity,
@@ -235,6 +235,15 @@ def show_failures(tests: list[Test]) -> None:
             print("    | " + line)
 
 
+def build(tests: list[Test]) -> None:
+    for variant in sorted({test.variant for test in tests}):
+        commands = {test.command[0] for test in tests if test.variant == variant}
+        targets = {command for command in commands if command.startswith("build/")}
+        targets |= {"all", "e2e-programs"} if commands - targets else set()
+        if subprocess.run(["make", "-s", f"V={variant}", *sorted(targets)], cwd=ROOT).returncode:
+            sys.exit(1)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -272,6 +281,8 @@ def main() -> None:
         return
     if not tests:
         sys.exit("no test has such a name; --list prints them")
+    if not {"MAKELEVEL", "CRAFT_BIN"} & set(os.environ):
+        build(tests)
     start = time.monotonic()
     tests = run_rounds(tests, given.repeat, given.cores)
     if "CRAFT_BIN" not in os.environ:

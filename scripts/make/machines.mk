@@ -33,7 +33,11 @@ test-debian13: ## build with -Werror in a Debian 13 root; real clients, TLS, SAS
 	@scripts/root.sh debian13 make WERROR=-Werror all $(TLS_UNITS:%=build/opt/%)
 	@scripts/root.sh debian13 env CRAFT_VARIANT=opt CRAFT_BIN=build/bin tests/run.py \
 	    unit/security/ unit/net/test_tls e2e/test_security $(MAIN_JOB)
-	@scripts/root.sh debian13 make WERROR=-Werror install PREFIX=/usr DESTDIR=build/installed
+	@scripts/root.sh debian13 make WERROR=-Werror REQUIRE_DECODER=yes install PREFIX=/usr DESTDIR=build/installed
 	@scripts/root.sh debian13 tests/image/own_debian.sh build/installed
 
-.PHONY: test-arm64 test-debian13
+test-newest: ## make cluster and make test as an ordinary user, with the newest compiler, libraries and clients (needs root, micromamba and conda-forge)
+	@scripts/deps.sh quick
+	@tests/newest.sh
+
+.PHONY: test-arm64 test-debian13 test-newest

@@ -16,6 +16,7 @@ from lib import DIR, ROOT, Skip, case, main, wait_for
 
 sys.path.append(os.path.join(ROOT, "tests"))
 import cores
+import night_record
 import programs
 import run
 import share
@@ -263,7 +264,7 @@ def rows(night: Night) -> dict[str, list[str]]:
 
 
 def one_night(steps: list[Step], out: Path, commit: str) -> Night:
-    night = Night(steps, str(out), commit)
+    night = Night(steps, str(out), commit, str(out / "passed.md"))
     with contextlib.redirect_stdout(io.StringIO()):
         night.run(steps, hours=1)
     return night
@@ -306,9 +307,36 @@ def the_table_keeps_the_commit_of_the_last_pass() -> None:
 
 
 @case
+def a_fresh_clone_continues_from_the_tracked_table() -> None:
+    out = scratch()
+    steps = [Step(name, sh(f"printf {name} >> {out}/order; test ! -e {out}/{name}"))
+             for name in "ab"]
+
+    def in_fresh_clone(commit: str) -> tuple[str, list[str]]:
+        (out / "order").write_text("")
+        one_night(steps, out, commit)
+        (out / "state.json").unlink()
+        return ((out / "order").read_text(),
+                re.findall(r"^\| `.` \| (.*?) \|", (out / "passed.md").read_text(), re.M))
+    (out / "b").touch()
+    assert in_fresh_clone("a1") == ("ab", ["a1", "not run, or never passed"])
+    assert in_fresh_clone("a1") == ("b", ["a1", "not run, or never passed"])
+    (out / "b").rename(out / "a")
+    assert in_fresh_clone("b2") == ("ba", ["a1", "b2"])
+    assert in_fresh_clone("c3-dirty")[1] == ["a1", "b2"]
+
+
+@case
+def the_tracked_table_has_every_step() -> None:
+    record = night_record.Record(f"{ROOT}/{night_record.PAGE}", [step.name for step in STEPS])
+    assert record.text() == record.page.read_text(), "run tests/night_record.py"
+
+
+@case
 def good_seeds_do_not_hide_a_failed_one() -> None:
     search = Step("s", [*sh("case $0 in 11) exit 1;; 31) exit 77;; esac"), "SEED"], seeds=10)
     night = one_night([search], scratch(), "a1")
+    assert not night.passes.rows
     assert rows(night) == {"s": ["-", "FAILED on a1: exit 1"]} and night.done["s"].next_seed == 31
 
 
