@@ -331,7 +331,7 @@ def the_records_of_a_copy_or_a_queue_are_told_once() -> None:
     assert told(checked("queue", short, finished(0), event("deliver", 0, 30, 2),
                         event("deliver", 0, 40, 3))) == [
         "1 record of t0-1 was delivered again after a consumer's acknowledgement",
-        "1 record of t0-1 was lost", "1 record of t0-1 was not delivered"]
+        "1 record of t0-1 was lost", "1 record of t0-1 was not delivered, or given up too early"]
 
 
 @case
