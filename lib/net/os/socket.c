@@ -10,6 +10,10 @@
 
 #include "base/tcp.h"
 
+#ifndef TCP_NOTSENT_LOWAT
+#define TCP_NOTSENT_LOWAT 25 /* Linux 3.12; glibc 2.17 lacks the name */
+#endif
+
 static const struct sockaddr *sockaddr_of(const struct address *address)
 {
     return (const struct sockaddr *)&address->storage;
