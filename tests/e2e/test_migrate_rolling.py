@@ -520,6 +520,25 @@ def a_backup_of_zookeeper_is_no_way_back() -> None:
 
 
 @case
+def abandon_and_rollback_need_no_usable_file_of_craft() -> None:
+    with new_scene() as scene:
+        broker = scene.broker
+        broker.format()
+        good = Path(broker.properties).read_text()
+        for flaw in ("num.io.threads=many", "controller.quorum.voters=",
+                     "controller.listener.names=",
+                     "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL\n"
+                     f"ssl.truststore.location={broker.path}/gone"):
+            Path(broker.properties).write_text(f"{good}{flaw}\n")
+            scene.put("/craft_rolling", attempt="a", epoch=1, controllers=[3001])
+            for verb in "abandon", "rollback":
+                said = craft("migrate", verb, *scene.machine_words(broker)[:4], cwd=broker.path)[1]
+                assert "not compared with the controllers" in said, said
+            assert not scene.client.exists("/craft_rolling")
+        assert "version=0" in Path(broker.path, "meta.properties").read_text()
+
+
+@case
 def a_silent_zookeeper_is_left_by_the_granted_session_timeout() -> None:
     """A stand-in grants 200 ms in place of an hour, and then responds to nothing."""
     quorum, session = f"127.0.0.1:{free_port()}", b"session!"

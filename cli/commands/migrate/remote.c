@@ -9,6 +9,8 @@
 #include "cli/commands/metadata/metadata.h"
 #include "cli/frame/node_settings.h"
 #include "daemon/front/secure.h"
+#include "daemon/settings/jvm_options.h"
+#include "daemon/settings/settings_load.h"
 #include "migrate/rolling/claim.h"
 
 enum { CALL_MS = 3000, PART_BYTES = 1 << 20, STORE_MS = 30000, BROKER_SERVING = 1 };
@@ -50,18 +52,21 @@ void remote_security_fini(struct remote_security *security)
     net_loop_free(security->loop);
 }
 
-static const struct net_security *read_security(struct remote *remote)
+static enum err read_settings(struct remote *remote)
 {
     struct cli *cli = remote->m->cli;
     char **names = settings_list(remote->settings, "controller.listener.names", &cli->arena);
+    TRY(metadata_quorum_read(remote->settings, &cli->arena, &remote->controllers, &remote->count,
+                             &cli->why));
     if (names[0] == NULL) {
-        cli_fail(cli, "%s has no controller.listener.names", migrate_file_name(remote->file));
+        buf_put_str(&cli->why, "it has no controller.listener.names");
+        return ERR_CONFIG;
     }
-    if (remote_security_init(&remote->security, remote->settings, names[0], &cli->why) !=
-        ERR_NONE) {
-        cli_fail(cli, "%s: %.*s", migrate_file_name(remote->file), SLICE_ARG(buf_slice(&cli->why)));
+    enum err e = remote_security_init(&remote->security, remote->settings, names[0], &cli->why);
+    if (e != ERR_NONE) {
+        remote_security_fini(&remote->security);
     }
-    return remote->security.net;
+    return e;
 }
 
 void remote_open(struct migration *m, const char *file, struct remote *out)
@@ -78,8 +83,7 @@ void remote_open(struct migration *m, const char *file, struct remote *out)
                                    : arena_dup(&cli->arena, metadata_image_cluster_id(m->image)),
                            .attempt = m->guard.attempt};
     node_settings_load(cli, file, out->settings);
-    if (metadata_quorum_read(out->settings, &cli->arena, &out->controllers, &out->count,
-                             &cli->why) != ERR_NONE) {
+    if (read_settings(out) != ERR_NONE) {
         cli_fail(cli, "%s: %.*s", migrate_file_name(file), SLICE_ARG(buf_slice(&cli->why)));
     }
     for (int i = 0; i < out->count; i++) {
@@ -95,7 +99,7 @@ void remote_open(struct migration *m, const char *file, struct remote *out)
                                               .name = "config",
                                               .controllers = true,
                                               .timeout_ms = CALL_MS,
-                                              .security = read_security(out)});
+                                              .security = out->security.net});
     for (int i = 0; i < out->count && out->voters.len > 0; i++) {
         const struct metadata_quorum_address *c = &out->controllers[i];
         client_set_node(cli, c->id, slice_str(c->address.host), c->address.port);
@@ -324,11 +328,31 @@ void remote_need_current_zookeeper(struct remote *remote)
     migrate_tree_fini(&tree);
 }
 
+/* The way back does not depend on craft's file, whose key stores or secrets may be gone. */
+static bool can_open(struct migration *m, const char *file)
+{
+    struct cli *cli = m->cli;
+    struct remote trial = {.m = m, .settings = settings_new()};
+    struct daemon_settings_source source = {
+        .path = file, .jvm_options = jvm_options_of_environment(JVM_OF_NODE, &cli->arena)};
+    bool is_usable = daemon_settings_load(&source, trial.settings, &cli->why) == ERR_NONE &&
+                     read_settings(&trial) == ERR_NONE;
+    if (is_usable) {
+        remote_security_fini(&trial.security);
+    } else {
+        cli_say(cli, "warning: ZooKeeper was not compared with the controllers of %s: %.*s",
+                migrate_file_name(file), SLICE_ARG(buf_slice(&cli->why)));
+    }
+    buf_reset(&cli->why);
+    settings_free(trial.settings);
+    return is_usable;
+}
+
 void remote_check_zookeeper(struct migration *m)
 {
     const char *file = remote_config_file(m);
     struct migrate_cutover cutover = {.agreed.phase = MIGRATE_PHASE_NONE};
-    if (file != NULL && access(file, R_OK) == 0 &&
+    if (file != NULL && access(file, F_OK) == 0 && can_open(m, file) &&
         migrate_cutover_read(m->zookeeper, &cutover, &m->cli->why) == ERR_NONE &&
         !migrate_phase_is_guarded(cutover.agreed.phase)) { /* else only the guard was deleted */
         struct remote *remote = ARENA_NEW(&m->cli->arena, struct remote);
