@@ -460,6 +460,12 @@ def replace_continues_after_it_has_stopped_kafka() -> None:
             said = craft(*words, status=FAILED)[1]
             assert "log.retention" in said and "`false` failed" not in said, said
 
+        # A marker that `revert` has created proves no comparison.
+        marker.unlink()
+        assert "`false` failed" in craft("migrate", "revert", *words[2:], status=FAILED)[1]
+        said = craft(*words, status=FAILED)[1]
+        assert marker.exists() and "log.retention" in said and "`false` failed" not in said, said
+
 
 @case
 def copied_znodes_empty_no_topic_and_fill_no_new_one() -> None:

@@ -61,7 +61,9 @@ enum err enter_check_settings(struct machine *machine)
     } else {
         compare_with_file(machine);
     }
-    return migration_check_clear(machine->m);
+    enum err e = migration_check_clear(machine->m);
+    machine->has_compared = e == ERR_NONE;
+    return e;
 }
 
 enum err enter_check_cluster(struct machine *machine)

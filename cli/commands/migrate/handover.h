@@ -22,9 +22,9 @@ enum err handover_lock(struct cli *cli, char *const *dirs) MUST_USE;
 
 bool handover_is_marked(char *const *dirs);
 
-/* Whether the file is unchanged since the first directory's marker was created or renewed. */
+/* Whether the file is unchanged since the date of the first directory's marker. */
 bool handover_is_marked_after(char *const *dirs, const char *file);
-void handover_renew_mark(char *const *dirs);
+void handover_date_mark(char *const *dirs, bool is_current);
 
 /* A new marker belongs to `user`. With NULL it gets the owner of another directory's marker, or
  * else that of meta.properties. A directory without meta.properties is skipped. Error: NOT_FOUND

@@ -254,6 +254,12 @@ static enum err stop(struct machine *machine, enum handover_holder whom)
     return ERR_NONE;
 }
 
+static bool has_current_mark(const struct machine *machine)
+{
+    return handover_is_marked_after(machine->dirs, machine->m->brokers[0].file) &&
+           handover_is_marked_after(machine->dirs, machine->remote.file);
+}
+
 /* Files that craft has written do not show who Apache Kafka's user is. */
 enum err machine_mark(struct machine *machine)
 {
@@ -271,16 +277,17 @@ enum err machine_mark(struct machine *machine)
                                "Apache Kafka runs as with --kafka-user");
         return ERR_CONFIG;
     }
-    return handover_mark(cli, machine->dirs, user);
+    bool is_current = machine->has_compared || has_current_mark(machine);
+    enum err e = handover_mark(cli, machine->dirs, user);
+    handover_date_mark(machine->dirs, is_current);
+    return e;
 }
 
 bool machine_has_valid_mark(const struct machine *machine)
 {
-    const struct migrate_broker *broker = &machine->m->brokers[0];
-    return migrate_broker_has_metadata_log(store_fs_posix(), broker)
+    return migrate_broker_has_metadata_log(store_fs_posix(), &machine->m->brokers[0])
                ? handover_is_marked(machine->dirs)
-               : handover_is_marked_after(machine->dirs, broker->file) &&
-                     handover_is_marked_after(machine->dirs, machine->remote.file);
+               : has_current_mark(machine);
 }
 
 enum err machine_unmark(struct machine *machine)

@@ -155,7 +155,6 @@ static void replace(struct machine *machine)
         machine_ignore_signal(SIGHUP);
         machine->step = "stop";
         need(machine, machine_mark(machine));
-        handover_renew_mark(machine->dirs);
         need(machine, machine_disable_kafka(machine));
         stop_kafka(machine);
         machine_say(machine, "start", "starting craft");
