@@ -3,6 +3,7 @@
 #include "migrate/rolling/private.h"
 #include "migrate/tree/back.h"
 #include "migrate/tree/check.h"
+#include "migrate/tree/drift.h"
 
 bool bridge_has_guard(const struct migrate_bridge *b, struct migrate_step *step)
 {
@@ -13,6 +14,8 @@ void bridge_record_guard(const struct migrate_bridge *b, struct migrate_step *st
 {
     step_add(step,
              metadata_guard_epoch_record(migrate_controller_epoch(&b->mirror.tree), &step->arena));
+    step_add(step, migrate_drift_start_record(
+                       migrate_tree_at(&b->mirror.tree, "/controller")->czxid, &step->arena));
 }
 
 bool bridge_guard_has_held(const struct migrate_bridge *b, struct migrate_step *step)

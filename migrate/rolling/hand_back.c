@@ -2,6 +2,7 @@
  * one can be repeated or given up at any point. */
 #include "migrate/rolling/private.h"
 #include "migrate/tree/back.h"
+#include "migrate/tree/drift.h"
 #include "migrate/tree/topic_ids.h"
 #include "migrate/tree/limits.h"
 
@@ -54,10 +55,12 @@ static bool is_dropped(const struct migrate_bridge *b, const struct metadata_ima
                          : !migrate_topic_id_is_of(image, topic->id, znode);
 }
 
-static bool had_log(struct reading *r, const struct migrate_znode *znode, int32_t broker_id)
+static bool had_log(struct reading *r, const struct metadata_image *image,
+                    const struct migrate_znode *znode, int32_t broker_id)
 {
     struct reading_topic topic;
-    if (znode->czxid > migrate_tree_at(r->tree, "/controller")->czxid) {
+    if (migrate_drift_start(r->tree, image) > 0 &&
+        znode->czxid > migrate_tree_at(r->tree, "/controller")->czxid) {
         return false; /* written behind the guard, by a tool or by a hand back that was given up */
     }
     if (!reading_topic(r, znode, &topic)) {
@@ -78,7 +81,7 @@ static void check_deleted_topics(const struct migrate_bridge *b, struct migrate_
     struct reading *r = step_reading(step, b);
     const struct migrate_znode *all = migrate_tree_at(r->tree, "/brokers/topics");
     for (const struct migrate_znode *z = migrate_first(all); z != NULL; z = z->next) {
-        if (is_dropped(b, step->image, z) && had_log(r, z, broker_id)) {
+        if (is_dropped(b, step->image, z) && had_log(r, step->image, z, broker_id)) {
             STEP_REFUSE(step,
                         "broker %" PRId32 " still has logs of the deleted topic %.*s, which Apache "
                         "Kafka could use again. Replace that broker first; or, if its disks are "

@@ -5,6 +5,7 @@
  * whether a topic really was created again meanwhile, so the operator lists those in a znode. */
 #include "metadata/settings/rows.h"
 #include "migrate/rolling/private.h"
+#include "migrate/tree/drift.h"
 #include "migrate/tree/topic_ids.h"
 
 #define COPIED_PATH "/" MIGRATE_COPIED_ZNODE
@@ -32,11 +33,10 @@ static void rebind(struct migrate_step *step, const struct metadata_topic *topic
         is_same = answer != NULL && !is_listed(step, answer->data, topic->name);
         if (answer == NULL) {
             step->obstacle =
-                "the znodes seem to be copies, so topics without an id cannot be told from new "
-                "ones "
-                "of the same name. Create the znode " COPIED_PATH ": empty, or with the topics "
-                "that were deleted and created again since the controllers last followed "
-                "ZooKeeper, separated by commas";
+                "the znodes seem to be copies, so some topics cannot be told from new ones of the "
+                "same name. Create the znode " COPIED_PATH ": empty, or with the topics that were "
+                "deleted and created again since the controllers last followed ZooKeeper, "
+                "separated by commas";
         }
     }
     step_add(step, is_same ? migrate_topic_binding(topic->id, znode, &step->arena)
@@ -71,6 +71,10 @@ bool bridge_knows_znodes(const struct migrate_bridge *b, struct migrate_step *st
             !(slice_is_null(known) && migrate_topic_id_is_of(step->image, topic->id, znode))) {
             rebind(step, topic, znode, answer);
         }
+    }
+    if (metadata_guard_epoch(step->image) >= 0) {
+        int64_t start = slice_is_null(known) ? migrate_drift_start(tree, step->image) : 0;
+        step_add(step, migrate_drift_start_record(start, &step->arena));
     }
     step_add(step, (struct metadata_record){.type = METADATA_RECORD_CONFIG, .config = now});
     step->count = step->obstacle == NULL ? step->count : 0;

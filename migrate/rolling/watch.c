@@ -45,8 +45,7 @@ static void review_drift(struct migrate_bridge *b, const struct reading *r,
     struct migrate_changes back = {.items = NULL};
     struct migrate_findings drift = {.items = NULL};
     migrate_back_settings(r->tree, r->image, quorum, &back);
-    migrate_find_drift(&b->notifications.tree, migrate_tree_at(r->tree, BRIDGE_CONTROLLER)->czxid,
-                       &back, &drift);
+    migrate_find_drift(&b->notifications.tree, migrate_drift_start(r->tree, quorum), &back, &drift);
     for (size_t i = 0; i < drift.count; i++) {
         const struct migrate_finding *f = &drift.items[i];
         bridge_note_text(&b->problems, f->about, f->about, f->text);

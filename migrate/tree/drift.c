@@ -1,7 +1,27 @@
 /* See drift.h. */
 #include "migrate/tree/drift.h"
 
+#include "metadata/settings/rows.h"
 #include "migrate/tree/writing.h"
+
+struct metadata_record migrate_drift_start_record(int64_t zxid, struct arena *arena)
+{
+    return (struct metadata_record){.type = METADATA_RECORD_CONFIG,
+                                    .config = {METADATA_CONFIG_MIGRATION, slice_str("guard"),
+                                               slice_str("czxid"),
+                                               slice_str(arena_printf(arena, "%" PRId64, zxid))}};
+}
+
+int64_t migrate_drift_start(const struct migrate_tree *tree, const struct metadata_image *quorum)
+{
+    const struct migrate_znode *guard = migrate_tree_at(tree, "/controller");
+    struct slice text = metadata_config_get(quorum, METADATA_CONFIG_MIGRATION, slice_str("guard"),
+                                            slice_str("czxid"));
+    int64_t zxid;
+    return text.len > 0 && settings_parse_long(text, &zxid) ? zxid
+           : guard == NULL                                  ? 0
+                                                            : guard->czxid;
+}
 
 static struct slice text_of(const json_t *root, const char *name)
 {

@@ -4,8 +4,14 @@
 #ifndef MIGRATE_TREE_DRIFT_H
 #define MIGRATE_TREE_DRIFT_H
 
+#include "metadata/image/image.h"
 #include "migrate/tree/change.h"
 #include "migrate/tree/findings.h"
+
+/* The transaction that created the guard. A rolling migration records it, since its controllers
+ * create a deleted guard again. 0: it is unknown, as after a copy of the znodes. */
+int64_t migrate_drift_start(const struct migrate_tree *tree, const struct metadata_image *quorum);
+struct metadata_record migrate_drift_start_record(int64_t zxid, struct arena *arena);
 
 /* A MIGRATE_STOP, about its path, for each znode that a notification after the transaction
  * `since_zxid` names, and in which the quorum differs. `back` is from migrate_back_settings(). */

@@ -287,6 +287,8 @@ def what_the_operator_sees() -> None:
         scene.put("/config/topics/old", config={"retention.ms": "5"})
         scene.put("/config/changes/config_change_1", entity_type="topics", entity_name="old")
         expect_gauges(0, 1)
+        scene.client.delete("/controller")
+        wait_for(lambda: scene.client.exists("/controller"), 30, "a new guard")
         await_finding(scene.broker.address, "migration_problems")
         said = craft("migrate", "status", *scene.words)[0]
         assert "/config/topics/old" in said and "Next: repeat with craft" in said, said
@@ -537,8 +539,8 @@ def abandon_and_rollback_need_no_usable_file_of_craft() -> None:
                      f"ssl.truststore.location={broker.path}/gone"):
             Path(broker.properties).write_text(f"{good}{flaw}\n")
             scene.put("/craft_rolling", attempt="a", epoch=1, controllers=[3001])
-            for verb in "abandon", "rollback":
-                said = craft("migrate", verb, *scene.machine_words(broker)[:4], cwd=broker.path)[1]
+            for verb in ["abandon"], ["rollback", "--state", f"{broker.path}.state"]:
+                said = craft("migrate", *verb, *scene.machine_words(broker)[:4])[1]
                 assert "not compared with the controllers" in said, said
             assert not scene.client.exists("/craft_rolling")
         assert "version=0" in Path(broker.path, "meta.properties").read_text()

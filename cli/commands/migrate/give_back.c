@@ -195,8 +195,7 @@ void give_back_find_drift(struct migration *m, const struct metadata_image *quor
         cli_fail_why(m->cli);
     }
     migrate_back_settings(&m->tree, m->image, metadata_image_stable(quorum), &back);
-    migrate_find_drift(&notifications, migrate_tree_at(&m->tree, "/controller")->czxid, &back,
-                       findings);
+    migrate_find_drift(&notifications, migrate_drift_start(&m->tree, quorum), &back, findings);
     migrate_changes_fini(&back);
     migrate_tree_fini(&notifications);
 }

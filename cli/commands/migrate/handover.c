@@ -104,7 +104,8 @@ void handover_date_mark(char *const *dirs, bool is_current)
 {
     static const struct timespec long_ago[2] = {{0}};
     char path[PATH_MAX];
-    (void)utimensat(AT_FDCWD, path_in(dirs[0], MARKER, path), is_current ? NULL : long_ago, AT_SYMLINK_NOFOLLOW);
+    (void)utimensat(AT_FDCWD, path_in(dirs[0], MARKER, path), is_current ? NULL : long_ago,
+                    AT_SYMLINK_NOFOLLOW);
 }
 
 static enum err sync_dir(struct cli *cli, const char *dir)

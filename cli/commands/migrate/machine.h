@@ -42,7 +42,7 @@ struct machine {
     struct migrate_cutover cutover;
     struct migrate_view view;
     struct migrate_ids started; /* the controllers that have left the waiting stage */
-    bool has_compared; /* this command found that the settings of both brokers agree */
+    bool has_compared;          /* this command found that the settings of both brokers agree */
     bool can_start;             /* craft's user could, with the new settings */
     const char *step;           /* that lines of progress begin with */
 

@@ -166,7 +166,41 @@ START_TEST(a_copy_after_the_takeover_can_be_handed_back)
 }
 END_TEST
 
-UNIT_MAIN("bridge_tools", an_ignored_change_is_a_problem_but_leaves_the_way_back,
+START_TEST(a_new_guard_hides_no_ignored_change)
+{
+    begin();
+    take_over();
+    model_put(&zk, drifts[0].path, "%s", drifts[0].data);
+    model_put(&zk, drifts[0].notification, "%s", drifts[0].text);
+    model_remove(&zk, "/controller");
+    expect_problem(drifts[0].path);
+    struct model_znode *notification = map_get(&zk.znodes, slice_str(drifts[0].notification));
+    copy_znodes();
+    notification->czxid = 1; /* it was copied first */
+    reconnect();
+    expect_problem(drifts[0].path);
+}
+END_TEST
+
+START_TEST(a_copy_hides_no_log_of_a_deleted_topic)
+{
+    begin();
+    take_over();
+    append(&(struct metadata_record){.type = METADATA_RECORD_REMOVE_TOPIC,
+                                     .remove_topic = {topic("t")->id}},
+           1);
+    copy_znodes();
+    migrate_bridge_check_hand_back(bridge, &step);
+    expect_obstacle("broker 1 still has logs of the deleted topic t,");
+    replace(1);
+    migrate_bridge_check_hand_back(bridge, &step);
+    ck_assert_ptr_null(step.obstacle);
+}
+END_TEST
+
+UNIT_MAIN("bridge_tools", a_new_guard_hides_no_ignored_change,
+          a_copy_hides_no_log_of_a_deleted_topic,
+          an_ignored_change_is_a_problem_but_leaves_the_way_back,
           a_change_that_the_quorum_has_made_or_repeated_is_no_problem,
           a_copy_stalls_until_the_operator_names_the_new_topics,
           a_copy_with_topic_ids_needs_no_operator,
