@@ -342,6 +342,7 @@ def access_that_is_revoked_in_zookeeper_is_reported() -> None:
         site.everywhere("run")
         said = site.migrate(1, "status").end()
         assert "Cutover: committed\n" in said and "ZooKeeper only" not in said, said
+        assert "raise no alert" in said, said
         site.client.delete(acl)  # as kafka-acls does
         site.client.create(f"{site.root}/kafka-acl-changes/acl_changes_", b"Topic:secret",
                            sequence=True, makepath=True)

@@ -155,6 +155,10 @@ static void run_status(struct cli *cli)
     if (m.state.stage == MIGRATE_COPIED || m.state.stage == MIGRATE_FINALIZED) {
         lacks_quorum = print_brokers(&m, &moved, &next, &out);
     }
+    if (m.state.stage == MIGRATE_COPIED) {
+        buf_put_str(&out, "\nChanges in ZooKeeper have no effect, and raise no alert. Run this "
+                          "with --broker regularly to find them.\n");
+    }
     buf_printf(&out, "\nNext: %s\n",
                next != NULL && !lacks_quorum ? next : next_step(&m, &moved, lacks_quorum));
     cli_print(cli, &out);
