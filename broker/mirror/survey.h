@@ -60,6 +60,7 @@ struct mirror_survey {
     int32_t *brokers;
     int32_t broker_count;
     bool is_craft;
+    bool is_loading; /* a group coordinator of the source is, so its flaw will pass */
     bool has_topics;
     struct map topics; /* the selected ones, by name */
     struct mirror_groups groups;

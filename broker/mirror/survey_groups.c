@@ -5,6 +5,7 @@ enum { LIST_HAS_STATES = 4, FETCH_HAS_STABLE = 7 };
 
 static bool is_ok(struct mirror_survey *s, const struct mirror_group *group, int16_t code)
 {
+    s->is_loading |= code == ERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (code != ERR_NONE && code != ERR_GROUP_ID_NOT_FOUND &&
         (code != ERR_UNSUPPORTED_VERSION || group->is_listed_with_state)) {
         mirror_note(&s->flaw, "the source's group %.*s cannot be read: %s", SLICE_ARG(group->id),
@@ -31,6 +32,7 @@ static void take_list(struct mirror_survey *s, const struct mirror_call *call,
                       const struct mirror_result *result)
 {
     const struct wire_list_groups_response *response = result->response;
+    s->is_loading |= response->error_code == ERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (response->error_code != ERR_NONE) {
         mirror_note(&s->flaw, "the source's broker %d does not list its groups: %s", call->node,
                     err_name((enum err)response->error_code));

@@ -33,8 +33,9 @@ static void respond(void *arg)
     if (mirror_has_problem(&state->refusal)) {
         state->response.error_message = mirror_problem_dup(&state->refusal, state->arena);
     }
-    state->response.error_code =
-        state->response.error_message.len > 0 ? ERR_INVALID_REQUEST : ERR_NONE;
+    bool is_retriable = probe->survey != NULL && probe->survey->is_loading;
+    enum err e = is_retriable ? ERR_COORDINATOR_LOAD_IN_PROGRESS : ERR_INVALID_REQUEST;
+    state->response.error_code = err_wire(state->response.error_message.len > 0 ? e : ERR_NONE);
     mirror_source_free(probe->source);
     net_reply(probe->req, &state->response);
     probe->broker->mirrors->probe_count--;

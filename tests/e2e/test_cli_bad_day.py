@@ -513,7 +513,7 @@ def commands_are_bounded_and_truthful_on_a_large_cluster(_: Cluster) -> None:
         if CHOSEN:  # these run in reverse order after the reads, even if some fail
             site = Site("source")
             stack.enter_context(site)
-            # A source is refused while it loads __consumer_offsets, which this creates.
+            # Mirrors retry while their source loads __consumer_offsets, which this creates.
             play(["topic create {name}", GROUP, "group list"], Faulty,
                  [site.open_port], site.settle)
             for fault in faults:

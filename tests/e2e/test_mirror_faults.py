@@ -138,6 +138,21 @@ def a_broker_is_followed_to_a_new_address_while_the_old_one_responds() -> None:
 
 
 @case
+def create_waits_while_the_source_loads_its_groups() -> None:
+    def loading(times: int) -> Callable[[Any], None]:
+        errors = iter([Error.COORDINATOR_LOAD_IN_PROGRESS] * times)
+        return lambda response: response.update(ErrorCode=next(errors, Error.NONE))
+
+    with Mirror(OLD, NEW) as mirror:
+        OLD.commit("slow", mirror.topic(), 4)
+        with PROXY.editing(ListGroups=loading(1000)):
+            assert "COORDINATOR_LOAD_IN_PROGRESS" in mirror.create(
+                "--timeout", "1", address=PROXY.address, status=1)
+        with PROXY.editing(ListGroups=loading(1), OffsetFetch=loading(1)):
+            mirror.start(address=PROXY.address)
+
+
+@case
 def a_group_that_cannot_be_read_keeps_its_offsets_and_the_checkpoint_waits() -> None:
     with Mirror(OLD, NEW) as mirror:
         topic = mirror.topic()
