@@ -136,7 +136,7 @@ static void consume(struct cli *cli)
     for (int i = 0; i < cli->args.word_count; i++) {
         topics[i] = slice_str(cli->args.words[i]);
     }
-    int64_t metadata_ms = cli_number(cli, "metadata-ms", METADATA_MS);
+    int64_t metadata_ms = min_i64(cli_number(cli, "metadata-ms", METADATA_MS), INT32_MAX);
     struct puller_options puller = {.cli = cli,
                                     .timeout_ms = c->timeout_ms,
                                     .reads_committed = cli_has(cli, "read-committed"),

@@ -15,6 +15,7 @@ static noreturn void refuse(const struct properties *p, const char *name, const 
 
 void client_settings_open(struct properties *p, const char *client_id, int64_t timeout_ms)
 {
+    timeout_ms = min_i64(timeout_ms, INT32_MAX); /* Long.MAX_VALUE is usual for "never" */
     properties_add_value(p, "bootstrap.servers", cli_text(p->cli, "bootstrap-server"));
     const char *servers = properties_text(p, "bootstrap.servers");
     const char *id = properties_text(p, "client.id");
@@ -68,7 +69,8 @@ void client_settings_consumer(struct properties *p, struct member_options *membe
     member->heartbeat_ms = properties_number(p, "heartbeat.interval.ms", 1, 3000);
     member->rebalance_timeout_ms = properties_number(p, "max.poll.interval.ms", 1, 300000);
     member->commit_ms = properties_number(p, "auto.commit.interval.ms", 0, 5000);
-    member->metadata_ms = properties_number(p, "metadata.max.age.ms", 1, 300000);
+    member->metadata_ms =
+        min_i64(properties_number(p, "metadata.max.age.ms", 1, 300000), INT32_MAX);
     puller->request_ms = properties_number(p, "request.timeout.ms", 0, 0);
     struct slice level = properties_get(p, "isolation.level", "read_uncommitted");
     if (!tool_lists("read_committed,read_uncommitted", level)) {

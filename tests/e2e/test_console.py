@@ -8,11 +8,14 @@ import signal
 import subprocess
 import threading
 import time
+from collections.abc import Callable
+from contextlib import closing
 
 from confluent_kafka import Consumer
 
 from cli_lib import FAILED, OK, USAGE, at, craft, json_at
-from lib import BIN, DIR, case, main, new_topic, produce_all, read_all, unique, wait_for
+from lib import BIN, DIR, Cluster, case, main, new_topic, produce_all, read_all, unique, wait_for
+from relay import Front, Request, edited
 
 FIRST_MS = 1700000000000  # 2023-11-14T22:13:20Z
 INTERRUPTED, TERMINATED = 130, 143
@@ -452,6 +455,40 @@ def new_partitions_are_read(cluster):
     wait_for(lambda: member.lines == ["old", "new"], 30, "the new partition in the group")
     assert assignment(cluster, group) == [f"{topic}:0,1,2"]
     member.end()
+
+
+class LatePartition(Front):
+    """Counts Metadata requests. The first responses lack the last partition."""
+    hidden = requests = 0
+
+    def respond(self, request: Request, forward: Callable[[], bytes]) -> bytes:
+        self.requests += request.api == "Metadata"
+        if request.api != "Metadata" or self.requests > self.hidden:
+            return forward()
+        return edited(forward(), "Metadata", request.version,
+                      lambda response: response["Topics"][0]["Partitions"].pop())
+
+
+@case
+def the_largest_times_mean_never(cluster: Cluster) -> None:
+    topic, never = new_topic(cluster, "never", 2), (1 << 63) - 1
+    ports = [int(address.split(":")[1]) for address in cluster.bootstrap.split(",")]
+    at(cluster, "produce", topic, "--partition", "1", text="x\n")
+
+    def run(line: str, output: str = "x\n", hidden: int = 0) -> int:
+        with closing(LatePartition(ports)) as front:
+            front.hidden = hidden
+            words = f"{BIN}/{line} --bootstrap-server {front.bootstrap}".split()
+            assert subprocess.check_output(words, input="x\n", text=True, timeout=60) == output
+            return front.requests
+
+    run(f"kafka-console-producer --topic {topic} --max-block-ms {never}", output="")
+    consumer = f"kafka-console-consumer --topic {topic} --partition 1 --offset 0 --max-messages 1"
+    run(f"{consumer} --timeout-ms {never}", hidden=2)
+    line = f"craft consume {topic} --from-beginning -c 1 --metadata-ms"
+    assert run(f"{line} 300000") >= run(f"{line} {never}")
+    run(f"kafka-console-consumer --topic {topic} --from-beginning --max-messages 1 "
+        f"--command-property metadata.max.age.ms={never}")
 
 
 main(needs_nodes=True)

@@ -147,7 +147,7 @@ def a_move_is_throttled(cluster: Cluster) -> None:
 
     def lag() -> list[int]:
         return [log["OffsetLag"] for log in describe(cluster, "broker-1")[target][1][topic, 0]]
-    reassign("--execute", "--replica-alter-log-dirs-throttle", "1")
+    reassign("--execute", "--replica-alter-log-dirs-throttle", "1", "--timeout", str(2**63 - 1))
     wait_for(lambda: lag() == [2], 30, "the first piece")
     assert cluster.node("broker-1").yields_in("craft-move")
     elsewhere = other_dir(cluster, "broker-1", empty)

@@ -201,7 +201,7 @@ static bool add_partitions(struct console_consumer *c, struct consumer *consumer
 static enum consumer_end read_records(struct console_consumer *c, struct consumer *consumer,
                                       bool in_group)
 {
-    int64_t silence_ms = c->printer.silence_ms;
+    int64_t silence_ms = min_i64(c->printer.silence_ms, INT64_MAX / 2);
     int64_t until_ms = silence_ms < 0 ? INT64_MAX : client_now_ms(c->cli) + silence_ms;
     if (c->printer.records_max <= 0) {
         return CONSUMER_DONE;

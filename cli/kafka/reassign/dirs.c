@@ -31,7 +31,8 @@ static noreturn void time_out(struct cli *cli, const struct log_dir_move *moves,
 void reassign_move_dirs(struct cli *cli, const struct log_dir_move *moves, int32_t count)
 {
     bool *begun = ARENA_ARRAY(&cli->arena, (size_t)count + 1, bool);
-    int64_t until_ms = client_now_ms(cli) + tool_long(cli, "timeout", TIMEOUT_MS);
+    int64_t until_ms =
+        client_now_ms(cli) + min_i64(tool_long(cli, "timeout", TIMEOUT_MS), INT32_MAX);
     for (int32_t left = count; left > 0;) {
         for (int32_t i = 0; i < count; i++) {
             enum err e = begun[i] ? ERR_REPLICA_NOT_AVAILABLE : log_dirs_move(cli, &moves[i]);
