@@ -150,6 +150,11 @@ enum err store_log_set_start(struct store_log *log, int64_t offset)
     if (offset > log->end) {
         return ERR_OFFSET_OUT_OF_RANGE;
     }
+    /* An epoch may have begun in a damaged range, and no repair will tell where any more. */
+    struct store_damaged_segment damaged = store_log_damage(log, log->start);
+    if (damaged.count > 0 && damaged.ranges->from < offset) {
+        epochs_cut_start(&log->epochs, offset);
+    }
     log->start = offset;
     log_cut_epochs(log);
     return store_log_trim(log);

@@ -406,8 +406,8 @@ static enum err check_chain(struct store_log *log, const struct store_log_option
 {
     const struct segment *seg = log_active(log);
     int64_t end = chain->end;
-    bool lost_seal =
-        options->gapless && seg->size > 0 && !seg->seal.exists && next <= options->recovery_point;
+    bool is_synced = options->clean || next <= options->recovery_point;
+    bool lost_seal = options->gapless && seg->size > 0 && !seg->seal.exists && is_synced;
     if (end == 0 && (seg->base < chain->sealed_to || lost_seal) && seg->size >= seg->seal.size) {
         TRY(batches_end(log, chain->segment, &end));
     }

@@ -153,12 +153,6 @@ static void fill_logs(struct draw *d, enum need need)
     d->now_ms += WRITING_MS;
 }
 
-static bool replaces_disk(const struct act *act)
-{
-    return strcmp(act->order, "files broker-1 restore") == 0 ||
-           strcmp(act->order, "files broker-1 format") == 0;
-}
-
 /* Where brokers start late, so that the remote part can pass what only they have. */
 static void add_tiered_topic(struct draw *d)
 {
@@ -184,7 +178,7 @@ static void stop_brokers(struct draw *d, const char *sequence, const char *endin
     d->now_ms += STOP_MS;
 }
 
-static void start_brokers(struct draw *d, const char *sequence, bool has_tiered)
+static void start_brokers(struct draw *d, const char *sequence)
 {
     for (const char *c = sequence; *c != '\0'; c++) {
         if (*c == ' ') {
@@ -193,12 +187,9 @@ static void start_brokers(struct draw *d, const char *sequence, bool has_tiered)
             d->now_ms += WAIT_MS + FENCED_MS;
             /* Where the ISR suffices, the logs diverge. */
             AT(d, 0, "load client-1 produce topic=synced last=1 until=0");
-            if (has_tiered) {
-                AT(d, 0, "load client-1 produce topic=compacted last=1 until=0");
-                AT(d, 0, "load client-1 produce topic=tiered last=1 until=0");
-                d->now_ms += HEAD_START_MS; /* for its copy */
-            }
-            d->now_ms += HEAD_START_MS;
+            AT(d, 0, "load client-1 produce topic=compacted last=1 until=0");
+            AT(d, 0, "load client-1 produce topic=tiered last=1 until=0");
+            d->now_ms += 2 * (int64_t)HEAD_START_MS;
         } else {
             AT(d, 0, "start broker-%c", *c);
         }
@@ -251,8 +242,7 @@ void sim_draw_operator_act(struct sim_scenario *s, uint64_t seed)
     s->may_lose = strchr(stops, '3') != NULL; /* X-ALL-LOSSY, which PeersKeep narrows */
     configure(&d);
     int64_t early_ms = d.now_ms + WRITING_MS;
-    bool has_tiered = strchr(starts, '_') != NULL && replaces_disk(act);
-    if (has_tiered) {
+    if (strchr(starts, '_') != NULL) {
         add_tiered_topic(&d);
     }
     fill_logs(&d, act->need);
@@ -267,7 +257,7 @@ void sim_draw_operator_act(struct sim_scenario *s, uint64_t seed)
         AT(&d, 0, "down controller-1 power");
         AT(&d, 0, "start controller-1");
     }
-    start_brokers(&d, starts, has_tiered);
+    start_brokers(&d, starts);
     if (lasts) {
         d.now_ms += EXPIRED_WITHIN_MS;
         AT(&d, 0, "expect-expired brokers expiring %" PRId64 "ms", early_ms);

@@ -5,6 +5,7 @@
 
 #include "base/prng.h"
 #include "store/dir/snapshot.h"
+#include "store/log/prefix.h"
 #include "tests/lib/log_bench.h"
 
 enum { FAR = 1 << 30, RANDOM_SEEDS = 60 };
@@ -224,6 +225,33 @@ START_TEST(an_epoch_file_older_than_the_trusted_segments_is_rebuilt)
     }
     buf_fini(&old);
     log_bench_fini(&b);
+}
+END_TEST
+
+/* Epoch 2 begins in the second of three segments. The epoch file is rebuilt. */
+START_TEST(a_tiered_log_keeps_no_epochs_from_before_a_missing_segment)
+{
+    for (int is_missing = 0; is_missing <= 1; is_missing++) {
+        struct log_bench b;
+        open_new(&b, 1);
+        fill(&b, 1);
+        for (int i = 0; i < 2; i++) {
+            ck_assert_int_eq(store_log_roll(b.log, 1000), ERR_NONE);
+            ck_assert_int_eq(log_bench_append(&b, 3, 2, 1000), ERR_NONE);
+        }
+        log_bench_close(&b);
+        ck_assert_int_eq(store_fs_unlink(b.fs, LOG_BENCH_DIR "/leader-epoch-checkpoint"), ERR_NONE);
+        if (is_missing) {
+            ck_assert_int_eq(store_fs_unlink(b.fs, LOG_BENCH_DIR "/00000000000000000003.log"),
+                             ERR_NONE);
+        }
+        ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+        store_log_keep_epochs(b.log, 0);
+        ck_assert_int_eq(store_log_set_start(b.log, 6), ERR_NONE);
+        ck_assert_int_eq(store_log_epoch_at(b.log, 5), is_missing ? -1 : 2);
+        ck_assert_int_eq(store_log_epoch_at(b.log, 6), 2);
+        log_bench_fini(&b);
+    }
 }
 END_TEST
 
@@ -615,6 +643,7 @@ int main(void)
     tcase_add_test(tc, below_the_recovery_point_nothing_is_read);
     tcase_add_test(tc, the_segment_that_ends_at_the_recovery_point_gets_new_indexes);
     tcase_add_test(tc, an_epoch_file_older_than_the_trusted_segments_is_rebuilt);
+    tcase_add_test(tc, a_tiered_log_keeps_no_epochs_from_before_a_missing_segment);
     tcase_add_test(tc, clean_and_yet_torn_is_recovered);
     tcase_add_loop_test(tc, broken_side_files_are_rebuilt, 0, 6);
     tcase_add_loop_test(tc, a_recovery_cut_short_leaves_no_snapshot_without_its_index, 0, 2);
