@@ -39,21 +39,22 @@ static const struct {
 };
 
 /* An election can have lost only older records. An operator's consent does not cover a log that
- * has grown since. */
+ * has grown since, nor what a later election takes from a replica that has been in sync since. */
 static unsigned loss_facts(const struct divergence_follower *f, int64_t offset)
 {
     const struct metadata_partition_record *m = f->metadata;
     if (m->loss == METADATA_LOSS_NONE || offset >= f->loss_start) {
         return NO_LOSS;
     }
-    if (m->loss == METADATA_LOSS_ACCEPTED && m->crash_epoch == m->loss_epoch) {
-        return CRASH;
+    if (m->loss == METADATA_LOSS_ACCEPTED &&
+        (m->crash_epoch == m->loss_epoch || m->crash_epoch < 0)) {
+        return f->last_epoch < -m->crash_epoch && !f->once_had_all ? UNCLEAN_BY_OPERATOR : CRASH;
     }
     if (m->loss == METADATA_LOSS_POSSIBLE || f->loss_start < f->part->log_end_offset) {
         return 0;
     }
     if (m->loss == METADATA_LOSS_UNCLEAN) {
-        return m->crash_epoch == m->loss_epoch ? UNCLEAN_BY_OPERATOR : UNCLEAN;
+        return m->crash_epoch < 0 ? UNCLEAN_BY_OPERATOR : UNCLEAN;
     }
     return ACCEPTED;
 }
@@ -97,7 +98,8 @@ static bool must_copy_again(const struct divergence_follower *f, int64_t offset,
 {
     bool is_lost =
         (facts & NO_LOSS) == 0 || (facts & (ABOVE_HIGH_WATERMARK | MAYBE_COMPACTED)) == 0;
-    return is_lost && offset > f->local_start && offset < f->compacted_to && !f->is_electable;
+    bool is_electable = f->is_electable || (facts & UNCLEAN) != 0;
+    return is_lost && offset > f->local_start && offset < f->compacted_to && !is_electable;
 }
 
 static struct divergence decide(const struct divergence_follower *f,

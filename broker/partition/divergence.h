@@ -29,12 +29,14 @@ struct divergence_follower {
     const struct metadata_partition_record *metadata; /* only the loss is read */
     int64_t local_start;
     int64_t loss_start; /* where its records from that election on begin, or its log's end */
+    int32_t last_epoch; /* of its last record */
     int32_t own_epoch;  /* with `own_end`, as for partition_diverged() */
     int64_t own_end;
     int64_t remote_end;   /* of the remote part; 0: there is none */
     int64_t compacted_to; /* the records below it may have replaced older ones */
     bool is_compacted;
-    bool is_electable; /* cleanly, so it must keep the records that the leader has too */
+    bool once_had_all; /* it is in the ISR, eligible or formerly eligible */
+    bool is_electable; /* without an operator, so it must keep what the leader has too */
     bool must_follow;  /* the controller is Apache Kafka's or before 0.4.0, and can end no hold */
     bool has_newer_metadata; /* the partition epoch has changed since it sent the request */
 };

@@ -439,14 +439,21 @@ static void update_elr(const struct decide_input *in, struct target *t)
     t->former_elr = decide_former_elr_after(in->arena, &change);
 }
 
+/* Returns whether the election is an unclean one that only an operator has allowed. */
+static bool is_forced(const struct decide_input *in, const struct target *t)
+{
+    return t->winner.unclean && t->change.election == DECIDE_ELECT_UNCLEAN &&
+           !decide_unclean_enabled(in, t->change.topic->name);
+}
+
 /* Returns `ids` without the replicas that are known to lack committed records of the new leader. A
- * designated leader is elected for such records. */
+ * designated leader is elected for such records, and an operator gives the other logs up. */
 static struct metadata_ids still_complete(const struct decide_input *in, const struct target *t,
                                           struct metadata_ids ids)
 {
     int32_t *items = ARENA_ARRAY(in->arena, ids.count, int32_t);
     size_t count = 0;
-    for (size_t i = 0; i < ids.count && !is_designated(in, &t->change); i++) {
+    for (size_t i = 0; i < ids.count && !is_designated(in, &t->change) && !is_forced(in, t); i++) {
         if (!decide_unclean_lacks_committed(in, &t->winner.among, ids.items[i], t->winner.log)) {
             items[count++] = ids.items[i];
         }
@@ -513,9 +520,9 @@ static bool is_explained_by_crash(const struct decide_input *in, const struct ta
  * committed ones, the first row that matches decides:
  *
  *     an operator has chosen one of two logs                ACCEPTED
- *     an unclean election is allowed, but this is none      ACCEPTED
- *     the topic allows this unclean election                UNCLEAN
- *     only an operator does                                 UNCLEAN, with crash_epoch
+ *     only an operator allows this unclean election         UNCLEAN, with a negative crash_epoch
+ *     such a one is pending, and no other disk is the cause ACCEPTED, and that crash_epoch stays
+ *     the topic or an operator allows an unclean election   UNCLEAN if it is one, else ACCEPTED
  *     a crash explains it                                   ACCEPTED, with crash_epoch
  *     otherwise                                             POSSIBLE
  *
@@ -541,14 +548,20 @@ static void write_loss(const struct decide_input *in, const struct target *t,
     record->leader = winner->leader;
     record->loss_epoch = p->leader_epoch + 1;
     record->loss = METADATA_LOSS_ACCEPTED;
+    record->crash_epoch = state.crash_epoch < 0 ? -state.crash_epoch : 0; /* 0 changes nothing */
     if (change->election == DECIDE_ELECT_DESIGNATED) {
         return;
     }
     bool by_topic = decide_unclean_enabled(in, change->topic->name);
-    if (change->election == DECIDE_ELECT_UNCLEAN || by_topic) {
+    bool by_crash = is_explained_by_crash(in, t, is_pending);
+    if (is_forced(in, t)) {
+        record->loss = METADATA_LOSS_UNCLEAN;
+        record->crash_epoch = -record->loss_epoch;
+    } else if (is_pending && state.crash_epoch < 0 && by_crash && !by_topic) {
+        record->crash_epoch = state.crash_epoch;
+    } else if (change->election == DECIDE_ELECT_UNCLEAN || by_topic) {
         record->loss = winner->unclean ? METADATA_LOSS_UNCLEAN : METADATA_LOSS_ACCEPTED;
-        record->crash_epoch = winner->unclean && !by_topic ? record->loss_epoch : 0;
-    } else if (is_explained_by_crash(in, t, is_pending)) {
+    } else if (by_crash) {
         record->crash_epoch = record->loss_epoch;
     } else {
         record->loss = METADATA_LOSS_POSSIBLE;

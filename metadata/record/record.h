@@ -216,8 +216,8 @@ struct metadata_partition_record {
     struct metadata_ids former_elr; /* see metadata_former_elr() */
     int8_t loss;                    /* enum metadata_loss */
     int32_t loss_epoch;             /* the leader epoch that began with that election */
-    /* If it equals `loss_epoch`, it refines `loss`, which is all that older releases know:
-     * ACCEPTED is by a crash, not an operator; UNCLEAN is by an operator, not the topic. */
+    /* Refines an accepted or unclean loss. `loss_epoch`: a crash explains it. Negative: it is an
+     * operator's unclean election of epoch -`crash_epoch`, or a crash or restart since that one. */
     int32_t crash_epoch;
 };
 

@@ -3,6 +3,7 @@
 
 CI runs the cases marked with @case. `make night ONLY=restart-orders` runs all of them.
 """
+import contextlib
 import fcntl
 import json
 import os
@@ -18,6 +19,7 @@ import tiers
 from advice import await_finding
 from lib import Cluster, case, main, produce_all, read_all, wait_for
 from moves import raw
+from relay import Front, Request, edited
 from released.builds import bin_of
 from released.cases import case_with
 from synced_logs import wait_until_listed
@@ -127,9 +129,9 @@ class Site:
         tiers.wait_until_tiered(self.cluster, TOPIC, 0, end)
         self.craft("config", "set", "topic", TOPIC, "remote.log.copy.disable=true")
 
-    def recover(self) -> tuple[int, list[str]]:
+    def recover(self, bootstrap: str = "") -> tuple[int, list[str]]:
         status, out, _ = self.cluster.craft("partition", "recover", TOPIC, "--format", "json",
-                                            "-b", self.cluster.bootstrap, timeout=60)
+                                            "-b", bootstrap or self.cluster.bootstrap, timeout=60)
         return status, [row["status"] for row in json.loads(out)]
 
     def ends_with(self, values: list[bytes]) -> None:
@@ -323,6 +325,59 @@ def a_topic_that_allows_unclean_elections_sets_nothing_aside() -> None:
     assert not elect_empty_disks("allowed", [], "unclean.leader.election.enable=true").set_aside(3)
 
 
+def elect_lagging_replica(name: str, elr: bool = True) -> Site:
+    """Broker 3 leads without LATER, which the stopped brokers have."""
+    site = Site(name, min_isr=2, elr=elr)
+    site.write(EARLY)
+    site.stop(3)
+    site.write(LATER)
+    site.stop(2, 1)
+    site.start(3)
+    site.craft("partition", "elect", "--all", "--unclean")
+    site.await_isr(3)
+    return site
+
+
+@night_case
+def a_restart_does_not_undo_an_operators_unclean_election() -> None:
+    for has_follower in False, True:
+        site = elect_lagging_replica(f"restarted-{has_follower}")
+        if has_follower:
+            site.start(1)
+            site.await_isr(1, 3)
+            site.stop(1)
+        site.stop(3)
+        site.start(3)
+        site.await_isr(3)
+        site.write(SINCE, acks=1)
+        site.start(2)
+        site.await_isr(2, 3)
+        site.ends_with(EARLY + SINCE)
+        assert site.set_aside(2).count(b"later") == len(LATER)
+        assert not site.set_aside(2, ".lost.truncated")
+
+
+@night_case
+def a_replica_that_has_rejoined_since_an_unclean_election_still_takes_over() -> None:
+    """The former ELR shows that it has rejoined, or else a newer record does."""
+    for elr, since in (True, SINCE[:0]), (False, SINCE):
+        site = elect_lagging_replica(f"rejoined-{elr}", elr=elr)
+        site.start(1)
+        site.await_isr(1, 3)
+        if since:
+            site.write(since)
+        site.kill(1)
+        site.kill(3)
+        os.truncate(site.segment(3), 0)  # it has lost power
+        site.start(1)  # which ends its eligibility
+        site.stop(1)
+        site.start(3)
+        site.await_isr(3)
+        site.start(1)
+        site.await_isr(1, 3)
+        site.ends_with(EARLY + since)
+
+
 def hold_tiered_records(name: str, since: list[bytes], program: str | None = None) -> Site:
     """Broker 3 holds LATER, and the store has only EARLY."""
     site = Site(name, min_isr=2, elr=False, config=[TIERED])
@@ -362,6 +417,24 @@ def held_records_of_a_tiered_topic_are_set_aside_after_the_next_copy() -> None:
         site.ends_with(EARLY + since)
         assert site.set_aside(3, ".lost.truncated").count(b"later") == len(LATER)
         await_finding(site.cluster.bootstrap, "records_lost")
+
+
+class NoEpochs(Front):
+    def respond(self, request: Request, forward: Callable[[], bytes]) -> bytes:
+        def fail(response: Any) -> None:
+            response["Topics"][0]["Partitions"][0]["ErrorCode"] = -1  # UNKNOWN_SERVER_ERROR
+        if request.api == "OffsetForLeaderEpoch":
+            return edited(forward(), request.api, request.version, fail)
+        return forward()
+
+
+@night_case
+def recover_does_not_call_records_restored_that_it_cannot_check() -> None:
+    site = hold_tiered_records("unknown", SINCE)
+    ports = [int(address.split(":")[1]) for address in site.cluster.bootstrap.split(",")]
+    with contextlib.closing(NoEpochs(ports)) as front:
+        assert site.recover(front.bootstrap) == (1, ["unknown"])
+    site.ends_with(EARLY + LATER)
 
 
 @case_with("8147e975")
@@ -411,9 +484,9 @@ def a_sole_tiered_replica_reports_only_the_loss_of_what_the_store_lacks() -> Non
         assert losses == (["partition=t-0 offset=100 end_offset=105"] if uncopied else []), losses
 
 
-@night_case
-def replicas_of_a_compacted_topic_agree_after_an_unclean_election() -> None:
-    site = Site("compacted", min_isr=2, config=[
+def compact_without_broker_3(name: str) -> Site:
+    """Only broker 3 runs, and only it has the old values."""
+    site = Site(name, min_isr=2, config=[
         "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01"])
     produce_all(site.cluster, TOPIC, [{"key": key, "value": b"old " + key} for key in EARLY])
     site.stop(3)
@@ -424,6 +497,25 @@ def replicas_of_a_compacted_topic_agree_after_an_unclean_election() -> None:
     wait_for(is_compacted, DEADLINE_S, "the compaction")
     site.stop(2, 1)
     site.start(3)
+    return site
+
+
+@night_case
+def a_compacted_topic_that_allows_unclean_elections_only_truncates() -> None:
+    """A copy would need free space, and the replica could be elected in the middle of it."""
+    site = compact_without_broker_3("truncated")
+    site.craft("config", "set", "topic", TOPIC, "unclean.leader.election.enable=true")
+    site.await_isr(3)
+    site.cluster.start()
+    site.await_isr(1, 2, 3)
+    for broker in 1, 2:
+        log = site.cluster.log_text(f"broker-{broker}")
+        assert "log truncated" in log and "set aside" not in log and "copied again" not in log
+
+
+@night_case
+def replicas_of_a_compacted_topic_agree_after_an_unclean_election() -> None:
+    site = compact_without_broker_3("compacted")
     site.craft("partition", "elect", "--all", "--unclean")
     site.ends_with([b"old " + key for key in EARLY])
     site.stop(3)

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "broker/replica/log/cut.h"
 #include "broker/replica/log/remote.h"
+#include "broker/replica/log/setting.h"
 #include "broker/replica/replicas_private.h"
 
 /* In one heartbeat; each becomes a metadata record. */
@@ -19,13 +20,6 @@ struct replica_conflict {
 };
 
 /* ---- a follower ---- */
-
-/* A replica of the former ELR may be elected as intact, but not after an unclean election. */
-static bool is_electable(const struct metadata_partition_record *m, int32_t id)
-{
-    return metadata_ids_contain(m->isr, id) || metadata_ids_contain(m->elr, id) ||
-           (metadata_ids_contain(m->former_elr, id) && m->leader_recovery != METADATA_RECOVERING);
-}
 
 /* `done_to` misses a round under way, and what was compacted before this replica copied it. */
 static int64_t compacted_to(const struct replica *r)
@@ -47,16 +41,24 @@ static struct divergence_follower follower_of(const struct replica *r,
                              : r->part.log_end_offset;
     /* A suspended log is about to restart behind the remote part, so it can hold nothing. */
     int64_t remote_end = r->part.suspended ? INT64_MAX : replica_pointer_end(r);
+    bool is_eligible = metadata_ids_contain(metadata->isr, r->broker->id) ||
+                       metadata_ids_contain(metadata->elr, r->broker->id);
+    bool was_eligible = metadata_ids_contain(metadata->former_elr, r->broker->id);
+    /* A replica of the former ELR may be elected as intact, but not after an unclean election. */
+    bool is_electable = is_eligible || replica_log_flag(r, "unclean.leader.election.enable") ||
+                        (was_eligible && metadata->leader_recovery != METADATA_RECOVERING);
     return (struct divergence_follower){.part = &r->part,
                                         .metadata = metadata,
                                         .local_start = replica_local_start(r),
                                         .loss_start = loss_start,
+                                        .last_epoch = store_log_latest_epoch(r->log),
                                         .own_epoch = -1,
                                         .own_end = r->part.log_end_offset,
                                         .remote_end = remote_end,
                                         .compacted_to = compacted_to(r),
                                         .is_compacted = r->config.compact,
-                                        .is_electable = is_electable(metadata, r->broker->id),
+                                        .once_had_all = is_eligible || was_eligible,
+                                        .is_electable = is_electable,
                                         .must_follow = r->broker->replicas->must_follow};
 }
 

@@ -229,6 +229,8 @@ void brokers_stall(struct move *m, struct step step)
         view->loss = k->loss;
         view->loss_epoch = k->loss_epoch;
         view->loss_is_crash = k->loss_is_crash;
+        view->operator_epoch = k->operator_epoch;
+        view->elr = s->forced > 0 ? k->elr | k->former_elr : 0;
     }
     if (has(step.detail, k->leader)) {
         view->fenced = k->fenced;
@@ -319,13 +321,15 @@ static struct divergence compare(const struct state *s, const struct partition *
                                        .elected_end = response->epoch_start,
                                        .end = response->log.count};
     leader.epoch_end = epoch_end(&response->log, &leader.epoch);
-    struct metadata_partition_record metadata = {.loss = (int8_t)k->loss,
-                                                 .loss_epoch = k->loss_epoch,
-                                                 .crash_epoch = k->loss_is_crash * k->loss_epoch};
+    struct metadata_partition_record metadata = {
+        .loss = (int8_t)k->loss, .loss_epoch = k->loss_epoch, .crash_epoch = crash_epoch_of(k)};
     struct divergence_follower own = {.part = p,
                                       .metadata = &metadata,
                                       .loss_start = epoch_end(log, &(int32_t){k->loss_epoch - 1}),
+                                      .last_epoch = log_last_epoch(log),
                                       .own_epoch = leader.epoch,
+                                      .once_had_all =
+                                          has(k->isr | k->elr | k->former_elr, p->local_id - 1),
                                       .has_newer_metadata = response->is_stale};
     own.own_end = epoch_end(log, &own.own_epoch);
     return divergence_of_epochs(&own, &leader);

@@ -88,10 +88,10 @@ static void check_loss(struct move *m, const struct control *before)
     const struct log *elected = &s->replicas[s->control.leader].log;
     bool has_waited = false;
     bool is_late = false;
-    bool has_records = !s->swapped;
+    bool looks_unused = s->swapped && has(before->elr, s->control.leader);
     for (int b = 0; b < BROKERS; b++) {
         has_waited |= s->replicas[b].waited;
-        has_records |= s->replicas[b].log.count > 0;
+        looks_unused &= s->replicas[b].log.count == 0;
     }
     for (int b = 0; b < BROKERS; b++) {
         const struct replica *r = &s->replicas[b];
@@ -111,7 +111,7 @@ static void check_loss(struct move *m, const struct control *before)
     if (!is_late && is_tolerated(m, before)) {
         violate(m, VIOLATION_LEADER_LACKS);
     }
-    if (has_records) { /* if all logs are empty, nothing tells that they ever had a record */
+    if (!looks_unused) { /* X-ALL-LOSSY: nothing tells that the partition ever had a record */
         check_recorded(m);
     }
     m->excuses |= BIT(is_late ? EXCUSE_LATE : EXCUSE_ALL_LOSSY);
@@ -165,6 +165,26 @@ static void note_restored(struct state *s, const struct control *before, bool is
     }
 }
 
+/* X-UNCLEAN: an operator's election holds through restarts and crashes. Only another choice of the
+ * operator ends it early, or a leader with a new disk or an old image. */
+static void check_forced(struct move *m, const struct control *before, struct event event,
+                         bool is_unclean)
+{
+    struct state *s = m->s;
+    const struct control *k = &s->control;
+    if (event.kind == EVENT_TAKEOVER && has(s->away, k->leader) &&
+        log_last_epoch(&s->replicas[k->leader].log) < s->forced) {
+        violate(m, VIOLATION_OPERATOR_OVERRULED);
+    }
+    if (event.kind == EVENT_ELECT_UNCLEAN && is_unclean) {
+        s->forced = k->epoch;
+        s->away = k->replicas;
+    } else if (event.kind == EVENT_DESIGNATE ||
+               (before->other_disk != 0 && k->operator_epoch == 0)) {
+        s->forced = 0;
+    }
+}
+
 static void check_election(struct move *m, const struct control *before, struct event event)
 {
     struct state *s = m->s;
@@ -193,12 +213,7 @@ static void check_election(struct move *m, const struct control *before, struct 
     } else {
         violate(m, VIOLATION_TAKEOVER_LACKS);
     }
-    if (s->forced && event.kind == EVENT_TAKEOVER) {
-        violate(m, VIOLATION_OPERATOR_OVERRULED);
-    }
-    if (s->control.loss_epoch == s->control.epoch) {
-        s->forced = event.kind == EVENT_ELECT_UNCLEAN && !has_eligible && s->control.recovering;
-    }
+    check_forced(m, before, event, !has_eligible && s->control.recovering);
     log_truncate(&s->committed, log_common(&s->committed, &leader->log));
     note_restored(s, before, is_designated);
 }
@@ -232,7 +247,8 @@ void check_decision(struct move *m, const struct control *before, struct event e
     if (now->leader != NOBODY && now->epoch != before->epoch) {
         check_election(m, before, event);
     }
-    s->forced &= now->isr != now->replicas;
+    s->forced = now->isr == now->replicas ? 0 : s->forced;
+    s->away &= s->forced > 0 ? (uint8_t)~now->isr : 0;
     if (event.kind == EVENT_OLD_REPORT && now->reports[event.broker] == REPORT_ANSWERED) {
         violate(m, VIOLATION_OLD_REPORT);
     }
@@ -269,11 +285,13 @@ void check_divergence(struct move *m, int follower, const struct log *leader,
     if (d->offset >= r->acknowledged) {
         return;
     }
+    int forced = has(s->stall.brokers, follower) ? s->stall.forced : s->forced;
     bool is_known = d->offset < r->high_watermark;
     bool can_commit = __builtin_popcount(view_of(s, follower)->isr) >= m->config->min_isr;
     if (d->action == DIVERGENCE_TRUNCATE) {
         violate(m, VIOLATION_DESTROYED);
-    } else if (has(s->stall.brokers, follower) ? s->stall.forced : s->forced) {
+    } else if (log_last_epoch(&r->log) < forced &&
+               !has(holders_of(view_of(s, follower)), follower)) {
         m->excuses |= BIT(EXCUSE_UNCLEAN);
     } else if (log_contains(&r->log, leader) && (is_known || !can_commit)) {
         violate(m, VIOLATION_NOT_RESTORED);

@@ -184,7 +184,7 @@ static void build_image(struct controller *c, const struct control *k)
             .leader_recovery = k->recovering ? METADATA_RECOVERING : METADATA_RECOVERED,
             .loss = (int8_t)k->loss,
             .loss_epoch = k->loss_epoch,
-            .crash_epoch = k->loss_is_crash ? k->loss_epoch : 0};
+            .crash_epoch = crash_epoch_of(k)};
     commit(c);
 }
 
@@ -294,7 +294,9 @@ static void save(const struct controller *c, const struct control *before, struc
         .recovering = p.leader_recovery == METADATA_RECOVERING,
         .loss = (uint8_t)p.loss,
         .loss_epoch = (uint8_t)p.loss_epoch,
-        .loss_is_crash = p.loss >= METADATA_LOSS_ACCEPTED && p.crash_epoch == p.loss_epoch};
+        .loss_is_crash = p.loss >= METADATA_LOSS_ACCEPTED && p.crash_epoch == p.loss_epoch,
+        .operator_epoch =
+            (uint8_t)(p.loss >= METADATA_LOSS_ACCEPTED ? max_i64(-p.crash_epoch, 0) : 0)};
     for (size_t i = 0; i < BROKERS; i++) {
         out->control.order[i] = i < p.replicas.count ? (uint8_t)(p.replicas.items[i] - 1) : NOBODY;
     }

@@ -80,6 +80,7 @@ struct control {
     uint8_t replicas, adding, removing, isr, elr, former_elr, last_known;
     uint8_t recovering;
     uint8_t loss, loss_epoch, loss_is_crash;
+    uint8_t operator_epoch; /* a negative crash_epoch, negated */
     uint8_t fenced;
     uint8_t other_disk; /* the first field that is not in the metadata */
     uint8_t reports[BROKERS];
@@ -155,9 +156,15 @@ struct state {
     /* For the checks. */
     struct log committed;
     uint8_t swapped; /* some disk was new, an image or emptied */
-    uint8_t forced;  /* the last election that has recorded a loss was an operator's unclean one */
+    uint8_t forced;  /* the epoch of an operator's unclean election, while it holds; else 0 */
+    uint8_t away;    /* the replicas that have not been in the ISR since that election */
     uint8_t chosen;  /* an operator has chosen between two logs */
 };
+
+static inline int32_t crash_epoch_of(const struct control *k)
+{
+    return k->loss_is_crash ? k->loss_epoch : -k->operator_epoch;
+}
 
 static inline bool has(uint8_t mask, int broker)
 {

@@ -304,6 +304,14 @@ static void rank_epochs(struct state *s)
     }
     round_loss(k, used);
     round_loss(&s->stall.control, used);
+    uint8_t *elections[] = {&k->operator_epoch, &s->stall.control.operator_epoch, &s->forced,
+                            &s->stall.forced};
+    for (size_t i = 0; i < ARRAY_LEN(elections); i++) {
+        if (*elections[i] > 0) { /* it gets the rank of the next epoch that is used */
+            *elections[i] =
+                (uint8_t)__builtin_popcountll(used & ((UINT64_C(1) << *elections[i]) - 1));
+        }
+    }
     if ((used & (used + 1)) == 0) {
         return; /* each epoch is its rank already */
     }

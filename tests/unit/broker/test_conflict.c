@@ -28,8 +28,12 @@ static enum divergence_action action_of(struct divergence_case c)
     partition_set_log(&part, 0, END, c.is_committed ? END : COMMON);
     part.state.replicas_count = 3;
     part.state.isr_count = c.can_commit ? 2 : 1;
-    struct metadata_partition_record metadata = {
-        .loss = (int8_t)c.loss, .loss_epoch = 5, .crash_epoch = c.by_crash ? 5 : 3};
+    struct metadata_partition_record metadata = {.loss = (int8_t)c.loss,
+                                                 .loss_epoch = 5,
+                                                 .crash_epoch = !c.by_crash ? 3
+                                                                : c.loss == METADATA_LOSS_UNCLEAN
+                                                                    ? -5
+                                                                    : 5};
     struct divergence_follower follower = {.part = &part,
                                            .metadata = &metadata,
                                            .loss_start = END,
@@ -282,14 +286,38 @@ START_TEST(without_space_to_set_records_aside_the_truncation_waits)
 }
 END_TEST
 
-START_TEST(only_lost_records_that_may_have_replaced_others_make_a_log_be_copied_again)
+/* The operator's election was in epoch 3, and another one in epoch 5 may have lost records. */
+START_TEST(a_later_loss_lets_only_replicas_take_over_that_have_followed_the_operators_leader)
 {
-    for (int bits = 0; bits < 8; bits++) {
+    for (int bits = 0; bits < 4; bits++) {
         struct partition part;
         partition_init(&part, 1, &(struct partition_config){.min_insync_replicas = 2});
         partition_set_log(&part, 0, END, END);
         struct metadata_partition_record metadata = {
-            .loss = bits & 1 ? METADATA_LOSS_NONE : METADATA_LOSS_UNCLEAN, .loss_epoch = 5};
+            .loss = METADATA_LOSS_ACCEPTED, .loss_epoch = 5, .crash_epoch = -3};
+        struct divergence_follower follower = {.part = &part,
+                                               .metadata = &metadata,
+                                               .loss_start = END,
+                                               .last_epoch = bits & 1 ? 3 : 2,
+                                               .own_end = COMMON,
+                                               .once_had_all = bits & 2};
+        struct divergence_leader leader = {0, COMMON, COMMON, COMMON, COMMON};
+        ck_assert_int_eq(divergence_of_epochs(&follower, &leader).action,
+                         bits == 0 ? DIVERGENCE_SET_ASIDE : DIVERGENCE_TAKE_OVER);
+    }
+}
+END_TEST
+
+START_TEST(only_lost_records_that_may_have_replaced_others_make_a_log_be_copied_again)
+{
+    for (int bits = 0; bits < 16; bits++) {
+        struct partition part;
+        partition_init(&part, 1, &(struct partition_config){.min_insync_replicas = 2});
+        partition_set_log(&part, 0, END, END);
+        struct metadata_partition_record metadata = {.loss = bits & 1 ? METADATA_LOSS_NONE
+                                                                      : METADATA_LOSS_UNCLEAN,
+                                                     .loss_epoch = 5,
+                                                     .crash_epoch = bits & 8 ? 0 : -5};
         struct divergence_follower follower = {.part = &part,
                                                .metadata = &metadata,
                                                .loss_start = END,
@@ -388,6 +416,7 @@ UNIT_MAIN("conflict", no_case_destroys_committed_records_or_waits_without_a_way_
           a_loss_ends_if_the_records_return_but_not_if_their_offsets_are_used_again,
           under_kafkas_controller_a_holder_sets_its_records_aside_as_lost,
           an_epoch_that_compaction_may_have_emptied_needs_no_operator,
+          a_later_loss_lets_only_replicas_take_over_that_have_followed_the_operators_leader,
           only_lost_records_that_may_have_replaced_others_make_a_log_be_copied_again,
           the_old_files_of_a_copy_go_unless_a_loss_is_recorded_meanwhile,
           without_space_to_set_records_aside_the_truncation_waits)

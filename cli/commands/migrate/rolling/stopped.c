@@ -51,7 +51,8 @@ static bool is_loss_accepted(const struct metadata_partition *p, int32_t epoch)
     struct metadata_partition_record state = metadata_partition_unpack(p);
     return state.loss_epoch > epoch &&
            (state.loss == METADATA_LOSS_UNCLEAN ||
-            (state.loss == METADATA_LOSS_ACCEPTED && state.crash_epoch != state.loss_epoch));
+            (state.loss == METADATA_LOSS_ACCEPTED && state.crash_epoch >= 0 &&
+             state.crash_epoch != state.loss_epoch));
 }
 
 /* Where that epoch ends in the leader's log; -1: it does not know the epoch. */

@@ -480,8 +480,8 @@ void check_election(struct sim_checks *checks, const struct metadata_image *befo
     bool unclean = is_unclean(checks, p, d);
     check_new_leader(checks, p, d, unclean);
     struct metadata_partition_record after = metadata_partition_unpack(d->after);
-    if (resolves_conflict(d) &&
-        (after.loss == METADATA_LOSS_POSSIBLE || after.crash_epoch == after.loss_epoch)) {
+    if (resolves_conflict(d) && (after.loss == METADATA_LOSS_POSSIBLE ||
+                                 after.crash_epoch == after.loss_epoch || after.crash_epoch < 0)) {
         sim_tally(checks->world->report, "takeovers", 1);
     }
     if (unclean) {

@@ -209,7 +209,9 @@ void check_remains(struct sim_checks *checks, const struct check_partition *p)
             check_keys(&c, view.topic);
         }
     }
-    check_last_values(checks->world, &c, topic);
+    if (!p->has_allowed_unclean || p->standing != CHECK_LOST) { /* X-UNCLEAN */
+        check_last_values(checks->world, &c, topic);
+    }
     buf_fini(&c.bytes);
     arena_fini(&c.arena);
 }
