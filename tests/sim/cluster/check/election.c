@@ -217,6 +217,10 @@ static void check_eligible(struct sim_checks *checks, const struct metadata_imag
     if (d->after->isr_count > 0 && has_new_min_isr(checks, before, d->topic)) {
         return; /* KIP-966 clears the ELR then */
     }
+    if (d->before->leader < 0 &&
+        metadata_partition_unpack(d->after).crash_epoch == -(d->before->leader_epoch + 1)) {
+        return; /* X-UNCLEAN: in this election an operator gives the other logs up */
+    }
     /* A former ELR stays in the metadata when a lower minimum lets the ISR commit without it. */
     bool could_commit = d->before->isr_count >= min_i64(min_isr, d->before->replica_count);
     for (size_t i = 0; i < replicas.count; i++) {
