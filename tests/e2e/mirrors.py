@@ -130,7 +130,13 @@ class Site(Guarded):
         found: dict[int, tuple[int, bytes]] = {}
         position = start
         while position < end:
-            records = self.fetch(topic, position, partition)["Records"]
+            response = self.fetch(topic, position, partition)
+            # A copy raises its log start a moment after it has appended its first batch.
+            if response["ErrorCode"] == Error.OFFSET_OUT_OF_RANGE and \
+                    self.offset(topic, EARLIEST, partition) > position:
+                return self.read(topic, partition)
+            records = response["Records"]
+            assert records, response
             base_offset, last_delta = struct.unpack_from(">q15xi", records)
             assert base_offset + last_delta >= position
             position = base_offset + last_delta + 1

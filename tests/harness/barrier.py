@@ -49,9 +49,10 @@ def views(cluster: Any, topic: str) -> list[dict[int, Any]]:
 
 
 def wait_until_agreed(cluster: Any, topic: str | None = None) -> None:
-    """All brokers name the same leaders. Weaker than Cluster.settle(), but needs no quorum."""
+    """All brokers name the same leaders, and one for each partition of a given topic.
+    Unlike Cluster.settle(), it needs no quorum."""
     def agreed() -> bool:
         leaders = [{(t["Name"], p["PartitionIndex"]): p["LeaderId"] for t in topics_at(port, topic)
                     for p in t["Partitions"]} for port in cluster.open_ports()]
-        return all(each == leaders[0] for each in leaders)
+        return all(each == leaders[0] and not (topic and -1 in each.values()) for each in leaders)
     wait_for(agreed, TIMEOUT_S, f"brokers agree on the leaders of {topic or 'all topics'}")
