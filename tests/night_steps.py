@@ -112,6 +112,8 @@ STEPS = [
     target("test-prometheus"),
     target("test-browser"),
     Step("clients", ["make", "e2e-clients"]),
+    Step("karapace", ["tests/clients/companions.py", "karapace"], needs="karapace",
+         env={"CRAFT_BIN": "build/opt/bin"}),  # no registry has a build that runs
     target("e2e-java", JAVA,
            parts="java-tools java-directories java-permissions java-streams e2e-java-settings"),
     target("e2e-java-names", JAVA),
