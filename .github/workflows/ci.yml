@@ -36,7 +36,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [style, test, compilers, clang-tidy, jepsen, test-share]
+        stage: [style, test, compilers, clang-tidy, mutants, jepsen, test-share]
     container:
       image: debian:12
       # Tests create network namespaces and mount small disks. An init process reaps their orphans.

@@ -15,10 +15,10 @@ from lib import DIR, ROOT, Skip, case, main
 DEPS = f"{ROOT}/scripts/deps.sh"
 CI = f"{ROOT}/.ci/run"
 STAGES = {"style": "check-style", "test": "test WERROR=-Werror", "compilers": "check-compilers",
-          "clang-tidy": "check-clang-tidy", "jepsen": "jepsen-smoke", "test-share": "test-share",
-          "test-all": "test-all"}
+          "clang-tidy": "check-clang-tidy", "mutants": "sim-mutants PLANT=--share",
+          "jepsen": "jepsen-smoke", "test-share": "test-share", "test-all": "test-all"}
 # The stages of a whole run; those of one step run side by side.
-STEPS = [["test"], ["jepsen", "style", "compilers", "clang-tidy"], ["test-share"]]
+STEPS = [["test"], ["jepsen", "style", "compilers", "clang-tidy", "mutants"], ["test-share"]]
 WHOLE = [stage for step in STEPS for stage in step]
 ALL_BUT_KCAT_AND_LZ4 = """shift 3
 for p; do case $p in kcat | liblz4-dev) ;; *) echo "$p installed" ;; esac; done"""
@@ -167,6 +167,7 @@ def ci_with(make_script: str) -> tuple[Machine, str]:
     machine.fake("make", make_script)
     machine.fake("scripts/deps.sh", logged=False)
     (machine.dir / ".ci").mkdir()
+    shutil.copy(f"{ROOT}/.ci/skips", machine.dir / ".ci")
     return machine, shutil.copy(CI, machine.dir / ".ci")
 
 
@@ -179,7 +180,7 @@ def ci_runs_all_stages_or_the_named_ones() -> None:
     machine, ci = ci_with('case $1 in test*) echo "20 passed, 0 failed, 1 skipped"; esac')
     output = machine.run(ci)
     assert sorted(machine.calls()) == calls_of(WHOLE), machine.calls()
-    assert machine.calls()[::5] == calls_of(["test", "test-share"]), machine.calls()
+    assert machine.calls()[::len(WHOLE) - 1] == calls_of(["test", "test-share"]), machine.calls()
     assert re.findall(r"^ci: (\S+) +\d+ s +\d+ s CPU  ok$", output, re.M) == WHOLE * 2, output
     assert output.endswith("\n40 passed, 0 failed, 2 skipped\n"), output
     for stage, target in STAGES.items():
@@ -201,6 +202,17 @@ def ci_stops_at_the_first_failure_unless_it_keeps_going() -> None:
                 output = machine.run(ci, *options.split(), status=3, FAILS=STAGES[stage])
                 assert {*re.findall(r"^ci: (\S+) .* FAILED$", output, re.M)} == {stage}, output
                 assert "the reason" in output and sorted(machine.calls()) == calls_of(stages)
+
+
+@case
+def ci_fails_at_a_skip_that_is_not_listed() -> None:
+    machine, ci = ci_with('echo "$PRINTS"')
+    listed = "SKIPPED  e2e/test_prometheus: a_case: Prometheus is not here"
+    machine.run(ci, "test", PRINTS=listed)
+    for other in (listed.replace("Prometheus", "promtool"), listed.replace("prometheus", "kcat"),
+                  "valid  append; SKIPPED: power"):
+        output = machine.run(ci, "test", status=1, PRINTS=f"{other}\n{listed}")
+        assert f"{other}\nci: test: .ci/skips does not list" in output, output
 
 
 @case
