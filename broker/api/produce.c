@@ -25,6 +25,7 @@ struct produce_part {
     struct produce *produce;
     struct wire_produce_response_responses_partition_responses *answer;
     struct uuid topic_id;
+    bool follows_first_batch;
 };
 
 /* A request from its arrival to its answer; lives in the request's arena. */
@@ -289,6 +290,10 @@ static enum err wait_for_acks(struct produce_part *part, struct replica *r)
 static void on_appended(struct replica_append *append, struct replica *r, enum err e)
 {
     struct produce_part *part = container_of(append, struct produce_part, append);
+    if (e == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER && part->follows_first_batch) {
+        /* That error would be fatal if the first batch was stored, and its producer forgotten. */
+        e = ERR_NOT_LEADER_OR_FOLLOWER;
+    }
     r->traffic->counts.produces++;
     r->traffic->counts.failed_produces += is_surprise(e);
     if (append->refusal.message != NULL) {
@@ -329,7 +334,7 @@ static enum err append(struct produce *produce, struct produce_part *part, struc
                                            .done = on_appended,
                                            .facts = facts,
                                            .refusal.arena = &produce->req->arena};
-    part->append.needs_predecessor = needs_predecessor(r, records);
+    part->append.needs_predecessor = part->follows_first_batch || needs_predecessor(r, records);
     TRY(check_codec(produce, records));
     TRY(produce_txn_guard(produce->wait.txn, index, r, records, &part->append.guard));
     produce->appending++;
@@ -362,6 +367,12 @@ static void produce_partition(struct produce *produce, struct produce_part *part
             metadata_topic_by_name(produce->broker->image, topic->name);
         part->topic_id = known == NULL ? topic->topic_id : known->id;
     }
+    struct wire_batch batch;
+    part->follows_first_batch =
+        wire_batch_parse(data->records, &batch) == ERR_NONE && batch.producer_id >= 0 &&
+        (r == NULL || producers_find(&r->producers, batch.producer_id) == NULL) &&
+        broker_client_follows_first_batch(produce->broker, produce->req->conn, topic, data->index,
+                                          &batch);
     e = e != ERR_NONE ? e : append(produce, part, r, data->records);
     if (e != ERR_NONE) {
         set_error(part, e);

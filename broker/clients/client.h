@@ -26,6 +26,7 @@
 #define BROKER_CLIENT_H
 
 #include "broker/replica/replica.h"
+#include "proto/kafka/batch.h"
 #include "proto/kafka/messages.h"
 
 /* Before this the broker that the client asks may not know the new leader either, nor that leader
@@ -55,6 +56,13 @@ bool broker_client_may_go(const struct broker *broker, const struct net_conn *co
  */
 void broker_client_wrote(const struct broker *broker, const struct net_conn *conn,
                          const struct replica *r);
+
+/* Notes a batch of a producer that the partition does not know. Returns whether it continues, for
+ * the first time, the batches from sequence 0 that librdkafka has sent on this connection. If those
+ * are refused and this one were stored, librdkafka would report them as delivered. */
+bool broker_client_follows_first_batch(const struct broker *broker, const struct net_conn *conn,
+                                       const struct wire_produce_request_topic_data *topic,
+                                       int32_t index, const struct wire_batch *batch);
 
 /* The client was told that a leader is elsewhere, and not where. */
 void broker_client_must_seek(const struct broker *broker, const struct net_conn *conn);
