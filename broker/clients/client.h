@@ -57,9 +57,9 @@ bool broker_client_may_go(const struct broker *broker, const struct net_conn *co
 void broker_client_wrote(const struct broker *broker, const struct net_conn *conn,
                          const struct replica *r);
 
-/* Notes a batch of a producer that the partition does not know. Returns whether it continues, for
- * the first time, the batches from sequence 0 that librdkafka has sent on this connection. If those
- * are refused and this one were stored, librdkafka would report them as delivered. */
+/* Notes a batch of a producer of which the partition knows no batch. Returns whether it continues
+ * the last such batch that librdkafka has sent on this connection. If that one is refused and this
+ * one were stored, librdkafka would report both as delivered. */
 bool broker_client_follows_first_batch(const struct broker *broker, const struct net_conn *conn,
                                        const struct wire_produce_request_topic_data *topic,
                                        int32_t index, const struct wire_batch *batch);

@@ -1,9 +1,16 @@
 #!/usr/bin/python3
 """A producer's later batches do not overtake its first one, which the broker has refused.
 librdkafka takes an acknowledgement for one of all earlier batches too."""
+import json
+import threading
+from collections.abc import Callable
+
+from confluent_kafka import Producer
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from lib import Cluster, Error, case, main, new_topic, produce_all, read_all, wait_for
+from relay import Front, Request
+from wire import Connection
 
 RETRY = Error.NOT_LEADER_OR_FOLLOWER
 
@@ -18,24 +25,69 @@ class Writer:
         self.broker = cluster.connect(cluster.port(f"broker-{self.replicas[0]}"))
         self.broker.call("ApiVersions", 3, ClientSoftwareName=software, ClientSoftwareVersion="2")
 
-    def send(self, sequence: int) -> int:
+    def send(self, sequence: int, offset_delta: int = 0) -> int:
         batch = DefaultRecordBatchBuilder(2, 0, False, 7, 0, sequence, 1 << 20)
-        batch.append(0, None, None, b"%d" % sequence, [])
+        batch.append(offset_delta, None, None, b"%d" % sequence, [])
         response = self.broker.call("Produce", 10, Acks=-1, TimeoutMs=30000, TopicData=[
             {"Name": self.topic, "PartitionData": [{"Index": 0, "Records": bytes(batch.build())}]}])
         return int(response["Responses"][0]["PartitionResponses"][0]["ErrorCode"])
 
     def make_leader(self) -> None:
-        self.broker.call("AlterPartitionReassignments", 0, Topics=[
-            {"Name": self.topic, "Partitions": [{"PartitionIndex": 0, "Replicas": self.replicas}]}])
-        self.broker.call("ElectLeaders", 2,
-                         TopicPartitions=[{"Topic": self.topic, "Partitions": [0]}])
-        wait_for(lambda: self.broker.call("ListOffsets", 7, ReplicaId=-1, Topics=[
+        self.elect(self.replicas)
+
+    def elect(self, replicas: list[int]) -> None:
+        broker = self.cluster.connect(self.cluster.port(f"broker-{replicas[0]}"))
+        broker.call("AlterPartitionReassignments", 0, Topics=[
+            {"Name": self.topic, "Partitions": [{"PartitionIndex": 0, "Replicas": replicas}]}])
+        broker.call("ElectLeaders", 2, TopicPartitions=[{"Topic": self.topic, "Partitions": [0]}])
+        wait_for(lambda: self.end_offset(broker) > 0, 30, "the new leader")
+
+    def end_offset(self, broker: Connection) -> int:
+        return int(broker.call("ListOffsets", 7, ReplicaId=-1, Topics=[
             {"Name": self.topic, "Partitions": [{"PartitionIndex": 0, "Timestamp": -1}]}
-        ])["Topics"][0]["Partitions"][0]["Offset"] == 1, 30, "the new leader")
+        ])["Topics"][0]["Partitions"][0]["Offset"])
 
     def stored(self) -> bytes:
         return b"".join(message.value() for message in read_all(self.cluster, self.topic)[0])
+
+
+class Elections(Front):
+    """The leadership is elsewhere for the first of three Produce requests in flight."""
+
+    def __init__(self, writer: Writer) -> None:
+        super().__init__([writer.cluster.port(f"broker-{n}") for n in writer.replicas])
+        self.writer, self.in_flight, self.refused = writer, threading.Event(), False
+
+    def on_statistics(self, text: str) -> None:
+        if sum(broker["req"]["Produce"] for broker in json.loads(text)["brokers"].values()) >= 3:
+            self.in_flight.set()
+
+    def respond(self, request: Request, forward: Callable[[], bytes]) -> bytes:
+        if request.api != "Produce" or self.refused:
+            return self.redirect(forward())
+        assert self.in_flight.wait(30)
+        self.writer.make_leader()
+        former = self.writer.cluster.connect(list(self.ports)[request.relay])
+        wait_for(lambda: self.writer.end_offset(former) < 0, 30, "the leader resigns")
+        refusal = forward()
+        self.writer.elect(self.writer.replicas[::-1])
+        self.refused = True
+        return self.redirect(refusal)
+
+
+@case
+def librdkafka_stores_all_in_order(cluster: Cluster) -> None:
+    writer = Writer(cluster)
+    front, errors = Elections(writer), []
+    producer = Producer({"bootstrap.servers": front.bootstrap, "enable.idempotence": True,
+                         "batch.num.messages": 1, "statistics.interval.ms": 20,
+                         "stats_cb": front.on_statistics})
+    for value in "012":
+        producer.produce(writer.topic, value, on_delivery=lambda error, _: errors.append(error))
+    producer.flush(60)
+    front.close()
+    outcome = front.refused, errors, writer.stored()
+    assert outcome == (True, [None] * 3, b"-012"), outcome
 
 
 @case
@@ -64,6 +116,33 @@ def a_forgotten_producer_and_other_clients_begin_anywhere(cluster: Cluster) -> N
         assert writer.send(0) == RETRY
         writer.make_leader()
         assert writer.send(sequence) == Error.NONE
+
+
+@case
+def batches_of_a_forgotten_producer_stay_in_order(cluster: Cluster) -> None:
+    writer = Writer(cluster)
+    assert writer.send(5) == RETRY
+    writer.make_leader()
+    assert [writer.send(6), writer.send(5), writer.send(6)] == [RETRY, Error.NONE, Error.NONE]
+
+
+@case
+def batches_behind_a_lone_marker_stay_in_order(cluster: Cluster) -> None:
+    writer = Writer(cluster)
+    leader = cluster.connect(cluster.port(f"broker-{writer.replicas[-1]}"))
+    leader.call("WriteTxnMarkers", 1, Markers=[
+        {"ProducerId": 7, "Topics": [{"Name": writer.topic, "PartitionIndexes": [0]}]}])
+    assert writer.end_offset(leader) == 2
+    assert writer.send(0) == RETRY
+    writer.make_leader()
+    assert [writer.send(1), writer.send(0), writer.send(1)] == [RETRY, Error.NONE, Error.NONE]
+
+
+@case
+def negative_numbers_are_refused(cluster: Cluster) -> None:
+    writer = Writer(cluster)
+    writer.make_leader()
+    assert Error.NONE not in (writer.send(-2), writer.send(0, offset_delta=-1))
 
 
 main()
