@@ -25,6 +25,7 @@ import select
 import signal
 import socket
 import struct
+import subprocess
 import sys
 import time
 
@@ -75,7 +76,9 @@ class Family:
         signal.signal(signal.SIGCHLD, lambda *_: None)
         self.cpu_s = 0.0
         self.status: int | None = None
-        self.program = os.posix_spawnp(command[0], command, os.environ, setsid=True)
+        # Not every build of Python has posix_spawn(setsid=True). A discarded Popen would reap it.
+        self.process = subprocess.Popen(command, start_new_session=True, restore_signals=False)
+        self.program = self.process.pid
 
     def stop(self, *_: object) -> None:
         self.stopping = True
