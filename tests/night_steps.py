@@ -111,7 +111,7 @@ STEPS = [
     target("test-races"),
     target("test-prometheus"),
     target("test-browser"),
-    Step("clients", ["make", "e2e-clients"]),
+    Step("clients", ["make", "e2e-clients"], parts="e2e-clients"),
     Step("karapace", ["tests/clients/companions.py", "karapace"], needs="karapace",
          env={"CRAFT_BIN": "build/opt/bin"}),  # no registry has a build that runs
     target("e2e-java", JAVA,
