@@ -104,8 +104,9 @@ CHECK_SUMMARY = re.compile(r"^\d+%: Checks: (\d+), Failures: (\d+), Errors: (\d+
 NOISE = re.compile(r"ok +\d|%\d\|")  # cases that passed, and what librdkafka logs
 OUR_SUMMARY = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$", re.M)
 SKIP_LINE = re.compile(r"(?:^skip +[\d.]+s|(?:^|; )SKIPPED:?) +(.*)", re.M)
-# A fault that does not go with a partition test's workload is left out on every machine.
-NOT_APPLICABLE = re.compile(r"not possible in this \S+ test$")
+# A fault that does not go with a partition test's workload is left out on every machine, and
+# so is what another target runs.
+NOT_APPLICABLE = re.compile(r"(not possible in this \S+ test|: make (test-all|night))$")
 
 
 def skips(output: str) -> list[str]:

@@ -278,6 +278,7 @@ def a_step_that_skips_has_not_passed() -> None:
         "echo SKIPPED: no Go; exit 1": ["-", "FAILED on a1: exit 1"],
         "echo it needs root; exit 77": ["-", "skipped on a1: it needs root"],
         "echo SKIPPED: no Go": ["-", "skipped on a1: no Go"],
+        "echo ok java; echo SKIPPED fuzzers: make test-all": ["a1", "passed on a1"],
         "echo ok java; echo SKIPPED no Go": ["-", "partial on a1: no Go"],
         "echo skip 0.0s s3: no MinIO; echo 0 passed, 0 failed, 1 skipped; exit 1":
             ["-", "skipped on a1: s3: no MinIO"]}
