@@ -172,7 +172,7 @@ class Night:
             done.passed = ""
         done.commit, done.ended = self.commit, time.time()
         if self.is_exact:
-            self.passes.note(step.name, self.commit, done.result)
+            self.passes.note(step.name, self.commit, done.result, done.reason)
         self.tonight[step.name] = result
         self.save()
 

@@ -16,7 +16,8 @@ PAGE = "docs/developers/passed.md"
 HEAD = """# What has passed
 
 These are the steps that CI has no time for, each with the last commit on which it passed without a
-skip. [`make night`](testing.md#the-night) generates this page.
+skip. A step that has only passed with skips says what was skipped.
+[`make night`](testing.md#the-night) generates this page.
 
 | step | last passed on | date |
 |---|---|---|
@@ -45,9 +46,15 @@ class Record:
             step: (commit, calendar.timegm(time.strptime(date, DATE)))
             for step, commit, date in re.findall(r"^\| `(\S+)` \| (\w+) \| (\S+) \|", text, re.M)
             if step in self.steps}
+        self.partial = dict(re.findall(r"^\| `(\S+)` \| (\w+, but skipped .*) \|$", text, re.M))
 
-    def note(self, step: str, commit: str, result: str) -> None:
+    def note(self, step: str, commit: str, result: str, reason: str = "") -> None:
         self.read()
+        if result == "partial":
+            self.partial[step] = \
+                f"{commit}, but skipped `{re.sub('[`|]', ' ', reason)}` | {time.strftime(DATE)}"
+        elif result == "FAILED":
+            self.partial.pop(step, None)
         if result == "passed":
             self.rows[step] = commit, time.time()
         elif result == "FAILED" and self.rows.get(step, [""])[0] == commit:
@@ -55,8 +62,8 @@ class Record:
         self.write()
 
     def text(self) -> str:
-        cells = {step: f"{commit} | {time.strftime(DATE, time.gmtime(when))}"
-                 for step, (commit, when) in self.rows.items()}
+        cells = self.partial | {step: f"{commit} | {time.strftime(DATE, time.gmtime(when))}"
+                                for step, (commit, when) in self.rows.items()}
         return HEAD + "".join(f"| `{step}` | {cells.get(step, 'not run, or never passed |')} |\n"
                               for step in sorted(self.steps))
 

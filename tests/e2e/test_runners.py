@@ -328,6 +328,18 @@ def a_fresh_clone_continues_from_the_tracked_table() -> None:
 
 
 @case
+def the_tracked_table_names_a_skip_and_does_not_count_it_as_a_pass() -> None:
+    record = night_record.Record(f"{scratch()}/passed.md", ["s"])
+    for commit, result, cell in (("a1", "partial", "a1, but skipped `no DHE`"),
+                                 ("b2", "skipped", "a1, but skipped `no DHE`"),
+                                 ("b2", "FAILED", "not run, or never passed"),
+                                 ("c3", "passed", "c3"), ("d4", "partial", "c3")):
+        record.note("s", commit, result, "no DHE")
+        assert f"| `s` | {cell} |" in record.page.read_text(), (commit, result)
+        assert bool(record.rows) == (cell == "c3")
+
+
+@case
 def the_tracked_table_has_every_step() -> None:
     record = night_record.Record(f"{ROOT}/{night_record.PAGE}", [step.name for step in STEPS])
     assert record.text() == record.page.read_text(), "run tests/night_record.py"
