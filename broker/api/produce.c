@@ -345,12 +345,6 @@ static enum err append(struct produce *produce, struct produce_part *part, struc
     return ERR_NONE;
 }
 
-static bool knows_sequence(const struct replica *r, int64_t producer_id)
-{
-    const struct producer *known = r == NULL ? NULL : producers_find(&r->producers, producer_id);
-    return known != NULL && known->batches_count > 0;
-}
-
 static void produce_partition(struct produce *produce, struct produce_part *part,
                               const struct wire_produce_request_topic_data *topic,
                               const struct wire_produce_request_topic_data_partition_data *data)
@@ -376,7 +370,7 @@ static void produce_partition(struct produce *produce, struct produce_part *part
     struct wire_batch batch;
     part->follows_first_batch =
         wire_batch_parse(data->records, &batch) == ERR_NONE && batch.producer_id >= 0 &&
-        !knows_sequence(r, batch.producer_id) &&
+        (r == NULL || !producers_have_batch(&r->producers, batch.producer_id)) &&
         broker_client_follows_first_batch(produce->broker, produce->req->conn, topic, data->index,
                                           &batch);
     e = e != ERR_NONE ? e : append(produce, part, r, data->records);

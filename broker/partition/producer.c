@@ -208,6 +208,12 @@ const struct producer *producers_find(const struct producers *ps, int64_t produc
     return producer_find(ps, producer_id);
 }
 
+bool producers_have_batch(const struct producers *ps, int64_t producer_id)
+{
+    const struct producer *p = producer_find(ps, producer_id);
+    return p != NULL && p->batches_count > 0;
+}
+
 void producers_expire(struct producers *ps, int64_t before_ms)
 {
     size_t at = 0;

@@ -116,9 +116,9 @@ static enum err check_producer(struct replica *r, struct replica_append *append)
         append->part.len = 0;
         return ERR_NONE;
     }
-    if (e == ERR_NONE && append->needs_predecessor) {
-        const struct producer *producer = producers_find(&r->producers, batch->producer_id);
-        e = producer != NULL && producer->batches_count > 0 ? e : ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    if (e == ERR_NONE && append->needs_predecessor &&
+        !producers_have_batch(&r->producers, batch->producer_id)) {
+        e = ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
     }
     if (e == ERR_UNKNOWN_PRODUCER_ID) {
         producer_note_refused(&r->producers, batch->producer_id);

@@ -43,7 +43,7 @@ enum replica_append_kind {
 struct replica_append {
     enum replica_append_kind kind;
     int16_t acks;           /* −1: the ISR must be large enough */
-    bool needs_predecessor; /* of a client: out of order if its producer is unknown here */
+    bool needs_predecessor; /* of a client: out of order if its producer has no batch here */
     bool yields;            /* no producer waits for it, nor for anything behind it */
     struct slice batches;
     /* Called once, on the main loop, never from inside replica_append(). A duplicate of an

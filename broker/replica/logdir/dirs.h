@@ -69,7 +69,7 @@ struct broker_dirs {
     char cluster_id[STORE_CLUSTER_ID_MAX + 1]; /* "": no meta.properties has it */
     bool lacks_cluster_id;                     /* some meta.properties does not have it */
     bool cluster_id_is_unconfirmed;            /* only the controllers have said it */
-    bool from_zookeeper;                       /* some meta.properties is of version 0 */
+    bool from_zookeeper;                       /* has version 0, or the migration is not final */
     struct daemon_space *metadata_space;       /* NULL: its directory is one of `items` */
     bool fail_deferred; /* replicas are to be taken offline at the end of this turn */
 };
