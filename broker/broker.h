@@ -185,6 +185,7 @@ struct broker {
     struct broker_zookeeper *zookeeper; /* NULL: craft.migration.rolling is not set */
     bool is_leaving_zookeeper; /* its controlled shutdown at Apache Kafka's controller has begun */
     struct map clients;        /* of clients/client.h: what is known of some, by connection */
+    int64_t wakes_until_ms;    /* monotonic: until then producers may need to be woken (client.h) */
     struct map produce_queues; /* Produce requests that wait, by connection */
     struct broker_telemetry *telemetry; /* of clients; NULL: they are asked for none */
     struct broker_console *console;     /* NULL: craft.http.listener is not set */

@@ -5,6 +5,7 @@
 
 #include "base/grow.h"
 #include "base/mem.h"
+#include "broker/clients/client.h"
 #include "broker/clients/telemetry.h"
 #include "broker/coordinator/groups.h"
 #include "broker/coordinator/share_states.h"
@@ -373,6 +374,7 @@ static void publish(void *arg)
     broker_queues_publish(broker->queues);
     broker_zookeeper_publish(broker->zookeeper);
     if (changes.brokers) {
+        broker_clients_brokers_changed(broker);
         broker_fetchers_brokers_changed(broker);
         broker_reachability_brokers_changed(broker);
         broker_replicas_check_low(broker);

@@ -3,6 +3,7 @@
 #include "broker/api/txn.h"
 
 #include "broker/api/api.h"
+#include "broker/clients/client.h"
 #include "broker/coordinator/groups.h"
 #include "broker/link/forward.h"
 
@@ -92,6 +93,7 @@ void broker_api_add_offsets_to_txn(void *arg, struct net_request *req)
                                  .producer_epoch = request->producer_epoch,
                                  .partitions = &partition,
                                  .partitions_count = 1};
+    broker_client_commits_offsets(broker, req->conn, true);
     broker_txns_submit(broker->txns, txn_shard_add, &wanted);
 }
 
@@ -119,5 +121,6 @@ void broker_api_end_txn(void *arg, struct net_request *req)
                                  .producer_epoch = request->producer_epoch,
                                  .v2 = req->header.api_version >= END_VERSION_BUMPS,
                                  .commit = request->committed};
+    broker_client_commits_offsets(broker, req->conn, false);
     broker_txns_submit(broker->txns, txn_shard_end, &wanted);
 }

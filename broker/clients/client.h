@@ -21,7 +21,12 @@
  *
  * They also go to a preferred read replica (KIP-392) at once. The leader is named there only to a
  * consumer that knows its epoch. Any other would still take this broker for the leader. If this
- * broker then led again, it would see no change, and stay with a failed replica for 5 minutes. */
+ * broker then led again, it would see no change, and stay with a failed replica for 5 minutes.
+ *
+ * Its producers cache a group's coordinator for TxnOffsetCommit. If Metadata no longer lists that
+ * broker, recent versions wait without a timeout until one of their connections opens or closes
+ * (librdkafka's issue 5511). So while such a cache may be stale, a connection on which no EndTxn
+ * follows AddOffsetsToTxn in time is finished. That does not affect the transaction. */
 #ifndef BROKER_CLIENT_H
 #define BROKER_CLIENT_H
 
@@ -66,5 +71,12 @@ bool broker_client_follows_first_batch(const struct broker *broker, const struct
 
 /* The client was told that a leader is elsewhere, and not where. */
 void broker_client_must_seek(const struct broker *broker, const struct net_conn *conn);
+
+/* The client has sent AddOffsetsToTxn (true) or EndTxn (false). */
+void broker_client_commits_offsets(const struct broker *broker, const struct net_conn *conn,
+                                   bool commits_offsets);
+
+/* A broker has joined or left; also this one, which cannot know what happened while it was down. */
+void broker_clients_brokers_changed(struct broker *broker);
 
 #endif

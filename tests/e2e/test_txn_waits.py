@@ -1,12 +1,16 @@
 #!/usr/bin/python3
 """Transactions while a broker does not respond: who waits for it, and what a client is told."""
+import select
+import threading
 from typing import Any
 
+from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import NewTopic
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from batches import batch
 from lib import Cluster, Error, admin, case, main, unique, wait_for
+from txn import producer_of
 from wire import Connection, request
 
 BROKER_RESOURCE = 4
@@ -124,6 +128,62 @@ def one_verification_does_not_admit_a_batch_of_another_epoch(cluster: Cluster) -
         connection.send("Produce", 12, Acks=1, TransactionalId=producer.name, TimeoutMs=60000,
                         TopicData=data)
         assert produce_errors(connection) == [Error.INVALID_PRODUCER_ID_MAPPING] * 2
+
+
+def add_offsets(cluster: Cluster, producer: Producer, software: str = "librdkafka") -> Connection:
+    connection = connect(cluster, 1)
+    connection.call("ApiVersions", 3, ClientSoftwareName=software, ClientSoftwareVersion="2")
+    wait_for(lambda: connection.call("AddOffsetsToTxn", 0, GroupId="g", **producer.fields)[
+        "ErrorCode"] == 0, 60, "the group's partition is added")
+    return connection
+
+
+def closes(connection: Connection, within_s: float) -> bool:
+    return bool(select.select([connection.socket], [], [], within_s)[0])
+
+
+@case
+def librdkafka_is_woken_only_while_it_may_wait_for_a_broker_that_left(cluster: Cluster) -> None:
+    slow, quick = Producer(cluster, 1), Producer(cluster, 1)
+
+    def kept() -> Any:
+        connection = add_offsets(cluster, slow)
+        return None if closes(connection, 3) else connection
+    before = wait_for(kept, 60, "a slow transaction keeps its connection in a stable cluster")
+    cluster.stop("broker-3")
+    java, ended = add_offsets(cluster, slow, "apache-kafka-java"), add_offsets(cluster, quick)
+    assert ended.call("EndTxn", 1, Committed=True, **quick.fields)["ErrorCode"] == 0
+    assert closes(before, 30) and closes(add_offsets(cluster, slow), 30)
+    assert not closes(java, 0) and not closes(ended, 0)
+    assert call(cluster, 1, "EndTxn", 1, Committed=True, **slow.fields)["ErrorCode"] == 0
+    cluster.start("broker-3")
+    cluster.wait_until_whole()
+
+
+@case
+def librdkafka_commits_offsets_after_their_coordinator_has_left(cluster: Cluster) -> None:
+    """Only recent versions of librdkafka can hang here."""
+    leaves = coordinator_of(cluster, "g", 0)
+    stays = leaves % 3 + 1
+    topic, producer = topic_on(cluster, stays), producer_of(cluster, Producer(cluster, stays).name)
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "g"})
+    group, committed = consumer.consumer_group_metadata(), []
+    consumer.close()
+
+    def commit(offset: int) -> None:
+        producer.begin_transaction()
+        producer.produce(topic, b"v")
+        producer.flush(60)
+        producer.send_offsets_to_transaction([TopicPartition(topic, 0, offset)], group, 60)
+        producer.commit_transaction(60)
+        committed.append(offset)
+    commit(1)
+    cluster.stop(f"broker-{leaves}")
+    wait_for(lambda: leaves not in producer.list_topics(topic, 30).brokers, 30, "it has left")
+    threading.Thread(target=commit, args=[2], daemon=True).start()  # it ignores its timeout
+    wait_for(lambda: committed == [1, 2], 30, "the second commit")
+    cluster.start(f"broker-{leaves}")
+    cluster.wait_until_whole()
 
 
 @case
