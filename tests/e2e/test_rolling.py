@@ -3,6 +3,7 @@
 that they repeat by themselves."""
 import itertools
 import threading
+import time
 from collections.abc import Callable
 from functools import partial
 from types import TracebackType
@@ -18,6 +19,7 @@ RATE = 100  # records a second of each producer
 PARTITIONS = 6
 ASK_S = 0.2
 END_S = 60
+SESSION_S = 45  # librdkafka's default, for which a commit waits for a coordinator
 
 # librdkafka tells of these and goes on by itself: a connection that is lost, or was refused.
 PASSING = {KafkaError._TRANSPORT, KafkaError._ALL_BROKERS_DOWN, KafkaError._TIMED_OUT}
@@ -35,6 +37,7 @@ class Clients:
         self.consumed: dict[str, set[str]] = {"librdkafka": set(), "kafka-python": set()}
         self.positions = [0] * PARTITIONS  # of librdkafka's consumers
         self.committed = [0] * PARTITIONS
+        self.committed_at = time.monotonic()
         self.errors: list[str] = []
         self.writers = [threading.Thread(target=self.guard, args=[run], daemon=True)
                         for run in (self.write, self.write_python)]
@@ -106,7 +109,13 @@ class Clients:
         assert producer.flush(END_S) == 0, "records are left"
 
     def on_commit(self, error: Any, partitions: list[TopicPartition]) -> None:
-        self.told("commit", error)
+        """librdkafka closes its connection when the coordinator moves, and may take that for the
+        death of the new one. It then drops the waiting commits; the next one replaces them."""
+        if error is None:
+            self.committed_at = time.monotonic()
+        elif error.code() != KafkaError._WAIT_COORD or \
+                time.monotonic() - self.committed_at >= SESSION_S:
+            self.told("commit", error)
         for each in partitions:
             if error is None and each.error is None:
                 self.committed[each.partition] = max(self.committed[each.partition], each.offset)
