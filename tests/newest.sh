@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the README's `make cluster` and `make test` as a user without root, with the newest compiler,
+# Runs `make cluster`, `make test` and `make install` without root, with the newest compiler,
 # libraries, Python and Kafka clients that conda-forge can install together.
 #
 #   tests/newest.sh [COMMAND]     another shell command in their place
@@ -40,4 +40,4 @@ unshare --net sh -c 'ip link set lo up && exec "$@"' - \
     setpriv --reuid nobody --regid nogroup --clear-groups \
     env -i HOME=/mnt/craft/build LANG=C.UTF-8 PATH=$tools/bin:/usr/bin:/bin \
     CPPFLAGS="-isystem $tools/include" LDFLAGS="-L$tools/lib -Wl,-rpath,$tools/lib" \
-    bash -ec "${1:-make cluster; make cluster-stop; make test}"
+    bash -ec "${1:-make cluster; make cluster-stop; make test; make install PREFIX=$PWD/build/usr}"
