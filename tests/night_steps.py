@@ -2,6 +2,7 @@
 import os
 import shutil
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from cores import usable_cores
 from programs import ROOT
@@ -56,6 +57,13 @@ def fuzzers() -> list[Step]:
     names = [file.removesuffix(".c") for file in sorted(os.listdir(f"{ROOT}/tests/fuzz"))
              if file.startswith("fuzz_") and file.endswith(".c")]
     return [Step(name.replace("_", "-"), ["build/fuzz/tests/fuzz/" + name]) for name in names]
+
+
+def migrations() -> list[Step]:
+    rules = Path(ROOT, "scripts/make/tests.mk").read_text().replace("\\\n", " ")
+    names = rules.partition("\nMIGRATIONS ?=")[2].partition("\n")[0].split()
+    return [Step("e2e-migrate-" + name.replace("_", "-"),
+                 ["make", "e2e-migrate", f"MIGRATIONS={name}"], needs=JAVA) for name in names]
 
 
 LAST_REPLICA = "jepsen/run --replay jepsen/schedules/last-replica"
@@ -118,7 +126,7 @@ STEPS = [
            parts="java-tools java-directories java-permissions java-streams e2e-java-settings"),
     target("e2e-java-names", JAVA),
     target("e2e-upstream", f"{JAVA} javac"),
-    target("e2e-migrate", JAVA, hours_max=4),
+    *migrations(),
     Step("migration-matrix", ["make", "e2e-migrate", "MATRIX=all"], needs=f"{JAVA} nft"),
     target("e2e-s3", "micromamba"),
     target("test-active-directory", "root"),
