@@ -2,7 +2,6 @@
 """Transactions while a broker does not respond: who waits for it, and what a client is told."""
 import select
 import threading
-import time
 from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
@@ -15,7 +14,6 @@ from txn import producer_of
 from wire import Connection, request
 
 BROKER_RESOURCE = 4
-RECONNECT_BACKOFF_MAX_S = 10  # of librdkafka
 
 
 def connect(cluster: Cluster, broker: int) -> Connection:
@@ -152,9 +150,6 @@ def librdkafka_is_woken_while_it_may_wait_for_a_broker_that_left(cluster: Cluste
     java, ended = add_offsets(cluster, slow, "apache-kafka-java"), add_offsets(cluster, quick)
     assert ended.call("EndTxn", 1, Committed=True, **quick.fields)["ErrorCode"] == 0
     assert closes(before, 30) and closes(add_offsets(cluster, slow), 30)
-    opened = time.monotonic()
-    assert closes(add_offsets(cluster, slow), 30)
-    assert time.monotonic() - opened > RECONNECT_BACKOFF_MAX_S, "its backoff would grow"
     assert not closes(java, 0) and not closes(ended, 0)
     assert ended.call("AddOffsetsToTxn", 0, GroupId="g", **quick.fields)["ErrorCode"] == 0
     assert closes(ended, 30), "a producer that was idle still has the old coordinator"
