@@ -12,7 +12,7 @@ from typing import Any
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from kafka import KafkaConsumer, KafkaProducer
 
-from lib import Cluster, case, main, new_topic, unique, wait_for
+from lib import Cluster, case, free_port, main, new_topic, unique, wait_for
 from load import Load
 
 RATE = 100  # records a second of each producer
@@ -29,8 +29,8 @@ class Clients:
     """Threads that produce and consume as applications do, with two libraries. What any of them is
     told, or raises, is kept in `errors`."""
 
-    def __init__(self, cluster: Cluster) -> None:
-        self.cluster = cluster
+    def __init__(self, cluster: Cluster, session_s: int = SESSION_S) -> None:
+        self.cluster, self.session_s = cluster, session_s
         self.topic = new_topic(cluster, "rolling", PARTITIONS, min_insync_replicas=2)
         self.stopping = threading.Event()
         self.produced: set[str] = set()
@@ -110,22 +110,27 @@ class Clients:
 
     def on_commit(self, error: Any, partitions: list[TopicPartition]) -> None:
         """librdkafka closes its connection when the coordinator moves, and may take that for the
-        death of the new one. It then drops the waiting commits; the next one replaces them."""
+        death of the new one. A commit may wait for a coordinator only once, so those that have
+        waited are dropped; the next one replaces them."""
         if error is None:
             self.committed_at = time.monotonic()
         elif error.code() != KafkaError._WAIT_COORD or \
-                time.monotonic() - self.committed_at >= SESSION_S:
+                time.monotonic() - self.committed_at >= self.session_s:
             self.told("commit", error)
         for each in partitions:
             if error is None and each.error is None:
                 self.committed[each.partition] = max(self.committed[each.partition], each.offset)
 
-    def read(self) -> None:
-        consumer = Consumer({
-            "bootstrap.servers": self.cluster.bootstrap, "group.id": self.groups["librdkafka"],
+    def consumer(self, bootstrap: str) -> Any:
+        return Consumer({
+            "bootstrap.servers": bootstrap, "group.id": self.groups["librdkafka"],
+            "session.timeout.ms": self.session_s * 1000,
             "auto.offset.reset": "earliest", "auto.commit.interval.ms": 200, "log_level": 2,
             "error_cb": lambda error: self.told("consumer", error),
             "on_commit": self.on_commit})
+
+    def read(self) -> None:
+        consumer = self.consumer(self.cluster.bootstrap)
         consumer.subscribe([self.topic])
         while not self.reading.is_set():
             message = consumer.poll(ASK_S)
@@ -172,6 +177,17 @@ def no_client_sees_an_error(cluster: Cluster) -> None:
             cluster.start(node)
             cluster.wait_until_whole()
             assert not clients.errors, f"{node}: {clients.errors}"
+
+
+@case
+def a_whole_session_without_a_coordinator_is_an_error(cluster: Cluster) -> None:
+    """The fault just outside what on_commit() excuses."""
+    clients = Clients(cluster, session_s=1)
+    consumer = clients.consumer(f"127.0.0.1:{free_port()}")
+    consumer.commit(offsets=[TopicPartition(clients.topic, 0, 1)])
+    wait_for(lambda: consumer.poll(ASK_S) or clients.errors, END_S, "the commit is reported")
+    consumer.close()
+    assert len(clients.errors) == 1 and "_WAIT_COORD" in clients.errors[0], clients.errors
 
 
 main(needs_nodes=True)
