@@ -61,7 +61,7 @@ def fuzzers() -> list[Step]:
 
 def migrations() -> list[Step]:
     rules = Path(ROOT, "scripts/make/tests.mk").read_text().replace("\\\n", " ")
-    names = rules.partition("\nMIGRATIONS ?=")[2].partition("\n")[0].split()
+    names = rules.split("\nMIGRATIONS ?=")[1].partition("\n")[0].split()
     return [Step("e2e-migrate-" + name.replace("_", "-"),
                  ["make", "e2e-migrate", f"MIGRATIONS={name}"], needs=JAVA) for name in names]
 
