@@ -260,34 +260,43 @@ bool house_all_unfenced(struct house *w)
     return node != NULL;
 }
 
-static void on_created(void *arg, enum err e, const void *response, struct net_response *raw)
+struct call {
+    struct house *w;
+    int16_t api;
+    enum err error;
+};
+
+static void on_response(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     (void)raw;
-    struct house *w = arg;
-    w->answered = true;
-    w->answer_error = e;
-    if (e == ERR_NONE) {
-        w->answer_code =
-            ((const struct wire_create_topics_response *)response)->topics[0].error_code;
-    }
+    struct call *call = arg;
+    struct slice message;
+    ck_assert_int_eq(e, ERR_NONE);
+    call->error = wire_error(wire_response(call->api), response, true, &message);
+    call->w->answered = true;
+}
+
+enum err house_call(struct house *w, int16_t api, int16_t version, const void *request)
+{
+    struct call call = {.w = w, .api = api};
+    w->answered = false;
+    sim_host_enter(w->client_host);
+    net_call(w->client, &(struct net_call_args){.api = api,
+                                                .version = version,
+                                                .request = request,
+                                                .timeout_ms = HOUSE_CALL_MS,
+                                                .done = on_response,
+                                                .arg = &call});
+    sim_host_leave();
+    HOUSE_UNTIL(w, 10, w->answered);
+    return call.error;
 }
 
 void house_create(struct house *w, struct wire_create_topics_request_topics *topic)
 {
     struct wire_create_topics_request request = {
         .topics = topic, .topics_count = 1, .timeout_ms = HOUSE_CALL_MS};
-    w->answered = false;
-    sim_host_enter(w->client_host);
-    net_call(w->client, &(struct net_call_args){.api = WIRE_API_CREATE_TOPICS,
-                                                .version = 7,
-                                                .request = &request,
-                                                .timeout_ms = HOUSE_CALL_MS,
-                                                .done = on_created,
-                                                .arg = w});
-    sim_host_leave();
-    HOUSE_UNTIL(w, 10, w->answered);
-    ck_assert_int_eq(w->answer_error, ERR_NONE);
-    ck_assert_int_eq(w->answer_code, 0);
+    ck_assert_int_eq(house_call(w, WIRE_API_CREATE_TOPICS, 7, &request), ERR_NONE);
 }
 
 void house_create_topic(struct house *w, const char *name, int32_t partitions, int16_t replicas)

@@ -105,7 +105,10 @@ struct house_node *house_active(struct house *w);
 /* Do all brokers serve, as the active controller sees it? */
 bool house_all_unfenced(struct house *w);
 
-/* ---- topics ---- */
+/* ---- requests ---- */
+
+/* The client asks b1, which must answer. Returns the first error code of the response. */
+enum err house_call(struct house *w, int16_t api, int16_t version, const void *request);
 
 void house_create(struct house *w, struct wire_create_topics_request_topics *topic);
 void house_create_topic(struct house *w, const char *name, int32_t partitions, int16_t replicas);

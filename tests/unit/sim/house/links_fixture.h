@@ -99,28 +99,10 @@ static inline void end(void)
     }
 }
 
-static inline void on_response(void *arg, enum err e, const void *response,
-                               struct net_response *raw)
-{
-    (void)raw;
-    struct slice message;
-    ck_assert_int_eq(e, ERR_NONE);
-    ck_assert_int_eq(wire_error(wire_response(*(int16_t *)arg), response, true, &message),
-                     ERR_NONE);
-    w.answered = true;
-}
-
 /* A request to broker 1 that must succeed. */
 static inline void call(int16_t api, int16_t version, const void *request)
 {
-    w.answered = false;
-    sim_host_enter(w.client_host);
-    net_call(
-        w.client,
-        &(struct net_call_args){
-            .api = api, .version = version, .request = request, .done = on_response, .arg = &api});
-    sim_host_leave();
-    HOUSE_UNTIL(&w, 30, w.answered);
+    ck_assert_int_eq(house_call(&w, api, version, request), ERR_NONE);
 }
 
 static inline void set_config(int8_t type, const char *resource, const char *name,

@@ -9,35 +9,15 @@ enum { SOON_S = 3, KEPT_S = 30 };
 
 static struct house w;
 
-static void on_response(void *arg, enum err e, const void *response, struct net_response *raw)
-{
-    (void)arg;
-    (void)response;
-    (void)raw;
-    ck_assert_int_eq(e, ERR_NONE);
-    w.answered = true;
-}
-
-static void call(int16_t api, int16_t version, const void *request)
-{
-    w.answered = false;
-    sim_host_enter(w.client_host);
-    net_call(w.client,
-             &(struct net_call_args){
-                 .api = api, .version = version, .request = request, .done = on_response});
-    sim_host_leave();
-    HOUSE_UNTIL(&w, 1, w.answered);
-}
-
 /* Reconnects if necessary. No EndTxn follows. */
 static void add_offsets(void)
 {
-    call(WIRE_API_API_VERSIONS, 3,
-         &(struct wire_api_versions_request){.client_software_name = slice_str("librdkafka"),
-                                             .client_software_version = slice_str("2.16.0")});
-    call(WIRE_API_ADD_OFFSETS_TO_TXN, 0,
-         &(struct wire_add_offsets_to_txn_request){.transactional_id = slice_str("t"),
-                                                   .group_id = slice_str("g")});
+    house_call(&w, WIRE_API_API_VERSIONS, 3,
+               &(struct wire_api_versions_request){.client_software_name = slice_str("librdkafka"),
+                                                   .client_software_version = slice_str("2.16.0")});
+    house_call(&w, WIRE_API_ADD_OFFSETS_TO_TXN, 0,
+               &(struct wire_add_offsets_to_txn_request){.transactional_id = slice_str("t"),
+                                                         .group_id = slice_str("g")});
 }
 
 static void run_s(int64_t seconds)
