@@ -57,6 +57,7 @@ def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int],
         checkpoint = Path(cluster.dir, f"broker-{broker}", "replication-offset-checkpoint")
         wait_for(lambda: checkpoint.read_text().count(" 0 100\n") == len(min_isr), 30,
                  "the high watermarks")
+    for broker in 1, 2, 3:  # only now: below min.insync.replicas, a high watermark stands still
         cluster.kill(f"broker-{broker}")
         wait_for(lambda: broker not in cluster.unfenced(), 30, "the broker to be fenced")
     shutil.rmtree(disk)
