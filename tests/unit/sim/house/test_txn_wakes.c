@@ -9,15 +9,22 @@ enum { SOON_S = 3, KEPT_S = 30 };
 
 static struct house w;
 
+static void call(int16_t api, int16_t version, const void *request)
+{
+    int64_t end_us = sim_net_now_us(w.net) + HOUSE_SECOND_US;
+    house_call(&w, api, version, request);
+    ck_assert_int_lt(sim_net_now_us(w.net), end_us);
+}
+
 /* Reconnects if necessary. No EndTxn follows. */
 static void add_offsets(void)
 {
-    house_call(&w, WIRE_API_API_VERSIONS, 3,
-               &(struct wire_api_versions_request){.client_software_name = slice_str("librdkafka"),
-                                                   .client_software_version = slice_str("2.16.0")});
-    house_call(&w, WIRE_API_ADD_OFFSETS_TO_TXN, 0,
-               &(struct wire_add_offsets_to_txn_request){.transactional_id = slice_str("t"),
-                                                         .group_id = slice_str("g")});
+    call(WIRE_API_API_VERSIONS, 3,
+         &(struct wire_api_versions_request){.client_software_name = slice_str("librdkafka"),
+                                             .client_software_version = slice_str("2.16.0")});
+    call(WIRE_API_ADD_OFFSETS_TO_TXN, 0,
+         &(struct wire_add_offsets_to_txn_request){.transactional_id = slice_str("t"),
+                                                   .group_id = slice_str("g")});
 }
 
 static void run_s(int64_t seconds)
