@@ -315,7 +315,7 @@ def only_what_the_old_release_reads_is_written() -> None:
     join_and_leave(cluster, "later")
     assert value_versions(old, 2, "later") == {3}
     cluster.stop("broker-1")
-    cluster.start("broker-1")
+    old.serve()
     assert "version=1" in old.text("broker-1.2/meta.properties").split()
 
 
