@@ -8,6 +8,7 @@ from advice import await_finding, follow
 from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
 from harness.metrics import metric, scrape
 from moves import move
+from old_image import return_from_image, take_image
 from released.builds import bin_of
 from released.cases import case_with
 from synced_logs import wait_until_listed
@@ -41,28 +42,16 @@ def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int],
         node = cluster.node("controller-1")
         node.command = [controller, "--config", node.properties]
         node.start()
-    disk, image = Path(cluster.dir, "broker-3"), Path(cluster.dir, "image")
     for topic, count in min_isr.items():
         create_topic(cluster, topic, min_insync_replicas=count,
                      flush_messages=1 if synced else 2**63 - 1)
         produce(cluster, topic, OLD)
     if synced:
         wait_until_listed(cluster, len(min_isr))
-    cluster.pause("broker-3")
-    shutil.copytree(disk, image)
-    cluster.resume("broker-3")
+    take_image(cluster)
     for topic in min_isr:
         produce(cluster, topic, NEWER)
-    for broker in 1, 2, 3:
-        checkpoint = Path(cluster.dir, f"broker-{broker}", "replication-offset-checkpoint")
-        wait_for(lambda: checkpoint.read_text().count(" 0 100\n") == len(min_isr), 30,
-                 "the high watermarks")
-    for broker in 1, 2, 3:  # only now: below min.insync.replicas, a high watermark stands still
-        cluster.kill(f"broker-{broker}")
-        wait_for(lambda: broker not in cluster.unfenced(), 30, "the broker to be fenced")
-    shutil.rmtree(disk)
-    image.rename(disk)
-    cluster.start("broker-3")
+    return_from_image(cluster, min_isr, len(OLD + NEWER))
     wait_for(lambda: 3 in cluster.unfenced(), 30, "broker 3 to be unfenced")
     return cluster
 

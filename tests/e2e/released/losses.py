@@ -2,11 +2,10 @@
 records. Broker 2 has followed it since. Broker 1 is still down, and has the lost records.
 
 In the topic `crash` a power cut explains the loss. In `decided` an operator has accepted it."""
-import shutil
-from pathlib import Path
 from typing import Any
 
 from lib import Cluster, create_topic, wait_for
+from old_image import return_from_image, take_image
 from released import PORT_BASE, contents
 from released.sites import HELD, OLD, OVERRIDES, SINCE, conflicts, produce
 from synced_logs import wait_until_listed
@@ -19,24 +18,14 @@ def new_cluster() -> Cluster:
 
 
 def fill(cluster: Cluster) -> dict[str, Any]:
-    disk, image = Path(cluster.dir, "broker-3"), Path(cluster.dir, "image")
     for topic, count in FLUSH_MESSAGES.items():
         create_topic(cluster, topic, flush_messages=count, min_insync_replicas=1)
         produce(cluster, topic, OLD)
     wait_until_listed(cluster, 1)
-    cluster.pause("broker-3")
-    shutil.copytree(disk, image)
-    cluster.resume("broker-3")
+    take_image(cluster)
     for topic in FLUSH_MESSAGES:
         produce(cluster, topic, HELD)
-    for broker in 1, 2, 3:
-        checkpoint = Path(cluster.dir, f"broker-{broker}", "replication-offset-checkpoint")
-        wait_for(lambda: checkpoint.read_text().count(" 0 100\n") == 2, 30, "the high watermarks")
-        cluster.kill(f"broker-{broker}")
-        wait_for(lambda: broker not in cluster.unfenced(), 30, "the broker to be fenced")
-    shutil.rmtree(disk)
-    image.rename(disk)
-    cluster.start("broker-3")
+    return_from_image(cluster, FLUSH_MESSAGES, len(OLD + HELD))
     for topic in FLUSH_MESSAGES:
         cluster.leader_of(topic, 0)
         produce(cluster, topic, SINCE)

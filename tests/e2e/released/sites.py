@@ -1,12 +1,12 @@
 """Two stored clusters. The standby mirrors a topic and a group of the primary. In the standby's
 own topic, broker 1 holds records that broker 2 lacks, because that came back from an old image."""
-import shutil
 from pathlib import Path
 from typing import Any
 
 from confluent_kafka import Consumer, TopicPartition
 
 from lib import Cluster, committed_offsets, create_topic, produce_all, read_all, wait_for
+from old_image import return_from_image, take_image
 from released import PORT_BASE, contents
 
 OLD, HELD, SINCE = [b"old"] * 10, [b"held"] * 90, [b"since"] * 5
@@ -50,22 +50,13 @@ def conflicts(standby: Cluster) -> list[list[Any]]:
 
 
 def restore_old_image(standby: Cluster) -> None:
-    disk, image = Path(standby.dir, "broker-2"), Path(standby.dir, "image")
     create_topic(standby, "own", replicas=2, flush_messages=1, min_insync_replicas=1)
     produce(standby, "own", OLD)
-    wait_for((disk / ".synced-logs").exists, 30, "the disk to vouch for its logs")
-    standby.pause("broker-2")
-    shutil.copytree(disk, image)
-    standby.resume("broker-2")
+    wait_for(Path(standby.dir, "broker-2", ".synced-logs").exists, 30,
+             "the disk to vouch for its logs")
+    take_image(standby)
     produce(standby, "own", HELD)
-    for broker in 1, 2:
-        checkpoint = Path(standby.dir, f"broker-{broker}", "replication-offset-checkpoint")
-        wait_for(lambda: "own 0 100\n" in checkpoint.read_text(), 30, "the high watermark")
-        standby.kill(f"broker-{broker}")
-        wait_for(lambda: broker not in standby.unfenced(), 30, "the broker to be fenced")
-    shutil.rmtree(disk)
-    image.rename(disk)
-    standby.start("broker-2")
+    return_from_image(standby, ["own"], len(OLD + HELD))
     standby.leader_of("own", 0)
     produce(standby, "own", SINCE)
     standby.start()
