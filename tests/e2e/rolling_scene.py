@@ -64,6 +64,11 @@ def make_replica_hold(leader: Node, holder: Node, address: str, dirs: list[str],
     produce()
     start(holder)
     holder.wait_for_line("unfenced")
+    wait_until_held(address)
+
+
+def wait_until_held(address: str) -> None:
+    """`craft partition recover` finds a holder only once its bootstrap server lists that broker."""
     wait_for(lambda: "held" in craft("partition", "recover", "--all", "--dry-run", "-b",
                                      address)[0].split(), 30, "the hold")
 

@@ -301,7 +301,7 @@ def missing_replicas_are_listed_and_elected_only_if_one_runs(cluster: Cluster) -
     produce_all(cluster, topic, [{"value": b"only on broker 3"}])
     cluster.stop("broker-3")
     cluster.start("broker-4")
-    wait_for(lambda: 4 in cluster.unfenced(), DEADLINE_S, "broker 4")
+    cluster.wait_until_unfenced(4, DEADLINE_S)
     follow(through_1, "offline", lambda: len(read_all(cluster, topic)[0]) == 11, loses=True)
     delete(cluster, topic)
 

@@ -190,7 +190,7 @@ def a_move_shows_its_progress(cluster: Cluster) -> None:
 def moves_are_given_up(cluster):
     topic = topic_of(cluster, "given-up", "--assignment", "1:2")
     cluster.stop("broker-3")
-    wait_for(lambda: 3 not in cluster.unfenced(), 30, "broker 3 fenced")
+    cluster.wait_until_fenced(3)
     path = write({"partitions": [{"topic": topic, "partition": 0, "replicas": [1, 3]}]})
     at(cluster, "partition", "reassign", "apply", path)
     [move] = json_at(cluster, "partition", "reassign", "status")

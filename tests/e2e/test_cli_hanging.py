@@ -1,5 +1,5 @@
 """A transaction counts as hanging only if every coordinator could be queried."""
-from lib import Cluster, case, main, wait_for
+from lib import Cluster, case, main
 from own_nodes import must, tool
 from txn import producer_of
 
@@ -16,7 +16,7 @@ def a_transaction_whose_coordinator_is_down_is_not_aborted() -> None:
     producer.produce("data", b"x")
     assert producer.flush(30) == 0
     cluster.stop("broker-2")
-    wait_for(lambda: cluster.unfenced() == {1}, 30, "broker 2 to be fenced")
+    cluster.wait_until_fenced(2)
     run = tool("craft", "txn", "abort", "--hanging", "--topic", "data", "--older-than", "0",
                *broker)
     assert "aborted" not in run.stdout and "COORDINATOR_NOT_AVAILABLE" in run.stderr, run

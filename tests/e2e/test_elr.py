@@ -153,6 +153,7 @@ def repair_commands_need_no_leader(cluster: Cluster) -> None:
     cluster.kill("broker-1")
     cluster.start("broker-2")
     wait_for(lambda: cluster.unfenced() == {2, 3}, 30, "broker 1 to be fenced")
+    cluster.settle()
     for topic, where in zip(topics, (brokers, controllers)):
         said = must("craft", "partition", "elect", topic, "--unclean", "--timeout", "600", *where)
         assert "may be lost" in said and "not needed" in said, said

@@ -25,7 +25,8 @@ from lib import BIN, DIR, ROOT, Skip, case, enter_own_network, http_get, main, m
 from ports import free_port
 from released.builds import bin_of
 from released.cases import case_with
-from rolling_scene import STATE, Scene, make_replica_hold, new_scene, records, state
+from rolling_scene import (STATE, Scene, make_replica_hold, new_scene, records, state,
+                           wait_until_held)
 from wire import Connection
 from zookeeper import copy_in_place, read_all
 
@@ -633,6 +634,7 @@ def no_broker_goes_back_while_a_replica_holds_records() -> None:
         holder.start()
         wait_for(lambda: "broker 2 holds" in craft("migrate", "status", *scene.words)[0], 30,
                  "the hold")
+        wait_until_held(leader.address)
         craft("partition", "recover", "held:0", "--accept-loss", "-b", leader.address)
         craft("migrate", "may-stop", "2", "--wait", "30", *scene.words)
         holder.stop()

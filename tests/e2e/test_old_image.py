@@ -52,7 +52,7 @@ def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int],
     for topic in min_isr:
         produce(cluster, topic, NEWER)
     return_from_image(cluster, min_isr, len(OLD + NEWER))
-    wait_for(lambda: 3 in cluster.unfenced(), 30, "broker 3 to be unfenced")
+    cluster.wait_until_unfenced(3)
     return cluster
 
 
@@ -146,7 +146,7 @@ def a_restart_undoes_neither_an_unclean_election_nor_a_deletion() -> None:
     produce(cluster, "elected", NEWER)
     cluster.stop("broker-2")
     cluster.start("broker-1")
-    wait_for(lambda: 1 in cluster.unfenced(), 30, "broker 1 to be unfenced")
+    cluster.wait_until_unfenced(1)
     advice = cluster.craft("doctor", *where, timeout=60)[1]
     assert "wait for broker 2" in advice and "partition elect --all --unclean" in advice, advice
     cluster.craft_json("partition", "elect", "--all", "--unclean", *where)

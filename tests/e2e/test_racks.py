@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from confluent_kafka import Consumer, Message, Producer, TopicPartition
 
-from lib import Cluster, case, main, new_topic, produce_all, unique, wait_for
+from lib import Cluster, case, main, new_topic, produce_all, unique
 
 SELECTOR = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 # A follower that were told a new high watermark with new records only would be told it this late.
@@ -172,7 +172,7 @@ def a_follower_that_dies_is_nobodys_choice(cluster: Cluster) -> None:
     old.reads(10)
     old.reads_at(near)
     cluster.kill(f"broker-{near}")
-    wait_for(lambda: near not in cluster.unfenced(), 30, f"broker {near} to be fenced")
+    cluster.wait_until_fenced(near)
     new = Reader(cluster, topic, f"rack-{near}")
     new.reads(10)
     new.reads_at(leader)

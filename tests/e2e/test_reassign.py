@@ -196,7 +196,7 @@ def a_plan_may_hold_a_dead_broker(cluster):
     def plan_with(*words):
         return tool("kafka-reassign-partitions", "--reassignment-json-file", plan, *words)
     cluster.kill(f"broker-{dead}")
-    wait_for(lambda: dead not in replicas(cluster, topic)[0][2], 30, "it is out of the ISR")
+    cluster.wait_until_fenced(dead)
     # KAFKA-20506: it is not asked for what it has set.
     for change in ("--add-config=log.cleaner.threads=2", "--delete-config=log.cleaner.threads"):
         status, out = tool("kafka-configs", "--alter", "--broker", str(dead), change)
@@ -296,7 +296,7 @@ def a_leader_is_elected_uncleanly_when_that_is_asked_for(cluster):
         assert admin.elect_leaders(UNCLEAN, [(topic, 0)]) == {
             (topic, 0): Error.ELIGIBLE_LEADERS_NOT_AVAILABLE}
     cluster.start(f"broker-{second}")  # it listens, and may still be fenced
-    wait_for(lambda: second in cluster.unfenced(), 20, f"broker {second} to be unfenced")
+    cluster.wait_until_unfenced(second, 20)
     with raw(cluster) as admin:
         assert admin.elect_leaders(PREFERRED, [(topic, 0)]) == {
             (topic, 0): Error.PREFERRED_LEADER_NOT_AVAILABLE}
@@ -320,7 +320,7 @@ def unclean_elections_follow_their_setting_at_once(cluster):
     wait_for(lambda: replicas(cluster, topic)[0][2] == {first}, 10, "the second one has left")
     cluster.stop(f"broker-{first}")
     cluster.start(f"broker-{second}")
-    wait_for(lambda: second in cluster.unfenced(), 20, f"broker {second} to be unfenced")
+    cluster.wait_until_unfenced(second, 20)
     with raw(cluster) as admin:
         assert cluster.metadata(topic).partitions[0].leader == -1
         admin.set_config(TOPIC, topic, "unclean.leader.election.enable", "true")

@@ -161,6 +161,7 @@ def the_plan_is_a_file_of_kafkas_tool(cluster: Cluster) -> None:
     assert run.returncode == 0 and "Successfully started" in run.stdout, run.stdout + run.stderr
     wait_for(lambda: "in progress" not in subprocess.run(
         [*tool, "--verify"], capture_output=True, text=True, timeout=30).stdout, 30, "moves end")
+    cluster.settle()  # unlike `rebalance apply`, that tool does not wait for the brokers
     at(cluster, "rebalance", "apply")
     assert plan(cluster)["partitions"] == []
 
@@ -278,6 +279,7 @@ def the_operators_throttles_outlast_every_command(cluster: Cluster) -> None:
 def an_additional_throttle_reaches_the_brokers_of_earlier_moves(cluster: Cluster) -> None:
     early, late = filled(cluster, 1, [1]), filled(cluster, 1, [2])
     cluster.stop("broker-3")
+    cluster.wait_until_fenced(3)
     reassign(cluster, to(3, early), "--execute", "--throttle", "88000000")
     reassign(cluster, to(4, late), "--execute", "--additional", "--throttle", "99000000")
     cluster.settle()
@@ -446,7 +448,7 @@ def a_broker_is_drained_and_comes_back(cluster: Cluster) -> None:
         cluster.stop("broker-4")
         assert plan(cluster, "--brokers", "1,2,3")["brokers"][3]["replicasThen"] == 0
         cluster.start("broker-4")
-        wait_for(lambda: 4 in cluster.unfenced(), 30, "broker 4 serves")
+        cluster.wait_until_unfenced(4)
         assert "no longer drained" in at(cluster, "rebalance", "apply")[1]
         assert gap(shares(cluster)[0]) <= 1
 
@@ -457,6 +459,7 @@ def a_demoted_broker_keeps_its_replicas_and_leads_again_after_the_undo(cluster: 
     place(cluster, topic, {0: [2, 1]})
     wait_for(lambda: cluster.metadata(topic).partitions[0].replicas == [2, 1], 30, "it has moved")
     assert "broker 2 is demoted" in at(cluster, "broker", "demote", "2")[0]
+    cluster.settle()
     partition = cluster.metadata(topic).partitions[0]
     assert partition.leader == 1 and sorted(partition.isrs) == [1, 2], partition
     assert "broker 2 is demoted" in at(cluster, "broker", "list")[1]
@@ -485,7 +488,7 @@ def a_dead_broker_gets_nothing_and_can_be_drained(cluster: Cluster) -> None:
     at(cluster, "topic", "create", lost, "--assignment", "3,1")
     at(cluster, "topic", "create", unique("saved"), "--assignment", "3:1")
     cluster.kill("broker-3")
-    wait_for(lambda: 3 not in cluster.unfenced(), 30, "broker 3 is fenced")
+    cluster.wait_until_fenced(3)
     held = shares(cluster)[0][3]
     topic = create_topic(cluster, unique("late"), 6, 1)
     place(cluster, topic, {p: [1] for p in range(6)})
@@ -512,7 +515,7 @@ def a_broker_that_was_unregistered_is_named_by_a_plan_and_can_be_drained(cluster
     topic = filled(cluster, 2, [1, 4])
     assert "is down" not in at(cluster, "rebalance", "plan")[1]
     cluster.kill("broker-4")
-    wait_for(lambda: 4 not in cluster.unfenced(), 30, "broker 4 is fenced")
+    cluster.wait_until_fenced(4)
     at(cluster, "broker", "unregister", "4")
     cluster.settle()
     assert at(cluster, "rebalance", "plan")[1].count("`craft broker drain 4 --wait`") == 1
@@ -521,7 +524,7 @@ def a_broker_that_was_unregistered_is_named_by_a_plan_and_can_be_drained(cluster
                for p in cluster.metadata(topic).partitions.values())
     assert "there is no broker 4" in at(cluster, "broker", "drain", "4", status=FAILED)[1]
     cluster.start("broker-4")
-    wait_for(lambda: 4 in cluster.unfenced(), 30, "broker 4 serves")
+    cluster.wait_until_unfenced(4)
     at(cluster, "topic", "create", unique("successor"), "--assignment", "4")
 
 

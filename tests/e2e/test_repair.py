@@ -350,7 +350,7 @@ def a_follower_catches_up_once_damage_in_an_uncommitted_end_is_given_up(cluster:
     cluster.stop(leader)
     damage(segment(cluster, leader, topic), 10)
     cluster.start(leader)
-    cluster.start(follower)
+    cluster.start()
     assert scrub(cluster, topic) == (1, [(10, 11, "damaged")])
     assert accept_loss(cluster, topic)[:2] == (0, [(10, 11)])
     cluster.wait_until_whole()

@@ -20,9 +20,8 @@
                     each of overrides= goes to the roles that read it
   cluster.settle()  returns when every broker that is up and not paused has applied the
                     quorum's high watermark. new_topic(), start() of all nodes,
-                    wait_until_whole() and changes through cli_lib.at() end with it. Call it
-                    after any other change of metadata. It needs a quorum, and does nothing
-                    with CRAFT_BOOTSTRAP
-  wait_for()        for what the cluster does by itself, such as fencing a broker or deleting
-                    a segment
+                    wait_until_whole(), wait_until_fenced(), wait_until_unfenced() and changes
+                    through cli_lib.at() end with it. Call it after any other change of
+                    metadata. It needs a quorum, and does nothing with CRAFT_BOOTSTRAP
+  wait_for()        for what the cluster does by itself, such as deleting a segment
 """

@@ -332,7 +332,7 @@ class Cluster:
             barrier.wait_until_applied(end, lambda: map(self.connect, ports()))
 
     def unfenced(self) -> set[int]:
-        """The ids of the brokers that serve."""
+        """The ids of the brokers that serve, according to the controller. Brokers learn later."""
         for node in self.brokers:
             if node not in self.up:
                 continue
@@ -344,6 +344,17 @@ class Cluster:
             except (ValueError, subprocess.TimeoutExpired):
                 continue
         return set()
+
+    def wait_until_fenced(self, broker: int) -> None:
+        """Also waits until the running brokers know it. One of them must serve."""
+        wait_for(lambda: (serving := self.unfenced()) and broker not in serving, 30,
+                 f"broker {broker} to be fenced")
+        self.settle()
+
+    def wait_until_unfenced(self, broker: int, deadline_s: float = 30) -> None:
+        """Also waits until the running brokers know it."""
+        wait_for(lambda: broker in self.unfenced(), deadline_s, f"broker {broker} to be unfenced")
+        self.settle()
 
     def wait_until_whole(self, deadline_s: float = 60) -> None:
         """Every broker serves, every replica is in sync, and all brokers know it."""
