@@ -68,6 +68,9 @@ def read_all(bootstrap: str, partitions: list[Partition], isolation: str,
                          "enable.auto.commit": False, "auto.offset.reset": "error", **login})
     found: dict[Partition, Any] = {}
     for topic, number in partitions:
+        # librdkafka would cache a partition without a leader; list_topics() renews that entry.
+        wait_for(lambda: consumer.list_topics(topic, timeout=20).topics[topic]
+                 .partitions[number].leader >= 0, 30, f"a leader of {topic}-{number}")
         # Apache Kafka on ZooKeeper names leaders to clients before these know that they lead.
         ends = partial(consumer.get_watermark_offsets, TopicPartition(topic, number), timeout=20)
         low, high = wait_for(ends, 30, f"the ends of {topic}-{number}")
