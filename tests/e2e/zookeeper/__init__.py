@@ -113,7 +113,12 @@ def copy_in_place(client: KazooClient, root: str = "") -> None:
                 yield from dump(child)
     znodes = list(dump(root))
     for path, _ in reversed(znodes):
-        client.delete(path, recursive=True)
+        deletion = client.transaction()  # else a running broker registers again in between
+        for ephemeral in client.get_children(path):
+            deletion.delete(f"{path}/{ephemeral}")
+        deletion.delete(path)
+        results = deletion.commit()
+        assert all(result is True for result in results), (path, results)
     for path, data in znodes:
         client.create(path, data)
 
