@@ -278,7 +278,8 @@ def no_unclean_election_before_every_replica_has_served() -> None:
     old = Old("unclean")
     cluster = old.cluster
     cluster.start("broker-1")
-    cluster.wait_until_unfenced(1)
+    wait_for(lambda: cluster.unfenced() == {1}, 30, "broker 1 to serve")
+    cluster.settle()
     assert cluster.metadata("risky").partitions[0].leader == -1
     old.serve()
     old.expect("risky")
@@ -293,7 +294,8 @@ def no_unclean_election_before_every_replica_has_served() -> None:
 def an_operator_may_give_a_broker_up() -> None:
     old = Old("given-up")
     old.cluster.start("broker-1")
-    old.cluster.wait_until_unfenced(1)
+    wait_for(lambda: old.cluster.unfenced() == {1}, 30, "broker 1 to serve")
+    old.cluster.settle()
     at(old.cluster, "partition", "elect", "risky:0", "--unclean")
     assert old.cluster.leader_of("risky", 0) == "broker-1"
 

@@ -196,6 +196,7 @@ def a_plan_may_hold_a_dead_broker(cluster):
     def plan_with(*words):
         return tool("kafka-reassign-partitions", "--reassignment-json-file", plan, *words)
     cluster.kill(f"broker-{dead}")
+    wait_for(lambda: dead not in replicas(cluster, topic)[0][2], 30, "it is out of the ISR")
     cluster.wait_until_fenced(dead)
     # KAFKA-20506: it is not asked for what it has set.
     for change in ("--add-config=log.cleaner.threads=2", "--delete-config=log.cleaner.threads"):
