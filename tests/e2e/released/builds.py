@@ -13,7 +13,7 @@ import sys
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), os.pardir, os.pardir, os.pardir))
 RELEASES = ("72b5ae2", "cf807b4", "aac41f76", "27660609", "efee0bc8", "49ba8717", "73a96241",
-            "8147e975")
+            "8147e975", "0741cf94")
 # Those whose programs the tests run. `make night` sets the variable.
 TESTED = RELEASES[1:] if os.environ.get("CRAFT_ALL_RELEASES") else RELEASES[-1:]
 
