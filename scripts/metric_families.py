@@ -30,7 +30,7 @@ LABELS = {
     "metrics_loop.c": {"connections": "listener networkProcessor", "stalls": "cause"},
     "metrics_quorum.c": {"states": "current_state"},
     "metrics_requests.c": {"quantiles": "request quantile", "versions": "request version",
-                           "seconds": "request", "work": "request"},
+                           "seconds": "request", "work": "request", "throttled": "quota"},
     "mirrors.c": {"metrics": "mirror", "states": "mirror state"},
     "partitions.c": {"metrics": "topic partition"},
     "queues.c": {"partitions": "group topic partition", "acknowledgements": "ackType",

@@ -46,7 +46,11 @@ void controller_decide_within_quota(struct rpc *rpc, const struct decide_input *
     int64_t delay_ms = daemon_throttle_mutation_ms(throttle, in->image, &mutation);
     if (strict ? out->is_throttled : out->mutations > 0) {
         /* One more, so that the debt is paid when the client retries. */
+        struct daemon_delay delay = {(int32_t)min_i64(delay_ms + strict, INT32_MAX),
+                                     METADATA_QUOTA_MUTATION};
         wire_field_set(wire_response(rpc->header.api_key), out->response, "ThrottleTimeMs",
-                       min_i64(delay_ms + strict, INT32_MAX));
+                       delay.ms);
+        struct metadata_cause client = controller_rpc_cause(rpc);
+        daemon_door_note_throttled(&rpc->server->front.door, &client, delay);
     }
 }

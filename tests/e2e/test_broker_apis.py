@@ -5,17 +5,21 @@ import glob
 import os
 import socket
 import time
+from collections import Counter
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions
 
 from batches import batch
 from cli_lib import at
-from lib import (Error, case, committed_offsets, create_topic, main, new_topic, produce_all,
-                 read_all, unique, wait_for)
+from lib import (Cluster, Error, case, committed_offsets, create_topic, main, metric, new_topic,
+                 produce_all, read_all, unique, wait_for)
 from wire import Connection, request
 
 OFFSETS_TOPIC = "__consumer_offsets"
+THROTTLED = "craft_quota_throttled_seconds_total"
+QUOTAS = ("producer_byte_rate", "consumer_byte_rate", "request_percentage",
+          "controller_mutation_rate", "connection_creation_rate")
 
 LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED = -1, -2, -3, -4, -5
 EARLIEST_PENDING_UPLOAD = -6
@@ -471,6 +475,33 @@ def quota(cluster, verb, kind, name, setting):
     assert all(knows(node) == (verb == "set") for node in cluster.brokers)
 
 
+def throttled_ms(cluster: Cluster) -> Counter[str]:
+    """By kind of quota, summed over all nodes."""
+    total: Counter[str] = Counter()
+    for node in (*cluster.brokers, *cluster.controllers):
+        for kind in QUOTAS:
+            total[kind] += round(1000 * metric(cluster.node(node), THROTTLED, quota=kind))
+    return total
+
+
+@case
+def a_throttled_client_is_counted_and_logged_once(cluster: Cluster) -> None:
+    topic, client = new_topic(cluster, "seen"), unique("seen")
+    leader = cluster.leader_of(topic, 0)
+    before = throttled_ms(cluster)
+    quota(cluster, "set", "client", client, "producer_byte_rate=1")
+    for _ in range(2):
+        with connect(cluster, leader) as connection:
+            response = connection.call("Produce", 8, client_id=client, Acks=1, TopicData=[
+                {"Name": topic, "PartitionData": [{"Index": 0, "Records": bytes(batch([0]))}]}])
+        assert response["ThrottleTimeMs"] == 25000, response
+    quota(cluster, "unset", "client", client, "producer_byte_rate")
+    assert throttled_ms(cluster) - before == {"producer_byte_rate": 50000}
+    line = ("throttled quota=producer_byte_rate throttle_ms=25000 principal=User:ANONYMOUS "
+            f"client_id={client} host=127.0.0.1")
+    assert cluster.node(leader).log().count(line) == 1
+
+
 @case
 def clients_over_their_quota_wait(cluster):
     """Told so by throttle_time_ms, and not read from meanwhile; others are, and a change counts for
@@ -562,6 +593,7 @@ def addresses_connect_at_their_rate(cluster):
     count = served(many)
     assert burst <= count <= burst + time.monotonic() - began + 1, count
     assert count < many
+    assert throttled_ms(cluster)["connection_creation_rate"] > 0
     quota(cluster, "unset", "ip", address, "connection_creation_rate")
     assert served(many) == many
 
@@ -578,12 +610,14 @@ def who_creates_too_much_waits_for_what_the_controller_says(cluster):
                                  timeoutMs=10000, validateOnly=False)
         return answer["Topics"][0]["ErrorCode"], answer["ThrottleTimeMs"]
     quota(cluster, "set", "client", client, "controller_mutation_rate=1")
+    before = throttled_ms(cluster)
     with connect(cluster, "broker-1") as connection:
         error, wait_ms = create(connection, 5)
         assert error == Error.NONE and 1000 < wait_ms <= 2000, (error, wait_ms)
         began = time.monotonic()
         connection.call("ApiVersions", 0)
         assert time.monotonic() - began > wait_ms / 1000 - 0.2
+    assert throttled_ms(cluster) - before == {"controller_mutation_rate": wait_ms}
     quota(cluster, "unset", "client", client, "controller_mutation_rate")
 
 
@@ -633,4 +667,4 @@ def metadata_behind_a_parked_fetch_is_not_stale(cluster):
         assert client.answer("DescribeTopicPartitions", 0)["Topics"][0]["Partitions"]
 
 
-main()
+main(overrides=["craft.http.listener=127.0.0.1:0"])

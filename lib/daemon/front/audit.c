@@ -131,6 +131,26 @@ void daemon_audit_unsupported(struct daemon_audit *audit, const struct metadata_
     write_line(audit, LOG_WARN, "unsupported version", &line);
 }
 
+void daemon_audit_throttled(struct daemon_audit *audit, const struct metadata_cause *client,
+                            const char *quota, int64_t delay_ms)
+{
+    struct slice principal = metadata_principal_name(client->principal);
+    struct slice client_id = daemon_refused_client_id(client);
+    uint64_t hash = map_hash(principal) ^ 3 * map_hash(client_id) ^ 5 * map_hash(client->host) ^
+                    7 * map_hash(slice_str(quota));
+    int64_t repeated;
+    if (!log_wants(audit->log, LOG_INFO) || !is_due(audit, hash, &repeated)) {
+        return;
+    }
+    struct buf line = {0};
+    buf_printf(&line, " quota=%s throttle_ms=%" PRId64, quota, delay_ms);
+    put(&line, "principal", principal);
+    put(&line, "client_id", client_id);
+    put(&line, "host", client->host);
+    put_omitted(audit, repeated, &line);
+    write_line(audit, LOG_INFO, "throttled", &line);
+}
+
 static bool is_told(enum metadata_record_type type)
 {
     return type == METADATA_RECORD_ACCESS_CONTROL_ENTRY ||

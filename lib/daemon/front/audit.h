@@ -41,6 +41,10 @@ void daemon_audit_denied(void *arg, const struct acl_denial *denial);
 /* A warning about a request that is refused because of its version; limited as denials are. */
 void daemon_audit_unsupported(struct daemon_audit *audit, const struct metadata_cause *request);
 
+/* Logs that a client exceeds the quota of that name; limited as denials are. */
+void daemon_audit_throttled(struct daemon_audit *audit, const struct metadata_cause *client,
+                            const char *quota, int64_t delay_ms);
+
 /* A record that was committed for somebody, of a user, an ACL, a quota or a setting; of others
  * nothing is said. */
 void daemon_audit_changed(struct daemon_audit *audit, const struct metadata_cause *cause,

@@ -4,6 +4,7 @@
 #define DAEMON_DOOR_TIMES_H
 
 #include "base/histogram.h"
+#include "metadata/security/quotas.h"
 #include "net/net.h"
 
 /* A kind is the slot of its API (wire_api_slot()), or this one. */
@@ -25,6 +26,7 @@ struct daemon_door_times {
 struct daemon_times {
     struct daemon_door_times *kinds[DAEMON_KINDS]; /* NULL: there was none */
     const struct net_request *inside;              /* its handler runs, and it is not answered */
+    int64_t throttled_ms[METADATA_QUOTA_KEYS];     /* the delays that each kind of quota has set */
 };
 
 /* Around its handler; `slot` is that of its API. The request may be gone after it. */

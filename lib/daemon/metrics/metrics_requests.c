@@ -24,6 +24,11 @@ static const struct metric refusals[] = {
      "Requests that were refused because of their version; the log names the clients."},
 };
 
+static const struct metric throttled[] = {
+    {"craft_quota_throttled_seconds_total", METRIC_COUNTER,
+     "Time for which connections were told to wait, by kind of quota; the log names the clients."},
+};
+
 static const struct metric seconds[] = {
     {"craft_request_seconds", METRIC_HISTOGRAM, "Time from a request to its response."},
 };
@@ -120,4 +125,10 @@ void daemon_metrics_requests(struct daemon_metrics *m, struct metrics_page *page
     }
     metrics_row(metrics_sheet(page, refusals, ARRAY_LEN(refusals)))[0] =
         (double)m->door->refused.total;
+    struct metrics_sheet *by_quota = metrics_sheet(page, throttled, ARRAY_LEN(throttled));
+    for (int key = 0; key < METADATA_QUOTA_KEYS; key++) {
+        metrics_label(by_quota, "quota",
+                      slice_str(metadata_quota_key_name((enum metadata_quota_key)key)));
+        metrics_row(by_quota)[0] = (double)m->door->times->throttled_ms[key] / 1000;
+    }
 }

@@ -59,7 +59,7 @@ static struct net_request request_of(struct gate *g, int16_t api, int16_t versio
 static int32_t delay_ms(struct gate *g, int16_t api)
 {
     struct net_request req = request_of(g, api, 0);
-    return daemon_throttle_delay_ms(&g->throttle, g->image, &req);
+    return daemon_throttle_delay(&g->throttle, g->image, &req).ms;
 }
 
 START_TEST(bytes_hold_up_requests_of_their_kind)
@@ -192,7 +192,7 @@ START_TEST(addresses_have_a_rate_of_connections)
     ck_assert_int_gt(connect_ms(&g, "::1"), 0);
     /* Others are not counted for it, and it ends at once. */
     struct net_request produce = request_of(&g, WIRE_API_PRODUCE, 9);
-    ck_assert_int_eq(daemon_throttle_delay_ms(&g.throttle, g.image, &produce), 0);
+    ck_assert_int_eq(daemon_throttle_delay(&g.throttle, g.image, &produce).ms, 0);
     set_quota_of(&g, all, key, 0);
     ck_assert_int_eq(connect_ms(&g, "10.0.0.1"), 0);
     gate_fini(&g);
