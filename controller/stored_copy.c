@@ -86,7 +86,7 @@ enum err controller_copy_store(struct stored_copy *copy, const struct wire_migra
 {
     struct uuid attempt;
     if (!uuid_parse(part->attempt, &attempt)) {
-        return refuse(why, "the attempt is no id");
+        return refuse(why, "the attempt's id is invalid");
     }
     if (part->position == 0) {
         buf_reset(&copy->received);

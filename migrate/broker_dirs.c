@@ -46,12 +46,12 @@ static void check_owner(struct checking *c, const char *dir)
     }
     if (meta.cluster_id[0] != '\0' && !slice_eq_str(cluster_id, meta.cluster_id)) {
         migrate_find(c->findings, MIGRATE_STOP, slice_str(dir),
-                     "it is of cluster %s, but this is %.*s", meta.cluster_id,
+                     "it belongs to cluster %s, but this is %.*s", meta.cluster_id,
                      SLICE_ARG(cluster_id));
     }
     if (meta.node_id != c->broker->id) {
         migrate_find(c->findings, MIGRATE_STOP, slice_str(dir),
-                     "it is of broker %" PRId32 ", but %s says %" PRId32, meta.node_id,
+                     "it belongs to broker %" PRId32 ", but %s says %" PRId32, meta.node_id,
                      c->broker->file, c->broker->id);
     }
     c->has_cluster_id |= meta.cluster_id[0] != '\0';
@@ -122,7 +122,7 @@ static void check_partition(void *arg, const char *path, const struct store_dir_
     if (e == ERR_NONE && !uuid_eq(id, topic->id)) {
         migrate_find(
             c->findings, MIGRATE_STOP, slice_str(path),
-            "it is of topic id %s, which its topic does not have. If a tool has dropped or changed "
+            "it has topic id %s, which its topic does not have. If a tool has dropped or changed "
             "the id, write \"topic_id\":\"%s\" into the znode /brokers/topics/%s. If the topic was "
             "created again, move this directory away while the broker is stopped",
             uuid_text(id).text, uuid_text(id).text, name->topic);

@@ -221,7 +221,7 @@ static void compare(struct comparing *c)
                                              .quotas = on_quotas};
     if (!slice_eq(metadata_image_cluster_id(c->zookeeper), metadata_image_cluster_id(c->quorum))) {
         find(c, "cluster", metadata_image_cluster_id(c->quorum),
-             "the quorum is of another cluster than ZooKeeper");
+             "the quorum belongs to another cluster than ZooKeeper");
         return;
     }
     metadata_diff(c->zookeeper, c->quorum, &visitor);

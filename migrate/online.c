@@ -71,7 +71,7 @@ void migrate_online_cluster(const struct migrate_tree *tree, const struct metada
     if (moving > 0) {
         migrate_find(findings, MIGRATE_STOP, slice_str("/brokers/topics"),
                      "%zu partitions are on their way to other brokers: let that end first, and "
-                     "begin nothing new. In the middle of the migration it would stand still",
+                     "begin nothing new. In the middle of the migration it would stall",
                      moving);
     }
     find_without_id(tree, findings);

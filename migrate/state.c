@@ -76,7 +76,7 @@ enum err migrate_state_read(const struct store_fs *fs, const char *dir, struct a
         json_t *root = json_loadb((const char *)buf_slice(&text).data, text.len, 0, NULL);
         if (!read_state(root, arena, out)) {
             buf_printf(why,
-                       "%s is no state of a migration that this version knows: restore it, or name "
+                       "%s is not a migration state that this version knows: restore it, or name "
                        "another directory with --state",
                        path);
             e = ERR_CORRUPT;

@@ -268,7 +268,8 @@ void console_log_in(void *arg, struct net_http_request *req)
         return;
     }
     if (console->login_count >= LOGINS_MAX) {
-        console_refuse(req, NET_HTTP_UNAVAILABLE, "Too many logins are pending. Try again.");
+        console_refuse(req, NET_HTTP_UNAVAILABLE,
+                       "Too many authentications are pending. Try again.");
         return;
     }
     struct login *login = MEM_NEW(struct login);

@@ -238,8 +238,8 @@ static void take_fetched(struct look *look, struct net_response *raw)
         fetch(look);
     } else {
         refuse(look, NET_HTTP_UNAVAILABLE,
-               "These messages are in the object store, and the partition's leader could not read "
-               "them in time. Try again; craft doctor tells the state of the store.");
+               "These messages are in the object store, and the partition's leader timed out "
+               "reading them. Try again; craft doctor tells the state of the store.");
     }
 }
 

@@ -94,7 +94,7 @@ static void begin(struct mirror_probe *probe, struct trial *t, const struct mirr
 {
     const struct mirror_source_topic *topic = map_get(&survey->topics, t->log->topic);
     if (!load(probe, t) || topic == NULL || t->log->partition >= topic->partition_count) {
-        refuse(probe, t->log, "it is no log that this reverse adopts");
+        refuse(probe, t->log, "it is not a log that this reverse adopts");
         return;
     }
     const struct mirror_source_partition *p = &topic->partitions[t->log->partition];

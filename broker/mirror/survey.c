@@ -294,7 +294,7 @@ struct mirror_survey *mirror_survey_new(const struct mirror_survey_options *opti
     for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
         s->patterns[i] = metadata_pattern_list_new(texts[i]);
         if (s->patterns[i] == NULL) {
-            mirror_note(&s->flaw, "%.*s is no regular expression", SLICE_ARG(texts[i]));
+            mirror_note(&s->flaw, "%.*s is not a valid regular expression", SLICE_ARG(texts[i]));
             s->is_done = true;
             return s;
         }

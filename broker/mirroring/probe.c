@@ -28,7 +28,7 @@ static void respond(void *arg)
         mirror_probe_end(state, probe->survey);
     } else {
         mirror_note(&state->refusal, "%s", probe->survey == NULL ? "" : probe->survey->flaw.text);
-        mirror_note(&state->refusal, "the source was not read in time");
+        mirror_note(&state->refusal, "timed out reading the source");
     }
     if (mirror_has_problem(&state->refusal)) {
         state->response.error_message = mirror_problem_dup(&state->refusal, state->arena);

@@ -276,7 +276,7 @@ static void check_cluster(struct peer *peer, struct slice id, struct mirror_prob
     } else if (source->cluster_id.len == 0) {
         source->cluster_id = arena_dup(&source->arena, id);
     } else if (!slice_eq(id, source->cluster_id)) {
-        mirror_note(problem, "%s:%d is of cluster %.*s, but the source is %.*s", peer->host,
+        mirror_note(problem, "%s:%d belongs to cluster %.*s, but the source is %.*s", peer->host,
                     peer->port, SLICE_ARG(id), SLICE_ARG(source->cluster_id));
     }
 }
@@ -403,7 +403,7 @@ static void read_servers(struct mirror_source *source, struct slice list)
             set_address(source->servers[source->server_count++], slice_str(address.host),
                         address.port);
         } else if (item[0] != '\0') {
-            mirror_note(&source->problem, "%s is no HOST:PORT", item);
+            mirror_note(&source->problem, "%s is not HOST:PORT", item);
         }
     }
     if (source->server_count == 0) {

@@ -64,7 +64,8 @@ static void failed(struct tiered_rebuild *rb, enum err e)
                  "partition=%s-%d leader=%d end=%" PRId64 " remote_end=%" PRId64 " reason=\"%s\"",
                  r->topic, r->index, r->part.state.leader, r->part.log_end_offset,
                  r->remote->pointer.end_offset,
-                 r->broker->objects == NULL ? "this broker's settings name no store" : err_text(e));
+                 r->broker->objects == NULL ? "no object store is configured on this broker"
+                                            : err_text(e));
     }
     rb->failing = true;
     net_timer_set(&rb->timer, RETRY_MS);

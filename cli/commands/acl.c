@@ -29,10 +29,12 @@ static void read_operations(struct cli *cli, const char *text, struct sentence *
     struct slice item;
     while (args_item(&rest, ',', &item)) {
         int8_t operation = metadata_acl_operation_parse(item);
-        cli_require(cli, operation >= METADATA_OPERATION_ALL, "\"%.*s\" is no operation",
+        cli_require(cli, operation >= METADATA_OPERATION_ALL,
+                    "unknown operation \"%.*s\": expected all, read, write, create, delete, alter, "
+                    "describe, …",
                     SLICE_ARG(item));
         cli_require(cli, out->operation_count < (int)ARRAY_LEN(out->operations),
-                    "these are too many operations");
+                    "too many operations");
         out->operations[out->operation_count++] = operation;
     }
     cli_require(cli, out->operation_count > 0, "an operation is missing, like read");
@@ -51,14 +53,16 @@ static void read_name(struct cli *cli, const char *name, struct metadata_acl *ac
 static void read_sentence(struct cli *cli, const char *const *words, int count,
                           struct sentence *out)
 {
-    cli_require(cli, count >= 3, "this is no sentence like `User:alice read topic clicks`");
-    cli_require(cli, strchr(words[0], ':') != NULL, "\"%s\" is no principal like User:alice",
-                words[0]);
+    cli_require(
+        cli, count >= 3,
+        "expected PRINCIPAL OPERATION RESOURCE [NAME], such as `User:alice read topic clicks`");
+    cli_require(cli, strchr(words[0], ':') != NULL,
+                "invalid principal \"%s\": expected TYPE:NAME, such as User:alice", words[0]);
     out->acl.principal = slice_str(words[0]);
     read_operations(cli, words[1], out);
     out->acl.resource_type = metadata_acl_resource_parse(slice_str(words[2]));
     cli_require(cli, out->acl.resource_type >= METADATA_RESOURCE_TOPIC,
-                "\"%s\" is no kind of resource", words[2]);
+                "unknown resource type \"%s\"", words[2]);
     bool has_name = out->acl.resource_type != METADATA_RESOURCE_CLUSTER;
     cli_require(cli, count == (has_name ? 4 : 3), has_name ? "%s needs one name" : "%s has no name",
                 words[2]);
@@ -173,7 +177,7 @@ static void remove_rules(struct cli *cli)
     }
     if (removed.count < acls.count) {
         cli_print_rows(cli);
-        cli_complain(cli, "there is no such ACL; `craft acl list` has those that are");
+        cli_complain(cli, "ACL not found; `craft acl list` shows the existing ones");
     }
 }
 
@@ -204,7 +208,7 @@ static void check_list(struct cli *cli)
     if (i < cli->args.word_count) {
         filter->resource_type = metadata_acl_resource_parse(slice_str(cli->args.words[i]));
         cli_require(cli, filter->resource_type >= METADATA_RESOURCE_TOPIC,
-                    "\"%s\" is no kind of resource", cli->args.words[i]);
+                    "unknown resource type \"%s\"", cli->args.words[i]);
         i++;
     }
     if (i < cli->args.word_count) {
@@ -269,7 +273,7 @@ static void check_question(struct cli *cli)
                 "ask for one name; --literal if it ends with a star");
     const char *host = cli_text(cli, "host");
     s->acl.host = slice_str(host == NULL ? "127.0.0.1" : host);
-    cli_require(cli, metadata_ip_parse(s->acl.host).known, "\"%s\" is no address", host);
+    cli_require(cli, metadata_ip_parse(s->acl.host).known, "invalid address \"%s\"", host);
 }
 
 /* The image that these ACLs make: brokers ask the same code. */
@@ -360,7 +364,7 @@ static const char *why(struct cli *cli, const struct acl_answer *answer)
     case ACL_NONE_ALLOWS:
         return "there are ACLs about this, but none allows it";
     case ACL_NOT_LOADED:
-        return "there are no metadata yet";
+        return "the metadata is not loaded yet";
     case ACL_DENIED:
     case ACL_ALLOWED:
         break;

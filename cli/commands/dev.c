@@ -27,7 +27,7 @@ static void run_dev(struct cli *cli)
     if (programs != NULL) {
         execv(arena_printf(&cli->arena, "%s/craft-dev", programs), (char *const *)(uintptr_t)argv);
     }
-    cli_fail(cli, "the program craft-dev is not there: it must be beside craft");
+    cli_fail(cli, "the program craft-dev was not found: it must be beside craft");
 }
 
 static const struct args_option options[] = {

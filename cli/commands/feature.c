@@ -57,14 +57,17 @@ static void parse_item(struct cli *cli, const char *word,
     struct slice value;
     int64_t number;
     cli_require(cli, args_pair(word, &out->feature, &value),
-                "\"%s\" is no FEATURE=LEVEL like metadata.version=33", word);
+                "invalid argument \"%s\": expected FEATURE=LEVEL, such as metadata.version=33",
+                word);
     if (args_parse_number(value, &number) && number >= 0 && number <= INT16_MAX) {
         out->max_version_level = (int16_t)number;
     } else {
-        cli_require(cli,
-                    slice_eq_str(out->feature, METADATA_VERSION_FEATURE) &&
-                        metadata_level_parse(value, &out->max_version_level),
-                    "\"%s\" is no level of a feature", word);
+        cli_require(
+            cli,
+            slice_eq_str(out->feature, METADATA_VERSION_FEATURE) &&
+                metadata_level_parse(value, &out->max_version_level),
+            "invalid feature level \"%s\": expected a number, or a release for metadata.version",
+            word);
     }
 }
 

@@ -274,7 +274,7 @@ static const struct args_option options[] = {
     ARGS_NUMBER("partition,p", "P", 0, INT32_MAX,
                 "the partition for all records; default: by key, or any"),
     ARGS_TEXT("key-separator,K", "TEXT",
-              "what stands between key and value of a line; default: no keys"),
+              "the separator between key and value of a line; default: no keys"),
     ARGS_TEXT("key,k", "TEXT", "the key of every record"),
     ARGS_TEXT("null-marker", "TEXT", "a key or value of exactly this text is null"),
     ARGS_TEXT("header,H", "NAME=VALUE", "of every record; may be repeated"),

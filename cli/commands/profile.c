@@ -87,7 +87,7 @@ static void use(struct cli *cli)
 const struct cli_verb cli_profile_use = {
     .name = "profile use",
     .words = "NAME",
-    .about = "Selects the profile for commands that name no cluster",
+    .about = "Selects the profile for commands that do not name a cluster",
     .examples = "craft profile use prod",
     .run = use,
 };

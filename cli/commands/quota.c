@@ -50,14 +50,15 @@ static void read_changes(struct cli *cli, bool removes)
         double number = 0;
         if (!removes) {
             cli_require(cli, args_pair(cli->args.words[at], &name, &value),
-                        "\"%s\" is no QUOTA=NUMBER", cli->args.words[at]);
+                        "invalid argument \"%s\": expected QUOTA=NUMBER", cli->args.words[at]);
             number = strtod((const char *)value.data, &end);
             cli_require(cli, value.len > 0 && *end == '\0' && number > 0,
-                        "\"%s\" is no number above 0", (const char *)value.data);
+                        "invalid quota \"%s\": expected a number above 0",
+                        (const char *)value.data);
         }
-        cli_require(cli, metadata_quota_key_parse(name) >= 0, "\"%.*s\" is no quota",
+        cli_require(cli, metadata_quota_key_parse(name) >= 0, "unknown quota \"%.*s\"",
                     SLICE_ARG(name));
-        cli_require(cli, changes->count < QUOTA_CHANGES_MAX, "these are too many quotas");
+        cli_require(cli, changes->count < QUOTA_CHANGES_MAX, "too many quotas");
         changes->items[changes->count++] = (struct quota_change){name, number};
     }
 }

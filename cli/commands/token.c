@@ -91,7 +91,7 @@ static const char *find_hmac(struct cli *cli)
             return arena_str(&cli->arena, tokens[i].hmac);
         }
     }
-    cli_fail(cli, "there is no such token, or it is not yours: %s", id);
+    cli_fail(cli, "token not found, or it is not yours: %s", id);
 }
 
 static void renew(struct cli *cli)

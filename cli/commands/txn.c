@@ -72,7 +72,9 @@ const struct cli_verb cli_txn_describe = {
 
 static void check_abort(struct cli *cli)
 {
-    cli_require(cli, cli_has(cli, "hanging"), "--hanging is missing: others end by themselves");
+    cli_require(
+        cli, cli_has(cli, "hanging"),
+        "--hanging is required. The coordinator aborts other transactions when they time out");
 }
 
 /* `topic` NULL: in all. */

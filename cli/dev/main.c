@@ -129,7 +129,8 @@ static bool make_dir(struct dev *d)
     }
     enum err e = store_fs_mkdir(store_fs_posix(), d->options.dir);
     if (e != ERR_NONE && e != ERR_EXISTS) {
-        fprintf(stderr, "craft dev: --dir %s cannot be made: %s\n", d->options.dir, store_cause(e));
+        fprintf(stderr, "craft dev: --dir %s cannot be created: %s\n", d->options.dir,
+                store_cause(e));
         return false;
     }
     return true;

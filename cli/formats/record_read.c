@@ -83,25 +83,25 @@ static enum err read_fields(const json_t *root, struct arena *arena, struct reco
 {
     int64_t partition = -1;
     if (!json_is_object(root)) {
-        return refuse(why, "is no JSON object");
+        return refuse(why, "is not a JSON object");
     }
     if (json_object_get(root, "value") == NULL && has_unknown_field(root)) {
         return refuse(why, "has unknown fields and no \"value\"; a tombstone is \"value\": null");
     }
     if (!read_bytes(json_object_get(root, "key"), arena, &out->record.key)) {
-        return refuse(why, "has a \"key\" that is no string, {\"base64\": \"…\"} or null");
+        return refuse(why, "has a \"key\" that is not a string, {\"base64\": \"…\"} or null");
     }
     if (!read_bytes(json_object_get(root, "value"), arena, &out->record.value)) {
-        return refuse(why, "has a \"value\" that is no string, {\"base64\": \"…\"} or null");
+        return refuse(why, "has a \"value\" that is not a string, {\"base64\": \"…\"} or null");
     }
     if (!read_headers(json_object_get(root, "headers"), arena, &out->record)) {
-        return refuse(why, "has \"headers\" that are no array of {\"key\": …, \"value\": …}");
+        return refuse(why, "has \"headers\" that are not an array of {\"key\": …, \"value\": …}");
     }
     if (!read_number(json_object_get(root, "timestamp"), INT64_MAX, &out->record.timestamp)) {
-        return refuse(why, "has a \"timestamp\" that is no number of milliseconds");
+        return refuse(why, "has a \"timestamp\" that is not a number of milliseconds");
     }
     if (!read_number(json_object_get(root, "partition"), INT32_MAX, &partition)) {
-        return refuse(why, "has a \"partition\" that is no number");
+        return refuse(why, "has a \"partition\" that is not a number");
     }
     out->partition = (int32_t)partition;
     return ERR_NONE;
@@ -116,7 +116,7 @@ enum err record_read_json(struct slice line, struct arena *arena, struct record_
     json_t *root = json_loadb((const char *)line.data, line.len,
                               JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
     if (root == NULL) {
-        buf_printf(why, "is no JSON: %s (column %d)", error.text, error.column);
+        buf_printf(why, "is not valid JSON: %s (column %d)", error.text, error.column);
         return ERR_INVALID_REQUEST;
     }
     enum err e = read_fields(root, arena, out, why);

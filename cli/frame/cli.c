@@ -331,6 +331,6 @@ void cli_make_directory(struct cli *cli, const char *path)
         e = store_fs_mkdir(fs, path);
     }
     if (e != ERR_NONE && e != ERR_EXISTS) {
-        cli_fail(cli, "%s cannot be made: %s", path, strerror(errno));
+        cli_fail(cli, "%s cannot be created: %s", path, strerror(errno));
     }
 }

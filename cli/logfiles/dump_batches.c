@@ -90,7 +90,7 @@ static void dump_end(struct dump *dump, const struct segment *segment, enum segm
                    segment->end - segment->position, segment->size);
         break;
     case SEGMENT_BAD:
-        dump_error(dump, position, "this is no batch");
+        dump_error(dump, position, "this is not a record batch");
         break;
     case SEGMENT_UNREADABLE:
         dump_error(dump, position, "cannot be read: %s", err_text(segment->error));
@@ -106,7 +106,7 @@ static enum segment_found walk(struct dump *dump, struct segment *segment)
         const struct store_batch *head = &segment->head;
         if (head->base_offset <= last_offset) {
             dump_error(dump, (int64_t)segment->position,
-                       "offset %" PRId64 " stands behind offset %" PRId64, head->base_offset,
+                       "offset %" PRId64 " follows offset %" PRId64, head->base_offset,
                        last_offset);
         }
         last_offset = head->last_offset;

@@ -117,7 +117,7 @@ void dump_producers(struct dump *dump)
         struct entry_producers head;
         entry_read_producers(buf_slice(&bytes), &r, &head);
         if (head.is_cut || !head.has_right_version) {
-            dump_error(dump, 0, "this is no producer snapshot of version 1");
+            dump_error(dump, 0, "this is not a producer snapshot of version 1");
         } else if (head.crc != head.crc_is) {
             dump_error(dump, 0, "the CRC is wrong: the bytes are damaged");
         } else if (!head.has_all) {

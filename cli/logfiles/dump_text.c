@@ -61,7 +61,7 @@ static void dump_lines(struct dump *dump, bool (*read_line)(struct slice line, j
             dump_item(dump, kind, json);
         } else {
             json_decref(json);
-            dump_error(dump, c.at, "\"%.*s\" is no entry", (int)min_size(c.line.len, 80),
+            dump_error(dump, c.at, "\"%.*s\" is not a valid entry", (int)min_size(c.line.len, 80),
                        (const char *)c.line.data);
         }
     }
@@ -151,7 +151,7 @@ void dump_json(struct dump *dump)
             dump_item(dump, "json", json);
         } else {
             json_decref(json);
-            dump_error(dump, error.position, "this is no JSON object: %s", error.text);
+            dump_error(dump, error.position, "this is not a JSON object: %s", error.text);
         }
     }
     buf_fini(&bytes);

@@ -38,8 +38,7 @@ struct history *history_open(struct cli *cli, const char *dir)
     h->dir = arena_printf(&cli->arena, "%.*s%s", (int)len, dir, is_log ? "" : "/" LOG_DIR);
     if (!store_fs_exists(h->fs, h->dir)) {
         cli_fail(cli,
-                 "%s: there is no such directory; name one of log.dirs of a controller or "
-                 "broker",
+                 "%s: No such file or directory; name one of log.dirs of a controller or broker",
                  h->dir);
     }
     enum err e = node_snapshot_list(h->fs, h->dir, &h->snapshots);

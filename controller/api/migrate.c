@@ -67,7 +67,7 @@ void controller_before_migrate(struct rpc *rpc)
     const struct metadata_image *image = controller_committed(server->controller);
     if (slice_cmp(request->cluster_id, slice_str(server->config.cluster_id)) != 0) {
         controller_rpc_reply(
-            rpc, respond(rpc, image, ERR_INCONSISTENT_CLUSTER_ID, "it is of another cluster"));
+            rpc, respond(rpc, image, ERR_INCONSISTENT_CLUSTER_ID, "it belongs to another cluster"));
         return;
     }
     if (request->action >= DAEMON_MIGRATE_PROGRESS ||

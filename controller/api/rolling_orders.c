@@ -84,8 +84,9 @@ static const char *act(struct order *o, int8_t action)
         [DAEMON_MIGRATE_SYNC] = report,         [DAEMON_MIGRATE_RESERVE] = reserve,
         [DAEMON_MIGRATE_TAKE_OVER] = take_over, [DAEMON_MIGRATE_HAND_BACK] = hand_back};
     if (o->stage < METADATA_STAGE_FOLLOWING && action != DAEMON_MIGRATE_PROGRESS) {
-        return o->stage == METADATA_STAGE_FINALIZED ? "the migration is finalized"
-                                                    : "its log is of no rolling migration";
+        return o->stage == METADATA_STAGE_FINALIZED
+                   ? "the migration is finalized"
+                   : "its log does not belong to a rolling migration";
     }
     bool is_known = action >= 0 && (size_t)action < ARRAY_LEN(actions) && actions[action] != NULL;
     return is_known ? actions[action](o) : "a rolling migration has no such action";

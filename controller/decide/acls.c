@@ -58,7 +58,7 @@ static enum err check_names(struct arena *arena, const CREATION *c, struct slice
         return ERR_INVALID_REQUEST;
     }
     if (metadata_host_is_network(c->host) && metadata_network_parse(c->host).bits < 0) {
-        *why = decide_text(arena, "Invalid host %.*s: it is no network like 10.1.0.0/16",
+        *why = decide_text(arena, "Invalid host %.*s: expected a network such as 10.1.0.0/16",
                            SLICE_ARG(c->host));
         return ERR_INVALID_REQUEST;
     }

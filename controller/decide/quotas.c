@@ -58,7 +58,7 @@ static enum err check_op(struct arena *arena, struct metadata_quota_part ip, con
         return ERR_NONE;
     }
     if (!slice_is_null(ip.name) && !metadata_ip_parse(ip.name).known) {
-        *why = decide_text(arena, "%.*s is no address; names of hosts are not looked up",
+        *why = decide_text(arena, "%.*s is not an IP address; host names are not resolved",
                            SLICE_ARG(ip.name));
         return ERR_INVALID_REQUEST;
     }

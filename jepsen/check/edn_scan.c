@@ -235,7 +235,7 @@ static bool scan_hash(struct scan *scan)
     } else if (*scan->p == '#') {
         return scan_word(scan); /* ##Inf */
     } else if (class_of[(uint8_t)*scan->p] != CLASS_WORD || *scan->p == ':') {
-        refuse(scan, at, "this is no tag");
+        refuse(scan, at, "this is not a tag");
     } else {
         while (class_of[(uint8_t)*scan->p] == CLASS_WORD) {
             scan->p++;

@@ -181,7 +181,7 @@ static void check(struct eos *eos, const struct input *input)
             input->sent_offset != PART_NO_OFFSET && has_copied_successor(eos, input);
     }
     if (input->sent == EOS_NONE) {
-        tell(eos, input, "no-writer-of-value", "a value that nobody sent");
+        tell(eos, input, "no-writer-of-value", "a value that was never sent");
     } else if (input->type == OP_FAIL && (input->seen != EOS_NONE || input->taken != EOS_NONE)) {
         tell(eos, input, "G1a", "an input whose send failed was processed");
     }

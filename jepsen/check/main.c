@@ -135,7 +135,7 @@ static int64_t number_of(const char *text)
     char *end;
     long long number = strtoll(text, &end, 10);
     if (*text == 0 || *end != 0 || number < 0) {
-        refuse("this is no number: ", text);
+        refuse("this is not a number: ", text);
     }
     return number;
 }
@@ -340,7 +340,7 @@ int main(int argc, char **argv)
         const struct command *command = &commands[i];
         if (strcmp(command->name, name) == 0) {
             if (argc - optind < command->paths_min || argc - optind > command->paths_max) {
-                refuse("what it reads is not told right: ", command->words);
+                refuse("wrong number of arguments; expected: ", command->words);
             }
             options.paths = (const char *const *)argv + optind;
             enum verdict verdict = command->run(&options);

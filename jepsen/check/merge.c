@@ -51,7 +51,7 @@ static void write_op(const struct source *source, int64_t index, FILE *out)
     const char *text = edn->data + edn->form;
     size_t len = (size_t)(edn->at - text);
     if (memchr(text, '\n', len) != NULL) {
-        edn_refuse(edn, 0, "an operation stands on one line");
+        edn_refuse(edn, 0, "an operation must be on one line");
     }
     fprintf(out, "{:index %" PRId64, index);
     uint32_t next;

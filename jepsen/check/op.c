@@ -53,7 +53,7 @@ static void take(const struct edn *edn, struct op *op, uint32_t key, uint32_t se
     uint32_t name = edn->tokens[key].name;
     uint32_t at = key + 1;
     if (name <= NAME_VALUE && seen[name]++ > 0) {
-        edn_refuse(edn, key, "this key stands twice in its map");
+        edn_refuse(edn, key, "this key appears twice in its map");
     }
     switch (name) {
     case NAME_INDEX:
@@ -101,7 +101,7 @@ bool op_next(struct edn *edn, struct op *op)
         return false;
     }
     if (edn->tokens[0].kind != EDN_MAP) {
-        edn_refuse(edn, 0, "this is no operation: a map with :process, :type and :f");
+        edn_refuse(edn, 0, "this is not an operation: a map with :process, :type and :f");
     }
     *op = (struct op){.index = index, .keys = edn->tokens[0].in.count / 2};
     uint32_t seen[NAME_VALUE + 1] = {0};

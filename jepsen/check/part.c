@@ -18,7 +18,7 @@ static void take_pair(const struct edn *edn, struct part *part, uint32_t at)
 {
     const struct edn_token *pair = &edn->tokens[at];
     if (pair->kind != EDN_VECTOR || pair->in.count != 2) {
-        edn_refuse(edn, at, "this is no pair of offset and value");
+        edn_refuse(edn, at, "this is not a pair of offset and value");
     }
     const struct edn_token *offset = &edn->tokens[at + 1];
     if (offset->kind != EDN_NIL && (offset->kind != EDN_INT || offset->number < 0)) {

@@ -42,7 +42,7 @@ static bool is_named(const struct reading *r, uint32_t name, const char *text)
 static int64_t number_at(const struct reading *r, uint32_t token)
 {
     if (r->edn.tokens[token].kind != EDN_INT) {
-        edn_refuse(&r->edn, token, "this is no integer");
+        edn_refuse(&r->edn, token, "this is not an integer");
     }
     return r->edn.tokens[token].number;
 }
@@ -85,7 +85,7 @@ static void take_field(const struct reading *r, uint32_t token, struct queue_eve
             return;
         }
     }
-    edn_refuse(&r->edn, token, "this is no field of a share consumer's event");
+    edn_refuse(&r->edn, token, "this is not a field of a share consumer's event");
 }
 
 static int64_t start_of(const struct reading *r, int64_t key)

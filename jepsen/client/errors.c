@@ -11,10 +11,10 @@ static const struct {
     const char *why;
 } rules[] = {
     /* Nobody has an answer. */
-    {ERR(_TIMED_OUT), OP_INFO, "the request may be on its way, the answer, too"},
+    {ERR(_TIMED_OUT), OP_INFO, "the request or its response may be in flight"},
     {ERR(_MSG_TIMED_OUT), OP_INFO, "an earlier attempt may have been appended"},
     {ERR(_TIMED_OUT_QUEUE), OP_INFO, "an earlier attempt may have been sent"},
-    {ERR(_TRANSPORT), OP_INFO, "the connection ended before the answer"},
+    {ERR(_TRANSPORT), OP_INFO, "the connection ended before the response"},
     {ERR(_PURGE_INFLIGHT), OP_INFO, "it was sent"},
     {ERR(_PURGE_QUEUE), OP_INFO, "it waited for another attempt"},
     {ERR(_DESTROY), OP_INFO, "the client ended while it waited"},
@@ -22,7 +22,7 @@ static const struct {
     /* An answer that leaves it open. */
     {ERR(REQUEST_TIMED_OUT), OP_INFO, "it was appended; its followers were slow"},
     {ERR(NETWORK_EXCEPTION), OP_INFO, "the broker lost its connection to the one that does it"},
-    {ERR(UNKNOWN), OP_INFO, "nobody knows how far the broker came"},
+    {ERR(UNKNOWN), OP_INFO, "it is unknown how far the broker came"},
     {ERR(NOT_LEADER_FOR_PARTITION), OP_INFO,
      "said, too, by a leader that is deposed while it waits for followers, and those may have the "
      "record (KAFKA-13574)"},
@@ -38,7 +38,7 @@ static const struct {
     {ERR(COORDINATOR_NOT_AVAILABLE), OP_INFO, "likewise"},
     {ERR(COORDINATOR_LOAD_IN_PROGRESS), OP_INFO, "an earlier attempt may have reached another one"},
     {ERR(TOPIC_ALREADY_EXISTS), OP_INFO,
-     "a broker asks the controller again when it has no answer: it may be there by this request"},
+     "a broker asks the controller again when it has no response: it may be there by this request"},
     {ERR(UNKNOWN_TOPIC_OR_PART), OP_INFO,
      "likewise it may be gone by this request, or after a first attempt"},
     {ERR(OUT_OF_ORDER_SEQUENCE_NUMBER), OP_INFO, "an earlier attempt may have been appended"},
@@ -55,10 +55,10 @@ static const struct {
     {ERR(INVALID_REPLICATION_FACTOR), OP_FAIL, "the controller checks it first"},
     {ERR(INVALID_CONFIG), OP_FAIL, "the controller checks it first"},
     {ERR(POLICY_VIOLATION), OP_FAIL, "the controller checks it first"},
-    {ERR(TOPIC_AUTHORIZATION_FAILED), OP_FAIL, "nobody lets this client"},
-    {ERR(GROUP_AUTHORIZATION_FAILED), OP_FAIL, "nobody lets this client"},
-    {ERR(CLUSTER_AUTHORIZATION_FAILED), OP_FAIL, "nobody lets this client"},
-    {ERR(TRANSACTIONAL_ID_AUTHORIZATION_FAILED), OP_FAIL, "nobody lets this client"},
+    {ERR(TOPIC_AUTHORIZATION_FAILED), OP_FAIL, "this client is not authorized"},
+    {ERR(GROUP_AUTHORIZATION_FAILED), OP_FAIL, "this client is not authorized"},
+    {ERR(CLUSTER_AUTHORIZATION_FAILED), OP_FAIL, "this client is not authorized"},
+    {ERR(TRANSACTIONAL_ID_AUTHORIZATION_FAILED), OP_FAIL, "this client is not authorized"},
     {ERR(UNSUPPORTED_VERSION), OP_FAIL, "no broker understands it"},
 
     /* Refused by librdkafka when it was asked: nothing was queued. */

@@ -237,7 +237,7 @@ static void check_record(const struct check *c, const struct queue_event *delive
                    delivery, other);
         }
     } else if (sent == NULL) {
-        report(c, "no-writer-of-value", "a record that nobody sent to this offset", delivery,
+        report(c, "no-writer-of-value", "a record that was never sent to this offset", delivery,
                other);
     } else if (sent->outcome == QUEUE_REFUSED) {
         report(c, "G1a", "a record of an aborted transaction was delivered", delivery, sent);

@@ -88,7 +88,7 @@ static void check_access(const struct evaluation *e, const char *target,
                                "a DENY names %.*s, which its groups file lacks",
                                SLICE_ARG(c->detail)),
                     "deny_without_group", HEALTH_NOBODY,
-                    "that DENY applies to nobody: add the group to the file, or remove the ACL");
+                    "that DENY applies to no user: add the group to the file, or remove the ACL");
         break;
     case WIRE_CONDITION_LDAP:
         health_fail(health_add(e->report, HEALTH_LINK, target, "LDAP is unavailable: %.*s",

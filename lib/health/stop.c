@@ -32,8 +32,9 @@ static struct health_stop judge_voter(const struct health_facts *facts,
     if (left * 2 > quorum->voter_count) {
         return (struct health_stop){.verdict = HEALTH_STOP_SAFE};
     }
-    const char *reason = arena_printf(
-        arena, "%zu of %zu voters would be left, which is no majority", left, quorum->voter_count);
+    const char *reason =
+        arena_printf(arena, "%zu of %zu voters would be left, which is not a majority", left,
+                     quorum->voter_count);
     if (missing == HEALTH_NOBODY) {
         return (struct health_stop){.verdict = HEALTH_STOP_OUTAGE, .reason = reason};
     }

@@ -182,11 +182,11 @@ static const char *flaw_of(const struct metadata_image *image, struct metadata_m
         return uuid_is_zero(key.id) ? "a mirror needs an id" : NULL;
     }
     if (key.type == METADATA_RECORD_MIRROR_CHECKPOINT) {
-        return metadata_mirror(image, key.id) == NULL ? "there is no such mirror" : NULL;
+        return metadata_mirror(image, key.id) == NULL ? "the mirror does not exist" : NULL;
     }
     const struct metadata_topic *topic = metadata_topic_by_id(image, key.id);
     bool exists = topic != NULL && key.index >= 0 && key.index < topic->partition_count;
-    return exists ? NULL : "there is no such topic or partition";
+    return exists ? NULL : "unknown topic or partition";
 }
 
 enum err metadata_replay_mirror(struct metadata_delta *d, const struct metadata_record *r)

@@ -132,11 +132,11 @@ static enum err check_state(struct metadata_delta *d, const struct place *at,
     }
     if (!metadata_ids_equal(s->isr, s->replicas) &&
         (!ids_valid(s->isr) || !ids_within(s->isr, s->replicas))) {
-        return fail_at(d, at, "its ISR is no set of its replicas");
+        return fail_at(d, at, "its ISR is not a subset of its replicas");
     }
     if (!ids_valid(s->adding_replicas) || !ids_within(s->adding_replicas, s->replicas) ||
         !ids_valid(s->removing_replicas) || !ids_within(s->removing_replicas, s->replicas)) {
-        return fail_at(d, at, "its adding or removing replicas are no set of its replicas");
+        return fail_at(d, at, "its adding or removing replicas are not a subset of its replicas");
     }
     if (!ids_valid(s->elr) || !ids_valid(s->last_known_elr) || !tail_valid(s)) {
         return fail_at(d, at, "its eligible leader replicas are too many, negative or doubled");

@@ -55,7 +55,7 @@ static struct metadata_texts texts_from(struct decoder *d, const ProtobufCBinary
 static struct metadata_dirs dirs_from(struct decoder *d, ProtobufCBinaryData b)
 {
     if (b.len % 16 != 0) {
-        complain(d, "a list of 128-bit ids has a length that is no multiple of 16");
+        complain(d, "a list of 128-bit ids has a length that is not a multiple of 16");
         return (struct metadata_dirs){0};
     }
     size_t count = b.len / 16;

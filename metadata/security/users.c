@@ -84,7 +84,7 @@ enum err metadata_replay_remove_user(struct metadata_delta *d,
     struct metadata_scram_key key = {.user = r->name, .mechanism = r->mechanism};
     if (pmap_get(&d->image->scrams, &key) == NULL) {
         return metadata_delta_fail(d, ERR_CORRUPT,
-                                   "a user is removed that is not there: %.*s, mechanism %d",
+                                   "a user is removed that does not exist: %.*s, mechanism %d",
                                    SLICE_ARG(r->name), r->mechanism);
     }
     pmap_remove(&d->image->scrams, &key);

@@ -33,7 +33,8 @@ static void rebind(struct migrate_step *step, const struct metadata_topic *topic
         is_same = answer != NULL && !is_listed(step, answer->data, topic->name);
         if (answer == NULL) {
             step->obstacle =
-                "the znodes seem to be copies, so some topics cannot be told from new ones of the "
+                "the znodes seem to be copies, so some topics cannot be distinguished from new "
+                "ones of the "
                 "same name. Create the znode " COPIED_PATH ": empty, or with the topics that were "
                 "deleted and created again since the controllers last followed ZooKeeper, "
                 "separated by commas";

@@ -98,7 +98,7 @@ bool migrate_registration_read(const struct migrate_znode *znode, struct arena *
             .rack = arena_dup(arena, doc_slice(json_object_get(doc.root, "rack")))};
         if (out->broker_id < 0 ||
             !slice_eq_str(znode->name, arena_printf(arena, "%" PRId32, out->broker_id))) {
-            doc_refuse(&doc, "its name is no broker id");
+            doc_refuse(&doc, "its name is not a broker id");
         }
     }
     doc_close(&doc);

@@ -35,7 +35,7 @@ static void read_entry(struct reading *r, struct doc *doc, const json_t *entry,
     acl.operation = metadata_acl_operation_parse(operation);
     acl.permission = metadata_acl_permission_parse(permission);
     if (acl.operation <= METADATA_OPERATION_ANY || acl.permission <= METADATA_PERMISSION_ANY) {
-        doc_refuse(doc, "%.*s %.*s is no permission of Apache Kafka", SLICE_ARG(permission),
+        doc_refuse(doc, "%.*s %.*s is not a permission of Apache Kafka", SLICE_ARG(permission),
                    SLICE_ARG(operation));
         return;
     }
@@ -103,7 +103,7 @@ static void read_types(struct reading *r, const struct migrate_znode *types, int
         struct metadata_acl acl = {.resource_type = metadata_acl_resource_parse(t->name),
                                    .pattern_type = pattern};
         if (acl.resource_type <= METADATA_RESOURCE_ANY) {
-            migrate_find(r->findings, MIGRATE_STOP, t->path, "there is no such type of resources");
+            migrate_find(r->findings, MIGRATE_STOP, t->path, "unknown resource type");
             continue;
         }
         for (const struct migrate_znode *z = migrate_first(t); z != NULL; z = z->next) {

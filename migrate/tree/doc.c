@@ -113,7 +113,7 @@ int64_t doc_number_text(struct doc *doc, const json_t *in, const char *name)
     errno = 0;
     long long value = strtoll(json_string_value(found), &end, 10);
     if (end == json_string_value(found) || *end != '\0' || errno != 0) {
-        doc_refuse(doc, "\"%s\" is \"%s\", which is no whole number", name,
+        doc_refuse(doc, "\"%s\" is \"%s\", which is not a whole number", name,
                    json_string_value(found));
     }
     return value;
@@ -126,7 +126,7 @@ struct doc_ids doc_ids(struct doc *doc, const json_t *array, struct arena *arena
         const json_t *id = json_array_get(array, i);
         if (!json_is_integer(id) || json_integer_value(id) < 0 ||
             json_integer_value(id) > INT32_MAX) {
-            doc_refuse(doc, "a broker id is no whole number from 0 on");
+            doc_refuse(doc, "a broker id is not a whole number from 0 on");
             break;
         }
         ids.items[ids.count++] = (int32_t)json_integer_value(id);

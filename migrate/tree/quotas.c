@@ -31,10 +31,10 @@ static void read_quota(struct reading *r, struct doc *doc, const char *name, con
     char *end;
     double value = strtod(text, &end);
     if (end == text || *end != '\0') {
-        doc_refuse(doc, "%s is \"%s\", which is no number", name, text);
+        doc_refuse(doc, "%s is \"%s\", which is not a number", name, text);
     } else if (metadata_quota_key_parse(slice_str(name)) < 0 || value <= 0) {
-        migrate_find(r->findings, MIGRATE_LOSS, doc->path, "%s=%s is no quota here and not moved",
-                     name, text);
+        migrate_find(r->findings, MIGRATE_LOSS, doc->path,
+                     "%s=%s is not a valid quota in craft, and is not moved", name, text);
     } else {
         out->key = slice_str(name);
         out->value = value;
@@ -70,7 +70,7 @@ static void read_entity(struct reading *r, const struct migrate_znode *znode,
     json_object_foreach(config, name, text)
     {
         if (!json_is_string(text)) {
-            doc_refuse(&doc, "the value of %s is no text", name);
+            doc_refuse(&doc, "the value of %s is not a string", name);
             break;
         }
         count += read_entry(r, &doc, name, entity, &records[count]);

@@ -116,7 +116,7 @@ static void read_settings(struct reading *r, const struct source *from)
     json_object_foreach(config, name, text)
     {
         if (!json_is_string(text)) {
-            doc_refuse(&doc, "the value of %s is no text", name);
+            doc_refuse(&doc, "the value of %s is not a string", name);
             break;
         }
         struct slice value = doc_slice(text);

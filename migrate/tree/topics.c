@@ -103,7 +103,7 @@ static struct uuid id_of(const struct reading *r, struct doc *doc,
         return migrate_derived_topic_id(topic);
     }
     if (!json_is_string(text) || !uuid_parse(doc_slice(text), &id)) {
-        doc_refuse(doc, "\"topic_id\" is no id of 22 characters");
+        doc_refuse(doc, "\"topic_id\" is not an id of 22 characters");
     }
     return id;
 }

@@ -79,12 +79,12 @@ enum err migrate_tree_parse(struct slice text, struct migrate_tree *tree, struct
     json_t *root = json_loadb((const char *)text.data, text.len, JSON_REJECT_DUPLICATES, &error);
     enum err e = json_is_object(root) ? ERR_NONE : ERR_MALFORMED;
     if (e != ERR_NONE) {
-        buf_printf(why, "it is no JSON object (line %d: %s)", error.line, error.text);
+        buf_printf(why, "it is not a JSON object (line %d: %s)", error.line, error.text);
     }
     json_object_foreach(root, path, znode)
     {
         if (!read_znode(tree, path, znode)) {
-            buf_printf(why, "\"%s\" is no znode", path);
+            buf_printf(why, "\"%s\" is not a znode", path);
             e = ERR_MALFORMED;
             break;
         }

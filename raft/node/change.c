@@ -193,8 +193,9 @@ static void on_timeout(void *arg)
 {
     struct node_change_op *op = arg;
     finish(op, ERR_REQUEST_TIMED_OUT,
-           op->appended ? "no majority of the new voters has committed it in time; it may still be"
-                        : "it has not answered in time");
+           op->appended ? "timed out waiting for a majority of the new voters; the change may "
+                          "still be committed"
+                        : "timed out waiting for its response");
 }
 
 /* ---- ADD, UPDATE: the voter is called ---- */

@@ -69,8 +69,8 @@ static void fail(struct node_probe *probe, enum err e)
     } else if (failure != NULL) {
         finish(probe, ERR_REQUEST_TIMED_OUT, "it cannot be reached: %s", failure);
     } else {
-        finish(probe, ERR_REQUEST_TIMED_OUT, "%s:%d does not answer (%s)", probe->host, probe->port,
-               err_text(e));
+        finish(probe, ERR_REQUEST_TIMED_OUT, "%s:%d does not respond (%s)", probe->host,
+               probe->port, err_text(e));
     }
 }
 

@@ -120,8 +120,7 @@ static enum err read_batch(struct node_snapshot_reader *reader, struct wire_batc
     }
     /* Not under the CRC, but the same everywhere: that of the last record contained. */
     if (reader->position > 0 && batch->leader_epoch != reader->epoch) {
-        return corrupt(reader, "a batch is of epoch %d, not %d", batch->leader_epoch,
-                       reader->epoch);
+        return corrupt(reader, "a batch has epoch %d, not %d", batch->leader_epoch, reader->epoch);
     }
     reader->epoch = batch->leader_epoch;
     return ERR_NONE;

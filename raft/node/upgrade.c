@@ -26,8 +26,8 @@ static enum err gather(struct node *node, struct raft_voter_set *out, struct buf
         const struct wire_voters_record_voters *entry = node_report_find(&node->reports, key);
         if (entry == NULL || node->reports.epoch != raft_epoch(node->raft)) {
             buf_printf(why,
-                       "voter %d has not told this leader its directory id and addresses yet: it "
-                       "does not run, has just begun to follow, or is of an older release",
+                       "voter %d has not sent this leader its directory id and addresses yet: it "
+                       "does not run, has just begun to follow, or runs an older release",
                        key.id);
             return ERR_INVALID_UPDATE_VERSION;
         }

@@ -44,7 +44,7 @@ def run_playbook(site: RollingSite, machines: list[Machine]) -> None:
     for machine in machines:
         broker = site.broker(machine)
         wait_for(lambda: re.search("broker: .*has the wrong owner", broker.log()), 120, "the cause")
-        assert "the disk failed" not in broker.log(since_start=False)
+        assert "I/O error" not in broker.log(since_start=False)
     for machine in machines:
         files = f"find {DISKS} -type f -size +0 ! -name .lock -exec md5sum {{}} + | sort"
         before = machine.shell(files)

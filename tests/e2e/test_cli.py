@@ -121,7 +121,7 @@ def who_cannot_be_reached_is_named(cluster):
         assert time.monotonic() - start < 5
         err = craft("topic", "list", "--bootstrap-server", mute, "--timeout", "1",
                     status=FAILED)[1]
-        assert mute in err and "no answer" in err, err
+        assert mute in err and "timed out" in err, err
         err = craft("topic", "list", "--bootstrap-server", f"{nobody},no-such-host.invalid:1",
                     "--timeout", "1", status=FAILED)[1]
         assert nobody in err and "no-such-host.invalid" in err, err
@@ -246,7 +246,7 @@ def format_refuses_a_quorum_without_a_beginning(cluster):
     path, log_dir = settings("quorum-broker", "broker", 1)
     for words in (["--standalone"], ["--initial-controllers", FIRST_VOTERS]):
         err = format_node(path, CLUSTER_ID, *words, status=FAILED)[1]
-        assert "no controller" in err, err
+        assert "not a controller" in err, err
     assert not os.path.exists(log_dir)
     path, log_dir = settings("quorum-port", "controller", 3001,
                              listeners="CONTROLLER://127.0.0.1:0")
@@ -786,7 +786,7 @@ def damage_is_found(cluster):
     error, values = damaged(good[:positions[1]] + b"nonsense" * 20)
     assert error["position"] == positions[1], error
     error, values = damaged(good + good)
-    assert error["position"] == len(good) and "behind offset" in error["message"], error
+    assert error["position"] == len(good) and "follows offset" in error["message"], error
     with open(path, "wb") as file:  # room that is not used yet
         file.write(good + bytes(5000))
     assert len([i for i in dumped(path)[0] if i["kind"] == "record"]) == 3
@@ -798,7 +798,7 @@ def damage_is_found(cluster):
         with open(other, "wb") as file:
             file.write(content)
         assert other in dumped(other, status=FAILED)[1]
-    assert "no such file" in dumped("/nowhere", status=FAILED)[1]
+    assert "No such file" in dumped("/nowhere", status=FAILED)[1]
 
 
 @case

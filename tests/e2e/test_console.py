@@ -111,7 +111,7 @@ def json_goes_in_as_it_came_out(cluster):
     small = new_topic(cluster, "small", 1)
     out, err = at(cluster, "produce", small, "--input", "json", "--format", "json", status=FAILED,
                   text="{\"value\": \"1\"}\nnonsense\n{\"partition\": 7}\n{\"value\": 2}\n")
-    assert "line 2 is no JSON" in err and "line 3 is for partition 7" in err and \
+    assert "line 2 is not valid JSON" in err and "line 3 is for partition 7" in err and \
         "line 4 has a \"value\"" in err, err
     assert json.loads(out)["records"] == 1 and json.loads(out)["failed"] == 3
 

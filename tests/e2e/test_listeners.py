@@ -278,7 +278,7 @@ def a_trial_is_not_passed_around_when_brokers_advertise_one_address() -> None:
         with at.connect(ports["NODES"]) as broker, at.connect(ports["CONTROLLER"]) as controller:
             wait_for(lambda: alter(broker, 2, repair, True)[0] != 0, 30, "it knows broker 2")
             error, why = alter(broker, 2, repair)
-            assert error == Error.INVALID_REQUEST and "another node answers" in why, (error, why)
+            assert error == Error.INVALID_REQUEST and "another node responds" in why, (error, why)
             change(controller, 2, repair)
             wait_for(lambda: alter(broker, 2, repair, True) == (0, None), 30, "it is reached")
 

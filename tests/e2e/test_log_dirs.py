@@ -547,7 +547,7 @@ def cordoned_directories_take_nothing_new(cluster):
 
     err = at(cluster, "config", "set", "broker", "1", "cordoned.log.dirs=/nowhere",
              status=FAILED)[1]
-    assert "/nowhere is no directory of log.dirs" in err and "INVALID_REQUEST" in err, err
+    assert "/nowhere is not a directory of log.dirs" in err and "INVALID_REQUEST" in err, err
     cordon(",".join(dirs[:2]))
     wait_for(lambda: cordoned() == dirs[:2], 20, "two directories are cordoned")
     assert placed(new_topic(cluster, "one-dir", partitions=6)) == {dirs[2]}

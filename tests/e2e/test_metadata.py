@@ -52,13 +52,13 @@ def words_that_make_no_sense_are_refused(cluster):
                         (["show", *here, "--at", "yesterday"], "neither an offset nor a time"),
                         (["show", *here, "--format", "tsv"], "tsv"),
                         (["diff", *here, "1"], "diff"),
-                        (["why", *here, "clicks"], "no TOPIC-PARTITION"),
+                        (["why", *here, "clicks"], "expected TOPIC-PARTITION"),
                         (["why", *here], "why"),
                         (["import", *here], "import")):
         err = run(cluster, *words, status=2)
         assert said in err, (words, err)
     err = run(cluster, "show", "--log-dir", "/nonexistent", status=1)
-    assert "no such directory" in err, err
+    assert "No such file or directory" in err, err
     err = run(cluster, "why", "clicks-0", *here, status=1)
     assert "no partition clicks-0" in err, err
 

@@ -97,7 +97,7 @@ def broken_directories(moved: Moved) -> None:
         file.write("version: 0\ntopic_id: 9xp2U3b7Q4q9wP8MMazfoA")
     said = in_state(moved, "verify", *moved.brokers, status=FAILED)
     assert "broker 3 is in sync, but has no directory" in said, said
-    assert "it is of topic id 9xp2U3b7Q4q9wP8MMazfoA" in said, said
+    assert "it has topic id 9xp2U3b7Q4q9wP8MMazfoA" in said, said
 
 
 @case

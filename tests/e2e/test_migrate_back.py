@@ -192,7 +192,7 @@ def a_copy_that_nobody_started_is_given_up_at_once() -> None:
         assert "brokers 1 and 2\n" in site.migrate(FIRST, "verify")
         assert "broker 2\n" in site.migrate(1, "verify")
         site.migrate(2, "verify")
-        assert "Nobody has checked" not in site.migrate(FIRST, "verify")
+        assert "Not checked yet" not in site.migrate(FIRST, "verify")
         shutil.rmtree(f"{site.data(2)}/old-0")
         site.migrate(2, "verify", status=FAILED)
         assert "broker 2\n" in site.migrate(FIRST, "verify")

@@ -435,7 +435,7 @@ def a_machine_that_is_down_is_left_out() -> None:
         site.assert_craft()
         guard = {path: site.client.get(path)[0]
                  for path in (f"{site.root}/controller", f"{site.root}/craft_migration")}
-        for path, cause in zip(guard, ("removed by hand", "A backup of ZooKeeper is no way back")):
+        for path, cause in zip(guard, ("removed by hand", "A backup of ZooKeeper cannot undo")):
             site.client.delete(path, recursive=True)
             assert cause in site.migrate(2, "rollback").end(FAILED)
         for path, data in guard.items():
@@ -491,7 +491,7 @@ def a_directory_with_the_wrong_owner_is_reported_as_that() -> None:
     wait_for(lambda: not node.runs() or produce() != 0, 30, "a failed write")
     for said in node.exits(1), node.refuses():
         assert f"has the wrong owner. It belongs to uid {KAFKA_ID}" in said, said
-        assert "the disk failed" not in said, said
+        assert "I/O error" not in said, said
     subprocess.check_call(["chown", "-R", "0", node.path])
     node.start()
     wait_for(lambda: produce() == 0, 30, "its leader again")

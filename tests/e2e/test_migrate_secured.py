@@ -146,7 +146,7 @@ def kerberos() -> None:
                        "kerberos.removeRealmFromPrincipal=true", krb5=krb5) as server:
             with Site("gssapi", server) as site, kafka_opts(f"-Djava.security.krb5.conf={krb5}"):
                 for client, cause in ((entry("eve", f"eve@{kdc.REALM}"), "denies access"),
-                                      (entry("eve", broker), "there is no ticket")):
+                                      (entry("eve", broker), "no Kerberos ticket")):
                     write(site.jaas, f"Client {{ {client}; }};")
                     said = plan(site, "--jaas", site.jaas, status=FAILED)
                     assert cause in said, said

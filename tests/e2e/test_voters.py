@@ -283,7 +283,7 @@ def three_static_voters_become_records():
         node.start()
     create_on(broker, "before")
     status, _, err = feature(cluster, broker, "upgrade", "kraft.version=1")
-    assert status == 1 and "voter 3 has not told this leader" in err, err
+    assert status == 1 and "voter 3 has not sent this leader" in err, err
     nodes[3].start()
     must_become_records(cluster, broker)
     for node in (nodes[1], nodes[2], nodes[3], broker):

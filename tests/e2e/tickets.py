@@ -34,7 +34,7 @@ def tools_have_tickets(cluster: Cluster, topic: str) -> None:
                                servers(cluster), "--command-config", login, "--timeout", "5"],
                               env=ENV, capture_output=True, text=True, timeout=60)
         assert (topic in done.stdout) == good, done.stderr
-        assert good or "there is no ticket" in done.stderr, done.stderr
+        assert good or "no Kerberos ticket" in done.stderr, done.stderr
 
 
 def nodes_have_tickets() -> None:

@@ -16,7 +16,7 @@ enum err broker_dirs_check_cordoned(const struct broker *broker, const struct se
     enum err e = ERR_NONE;
     for (char **path = settings_list(settings, SETTING, &arena); *path != NULL; path++) {
         if (e == ERR_NONE && !is_all(*path) && broker_dir_named(broker, *path) == NULL) {
-            buf_printf(why, "%s: %s is no directory of log.dirs", SETTING, *path);
+            buf_printf(why, "%s: %s is not a directory of log.dirs", SETTING, *path);
             e = ERR_INVALID_CONFIG;
         }
     }

@@ -170,8 +170,8 @@ static enum err check_owner(struct opening *o, const char *path, const struct st
     struct broker *broker = o->broker;
     if (meta->node_id != broker->id) {
         return REFUSE(o->why, ERR_CONFIG,
-                      "%s/meta.properties is of node %d but node.id is %d: give the node its own "
-                      "log.dirs, or set node.id=%d",
+                      "%s/meta.properties belongs to node %d but node.id is %d: give the node its "
+                      "own log.dirs, or set node.id=%d",
                       path, meta->node_id, broker->id, meta->node_id);
     }
     broker->dirs->from_zookeeper |= meta->version == 0;
@@ -184,8 +184,8 @@ static enum err check_owner(struct opening *o, const char *path, const struct st
     }
     if (strcmp(meta->cluster_id, o->cluster_id) != 0) {
         return REFUSE(o->why, ERR_CONFIG,
-                      "%s/meta.properties is of cluster %s, another directory of log.dirs of "
-                      "cluster %s: they must not be mixed",
+                      "%s/meta.properties belongs to cluster %s, but another directory of log.dirs "
+                      "to cluster %s: they must not be mixed",
                       path, meta->cluster_id, o->cluster_id);
     }
     return ERR_NONE;
@@ -243,7 +243,7 @@ static enum err make_ready(struct opening *o, struct broker_dir *dir)
         e = store_meta_write(fs, dir->path, &meta, &problem);
     }
     if (e != ERR_NONE) {
-        return REFUSE(o->why, e, "%s cannot be made a log directory: %s", dir->path,
+        return REFUSE(o->why, e, "%s cannot be used as a log directory: %s", dir->path,
                       problem.text[0] != '\0' ? problem.text : err_text(e));
     }
     log_info(o->broker->log, "dirs", "new log directory", "dir=%s id=%s", dir->path,

@@ -26,7 +26,7 @@ static void on_not_told(void *arg)
 {
     struct broker_dir *dir = arg;
     log_error(dir->broker->log, "dirs", "the controller was not notified", "dir=%s", dir->path);
-    end_broker(dir->broker, "the controller could not be told of a failed log directory within "
+    end_broker(dir->broker, "the controller could not be notified of a failed log directory within "
                             "log.dir.failure.timeout.ms");
 }
 

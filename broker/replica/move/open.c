@@ -158,7 +158,7 @@ static enum err create_log(struct replica_move *move)
     store_log_abandon(log);
     replica_move_give_up(r, false);
     if (e == ERR_IO || e == ERR_NOT_FOUND) {
-        broker_dir_fail(to, "a future log cannot be made");
+        broker_dir_fail(to, "a future log cannot be created");
     }
     return ERR_KAFKA_STORAGE_ERROR;
 }

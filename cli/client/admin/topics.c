@@ -128,7 +128,7 @@ enum err topics_read_assignment(struct slice text, struct arena *arena, struct p
     while (args_item(&text, ',', &item)) {
         if (!read_brokers(item, arena, parts_add(out, arena, SLICE_NULL, out->count))) {
             buf_printf(why,
-                       "\"%.*s\" is no list of brokers; two partitions on three brokers are "
+                       "\"%.*s\" is not a list of brokers; two partitions on three brokers are "
                        "1:2:3,2:3:1",
                        SLICE_ARG(item));
             return ERR_INVALID_REQUEST;

@@ -41,10 +41,10 @@ static enum err refuse(const struct member *m, enum err e)
     if (client_why(m->options.cli)[0] != '\0') {
         cli_say(cli, "%s", client_why(m->options.cli));
     } else if (e == ERR_INCONSISTENT_GROUP_PROTOCOL) {
-        cli_say(cli,
-                "group %.*s is no group of consumers, or its members do not know the assignor "
-                "\"range\"",
-                SLICE_ARG(m->options.group));
+        cli_say(
+            cli,
+            "group %.*s is not a consumer group, or its members do not know the assignor \"range\"",
+            SLICE_ARG(m->options.group));
     } else {
         cli_say(cli, "group %.*s: %s (%s)", SLICE_ARG(m->options.group), err_text(e), err_name(e));
     }

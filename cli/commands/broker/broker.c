@@ -197,8 +197,8 @@ static void judge(struct cli *cli, const struct view *view)
     }
     if (health != NULL && health->held_down_ms > 0) {
         cli_say(cli,
-                "broker %" PRId32 " has failed repeatedly, and is no preferred leader for another "
-                "%" PRId64 " s",
+                "broker %" PRId32
+                " has failed repeatedly, and is not a preferred leader for another %" PRId64 " s",
                 view->id, health->held_down_ms / 1000 + 1);
     }
 }

@@ -69,7 +69,7 @@ static void make_secrets(const struct local *l)
     pid_t pid = local_run(l, &log, argv);
     int status = -1;
     if (pid == 0 || waitpid(pid, &status, 0) != pid || status != 0) {
-        blame(l, &log, "could not be made");
+        blame(l, &log, "could not be created");
     }
 }
 

@@ -89,8 +89,8 @@ static enum err check_root(const struct store_fs *fs, const char *root,
         struct slice id = metadata_image_cluster_id(image);
         if (!slice_eq_str(id, meta.cluster_id)) {
             e = store_fail(why, ERR_CONFIG,
-                           "%s is of cluster %s, but the text is of cluster %.*s; format it with "
-                           "--cluster-id %.*s",
+                           "%s belongs to cluster %s, but the export is from cluster %.*s; format "
+                           "it with --cluster-id %.*s",
                            root, meta.cluster_id, SLICE_ARG(id), SLICE_ARG(id));
         }
         store_meta_fini(&meta);
@@ -112,7 +112,7 @@ static enum err write_snapshot(struct cli *cli, const char *root,
         .values = contents->values,
         .count = contents->count};
     if (snapshot.place.end_offset == 0) {
-        return store_fail(why, ERR_MALFORMED, "the text is of an empty log");
+        return store_fail(why, ERR_MALFORMED, "the export is from an empty log");
     }
     TRY(check_root(fs, root, contents->image, why));
     TRY(store_lock(fs, root, &lock, why));
@@ -142,10 +142,11 @@ static void run_import(struct cli *cli)
         cli_fail(cli, "%s: %.*s", cli->args.words[0], SLICE_ARG(buf_slice(&cli->why)));
     }
     if (metadata_archive(contents.image) != NULL && !cli_has(cli, "with-archive")) {
-        cli_fail(cli, "the text is of a cluster with tiered storage. With the same object store, "
-                      "the new cluster would delete what the old one has copied since the export. "
-                      "Use craft restore; or --with-archive if the old cluster has not run since, "
-                      "or the store is a copy");
+        cli_fail(
+            cli,
+            "the export is from a cluster with tiered storage. With the same object store, the new "
+            "cluster would delete what the old one has copied since the export. Use craft restore; "
+            "or --with-archive if the old cluster has not run since, or the store is a copy");
     }
     if (write_snapshot(cli, root, &contents, &why) != ERR_NONE) {
         cli_fail(cli, "%s", why.text);

@@ -7,7 +7,7 @@ struct history *metadata_open(struct cli *cli)
 {
     const char *dir = cli_text(cli, "log-dir");
     cli_require(cli, cli->format != TABLE_TSV,
-                "--format tsv is not possible here, as this is no table; use json");
+                "--format tsv is not possible here, as the output is not a table; use json");
     cli_allow_one(cli, (const char *[]){"log-dir", "bootstrap-controller", "bootstrap-server",
                                         "profile", NULL});
     return history_open(cli, dir != NULL ? dir : metadata_fetch(cli));

@@ -326,7 +326,7 @@ static void parse_partition(struct cli *cli, const char *text, struct why *why)
     cli_require(cli,
                 dash != NULL && dash != text && args_parse_number(slice_str(dash + 1), &index) &&
                     index >= 0 && index <= INT32_MAX,
-                "\"%s\" is no TOPIC-PARTITION like clicks-0", text);
+                "invalid partition \"%s\": expected TOPIC-PARTITION, such as clicks-0", text);
     why->topic = slice_of(text, (size_t)(dash - text));
     why->index = (int32_t)index;
 }

@@ -55,7 +55,7 @@ static const char *read_log(struct migration *m, struct local_controller *c,
 {
     struct cli *cli = m->cli;
     if (m->image != NULL && !slice_eq_str(metadata_image_cluster_id(m->image), meta->cluster_id)) {
-        cli_fail(cli, "%s is of cluster %s, but ZooKeeper has %.*s", c->dir, meta->cluster_id,
+        cli_fail(cli, "%s belongs to cluster %s, but ZooKeeper has %.*s", c->dir, meta->cluster_id,
                  SLICE_ARG(metadata_image_cluster_id(m->image)));
     }
     struct history *history = history_open(cli, c->dir);
@@ -85,7 +85,7 @@ static bool read_one(struct migration *m, const char *file, struct local_control
     *c = (struct local_controller){.file = file, .settings = migration_controller(m, file)};
     c->dir = daemon_metadata_dir(c->settings, &cli->arena);
     if (c->dir == NULL) {
-        cli_fail(cli, "%s names no log.dirs", file);
+        cli_fail(cli, "%s does not set log.dirs", file);
     }
     if (!read_meta(m, c->dir, &meta)) {
         settings_free(c->settings);

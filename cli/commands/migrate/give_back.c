@@ -118,7 +118,9 @@ static enum err check_findings(struct write_back *w)
 static void print_losses(const struct write_back *w)
 {
     struct buf out = {0};
-    (void)migration_print(&w->findings, MIGRATE_LOSS, "To be told to Apache Kafka again", &out);
+    (void)migration_print(
+        &w->findings, MIGRATE_LOSS,
+        "Changes that the rollback does not carry over; repeat them in Apache Kafka", &out);
     cli_print(w->m->cli, &out);
 }
 

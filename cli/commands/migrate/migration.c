@@ -266,8 +266,8 @@ void migration_need_own(struct migration *m)
     }
     struct slice cluster_id = metadata_image_cluster_id(m->image);
     if (!m->is_joining && !slice_eq(cluster_id, m->state.cluster_id)) {
-        cli_fail(m->cli, "the migration in %s is of cluster %.*s, but ZooKeeper has %.*s", m->dir,
-                 SLICE_ARG(m->state.cluster_id), SLICE_ARG(cluster_id));
+        cli_fail(m->cli, "the migration in %s belongs to cluster %.*s, but ZooKeeper has %.*s",
+                 m->dir, SLICE_ARG(m->state.cluster_id), SLICE_ARG(cluster_id));
     }
     migrate_check_holder(&m->tree, m->state.attempt, &others);
     if (migration_print(&others, MIGRATE_STOP, "Must be fixed first", &out) > 0) {

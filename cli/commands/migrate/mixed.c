@@ -178,8 +178,8 @@ static void find_lonely(struct mixed *m)
     }
     if (count > 0) {
         migrate_find(&m->findings, MIGRATE_NOTE, slice_str("replicas"),
-                     "%" PRId64 " partitions have one replica and stand still while its broker is "
-                     "moved",
+                     "%" PRId64
+                     " partitions have one replica and are unavailable while its broker is moved",
                      count);
     }
 }

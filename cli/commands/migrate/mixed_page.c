@@ -118,7 +118,7 @@ static void print_page(const struct mixed *m, const struct migrate_next *next, b
 {
     struct table table;
     json_t *commands = json_array();
-    buf_printf(out, "Cluster %.*s: %zu of %zu nodes run craft; metadata are in %s encoding\n\n",
+    buf_printf(out, "Cluster %.*s: %zu of %zu nodes run craft; metadata is in %s encoding\n\n",
                SLICE_ARG(m->cluster_id), migrate_mixed_count(&m->cluster, MIGRATE_CRAFT),
                m->cluster.count, m->cluster.is_craft_encoding ? "craft's" : "Apache Kafka's");
     fill(m, &table);
@@ -190,7 +190,7 @@ static void look(struct cli *cli, bool is_plan)
     struct mixed m;
     struct buf out = {0};
     cli_require(cli, cli->format != TABLE_TSV,
-                "--format tsv is not possible here, as this is no table; use json");
+                "--format tsv is not possible here, as the output is not a table; use json");
     mixed_ask(cli, is_plan ? migration_ignored(&(struct migration){.cli = cli}) : MIXED_IGNORE_ALL,
               &m);
     find_idle(&m);

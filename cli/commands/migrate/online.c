@@ -46,7 +46,7 @@ static void ask_releases(struct migration *m)
     for (size_t i = 0; i < running.count; i++, znode = znode->next) {
         struct metadata_address address;
         if (!migrate_online_address(znode, &cli->arena, &address)) {
-            note_silent(m, running.ids[i], "it has no listener without TLS and login");
+            note_silent(m, running.ids[i], "it has no listener without TLS and SASL");
             continue;
         }
         if (cli->client == NULL) {

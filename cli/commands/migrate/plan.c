@@ -238,7 +238,7 @@ static void run_plan(struct cli *cli)
         return;
     }
     cli_require(cli, cli->format != TABLE_TSV,
-                "--format tsv is not possible here, as this is no table; use json");
+                "--format tsv is not possible here, as the output is not a table; use json");
     migration_begin(cli, m);
     cli_allow_one(cli, (const char *const[]){"rolling", "online", NULL});
     migration_read_brokers(m);

@@ -293,7 +293,7 @@ static void need_own_dirs(struct migration *m)
                 continue;
             }
             if (meta.cluster_id[0] != '\0' && !slice_eq_str(cluster_id, meta.cluster_id)) {
-                cli_fail(m->cli, "%s is of cluster %s, but ZooKeeper has %.*s", *dir,
+                cli_fail(m->cli, "%s belongs to cluster %s, but ZooKeeper has %.*s", *dir,
                          meta.cluster_id, SLICE_ARG(cluster_id));
             }
             store_meta_fini(&meta);

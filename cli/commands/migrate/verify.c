@@ -123,7 +123,7 @@ static void run_verify(struct cli *cli)
     }
     controllers_fini(&local);
     if (unchecked.count > 0) {
-        buf_printf(&out, "Nobody has checked the log directories of broker%s %s\n",
+        buf_printf(&out, "Not checked yet: the log directories of broker%s %s\n",
                    unchecked.count == 1 ? "" : "s",
                    migration_ids(&m, unchecked.items, unchecked.count));
     }
@@ -150,7 +150,7 @@ const struct cli_verb cli_migrate_verify = {
     .more = "What the controllers began with must be what ZooKeeper has; each partition must be\n"
             "where the metadata say. The exit code is 1 if anything differs.\n\n"
             "Run it with --broker on each broker's machine. It notes in /controller which brokers\n"
-            "are in order, and lists those that nobody has checked. Nothing else is changed.",
+            "are in order, and lists those that are not checked yet. Nothing else is changed.",
     .examples = "craft migrate verify",
     .options = options,
     .run = run_verify,

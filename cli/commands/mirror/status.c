@@ -192,7 +192,7 @@ static const MIRROR_STATUS *awaited_status(struct cli *cli)
         if (status != NULL) {
             return status;
         }
-        cli_complain(cli, "there was no new checkpoint of all topics in time");
+        cli_complain(cli, "timed out waiting for a new checkpoint of all topics");
     }
     return mirror_status(cli, slice_str(cli->args.words[0]));
 }

@@ -286,8 +286,7 @@ static void stop(struct cli *cli, struct wire_alter_mirror_request *request)
     request->accept_loss = cli_has(cli, "accept-loss");
     const MIRROR_STATUS *before = mirror_fresh_status(cli, !is_failover);
     if (before == NULL && !(is_failover && request->accept_loss)) {
-        cli_fail(cli,
-                 "the mirror's coordinator has not reported in time, and nothing was changed%s",
+        cli_fail(cli, "timed out waiting for the mirror's coordinator, and nothing was changed%s",
                  is_failover ? "; --accept-loss goes on without a check of the groups" : "");
     }
     before = before != NULL ? before : mirror_status(cli, request->name);

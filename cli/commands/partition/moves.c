@@ -44,7 +44,7 @@ static void read_moves(struct cli *cli)
 {
     read_file(cli);
     const struct part *twice = parts_twice(cli->state);
-    cli_require(cli, twice == NULL, "%s: %s stands there twice", cli->args.words[0],
+    cli_require(cli, twice == NULL, "%s: %s is listed twice", cli->args.words[0],
                 twice == NULL ? "" : part_name(twice, &cli->arena));
 }
 

@@ -181,8 +181,7 @@ static enum err try_replace(struct change *change)
             quorum_state(change->cli, &change->quorum, voter, CAUGHT_UP_MS) == HEALTH_VOTER_FOLLOWS;
         change->why = arena_printf(
             &change->cli->arena,
-            "there is no controller of this id with another disk that follows the "
-            "metadata log and has caught up; %s",
+            "no caught-up observer has this node id and a new directory id; %s",
             works ? "the voter works on its present disk, so there is nothing to replace"
                   : "format the empty disk with --no-initial-controllers and start it");
         return ERR_REQUEST_TIMED_OUT;
@@ -221,11 +220,11 @@ static void read_arguments(struct cli *cli)
     int64_t id;
     cli_require(cli,
                 args_parse_number(slice_str(cli->args.words[0]), &id) && id >= 0 && id <= INT32_MAX,
-                "\"%s\" is no node id", cli->args.words[0]);
+                "invalid node id \"%s\"", cli->args.words[0]);
     cli_require(cli,
                 directory == NULL || (uuid_parse(slice_str(directory), &out->directory_id) &&
                                       !uuid_is_zero(out->directory_id)),
-                "--directory-id \"%s\" is no directory id", directory);
+                "--directory-id \"%s\" is not a valid directory id", directory);
     if (text != NULL) {
         struct metadata_address *address = ARENA_NEW(&cli->arena, struct metadata_address);
         cli_require(cli,

@@ -90,7 +90,7 @@ static void read_identity(struct recovery *r)
     }
     r->log_dir = arena_printf(&cli->arena, "%s/" LOG_DIR, r->dir);
     if (r->meta.node_id != r->node_id) {
-        cli_fail(cli, "%s/" STORE_META_FILE " is of node %" PRId32 ", not %" PRId32, r->dir,
+        cli_fail(cli, "%s/" STORE_META_FILE " belongs to node %" PRId32 ", not %" PRId32, r->dir,
                  r->meta.node_id, r->node_id);
     }
     read_listeners(r);

@@ -63,8 +63,8 @@ static void examine(struct view *view, const struct quorum_replica *voter)
     if (other != NULL &&
         quorum_state(view->cli, view->quorum, other, view->patience_ms) != HEALTH_VOTER_SILENT) {
         problem = arena_printf(arena,
-                               "controller %" PRId32 " runs on another disk (directory %s) "
-                               "and is no voter: craft quorum replace %" PRId32,
+                               "controller %" PRId32 " runs on another disk (directory %s) and is "
+                               "not a voter: craft quorum replace %" PRId32,
                                voter->id, uuid_text(other->directory_id).text, voter->id);
         json_array_append_new(view->problems, json_string(problem));
     }

@@ -20,7 +20,7 @@ static void check(struct cli *cli)
                 "%s says what moves: --topic and --brokers are for a new plan", path);
     *file = partition_file_need(cli, path, PARTITION_FILE_REPLICAS);
     const struct part *twice = parts_twice(file);
-    cli_require(cli, twice == NULL, "%s: %s stands there twice", path,
+    cli_require(cli, twice == NULL, "%s: %s is listed twice", path,
                 twice == NULL ? "" : part_name(twice, &cli->arena));
     parts_sort(file);
 }

@@ -7,7 +7,7 @@
 #include "metadata/settings/unsupported.h"
 
 #define LISTENER_PREFIX "listener.name."
-#define NO_SUCH_LISTENER "names no listener; in a variable, write its underscores twice"
+#define NO_SUCH_LISTENER "does not match a listener; in a variable, write its underscores twice"
 #define DEFAULT_IS_OPEN "has no effect: listeners is not set, and its default is PLAINTEXT"
 
 /* Settings without which a node admits more clients, or lets them do more. */

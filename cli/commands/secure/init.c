@@ -78,7 +78,7 @@ static void check_new(struct secure_dir *dir, const char *name, const char *cons
         const char *path = secure_path(dir, name, *endings);
         if (secure_exists(path)) {
             cli_fail(dir->cli,
-                     "%s is there already; craft secure renew renews a certificate. For other host "
+                     "%s already exists; craft secure renew renews a certificate. For other host "
                      "names, remove the file first",
                      path);
         }

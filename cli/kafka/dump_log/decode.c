@@ -200,7 +200,7 @@ static bool decode_kafka(struct slice value, struct arena *arena, struct kafka_r
     uint32_t type = reader_uvarint(&r);
     uint32_t version = reader_uvarint(&r);
     if (r.bad || frame != 1 || type > INT16_MAX || version > INT16_MAX) {
-        buf_put_str(why, "This is no record of metadata.");
+        buf_put_str(why, "This is not a metadata record.");
         return false;
     }
     out->type = wire_record_type_find(wire_metadata_records, (int16_t)type);

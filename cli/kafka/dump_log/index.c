@@ -103,7 +103,7 @@ static void dump_offset_entry(struct index *index, size_t i)
         index->segment.size > (size_t)dump->message_bytes_max) {
         dump_log_fail(dump,
                       "%s: at byte %" PRIu32 ", where the entry of offset %" PRId64
-                      " points to, is no batch of at most %" PRId32 " bytes",
+                      " points to, there is no batch of at most %" PRId32 " bytes",
                       dump_log_beside(dump, ".log"), position, offset, dump->message_bytes_max);
     }
     if (index->segment.head.last_offset != offset) {

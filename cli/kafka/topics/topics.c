@@ -23,7 +23,7 @@ static struct names find_topics(struct cli *cli)
     const char *id_text = cli_text(cli, "topic-id");
     struct uuid id = UUID_ZERO;
     if (id_text != NULL && !uuid_parse(slice_str(id_text), &id)) {
-        tool_fail(cli, "%s is no topic id", id_text);
+        tool_fail(cli, "%s is not a valid topic id", id_text);
     }
     bool by_id = !uuid_is_zero(id);
     struct metadata_pattern *pattern =

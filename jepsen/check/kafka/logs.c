@@ -45,7 +45,7 @@ static void tell_duplicate(struct kafka_check *check, uint32_t message)
     const struct kafka_place *log = check->order.log;
     uint32_t key = check->history.messages[message].key;
     struct finding *finding =
-        kafka_find(check, "duplicate", "one value stands at several offsets", key);
+        kafka_find(check, "duplicate", "one value appears at several offsets", key);
     if (finding == NULL) {
         return;
     }
@@ -122,7 +122,7 @@ static void check_message(struct kafka_check *check, uint32_t message)
     }
     if (m->writer == KAFKA_NONE) {
         if (m->polled != KAFKA_NO_OFFSET || m->seen) {
-            tell_message(check, message, "no-writer-of-value", "a value that nobody sent",
+            tell_message(check, message, "no-writer-of-value", "a value that was never sent",
                          " was polled, and no operation sent it");
         }
         return;

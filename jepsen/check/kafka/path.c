@@ -109,7 +109,7 @@ void kafka_graph_explain(const struct kafka_graph *graph, struct kafka_check *ch
     message = is_ww ? message : polled_of(h, a, b);
     buf_printf(text, "%" PRIu32 " ", h->ops[a].index);
     if (message != KAFKA_NONE) {
-        buf_put_str(text, is_ww ? "sent what stands right before " : "sent ");
+        buf_put_str(text, is_ww ? "sent the value right before " : "sent ");
         kafka_put_value(check, finding, message);
         buf_put_str(text, " in key ");
         op_put_scalar(text, check->names, h->keys[h->messages[message].key].name);

@@ -20,9 +20,10 @@ static void tell(struct kafka_check *check, const struct step *step, bool back)
     static const char *const types[2][2] = {{"poll-skip", "nonmonotonic-poll"},
                                             {"int-poll-skip", "int-nonmonotonic-poll"}};
     static const char *const meanings[2][2] = {
-        {"a consumer went on further behind than it had stood",
-         "a consumer went back, or stood still"},
-        {"an operation's polls left values out", "an operation's polls went back, or stood still"}};
+        {"a consumer skipped values between two polls",
+         "a consumer went back, or repeated an offset"},
+        {"an operation's polls left values out",
+         "an operation's polls went back, or repeated an offset"}};
     struct finding *finding =
         kafka_find(check, types[inside][back], meanings[inside][back], step->key);
     if (finding != NULL) {

@@ -12,7 +12,7 @@ static void tell(struct kafka_check *check, uint32_t from, uint32_t to, const ch
         kafka_put_value(check, finding, to);
         buf_put_str(&finding->text, " was sent next after ");
         kafka_put_value(check, finding, from);
-        buf_printf(&finding->text, " and stands %" PRId64 " %s it",
+        buf_printf(&finding->text, " and lies %" PRId64 " %s it",
                    distance < 0 ? -distance : distance, distance < 1 ? "before" : "behind");
         kafka_prove(check, finding, h->messages[from].writer);
         kafka_prove(check, finding, h->messages[to].writer);
@@ -26,10 +26,11 @@ static void check_inside(struct kafka_check *check, const struct kafka_group *gr
         uint32_t to = group->messages[i];
         int64_t distance = kafka_distance(&check->history, from, to);
         if (distance > 1) {
-            tell(check, from, to, "int-send-skip", "values of others stand within a transaction's");
+            tell(check, from, to, "int-send-skip",
+                 "other records lie between two sends of one transaction");
         } else if (distance < 1) {
             tell(check, from, to, "int-nonmonotonic-send",
-                 "an operation's values stand in another order than it sent them");
+                 "an operation's values appear in another order than it sent them");
         }
     }
 }
@@ -40,7 +41,7 @@ static void check_across(struct kafka_check *check, struct kafka_last *last,
     if (last->sent != KAFKA_NONE &&
         kafka_distance(&check->history, last->sent, group->messages[0]) < 1) {
         tell(check, last->sent, group->messages[0], "nonmonotonic-send",
-             "a process's later value stands before its earlier one");
+             "a process's later value appears before its earlier one");
     }
     last->sent = group->messages[group->count - 1];
 }

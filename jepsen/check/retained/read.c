@@ -7,7 +7,7 @@ enum { AT_START = -1, ANYWHERE = -2 }; /* positions before the first poll */
 
 static const char *const inconsistent[] = {"inconsistent-offsets",
                                            "one offset held several values"};
-static const char *const duplicate[] = {"duplicate", "one value stands at several offsets"};
+static const char *const duplicate[] = {"duplicate", "one value appears at several offsets"};
 static const char *const went_back[] = {
     "nonmonotonic-poll", "a consumer went back, and the partition had not been taken from it"};
 

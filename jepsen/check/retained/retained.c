@@ -20,7 +20,7 @@ static const char *const misplaced[] = {
 static const char *const undeleted[] = {
     "undeleted", "the last reads have a record, and not the tombstone that deleted its key"};
 static const char *const aborted[] = {"G1a", "an aborted value was polled"};
-static const char *const unsent[] = {"no-writer-of-value", "a value that nobody sent"};
+static const char *const unsent[] = {"no-writer-of-value", "a value that was never sent"};
 
 static int by_offset(const void *a, const void *b)
 {

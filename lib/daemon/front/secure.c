@@ -397,7 +397,7 @@ static enum err keep_mechanism(const struct daemon_secure *secure, const struct 
     if (is_changed && find_in_use(secure, side->listener, TLS_SERVER) != NULL &&
         !settings_list_has(
             slice_str(settings_listener_str(trial->settings, side->listener, enabled)), name)) {
-        buf_printf(why, "%s must include %s, by which nodes log in there", enabled, name);
+        buf_printf(why, "%s must include %s, by which nodes authenticate there", enabled, name);
         return ERR_CONFIG;
     }
     return ERR_NONE;

@@ -14,7 +14,7 @@ static enum err check_rules(const struct bearer_rules *rules, const char *listen
     if (url == NULL) {
         return REFUSE(why,
                       "sasl.oauthbearer.jwks.endpoint.url is not set: %s offers OAUTHBEARER, and "
-                      "nobody could check who signed the tokens; for development, "
+                      "the tokens' signatures cannot be verified; for development, "
                       "craft.sasl.oauthbearer.unsecured=true takes unsigned ones",
                       listener);
     }

@@ -21,8 +21,8 @@ enum err login_kerberos_read(const struct login_place *at, struct arena *arena,
     TRY(login_jaas(at, arena, &entry, why));
     if (entry.module != JAAS_KERBEROS) {
         return REFUSE(why,
-                      "listener.name.%s.gssapi.sasl.jaas.config names no Krb5LoginModule, which is "
-                      "that of GSSAPI",
+                      "listener.name.%s.gssapi.sasl.jaas.config does not name Krb5LoginModule, "
+                      "which GSSAPI requires",
                       at->listener);
     }
     char *const *rules =

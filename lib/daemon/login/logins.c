@@ -161,8 +161,8 @@ static enum err add_mechanism(struct listener_login *l, const char *name, struct
     struct login_place at = {options->settings, l->name, SASL_PLAIN};
     if (!sasl_mechanism_parse(slice_str(name), &at.mechanism)) {
         return REFUSE(why,
-                      "sasl.enabled.mechanisms: %s offers %s, which is not there; PLAIN, "
-                      "SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and GSSAPI are",
+                      "sasl.enabled.mechanisms: %s offers %s, which is not supported; expected "
+                      "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI",
                       l->name, name);
     }
     for (int i = 0; i < rules->count; i++) {

@@ -46,11 +46,10 @@ static enum err read_mechanism(const struct settings *settings, const char *list
                               : "sasl.mechanism.inter.broker.protocol";
     const char *name = settings_str(settings, setting);
     if (!sasl_mechanism_parse(slice_str(name), out)) {
-        return REFUSE(
-            why,
-            "%s = %s: nodes log in by PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or "
-            "GSSAPI",
-            setting, name);
+        return REFUSE(why,
+                      "%s = %s: nodes authenticate by PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, "
+                      "OAUTHBEARER or GSSAPI",
+                      setting, name);
     }
     bool of_brokers =
         metadata_names_contain(roles, "broker") && !metadata_names_contain(controllers, listener);

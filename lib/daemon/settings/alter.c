@@ -354,7 +354,7 @@ static void on_relayed(void *arg, enum err e, const void *body, struct net_respo
                                : slice_str(arena_printf(alter->arena, "Broker %" PRId32 ": %.*s",
                                                         r->asked, SLICE_ARG(why))));
     } else if (verdict == ERR_BROKER_NOT_AVAILABLE || net_client_is_misdirected(alter->client)) {
-        not_tried(alter, r, "another node answers at its advertised address");
+        not_tried(alter, r, "another node responds at its advertised address");
     } else if (verdict != ERR_NONE && verdict != ERR_NOT_CONTROLLER) { /* a standby has agreed */
         const char *failure = net_client_failure(alter->client);
         not_tried(alter, r, failure != NULL ? failure : err_text(verdict));

@@ -68,7 +68,7 @@ static enum err limit_paths(struct resolver *r, struct provider *p, const char *
         p->paths = GROW(r->arena, p->paths, p->path_count);
         p->paths[p->path_count++] = arena_str(r->arena, slice_str(real));
     }
-    return p->path_count > 0 || param[0] == '\0' ? ERR_NONE : REFUSE(why, "it names no path");
+    return p->path_count > 0 || param[0] == '\0' ? ERR_NONE : REFUSE(why, "it has no path");
 }
 
 static bool is_allowed(const struct provider *p, const char *real)
@@ -352,7 +352,7 @@ static enum err replace(struct resolver *r, const struct settings_placeholder *a
     const struct provider *p = find_provider(r, at->alias);
     struct slice value;
     if (p == NULL || p->class == NULL) {
-        return REFUSE(why, SETTINGS_PROVIDERS ".%.*s.class names no provider that can be used",
+        return REFUSE(why, SETTINGS_PROVIDERS ".%.*s.class does not name a supported provider",
                       SLICE_ARG(at->alias));
     }
     TRY(p->class->get(r, p, at, &value, why));

@@ -38,7 +38,7 @@ static void on_timeout(void *arg)
     bool is_silent = call->sent || (client->options.negotiate && client->state == CLIENT_GREETING);
     call_fail(call, ERR_TIMED_OUT);
     if (is_silent) {
-        client_break(client, STREAM_END_SLOW, "no answer before the deadline");
+        client_break(client, STREAM_END_SLOW, "timed out");
     }
     calls_tell(client);
 }

@@ -107,7 +107,7 @@ static struct known_error classify(const struct reading *r)
     return (struct known_error){
         .error = is_transient ? ERR_IO : ERR_CONFIG,
         .hint = r->code[0] == '\0' && status < STATUS_SERVER_ERROR
-                    ? "this is no response of S3; check craft.remote.s3.endpoint"
+                    ? "this is not an S3 response; check craft.remote.s3.endpoint"
                     : NULL};
 }
 
@@ -307,8 +307,8 @@ static bool read_list(struct reading *r)
     } else if (outcome->next_page == NULL || outcome->next_page[0] == '\0' ||
                is(r->request->page, outcome->next_page)) {
         objects_fail(outcome, ERR_IO,
-                     "the listing is incomplete, and names no next page; the server must support "
-                     "ListObjectsV2");
+                     "the listing is incomplete, and has no continuation token; the server must "
+                     "support ListObjectsV2");
     }
     return true;
 }

@@ -139,7 +139,7 @@ CASE(topic_is_named, "by its name, not its id")
     return true;
 }
 
-CASE(settings_are_told, "for the settings in the answer")
+CASE(settings_are_told, "for the settings in the response")
 {
     return true;
 }

@@ -123,7 +123,7 @@ enum sasl_status sasl_bearer_step(struct sasl_server *server, struct slice token
 {
     const struct sasl_directory *directory = server->directory;
     struct bearer_message message;
-    struct sasl_bearer found = {.why = "nobody checks tokens here"};
+    struct sasl_bearer found = {.why = "no OAUTHBEARER token validation is configured"};
     if (server->told) {
         return sasl_refuse(server, server->cause);
     }
@@ -141,7 +141,7 @@ enum sasl_status sasl_bearer_step(struct sasl_server *server, struct slice token
     size_t type = strlen("User:");
     if (!slice_is_null(message.authzid) &&
         !slice_eq(message.authzid, slice_of(principal.data + type, principal.len - type))) {
-        return sasl_refuse(server, "asks to be somebody else");
+        return sasl_refuse(server, "the authorization id differs from the authenticated user");
     }
     return SASL_DONE;
 }

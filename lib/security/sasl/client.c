@@ -117,7 +117,7 @@ static const char *take_challenge(const struct sasl_client *client, struct slice
     size_t ours = SCRAM_NONCE_CHARS;
     if (!scram_take(&rest, 'r', &out->nonce) || !scram_take(&rest, 's', &encoded) ||
         !scram_take(&rest, 'i', &number) || number.len > 9 || !text_take_base64(encoded, salt)) {
-        return "the server's first answer has not the form that SCRAM has";
+        return "the server's first SCRAM message is malformed";
     }
     if (out->nonce.len <= ours || memcmp(out->nonce.data, client->nonce, ours) != 0) {
         return "the server's nonce does not begin with ours";

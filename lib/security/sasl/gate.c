@@ -141,7 +141,7 @@ static struct sasl_gate_answer finish(struct sasl_gate *gate, struct sasl_moment
     const struct sasl_identity *who = sasl_server_identity(gate->server);
     if (gate->principal != NULL && !slice_eq_str(who->principal, gate->principal)) {
         return refuse(gate, slice_str("Cannot change principals during re-authentication"),
-                      "logs in again as somebody else");
+                      "re-authenticates as another principal");
     }
     int64_t lifetime_ms = begin_session(gate, who, now);
     mem_free(gate->principal);

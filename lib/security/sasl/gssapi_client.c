@@ -112,7 +112,7 @@ static enum sasl_status begin(struct gssapi_client *g)
     OM_uint32 minor = 0;
     OM_uint32 major = take_tickets(g, &minor);
     if (GSS_ERROR(major)) {
-        return refuse(g, "there is no ticket to log in with", major, minor);
+        return refuse(g, "there is no Kerberos ticket to authenticate with", major, minor);
     }
     const char *service = arena_printf(&arena, "%s@%s", g->login->service, g->host);
     major = import(service, GSS_C_NT_HOSTBASED_SERVICE, &g->service, &minor);

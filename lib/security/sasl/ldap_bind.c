@@ -282,7 +282,8 @@ static enum err configure(struct sasl_ldap *ldap, char *const *urls, struct buf 
                            " once, as in uid=" PLACEHOLDER ",ou=people,dc=example,dc=org");
     }
     if (!has_certificates(ldap->ca_file)) {
-        return REFUSE(why, "craft.sasl.ldap.ca.file: '%s' is no readable file of PEM certificates",
+        return REFUSE(why,
+                      "craft.sasl.ldap.ca.file: '%s' is not a readable file of PEM certificates",
                       ldap->ca_file);
     }
     const char *failure = library_load(LIBRARY, functions, ldap);

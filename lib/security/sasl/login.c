@@ -141,7 +141,7 @@ static enum err read_user(const struct sasl_login_from *from, struct sasl_login 
     struct slice user = jaas_option(from->entry, "username");
     struct slice password = jaas_option(from->entry, "password");
     if (user.len == 0 || password.len == 0) {
-        return REFUSE(why, "sasl.jaas.config has no username or no password to log in with");
+        return REFUSE(why, "sasl.jaas.config has no username or no password to authenticate with");
     }
     login->user = slice_dup_str(user);
     login->password = slice_dup_str(password);
@@ -180,7 +180,7 @@ static enum err read_kerberos(const struct sasl_login_from *from, struct sasl_lo
     return is_true(entry, "useTicketCache")
                ? ERR_NONE
                : REFUSE(why, "sasl.jaas.config has neither useKeyTab=true nor useTicketCache=true; "
-                             "nobody is asked for a password");
+                             "craft does not prompt for a password");
 }
 
 enum err sasl_login_read(const struct sasl_login_from *from, struct sasl_login **out,

@@ -147,7 +147,9 @@ static enum sasl_status challenge(struct sasl_server *server, struct slice token
     struct slice nonce;
     token = arena_dup(&server->arena, token);
     if (!take_header(token, &scram->header, &authzid, &scram->first)) {
-        return sasl_refuse(server, "the first message has no header without channel binding");
+        return sasl_refuse(
+            server,
+            "invalid GS2 header in SCRAM's first message; channel binding is not supported");
     }
     rest = scram->first;
     if (!scram_take(&rest, 'n', &written) || !scram_take(&rest, 'r', &nonce) || nonce.len == 0) {
@@ -160,7 +162,7 @@ static enum sasl_status challenge(struct sasl_server *server, struct slice token
         return sasl_refuse(server, "the name is not written as it should be");
     }
     if (!slice_is_null(authzid) && !slice_eq(asked, user)) {
-        return sasl_refuse(server, "asks to be somebody else");
+        return sasl_refuse(server, "the authorization id differs from the authenticated user");
     }
     bool is_token = wants_token(rest);
     if (is_token) {

@@ -151,7 +151,7 @@ enum err scram_user_parse(struct slice text, const uint8_t random[SASL_RANDOM_BY
     *out = (struct scram_user){.name = SLICE_NULL};
     const char *problem = parse(text, random, arena, out);
     if (problem != NULL) {
-        buf_printf(why, "this is no user as SCRAM-SHA-256=[name=alice,password=secret]: %s",
+        buf_printf(why, "expected a user such as SCRAM-SHA-256=[name=alice,password=secret]: %s",
                    problem);
         return ERR_CONFIG;
     }

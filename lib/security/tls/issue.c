@@ -297,7 +297,7 @@ enum err tls_reissue(const struct tls_authority *authority, struct slice old, in
     if (is_ours) {
         put_successor(authority, certificate, days, pem);
     } else {
-        buf_put_str(why, "it is no certificate that this CA has issued to a node or client");
+        buf_put_str(why, "it is not a certificate that this CA has issued to a node or client");
     }
     tls_identity_fini(&identity);
     return is_ours ? ERR_NONE : ERR_CONFIG;

@@ -40,7 +40,7 @@ START_TEST(a_complaint_names_file_and_line)
     struct fixture f = {0};
     ck_assert_int_eq(load(&f, slice_str("{\n,}")), ERR_INVALID_REQUEST);
     unit_says(&f.why, f.path);
-    unit_says(&f.why, "line 2 is no JSON");
+    unit_says(&f.why, "invalid JSON at line 2");
     fini(&f);
 }
 END_TEST

@@ -131,7 +131,7 @@ START_TEST(a_placeholder_of_a_named_provider_is_never_the_value)
     }
     expect_refused(&s, PROVIDERS "node.id=${e:SECRET}", "s:5: node.id = ${e:SECRET} is wrong");
     expect_refused(&s, "config.providers=v\nbroker.rack=${v:x}",
-                   "config.providers.v.class names no");
+                   "config.providers.v.class does not name");
     site_fini(&s);
 }
 END_TEST
@@ -174,7 +174,7 @@ START_TEST(params_limit_the_providers)
                  arena_printf(&s.arena, "%s${e:KAFKA_RACK}${f:open/p:rack}${d:open:id}", limits),
                  "broker.rack", "r2r17");
     expect_refused(&s, PROVIDERS "config.providers.f.param.allowed.paths=open", "not an absolute");
-    expect_refused(&s, PROVIDERS "config.providers.f.param.allowed.paths=,", "names no path");
+    expect_refused(&s, PROVIDERS "config.providers.f.param.allowed.paths=,", "has no path");
     expect_refused(&s, PROVIDERS "config.providers.e.param.allowlist.pattern=(", "allowlist");
     site_fini(&s);
 }
@@ -294,7 +294,7 @@ START_TEST(an_admin_client_stays_within_the_files_limits)
     ck_assert_int_eq(load(&s, ""), ERR_NONE);
     expect_dynamic(&s, OWN PASSWORD "${x:SECRET}", "hunter2", NULL);
     expect_dynamic(&s, "metric.reporters=${x:SECRET}", NULL, NULL);
-    expect_dynamic(&s, PASSWORD "${x:SECRET}", NULL, "config.providers.x.class names no");
+    expect_dynamic(&s, PASSWORD "${x:SECRET}", NULL, "config.providers.x.class does not name");
     expect_dynamic(&s, OWN "advertised.listeners=A://${x:SECRET}:1\n" PASSWORD "${x:SECRET}",
                    "hunter2", "only dynamic values of ssl.");
     s.jvm_options = "-Dorg.apache.kafka.automatic.config.providers=none";

@@ -141,10 +141,10 @@ START_TEST(what_is_not_here_is_refused)
     refused(NULL, "metadata.version=6", "can be 7 (3.3-IV3) to 33 (4.4-IV2)");
     refused(NULL, "kraft.version=2", "kraft.version can be 0 to 1");
     refused("4.0", "metadata.version=25", "named more than once");
-    refused(NULL, "group.version", "no FEATURE=LEVEL");
-    refused(NULL, "=1", "no FEATURE=LEVEL");
-    refused(NULL, "group.version=", "no FEATURE=LEVEL");
-    refused(NULL, "", "no FEATURE=LEVEL");
+    refused(NULL, "group.version", "not FEATURE=LEVEL");
+    refused(NULL, "=1", "not FEATURE=LEVEL");
+    refused(NULL, "group.version=", "not FEATURE=LEVEL");
+    refused(NULL, "", "not FEATURE=LEVEL");
 }
 END_TEST
 

@@ -49,7 +49,7 @@ START_TEST(broken_bytes_are_refused)
         {"01140001 0c 02 ffff", ERR_CORRUPT, "broken protobuf"},
         /* topic{topic_id = 3 bytes} */
         {"01140001 0c 07 1a05 1203 010203", ERR_CORRUPT,
-         "a list of 128-bit ids has a length that is no multiple of 16"},
+         "a list of 128-bit ids has a length that is not a multiple of 16"},
         /* feature_level{level = 40000} */
         {"01140001 0c 06 6a04 10c0b802", ERR_CORRUPT, "a number is out of the range of its field"},
         /* partition_change{leader = -3} */

@@ -142,11 +142,11 @@ START_TEST(impossible_partitions_are_refused)
             "partition a-2: its replicas are none, too many, negative or doubled");
     bad = r;
     bad.partition.isr = IDS(1, 4);
-    refused(bad, ERR_CORRUPT, "partition a-2: its ISR is no set of its replicas");
+    refused(bad, ERR_CORRUPT, "partition a-2: its ISR is not a subset of its replicas");
     bad = r;
     bad.partition.adding_replicas = IDS(4);
     refused(bad, ERR_CORRUPT,
-            "partition a-2: its adding or removing replicas are no set of its replicas");
+            "partition a-2: its adding or removing replicas are not a subset of its replicas");
     bad = r;
     bad.partition.elr = IDS(4, 4);
     refused(bad, ERR_CORRUPT,

@@ -368,7 +368,7 @@ START_TEST(what_tools_do_to_topics_around_the_takeover_is_reported)
     replace(2);
     expect_problem("let this reassignment end");
     replace(1);
-    expect_problem("nobody runs this reassignment");
+    expect_problem("no controller runs this reassignment");
     model_remove(&zk, "/admin/reassign_partitions");
     model_put(&zk, "/brokers/topics/new", "{'version':1,'partitions':{'0':[1]}}");
     expect_problem("created in ZooKeeper only");

@@ -108,9 +108,9 @@ static const struct {
     const char *says;
 } broken[] = {
     {"/d/meta.properties", "broker.id=1\nversion=0\ncluster.id=AAAAAAAAAAAAAAAAAAAAAQ\n", "/d",
-     "it is of cluster AAAAAAAAAAAAAAAAAAAAAQ"},
+     "it belongs to cluster AAAAAAAAAAAAAAAAAAAAAQ"},
     {"/d/meta.properties", "broker.id=2\nversion=0\ncluster.id=1Q5dovxRSKKneSW-mWyJbw\n", "/d",
-     "it is of broker 2"},
+     "it belongs to broker 2"},
     {"/d/t-0/partition.metadata", "version: 0\ntopic_id: 9xp2U3b7Q4q9wP8MMazfoA", "/d/t-0",
      "write \"topic_id\":\"9xp2U3b7Q4q9wP8MMazfoA\" into the znode /brokers/topics/t"},
     {"/d/t-0/partition.metadata", "?", "/d/t-0", "write it with topic_id: " TOPIC_ID},

@@ -166,7 +166,7 @@ static const struct {
 } wrong[] = {
     {"/cluster/id", "{\"version\":\"1\",\"id\":\"a\\n\"}", MIGRATE_STOP, "control character"},
     {"/brokers/topics/x", NULL, MIGRATE_STOP, "the znode is empty"},
-    {"/brokers/topics/x", "[1]", MIGRATE_STOP, "no JSON object"},
+    {"/brokers/topics/x", "[1]", MIGRATE_STOP, "not a JSON object"},
     {"/brokers/topics/x", "{\"partitions\":{}}", MIGRATE_STOP, "\"version\" is missing"},
     {"/brokers/topics/x", "{\"version\":4,\"partitions\":{}}", MIGRATE_STOP, "version is 4"},
     {"/brokers/topics/x", "{\"version\":1,\"partitions\":{}}", MIGRATE_STOP, "no partitions"},
@@ -179,7 +179,7 @@ static const struct {
     {"/config/topics/gone", "{\"version\":1,\"config\":{}}", MIGRATE_NOTE, "to no topic"},
     {"/config/brokers/1", "{\"version\":1,\"config\":{\"log.cleaner.threads\":\"many\"}}",
      MIGRATE_LOSS, "not moved"},
-    {"/config/brokers/1", "{\"version\":1,\"config\":{\"a\":1}}", MIGRATE_STOP, "is no text"},
+    {"/config/brokers/1", "{\"version\":1,\"config\":{\"a\":1}}", MIGRATE_STOP, "is not a string"},
     {"/config/brokers/1",
      "{\"version\":1,\"config\":{\"ssl.keystore.password\":\"encryptedPassword:eA==\"}}",
      MIGRATE_STOP, "password.encoder.secret"},
@@ -187,14 +187,14 @@ static const struct {
     {"/config/users/a", "{\"version\":1,\"config\":{\"SCRAM-SHA-256\":\"salt=x\"}}", MIGRATE_STOP,
      "salt=…,stored_key=…"},
     {"/config/clients/a", "{\"version\":1,\"config\":{\"producer_byte_rate\":\"x\"}}", MIGRATE_STOP,
-     "no number"},
+     "not a number"},
     {"/config/clients/a", "{\"version\":1,\"config\":{\"producer_byte_rate\":\"0\"}}", MIGRATE_LOSS,
-     "no quota here"},
-    {"/kafka-acl/Planet", "{}", MIGRATE_STOP, "no such type"},
+     "not a valid quota"},
+    {"/kafka-acl/Planet", "{}", MIGRATE_STOP, "unknown resource type"},
     {"/kafka-acl/Topic/x", "{\"version\":1,\"acls\":[{\"principal\":\"User:a\"}]}", MIGRATE_STOP,
      "\"operation\" is missing"},
     {"/latest_producer_id_block", "{\"version\":1,\"block_end\":\"-2\"}", MIGRATE_STOP,
-     "no producer id"},
+     "not a producer id"},
 };
 
 START_TEST(what_is_wrong_is_named)

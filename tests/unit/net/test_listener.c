@@ -24,11 +24,12 @@ START_TEST(says_why_it_cannot_listen)
     ck_assert_int_eq(listen_at(&f, "127.0.0.1", port, &listener, &why), ERR_ADDRESS_IN_USE);
     ck_assert_ptr_null(listener);
     char text[100];
-    snprintf(text, sizeof text, "cannot listen on 127.0.0.1:%d: the port is in use", port);
+    snprintf(text, sizeof text, "cannot listen on 127.0.0.1:%d: Address already in use", port);
     ck_assert_str_eq(why.text, text);
     ck_assert_int_eq(listen_at(&f, NULL, port, &listener, &why), ERR_ADDRESS_IN_USE);
     ck_assert_int_eq(listen_at(&f, "192.0.2.1", 0, &listener, &why), ERR_NETWORK_EXCEPTION);
-    ck_assert_str_eq(why.text, "cannot listen on 192.0.2.1:0: not an address of this machine");
+    ck_assert_str_eq(why.text, "cannot listen on 192.0.2.1:0: Cannot assign requested address (not "
+                               "an address of this machine)");
     ck_assert_int_eq(listen_at(&f, "no such host", 0, &listener, NULL), ERR_NETWORK_EXCEPTION);
     ck_assert_int_eq(listen_at(&f, "", 0, &listener, &why), ERR_NONE);
     ck_assert_int_gt(net_listener_port(listener), 0);

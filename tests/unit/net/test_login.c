@@ -482,7 +482,7 @@ START_TEST(who_waits_for_a_ticket_holds_up_nobody)
     close(centre);
     FIX_UNTIL(&p.x.f, p.seen.count > 0);
     ck_assert_int_eq(p.seen.error, ERR_CLOSED);
-    ck_assert_msg(strstr(net_client_failure(p.client), "there is no ticket") != NULL, "%s",
+    ck_assert_msg(strstr(net_client_failure(p.client), "no Kerberos ticket") != NULL, "%s",
                   net_client_failure(p.client));
     pair_end(&p);
     unlink(keytab);

@@ -226,7 +226,7 @@ START_TEST(a_failed_handshake_says_why)
     expect_failure(&p, "protocol version");
     /* A server without TLS. */
     pair_init(&p, NULL, MAKE(TLS_CLIENT, TRUST));
-    expect_failure(&p, "closed by the peer in the handshake");
+    expect_failure(&p, "closed by the peer in the TLS handshake");
 }
 END_TEST
 

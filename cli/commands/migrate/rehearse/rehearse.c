@@ -238,7 +238,7 @@ static void run_rehearse(struct cli *cli)
     cli_require(cli, args_times(&cli->args, "broker") == 1,
                 "give one --broker, with the server.properties of a broker on this machine");
     cli_require(cli, cli->format != TABLE_TSV,
-                "--format tsv is not possible here, as this is no table; use json");
+                "--format tsv is not possible here, as the output is not a table; use json");
     *m = (struct migration){.cli = cli, .is_joining = true}; /* it has no state */
     migration_read_brokers(m);
     r->scratch =

@@ -220,5 +220,5 @@ const struct rehearsal_step rehearsal_steps[REHEARSAL_STEPS] = {
     {"load", "it loads the groups and the transactions", load_groups},
     {"replicate", "an empty follower copies every replica", replicate},
     {"restart", "the broker stops and starts again", restart},
-    {"rollback", "the metadata are written back to a copy of the tree", roll_back},
+    {"rollback", "the metadata is written back to a copy of the tree", roll_back},
 };

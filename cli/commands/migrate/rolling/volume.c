@@ -116,10 +116,11 @@ static void need_current_without_quorum(struct machine *machine)
     const char *stale = find_stale(machine, NULL, own.image);
     metadata_image_unref(own.image);
     if (stale[0] != '\0') {
-        cli_fail(m->cli,
-                 "only the controllers know whether these logs are of today's topics. Start them; "
-                 "or, if none was deleted while this broker was down, say --ignore topic-ids:%s",
-                 stale);
+        cli_fail(
+            m->cli,
+            "only the controllers know whether these logs belong to today's topics. Start them; "
+            "or, if none was deleted while this broker was down, say --ignore topic-ids:%s",
+            stale);
     }
 }
 
@@ -140,7 +141,7 @@ void rolling_need_current_logs(struct machine *machine)
     metadata_image_unref(quorum.image);
     if (stale[0] != '\0') {
         cli_fail(m->cli,
-                 "these logs are of deleted topics, and Apache Kafka could use them again. Move "
+                 "these logs belong to deleted topics, and Apache Kafka could use them again. Move "
                  "them out of the log directories, and run this again:%s",
                  stale);
     }

@@ -137,7 +137,7 @@ START_TEST(test_all_must_have_reported)
 {
     struct quorum q;
     open_static(&q, 3, 2);
-    must_say(&q, "voter 3 has not told this leader");
+    must_say(&q, "voter 3 has not sent this leader");
     start(&q.members[2]);
     must_raise(&q);
     quorum_close(&q);
@@ -157,7 +157,7 @@ START_TEST(test_each_leader_is_told)
     UNTIL(&q, leader(&q) != NULL && leader(&q) != old);
     buf_fini(&why);
     char said[64];
-    snprintf(said, sizeof said, "voter %d has not told this leader", old->self.id);
+    snprintf(said, sizeof said, "voter %d has not sent this leader", old->self.id);
     must_say(&q, said);
     start(old);
     must_raise(&q);

@@ -133,7 +133,8 @@ START_TEST(plain_has_three_parts_and_no_other_identity)
     PLAIN("\0\xff\0secret", form);
     PLAIN("\0\0secret", "no user name or no password");
     PLAIN("\0alice\0", "no user name or no password");
-    PLAIN("bob\0alice\0secret", "asks to be somebody else"); /* CVE-2017-12610 */
+    PLAIN("bob\0alice\0secret",
+          "the authorization id differs from the authenticated user"); /* CVE-2017-12610 */
     PLAIN("\0alice\0wrong", "wrong password");
     PLAIN("\0eve\0secret", "unknown user");
 }
@@ -337,7 +338,8 @@ START_TEST(bearer_messages_have_their_form)
     } messages[] = {
         {"n,,\1auth=Bearer good:alice\1\1", NULL},
         {"n,a=alice,\1auth=bearer good:alice\1trace=7\1\1", NULL},
-        {"n,a=bob,\1auth=Bearer good:alice\1\1", "asks to be somebody else"},
+        {"n,a=bob,\1auth=Bearer good:alice\1\1",
+         "the authorization id differs from the authenticated user"},
         {"", form},
         {"n,,\1", form},
         {"n,,\1\1", form},
