@@ -51,7 +51,7 @@ static struct node_mark read_file(const struct broker *broker, const char *path)
         mark.epoch_timestamp_ms = (int64_t)load_u64(file.data + TIMESTAMP_AT);
     } else if (e != ERR_NOT_FOUND) {
         log_warn(broker->log, "metadata", "file ignored: unreadable, torn or of another cluster",
-                 "file=%s", path);
+                 "file=%s reason=\"%s\"", path, store_cause(e == ERR_NONE ? ERR_CORRUPT : e));
     }
     buf_fini(&file);
     return mark;
@@ -125,7 +125,9 @@ static void on_written(void *arg)
     }
     for (size_t i = 0; i < dirs->count; i++) {
         if (writer->targets[i].result == ERR_IO) {
-            broker_dir_fail(dirs->items[i], STORE_METADATA_MARK_FILE " cannot be written");
+            broker_dir_fail(
+                dirs->items[i],
+                store_failure(STORE_METADATA_MARK_FILE " cannot be written", ERR_IO).text);
         }
     }
     if (writer->dirty) {

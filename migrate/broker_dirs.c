@@ -6,6 +6,7 @@
 #include "metadata/metadata.h"
 #include "migrate/census.h"
 #include "migrate/tree/topic_ids.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 #define METADATA_LOG "__cluster_metadata"
@@ -180,8 +181,10 @@ size_t migrate_broker_check(const struct store_fs *fs, const struct migrate_brok
                          .census = {.image = image, .broker_id = broker->id}};
     for (char **dir = broker->log_dirs; *dir != NULL; dir++) {
         check_owner(&c, *dir);
-        if (store_dir_scan(fs, *dir, check_partition, &c) != ERR_NONE) {
-            migrate_find(findings, MIGRATE_STOP, slice_str(*dir), "it cannot be read. " DEAD_DISK);
+        enum err e = store_dir_scan(fs, *dir, check_partition, &c);
+        if (e != ERR_NONE) {
+            migrate_find(findings, MIGRATE_STOP, slice_str(*dir),
+                         "it cannot be read: %s. " DEAD_DISK, store_cause(e));
         }
     }
     const char *apart = settings_str(broker->settings, "metadata.log.dir");

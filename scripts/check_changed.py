@@ -18,7 +18,7 @@ import tempfile
 from tree import ROOT, make_values
 
 WHOLE_TREE = ["scripts/layers.py", "tests/sim/mutants.py --fit", "scripts/setting_roles.py",
-              "scripts/error_events.py", "scripts/links.py"]
+              "scripts/error_events.py", "scripts/wording.py", "scripts/links.py"]
 
 
 def git(*arguments: str) -> str:

@@ -95,8 +95,9 @@ static bool is_due(struct replica *r, struct clean_range *range)
     maybe_roll_coordinator(r);
     enum err e = replica_compact_range(r, range);
     if (e != ERR_NONE) {
-        log_warn(r->broker->log, "cleaner", "log could not be scanned", "partition=%s-%d error=%s",
-                 r->topic, r->index, err_name(e));
+        log_warn(r->broker->log, "cleaner", "log could not be scanned",
+                 "partition=%s-%d error=%s reason=\"%s\"", r->topic, r->index, err_name(e),
+                 store_cause(e));
     }
     return e == ERR_NONE && range->is_due;
 }

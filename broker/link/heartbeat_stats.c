@@ -1,6 +1,8 @@
 /* See heartbeat_stats.h. */
 #include "broker/link/heartbeat_stats.h"
 
+#include "broker/link/channel.h"
+
 enum { LOG_INTERVAL_MS = 10 * 1000 };
 
 void heartbeat_stats_note(struct heartbeat_stats *stats, const struct broker *broker, enum err e)
@@ -21,7 +23,7 @@ void heartbeat_stats_note(struct heartbeat_stats *stats, const struct broker *br
     if (stats->streak == 1 || now_ms - stats->logged_ms >= LOG_INTERVAL_MS) {
         stats->logged_ms = now_ms;
         log_warn(broker->log, "lifecycle", "heartbeat failed",
-                 "error=%s failures=%" PRId64 " since_success_ms=%" PRId64, err_name(e),
-                 stats->streak, gap_ms);
+                 "error=%s failures=%" PRId64 " since_success_ms=%" PRId64 " %s", err_name(e),
+                 stats->streak, gap_ms, broker_channel_explain(broker->channel, e).text);
     }
 }

@@ -431,7 +431,7 @@ static void try_next_peer(struct repair_attempt *a)
 static void failed(struct repair_attempt *a, enum err e)
 {
     if (e == ERR_IO || store_log_is_offline(a->replica->log)) {
-        replica_offline(a->replica, "a repaired segment cannot be written");
+        replica_offline(a->replica, store_failure("a repaired segment cannot be written", e).text);
     }
     a->needs_wider_scope |= e == ERR_UNSUPPORTED;
     a->has_met_gap |= store_repair_has_met_gap(a->repair);
@@ -525,7 +525,8 @@ static bool is_current(const struct repair_attempt *a)
 static void discarded(struct repair_attempt *a)
 {
     if (a->discarded != ERR_NONE && a->replica != NULL && replica_is_online(a->replica)) {
-        replica_offline(a->replica, "files of a repair cannot be removed");
+        replica_offline(a->replica,
+                        store_failure("files of a repair cannot be removed", a->discarded).text);
     }
     store_repair_free(a->repair);
     a->repair = NULL;

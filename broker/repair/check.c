@@ -86,7 +86,7 @@ static void apply(struct replica *r, struct store_verify *verify, struct repair_
     uint32_t known = damage_in(r, base).count;
     enum err e = store_log_verified(r->log, verify);
     if (e == ERR_IO) {
-        replica_offline(r, "a segment cannot be read");
+        replica_offline(r, store_failure("a segment cannot be read", e).text);
     }
     if (e != ERR_NONE) {
         return;

@@ -42,7 +42,8 @@ static void suspicion_checked(void *arg, const struct repair_checked *result)
     d->suspicion.pending = false;
     d->suspicion.quiet_until_ms = net_now_ms(r->broker->loop) + QUIET_MS;
     if (d->suspicion.of_disk) {
-        replica_offline(r, err_text(ERR_IO));
+        err_set_errno(d->suspicion.error_number);
+        replica_offline(r, store_failure("a log cannot be read", ERR_IO).text);
     }
 }
 

@@ -82,8 +82,9 @@ static void file_written(void *arg)
 {
     struct scrub_schedule *s = arg;
     if (s->written != ERR_NONE && !s->save_fails) {
-        log_warn(s->repairs->broker->log, "scrub", "position not saved", "file=%s error=%s",
-                 (const char *)s->path.data, err_name(s->written));
+        log_warn(s->repairs->broker->log, "scrub", "position not saved",
+                 "file=%s error=%s reason=\"%s\"", (const char *)s->path.data, err_name(s->written),
+                 store_cause(s->written));
     }
     s->save_fails = s->written != ERR_NONE;
     buf_reset(&s->content);

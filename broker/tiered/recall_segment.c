@@ -114,7 +114,7 @@ static bool commit(struct recall_segment *s)
         r->traffic->counts.recalled_bytes += (int64_t)(store_log_size(r->log) - size);
         replica_lower_start(r, r->remote->pointer.start_offset);
     } else if (e == ERR_IO) {
-        replica_offline(r, "a segment cannot be added to a log");
+        replica_offline(r, store_failure("a segment cannot be added to a log", e).text);
     }
     s->result = e == ERR_NOT_FOUND ? ERR_NONE : e;
     return e == ERR_NONE;

@@ -24,6 +24,7 @@ struct peer {
     struct net_client *net;
     struct net_client *coordinator_net; /* NULL: not needed yet */
     char *reason;                 /* why it could not be reached the last time; NULL: it could */
+    bool may_require_sasl;        /* it has closed the connection at the last request; see call.c */
     int rejections;               /* consecutive attempts in which it rejected the credentials */
     bool is_silent;               /* its last call got no response */
     bool is_named;                /* by client_name_silent() */

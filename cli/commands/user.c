@@ -100,7 +100,7 @@ static void add(struct cli *cli)
         secret_wipe(&user, sizeof user);
     }
     secret_wipe(line, sizeof line);
-    printf("User %s can authenticate.\n", cli->args.words[0]);
+    printf("User %s can log in.\n", cli->args.words[0]);
 }
 
 static const struct args_option add_options[] = {
@@ -142,7 +142,7 @@ static void remove_user(struct cli *cli)
     if (removed == 0) {
         cli_fail(cli, "user not found: %s", name);
     }
-    printf("User %s cannot authenticate any more.\n", name);
+    printf("User %s cannot log in any more.\n", name);
 }
 
 static const struct args_option remove_options[] = {

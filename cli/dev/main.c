@@ -213,7 +213,8 @@ int main(int argc, char **argv)
         }
         if (d.temporary[0] != '\0' &&
             store_fs_remove_tree(store_fs_posix(), d.options.dir) != ERR_NONE) {
-            fprintf(stderr, "craft dev: %s could not be removed\n", d.options.dir);
+            fprintf(stderr, "craft dev: %s could not be removed: %s\n", d.options.dir,
+                    store_cause(ERR_IO));
         }
     }
     mem_free(d.overrides);

@@ -4,6 +4,7 @@
 #include "cli/logfiles/dump.h"
 #include "cli/logfiles/segment.h"
 #include "proto/kafka/legacy.h"
+#include "store/fs/cause.h"
 
 enum { WRAPPER_BYTES_MAX = 1 << 30 }; /* decompressed */
 
@@ -93,7 +94,7 @@ static void dump_end(struct dump *dump, const struct segment *segment, enum segm
         dump_error(dump, position, "this is not a record batch");
         break;
     case SEGMENT_UNREADABLE:
-        dump_error(dump, position, "cannot be read: %s", err_text(segment->error));
+        dump_error(dump, position, "cannot be read: %s", store_cause(segment->error));
         break;
     }
 }

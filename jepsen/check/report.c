@@ -1,4 +1,5 @@
 /* The verdict, as text and as JSON. */
+#include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -217,7 +218,7 @@ static void write_json(const struct report *report, enum verdict verdict)
         json_object_set_new(all, "unknown", json_string(report->unknown));
     }
     if (json_dump_file(all, report->json_path, JSON_INDENT(2)) != 0) {
-        fprintf(stderr, "%s: cannot be written\n", report->json_path);
+        fprintf(stderr, "%s: cannot be written: %s\n", report->json_path, strerror(errno));
         exit(VERDICT_UNKNOWN);
     }
     json_decref(all);

@@ -45,3 +45,15 @@ enum err_class err_class(enum err e)
 {
     return find(e)->class;
 }
+
+static _Thread_local int latest_errno;
+
+int err_errno(void)
+{
+    return latest_errno;
+}
+
+void err_set_errno(int number)
+{
+    latest_errno = number;
+}

@@ -203,8 +203,8 @@ static bool tell_commits(struct node *node)
     }
     if (e != ERR_NONE) {
         log_error(node->options.log, "raft", "a committed batch cannot be read",
-                  "node=%d dir=%s offset=%" PRId64 " error=%s", node->options.node_id,
-                  node->log_dir, node->delivered, err_name(e));
+                  "node=%d dir=%s offset=%" PRId64 " error=%s reason=\"%s\"", node->options.node_id,
+                  node->log_dir, node->delivered, err_name(e), store_cause(e));
         node_break(node, e, "the committed log cannot be read");
         return false;
     }

@@ -21,4 +21,8 @@ void node_follow(struct node *node, const struct node_listener *follower);
  * current view of the quorum. Borrowed until the loop turns. */
 struct node *node_source(struct node *node);
 
+/* Returns the last controller that did not serve a call and the cause, as net_client_explain()
+ * does; NULL if it has responded since. */
+const char *node_peer_failure(const struct node *node);
+
 #endif

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "raft/node/private.h"
+#include "store/fs/cause.h"
 #include "store/segment/ahead.h"
 
 enum {
@@ -162,7 +163,8 @@ static enum err read_bytes(struct node_log_reader *reader, size_t count)
         store_fs_pread(reader->fs, reader->fd, store_room(room, count), reader->position, &got);
     reader->bytes.len = got;
     if (e != ERR_NONE || got < count) {
-        snprintf(reader->problem, sizeof reader->problem, "%.400s: cannot be read", reader->dir);
+        snprintf(reader->problem, sizeof reader->problem, "%.400s: cannot be read: %s", reader->dir,
+                 e == ERR_NONE ? "unexpected end of file" : store_cause(e));
         return ERR_IO;
     }
     return ERR_NONE;

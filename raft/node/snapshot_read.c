@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "raft/node/private.h"
 #include "raft/node/snapshot.h"
+#include "store/fs/cause.h"
 
 /* Far above what anybody writes (8 MiB, as in the log): a length beyond it is damage. */
 enum { BATCH_BYTES_MAX = 32 << 20 };
@@ -88,7 +89,8 @@ static enum err read_bytes(struct node_snapshot_reader *reader, size_t count)
     enum err e =
         store_fs_pread(reader->fs, reader->fd, store_room(room, count), reader->position, &got);
     if (e != ERR_NONE) {
-        snprintf(reader->problem, sizeof reader->problem, "%.400s: cannot be read", reader->path);
+        snprintf(reader->problem, sizeof reader->problem, "%.400s: cannot be read: %s",
+                 reader->path, store_cause(e));
         return e;
     }
     reader->bytes.len = got;

@@ -181,8 +181,8 @@ static void finish(struct node_snapshot_job *job)
                                                      .timestamp_ms = job->log_timestamp_ms});
     } else if (job->result != ERR_NO_SPACE || !(node->disk_full || node->saves_space)) {
         log_error(node->options.log, "raft", "snapshot could not be written",
-                  "node=%d file=%s error=%s", node->options.node_id, job->part,
-                  err_name(job->result));
+                  "node=%d file=%s error=%s reason=\"%s\"", node->options.node_id, job->part,
+                  err_name(job->result), store_cause(job->result));
     }
     if (job->source.done != NULL) {
         job->source.done(job->source.owner, job->result);

@@ -30,11 +30,15 @@ void node_break(struct node *node, enum err error, const char *why)
     if (node->broken) {
         return;
     }
+    if (error == ERR_IO || error == ERR_NOT_FOUND || error == ERR_NO_SPACE || error == ERR_BUSY) {
+        node->broken_cause = store_failure(why, error);
+        why = node->broken_cause.text;
+    }
     node->broken = true;
     node->broken_error = error;
     node->broken_why = why;
-    log_error(node->options.log, "raft", "stops", "node=%d error=%s reason=\"%s\"",
-              node->options.node_id, err_name(error), why);
+    log_error(node->options.log, "raft", "stops", "node=%d error=%s reason=\"%s\" dir=%s",
+              node->options.node_id, err_name(error), why, node->log_dir);
     net_timer_stop(&node->timer);
     net_timer_stop(&node->again);
     node_notify(node);

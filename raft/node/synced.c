@@ -102,7 +102,8 @@ void node_synced_done(struct node *node, const struct node_synced_note *note)
     node->log.noted = max_i64(node->log.noted, note->offset);
     if (note->result != ERR_NONE && note->result != ERR_NO_SPACE) {
         log_warn(node->options.log, "raft", "synced offset could not be checkpointed",
-                 "file=%s error=%s", note->path, err_name(note->result));
+                 "file=%s error=%s reason=\"%s\"", note->path, err_name(note->result),
+                 store_cause(note->result));
     }
 }
 

@@ -201,7 +201,7 @@ def dead_voters_are_named_everywhere(cluster: Cluster) -> None:
         assert blamed(cluster) == {id_of(dead)}
     status, _, err = plan.result()
     assert status == 1 and f"node {id_of(survivor)} may not stop" in err, err
-    assert route.result()[0] == 503 and "no majority" in route.result()[1], route.result()
+    assert route.result()[0] == 503 and "majority" in route.result()[1], route.result()
     assert json.loads(console.result()[1])["findings"][0]["nodes"] == [id_of(dead)]
     wait_for(lambda: scrape(broker).value("craft_health_finding", check="controller",
                                           severity="error", node=str(id_of(dead))),

@@ -62,7 +62,7 @@ def with_tls_only_the_nodes_own_machine_gets_it() -> None:
 
     controller = cluster.node("controller-1")
     status, text = get(controller, "/health/may-stop?wait=60", KUBELET)
-    assert status == 503 and "no majority" in text, text
+    assert status == 503 and "majority" in text, text
     Path(f"{cluster.secure}/node.pem").write_text("not a key\n")
     wait_for(lambda: "certificate files" in get(controller, "/health/may-stop", KUBELET)[1],
              TIMEOUT_S, "the controller's own refusal")

@@ -77,8 +77,9 @@ static void end_bulk(void *arg)
                  b->result == ERR_UNSUPPORTED ? "syncfs needs Linux 5.17, and ext4 or XFS"
                                               : "syncfs could take too long");
     } else if (b->result != ERR_NONE) {
-        log_error(dir->broker->log, "replicas", "file system not synced", "dir=%s error=%s",
-                  dir->path, err_name(b->result));
+        log_error(dir->broker->log, "replicas", "file system not synced",
+                  "dir=%s error=%s reason=\"%s\"", dir->path, err_name(b->result),
+                  store_cause(b->result));
         dir->left_dirty = true;
     }
 }

@@ -54,7 +54,7 @@ static bool is_known(const struct replica *r, int64_t from, int64_t to)
 bool replica_suspect_damage(struct replica *r, int64_t from, int64_t to, enum err e)
 {
     if (r->log != NULL && store_log_is_offline(r->log)) {
-        replica_offline(r, err_text(e));
+        replica_offline(r, store_cause(e));
     }
     if (!replica_is_online(r)) {
         return false;
@@ -75,6 +75,7 @@ bool replica_suspect_damage(struct replica *r, int64_t from, int64_t to, enum er
     replica_damage_enlist(r);
     d->suspicion.pending = true;
     d->suspicion.of_disk = of_disk;
+    d->suspicion.error_number = err_errno();
     d->suspicion.from = from;
     d->suspicion.to = to;
     d->suspicion.next = from;

@@ -50,7 +50,8 @@ struct replica_damage {
     struct replica_reader newcomers;
     struct {
         bool pending;
-        bool of_disk; /* an I/O error was reported */
+        bool of_disk;     /* an I/O error was reported */
+        int error_number; /* its err_errno() */
         int64_t from;
         int64_t to;
         int64_t next;           /* to be verified */

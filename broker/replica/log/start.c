@@ -113,7 +113,7 @@ static bool mark_missing(struct replica *r, int64_t from)
     enum err e = store_log_prepend_missing(r->log, from);
     if (e != ERR_NONE) {
         if (!replica_note_no_space(r, e, 0) && replica_is_disk_error(r, e)) {
-            replica_offline(r, err_text(e));
+            replica_offline(r, store_cause(e));
         }
         return false;
     }

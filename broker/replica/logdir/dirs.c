@@ -244,7 +244,7 @@ static enum err make_ready(struct opening *o, struct broker_dir *dir)
     }
     if (e != ERR_NONE) {
         return REFUSE(o->why, e, "%s cannot be used as a log directory: %s", dir->path,
-                      problem.text[0] != '\0' ? problem.text : err_text(e));
+                      problem.text[0] != '\0' ? problem.text : store_cause(e));
     }
     log_info(o->broker->log, "dirs", "new log directory", "dir=%s id=%s", dir->path,
              uuid_text(dir->id).text);

@@ -1,8 +1,6 @@
 /* A log directory fails: its replicas go offline, the controller is told in time. */
 #include "broker/replica/logdir/dirs.h"
 
-#include "store/fs/cause.h"
-
 static void end_broker(struct broker *broker, const char *what)
 {
     broker->failed(broker->failed_arg, what);
@@ -45,12 +43,17 @@ void broker_dir_fail(struct broker_dir *dir, const char *why)
     if (!dir->online) {
         return;
     }
+    why = store_cause_in(broker->fs, dir->path, why, &cause);
     log_error(broker->log, "dirs", "log directory has failed", "dir=%s logs=%zu reason=\"%s\"",
-              dir->path, dir->logs, store_cause_in(broker->fs, dir->path, why, &cause));
+              dir->path, dir->logs, why);
     dir->online = false;
     if (!broker_dirs_suffice(broker)) {
-        end_broker(broker, "the directory of the metadata log has failed, or no other is left; "
-                           "the line before says which");
+        struct store_error end;
+        bool has_metadata =
+            broker->metadata_dir_is_data && strcmp(dir->path, broker->metadata_dir) == 0;
+        (void)store_fail(&end, ERR_IO, "log directory %s has failed, and it %s: %s", dir->path,
+                         has_metadata ? "holds the metadata log" : "was the last one", why);
+        end_broker(broker, end.text);
         return;
     }
     if (!broker->dirs->fail_deferred) {

@@ -358,16 +358,17 @@ static void failed(struct replica_move *move, enum err e, bool reading)
 {
     struct replica *r = move->replica;
     struct broker_dir *dir = reading ? r->dir : move->view.to;
-    log_error(move->broker->log, "move", "failed", "partition=%s-%d to=%s %s=%s error=%s", r->topic,
-              r->index, move->view.to->path, reading ? "reading" : "writing", dir->path,
-              err_name(e));
+    log_error(move->broker->log, "move", "failed",
+              "partition=%s-%d to=%s %s=%s error=%s reason=\"%s\"", r->topic, r->index,
+              move->view.to->path, reading ? "reading" : "writing", dir->path, err_name(e),
+              store_cause(e));
     bool disk = e == ERR_IO || e == ERR_NOT_FOUND;
     int64_t offset = move->view.end_offset;
     if ((reading && replica_suspect_damage(r, offset, offset + 1, e)) || !disk) {
         replica_move_give_up(r, false); /* no room, or a log that cannot be copied */
         replica_tell(r, BROKER_NEWS_PLACE);
     } else {
-        broker_dir_fail(dir, "a replica cannot be moved");
+        broker_dir_fail(dir, store_failure("a replica cannot be moved", e).text);
     }
 }
 
@@ -565,7 +566,7 @@ static void swap_logs(struct replica_move *move)
     enum err e = follow_start(move); /* it may have moved during the rename */
     replica_log_replace(r, move->log, &move->hosted);
     if (e != ERR_NONE) {
-        replica_offline(r, err_text(e));
+        replica_offline(r, store_cause(e));
     }
     move_detach(move);
     move->log = NULL;

@@ -19,7 +19,7 @@ enum err move_first_offset(struct replica *r, int64_t *base)
     struct store_read read;
     enum err e = store_log_read(r->log, &query, &read);
     if (e != ERR_NONE && replica_is_disk_error(r, e)) {
-        replica_offline(r, err_text(e));
+        replica_offline(r, store_cause(e));
         return ERR_KAFKA_STORAGE_ERROR;
     }
     TRY(e);
@@ -158,7 +158,7 @@ static enum err create_log(struct replica_move *move)
     store_log_abandon(log);
     replica_move_give_up(r, false);
     if (e == ERR_IO || e == ERR_NOT_FOUND) {
-        broker_dir_fail(to, "a future log cannot be created");
+        broker_dir_fail(to, store_failure("a future log cannot be created", e).text);
     }
     return ERR_KAFKA_STORAGE_ERROR;
 }

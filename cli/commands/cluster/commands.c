@@ -18,14 +18,14 @@ static void start(struct cli *cli)
 static void stop(struct cli *cli)
 {
     struct local l;
-    local_open(cli, &l);
+    local_open_existing(cli, &l);
     local_stop(&l);
 }
 
 static void restart(struct cli *cli)
 {
     struct local l;
-    local_open(cli, &l);
+    local_open_existing(cli, &l);
     local_stop(&l);
     local_start(&l);
 }
@@ -33,7 +33,7 @@ static void restart(struct cli *cli)
 static void send_signal(struct cli *cli, int number)
 {
     struct local l;
-    local_open(cli, &l);
+    local_open_existing(cli, &l);
     local_signal(&l, number);
 }
 
@@ -62,7 +62,7 @@ static void logs(struct cli *cli)
     struct local l;
     struct buf out = {0};
     int count = 0;
-    local_open(cli, &l);
+    local_open_existing(cli, &l);
     for (int i = 0; i < l.count; i++) {
         const char *path = local_path(&l, &l.nodes[i], ".log");
         if (l.nodes[i].is_chosen && store_fs_exists(store_fs_posix(), path)) {
@@ -79,7 +79,7 @@ static void logs(struct cli *cli)
 static void wipe(struct cli *cli)
 {
     struct local l;
-    local_open(cli, &l);
+    local_open_existing(cli, &l);
     if (!store_fs_exists(store_fs_posix(), l.dir)) {
         return;
     }

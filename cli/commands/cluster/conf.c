@@ -238,6 +238,14 @@ void local_open(struct cli *cli, struct local *l)
     make_nodes(l);
 }
 
+void local_open_existing(struct cli *cli, struct local *l)
+{
+    local_open(cli, l);
+    if (l->conf.len == 0) {
+        cli_say(cli, "no cluster in %s; --dir names another directory", l->dir);
+    }
+}
+
 /* ---- writing ---- */
 
 static void check_same(struct local *l, const char *key, const char *value)

@@ -81,6 +81,9 @@ const char *local_secret(const struct local *l, const char *name);
 /* What was given, else remembered, else usual; ends the command where that makes no sense. */
 void local_open(struct cli *cli, struct local *l);
 
+/* Also says if the directory holds no cluster. The command goes on, and keeps its exit code. */
+void local_open_existing(struct cli *cli, struct local *l);
+
 /* The value of a line "key=value" that is remembered; NULL: none. */
 const char *local_remembered(const struct local *l, const char *key);
 

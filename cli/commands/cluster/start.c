@@ -131,7 +131,7 @@ static pid_t launch(const struct local *l, const struct local_node *node)
     const char *path = local_path(l, node, ".pid");
     const char *text = arena_printf(&l->cli->arena, "%d\n", (int)pid);
     if (pid == 0) {
-        blame(l, node, "could not be started");
+        blame(l, node, arena_printf(&l->cli->arena, "could not be started: %s", strerror(errno)));
     }
     if (store_fs_write_file(store_fs_posix(), path, slice_str(text), false) != ERR_NONE) {
         cli_fail(l->cli, "%s: %s", path, strerror(errno));

@@ -65,9 +65,10 @@ void local_put_status(struct local *l)
 static void status(struct cli *cli)
 {
     struct local l;
-    local_open(cli, &l);
+    local_open_existing(cli, &l);
     cli->has_printed = cli->format == TABLE_FOR_PEOPLE;
-    bool healthy = put(&l, cli->has_printed);
+    /* Scripts still get their rows. */
+    bool healthy = (l.conf.len > 0 || !cli->has_printed) && put(&l, cli->has_printed);
     if (!cli->has_printed) {
         cli_print_rows(cli);
     }

@@ -1,4 +1,5 @@
 /* craft metadata import: a log that goes on from metadata that were exported. */
+#include <errno.h>
 #include <stdio.h>
 
 #include "base/text.h"
@@ -20,7 +21,8 @@ static void read_stream(struct cli *cli, FILE *in, struct buf *out)
         out->len += got;
     } while (got > 0 && out->len <= TEXT_BYTES_MAX);
     if (ferror(in) || out->len > TEXT_BYTES_MAX) {
-        cli_fail(cli, ferror(in) ? "the text cannot be read" : "the text is too long");
+        cli_fail(cli, "the text cannot be read: %s",
+                 ferror(in) ? strerror(errno) : "it is too long");
     }
 }
 

@@ -2,6 +2,7 @@
 #include "cli/commands/migrate/access.h"
 
 #include "daemon/settings/jvm_options.h"
+#include "store/fs/cause.h"
 
 enum { LOGIN_BYTES_MAX = 4096, TIMEOUT_S = 10 };
 
@@ -66,8 +67,10 @@ static const char *read_digest(struct migration *m)
     if (file == NULL) {
         return NULL;
     }
-    if (cli_read_file(cli, file, &text) != ERR_NONE || text.len > LOGIN_BYTES_MAX) {
-        cli_fail(cli, "%s cannot be read", file);
+    enum err e = cli_read_file(cli, file, &text);
+    if (e != ERR_NONE || text.len > LOGIN_BYTES_MAX) {
+        cli_fail(cli, "%s cannot be read: %s", file,
+                 e == ERR_NONE ? "it is too long" : store_cause(e));
     }
     return arena_str(&cli->arena, args_trim(text, " \t\r\n"));
 }

@@ -140,9 +140,10 @@ static void check_stopped(struct recovery *r)
     enum err e = store_fs_exists(fs, path) ? store_fs_lock(fs, path, &fd) : ERR_NOT_FOUND;
     if (e == ERR_NONE) {
         store_fs_close(fs, fd);
+    } else if (e == ERR_LOCKED) {
+        cli_fail(r->cli, "the controller runs: stop it first");
     } else if (e != ERR_NOT_FOUND) {
-        cli_fail(r->cli, e == ERR_LOCKED ? "the controller runs: stop it first"
-                                         : "its " STORE_LOCK_FILE " cannot be opened");
+        cli_fail(r->cli, "%s cannot be opened: %s", path, store_cause(e));
     }
 }
 

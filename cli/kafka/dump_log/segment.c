@@ -4,6 +4,7 @@
 #include "cli/kafka/dump_log/tool.h"
 #include "cli/logfiles/segment.h"
 #include "proto/kafka/legacy.h"
+#include "store/fs/cause.h"
 
 enum { FLUSH_BYTES = 1 << 20, RECORDS_BYTES_MAX = 1 << 30, LEAST_SIZE = 14 };
 
@@ -240,7 +241,7 @@ static void dump_tail(struct dump_log *dump, const struct segment *segment,
     uint64_t left = segment->end - segment->position;
     bool has_size = left > WIRE_BATCH_CRC_AT; /* else Kafka does not look at it */
     if (found == SEGMENT_UNREADABLE) {
-        dump_log_fail(dump, "%s: %s", dump->path, err_text(segment->error));
+        dump_log_fail(dump, "%s: %s", dump->path, store_cause(segment->error));
     }
     if (found == SEGMENT_AHEAD && segment->size > 0) {
         return; /* the mark of a log that is in use: nothing is wrong with it */

@@ -7,6 +7,7 @@
 #include "jepsen/check/replicas/replica.h"
 #include "jepsen/check/replicas/replicas.h"
 #include "jepsen/key/key.h"
+#include "store/fs/cause.h"
 
 struct replicas {
     struct replica *all;
@@ -58,7 +59,7 @@ static void read_directory(struct replicas *replicas, const char *root)
                                   replicas, &why);
     }
     if (e != ERR_NONE) {
-        fprintf(stderr, "%s: %s\n", root, why.text[0] == 0 ? err_text(e) : why.text);
+        fprintf(stderr, "%s: %s\n", root, why.text[0] == 0 ? store_cause(e) : why.text);
         exit(VERDICT_UNKNOWN);
     }
     buf_fini(&path);

@@ -4,14 +4,16 @@
 
 #include "jepsen/check/replicas/replica.h"
 #include "proto/kafka/legacy.h"
+#include "store/fs/cause.h"
 
 #define SEGMENT_BYTES_MAX (UINT32_C(1) << 31)
 
 void replica_log_open(struct replica_log *log, const char *dir)
 {
     *log = (struct replica_log){.dir = dir};
-    if (store_fs_names(store_fs_posix(), dir, &log->names) != ERR_NONE) {
-        fprintf(stderr, "%s: cannot be read\n", dir);
+    enum err e = store_fs_names(store_fs_posix(), dir, &log->names);
+    if (e != ERR_NONE) {
+        fprintf(stderr, "%s: cannot be read: %s\n", dir, store_cause(e));
         exit(2);
     }
 }
@@ -54,7 +56,7 @@ static bool next_segment(struct replica_log *log)
     enum err e = store_fs_read_file(store_fs_posix(), (const char *)path.data, SEGMENT_BYTES_MAX,
                                     &log->content);
     if (e != ERR_NONE) {
-        fprintf(stderr, "%s: %s\n", (const char *)path.data, err_text(e));
+        fprintf(stderr, "%s: %s\n", (const char *)path.data, store_cause(e));
         exit(2);
     }
     buf_fini(&path);

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "metadata/settings/settings.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 enum {
@@ -169,7 +170,7 @@ static bool keep_denies(struct daemon_groups_file *file)
     e = e != ERR_NONE ? e : acl_groups_parse(buf_slice(&text), &old, &why);
     if (e != ERR_NONE && e != ERR_NOT_FOUND) {
         log_warn(file->options.log, "acl", "the groups of the last run cannot be read",
-                 "file=%s error=%s", file->copy_path, err_name(e));
+                 "file=%s error=%s reason=\"%s\"", file->copy_path, err_name(e), store_cause(e));
     }
     bool has_lost = old != NULL && !acl_groups_are_all_in(old, file->groups);
     if (has_lost) {

@@ -15,7 +15,8 @@ struct job {
     net_fn *work;
     net_fn *done;
     void *arg;
-    bool duty; /* `done` runs even when the loop is freed */
+    int error_number; /* err_errno() after `work` */
+    bool duty;        /* `done` runs even when the loop is freed */
 };
 
 struct job_list {
@@ -118,7 +119,9 @@ static bool complete(struct net_work_queue *queue)
         struct job now = *job;
         mem_free(job);
         if (now.duty || !queue->drops) {
+            err_set_errno(now.error_number);
             now.done(now.arg);
+            err_set_errno(0);
         }
     }
     return false;
@@ -167,14 +170,16 @@ static void deliver(void *arg)
 /* The loop may run it itself, inline or in a simulation; it is no callback of the loop all the
  * same.
  */
-static void do_work(const struct job *job)
+static void do_work(struct job *job)
 {
     struct net_loop *loop = job->queue->loop;
     bool turning = net_loop_is_turning(loop);
     if (turning) {
         loop->turning = false;
     }
+    err_set_errno(0);
     job->work(job->arg);
+    job->error_number = err_errno();
     if (turning) {
         loop->turning = true;
     }

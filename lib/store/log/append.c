@@ -113,8 +113,9 @@ enum err store_log_roll(struct store_log *log, int64_t now_ms)
 static enum err take_back(struct store_log *log, struct segment *seg, enum err e)
 {
     if (e != ERR_NO_SPACE) { /* the owner says that once */
-        log_warn(log->log, "store", "append failed", "dir=%s segment=%" PRId64 " error=%s",
-                 log->dir, seg->base, err_name(e));
+        log_warn(log->log, "store", "append failed",
+                 "dir=%s segment=%" PRId64 " error=%s reason=\"%s\"", log->dir, seg->base,
+                 err_name(e), store_cause(e));
     }
     enum err back = store_file_truncate(seg->file, seg->size);
     seg->file_size = seg->size;

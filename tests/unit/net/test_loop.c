@@ -2,6 +2,7 @@
 #include "net/loop/loop.h"
 
 #include <check.h>
+#include <errno.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
@@ -271,6 +272,33 @@ static void owner_done(void *arg)
     owner->completed++;
 }
 
+static void fail_with_eacces(void *arg)
+{
+    (void)arg;
+    err_set_errno(EACCES);
+}
+
+static void note_errno(void *arg)
+{
+    atomic_int *seen = arg;
+    *seen = err_errno() == 0 ? -1 : err_errno();
+}
+
+START_TEST(a_completion_gets_the_errno_of_its_own_job)
+{
+    struct net_loop *loop = net_loop_new(NULL);
+    struct net_work_queue *queue = net_work_queue_new(loop, "q", 1);
+    atomic_int failed = 0;
+    atomic_int next = 0;
+    net_work_on(queue, fail_with_eacces, note_errno, &failed);
+    net_work_on(queue, nothing_to_do, note_errno, &next);
+    net_work_queue_free(queue);
+    ck_assert_int_eq(failed, EACCES);
+    ck_assert_int_eq(next, -1);
+    net_loop_free(loop);
+}
+END_TEST
+
 START_TEST(many_completions_take_several_iterations)
 {
     enum { JOBS = 1000 };
@@ -446,6 +474,7 @@ int main(void)
     tcase_add_test(tc, work_runs_elsewhere_and_queues_do_not_wait_for_each_other);
     tcase_add_test(tc, work_without_threads);
     tcase_add_test(tc, queued_work_is_done_before_a_queue_is_freed);
+    tcase_add_test(tc, a_completion_gets_the_errno_of_its_own_job);
     tcase_add_test(tc, many_completions_take_several_iterations);
     tcase_add_test(tc, completions_do_not_outlive_their_queue);
     tcase_add_test(tc, a_completion_frees_its_queue);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "store/fs/cause.h"
 #include "store/fs/files_private.h"
 #include "tests/lib/log_bench.h"
 
@@ -57,6 +58,20 @@ START_TEST(errors_have_their_codes)
     ck_assert_int_eq(store_fail_errno(&why, e, "open", "x"), ERR_NOT_FOUND);
     ck_assert_str_eq(why.text, "cannot open x: No such file or directory");
     buf_fini(&content);
+    teardown(&b);
+}
+END_TEST
+
+START_TEST(the_cause_of_a_failure_survives_the_cleanup)
+{
+    struct bench b = setup();
+    int fd = -1;
+    ck_assert_int_eq(store_fs_open(b.fs, b.root, STORE_OPEN_WRITE, &fd), ERR_IO);
+    ck_assert_int_eq(store_fs_unlink(b.fs, in(&b, "none")), ERR_NOT_FOUND);
+    ck_assert_str_eq(store_failure("it cannot be written", ERR_IO).text,
+                     "it cannot be written: Is a directory");
+    ck_assert_str_eq(store_cause(ERR_NOT_FOUND), "No such file or directory");
+    ck_assert_str_eq(store_cause(ERR_CORRUPT), err_text(ERR_CORRUPT));
     teardown(&b);
 }
 END_TEST
@@ -351,6 +366,7 @@ int main(void)
     TCase *tc = tcase_create("fs");
     tcase_set_timeout(tc, 60);
     tcase_add_test(tc, errors_have_their_codes);
+    tcase_add_test(tc, the_cause_of_a_failure_survives_the_cleanup);
     tcase_add_test(tc, many_parts_become_one_file);
     tcase_add_test(tc, a_lock_keeps_others_out);
     tcase_add_test(tc, space_is_told);

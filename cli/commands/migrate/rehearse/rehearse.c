@@ -1,4 +1,5 @@
 /* craft migrate rehearse: a migration and its rollback on a sample, while Apache Kafka serves. */
+#include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -52,8 +53,9 @@ static void check_written(struct rehearsal *r)
     }
     if (!cli_has(m->cli, "config") && access(file, R_OK) != 0) {
         migrate_find(&r->findings, MIGRATE_NOTE, slice_str(file),
-                     "it cannot be read, so craft's settings and the controllers were not checked. "
-                     "Name the file with --config");
+                     "it cannot be read (%s), so craft's settings and the controllers were not "
+                     "checked. Name the file with --config",
+                     strerror(errno));
         running_compare(m, NULL, &r->retention_bytes);
         return;
     }

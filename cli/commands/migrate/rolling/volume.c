@@ -5,6 +5,7 @@
 #include "cli/commands/migrate/rolling/rolling.h"
 #include "daemon/daemon.h"
 #include "metadata/settings/unsupported.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 /* Apache Kafka deletes expired segments every five minutes by default. */
@@ -94,8 +95,9 @@ static const char *find_stale(struct machine *machine, const struct metadata_ima
 {
     struct scan scan = {quorum, &machine->m->tree, own, &machine->cli->arena, ""};
     for (char *const *dir = machine->dirs; *dir != NULL; dir++) {
-        if (store_dir_scan(store_fs_posix(), *dir, compare_id, &scan) != ERR_NONE) {
-            cli_say(machine->cli, "%s cannot be read", *dir);
+        enum err e = store_dir_scan(store_fs_posix(), *dir, compare_id, &scan);
+        if (e != ERR_NONE) {
+            cli_say(machine->cli, "%s cannot be read: %s", *dir, store_cause(e));
         }
     }
     return scan.stale;

@@ -168,6 +168,52 @@ START_TEST(dials_are_refused)
 }
 END_TEST
 
+static void count_warning(void *arg, enum log_level level, const char *line)
+{
+    (void)level;
+    ck_assert_ptr_nonnull(
+        strstr(line, "peer=server:9092 reason=\"10.0.0.1:9092: Connection refused\""));
+    ++*(int *)arg;
+}
+
+static void call_for(struct pair *p, int64_t seconds)
+{
+    for (int64_t end_us = sim_net_now_us(p->net) + seconds * PAIR_S;
+         sim_net_now_us(p->net) < end_us;) {
+        pair_call(p, 0);
+        pair_run_for(p, 100 * PAIR_MS);
+    }
+}
+
+START_TEST(only_a_lasting_failure_to_connect_is_a_warning)
+{
+    struct pair p;
+    int warnings = 0;
+    const struct log log = {LOG_WARN, count_warning, &warnings};
+    pair_hosts(&p, 8);
+    p.client_options.log = &log;
+    pair_serve(&p);
+    pair_connect(&p);
+    pair_there(&p)->refuse = true;
+    call_for(&p, 1);
+    pair_there(&p)->refuse = false;
+    call_for(&p, 10);
+    ck_assert(p.failed > 1 && p.answered > 0);
+
+    sim_host_enter(p.client_host);
+    net_client_disconnect(p.client);
+    sim_host_leave();
+    pair_there(&p)->refuse = true;
+    call_for(&p, 1);
+    ck_assert_int_eq(warnings, 0);
+    call_for(&p, 59);
+    ck_assert_int_eq(warnings, 1);
+    call_for(&p, 10);
+    ck_assert_int_eq(warnings, 2);
+    pair_fini(&p);
+}
+END_TEST
+
 START_TEST(names_fail_and_change)
 {
     struct pair p;
@@ -311,6 +357,6 @@ UNIT_MAIN("network", calls_take_the_time_of_the_links, the_same_seed_brings_the_
           lost_segments_come_again_in_order, a_cut_holds_back_until_it_is_healed,
           a_one_way_cut_lets_the_request_through_once,
           a_cut_for_good_ends_the_connection_after_a_quarter_of_an_hour, dials_into_a_cut_time_out,
-          dials_are_refused, names_fail_and_change, connections_are_reset,
-          one_connection_stalls_and_the_next_works, a_link_clogs_and_unclogs,
+          dials_are_refused, only_a_lasting_failure_to_connect_is_a_warning, names_fail_and_change,
+          connections_are_reset, one_connection_stalls_and_the_next_works, a_link_clogs_and_unclogs,
           bandwidth_is_shared_by_what_is_sent, a_listener_of_the_trace_changes_nothing)
