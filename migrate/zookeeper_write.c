@@ -51,8 +51,8 @@ static enum err take_update(void *arg, size_t at, int32_t code, struct reader *b
 {
     struct writer *w = arg;
     struct step *step = &w->steps[at];
-    (void)body;
-    if (code == ZOOKEEPER_OK && step->change->kind == MIGRATE_MAKE) {
+    if (code == ZOOKEEPER_OK && step->change->kind == MIGRATE_MAKE &&
+        !slice_eq(zookeeper_read_data(body).data, step->change->data)) {
         code = ZOOKEEPER_NODE_EXISTS;
     }
     step->is_done = code == ZOOKEEPER_OK || step->change->kind == MIGRATE_REMOVE;
@@ -182,14 +182,15 @@ static enum zookeeper_op put_create(void *arg, size_t at, struct buf *out)
     return ZOOKEEPER_CREATE;
 }
 
-/* A znode exists already if it is put twice, or if the request was sent again. */
+/* A znode exists already if it is put twice, or if the request was sent again. The updates that
+ * follow set its data or, for MIGRATE_MAKE, compare them. */
 static enum err take_create(void *arg, size_t at, int32_t code, struct reader *body)
 {
     struct writer *w = arg;
     struct step *step = &w->steps[at];
     (void)body;
     step->is_done = code == ZOOKEEPER_OK;
-    return step->is_done || (code == ZOOKEEPER_NODE_EXISTS && step->change->kind == MIGRATE_PUT)
+    return step->is_done || code == ZOOKEEPER_NODE_EXISTS
                ? ERR_NONE
                : zookeeper_refuse(w->z, step->change->path, code, w->why);
 }

@@ -7,7 +7,7 @@
 
 enum migrate_change_kind {
     MIGRATE_PUT,    /* the znode has these data then, made if need be */
-    MIGRATE_MAKE,   /* it must not be there: ERR_EXISTS */
+    MIGRATE_MAKE,   /* it must not be there with other data: ERR_EXISTS */
     MIGRATE_REMOVE, /* it is gone then; children must be removed before */
 };
 

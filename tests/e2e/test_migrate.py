@@ -2,23 +2,18 @@
 """craft migrate: a cluster of Apache Kafka on ZooKeeper becomes one of craft, in place."""
 from __future__ import annotations
 
-import contextlib
 import glob
 import json
 import os
-import socket
 import struct
-import threading
-from collections import Counter
 from typing import Any
 
 from cli_lib import FAILED, craft
 from lib import DIR, case, enter_own_network, main
 from migration import Moved, Page, compare_with_stored, in_state, znodes
-from recorded import serve, take_frame
+from recorded import serve
 from zookeeper import TREE, ZooKeeper, load
-
-GET_DATA, MULTI_READ = 4, 22  # kinds of requests to ZooKeeper
+from zookeeper.relay import GET_DATA, MULTI_READ, Relay
 
 
 def stopped_tree(name: str, changes: dict[str, Any] | None = None) -> str:
@@ -125,44 +120,6 @@ def a_real_zookeeper_is_copied_compared_and_given_back() -> None:
         page.run("rollback")
         assert znodes(server) == before
         assert "rolled back" in page.run("status")
-
-
-class Relay:
-    """In front of a ZooKeeper; counts the kinds of requests. `old`: it knows no reading of many
-    znodes with one request, and ends the connection, as releases before 3.6 do."""
-
-    def __init__(self, server: ZooKeeper, old: bool) -> None:
-        self.server = server
-        self.old = old
-        self.kinds: Counter[int] = Counter()
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self) -> None:
-        with contextlib.suppress(OSError):
-            while True:
-                front = self.listener.accept()[0]
-                behind = socket.create_connection(("127.0.0.1", self.server.port))
-                for copy in self.to_server, self.to_client:
-                    threading.Thread(target=copy, args=(front, behind), daemon=True).start()
-
-    def to_server(self, front: socket.socket, behind: socket.socket) -> None:
-        with contextlib.suppress(OSError), behind, front:
-            frame = take_frame(front)  # opens the session
-            while True:
-                behind.sendall(struct.pack(">i", len(frame)) + frame)
-                frame = take_frame(front)
-                kind = struct.unpack(">i", frame[4:8])[0]
-                self.kinds[kind] += 1
-                if kind == MULTI_READ and self.old:
-                    front.shutdown(socket.SHUT_RDWR)
-                    return
-
-    def to_client(self, front: socket.socket, behind: socket.socket) -> None:
-        with contextlib.suppress(OSError):
-            while data := behind.recv(1 << 16):
-                front.sendall(data)
 
 
 @case
