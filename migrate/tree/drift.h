@@ -13,9 +13,20 @@
 int64_t migrate_drift_start(const struct migrate_tree *tree, const struct metadata_image *quorum);
 struct metadata_record migrate_drift_start_record(int64_t zxid, struct arena *arena);
 
-/* A MIGRATE_STOP, about its path, for each znode that a notification after the transaction
- * `since_zxid` names, and in which the quorum differs. `back` is from migrate_back_settings(). */
-void migrate_find_drift(const struct migrate_tree *notifications, int64_t since_zxid,
-                        const struct migrate_changes *back, struct migrate_findings *findings);
+struct migrate_drift {
+    const struct migrate_tree *notifications;
+    int64_t since_zxid;
+    const struct metadata_image *quorum;
+    const struct migrate_changes *back; /* from migrate_back_settings() */
+    struct arena *arena;
+    /* The result, in `arena`: a record for each announced znode that the quorum agrees with. Once
+     * it is in the log, that znode's notifications no longer count until there is a new one. */
+    struct metadata_record *repeated;
+    size_t repeated_count;
+};
+
+/* Adds a MIGRATE_STOP, about its path, for each znode that a notification after the transaction
+ * `since_zxid` names, and in which the quorum differs. */
+void migrate_find_drift(struct migrate_drift *drift, struct migrate_findings *findings);
 
 #endif

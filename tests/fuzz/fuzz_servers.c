@@ -356,7 +356,8 @@ static bool read_znodes(struct slice input, struct arena *arena)
     migrate_check_support(&tree, NULL, &findings);
     if (image != NULL) {
         migrate_back(&tree, empty, image, &changes, &findings);
-        migrate_find_drift(&tree, 0, &changes, &findings);
+        migrate_find_drift(&(struct migrate_drift){&tree, 0, image, &changes, .arena = arena},
+                           &findings);
     }
     metadata_image_unref(image);
     metadata_image_unref(empty);

@@ -197,7 +197,10 @@ void give_back_find_drift(struct migration *m, const struct metadata_image *quor
         cli_fail_why(m->cli);
     }
     migrate_back_settings(&m->tree, m->image, metadata_image_stable(quorum), &back);
-    migrate_find_drift(&notifications, migrate_drift_start(&m->tree, quorum), &back, findings);
+    migrate_find_drift(&(struct migrate_drift){&notifications,
+                                               migrate_drift_start(&m->tree, quorum), quorum, &back,
+                                               .arena = &back.arena},
+                       findings);
     migrate_changes_fini(&back);
     migrate_tree_fini(&notifications);
 }

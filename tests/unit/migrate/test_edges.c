@@ -196,7 +196,12 @@ START_TEST(drift_needs_a_new_notification_and_a_difference)
     for (size_t i = 0; i < ARRAY_LEN(differing); i++) {
         migrate_changes_add(&back.changes, MIGRATE_PUT, slice_str(differing[i]), SLICE_NULL);
     }
-    migrate_find_drift(&tree, 0, &back.changes, &back.findings);
+    struct metadata_image *quorum = metadata_image_new(slice_str("cluster"));
+    struct migrate_drift drift = {&tree, 0, quorum, &back.changes, .arena = &tree.arena};
+    migrate_find_drift(&drift, &back.findings);
+    metadata_image_unref(quorum);
+    ck_assert_uint_eq(drift.repeated_count, 1);
+    ck_assert(slice_eq_str(drift.repeated[0].config.resource_name, "/config/users/repeated"));
     ck_assert_uint_eq(back.findings.count, 3);
     for (size_t i = 2; i < ARRAY_LEN(differing); i++) {
         ck_assert_ptr_nonnull(znodes_find(&back.findings, differing[i]));
