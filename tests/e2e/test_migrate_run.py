@@ -28,6 +28,7 @@ from ports import free_port
 from rolling_scene import records
 from wire import Connection
 from zookeeper import ZooKeeper
+from zookeeper.relay import AFTER, BEFORE, Relay
 
 KAFKA_ID, CRAFT_ID = 64001, 64002
 DESCRIBE, STORE, START, FINALIZE, ROLL_BACK, RESET = range(6)
@@ -329,6 +330,52 @@ def a_failure_before_the_decision_takes_all_back() -> None:
             check(site)
 
 
+def cut_over_and_back(site: Machines, relay: Relay, moment: str) -> None:
+    def expect_drops(*texts: bytes) -> None:
+        for text in texts:
+            assert any(text in request for request in relay.dropped), (text, relay.dropped)
+        relay.drop_each_write(moment)
+    relay.drop_each_write(moment)
+    # A machine that is alone creates the cutover's znode and the guard in one transaction.
+    site.stop_kafka(1)
+    site.migrate(2, "run", "--absent 1").end()
+    site.migrate(1, "run").end()
+    site.assert_craft()
+    expect_drops(b'"stopping"', b'"committed"', b"/craft_migration/2")
+    craft("topic", "create", "new", "--bootstrap-server", site.address(2))
+    site.everywhere("rollback")
+    site.assert_kafka()
+    assert site.znode("/brokers/topics/new/partitions/0/state") is not None
+    expect_drops(b'"leaving"', b"/brokers/topics/new", b'"rolled back"')
+
+    site.failing = {(2, "start", "craft-broker@2")}
+    all_go_back(site, "systemctl start craft-broker@2")
+    site.failing = set()
+    expect_drops(b'"gathering"', b'"stopping"', b'"returning"', b'"aborted"')
+
+    for n in site.brokers:
+        site.stop_kafka(n)
+    site.stop("craft-controller@3001")
+    words = f"--broker $SERVER --controller {site.settings_dir}/controller-3001.properties"
+    site.shell(1, f"craft migrate copy {words}").end()
+    assert site.is_guarded()
+    expect_drops(b"craftMigration")
+    site.shell(1, f"craft migrate rollback {words}").end()
+    assert not site.is_guarded()
+    expect_drops(b"/controller")
+
+
+@case
+def the_connection_to_zookeeper_is_lost_at_each_write() -> None:
+    """Each command ends as it would have without that."""
+    relay = Relay(server())
+    for network, moment in (7, AFTER), (8, BEFORE):
+        with Machines(server(), network,
+                      lines=f"zookeeper.connect={relay.address}/site-{network}\n") as site:
+            site.prepare()
+            cut_over_and_back(site, relay, moment)
+
+
 def a_controller_misses_the_decision(site: Machines) -> None:
     """Its copy is durable."""
     release = hold(site, "start", "craft-broker@2")
@@ -411,6 +458,8 @@ def a_feature_is_raised_during_the_rollback(site: Machines) -> None:
     site.assert_craft()
     assert "was raised" in site.migrate(1, "rollback", own).end(FAILED)
     assert "way back has ended" in site.migrate(1, "status").end()
+    site.stop("craft-broker@2")
+    wait_for(lambda: "Next: start the brokers" in site.migrate(1, "status").end(), 30, "the advice")
 
 
 @case
@@ -445,6 +494,11 @@ def a_machine_that_is_down_is_left_out() -> None:
         shorter, loss = "--override log.retention.bytes=1", "would lose records"
         assert loss in site.migrate(2, "rollback", f"--absent 1 {shorter}").end(FAILED)
         assert site.runs("craft-broker@2")
+        os.mkdir(foreign := f"{site.log_dirs(2)[-1]}/lost+found")
+        assert f"{foreign} is not a partition" in site.migrate(
+            2, "rollback", "--absent 1").end(FAILED)
+        assert site.runs("craft-broker@2")
+        os.rmdir(foreign)
         site.migrate(2, "rollback", f"--absent 1 {shorter} --ignore log.retention.bytes").end()
         assert loss in site.migrate(1, "rollback", shorter).end(FAILED)
         again = site.migrate(2, "run", "--absent 1")

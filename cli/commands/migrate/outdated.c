@@ -85,6 +85,55 @@ static void compare_default(const struct comparison *c, const char *name)
     }
 }
 
+struct scan {
+    struct cli *cli;
+    const struct metadata_image *image;
+    int32_t broker_id;
+    char *const *later_dirs; /* NULL once a duplicate is reported: a disk may have thousands */
+};
+
+/* Returns whether both logs stay where they are. The way back moves that of a deleted topic. */
+static bool are_duplicates(const struct scan *scan, const struct store_dir_name *name,
+                           const char *path, const char *twin)
+{
+    const struct metadata_topic *topic =
+        metadata_topic_by_name(scan->image, slice_str(name->topic));
+    const struct metadata_partition *p =
+        topic == NULL ? NULL : metadata_partition(topic, name->partition);
+    struct uuid ids[2];
+    return p != NULL && metadata_ids_contain(metadata_replicas(p), scan->broker_id) &&
+           store_fs_exists(store_fs_posix(), twin) &&
+           (store_partition_meta_read(store_fs_posix(), path, &ids[0], NULL) != ERR_NONE ||
+            store_partition_meta_read(store_fs_posix(), twin, &ids[1], NULL) != ERR_NONE ||
+            uuid_eq(ids[0], ids[1]));
+}
+
+/* Kafka's LogManager loads each subdirectory as a log, except its cache of remote indexes. It
+ * ignores files, and starts without a log directory that it cannot read. */
+static void check_subdirectory(void *arg, const char *path, const struct store_dir_name *name)
+{
+    struct scan *scan = arg;
+    const char *base = strrchr(path, '/');
+    if (name->kind == STORE_DIR_UNKNOWN && strcmp(base, "/remote-log-index-cache") != 0) {
+        cli_complain(scan->cli,
+                     "Apache Kafka would not start, because %s is not a partition. Move it out of "
+                     "the log directory",
+                     path);
+    }
+    for (char *const *dir = scan->later_dirs;
+         name->kind == STORE_DIR_PARTITION && dir != NULL && *dir != NULL; dir++) {
+        const char *twin = arena_printf(&scan->cli->arena, "%s%s", *dir, base);
+        if (are_duplicates(scan, name, path, twin)) {
+            cli_complain(
+                scan->cli,
+                "Apache Kafka would not start, because partitions are in two log directories, such "
+                "as %s and %s. Remove a disk that craft does not use from Kafka's log.dirs",
+                path, twin);
+            scan->later_dirs = NULL;
+        }
+    }
+}
+
 void outdated_check(struct migration *m, const struct metadata_image *image)
 {
     struct cli *cli = m->cli;
@@ -110,6 +159,12 @@ void outdated_check(struct migration *m, const struct metadata_image *image)
     buf_reset(&cli->why);
     migrate_broker_fini(&craft);
     migrate_findings_fini(&of_file);
+    for (size_t i = 0; i < m->broker_count; i++) {
+        for (char *const *dir = m->brokers[i].log_dirs; *dir != NULL; dir++) {
+            struct scan scan = {cli, image, m->brokers[i].id, image == NULL ? NULL : dir + 1};
+            (void)!store_dir_scan(store_fs_posix(), *dir, check_subdirectory, &scan);
+        }
+    }
     if (cli->has_failed) {
         cli_fail(
             cli,

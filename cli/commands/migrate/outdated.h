@@ -6,7 +6,8 @@
 
 /* Compares the log directories, retention and cleanup policy of the first broker with craft's file,
  * if this machine has it. The command ends if a difference would cost records of a topic in
- * `image`, unless --ignore names the setting. Other differences get a warning. */
+ * `image`, unless --ignore names the setting. Other differences get a warning.
+ * It also ends if Apache Kafka would refuse to load the log directories of any of the brokers. */
 void outdated_check(struct migration *m, const struct metadata_image *image);
 
 #endif

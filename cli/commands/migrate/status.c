@@ -87,6 +87,9 @@ static bool print_brokers(struct migration *m, struct moved *moved, const char *
         if (drift.stops > 0 && m->state.stage == MIGRATE_COPIED && m->guard.retired_count == 0) {
             *next = GIVE_BACK_DRIFT_STEP;
         }
+        if (local.count > local_count && *next != NULL && moved->serving < moved->count) {
+            *next = "start the brokers that do not serve";
+        }
         migrate_findings_fini(&drift);
     }
     controllers_fini(&local);

@@ -22,6 +22,11 @@
  * the value. Java takes the last line of a key. */
 #define JOURNAL_LINE "version=journal in use, run craft log replay on this directory first"
 
+/* Kafka's error about version 1 invites an edit. A key could make its directories differ. */
+#define TAKEN_LINE \
+    "# Do not edit. To give this directory back to Apache Kafka, run craft migrate revert or " \
+    "rollback before finalize."
+
 enum { META_FILE_MAX = 64 << 10 };
 
 static void path_in(char out[STORE_PATH_MAX], const char *dir, const char *name)
@@ -120,6 +125,7 @@ static enum err read_properties(struct slice content, struct store_meta *out, st
         struct slice value;
         number++;
         line = text_trim(line);
+        out->is_taken |= slice_eq_str(line, TAKEN_LINE);
         if (line.len == 0 || line.data[0] == '#' || line.data[0] == '!') {
             continue;
         }
@@ -190,7 +196,8 @@ enum err store_meta_write(const struct store_fs *fs, const char *root,
     char path[STORE_PATH_MAX];
     struct buf b = {0};
     path_in(path, root, STORE_META_FILE);
-    buf_printf(&b, "version=%" PRId32 "\n", meta->version);
+    buf_printf(&b, "%sversion=%" PRId32 "\n",
+               meta->is_taken && meta->version == 1 ? TAKEN_LINE "\n" : "", meta->version);
     if (meta->cluster_id[0] != 0) {
         buf_put_str(&b, "cluster.id=");
         for (const char *c = meta->cluster_id; *c != '\0'; c++) {

@@ -23,7 +23,8 @@ struct store_meta {
     char cluster_id[STORE_CLUSTER_ID_MAX + 1]; /* "": not in the file */
     struct uuid directory_id;                  /* zero: not in the file */
     bool has_journal;                          /* see journal.h */
-    char *other; /* lines with keys that we do not know, kept; NULL or mem_free()d by fini */
+    bool is_taken; /* from Apache Kafka; with version 1, a comment names the way back */
+    char *other;   /* lines with keys that we do not know, kept; NULL or mem_free()d by fini */
 };
 
 /* ERR_NOT_FOUND: no file (a new directory). ERR_CORRUPT: `why` says what is wrong and how to mend

@@ -47,6 +47,7 @@ void rolling_take_dirs(struct machine *machine)
         enum err e = store_meta_read(store_fs_posix(), *dir, &meta, &problem);
         if (e == ERR_NONE) {
             meta.version = 1;
+            meta.is_taken = true;
             (void)snprintf(meta.cluster_id, sizeof meta.cluster_id, "%.*s", SLICE_ARG(cluster_id));
             e = store_meta_write(store_fs_posix(), *dir, &meta, &problem);
             store_meta_fini(&meta);
