@@ -103,7 +103,19 @@ static bool judge_probe(const struct wire_probed_link *probe, int64_t lag_max_ms
     return link->state == LINK_CUT || link->delay_ms > 0;
 }
 
-static void add_probes(struct health_blame *blame, struct health_node *from,
+/* A probe that has waited among a node's handshakes says nothing about the network. */
+static bool is_delayed_by_storm(const struct health_facts *facts,
+                                const struct wire_probed_link *probe)
+{
+    struct health_conditions own = health_conditions_of(facts, probe->node_id);
+    return health_find_condition(own, WIRE_CONDITION_HANDSHAKES, NULL) != NULL &&
+           (probe->failure == WIRE_FAILURE_SILENT ||
+            (probe->failure == WIRE_FAILURE_CONNECT && probe->round_trip_ms >= 0) ||
+            probe->round_trip_ms >= HEALTH_ROUND_TRIP_SLOW_MS);
+}
+
+static void add_probes(struct health_blame *blame, const struct health_facts *facts,
+                       struct health_node *from,
                        const struct wire_describe_broker_stats_response *stats, struct arena *arena)
 {
     int64_t lag_max_ms = FOLLOWER_SLOW_MS;
@@ -123,6 +135,9 @@ static void add_probes(struct health_blame *blame, struct health_node *from,
         from->is_accepted[probe->is_controller] |= is_accepted;
         to->accepts[probe->is_controller] |= is_accepted;
         struct health_link link = {.from = from, .to = to};
+        if (is_delayed_by_storm(facts, probe)) {
+            continue;
+        }
         if (health_is_refusal(probe)) {
             blame->refusals = GROW(arena, blame->refusals, blame->refusal_count);
             blame->refusals[blame->refusal_count++] = (struct health_refusal){from, to, probe};
@@ -181,7 +196,7 @@ static void add_evidence(struct health_blame *blame, const struct health_facts *
         node->is_alive |= health_broker_responds(facts, broker);
         node->fault = has_bad_disk(broker) ? FAULT_DISK : FAULT_NONE;
         if (broker->stats != NULL) {
-            add_probes(blame, node, broker->stats, arena);
+            add_probes(blame, facts, node, broker->stats, arena);
         }
     }
     const struct health_quorum *quorum = &facts->quorum;

@@ -105,6 +105,14 @@ static void check_access(const struct evaluation *e, const char *target,
                     "it refuses tokens of new keys, and would not start again: check "
                     "sasl.oauthbearer.jwks.endpoint.url");
         break;
+    case WIRE_CONDITION_HANDSHAKES:
+        health_warn(health_add(e->report, HEALTH_LINK, target,
+                               "many clients connect at once: %" PRId64 " TLS handshakes wait",
+                               c->value),
+                    "connection_storm", HEALTH_NOBODY,
+                    "new connections are slow until it has caught up; if this lasts, find the "
+                    "clients that keep reconnecting");
+        break;
     case WIRE_CONDITION_MIGRATION:
         if (!e->facts->by_node) { /* the controller has a metric with its own alert */
             health_warn(health_add(e->report, HEALTH_CONTROLLER, target,

@@ -40,7 +40,8 @@ NO_COMMAND = {
     "the object store needs attention":
         "store_failing copy_failing copy_behind foreign_objects backup_failing backup_old",
     "`craft migrate status` names the remedy, and needs a node's file": "migration_problems",
-    "it ends by itself": "controller_lags metadata_damaged store_untested backup_untested",
+    "it ends by itself":
+        "controller_lags metadata_damaged store_untested backup_untested connection_storm",
     "the remedy depends on a cause that another finding or the log names":
         "no_partitions no_coordinator dead_letters switch_off_stalls unchecked log_end_lost",
 }

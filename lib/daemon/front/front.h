@@ -59,14 +59,15 @@ enum err daemon_front_listen(struct daemon_front *front, const struct settings *
                              struct metadata_listener *listeners, int count,
                              struct buf *why) MUST_USE;
 
-enum { DAEMON_FRONT_CONDITIONS_MAX = 5 };
+enum { DAEMON_FRONT_CONDITIONS_MAX = 6 };
 
-/* Lists what is wrong with its security files and services (proto/kafka/diagnosis.h), and returns
- * the count. The details are borrowed until the loop turns. */
+/* Lists what is wrong with its handshakes, security files and services (proto/kafka/diagnosis.h),
+ * and returns the count. The details are borrowed until the loop turns. */
 int daemon_front_conditions(const struct daemon_front *front,
                             struct wire_condition out[DAEMON_FRONT_CONDITIONS_MAX]);
 
-/* Adds the metrics of the clients' pool. A combined node has one pool for each `role`. */
+/* Adds the metrics of the clients' pool and of handshakes. A combined node has them for each
+ * `role`. */
 void daemon_front_metrics(const struct daemon_front *front, const char *role,
                           struct metrics_page *page);
 

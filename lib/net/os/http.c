@@ -1,6 +1,8 @@
 /* HTTP by libevent's server. */
 #include "net/os/http.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 
 #pragma push_macro("LIST_ENTRY")
@@ -47,7 +49,8 @@ static struct evhttp_request *request_of(const struct os_http_request *req)
 static struct bufferevent *on_accepted(struct event_base *base, void *arg)
 {
     struct os_http *http = arg;
-    struct ssl_st *session = http->options.session(http->options.arg);
+    struct ssl_st *session =
+        http->options.has_tls ? http->options.session(http->options.arg) : NULL;
     struct bufferevent *buffers =
         session == NULL ? bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE)
                         : bufferevent_openssl_socket_new(
@@ -67,7 +70,11 @@ static void on_retry(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     struct os_http *http = arg;
-    evconnlistener_enable(http->listener);
+    if (http_conns_are_in_grace(http->conns)) {
+        event_add(&http->retry, &(struct timeval){.tv_usec = (long)RETRY_MS * 1000});
+    } else {
+        evconnlistener_enable(http->listener);
+    }
 }
 
 /* Is it certain where the request and its response end (RFC 9112, 6.3)? libevent would take the
@@ -114,6 +121,10 @@ struct os_http *os_http_new(const struct os_http_options *options)
     http->options = *options;
     http->conns = http_conns_new(&http->options);
     tcp_keep_alive(options->fd);
+    if (options->has_tls) { /* a connection is accepted only when its ClientHello is there */
+        (void)setsockopt(options->fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &options->timeout_s,
+                         sizeof options->timeout_s);
+    }
     http->server = evhttp_new(base);
     http->listener = evconnlistener_new(base, NULL, NULL, LEV_OPT_CLOSE_ON_FREE, 0, options->fd);
     ASSERT(http->server != NULL);

@@ -12,11 +12,12 @@ struct os_http_request;
 
 struct os_http_options {
     struct os_poll *poll;
-    int fd;        /* listens; closed with the server */
+    int fd; /* listens; closed with the server */
+    bool has_tls;
     int timeout_s; /* for a request to come, and for a peer to take what it is sent */
     /* May there be another connection? Others wait in the backlog. */
     bool (*has_room)(void *arg);
-    /* OpenSSL's session for the next connection, which frees it; NULL: there is no TLS. */
+    /* OpenSSL's session for the next connection, which frees it. Only with `has_tls`. */
     struct ssl_st *(*session)(void *arg);
     /* GET, HEAD or POST of anything: answers now or later, once. */
     void (*handle)(void *arg, struct os_http_request *req);

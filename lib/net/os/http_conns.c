@@ -13,8 +13,9 @@
 #include "base/mem.h"
 
 enum {
-    CONNECTIONS_MAX = 256,       /* a browser opens six */
-    ACCEPTS_MAX = 32,            /* in one loop iteration */
+    CONNECTIONS_MAX = 256, /* a browser opens six */
+    ACCEPTS_MAX = 32,      /* in one loop iteration */
+    GRACE_MS = 1000,       /* for a handshake; a longer one would fail liveness probes in a flood */
     INPUT_BYTES_MAX = 256 << 10, /* the largest request, with ample space for its framing */
     /* Charged for each step of the parser, which allocates for every header line, however short. */
     PARSE_STEP_BYTES = 32,
@@ -31,14 +32,16 @@ struct http_conn {
     struct evhttp_connection *connection; /* NULL in the first and the last state */
     size_t input_bytes;                   /* charged to the next request */
     size_t output_bytes;
+    int64_t accepted_ms;
     os_fn *closed;
     void *arg;
 };
 
 struct http_conns {
     const struct os_http_options *options;
-    struct list all;    /* the most recently active one first */
-    int accepted;       /* since the last sweep */
+    struct list all;        /* the most recently active one first */
+    int accepted;           /* since the last sweep */
+    int64_t grace_until_ms; /* of the connection that a new one would replace */
     struct event sweep; /* libevent's callbacks must not free the connection that they run for */
 };
 
@@ -146,6 +149,7 @@ static void sweep(evutil_socket_t fd, short what, void *arg)
     struct http_conns *conns = arg;
     struct usage usage = {0};
     conns->accepted = 0;
+    conns->grace_until_ms = 0;
     LIST_EACH(node, &conns->all)
     {
         struct http_conn *conn = LIST_ENTRY(node, struct http_conn, node);
@@ -159,6 +163,8 @@ static void sweep(evutil_socket_t fd, short what, void *arg)
             const char *exceeded = charge(&usage, conn);
             if (exceeded != NULL) {
                 drop(conn, exceeded);
+            } else if (usage.connections == CONNECTIONS_MAX) {
+                conns->grace_until_ms = conn->accepted_ms + GRACE_MS;
             }
         }
     }
@@ -187,10 +193,16 @@ bool http_conns_add(struct http_conns *conns, struct bufferevent *buffers)
 {
     struct http_conn *conn = MEM_NEW(struct http_conn);
     *conn = (struct http_conn){.conns = conns, .state = CONN_ACCEPTED, .buffers = buffers};
+    conn->accepted_ms = os_now_ms(conns->options->poll);
     bufferevent_incref(buffers);
     list_add_head(&conns->all, &conn->node);
     sweep_soon(conns);
-    return ++conns->accepted < ACCEPTS_MAX;
+    return ++conns->accepted < ACCEPTS_MAX && !conns->options->has_tls;
+}
+
+bool http_conns_are_in_grace(const struct http_conns *conns)
+{
+    return conns->options->has_tls && os_now_ms(conns->options->poll) < conns->grace_until_ms;
 }
 
 static struct http_conn *find(struct http_conns *conns, const struct evhttp_connection *connection)

@@ -7,6 +7,8 @@
  * - A connection is closed if it sends too much without completing a request.
  * - With too many connections, or too many bytes of responses, the least recently active ones are
  *   closed. Refusing new ones instead would let idle peers fail a liveness probe.
+ * - With TLS each new connection costs the main loop a signature. So only one is accepted in an
+ *   iteration, and none while it would replace a connection that was accepted a moment ago.
  *
  * A connection whose request is with a handler is neither counted nor closed: each handler limits
  * the requests that it keeps. */
@@ -27,6 +29,9 @@ void http_conns_free(struct http_conns *conns);
 /* Registers the buffers of a connection that libevent is accepting. False: accept no more in this
  * loop iteration. */
 bool http_conns_add(struct http_conns *conns, struct bufferevent *buffers);
+
+/* Tells whether another connection would replace one whose handshake may be under way. */
+bool http_conns_are_in_grace(const struct http_conns *conns);
 
 /* A request is complete. False: its connection is about to be closed, so do not handle it. */
 bool http_conns_admit(struct http_conns *conns, struct evhttp_request *req);

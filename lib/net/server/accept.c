@@ -9,9 +9,8 @@
 #include "net/server/server_struct.h"
 
 enum {
-    TURNS_MAX = 64, /* connections accepted before others have their turn */
-    RETRY_MS = 100, /* after the process ran out of descriptors */
-    SAY_AGAIN_MS = 10 * 1000,
+    TURNS_MAX = 64,     /* connections accepted before others have their turn */
+    RETRY_MS = 100,     /* after the process ran out of descriptors */
     SHORTAGE_MS = 3000, /* after a connection was last kept out */
     UNTIL_CALLED = -1   /* a wait that listeners_resume_waiting() ends */
 };
@@ -76,20 +75,9 @@ static void hand_to_loop(struct net_listener *listener, int fd, const struct add
 
 /* ---- admission ---- */
 
-/* Rate limit of a log line. */
-static bool is_news(const struct net_listener *listener, int64_t *say_ms)
-{
-    int64_t now_ms = net_now_ms(listener->loop);
-    if (now_ms < *say_ms) {
-        return false;
-    }
-    *say_ms = now_ms + SAY_AGAIN_MS;
-    return true;
-}
-
 static void refuse(struct net_listener *listener, const struct address *peer, const char *limit)
 {
-    if (is_news(listener, &listener->limit_say_ms)) {
+    if (listener_may_log(listener->loop, &listener->limit_say_ms)) {
         log_warn(listener->server->options.log, "net", "connections refused",
                  "listener=%s peer=%s limit=%s", listener->name, address_text(peer).text, limit);
     }
@@ -153,7 +141,7 @@ static void pause_accepting(struct net_listener *listener, int64_t delay_ms)
 /* Without descriptors or memory. */
 static void starve(struct net_listener *listener, int error)
 {
-    if (is_news(listener, &listener->starved_say_ms)) {
+    if (listener_may_log(listener->loop, &listener->starved_say_ms)) {
         log_error(listener->server->options.log, "net", "accept paused",
                   "listener=%s reason=\"%s\"", listener->name, strerror(error));
     }
@@ -180,7 +168,7 @@ static int64_t accept_delay_ms(struct net_listener *listener)
         list_add_tail(&registry->waiting, &listener->waiting);
     }
     pthread_mutex_unlock(&registry->lock);
-    if (full && is_news(listener, &listener->limit_say_ms)) {
+    if (full && listener_may_log(listener->loop, &listener->limit_say_ms)) {
         log_warn(listener->server->options.log, "net", "connection limit reached",
                  "listener=%s limit=max.connections", listener->name);
     }

@@ -32,9 +32,10 @@ struct net_listener {
     int port;
     struct os_watch acceptable;
     struct net_timer retry;
-    struct held held;       /* sockets of those who came too soon */
-    int64_t starved_say_ms; /* that there are no descriptors, not before that */
-    int64_t limit_say_ms;   /* that a limit is reached */
+    struct held held;                 /* sockets of those who came too soon */
+    _Atomic int64_t starved_say_ms;   /* that there are no descriptors, not before that */
+    _Atomic int64_t limit_say_ms;     /* that a limit is reached */
+    _Atomic int64_t handshake_say_ms; /* that an unfinished handshake was closed */
     /* Those of clients, that of nodes on `loop`, those of nodes on the replication threads. */
     struct listener_branch *branches;
     int branch_count;
@@ -51,5 +52,14 @@ struct net_listener {
     int refs;             /* the owner, connections, posted tasks */
     bool closed;
 };
+
+/* Limits the rate of a log line. `loop` is the caller's. */
+static inline bool listener_may_log(struct net_loop *loop, _Atomic int64_t *next_ms)
+{
+    enum { INTERVAL_MS = 10 * 1000 };
+    int64_t due_ms = *next_ms;
+    return net_now_ms(loop) >= due_ms &&
+           atomic_compare_exchange_strong(next_ms, &due_ms, net_now_ms(loop) + INTERVAL_MS);
+}
 
 #endif

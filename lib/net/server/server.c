@@ -106,6 +106,11 @@ struct net_server_stats net_server_stats(const struct net_server *server)
     };
 }
 
+struct net_handshakes net_server_handshakes(const struct net_server *server)
+{
+    return (struct net_handshakes){server->counters.handshakes_waiting, server->closed_handshakes};
+}
+
 struct net_server_pool net_server_pool(const struct net_server *server, int64_t now_ms)
 {
     return budget_state(server->options.budget, now_ms);

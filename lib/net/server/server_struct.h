@@ -17,6 +17,7 @@ struct net_server {
     _Atomic int64_t closed_malformed;
     _Atomic int64_t closed_idle;
     _Atomic int64_t closed_stalled;
+    _Atomic int64_t closed_handshakes;
     /* Of the listening loop: net_server_shortage(). */
     const char *limit;
     int64_t limited_until_ms;

@@ -15,6 +15,7 @@ enum { FRAME_SIZE_BYTES = 4 };
 struct stream_counters {
     _Atomic int64_t bytes_in;
     _Atomic int64_t bytes_out;
+    _Atomic int64_t handshakes_waiting;
 };
 
 /* Borrowed from the owner, the same for many streams. */
@@ -66,7 +67,8 @@ struct stream_ops {
 enum read_mode {
     READ_ON,     /* `input` fires; it is left on until it fires in vain */
     READ_PAUSED, /* the owner wants no more frames now; the peer's death is watched for */
-    READ_HUNGRY  /* waits for room in the budget */
+    READ_HUNGRY  /* waits in a queue, for memory or to go on with its handshake; nothing is watched
+                  */
 };
 
 struct input {
@@ -125,7 +127,7 @@ struct stream {
     const struct stream_limits *limits;
     struct list link;         /* in loop->streams, then (stream_linger()) loop->lingering */
     struct list service_link; /* in loop->service */
-    struct list hungry_link;  /* in a budget_seat */
+    struct list hungry_link;  /* in a budget_seat, or in a queue of handshakes */
     int fd;                   /* -1: closed */
     const char *fault;        /* why it has to be closed, for people; NULL: it has not */
     enum stream_end fault_end;

@@ -8,9 +8,16 @@
  * such answers and takes none of them is closed at TLS_SEALED_MAX.
  *
  * A server's session begins with the first bytes of the peer: who only connects costs nothing more
- * than on a listener without TLS. A handshake takes some 40 KB, and there are at most
- * TLS_SHAKING_MAX, of which each network thread has its share: when another one begins, the oldest
- * makes room. */
+ * than on a listener without TLS. Each step of a server's handshake can take milliseconds, so its
+ * input waits in a queue, of which the loop takes a little in each iteration:
+ *
+ * - Handshakes that have begun go first.
+ * - Of the others the newest goes first. The oldest is about to time out, which would waste its
+ *   signature; and another node or an operator gets in without waiting for the end of a storm.
+ * - A handshake takes some 40 KB, so there are at most TLS_SHAKING_MAX, of which each network
+ * thread has its share. The oldest is closed for a new one, but not within TLS_GRACE_MS of our
+ * response.
+ */
 #ifndef NET_STREAM_TLS_H
 #define NET_STREAM_TLS_H
 
@@ -21,7 +28,9 @@ enum {
     TLS_WRITE_BYTES = 64 << 10,                          /* encrypted at once */
     TLS_SEALED_MAX = TLS_WRITE_BYTES + TLS_RECORD_BYTES, /* a peer that leaves more is not read */
     TLS_FAILURE_MAX = 320,
-    TLS_SHAKING_MAX = 1000 /* several times what a loop can finish between two answers of a peer */
+    TLS_SHAKING_MAX = 1000,
+    TLS_GRACE_MS = 3000, /* enough for a JVM that has just started */
+    TLS_STEPS_MAX = 40   /* in one iteration; Kafka takes 20 new connections (KIP-402) */
 };
 
 struct tls;
@@ -33,6 +42,7 @@ struct stream_tls {
     struct ssl_st *session; /* NULL: nothing has come yet */
     char *host;             /* that a client dials; NULL: a server */
     bool ready;             /* the handshake is over */
+    bool is_queued;         /* counted in handshakes_waiting */
     bool unread;            /* there may be more to read though the socket has nothing */
     bool drained;           /* the socket had less than was asked for: no need to ask again */
     bool ended;             /* the peer's bytes have */
@@ -42,7 +52,8 @@ struct stream_tls {
     size_t given;           /* of that, to the reader */
     int error;              /* errno of a read that failed */
     int64_t since_ms;
-    struct buf out; /* encrypted and not taken by the socket, from `out_at` on */
+    int64_t grace_until_ms; /* 0: nothing was sent yet */
+    struct buf out;         /* encrypted and not taken by the socket, from `out_at` on */
     size_t out_at;
     char failure[TLS_FAILURE_MAX];
 };
@@ -76,6 +87,21 @@ bool stream_tls_is_halfway(const struct stream *s);
 
 /* Nothing more will be written: tells the peer. */
 void stream_tls_end(struct stream *s);
+
+/* Queues a server's stream, which has input for its handshake. */
+void stream_tls_enqueue(struct stream *s);
+
+/* Returns when the loop may take a queued handshake; INT64_MAX if there is none. */
+int64_t stream_tls_next_step_ms(const struct net_loop *loop);
+
+static inline bool stream_tls_may_step(struct net_loop *loop)
+{
+    int64_t due_ms = stream_tls_next_step_ms(loop);
+    return due_ms != INT64_MAX && due_ms <= loop_now_ms(loop);
+}
+
+/* Takes the next one out. Only if stream_tls_may_step(). */
+struct stream *stream_tls_dequeue(struct net_loop *loop);
 
 /* When the time for the handshake is over; INT64_MAX: it is done. */
 int64_t stream_tls_due_ms(const struct stream *s);

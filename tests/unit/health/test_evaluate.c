@@ -379,6 +379,21 @@ START_TEST(a_broker_that_only_old_connections_reach_is_named)
 }
 END_TEST
 
+START_TEST(a_storm_is_named_and_not_the_network)
+{
+    struct wire_condition storm = {WIRE_CONDITION_HANDSHAKES, 4000, slice_str("")};
+    site_init(&s, SEPARATE);
+    s.stats[2].conditions = &storm;
+    s.stats[2].conditions_count = 1;
+    refuse(1, 3, WIRE_FAILURE_SILENT, true);
+    refuse(2, 3, WIRE_FAILURE_CONNECT, true);
+    expect("", "broker 3: many clients connect at once: 4000 TLS handshakes wait");
+    refuse(1, 3, WIRE_FAILURE_AUTHENTICATION, true);
+    refuse(2, 3, WIRE_FAILURE_AUTHENTICATION, true);
+    expect("3", "authentication fails");
+}
+END_TEST
+
 START_TEST(refused_certificate_files_are_an_error)
 {
     struct wire_condition refused = {WIRE_CONDITION_CERTIFICATE_FILES, 0, slice_str("why")};
@@ -406,7 +421,7 @@ START_TEST(a_deposed_leader_is_a_warning_for_a_while_and_a_crash_is_none)
 }
 END_TEST
 
-UNIT_MAIN("evaluate", a_wrong_ca_is_named_and_not_the_network,
+UNIT_MAIN("evaluate", a_storm_is_named_and_not_the_network, a_wrong_ca_is_named_and_not_the_network,
           a_broker_without_dns_is_blamed_unless_the_name_is_of_a_dead_node,
           a_broker_that_only_old_connections_reach_is_named, refused_certificate_files_are_an_error,
           a_deposed_leader_is_a_warning_for_a_while_and_a_crash_is_none,

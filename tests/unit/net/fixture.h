@@ -396,6 +396,17 @@ static inline int32_t fix_recv_id(struct fix *f, int fd)
     return id;
 }
 
+/* Discards what has come on each socket, and returns on how many something had. */
+static inline int fix_drain(const int *fds, int count)
+{
+    int responded = 0;
+    for (int i = 0; i < count; i++) {
+        char bytes[16 << 10];
+        responded += os_recv(fds[i], &(struct iovec){bytes, sizeof bytes}, 1) > 0;
+    }
+    return responded;
+}
+
 static inline bool fix_is_closed(struct fix *f, int fd)
 {
     uint8_t byte;

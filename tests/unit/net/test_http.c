@@ -548,6 +548,41 @@ START_TEST(the_largest_body_is_served_in_small_chunks)
 }
 END_TEST
 
+/* All connect before the first one sends. There are more than the server keeps. */
+START_TEST(a_storm_of_handshakes_is_paced_and_none_is_dropped_at_once)
+{
+    enum { CLIENTS = 260, GRACE_MS = 1000 };
+    struct site site;
+    int fds[CLIENTS];
+    struct tls *tls = MAKE(TLS_SERVER, KEY);
+    struct buf hello = client_hello();
+    set_up_with(&site, tls);
+    for (int i = 0; i < CLIENTS; i++) {
+        fds[i] = ask(&site, "");
+        net_loop_step(site.f.loop, 0);
+    }
+    int64_t began_ms = net_now_us(site.f.loop) / 1000;
+    for (int i = 0; i < CLIENTS; i++) {
+        fix_send(&site.f, fds[i], buf_slice(&hello));
+    }
+    int responded = 0;
+    WAIT_STEPPING(site.f.loop, responded == CLIENTS, {
+        net_loop_step(site.f.loop, WAIT_STEP_MS);
+        int more = fix_drain(fds, CLIENTS);
+        ck_assert_int_le(more, 1);
+        responded += more;
+    });
+    ck_assert_int_ge(net_now_us(site.f.loop) / 1000 - began_ms, GRACE_MS);
+    ck_assert(fix_is_closed(&site.f, fds[0]));
+    tear_down(&site);
+    for (int i = 0; i < CLIENTS; i++) {
+        os_close(fds[i]);
+    }
+    buf_fini(&hello);
+    tls_free(tls);
+}
+END_TEST
+
 START_TEST(new_connections_replace_the_least_active_ones)
 {
     struct site site;
@@ -662,5 +697,6 @@ UNIT_MAIN("http", who_does_not_wait_for_a_late_answer_is_forgotten, pages_by_the
           a_connection_is_closed_unless_its_framing_is_certain,
           an_endless_request_closes_its_connection, short_header_lines_count_by_their_memory,
           a_pipeline_beyond_the_input_limit_is_served, the_largest_body_is_served_in_small_chunks,
+          a_storm_of_handshakes_is_paced_and_none_is_dropped_at_once,
           new_connections_replace_the_least_active_ones, the_oldest_unread_response_is_dropped,
           the_client_limits_the_head_and_the_body)

@@ -306,7 +306,7 @@ START_TEST(half_handshakes_do_not_disturb_others)
 }
 END_TEST
 
-/* They cost memory: the oldest go. */
+/* They cost memory: the oldest go, after they have had time to respond. */
 START_TEST(unfinished_handshakes_are_bounded)
 {
     enum { MORE = 5 };
@@ -314,12 +314,23 @@ START_TEST(unfinished_handshakes_are_bounded)
     pair_init(&p, MAKE(TLS_SERVER, KEY), MAKE(TLS_CLIENT, TRUST));
     int all = TLS_SHAKING_MAX + MORE; /* however many loops share them */
     static int fds[TLS_SHAKING_MAX + MORE];
-    for (int i = 0; i < all; i++) {
+    struct buf hello = client_hello();
+    int64_t began_ms = net_now_ms(p.f.loop);
+    for (int i = 0; i < MORE; i++) {
+        fds[i] = fix_connect(&p.f);
+        fix_send(&p.f, fds[i], buf_slice(&hello));
+        FIX_UNTIL(&p.f, fix_drain(&fds[i], 1) == 1);
+    }
+    buf_fini(&hello);
+    for (int i = MORE; i < all; i++) {
         fds[i] = fix_connect(&p.f);
         fix_send(&p.f, fds[i], slice_str("\x16\x03\x01"));
         net_loop_step(p.f.loop, 0); /* a full backlog would cost each next one a second */
     }
+    FIX_UNTIL(&p.f, net_server_handshakes(p.f.server).closed == MORE && p.f.warnings > 0);
+    ck_assert_int_ge(net_now_us(p.f.loop) / 1000 - began_ms, TLS_GRACE_MS);
     FIX_UNTIL(&p.f, net_server_stats(p.f.server).connections == all - MORE);
+    ck_assert_int_eq(p.f.warnings, 1);
     for (int i = 0; i < MORE; i++) {
         FIX_UNTIL(&p.f, is_closed(fds[i]));
     }
@@ -391,6 +402,78 @@ static void rogue_fini(struct rogue *r)
     SSL_free(r->session);
     os_close(r->fd);
 }
+
+/* The test steps the loop that has the sockets. */
+static void pair_init_without_threads(struct pair *p)
+{
+    ck_assert_int_eq(unsetenv("CRAFT_LOOPS"), 0);
+    pair_init(p, MAKE(TLS_SERVER, KEY), MAKE(TLS_CLIENT, TRUST));
+}
+
+START_TEST(an_iteration_takes_only_a_part_of_a_storm)
+{
+    enum { CLIENTS = 5 * TLS_STEPS_MAX };
+    struct pair p;
+    int fds[CLIENTS];
+    struct buf hello = client_hello();
+    pair_init_without_threads(&p);
+    for (int i = 0; i < CLIENTS; i++) {
+        fds[i] = fix_connect(&p.f);
+        FIX_UNTIL(&p.f, net_server_stats(p.f.server).connections == i + 1);
+    }
+    for (int i = 0; i < CLIENTS; i++) {
+        fix_send(&p.f, fds[i], buf_slice(&hello));
+    }
+    int begun = 0;
+    WAIT_STEPPING(p.f.loop, begun == CLIENTS, {
+        net_loop_step(p.f.loop, WAIT_STEP_MS);
+        ck_assert_int_le(p.f.loop->shaking_count - begun, TLS_STEPS_MAX);
+        begun = p.f.loop->shaking_count;
+    });
+    ck_assert_int_eq(net_server_handshakes(p.f.server).waiting, 0);
+    for (int i = 0; i < CLIENTS; i++) {
+        os_close(fds[i]);
+    }
+    buf_fini(&hello);
+    pair_fini(&p);
+}
+END_TEST
+
+/* The one that has begun ends with a request and closes at once, as a producer with acks=0 may. */
+START_TEST(a_begun_handshake_goes_first_and_then_the_newest_that_still_waits)
+{
+    enum { OLDER, NEWER, LEAVES, WAITING };
+    struct pair p;
+    int fds[WAITING];
+    struct buf bytes = client_hello();
+    pair_init_without_threads(&p);
+    p.f.loop->shaking_max = 1;
+    struct rogue begun = {.f = &p.f, .fd = fix_connect(&p.f)};
+    rogue_shake_hands(&begun, tls_session(p.security.tls, "localhost"));
+    for (int i = 0; i < WAITING; i++) {
+        fds[i] = fix_connect(&p.f);
+        fix_send(&p.f, fds[i], buf_slice(&bytes));
+        FIX_UNTIL(&p.f, net_server_handshakes(p.f.server).waiting == i + 1);
+    }
+    os_close(fds[LEAVES]);
+    FIX_UNTIL(&p.f, net_server_handshakes(p.f.server).closed == 1);
+    ck_assert_int_eq(net_server_handshakes(p.f.server).waiting, 2);
+    buf_reset(&bytes);
+    fix_put_produce(&bytes, 1, 0, 10);
+    rogue_write(&begun, bytes.data, bytes.len);
+    os_end_sending(begun.fd);
+    FIX_UNTIL(&p.f, fix_drain(&fds[NEWER], 1) == 1);
+    ck_assert_int_eq(p.f.handled, 1);
+    ck_assert_int_eq(fix_drain(&fds[OLDER], 1), 0);
+    os_close(fds[NEWER]);
+    FIX_UNTIL(&p.f, fix_drain(&fds[OLDER], 1) == 1);
+    ck_assert_int_eq(p.f.warnings, 0);
+    os_close(fds[OLDER]);
+    rogue_fini(&begun);
+    buf_fini(&bytes);
+    pair_fini(&p);
+}
+END_TEST
 
 /* Each new key that a peer asks for is answered with one; who reads no answers is not waited for.
  */
@@ -595,6 +678,8 @@ UNIT_MAIN("tls", requests_are_answered, files_are_sent, large_requests_are_read,
           a_certificate_names_the_principal, a_failed_handshake_says_why,
           clients_without_a_name_are_refused, who_speaks_no_tls_is_closed_at_once,
           half_handshakes_do_not_disturb_others, unfinished_handshakes_are_bounded,
+          an_iteration_takes_only_a_part_of_a_storm,
+          a_begun_handshake_goes_first_and_then_the_newest_that_still_waits,
           half_a_record_keeps_nobody_awake, answers_that_nobody_reads_are_bounded,
           what_is_written_waits_for_the_rest_of_a_message, muted_frames_are_not_late,
           renewal_reaches_new_connections_and_leaves_old_ones)

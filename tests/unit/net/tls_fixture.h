@@ -3,6 +3,7 @@
 #define TEST_NET_TLS_FIXTURE_H
 
 #include <check.h>
+#include <openssl/ssl.h>
 
 #include "security/tls/tls.h"
 
@@ -28,6 +29,22 @@ static inline struct tls *make(enum tls_side side, const char *const *settings)
     ck_assert_msg(e == ERR_NONE, "%.*s", SLICE_ARG(buf_slice(&why)));
     buf_fini(&why);
     return tls;
+}
+
+/* Returns a ClientHello, which can be sent on many connections. The caller frees it. */
+static inline struct buf client_hello(void)
+{
+    SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
+    SSL *session = SSL_new(ctx);
+    SSL_set_bio(session, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+    ck_assert_int_eq(SSL_get_error(session, SSL_connect(session)), SSL_ERROR_WANT_READ);
+    char *bytes;
+    long len = BIO_get_mem_data(SSL_get_wbio(session), &bytes);
+    struct buf hello = {0};
+    buf_put(&hello, bytes, (size_t)len);
+    SSL_free(session);
+    SSL_CTX_free(ctx);
+    return hello;
 }
 
 #define MAKE(side, ...) make(side, (const char *const[]){__VA_ARGS__, NULL})
