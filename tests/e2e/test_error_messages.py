@@ -369,7 +369,7 @@ FAILURES: list[tuple[str, Callable[[], str | list[str]], list[str]]] = [
      ["invalid feature level", "group.version=x", "expected a number"]),
     ("bad quota", lambda: at_plain("quota set user a producer_byte_rate=fast"),
      ["invalid quota", "fast", "expected a number"]),
-    ("bad ACL operation", lambda: at_plain("acl add User:a reed topic t"),
+    ("bad ACL operation", lambda: at_plain("acl add allow User:a reed topic t"),
      ["unknown operation", "reed", "read"]),
     ("bad topic setting", lambda: at_plain("topic create u --config retention.ms=1day"),
      ["Invalid value 1day", "retention.ms"]),

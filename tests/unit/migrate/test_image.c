@@ -166,7 +166,7 @@ static const struct {
 } wrong[] = {
     {"/cluster/id", "{\"version\":\"1\",\"id\":\"a\\n\"}", MIGRATE_STOP, "control character"},
     {"/brokers/topics/x", NULL, MIGRATE_STOP, "the znode is empty"},
-    {"/brokers/topics/x", "[1]", MIGRATE_STOP, "not a JSON object"},
+    {"/brokers/topics/x", "[1]", MIGRATE_STOP, "no JSON object"},
     {"/brokers/topics/x", "{\"partitions\":{}}", MIGRATE_STOP, "\"version\" is missing"},
     {"/brokers/topics/x", "{\"version\":4,\"partitions\":{}}", MIGRATE_STOP, "version is 4"},
     {"/brokers/topics/x", "{\"version\":1,\"partitions\":{}}", MIGRATE_STOP, "no partitions"},
