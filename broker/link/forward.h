@@ -11,7 +11,8 @@ struct broker_forward *broker_forward_new(struct broker *broker);
 void broker_forward_free(struct broker_forward *forward);
 
 /* Takes over `req`. When no controller answers within request.timeout.ms the client's connection is
- * closed, which it takes as a reason to try again. */
+ * closed, which it takes as a reason to try again. If the client leaves before the request is sent,
+ * it is dropped. */
 void broker_forward(struct broker_forward *forward, struct net_request *req);
 
 /* The same for a `part` of the request, which is a body of its API. `complete` makes the client's
@@ -27,6 +28,8 @@ struct broker_forward_call {
     struct slice principal;
     bool by_token;
     const char *host;
+    uint64_t client; /* as in struct broker_channel_call */
+    bool is_auto_creation;
     int64_t timeout_ms;
     net_call_done *done; /* gets the Envelope response; broker_channel_cancel(arg) cancels it */
     void *arg;
@@ -40,13 +43,20 @@ bool broker_forward_call(const struct broker *broker, const struct broker_forwar
 enum err broker_forward_decode(const void *envelope, int16_t api, int16_t version,
                                struct arena *arena, void *out) MUST_USE;
 
-/* Creates a topic in the name of the sender of `client` (auto.create.topics.enable), so that its
- * ACLs and quotas apply; with NULL in this broker's own name (the coordinators' topics).
- * Requests for a name that is being created already are dropped. Nobody is told the outcome: it
- * shows in the metadata. num.partitions and default.replication.factor are this broker's if it sets
- * them, and otherwise the controller's. */
-void broker_forward_create_topic(struct broker_forward *forward, struct slice name,
-                                 const struct net_request *client);
+/* Creates topics in the name of the sender of `client` (auto.create.topics.enable), so that its
+ * ACLs and quotas apply; with NULL in this broker's own name. One call carries up to 100 of them.
+ * Names that are being created already are skipped. Nobody is told the outcome: it shows in the
+ * metadata. num.partitions and default.replication.factor are this broker's if it sets them, and
+ * otherwise the controller's. */
+void broker_forward_auto_create(struct broker_forward *forward, const struct slice *names,
+                                size_t count, const struct net_request *client);
+
+/* The same for one topic, such as a coordinator's. */
+static inline void broker_forward_create_topic(struct broker_forward *forward, struct slice name,
+                                               const struct net_request *client)
+{
+    broker_forward_auto_create(forward, &name, 1, client);
+}
 
 /* The same for the topics of `request`, whose timeout is set here. `set` names them as a whole, and
  * must not be a legal topic name. Nothing is sent while the set is being created, or for `keep_ms`
