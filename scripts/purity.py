@@ -47,6 +47,8 @@ SIMULATED = {
 # What lib/base/ has for the others.
 IMPURE_BASE = {"uuid_random", "log_to_stderr",
                "system_random", "system_wall_ms", "system_process_id", "cgroup_cores",
+               "cgroup_memory_bytes", "system_memory_limit_bytes", "system_drop_pages",
+               "mem_take_trim_request",
                "page_cache_read", "page_cache_has", "page_cache_method",
                "crash_report_install", "crash_thread_begin", "crash_thread_end"}
 
@@ -58,6 +60,9 @@ GLOBALS_ALLOWED = {
     ("lib/base/system.o", "urandom_fd"): "opened once; a simulation replaces this file",
     ("lib/base/system.o", "once"): "the same",
     ("lib/net/http/libcurl.o", "init_lock"): "it guards the globals of libcurl",
+    ("lib/base/mem.o", "allocated_bytes"): "the heap is the process's; only its trim depends on it",
+    ("lib/base/mem.o", "peak_bytes"): "the same",
+    ("lib/base/mem.o", "uncounted_bytes"): "the same",
     ("lib/base/crash.o", "crash"): "a signal handler has no argument",
     # These programs never share a process with a node.
     ("cli/commands/migrate/drive.o", "is_interrupted"): "a signal handler has no argument",
