@@ -145,7 +145,7 @@ static enum err acquire(struct share_request *request, struct queue_entry *entry
     if (got.acquired.records > 0) {
         struct share_result *result = result_of(request, entry);
         result->piece = got.piece;
-        request->held_bytes += tiered_piece_held_bytes(&got.piece);
+        tiered_held_add(&request->held, &got.piece);
         result->ranges_at = at;
         result->ranges_count = request->ranges.len / sizeof(struct share_range) - at;
         demand->records_max -= (int32_t)min_i64(got.acquired.records, demand->records_max);
@@ -168,7 +168,7 @@ static enum outcome acquire_all(struct share_request *request)
         struct queue_entry *entry = ENTRY_OF(node);
         size_t before = request->ranges.len;
         if (!entry->fetches || has_failed(entry) || request->demand.records_max == 0 ||
-            tiered_response_is_full(request->broker, request->held_bytes)) {
+            tiered_response_is_full(request->broker, request->held)) {
             continue;
         }
         enum err e = acquire(request, entry);

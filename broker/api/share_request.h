@@ -3,6 +3,7 @@
 #define BROKER_API_SHARE_REQUEST_H
 
 #include "broker/queues/session.h"
+#include "broker/tiered/read.h"
 
 /* A partition of the response. */
 struct share_result {
@@ -26,7 +27,7 @@ struct share_request {
     size_t count;
     size_t acks_pending;
     struct buf ranges; /* struct share_range: what was acquired */
-    size_t held_bytes; /* by its pieces from the object store */
+    struct tiered_held held;
     struct share_demand demand;
     int32_t min_bytes;
     struct net_timer timer;

@@ -58,12 +58,18 @@ struct tiered_read {
 enum err tiered_read(struct replica *r, const struct tiered_read *read,
                      struct store_read *out) MUST_USE;
 
-/* The memory that a piece holds, where a copy counts many times; 0 if the piece is local. */
-size_t tiered_piece_held_bytes(const struct store_read *piece);
+/* The memory that the pieces of a response hold. */
+struct tiered_held {
+    size_t block_bytes; /* in the cache */
+    size_t copy_bytes;  /* outside of it */
+};
 
-/* Do the pieces of a response hold an eighth of the cache's size? Then it takes no more, as its
- * client may never read it. */
-bool tiered_response_is_full(const struct broker *broker, size_t held_bytes);
+/* Adds a piece to `held`. A local piece holds nothing. */
+void tiered_held_add(struct tiered_held *held, const struct store_read *piece);
+
+/* Does a response hold an eighth of the cache's size in blocks, or a 512th in copies? Then it takes
+ * no more, as its client may never read it. */
+bool tiered_response_is_full(const struct broker *broker, struct tiered_held held);
 
 /* The piece, or the part that it was trimmed to, goes to a consumer: counts it for the metrics and
  * for remote.log.manager.fetch.max.bytes.per.second. Does nothing for a local piece. */

@@ -269,7 +269,9 @@ START_TEST(pieces_that_are_never_given_back_do_not_stall_other_readers)
         tiered_piece_sent(f.r, &pieces[i]);
     }
     /* The last one is a copy. Nothing limits the sum of those, so it ends its response. */
-    ck_assert(tiered_response_is_full(&f.broker, tiered_piece_held_bytes(&pieces[SEGMENTS - 1])));
+    struct tiered_held held = {0};
+    tiered_held_add(&held, &pieces[SEGMENTS - 1]);
+    ck_assert(tiered_response_is_full(&f.broker, held));
     for (int64_t i = 0; i < SEGMENTS; i++) {
         struct buf bytes = {0};
         struct store_batch batch;
