@@ -141,7 +141,6 @@ static enum err open_front(struct broker *broker, struct buf *why)
     broker->guard = &broker->door->guard;
     broker_zookeeper_add_apis(broker->zookeeper, &options.server, &server->arena);
     TRY(daemon_front_init(broker->front, &options, why));
-    broker->door->authorizing_handler = broker_api_query;
     if (server->options.own_controller != NULL) {
         broker->door->times = server->options.own_controller->times;
     }

@@ -32,9 +32,6 @@ void broker_api_find_coordinator(void *broker, struct net_request *req);
 void broker_api_share_state(void *arg, struct net_request *req); /* 83 to 87 */
 void broker_api_init_producer_id(void *broker, struct net_request *req);
 
-/* Metadata, DescribeConfigs and DescribeTopicPartitions; it authorizes them itself (query.h). */
-void broker_api_query(void *broker, struct net_request *req);
-
 /* CreateTopics, DeleteTopics, CreatePartitions, …: to the controller. */
 void broker_api_forward(void *broker, struct net_request *req);
 void broker_api_alter_configs(void *broker, struct net_request *req);

@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <sched.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -86,6 +87,18 @@ int system_cores(void)
     cpu_set_t cores;
     int allowed = sched_getaffinity(0, sizeof cores, &cores) == 0 ? CPU_COUNT(&cores) : 1;
     return (int)min_i64(allowed, cgroup_cores(""));
+}
+
+int64_t system_memory_limit_bytes(void)
+{
+    return cgroup_memory_bytes("");
+}
+
+void system_drop_pages(uint8_t *bytes, size_t len)
+{
+    size_t page = (size_t)getpagesize();
+    size_t skip = min_size(-(uintptr_t)bytes % page, len);
+    (void)madvise(bytes + skip, (len - skip) / page * page, MADV_DONTNEED);
 }
 
 void system_host_name(char out[SYSTEM_HOST_BYTES])

@@ -23,6 +23,12 @@ int system_process_id(void);
 /* How many cores the process can keep busy: by its affinity mask and its cgroup's CPU quota. */
 int system_cores(void);
 
+/* The memory limit of the process's cgroup; INT64_MAX if it has none. */
+int64_t system_memory_limit_bytes(void);
+
+/* Returns the whole pages within the range to the kernel. Their contents are lost. */
+void system_drop_pages(uint8_t *bytes, size_t len);
+
 /* From now on the calling thread gets little CPU time while others want it. */
 void system_lower_thread_priority(void);
 

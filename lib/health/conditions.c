@@ -113,6 +113,13 @@ static void check_access(const struct evaluation *e, const char *target,
                     "new connections are slow until it has caught up; if this lasts, find the "
                     "clients that keep reconnecting");
         break;
+    case WIRE_CONDITION_LOW_MEMORY:
+        health_warn(health_add(e->report, HEALTH_BROKER, target,
+                               "its memory limit is too low: %.*s", SLICE_ARG(c->detail)),
+                    "memory_limit_low", HEALTH_NOBODY,
+                    "the kernel may kill it when requests queue up: raise the limit, or lower "
+                    "queued.max.request.bytes, and restart it");
+        break;
     case WIRE_CONDITION_MIGRATION:
         if (!e->facts->by_node) { /* the controller has a metric with its own alert */
             health_warn(health_add(e->report, HEALTH_CONTROLLER, target,

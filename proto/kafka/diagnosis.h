@@ -40,6 +40,7 @@ enum wire_condition_kind {
     WIRE_CONDITION_KEPT_BACK = 21,     /* Detail: a feature to raise after a finalized migration */
     WIRE_CONDITION_MIGRATION = 22,     /* Value: the problems of a rolling migration */
     WIRE_CONDITION_HANDSHAKES = 26,    /* Value: the TLS handshakes that wait */
+    WIRE_CONDITION_LOW_MEMORY = 27,    /* Detail: its memory limit, and what its pool needs */
     WIRE_CONDITION_COPY = 30,          /* Detail: the addresses of a controller and of its copy */
 };
 

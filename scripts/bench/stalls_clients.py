@@ -3,6 +3,8 @@ import contextlib
 import json
 import os
 import re
+import selectors
+import socket
 import subprocess
 import threading
 import time
@@ -17,9 +19,11 @@ from stalls_cluster import DEADLINE_S, GLANCE_S, SlowCluster, Topic, poll
 from stalls_link import Pair
 
 import mirror
+from batches import batch, log_batch
 from fleet import Figures, new_topic, produce, pump_consume, pump_fleet
 from measure import PUMP, Cluster
 from peer import SKIPPED, Kafka
+from probes import errors
 from rows import Row
 from wire import Connection, request
 
@@ -27,10 +31,12 @@ MIB = 1 << 20
 HOUR_MS = 3_600_000
 LOAD_S = 4
 READERS, PRODUCERS = 200, 300
+WAITING, RECOMPRESSED = 1500, 600  # producers
 READ_RATE = 500_000  # bytes a second, of each slow reader
 RETURN_S = 60  # recycled buffers expire, and then the heaps are trimmed
 WAITED = Topic("waited", 12, 1)
 LARGE = Topic("large", 1, 1, {"segment.bytes": str(64 * MIB), "retention.bytes": str(256 * MIB)})
+UNCOMPRESSED = LARGE._replace(partitions=100, config={"compression.type": "uncompressed"})
 TIERED = Topic("tiered", 48, 1, {"segment.bytes": str(4 * MIB), "local.retention.bytes": "1"})
 COMMITTED = Topic("committed", 200, 1)
 GROUPS = [f"group-{chr(ord('A') + n)}" for n in range(50)]  # one in each offsets partition
@@ -51,9 +57,14 @@ ROWS = [
     Row(f"– resident {RETURN_S} s later, MiB", "overload", "later_MiB"),
     Row("– a write's p99 meanwhile, ms", "overload", "waited_p99_ms"),
     Row("– the longest write, ms", "overload", "waited_max_ms"),
+    Row(f"{WAITING:,} waiting producers, MiB", "waiting", "peak_MiB"),
+    Row(f"{RECOMPRESSED} producers whose batches are recompressed, MiB", "recompressed", "peak_MiB"),
     Row("One broker's CPU time"),
     Row("per small batch, µs", "batches", "small_us"),
+    Row("– of idempotent producers", "batches", "idempotent_us"),
     Row("per GB of large batches produced, s", "batches", "produce_s/GB"),
+    Row("– by 100 producers", "batches", "many_s/GB"),
+    Row("– by an idempotent one", "batches", "idempotent_s/GB"),
     Row("– fetched, s", "batches", "fetch_s/GB"),
     Row("A consumer with TLS and a round trip of 30 ms"),
     Row("MB/s", "distant-read", "MB/s"),
@@ -77,6 +88,20 @@ class TieredSingle(Single):
     def overrides(self) -> list[str]:
         return ["--override", "remote.log.storage.system.enable=true",
                 "--override", f"craft.remote.directory={self.dir}-store"]
+
+
+class SmallBuffers(Single):
+    """Keeps the kernel's memory for blocked producers small."""
+
+    def __init__(self, programs: str, name: str) -> None:
+        super().__init__(programs, name)
+        self.settings |= {"socket.receive.buffer.bytes": 64 << 10}
+
+
+class SmallPool(Single):
+    def __init__(self, programs: str, name: str) -> None:
+        super().__init__(programs, name)
+        self.settings |= {"queued.max.request.bytes": 32 * MIB}
 
 
 class DistantSingle(Single):
@@ -311,6 +336,38 @@ def overload(pair: SlowCluster) -> Figures:
             **queues, **figures}
 
 
+def flood(node: SlowCluster, topic: Topic, records: bytes, producers: int, each: int) -> Figures:
+    """Every producer sends `each` requests without waiting. Returns when all are acknowledged."""
+    node.add(topic)
+    streams = [memoryview(each * request("Produce", 7, 1, Acks=1, TimeoutMs=HOUR_MS, TopicData=[
+        {"Name": topic.name, "PartitionData": [{"Index": p, "Records": records}]}]))
+        for p in range(topic.partitions)]
+    with contextlib.ExitStack() as undo, selectors.DefaultSelector() as unsent:
+        clients = [undo.enter_context(connect(node)) for _ in range(producers)]
+        for n, client in enumerate(clients):
+            client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 64 << 10)
+            unsent.register(client.socket, selectors.EVENT_WRITE, [streams[n % len(streams)]])
+        while unsent.get_map():
+            assert (ready := unsent.select(DEADLINE_S)), "the broker reads no more"
+            for key, _ in ready:
+                key.data[0] = key.data[0][os.write(key.fd, key.data[0]):]
+                if not key.data[0]:
+                    unsent.unregister(key.fd)
+        for client in each * clients:
+            assert not errors(client.answer("Produce", 7, 1))
+    return {"peak_MiB": memory_mib(node, "VmHWM"), "cpu_s": node.cpu_s("broker")}
+
+
+def waiting_producers(node: SlowCluster) -> Figures:
+    node.set_fault("write_kb_per_s", 100_000)
+    return flood(node, LARGE, bytes(batch([int(time.time() * 1000)], value=bytes(10**6))), WAITING, 2)
+
+
+def recompressed_producers(node: SlowCluster) -> Figures:
+    node.set_fault("write_kb_per_s", 10_000)
+    return flood(node, UNCOMPRESSED, log_batch(), RECOMPRESSED, 5)
+
+
 # ---- what the limits cost ----
 
 def pump_large(node: SlowCluster, *words: object) -> Figures:
@@ -330,15 +387,31 @@ def distant_read(node: SlowCluster) -> Figures:
                        "--tls", f"{node.secured()}/ca.pem")
 
 
+def idempotent_cpu_s(node: SlowCluster, topic: Topic, count: int, size: int) -> float:
+    """librdkafka sends `count` batches of one record."""
+    producer = Producer({"bootstrap.servers": node.bootstrap, "enable.idempotence": True,
+                         "batch.num.messages": 1, "queue.buffering.max.messages": count})
+    with node.temporary(topic) as topic:
+        before, value = node.cpu_s(), bytes(size)
+        for n in range(count):
+            producer.produce(topic.name, value, partition=n % topic.partitions)
+        assert producer.flush(DEADLINE_S) == 0
+        return float(node.cpu_s() - before)
+
+
 def batches(node: SlowCluster) -> Figures:
     with node.temporary(WAITED) as topic:
         small = produce(node, topic.name, DEADLINE_S, "--total", 300_000)
     with node.temporary(LARGE) as topic:
         large = pump_large(node, "produce", node.address, topic.name, 1, 10**6, 1024, 2, 1)
-    return {"small_us": small["cpu_us"], "produce_s/GB": large["s/GB"],
+        many = pump_large(node, "produce", node.address, topic.name, 1, 10**6, 1024, 1, 100)
+    return {"small_us": small["cpu_us"], "produce_s/GB": large["s/GB"], "many_s/GB": many["s/GB"],
+            "idempotent_us": idempotent_cpu_s(node, WAITED, 50_000, 1024) * 1e6 / 50_000,
+            "idempotent_s/GB": idempotent_cpu_s(node, LARGE, 1000, 900_000) / 0.9,
             "fetch_s/GB": fetch_large(node, node.address)["s/GB"]}
 
 
 # A process has one peak, so each of these runs once.
 PEAKS = {"remote-readers": (TieredSingle, remote_readers), "commits": (Single, load_commits),
-         "overload": (FailingPair, overload)}
+         "overload": (FailingPair, overload), "waiting": (SmallBuffers, waiting_producers),
+         "recompressed": (SmallPool, recompressed_producers)}

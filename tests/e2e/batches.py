@@ -1,5 +1,6 @@
 """Record batches made by hand."""
 import struct
+import time
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 from kafka.record.util import calc_crc32c
@@ -19,6 +20,13 @@ def batch(timestamps: list[int], keys: list[bytes | None] | None = None, codec: 
     for n, timestamp in enumerate(timestamps):
         builder.append(n, timestamp, keys[n] if keys else b"key", value or b"value %d" % n, [])
     return bytearray(builder.build())
+
+
+def log_batch() -> bytes:
+    """Lines of a log: 130 kB, which gzip reduces to less than 4 KiB."""
+    lines = b"".join(b'{"level":"INFO","request":%d,"text":"%s"}\n' % (n, b"served " * 12)
+                     for n in range(1050))
+    return bytes(batch([int(time.time() * 1000)], codec=GZIP, value=lines))
 
 
 def seal(data: bytearray) -> bytes:

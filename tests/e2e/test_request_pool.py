@@ -1,15 +1,22 @@
 #!/usr/bin/python3
 """A full request pool: what still passes, and how an operator learns of it. Members that wait in a
 rebalance fill the pool and its reserve."""
+import os
 import select
+import subprocess
+import sys
 from collections.abc import Callable
 from contextlib import ExitStack
+from pathlib import Path
 
-from batches import batch
+from batches import AT_ATTRIBUTES, NONE, batch, log_batch
 from guarded import Guarded, Session
-from lib import Cluster, Error, Node, case, main, metric, wait_for
+from lib import ROOT, Cluster, Error, Node, Skip, case, fresh_dir, main, metric, wait_for
 from probes import errors
 from wire import Connection
+
+sys.path.append(os.path.join(ROOT, "jepsen"))
+from nemesis import preload  # noqa: E402
 
 POOL_BYTES = 256 << 10
 JOIN_BYTES = 5000
@@ -111,6 +118,74 @@ def only_an_authorized_follower_leaves_the_clients_pool() -> None:
         response = allowed.call("Fetch", 12, ReplicaId=1, SessionEpoch=-1, client_id=PADDING)
         assert response["ErrorCode"] == 0
         assert not select.select([denied.socket], [], [], 0)[0], "the denied client was served"
+
+
+@case
+def small_requests_that_grow_by_recompression_stay_within_the_pool() -> None:
+    def set_disk_rate(kb_per_s: int) -> None:
+        os.pwrite(faults.fileno(), kb_per_s.to_bytes(4, sys.byteorder),
+                  preload.FIELDS["write_kb_per_s"][0])
+
+    if why := preload.why_not():
+        raise Skip(why)
+    node, records = Guarded("recompressed", settings=SETTINGS), log_batch()
+    produce = {"Acks": 1, "TimeoutMs": LONG_MS,
+               "TopicData": [{"Name": "t", "PartitionData": [{"Records": records}]}]}
+    with open(f"{fresh_dir('recompressed-disk')}/faults", "wb", buffering=0) as faults:
+        faults.write(bytes(preload.SIZE))
+        node.settings["compression.type"] = "uncompressed"
+        node.command = ["env", f"LD_PRELOAD={preload.LIBRARY}", f"JEPSEN_FAULTS={faults.name}",
+                        "ASAN_OPTIONS=verify_asan_link_order=0", *node.usual_command()]
+        with node, ExitStack() as undo:
+            clients = [undo.enter_context(Session(node.port, "admin")) for _ in range(10)]
+            clients[0].call("Metadata", 9, Topics=[{"Name": "t"}], AllowAutoTopicCreation=True)
+            wait_for(lambda: not errors(clients[0].call("Produce", 7, **produce)), DEADLINE_S,
+                     "the topic")
+            set_disk_rate(500)
+            sent = {client: client.send_together("Produce", 7, 3 * [produce]) for client in clients}
+            first = clients[0]
+            assert not errors(first.answer("Produce", 7, sent[first][0]))
+            used = pool_bytes(node, "used")
+            set_disk_rate(0)
+            sent[first] = sent[first][1:]
+            assert not any(errors(client.answer("Produce", 7, to))
+                           for client, ids in sent.items() for to in ids)
+            assert used < 3 * POOL_BYTES, used  # a network thread may overdraw it by one batch
+            [log] = Path(node.data, "t-0").glob("*.log")
+            assert log.read_bytes()[AT_ATTRIBUTES + 1] == NONE
+            assert log.stat().st_size > 31 * 120_000
+
+
+@case
+def a_node_warns_of_a_memory_limit_that_cannot_hold_its_pool() -> None:
+    def restart_and_examine(limit_mib: int) -> list[str]:
+        for name in "memory.max", "memory/memory.limit_in_bytes":
+            Path(cgroup, name).write_text(f"{limit_mib << 20}\n")
+        for name in cluster.nodes:
+            cluster.kill(name)
+            cluster.node(name).start()
+        cluster.settle()
+        rows = cluster.craft_json("doctor", "-b", cluster.bootstrap)  # it exits with 0
+        return sorted(row["target"] for row in rows if row["kind"] == "memory_limit_low")
+
+    unshare = ["unshare", "--map-root-user", "--mount"]
+    if subprocess.run([*unshare, "true"]).returncode != 0:
+        raise Skip("this machine does not allow namespaces")
+    cgroup = fresh_dir("cgroup")
+    Path(cgroup, "memory").mkdir()
+    cluster = Cluster("limited", controllers=1, brokers=1, overrides=[
+        "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1"])
+    cluster.start()
+    nodes = [cluster.node(name) for name in cluster.nodes]
+    for node in nodes:
+        node.command = [*unshare, "sh", "-c", 'mount --bind "$0" /sys/fs/cgroup && exec "$@"',
+                        cgroup, *node.usual_command()]
+    assert restart_and_examine(1024) == []
+    assert not any("memory limit" in node.log() for node in nodes)
+    assert len(restart_and_examine(512)) == len(nodes)
+    for node in nodes:
+        assert "it is 512 MiB, and a full request pool needs 1024 MiB" in node.log()
+    cluster.stop()
 
 
 main(own_clusters=True)

@@ -38,6 +38,7 @@ struct daemon_front {
     struct net_listener **listeners; /* of daemon_front_listen(), NULL-terminated */
     struct net_budget *client_pool;
     struct net_budget *node_pool;
+    char low_memory[96]; /* why the memory limit is too low for the pool, or empty */
     struct net_api apis[WIRE_API_SLOTS];
 };
 
@@ -59,10 +60,11 @@ enum err daemon_front_listen(struct daemon_front *front, const struct settings *
                              struct metadata_listener *listeners, int count,
                              struct buf *why) MUST_USE;
 
-enum { DAEMON_FRONT_CONDITIONS_MAX = 6 };
+enum { DAEMON_FRONT_CONDITIONS_MAX = 7 };
 
-/* Lists what is wrong with its handshakes, security files and services (proto/kafka/diagnosis.h),
- * and returns the count. The details are borrowed until the loop turns. */
+/* Lists what is wrong with its handshakes, security files, services and memory limit
+ * (proto/kafka/diagnosis.h), and returns the count. The details are borrowed until the loop turns.
+ */
 int daemon_front_conditions(const struct daemon_front *front,
                             struct wire_condition out[DAEMON_FRONT_CONDITIONS_MAX]);
 

@@ -4,8 +4,8 @@
  * runs on the main loop at once. A large one waits for one of two threads, and takes the newest
  * image when it starts. Until then it holds only its request, and is dropped with its connection.
  *
- * The API's row must have waits_its_turn (net/server/server.h). Then a connection has one query at
- * a time, so it cannot fill the queue, and never gets an older image after a newer one. */
+ * The API's row has its daemon_query_type as `query` (net/server/server.h). A connection has one
+ * query at a time, so it cannot fill the queue, and never gets an older image after a newer one. */
 #ifndef DAEMON_QUERY_H
 #define DAEMON_QUERY_H
 
@@ -45,7 +45,7 @@ struct daemon_queries {
 
 void daemon_queries_init(struct daemon_queries *queries, struct daemon_door *door);
 
-/* Authorizes the request and responds to it. For the door's `authorizing_handler`. */
+/* Authorizes the request and responds to it. */
 void daemon_queries_handle(struct daemon_queries *queries, const struct daemon_query_type *type,
                            struct net_request *req);
 

@@ -65,7 +65,6 @@ static void fill_limits(struct net_listener *listener)
     listener->limits = (struct stream_limits){
         .frame_bytes_max = o->request_bytes_max,
         .budget = o->budget,
-        .admits_tiny_frames = o->admits_tiny_frames,
         .idle_ms = listener->options.idle_ms == 0 ? IDLE_MS : listener->options.idle_ms,
         .frame_timeout_ms = o->frame_timeout_ms,
         .stall_timeout_ms = o->stall_timeout_ms,

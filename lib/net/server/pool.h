@@ -8,8 +8,8 @@ struct net_server;
 
 struct net_server_pool {
     int64_t used_bytes;
-    int64_t available_bytes;
-    int64_t full_ms; /* for so long, requests have waited for memory in every second */
+    int64_t available_bytes; /* negative while it is overdrawn */
+    int64_t full_ms;         /* for so long, requests have waited for memory in every second */
 };
 
 /* The server must have a `budget`. */

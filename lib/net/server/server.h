@@ -116,6 +116,9 @@ struct net_api {
      * what it reads does not go stale behind a parked one. Only for quick reads. Later
      * requests without this flag overtake it. Apache Kafka handles all one at a time. */
     bool waits_its_turn;
+    /* Not NULL: the door serves the API from this description, and there is no `handle`. It implies
+     * `waits_its_turn`. */
+    const void *query;
 };
 
 /* The front door of a server: every request passes it between its decoding and its handler, and
@@ -165,7 +168,6 @@ struct net_server_options {
     struct net_offload *offload;    /* for nodes; outlives the server; may be NULL */
     struct net_budget *budget;      /* frames and what they decode to; NULL: unbounded */
     struct net_budget *node_budget; /* the same for nodes: net_conn_is_a_node() */
-    bool admits_tiny_frames;        /* requests of up to 4 KiB are read even if `budget` is full */
     int32_t request_bytes_max;      /* socket.request.max.bytes; default 100 MiB */
     int in_flight_max;              /* requests of one connection being handled; default 8 */
     size_t output_bytes_max;  /* encoded responses queued before reading pauses; default 4 MiB */

@@ -5,9 +5,9 @@
 #include "net/stream/stream_struct.h"
 
 enum {
-    FRAME_TINY_BYTES = 4096,       /* a full budget may still admit these */
+    FRAME_TINY_BYTES = 4096,       /* a full budget still admits these */
     FRAME_LARGE_BYTES = 64 << 10,  /* from here on frames are read into their own buffers */
-    FRAME_START_BYTES = 4 << 20,   /* a buffer begins with so much, whatever size is announced */
+    FRAME_START_BYTES = 4 << 20,   /* a buffer first grows to so much, whatever is announced */
     FRAME_GROWTH = 4,              /* and has so many times what came */
     READ_AFTER_LARGE_BYTES = 4096, /* enough to see what comes next without copying much of it */
     READ_TURNS_MAX = 8             /* reads of one stream before the others have their turn */
@@ -23,6 +23,12 @@ enum input_status {
 static inline struct net_budget *input_budget(const struct stream *s)
 {
     return s->in.buf != NULL ? s->in.buf->budget : s->limits->budget;
+}
+
+/* Does the next read depend on the budget? Not if its bytes are charged already. */
+static inline bool input_needs_memory(const struct input *in)
+{
+    return in->buf != NULL && in->large && in->pass == NULL && in->have >= in->buf->charged;
 }
 
 /* One read, and hands over the frames that are complete. */

@@ -22,7 +22,6 @@ struct stream_counters {
 struct stream_limits {
     int64_t frame_bytes_max;
     struct net_budget *budget; /* NULL: none */
-    bool admits_tiny_frames;   /* FRAME_TINY_BYTES */
     int64_t idle_ms;           /* <= 0: never; the same for the next two */
     int64_t frame_timeout_ms;  /* first to last byte of a frame, and again for each MiB come; also
                                   between two bytes */
@@ -75,10 +74,10 @@ struct input {
     uint8_t head[FRAME_SIZE_BYTES]; /* a size that has not come whole */
     uint8_t head_len;
     bool large;            /* the last frame was */
+    bool sparse;           /* `buf` has no pages beyond `have` */
     struct frame_buf *buf; /* the frame in progress, or NULL */
     size_t size;           /* of it */
     size_t have;
-    size_t uncharged;         /* bytes of it that came with the budget's pass */
     struct budget_seat *pass; /* the seat whose pass it has, or NULL */
     struct frame_buf *held;   /* bytes read that may not be handed over yet, or NULL */
     size_t held_at;

@@ -92,6 +92,17 @@ void system_lower_thread_priority(void)
 {
 }
 
+int64_t system_memory_limit_bytes(void)
+{
+    return INT64_MAX;
+}
+
+void system_drop_pages(uint8_t *bytes, size_t len)
+{
+    (void)bytes;
+    (void)len;
+}
+
 int system_cores(void)
 {
     return 1;

@@ -1,4 +1,4 @@
-/* CPU quotas as container runtimes and systemd lay them out. */
+/* CPU quotas and memory limits as container runtimes and systemd lay them out. */
 #include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
@@ -9,7 +9,13 @@
 
 #define SELF "/proc/self/cgroup"
 #define FS(name) ("/sys/fs/cgroup" name)
-#define CORES_WITH(...) cores_with((const char *const[]){__VA_ARGS__, NULL})
+#define CORES_WITH(...) limits_with((const char *const[]){__VA_ARGS__, NULL}).cores
+#define MEMORY_WITH(...) limits_with((const char *const[]){__VA_ARGS__, NULL}).memory_bytes
+
+struct limits {
+    int cores;
+    int64_t memory_bytes;
+};
 
 static void put_file(const char *root, const char *name, const char *text)
 {
@@ -35,16 +41,16 @@ static int remove_one(const char *path, const struct stat *st, int kind, struct 
 }
 
 /* `files`: name, text, name, text, …, NULL. */
-static int cores_with(const char *const *files)
+static struct limits limits_with(const char *const *files)
 {
     char root[] = "/tmp/craft-cgroup-XXXXXX";
     ck_assert_ptr_nonnull(mkdtemp(root));
     for (size_t i = 0; files[i] != NULL; i += 2) {
         put_file(root, files[i], files[i + 1]);
     }
-    int cores = cgroup_cores(root);
+    struct limits limits = {cgroup_cores(root), cgroup_memory_bytes(root)};
     ck_assert_int_eq(nftw(root, remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
-    return cores;
+    return limits;
 }
 
 START_TEST(what_cannot_be_read_is_no_limit)
@@ -90,6 +96,29 @@ START_TEST(version_1_with_the_container_mounted_at_the_top)
 }
 END_TEST
 
-UNIT_MAIN("cgroup", what_cannot_be_read_is_no_limit, version_2,
-          the_smallest_quota_of_the_ancestors_counts,
+START_TEST(memory_in_version_2)
+{
+    ck_assert_int_eq(MEMORY_WITH("/other", ""), INT64_MAX);
+    ck_assert_int_eq(MEMORY_WITH(SELF, "0::/\n", FS("/memory.max"), "max\n"), INT64_MAX);
+    ck_assert_int_eq(MEMORY_WITH(SELF, "0::/pod/broker\n", FS("/pod/broker/memory.max"), "max\n",
+                                 FS("/pod/memory.max"), "8589934592\n", FS("/memory.max"),
+                                 "17179869184\n", FS("/other/memory.max"), "4096\n"),
+                     8LL << 30);
+}
+END_TEST
+
+START_TEST(memory_in_version_1)
+{
+    const char *self = "5:cpu:/small\n4:hugetlb,memory:/docker/abc\n0::/\n";
+    ck_assert_int_eq(MEMORY_WITH(SELF, self, FS("/memory/memory.limit_in_bytes"), "536870912\n",
+                                 FS("/memory/small/memory.limit_in_bytes"), "4096\n"),
+                     512 << 20);
+    ck_assert_int_eq(
+        MEMORY_WITH(SELF, self, FS("/memory/memory.limit_in_bytes"), "9223372036854771712\n"),
+        INT64_MAX);
+}
+END_TEST
+
+UNIT_MAIN("cgroup", memory_in_version_2, memory_in_version_1, what_cannot_be_read_is_no_limit,
+          version_2, the_smallest_quota_of_the_ancestors_counts,
           version_1_with_the_container_mounted_at_the_top)

@@ -225,7 +225,9 @@ START_TEST(who_was_fed_in_vain_is_watched)
     FIX_UNTIL(&f, f.parked_count == 1);
     struct net_conn *conn = f.parked[0]->conn;
     budget_charge(budget, 2 * BUDGET);
-    fix_send(&f, fd, buf_slice(&out));
+    buf_reset(&out);
+    fix_put_produce(&out, 2, -1, LARGE);
+    fix_send(&f, fd, slice_of(out.data, 2 * FRAME_TINY_BYTES));
     FIX_UNTIL(&f, conn->stream.mode == READ_HUNGRY);
     net_conn_mute(conn, MUTED_MS);
     budget_release(budget, 2 * BUDGET);
@@ -341,13 +343,13 @@ START_TEST(what_was_made_of_a_frame_counts_and_goes_with_it)
 }
 END_TEST
 
-/* With tiny frames admitted, the first bytes of all large ones are read, and fill their share. */
+/* As tiny frames are admitted, the first bytes of all large ones are read, and fill their share. */
 START_TEST(many_beginnings_do_not_lift_the_bound)
 {
     enum { SMALL_BUDGET = 64 << 10, PEERS = 40, FRAME = 20 << 10 };
     struct fix f;
     struct net_budget *budget = net_budget_new(SMALL_BUDGET);
-    fix_init(&f, &(struct net_server_options){.budget = budget, .admits_tiny_frames = true}, NULL);
+    fix_init(&f, &(struct net_server_options){.budget = budget}, NULL);
     f.park_produce = true;
     struct buf out = {0};
     int fds[PEERS];
@@ -375,6 +377,48 @@ START_TEST(many_beginnings_do_not_lift_the_bound)
 }
 END_TEST
 
+/* Announced bytes take at most half of the budget. Within that half, a frame keeps its pages, and
+ * is read to its end even if the budget fills meanwhile. */
+START_TEST(buffers_are_charged_ahead_up_to_half)
+{
+    enum {
+        PEERS = 12,
+        CAP = 512 << 10,
+        FRAME = CAP - 1000,
+        SENT = 10000,
+        AHEAD = BUDGET / 2 / CAP
+    };
+    struct fix f;
+    struct net_budget *budget = net_budget_new(BUDGET);
+    fix_init(&f, &(struct net_server_options){.budget = budget}, NULL);
+    struct buf out = {0};
+    int fds[PEERS];
+    fix_put_produce(&out, 1, -1, FRAME);
+    int64_t expected = 0;
+    for (int i = 0; i < PEERS; i++) {
+        fds[i] = fix_connect(&f);
+        fix_send(&f, fds[i], slice_of(out.data, 100));
+        FIX_UNTIL(&f, net_budget_used(budget) == expected + 100 - FRAME_SIZE_BYTES);
+        fix_send(&f, fds[i], slice_of(out.data + 100, SENT - 100));
+        expected += i < AHEAD ? CAP : SENT - FRAME_SIZE_BYTES;
+        FIX_UNTIL(&f, net_budget_used(budget) == expected);
+    }
+    budget_charge(budget, BUDGET);
+    for (int i = 0; i < PEERS; i++) {
+        if (i == AHEAD) {
+            budget_release(budget, BUDGET);
+        }
+        fix_send(&f, fds[i], slice_of(out.data + SENT, out.len - SENT));
+        ck_assert_int_eq(fix_recv_id(&f, fds[i]), 1);
+        os_close(fds[i]);
+    }
+    FIX_UNTIL(&f, net_budget_used(budget) == 0);
+    buf_fini(&out);
+    fix_fini(&f);
+    net_budget_free(budget);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("budget");
@@ -390,6 +434,7 @@ int main(void)
     tcase_add_test(tc, what_was_read_before_a_client_was_muted_is_handled);
     tcase_add_test(tc, what_was_made_of_a_frame_counts_and_goes_with_it);
     tcase_add_test(tc, many_beginnings_do_not_lift_the_bound);
+    tcase_add_test(tc, buffers_are_charged_ahead_up_to_half);
     suite_add_tcase(suite, tc);
     return fix_run(suite);
 }

@@ -1,4 +1,5 @@
 /* Limits of connections: requests in flight, memory, time. */
+#include "net/stream/input.h"
 #include "tests/unit/net/fixture.h"
 
 enum { EMPTY_TOPICS = 600000 };
@@ -126,7 +127,8 @@ START_TEST(spent_budget_pauses_reading_and_recovers)
     /* 3 × 100 kB are over the bound with their headers. Each loop may pass it by a frame. */
     ck_assert_int_ge(f.parked_count, 3);
     ck_assert_int_le(f.parked_count, f.threads->count == 0 ? 3 : 2 + f.threads->count);
-    ck_assert_int_le(net_budget_used(budget), f.parked_count * (128 << 10));
+    int first_bytes = (PEERS - f.parked_count) * FRAME_TINY_BYTES; /* of those that wait */
+    ck_assert_int_le(net_budget_used(budget), f.parked_count * (128 << 10) + first_bytes);
     for (int i = 0; i < PEERS; i++) {
         FIX_UNTIL(&f, f.parked_count > i);
         fix_produce_reply(f.parked[i]);

@@ -2,8 +2,12 @@
  * test_places.c. */
 #include <malloc.h>
 #include <pthread.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 
+#include "net/stream/budget.h"
+#include "net/stream/stream_struct.h"
 #include "tests/unit/net/fixture.h"
 
 static enum err listen_at(struct fix *f, const char *host, int port, struct net_listener **out,
@@ -127,6 +131,59 @@ START_TEST(connections_leave_descriptors_and_make_room)
     os_close(first);
     buf_fini(&out);
     fix_fini(&f);
+}
+END_TEST
+
+/* Counts the resident pages that lie wholly within the buffers of unfinished frames. */
+static int64_t resident_frame_bytes(struct net_loop *loop)
+{
+    size_t page = (size_t)getpagesize();
+    int64_t bytes = 0;
+    LIST_EACH(node, &loop->streams)
+    {
+        struct frame_buf *buf = LIST_ENTRY(node, struct stream, link)->in.buf;
+        for (size_t at = buf == NULL ? 0 : -(uintptr_t)buf->data % page;
+             buf != NULL && at + page <= buf->cap; at += page) {
+            unsigned char state = 0;
+            ck_assert_int_eq(mincore(buf->data + at, page, &state), 0);
+            bytes += (state & 1) * (int64_t)page;
+        }
+    }
+    return bytes;
+}
+
+/* Each peer is served once, so that a used buffer is at hand, and then stops inside its next frame.
+ * In the second run the pool is full by then. */
+START_TEST(unfinished_frames_hold_no_more_than_the_pool_counts)
+{
+    enum { PEERS = 12, POOL = 4 << 20, FRAME = 1000 * 1000, SENT = 20 * 1000 };
+    /* Otherwise a first touch may make 2 MiB resident. */
+    ck_assert_int_eq(prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0), 0);
+    struct fix f;
+    struct net_budget *budget = net_budget_new(POOL);
+    fix_init(&f, &(struct net_server_options){.budget = budget}, NULL);
+    size_t taken = _i == 0 ? 0 : POOL;
+    int fds[PEERS];
+    struct buf out = {0};
+    fix_put_produce(&out, 1, -1, FRAME);
+    for (int i = 0; i < PEERS; i++) {
+        fds[i] = fix_connect(&f);
+        fix_send(&f, fds[i], buf_slice(&out));
+        ck_assert_int_eq(fix_recv_id(&f, fds[i]), 1);
+        budget_charge(budget, taken);
+        int64_t before = net_budget_used(budget);
+        fix_send(&f, fds[i], slice_of(out.data, SENT));
+        FIX_UNTIL(&f, net_budget_used(budget) > before);
+        fix_settle(&f);
+        ck_assert_int_le(resident_frame_bytes(f.loop), net_budget_used(budget) - (int64_t)taken);
+        budget_release(budget, taken);
+    }
+    for (int i = 0; i < PEERS; i++) {
+        os_close(fds[i]);
+    }
+    buf_fini(&out);
+    fix_fini(&f);
+    net_budget_free(budget);
 }
 END_TEST
 
@@ -258,6 +315,7 @@ int main(void)
     tcase_add_test(tc, accepting_pauses_without_descriptors_and_comes_back);
     tcase_add_test(tc, connections_leave_descriptors_and_make_room);
     tcase_add_test(tc, a_thousand_idle_connections_hold_no_buffers);
+    tcase_add_loop_test(tc, unfinished_frames_hold_no_more_than_the_pool_counts, 0, 2);
     tcase_add_test(tc, connections_go_round_the_loops);
     suite_add_tcase(suite, tc);
     return fix_run(suite);

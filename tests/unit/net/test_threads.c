@@ -77,7 +77,7 @@ START_TEST(one_frame_of_all_loops_may_exceed_the_memory_pool)
     budget_charge_part(budget, 1000);
     ck_assert(budget_offers_pass(first) && budget_take_pass(first));
     ck_assert(!budget_offers_pass(second));
-    ck_assert(budget_wait(second, true));
+    ck_assert(budget_wait(second));
     budget_return_pass(first);
     net_loop_step(threads->loops[1], 0);
     ck_assert_int_eq(resumed, 1);
