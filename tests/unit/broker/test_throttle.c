@@ -67,5 +67,42 @@ START_TEST(any_rate_can_be_set_at_any_time)
 }
 END_TEST
 
-UNIT_MAIN("throttle", without_a_rate_nothing_is_held_up, debts_are_paid_back_at_the_rate,
-          a_slow_rate_is_not_rounded_away, any_rate_can_be_set_at_any_time)
+START_TEST(a_debt_is_paid_while_nobody_checks)
+{
+    struct broker_throttle t = {0};
+    broker_throttle_set_rate(&t, 1000);
+    broker_throttle_take(&t, 21000, 1000);
+    ck_assert(broker_throttle_exceeded(&t, 21000));
+    ck_assert(!broker_throttle_exceeded(&t, 21001));
+}
+END_TEST
+
+START_TEST(a_debt_does_not_outlive_its_rate)
+{
+    struct broker_throttle t = {0};
+    broker_throttle_set_rate(&t, 1000);
+    broker_throttle_take(&t, 1000000, 1000);
+    broker_throttle_set_rate(&t, INT64_MAX);
+    broker_throttle_set_rate(&t, 1000);
+    ck_assert(!broker_throttle_exceeded(&t, 2001));
+}
+END_TEST
+
+START_TEST(replicas_in_sync_leave_a_short_debt_and_cancel_none)
+{
+    struct broker_throttle t = {0};
+    broker_throttle_set_rate(&t, 1000);
+    broker_throttle_take_replicated(&t, 1000000, true, 1000);
+    ck_assert(broker_throttle_exceeded(&t, 11000));
+    ck_assert(!broker_throttle_exceeded(&t, 11001));
+    broker_throttle_take_replicated(&t, 31000, false, 20000);
+    broker_throttle_take_replicated(&t, 5000, true, 20000);
+    ck_assert(broker_throttle_exceeded(&t, 50000));
+    ck_assert(!broker_throttle_exceeded(&t, 50001));
+}
+END_TEST
+
+UNIT_MAIN("throttle", a_debt_is_paid_while_nobody_checks, a_debt_does_not_outlive_its_rate,
+          replicas_in_sync_leave_a_short_debt_and_cancel_none, without_a_rate_nothing_is_held_up,
+          debts_are_paid_back_at_the_rate, a_slow_rate_is_not_rounded_away,
+          any_rate_can_be_set_at_any_time)
