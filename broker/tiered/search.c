@@ -21,6 +21,8 @@ struct part {
 enum { LEVEL_PAGE, LEVEL_SEGMENT, LEVEL_BLOCK, LEVELS };
 
 struct tiered_search {
+    const struct net_loop *loop;
+    int64_t thread_us; /* in blocks */
     int64_t timestamp;
     net_fn *ready;
     void *arg;
@@ -184,7 +186,9 @@ static enum err search_batches(struct tiered_search *search)
 static void search_block(void *arg)
 {
     struct tiered_search *search = arg;
+    int64_t since_us = net_now_us(search->loop);
     search->result = search_batches(search);
+    search->thread_us += net_now_us(search->loop) - since_us;
 }
 
 /* Of equal timestamps the first counts. */
@@ -286,7 +290,8 @@ struct tiered_search *tiered_search_new(struct net_loop *loop, int64_t timestamp
 {
     struct tiered_search *search = MEM_NEW(struct tiered_search);
     *search =
-        (struct tiered_search){.timestamp = timestamp,
+        (struct tiered_search){.loop = loop,
+                               .timestamp = timestamp,
                                .ready = ready,
                                .arg = arg,
                                .best = {-1, -1},
@@ -304,6 +309,11 @@ bool tiered_search_is_downloading(const struct tiered_search *search)
 int64_t tiered_search_end(const struct tiered_search *search)
 {
     return search->local.to;
+}
+
+int64_t tiered_search_thread_us(const struct tiered_search *search)
+{
+    return search->thread_us + search->local.thread_us;
 }
 
 void tiered_search_free(struct tiered_search *search)

@@ -26,6 +26,9 @@ bool tiered_search_is_downloading(const struct tiered_search *search);
 /* After it has found nothing: the offset up to which it has searched. */
 int64_t tiered_search_end(const struct tiered_search *search);
 
+/* Returns for how long threads have searched, for request_percentage. None may be searching. */
+int64_t tiered_search_thread_us(const struct tiered_search *search);
+
 /* At any time; `ready` is not called afterwards. NULL is allowed. */
 void tiered_search_free(struct tiered_search *search);
 

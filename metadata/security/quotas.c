@@ -147,6 +147,20 @@ double metadata_quota_for(const struct metadata_image *image, enum metadata_quot
     return 0;
 }
 
+bool metadata_quota_applies(const struct metadata_image *image, struct slice user,
+                            struct slice client_id)
+{
+    for (size_t i = 0; i < ARRAY_LEN(levels); i++) {
+        struct metadata_quota_entity entity = {.user = part_of(levels[i].user, user),
+                                               .client_id =
+                                                   part_of(levels[i].client_id, client_id)};
+        if (metadata_quotas_of(image, &entity) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 double metadata_quota_for_ip(const struct metadata_image *image, struct slice ip)
 {
     struct metadata_quota_entity entity = {.ip = {true, ip}};

@@ -51,6 +51,10 @@ double metadata_quota_for(const struct metadata_image *image, enum metadata_quot
                           struct slice user, struct slice client_id,
                           struct metadata_quota_entity *counted);
 
+/* Has that client a quota of any kind? */
+bool metadata_quota_applies(const struct metadata_image *image, struct slice user,
+                            struct slice client_id);
+
 /* connection_creation_rate of an address; 0: none. */
 double metadata_quota_for_ip(const struct metadata_image *image, struct slice ip);
 

@@ -6,11 +6,12 @@ import os
 import socket
 import time
 from collections import Counter
+from typing import Any
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions
 
-from batches import batch
+from batches import GZIP, batch
 from cli_lib import at
 from lib import (Cluster, Error, case, committed_offsets, create_topic, main, metric, new_topic,
                  produce_all, read_all, unique, wait_for)
@@ -533,6 +534,31 @@ def clients_over_their_quota_wait(cluster):
     quota(cluster, "unset", "client", client, "producer_byte_rate")
     send(10)  # it still waits for as long as the last response has said
     assert throttled[-1].throttle_time == 0, throttled[-1].throttle_time
+
+
+@case
+def the_request_quota_counts_the_work_of_threads(cluster: Cluster) -> None:
+    """Both requests decompress a batch, outside the main loop. A client with 1 % has a burst of
+    0.1 s, and the broker must throttle it before it has used three times that."""
+    topic, now = new_topic(cluster, "packed"), int(time.time() * 1000)
+    leader = cluster.leader_of(topic, 0)
+    records = bytes(batch([now] * 40000 + [now + 1], codec=GZIP, value=b"x"))
+    requests: dict[str, dict[str, Any]] = {
+        "Produce": {"Acks": 1, "TimeoutMs": 10000, "TopicData": [
+            {"Name": topic, "PartitionData": [{"Index": 0, "Records": records}]}]},
+        "ListOffsets": {"ReplicaId": -1, "Topics": [
+            {"Name": topic, "Partitions": [{"PartitionIndex": 0, "Timestamp": now + 1}]}]}}
+    cpu_s = cluster.node(leader).cpu_s
+    for api, fields in requests.items():
+        client = unique("busy")
+        quota(cluster, "set", "client", client, "request_percentage=1")
+        before, began, began_cpu_s = throttled_ms(cluster), time.monotonic(), cpu_s()
+        with connect(cluster, leader) as connection:
+            while connection.call(api, 7, client_id=client, **fields)["ThrottleTimeMs"] == 0:
+                allowed_s = (10 + time.monotonic() - began) / 100
+                assert cpu_s() - began_cpu_s < 3 * allowed_s, api
+        assert set(throttled_ms(cluster) - before) == {"request_percentage"}
+        quota(cluster, "unset", "client", client, "request_percentage")
 
 
 @case

@@ -167,6 +167,11 @@ class Node:
         assert self.process is not None, f"{self.path} is not running"
         return self.process.pid
 
+    def cpu_s(self) -> float:
+        with open(f"/proc/{self.pid}/stat", encoding="utf-8") as stat:
+            ticks = sum(map(int, stat.read().rsplit(")", 1)[1].split()[11:13]))
+        return ticks / os.sysconf("SC_CLK_TCK")
+
     def runs(self) -> bool:
         process = self.process
         return process is not None and process.poll() is None

@@ -94,7 +94,9 @@ static void search_view(void *arg, struct store_log *copy)
 {
     struct time_search *search = container_of(arg, struct time_search, job);
     search->last = (struct time_found){-1, -1};
+    int64_t since_us = net_now_us(search->job.broker->loop);
     search->result = find_by_time(copy, search->timestamp, &search->last);
+    search->thread_us += net_now_us(search->job.broker->loop) - since_us;
 }
 
 /* ---- on the main loop ---- */

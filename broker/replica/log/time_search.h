@@ -26,6 +26,7 @@ struct time_search {
     enum err result;
     bool counts; /* the last view did */
     int void_views;
+    int64_t thread_us; /* of all views so far */
 };
 
 /* Goes on with the search in the log of an online replica. ERR_WOULD_BLOCK: ready(arg) will be

@@ -39,8 +39,9 @@ struct net_request {
     int64_t parked_us;    /* when its handler had left it for later; the door's, as the next two */
     int kind;
     void *pass;
-    void *state;    /* free for the handler */
-    void *prepared; /* by the server's prepare() */
+    void *state;       /* free for the handler */
+    void *prepared;    /* by the server's prepare() */
+    int64_t thread_us; /* work outside its handler, which the door has yet to charge to a quota */
 };
 
 /* Has the connection been closed? */
@@ -139,6 +140,10 @@ struct net_door {
     void (*leave)(struct net_door *door, const struct net_request *req, size_t bytes);
     /* net_request_note_unsupported(); `req` may have no body. May be NULL. */
     void (*unsupported)(struct net_door *door, const struct net_request *req);
+    /* Is called when a request is complete, also one of SASL. Until the next call, its connection
+     * pipelines only while its open requests have at most the returned bytes. May be NULL. */
+    size_t (*pipeline_bytes)(struct net_door *door, const struct net_request *req);
+    _Atomic bool times_prepare; /* if set, decoding and prepare() count in `thread_us` */
 };
 
 /* The arrays of a decoded request may take this much, and so much for each of its bytes: several

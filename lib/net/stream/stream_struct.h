@@ -130,6 +130,7 @@ struct stream {
     int fd;                   /* -1: closed */
     const char *fault;        /* why it has to be closed, for people; NULL: it has not */
     enum stream_end fault_end;
+    size_t pipeline_bytes; /* limits reading ahead, since a mute does not stop what was read */
     enum read_mode mode;
     bool detached;     /* no loop looks after the socket for it */
     bool muted;        /* reads no further than to the end of a frame that has begun */

@@ -66,6 +66,8 @@ static void fill(struct quota_bucket *bucket, const struct quota_window_form *fo
 {
     double room = limit * (double)(form->samples * form->sample_ms) / MS_PER_SECOND;
     double more = limit * (double)(now_ms - bucket->filled_ms) / MS_PER_SECOND;
+    more += room > bucket->capacity ? room - bucket->capacity : 0;
+    bucket->capacity = room;
     bool is_full = bucket->filled_ms == 0 || bucket->tokens + more >= room;
     bucket->tokens = is_full ? room : bucket->tokens + more;
     bucket->filled_ms = now_ms;

@@ -39,10 +39,11 @@ double quota_window_rate(struct quota_window *window, const struct quota_window_
 int64_t quota_window_delay_ms(struct quota_window *window, const struct quota_window_form *form,
                               int64_t now_ms, double limit);
 
-/* ---- a bucket of tokens, for what is refused when there was too much (KIP-599) ---- */
+/* ---- a bucket of tokens, which remembers a debt for longer than a window would ---- */
 
 struct quota_bucket {
     double tokens;
+    double capacity;   /* a whole window of the last limit; a higher limit adds the difference */
     int64_t filled_ms; /* 0: never; it is full */
 };
 

@@ -1,0 +1,433 @@
+/* Measures how much gets past each quota and replication throttle, on one controller and two
+ * brokers in simulated time. request_percentage needs a real clock: see e2e/test_broker_apis.py.
+ * Each row prints its result as a multiple of the rate. */
+#include <stdio.h>
+
+#include "tests/unit/sim/house/lanes_fixture.h"
+
+enum {
+    RATE = 10000, /* bytes a second */
+    BURST_S = 10,
+    MUTE_S = 25,
+    DEBT_S = 60,
+    TURN_S = 600, /* a consumer waits at most so long */
+    MANY = 30,
+    PIPELINE = 16,
+    BATCH_OVERHEAD = 70, /* beside its record's value */
+    OVERHEAD = 110,      /* the same of a Produce */
+    PEAK_BYTES = 100 * RATE,
+};
+
+enum limit { PRODUCE, FETCH, MUTATIONS, CONNECTIONS, LEADER, FOLLOWER };
+
+enum past {
+    NO_PAST,
+    AFTER_IDLE,   /* the limit was used, and then not for ten minutes */
+    AFTER_PEAK,   /* the limit was far exceeded by what it cannot hold up */
+    AFTER_CHANGE, /* the peak was under a far higher rate, which has just been lowered */
+};
+
+static const struct row {
+    const char *name;
+    enum limit limit;
+    int count;      /* connections that share the quota, or replicas that move */
+    uint32_t bytes; /* of a batch */
+    int depth;      /* of each connection's pipeline; default 1 */
+    enum past past;
+    bool waits;      /* the fetches wait at the log end, where a batch arrives every 30 s */
+    bool reconnects; /* for each request, and at once */
+    bool is_distant; /* a Produce waits 100 ms for its follower */
+    int percent;     /* of the quota that the client asks for; default: all that it can get */
+    int seconds;     /* default 100 */
+} rows[] = {
+    {"one producer", PRODUCE, 1, .bytes = RATE / 2},
+    {"one producer, full pipeline", PRODUCE, 1, .bytes = 10 * RATE, .depth = PIPELINE},
+    {"producers", PRODUCE, MANY, .bytes = RATE / 4},
+    {"producers, full pipelines", PRODUCE, MANY, .bytes = RATE / 2, .depth = PIPELINE},
+    {"producers, full pipelines that wait", PRODUCE, MANY, .bytes = RATE / 2, .depth = PIPELINE,
+     .is_distant = true},
+    {"producers, too many large requests", PRODUCE, MANY, .bytes = 10 * RATE, .depth = PIPELINE},
+    {"producers after idle time", PRODUCE, MANY, .bytes = RATE / 2, .depth = PIPELINE,
+     .past = AFTER_IDLE},
+    {"producer after a peak", PRODUCE, 1, .bytes = RATE / 2, .depth = PIPELINE, .past = AFTER_PEAK},
+    {"producer within its quota", PRODUCE, 1, .bytes = RATE / 30, .depth = PIPELINE,
+     .is_distant = true, .percent = 90},
+    {"one consumer", FETCH, 1, .bytes = RATE / 2},
+    {"one consumer, full pipeline", FETCH, 1, .bytes = 9 * RATE, .depth = PIPELINE, .seconds = 300},
+    {"consumers", FETCH, MANY, .bytes = RATE / 2},
+    {"consumers, large batches", FETCH, MANY, .bytes = 9 * RATE, .seconds = 900},
+    {"consumers, too many large batches", FETCH, MANY, .bytes = 40 * RATE, .seconds = 650},
+    {"consumers, full pipelines", FETCH, MANY, .bytes = RATE / 2, .depth = PIPELINE},
+    {"consumers that wait", FETCH, MANY, .bytes = 9 * RATE, .waits = true, .seconds = 900},
+    {"consumer that reconnects", FETCH, 1, .bytes = 9 * RATE, .reconnects = true, .seconds = 300},
+    {"consumers after idle time", FETCH, MANY, .bytes = RATE / 2, .past = AFTER_IDLE},
+    {"consumer after a peak", FETCH, 1, .bytes = RATE / 2, .past = AFTER_PEAK},
+    {"consumer within its quota", FETCH, 1, .bytes = RATE / 2, .percent = 90},
+    {"one creator of topics", MUTATIONS, 1, .bytes = RATE},
+    {"creators of topics", MUTATIONS, MANY, .bytes = RATE, .seconds = 200},
+    {"one client connects", CONNECTIONS, 1, .bytes = RATE, .reconnects = true},
+    {"clients connect", CONNECTIONS, MANY, .bytes = RATE, .reconnects = true},
+    {"leader, one move", LEADER, 1, .bytes = RATE / 2},
+    {"leader, many moves", LEADER, MANY, .bytes = RATE / 2},
+    {"leader after idle time", LEADER, 1, .bytes = RATE / 2, .past = AFTER_IDLE},
+    {"leader after a peak", LEADER, 1, .bytes = RATE / 2, .past = AFTER_PEAK},
+    {"leader after a change", LEADER, 1, .bytes = RATE / 2, .past = AFTER_CHANGE},
+    {"follower, one move", FOLLOWER, 1, .bytes = RATE / 2},
+    {"follower, many moves", FOLLOWER, MANY, .bytes = RATE / 2},
+    {"follower after idle time", FOLLOWER, 1, .bytes = RATE / 2, .past = AFTER_IDLE},
+    {"follower after a peak", FOLLOWER, 1, .bytes = RATE / 2, .past = AFTER_PEAK},
+    {"follower after a change", FOLLOWER, 1, .bytes = RATE / 2, .past = AFTER_CHANGE},
+};
+
+static const struct row *row;
+
+static struct worker {
+    struct net_client *client;
+    struct net_timer timer;
+    int64_t offset;
+    int64_t done; /* in bytes; a topic or a connection counts as RATE */
+} workers[MANY];
+
+static bool is_running;
+static int64_t first_offset;
+static int64_t delays; /* responses with a ThrottleTimeMs */
+
+static int seconds(void)
+{
+    return row->seconds == 0 ? 100 : row->seconds;
+}
+
+/* ---- clients ---- */
+
+static void send_next(void *arg);
+
+static void note_response(struct worker *worker, const void *response)
+{
+    if (row->limit == PRODUCE) {
+        const struct wire_produce_response *r = response;
+        ck_assert_int_eq(r->responses[0].partition_responses[0].error_code, 0);
+        worker->done += row->bytes + OVERHEAD;
+        delays += r->throttle_time_ms > 0;
+    } else if (row->limit == FETCH) {
+        const struct wire_fetch_response *r = response;
+        size_t bytes = r->responses[0].partitions[0].records.len;
+        ck_assert_int_eq(r->responses[0].partitions[0].error_code, 0);
+        worker->done += (int64_t)bytes;
+        worker->offset += row->waits && bytes > 0;
+        delays += r->throttle_time_ms > 0;
+    } else if (row->limit == MUTATIONS) {
+        const struct wire_create_topics_response *r = response;
+        worker->done += r->topics[0].error_code == 0 ? RATE : 0;
+    } else {
+        worker->done += RATE;
+    }
+}
+
+static void on_response(void *arg, enum err e, const void *response, struct net_response *raw)
+{
+    (void)raw;
+    struct worker *worker = arg;
+    if (!is_running) {
+        return;
+    }
+    ck_assert(e == ERR_NONE || row->limit == CONNECTIONS);
+    if (e == ERR_NONE) {
+        note_response(worker, response);
+    }
+    if (row->reconnects) {
+        net_timer_set(&worker->timer, 100);
+    } else if (row->percent == 0) {
+        send_next(worker);
+    }
+}
+
+static struct worker *sender;
+
+static void send_request(int16_t api, int16_t version, const void *request)
+{
+    net_call(sender->client, &(struct net_call_args){.api = api,
+                                                     .version = version,
+                                                     .request = request,
+                                                     .done = on_response,
+                                                     .arg = sender});
+}
+
+static void send_produce(struct worker *worker)
+{
+    sender = worker;
+    produce_by(send_request, "t", -1, row->bytes);
+}
+
+/* It gets one batch. With a backlog that is always the first. */
+static void send_fetch(struct worker *worker)
+{
+    struct wire_fetch_request_topics_partitions partition;
+    wire_init(&wire_msg_fetch_request_topics_partitions, &partition);
+    partition.fetch_offset = worker->offset;
+    partition.partition_max_bytes = 1;
+    struct wire_fetch_request request;
+    wire_init(wire_request(WIRE_API_FETCH), &request);
+    request.max_wait_ms = 60 * 1000;
+    request.min_bytes = 1;
+    request.topics = &(struct wire_fetch_request_topics){
+        .topic = slice_str("t"), .partitions = &partition, .partitions_count = 1};
+    request.topics_count = 1;
+    sender = worker;
+    send_request(WIRE_API_FETCH, 11, &request);
+}
+
+static void send_creation(struct worker *worker)
+{
+    static int number;
+    static int32_t second[] = {2};
+    char name[16];
+    snprintf(name, sizeof name, "new%d", number++);
+    struct wire_create_topics_request_topics_assignments assignment = {0, second, 1};
+    struct wire_create_topics_request_topics topic = {.name = slice_str(name),
+                                                      .num_partitions = -1,
+                                                      .replication_factor = -1,
+                                                      .assignments = &assignment,
+                                                      .assignments_count = 1};
+    sender = worker;
+    send_request(WIRE_API_CREATE_TOPICS, 7,
+                 &(struct wire_create_topics_request){
+                     .topics = &topic, .topics_count = 1, .timeout_ms = 5000});
+}
+
+static void connect_worker(struct worker *worker)
+{
+    net_client_free(worker->client);
+    worker->client = net_client_new(
+        w.client_loop,
+        &(struct net_client_options){
+            .host = "b1", .port = HOUSE_BROKER_PORT, .client_id = "tenant", .api_versions = true});
+}
+
+static void send_next(void *arg)
+{
+    struct worker *worker = arg;
+    if (row->reconnects) {
+        connect_worker(worker);
+    }
+    if (row->percent > 0) {
+        net_timer_set(&worker->timer,
+                      (int64_t)(row->bytes + OVERHEAD) * 1000 * 100 / row->percent / RATE);
+    }
+    if (row->limit == PRODUCE) {
+        send_produce(worker);
+    } else if (row->limit == FETCH) {
+        send_fetch(worker);
+    } else if (row->limit == MUTATIONS) {
+        send_creation(worker);
+    } else {
+        sender = worker;
+        send_request(WIRE_API_API_VERSIONS, 0, &(struct wire_api_versions_request){0});
+    }
+}
+
+static void run_clients(int run_seconds)
+{
+    is_running = true;
+    sim_host_enter(w.client_host);
+    for (int i = 0; i < row->count; i++) {
+        workers[i] = (struct worker){.offset = first_offset};
+        net_timer_init(&workers[i].timer, w.client_loop, send_next, &workers[i]);
+        connect_worker(&workers[i]);
+        for (int k = 0; k == 0 || (k < row->depth && row->percent == 0); k++) {
+            send_next(&workers[i]);
+        }
+    }
+    sim_host_leave();
+    for (int s = 0; s < run_seconds; s++) {
+        if (row->waits && s % 30 == 1) {
+            produce("t", 1, row->bytes);
+        }
+        run_s(1);
+    }
+    is_running = false;
+    sim_host_enter(w.client_host);
+    for (int i = 0; i < row->count; i++) {
+        net_timer_stop(&workers[i].timer);
+        net_client_free(workers[i].client);
+    }
+    sim_host_leave();
+}
+
+static void set_quota(void)
+{
+    static const char *const keys[] = {[PRODUCE] = "producer_byte_rate",
+                                       [FETCH] = "consumer_byte_rate",
+                                       [MUTATIONS] = "controller_mutation_rate",
+                                       [CONNECTIONS] = "connection_creation_rate"};
+    struct wire_alter_client_quotas_request_entries_entity entity = {slice_str("client-id"),
+                                                                     slice_str("tenant")};
+    if (row->limit == CONNECTIONS) {
+        entity.entity_type = slice_str("ip");
+        entity.entity_name = SLICE_NULL;
+    }
+    struct wire_alter_client_quotas_request_entries_ops op = {
+        slice_str(keys[row->limit]), row->limit <= FETCH ? RATE : 1, false};
+    struct wire_alter_client_quotas_request_entries entry = {&entity, 1, &op, 1};
+    call(WIRE_API_ALTER_CLIENT_QUOTAS, 1,
+         &(struct wire_alter_client_quotas_request){.entries = &entry, .entries_count = 1});
+    run_s(1);
+}
+
+/* One batch of 100 seconds' worth gets through, and the longest debt is waited out. */
+static void exceed_quota(void)
+{
+    const struct row *real = row;
+    struct row peak = {.limit = row->limit,
+                       .count = 1,
+                       .bytes = PEAK_BYTES,
+                       .percent = 1,
+                       .waits = row->limit == FETCH};
+    row = &peak;
+    run_clients(5);
+    ck_assert_int_ge(workers[0].done, PEAK_BYTES);
+    row = real;
+    run_s(DEBT_S);
+}
+
+static void measure_clients(void)
+{
+    create("t", row->is_distant ? 2 : 1);
+    if (row->is_distant) {
+        lengthen_the_link();
+    }
+    set_quota();
+    if (row->past == AFTER_PEAK) {
+        exceed_quota();
+    }
+    if (row->limit == FETCH && !row->waits) {
+        produce("t", 1, row->bytes);
+        first_offset = replica_at(1, "t")->part.log_end_offset - 1;
+    }
+    if (row->past == AFTER_IDLE) {
+        run_clients(5);
+        run_s(600);
+    }
+    run_clients(seconds());
+}
+
+/* ---- replicas ---- */
+
+static void throttle_topic(const char *topic)
+{
+    set_config(METADATA_CONFIG_TOPIC, topic,
+               row->limit == LEADER ? "leader.replication.throttled.replicas"
+                                    : "follower.replication.throttled.replicas",
+               "*");
+}
+
+static void set_rate(int rate)
+{
+    char text[16];
+    snprintf(text, sizeof text, "%d", rate);
+    set_config(METADATA_CONFIG_BROKER, row->limit == LEADER ? "1" : "2",
+               row->limit == LEADER ? "leader.replication.throttled.rate"
+                                    : "follower.replication.throttled.rate",
+               text);
+    run_s(1);
+}
+
+static void measure_moves(void)
+{
+    char names[MANY][16];
+    restart(broker(2), "replica.fetch.max.bytes=5070\nreplica.fetch.response.max.bytes=25350");
+    HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
+    run_s(15);
+    create("t", 2);
+    throttle_topic("t");
+    for (int i = 0; i < row->count; i++) {
+        snprintf(names[i], sizeof names[i], "m%d", i);
+        create(names[i], 1);
+        throttle_topic(names[i]);
+        for (int k = 0; k < 3 * seconds() * RATE / (int)row->bytes / row->count; k++) {
+            produce(names[i], 1, row->bytes);
+        }
+    }
+    set_rate(row->past == AFTER_CHANGE ? 20 * RATE : RATE);
+    if (row->past != NO_PAST) {
+        produce("t", -1, row->past == AFTER_IDLE ? RATE : PEAK_BYTES);
+    }
+    if (row->past == AFTER_CHANGE) {
+        set_rate(RATE);
+    } else {
+        run_s(row->past == AFTER_IDLE ? 600 : BURST_S);
+    }
+    for (int i = 0; i < row->count; i++) {
+        add_replica(names[i]);
+    }
+    run_s(seconds());
+    for (int i = 0; i < row->count; i++) {
+        workers[i].done = copied_of(names[i]) * (row->bytes + BATCH_OVERHEAD);
+    }
+}
+
+/* ---- the promises of docs/reference/limits.md ---- */
+
+static int64_t bytes_max(void)
+{
+    int64_t request = row->bytes + OVERHEAD;
+    int64_t steady = (int64_t)RATE * seconds();
+    int64_t with_burst = steady + (int64_t)RATE * BURST_S;
+    switch (row->limit) {
+    case PRODUCE: /* a connection sends one request after each mute, whatever its quota */
+        return max_i64(with_burst, row->count * request * seconds() / MUTE_S) +
+               2 * row->count * request;
+    case FETCH:
+        if (row->count * request > (int64_t)RATE * TURN_S) { /* the quota is too small for turns */
+            return with_burst + row->count * request * (seconds() / TURN_S);
+        }
+        return with_burst + request + (row->count > 1 ? steady / 10 : 0);
+    case MUTATIONS:
+    case CONNECTIONS:
+        return with_burst + 2 * RATE;
+    case LEADER:
+    case FOLLOWER:
+        return steady + 5 * RATE;
+    }
+    UNREACHABLE();
+}
+
+START_TEST(a_limit_lets_its_rate_through)
+{
+    row = &rows[_i];
+    house_init(&w, 7, 1, 2);
+    HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
+    run_s(1);
+    if (row->limit < LEADER) {
+        measure_clients();
+    } else {
+        measure_moves();
+    }
+    int64_t total = 0;
+    int64_t least = INT64_MAX;
+    for (int i = 0; i < row->count; i++) {
+        total += workers[i].done;
+        least = min_i64(least, workers[i].done);
+    }
+    int64_t steady = (int64_t)RATE * seconds();
+    printf("%-40s %5.2f, the smallest share %.2f of the mean\n", row->name,
+           (double)total / (double)steady, (double)(least * row->count) / (double)total);
+    fflush(stdout);
+    /* Connection attempts do not queue, and a move that is slower at first catches up later. */
+    bool is_fair = row->limit == CONNECTIONS ||
+                   (row->limit >= LEADER ? least > 0 : 2 * least * row->count >= total);
+    ck_assert_msg(total <= bytes_max(), "%s: too much", row->name);
+    ck_assert_msg(total >= steady * (row->percent > 0 ? 80 : 90) / 100, "%s: too little",
+                  row->name);
+    ck_assert_msg(row->percent == 0 || delays == 0, "%s: delayed", row->name);
+    ck_assert_msg(is_fair, "%s: unfair", row->name);
+    end();
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tc = tcase_create("rates");
+    tcase_set_timeout(tc, 600);
+    tcase_add_loop_test(tc, a_limit_lets_its_rate_through, 0, ARRAY_LEN(rows));
+    return unit_run(suite_create("rates"), tc);
+}
