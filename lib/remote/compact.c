@@ -17,7 +17,7 @@ struct output {
     struct remote_segment segment;
     size_t inputs;
     bool changed;
-    int64_t period;
+    int64_t newest_ms; /* of the first input that has left a batch in it */
 };
 
 struct remote_compaction {
@@ -146,18 +146,13 @@ static void go_to_block(struct remote_compaction *c, size_t block)
     }
 }
 
-static int64_t period_of(const struct remote_compaction *c, const struct remote_segment *segment)
-{
-    int64_t period_ms = c->options.period_ms;
-    return period_ms < 0 ? 0 : remote_segment_newest_ms(segment) / max_i64(period_ms, 1);
-}
-
 static bool can_merge(const struct remote_compaction *c, const struct remote_segment *segment)
 {
     const struct output *output = &c->output;
     return output->object.len == 0 || segment->bytes == 0 ||
            ((int64_t)(output->object.len + segment->bytes) <= c->options.segment_bytes &&
-            period_of(c, segment) == output->period);
+            clean_same_period(c->options.clean.period_ms, output->newest_ms,
+                              remote_segment_newest_ms(segment)));
 }
 
 static void merge(struct remote_compaction *c, const struct remote_segment *segment)
@@ -167,7 +162,7 @@ static void merge(struct remote_compaction *c, const struct remote_segment *segm
         output->segment.base_offset = segment->base_offset;
     }
     if (output->object.len == 0) {
-        output->period = period_of(c, segment);
+        output->newest_ms = remote_segment_newest_ms(segment);
     }
     output->segment.end_offset = segment->end_offset;
     output->segment.copied_ms = max_i64(output->segment.copied_ms, segment->copied_ms);

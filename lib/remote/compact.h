@@ -21,10 +21,7 @@ struct remote_compaction_options {
      * replicas_lag (a replica that is behind the cleaned offset starts again from the store). */
     struct store_clean_options clean;
     int64_t start_offset;
-    int64_t segment_bytes; /* neighbours are merged up to this size … */
-    /* … if their newest records are from the same period of this length, so that retention still
-     * finds old records in segments of their own. −1: any. */
-    int64_t period_ms;
+    int64_t segment_bytes; /* neighbours of one period are merged up to this size */
 };
 
 struct remote_compaction *remote_compaction_new(const struct remote_compaction_options *options);

@@ -2,6 +2,7 @@
 #include "remote/merge.h"
 
 #include "remote/edit.h"
+#include "store/clean/period.h"
 
 enum { GROWING_GROUP_MIN = 8, CLOSED_GROUP_MIN = 4 };
 
@@ -17,10 +18,9 @@ bool remote_merge_opens(const struct remote_merge_limits *limits, const struct r
 static bool expire_together(const struct remote_merge_limits *limits,
                             const struct remote_segment *a, const struct remote_segment *b)
 {
-    int64_t period_ms = max_i64(limits->period_ms, 1);
     return (a->max_timestamp < 0) == (b->max_timestamp < 0) &&
-           (limits->period_ms < 0 ||
-            remote_segment_newest_ms(a) / period_ms == remote_segment_newest_ms(b) / period_ms);
+           clean_same_period(limits->period_ms, remote_segment_newest_ms(a),
+                             remote_segment_newest_ms(b));
 }
 
 /* It is empty if the first segment stays as it is. */

@@ -15,7 +15,7 @@
 struct remote_merge_limits {
     int64_t from;      /* segments that begin below it stay */
     int64_t bytes;     /* of a result; it is never above one block */
-    int64_t period_ms; /* the newest records of all inputs are from one such period; −1: any */
+    int64_t period_ms; /* store/clean/period.h */
 };
 
 struct remote_run {

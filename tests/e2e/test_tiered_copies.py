@@ -365,13 +365,15 @@ def settings_hold_copies_back(cluster: Cluster) -> None:
     p.craft("config", "set", "broker", "1", f"{quota}=1")
     try:
         disabled.configure("remote.log.copy.disable=false")
-        disabled.wait_until_copied()
+        wait_for(lambda: disabled.offset(LATEST_TIERED) >= 0, PATIENCE_S, "one object")
         lagging.configure("remote.copy.lag.ms=0")
         wait_for(lambda: metric(cluster.node("broker-1"), throttle) > 1e9, PATIENCE_S,
                  "the throttle")
+        assert disabled.offset(LATEST_TIERED) == 3 * RECORDS - 1, "more than one local segment"
         assert lagging.offset(LATEST_TIERED) == 3 * RECORDS - 1
     finally:
         p.craft("config", "set", "broker", "1", f"{quota}={2**63 - 1}")
+    disabled.wait_until_copied()
     lagging.wait_until_copied()
 
 

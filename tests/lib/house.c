@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/uuid.h"
 #include "daemon/format/format.h"
+#include "objects/directory.h"
 
 static bool is_verbose(void)
 {
@@ -119,10 +120,21 @@ void house_node_start(struct house_node *node, bool is_broker)
     struct buf why = {0};
     sim_host_enter(node->host);
     node->loop = net_loop_new(&(struct net_loop_options){.log = &node->log});
+    struct objects_backend directory;
+    const struct objects_backend *objects = NULL;
+    if (node->world->store != NULL) {
+        struct objects_options options = {.loop = node->loop,
+                                          .log = &node->log,
+                                          .settings = node->settings,
+                                          .fs = node->world->store};
+        directory = objects_directory_new(&options, HOUSE_STORE, "");
+        objects = &directory;
+    }
     enum err e;
     if (is_broker) {
         e = broker_server_new(&(struct broker_server_options){.loop = node->loop,
                                                               .offload = &node->offload,
+                                                              .objects = objects,
                                                               .fs = sim_disk_store(node->disk),
                                                               .settings = node->settings,
                                                               .log = &node->log,
@@ -133,6 +145,7 @@ void house_node_start(struct house_node *node, bool is_broker)
     } else {
         e = controller_server_new(
             &(struct controller_server_options){.loop = node->loop,
+                                                .objects = objects,
                                                 .fs = sim_disk_store(node->disk),
                                                 .settings = node->settings,
                                                 .log = &node->log,
@@ -182,6 +195,7 @@ void house_init(struct house *w, uint64_t seed, int controllers, int brokers)
 void house_init_with(struct house *w, const struct house_options *options)
 {
     *w = (struct house){.is_second = options->beside != NULL,
+                        .store = options->store,
                         .controllers = options->controllers,
                         .count = options->controllers + options->brokers};
     if (options->beside != NULL) {

@@ -21,6 +21,7 @@
 #include "tests/unit/unit.h"
 
 #define HOUSE_CLUSTER_ID "bootbootbootbootbootbA"
+#define HOUSE_STORE "/store"
 #define HOUSE_SECOND_CLUSTER_ID "nextnextnextnextnextnA"
 
 enum {
@@ -49,7 +50,8 @@ struct house_options {
     uint64_t seed;
     int controllers;
     int brokers;
-    const char *settings; /* more lines for every node, or NULL */
+    const char *settings;         /* more lines for every node, or NULL */
+    const struct store_fs *store; /* its directory HOUSE_STORE is the object store; or NULL */
     /* A second cluster shares the network of this first one, and must end before it. The names of
      * its machines begin with "x". */
     const struct house *beside;
@@ -59,6 +61,7 @@ struct house {
     bool is_second;
     struct sim_net *net;
     struct sim_fs *fs;
+    const struct store_fs *store;
     struct house_node nodes[HOUSE_NODES_MAX];
     int controllers;
     int count;

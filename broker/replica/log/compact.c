@@ -123,6 +123,14 @@ static struct clean_producer *active_producers(const struct producers *ps, size_
     return list;
 }
 
+int64_t replica_join_period_ms(const struct replica *r)
+{
+    return clean_period_ms((struct clean_policy){
+        .only_compacts = r->config.compact && !r->config.delete,
+        .segment_ms = replica_log_setting(r, "segment.ms"),
+        .retention_ms = r->config.delete ? replica_log_setting(r, "retention.ms") : -1});
+}
+
 void replica_compact_options(struct replica *r, struct store_clean_options *options)
 {
     const struct settings *s = r->broker->settings;
@@ -136,6 +144,7 @@ void replica_compact_options(struct replica *r, struct store_clean_options *opti
     options->buffer_bytes =
         (uint32_t)min_i64(max_i64(buffer_bytes, BUFFER_BYTES_MIN), BUFFER_BYTES_MAX);
     system_random(options->secret, sizeof options->secret);
+    options->period_ms = replica_join_period_ms(r);
     options->high_watermark = r->part.high_watermark;
     struct broker_time now = broker_clock_now(r->broker);
     options->now_ms = now.earliest_ms;

@@ -25,6 +25,9 @@ struct clean_wishes replica_compact_wishes(struct replica *r);
 /* What a round that begins now would compact; `is_due` says whether it should. */
 enum err replica_compact_range(struct replica *r, struct clean_range *range) MUST_USE;
 
+/* The period within which its segments and remote objects may be joined (store/clean/period.h). */
+int64_t replica_join_period_ms(const struct replica *r);
+
 /* Fills in the settings, and what is known of the log and its producers. */
 void replica_compact_options(struct replica *r, struct store_clean_options *options);
 

@@ -99,6 +99,7 @@ struct store_cleaning {
     size_t next;        /* to be read */
     size_t group;       /* first of those that become one */
     size_t group_count; /* 0: the next group is to be found */
+    bool group_has_records;
     int64_t map_end;
     int64_t tombstones_from; /* the first batch that has kept one, or map_end */
 

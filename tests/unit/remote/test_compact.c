@@ -341,10 +341,10 @@ static void run_round(struct world *w, struct round round)
         .clean = {.range = {.from = min_i64(w->cleaned, remote_end(w) - 1), .to = remote_end(w)},
                   .now_ms = w->now_ms,
                   .delete_retention_ms = RETENTION_MS,
+                  .period_ms = round.period_ms,
                   .map_load = round.map_load,
                   .secret = {1, 2, 3}},
-        .segment_bytes = round.segment_bytes,
-        .period_ms = round.period_ms};
+        .segment_bytes = round.segment_bytes};
     if (w->active.retry_from > 0) {
         options.clean.take_producers = MEM_NEW(struct clean_producer);
         *options.clean.take_producers = w->active;
@@ -378,7 +378,7 @@ static void run_round(struct world *w, struct round round)
     remote_compaction_free(c);
 }
 
-static const struct round whole = {0.9, 1 << 20, -1, UINT64_MAX};
+static const struct round whole = {0.9, 1 << 20, CLEAN_PERIOD_ANY, UINT64_MAX};
 
 static void run_history(uint64_t seed)
 {
@@ -392,7 +392,6 @@ static void run_history(uint64_t seed)
         bool is_given_up = prng_below(random, 3) == 0;
         run_round(w, (struct round){.map_load = (double)(1 + prng_below(random, 18)) / 20,
                                     .segment_bytes = 200 + (int64_t)prng_below(random, 3000),
-                                    .period_ms = -1,
                                     .outputs = is_given_up ? prng_below(random, 4) : UINT64_MAX});
         ck_assert(is_given_up || w->cleaned > before);
     }

@@ -1,12 +1,13 @@
 /* Which small segments are merged, what that costs over time, and the footer of the result. */
 #include "remote/remote.h"
 
+#include "store/clean/period.h"
 #include "tests/lib/txn_batches.h"
 #include "tests/unit/unit.h"
 
 enum { SEGMENTS_MAX = 64, INPUTS = 3, SLOW_BYTES = 10000 };
 
-static const struct remote_merge_limits unlimited = {.bytes = INT64_MAX, .period_ms = -1};
+static const struct remote_merge_limits unlimited = {.bytes = INT64_MAX};
 static struct remote_segment segments[SEGMENTS_MAX];
 
 static struct remote_segment slow_segment(int64_t offset)
@@ -31,9 +32,11 @@ START_TEST(a_run_stays_within_what_retention_deletes_together)
     ck_assert_uint_eq(choose(unlimited, 7, true).count, 0);
     ck_assert_uint_eq(choose(unlimited, 7, false).count, 7);
     ck_assert_uint_eq(choose(unlimited, 10, true).count, 10);
-    ck_assert_ptr_eq(choose((struct remote_merge_limits){1, INT64_MAX, -1}, 10, true).segments,
-                     &segments[1]);
-    ck_assert_uint_eq(choose((struct remote_merge_limits){0, 55000, -1}, 10, true).count, 5);
+    ck_assert_ptr_eq(
+        choose((struct remote_merge_limits){1, INT64_MAX, CLEAN_PERIOD_ANY}, 10, true).segments,
+        &segments[1]);
+    ck_assert_uint_eq(
+        choose((struct remote_merge_limits){0, 55000, CLEAN_PERIOD_ANY}, 10, true).count, 5);
     ck_assert_uint_eq(choose((struct remote_merge_limits){0, INT64_MAX, 6}, 10, true).count, 6);
     segments[5].max_timestamp = -1;
     ck_assert_uint_eq(choose(unlimited, 10, true).count, 5);
