@@ -1,5 +1,6 @@
 /* Brokers and controllers: who serves, since when, and why not. */
 #include "broker/console/private.h"
+#include "broker/link/successors.h"
 #include "metadata/record/cause.h"
 #include "metadata/record/format.h"
 #include "metadata/record/quote.h"
@@ -61,9 +62,10 @@ static void put_controllers(struct buf *out, const struct broker *broker)
     int count = node_voters(node_source(broker->node), &voters);
     struct node_glance quorum;
     node_glance(node_source(broker->node), &quorum);
+    int32_t active = broker_has_lost_controller(broker) ? -1 : quorum.leader_id;
     for (int i = 0; i < count; i++) {
         buf_printf(out, "%s{\"id\":%d,\"active\":%s", i == 0 ? "" : ",", voters[i].id,
-                   voters[i].id == quorum.leader_id ? "true" : "false");
+                   voters[i].id == active ? "true" : "false");
         if (voters[i].host != NULL) {
             put_text(out, "host", slice_str(voters[i].host));
             buf_printf(out, ",\"port\":%u", voters[i].port);

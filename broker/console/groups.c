@@ -1,6 +1,6 @@
 /* All groups of the cluster, and how far they are behind. An offset is [topic, partition,
- * committed, end of the log or null: its leader has not said yet]. `waits`: so many brokers have
- * not told their groups yet. */
+ * committed, end of the log or null: it is unknown]. `waits`: the groups of so many brokers, or
+ * offline partitions of __consumer_offsets, are missing. */
 #include "base/grow.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -184,10 +184,20 @@ static void put_far(struct telling *t, const struct far_answer *answer)
     }
 }
 
-/* Returns how many brokers have not told their groups yet. */
+static int count_offline_coordinators(const struct metadata_image *image)
+{
+    const struct metadata_topic *topic = metadata_topic_by_name(image, slice_str(OFFSETS_TOPIC));
+    int count = 0;
+    for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
+        count += metadata_partition(topic, i)->leader == METADATA_NO_LEADER;
+    }
+    return count;
+}
+
+/* Returns how many coordinators have not listed their groups. */
 static int put_all_far(struct broker_console *console, struct telling *t)
 {
-    int waits = 0;
+    int waits = count_offline_coordinators(console->broker->image);
     size_t at = 0;
     for (struct far_answer answer; far_groups_next(console->far_groups, &at, &answer);) {
         t->broker = answer.broker;

@@ -125,10 +125,53 @@ def a_dead_broker_is_seen(cluster: Cluster) -> None:
     assert [sorted(isr) for _, _, isr in found] == [[1, 2], [1, 2]], found
     with Browser(place(cluster, "broker-1")) as browser:
         browser.open("/", "broker 3: it does not serve")
+        browser.wait_for_text("Without broker 3: broker 3 is fenced.")
         browser.open("/topics", "2 under-replicated")
         browser.open("/brokers/3", "The broker is fenced.")
     cluster.start("broker-3")
     cluster.wait_until_whole()
+
+
+@case
+def missing_data_never_looks_healthy(_cluster: Cluster) -> None:
+    cluster = Cluster("outage", 1, 2, [LISTENER])
+    cluster.start()
+    for topic, broker in ("__consumer_offsets", "2"), ("t", "1"):
+        cli_lib.at(cluster, "topic", "create", topic, "--assignment", broker)
+    commit(cluster, "readers", "t", 0)
+
+    def has_green() -> bool:
+        return bool(browser.driver.execute_script("""
+            const good = getComputedStyle(document.body).getPropertyValue("--good");
+            const green = Object.assign(new Option().style, { color: good }).color;
+            return [...document.querySelectorAll("main *")].some((e) => e.offsetParent !== null &&
+                [getComputedStyle(e).color, getComputedStyle(e).borderLeftColor].includes(green))
+            """))
+    with Browser(place(cluster, "broker-1")) as browser:
+        browser.open("/groups", "readers")
+        assert browser.driver.execute_script("""
+            const { charts } = await import("/console/charts.js");
+            const history = (length) => ({ sampleMs: 1000,
+                samples: Array(length).fill({ bytesIn: 5, bytesOut: 5, messagesIn: 5, lag: 5 }) });
+            return charts([history(9), history(3)]).map((figure) =>
+                new Set([...figure.querySelector("polyline").points].map(({ y }) => y)).size)
+            """) == [1] * 4, "a steady load has a dip where a broker has no history"
+        cluster.kill("broker-2")
+        cluster.wait_until_fenced(2)
+        browser.open("/groups", "Groups may be missing")
+        browser.open("/", "The lag of some groups is unknown.")
+        browser.open("/topics", "in sync")
+        assert has_green()
+        cluster.kill("controller-1")
+        browser.wait_for_text("no active controller")
+        assert not has_green()
+        browser.open("/", "Under-replicated\nunknown")
+        cluster.start()
+        browser.open("/", "Metadata quorum")
+        wait_for(has_green, 60, "the cluster is back")
+        cluster.kill()
+        browser.wait_for_text("The broker does not respond")
+        assert not has_green() and "All is well" not in browser.text()
 
 
 @case

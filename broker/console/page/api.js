@@ -50,6 +50,9 @@ export const attempt = (promise) => promise.then((value) => ({ value }), (error)
   return { error };
 });
 
+/* True if the brokers' and partitions' states may be outdated. Not every user may see the controllers. */
+export const lacksController = ({ controllers }) => controllers.length > 0 && !controllers.some(({ active }) => active);
+
 /* Sends one request to every unfenced broker: [{id, value} or {id, error}]. */
 export const askBrokers = (cluster, api, body) => mapLimited(
   cluster.brokers.filter(({ state }) => state !== "fenced"),
@@ -73,6 +76,8 @@ export async function getTopic(name) {
   return topic;
 }
 
+export const GROUPS_MISSING = "Groups may be missing: a coordinator is offline, or has not responded yet.";
+
 /* The offsets of share groups by id, one request per coordinator. `committed` is the start offset. */
 async function getShareOffsets(groups) {
   const shares = groups.filter(({ kind }) => kind === "share");
@@ -86,7 +91,8 @@ async function getShareOffsets(groups) {
       ({ topic: topicName, partition: p.partitionIndex, committed: known(p.startOffset), lag: known(p.lag) })))]));
 }
 
-/* Each group with `offsets` and `lag`; a lag is null while a log end offset is unknown. */
+/* Each group with `offsets` and `lag`; a lag is null while a log end offset is unknown. `missing`: the
+ * list lacks the groups of a coordinator. */
 export async function getGroups() {
   const { groups, waits, truncated } = await get("groups");
   const shares = await getShareOffsets(groups);
@@ -95,10 +101,10 @@ export async function getGroups() {
       : group.offsets.map(([topic, partition, committed, end]) =>
         ({ topic, partition, committed, end, lag: end === null ? null : Math.max(end - committed, 0) }));
     const known = offsets?.every(({ lag }) => lag !== null);
-    return { ...group, offsets: offsets ?? [], lagSeconds: group.kind === "share" ? undefined : group.lagSeconds,
+    return { ...group, offsets: offsets ?? [], lagSeconds: group.kind === "share" || !known ? undefined : group.lagSeconds,
       lag: known ? offsets.reduce((sum, { lag }) => sum + lag, 0) : null };
   });
-  return Object.assign(all, { truncated, incomplete: waits > 0 || all.some(({ lag }) => lag === null) });
+  return Object.assign(all, { truncated, missing: waits > 0, incomplete: waits > 0 || all.some(({ lag }) => lag === null) });
 }
 
 export const EARLIEST = -2;

@@ -30,9 +30,10 @@ function plot(values, width, label) {
     svg("polyline", { points: line }));
 }
 
-/* `stats`: DescribeBrokerStats responses. Their newest samples are less than one interval apart. */
+/* `stats`: DescribeBrokerStats responses. Their newest samples are less than one interval apart.
+ * The charts begin at the shortest history, since a sum that lacks a broker would show a dip. */
 export function charts(stats) {
-  const length = Math.max(0, ...stats.map(({ samples }) => samples.length));
+  const length = Math.min(...stats.map(({ samples }) => samples.length));
   if (length === 0) {
     return note("The first sample is taken ten seconds after a broker starts.");
   }
@@ -40,7 +41,7 @@ export function charts(stats) {
   const width = Math.max(length, SAMPLES_MIN) - 1;
   return CHARTS.map(({ title, key, unit, rate }) => {
     const values = Array.from({ length }, (_, i) => stats.reduce(
-      (total, { samples }) => total + (samples.at(i - length)?.[key] ?? 0), 0) / (rate ? seconds : 1));
+      (total, { samples }) => total + samples.at(i - length)[key], 0) / (rate ? seconds : 1));
     const text = (value) => short(value, unit) + (rate ? "/s" : "");
     return h("figure", {},
       h("figcaption", {}, h("span", {}, title), h("strong", {}, text(values.at(-1)))),

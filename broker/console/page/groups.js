@@ -1,5 +1,5 @@
 /* The list of groups of every kind, and the page of one. */
-import { attempt, getGroups, kafka } from "./api.js";
+import { attempt, getGroups, GROUPS_MISSING, kafka } from "./api.js";
 import { address, brokerLink, button, confirmDelete, duration, fill, groupLink, h, note, number, partitionLink,
   section, stateBadge, tiles } from "./dom.js";
 import { getQueues, groupTotals, sharePartitions } from "./queues.js";
@@ -20,7 +20,7 @@ function uncommitted({ kind, offsets }, members) {
 }
 
 export function groups() {
-  const list = table({ label: "Groups", empty: "No groups.", sort: ~4, columns: [
+  const list = table({ label: "Groups", empty: "", sort: ~4, columns: [
     { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
     { title: "State", value: (g) => g.state, show: stateBadge },
     { title: "Kind", value: (g) => g.kind },
@@ -32,8 +32,8 @@ export function groups() {
     title: "Groups", elements: [h("h1", {}, "Groups"), omitted, list.element],
     async refresh() {
       const all = await getGroups();
-      list.update(all);
-      fill(omitted, all.truncated && TRUNCATED);
+      list.update(all, all.missing ? "" : "No groups.");
+      fill(omitted, all.missing ? GROUPS_MISSING : all.truncated && TRUNCATED);
       return all.incomplete;
     },
   };
@@ -125,7 +125,10 @@ export function group([id], cluster) {
       const all = await getGroups();
       current = all.find((one) => one.id === id);
       actions.hidden = current === undefined;
-      if (current === undefined && all.incomplete) {
+      if (current === undefined && all.missing) {
+        fill(facts, note(GROUPS_MISSING));
+        Object.values(sections).forEach((one) => { one.hidden = true; });
+        members.update([], "Unknown.");
         return true;
       }
       if (current === undefined) {

@@ -1,5 +1,5 @@
 /* The overview: is all well? */
-import { askBrokers, attempt, get, getGroups, getTopics, kafka } from "./api.js";
+import { askBrokers, attempt, get, getGroups, getTopics, kafka, lacksController } from "./api.js";
 import { diskTable, dirsOf } from "./brokers.js";
 import { charts, topicRates } from "./charts.js";
 import { badge, brokerLink, count, duration, fill, groupLink, h, link, note, number, section, short, tiles, topicLink }
@@ -92,6 +92,7 @@ export function overview() {
     { title: "Behind", numeric: true, value: (v) => v.behindMs,
       format: (ms) => ms === null ? "–" : `${number(ms)} ms` }] });
   const disks = diskTable();
+  const disksNote = note("");
   const perSecond = (unit) => (value) => `${short(value, unit)}/s`;
   const busiest = table({ label: "Busiest topics", empty: "", sort: ~1, columns: [
     { title: "Topic", value: (t) => t.name, show: (t) => topicLink(t.name) },
@@ -114,19 +115,23 @@ export function overview() {
     const partitions = topics.flatMap((topic) => topic.partitions);
     const dirs = dirsOf(logDirs);
     const serving = cluster.brokers.filter(({ state }) => state === "serving").length;
+    const known = (value) => lacksController(cluster) ? "unknown" : number(value);
     fill(totals, tiles([
-      ["Brokers", link(`${serving} of ${cluster.brokers.length}`, "brokers")],
+      ["Brokers", link(`${known(serving)} of ${cluster.brokers.length}`, "brokers")],
       ["Topics", link(number(topics.length), "topics")],
       ["Partitions", number(partitions.length)],
-      ["Under-replicated", number(partitions.filter((p) => p.isr.length < p.replicas.length).length)],
-      ["Groups", link(number(groups.length), "groups")]]));
+      ["Under-replicated", known(partitions.filter((p) => p.isr.length < p.replicas.length).length)],
+      ["Groups", link(`${groups.missing ? "at least " : ""}${number(groups.length)}`, "groups")]]));
     const reporting = stats.filter(({ value }) => value?.sampleMs > 0);
-    const silent = stats.filter((one) => !reporting.includes(one));
+    const fenced = cluster.brokers.filter(({ state }) => state === "fenced")
+      .map(({ id }) => ({ id, error: new Error(`broker ${id} is fenced.`) }));
+    const without = (absent) => absent.length > 0 && `Without broker ${absent.map(({ id }) => id).join(", ")}: ` +
+      (absent[0].error?.message ?? "history is kept only where craft.http.listener is set.");
     fill(traffic, reporting.length > 0 && charts(reporting.map(({ value }) => value)));
-    fill(trafficNote, silent.length > 0 && `Without broker ${silent.map(({ id }) => id).join(", ")}: ` +
-      (silent[0].error?.message ?? "history is kept only where craft.http.listener is set."));
+    fill(trafficNote, without([...fenced, ...stats.filter((one) => !reporting.includes(one))]));
+    fill(disksNote, without([...fenced, ...logDirs.filter(({ error }) => error)]));
     voters.update(quorum.value?.voters ?? [], quorum.error?.message);
-    disks.update(dirs, logDirs[0]?.error?.message);
+    disks.update(dirs);
     const top = (rows, weight) => rows.filter((row) => weight(row) > 0)
       .sort((a, b) => weight(b) - weight(a)).slice(0, TOP_ROWS);
     const rates = ratesOf(stats, topics);
@@ -139,7 +144,7 @@ export function overview() {
   return {
     title: "Overview", refresh,
     elements: [health, totals, mirrors.element, section("Cluster traffic", traffic, trafficNote),
-      h("div.columns", {}, section("Metadata quorum", voters.element), section("Disks", disks.element),
+      h("div.columns", {}, section("Metadata quorum", voters.element), section("Disks", disks.element, disksNote),
         section("Busiest topics", busiest.element), section("Groups with most lag", lagging.element))],
   };
 }

@@ -1,6 +1,6 @@
 /* Share groups: the list of queues, and the partitions of one. */
-import { askBrokers, getGroups } from "./api.js";
-import { badge, duration, groupLink, h, partitionLink, stateBadge, sum } from "./dom.js";
+import { askBrokers, getGroups, GROUPS_MISSING } from "./api.js";
+import { badge, duration, fill, groupLink, h, note, partitionLink, stateBadge, sum } from "./dom.js";
 import { table } from "./table.js";
 
 /* What the leaders report of their share partitions. It is `incomplete` if a broker has not. */
@@ -53,12 +53,14 @@ export function queues() {
     { title: "Share group", value: (g) => g.id, show: (g) => groupLink(g.id) },
     { title: "State", value: (g) => g.state, show: stateBadge },
     { title: "Topics", value: (g) => [...new Set(g.offsets.map((one) => one.topic))].join(", ") }, ...COLUMNS] });
+  const omitted = note("");
   return {
-    title: "Queues", elements: [h("h1", {}, "Queues"), list.element],
+    title: "Queues", elements: [h("h1", {}, "Queues"), omitted, list.element],
     async refresh(cluster) {
       const [all, loaded] = await Promise.all([getGroups(), getQueues(cluster)]);
       list.update(all.filter(({ kind }) => kind === "share").map((group) =>
         ({ ...group, ...groupTotals(group, loaded) })));
+      fill(omitted, all.missing && GROUPS_MISSING);
       return all.incomplete || loaded.some(isPending);
     },
   };

@@ -1,6 +1,6 @@
 /* The list of topics, the page of a topic, and the page of a partition. */
-import { askBrokers, attempt, EARLIEST, getGroups, getTopic, getTopics, kafka, LATEST, listOffsets, mapLimited,
-  replicasIn } from "./api.js";
+import { askBrokers, attempt, EARLIEST, getGroups, getTopic, getTopics, GROUPS_MISSING, kafka, LATEST, listOffsets,
+  mapLimited, replicasIn } from "./api.js";
 import { topicRates } from "./charts.js";
 import { address, badge, brokerLink, button, bytes, confirmDelete, field, fill, formDialog, groupLink, h, input,
   lines, link, note, number, parsePairs, section, short, sum, tiles, topicLink } from "./dom.js";
@@ -113,7 +113,7 @@ export function topic([name], cluster) {
     { title: "Start offset", numeric: true, value: (p) => p.start },
     { title: "End offset", numeric: true, value: (p) => p.end },
     { title: "Size", numeric: true, value: (p) => p.bytes, format: bytes }] });
-  const readers = table({ label: "Groups", empty: "No group has offsets for this topic.", sort: ~2, columns: [
+  const readers = table({ label: "Groups", empty: "", sort: ~2, columns: [
     { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
     { title: "State", value: (g) => g.state },
     { title: "Lag", numeric: true, value: (g) => g.lag }] });
@@ -144,7 +144,7 @@ export function topic([name], cluster) {
       readers.update(groups.flatMap((group) => {
         const lags = group.offsets.filter((one) => one.topic === name).map((one) => one.lag ?? undefined);
         return lags.length === 0 ? [] : [{ ...group, lag: total(lags) }];
-      }));
+      }), groups.missing ? GROUPS_MISSING : "No group has offsets for this topic.");
       await tiers.refresh(rows, configs);
       return groups.incomplete;
     },
