@@ -28,7 +28,7 @@ static const struct metric metrics[] = {
     [PARTITIONS] = {NAME("globalpartitioncount"), METRIC_GAUGE, "Partitions of the cluster."},
     [OFFLINE] = {NAME("offlinepartitionscount"), METRIC_GAUGE, "Partitions without a leader."},
     [NOT_PREFERRED] = {NAME("preferredreplicaimbalancecount"), METRIC_GAUGE,
-                       "Partitions whose leader is not the preferred replica."},
+                       "Partitions that their preferred replica does not lead, offline ones too."},
     [UNCLEAN] = {"kafka_controller_controllerstats_uncleanleaderelections_total", METRIC_COUNTER,
                  "Unclean leader elections, which may have lost records."},
     [SHRINKS] = {"craft_controller_isr_shrinks_total", METRIC_COUNTER,
@@ -89,7 +89,8 @@ static void gather_cluster(const struct controller_metrics *m, struct metrics_pa
     row[TOPICS] = (double)metadata_topic_count(image);
     row[PARTITIONS] = (double)metadata_partition_count(image);
     row[OFFLINE] = (double)metadata_partition_set_count(image, METADATA_SET_NO_LEADER);
-    row[NOT_PREFERRED] = (double)metadata_partition_set_count(image, METADATA_SET_NOT_PREFERRED);
+    row[NOT_PREFERRED] =
+        row[OFFLINE] + (double)metadata_partition_set_count(image, METADATA_SET_NOT_PREFERRED);
 }
 
 static void gather_migration(const struct controller_server *s, struct metrics_page *page)

@@ -12,6 +12,7 @@
 
 enum {
     LOOK_MS = 5000,
+    VALID_MS = 6 * LOOK_MS, /* after that, a leader's silence could hide a growing lag */
     SOON_MS = 50,
     SLICE_OFFSETS = 4096, /* visited in one iteration of the main loop */
     LOOKS_KEPT = 12,      /* for whoever has asked, and may ask again */
@@ -24,6 +25,7 @@ struct watched {
     uint64_t look;  /* the last one that it is of interest for */
     struct uuid topic_id;
     struct log_end end;
+    int64_t valid_until_ms; /* of `end`; 0 while the partition has no leader */
     struct outbox_item item;
 };
 
@@ -71,7 +73,8 @@ const struct log_end *broker_log_end(const struct broker_log_ends *ends, struct 
                                      int32_t partition)
 {
     const struct watched *watched = find(ends, topic, partition);
-    return watched == NULL || watched->end.count == 0 ? NULL : &watched->end;
+    bool is_valid = watched != NULL && net_now_ms(ends->broker->loop) < watched->valid_until_ms;
+    return is_valid ? &watched->end : NULL;
 }
 
 int64_t broker_log_ends_total_lag(const struct broker_log_ends *ends)
@@ -117,8 +120,10 @@ static void watch(void *arg, const struct group_committed *committed)
         return;
     }
     watch_until(ends, committed->topic, committed->partition, committed->offset, ends->look);
-    const struct log_end *end = broker_log_end(ends, committed->topic, committed->partition);
-    if (end != NULL && committed->offset >= 0) {
+    /* The total keeps the last known ends, or it would fall in an outage. */
+    const struct watched *watched = find(ends, committed->topic, committed->partition);
+    const struct log_end *end = watched == NULL ? NULL : &watched->end;
+    if (end != NULL && end->count > 0 && committed->offset >= 0) {
         ends->walk_lag += max_i64(end->samples[end->count - 1].offset - committed->offset, 0);
     }
 }
@@ -177,6 +182,7 @@ static void take_result(struct broker_log_ends *ends, struct watched *watched, c
     int64_t now_ms = net_now_ms(ends->broker->loop);
     int64_t wall_ms = net_wall_ms(ends->broker->loop);
     log_end_note(&watched->end, result->offset, now_ms);
+    watched->valid_until_ms = now_ms + VALID_MS;
     log_marks_note_log(marks, result->leader_epoch, result->log_start_offset);
     for (int32_t i = 0; i < query->times_of_count; i++) {
         int64_t time = i < result->times_count ? result->times[i] : WIRE_TIME_UNKNOWN;
@@ -190,6 +196,7 @@ static void note_own_end(const struct broker_log_ends *ends, struct watched *wat
     const struct replica *r = broker_replica(ends->broker, watched->topic_id, index_of(watched));
     if (r != NULL && r->part.role == PARTITION_ROLE_LEADER) {
         log_end_note(&watched->end, r->part.high_watermark, net_now_ms(ends->broker->loop));
+        watched->valid_until_ms = net_now_ms(ends->broker->loop) + VALID_MS;
     }
 }
 
@@ -286,6 +293,8 @@ static void route(void *owner, struct outbox_item *item)
     int32_t leader = metadata_partition(topic, index_of(watched))->leader;
     if (leader >= 0) {
         outbox_queue(ends->outbox, item, leader);
+    } else {
+        watched->valid_until_ms = 0;
     }
 }
 

@@ -75,7 +75,7 @@ void broker_log_ends_free(struct broker_log_ends *ends);
 void broker_log_ends_watch(struct broker_log_ends *ends, struct slice topic, int32_t partition,
                            int64_t offset);
 
-/* NULL: nobody has said yet. */
+/* NULL: the partition has no leader, or that has not responded yet, or for half a minute. */
 const struct log_end *broker_log_end(const struct broker_log_ends *ends, struct slice topic,
                                      int32_t partition);
 

@@ -5,7 +5,7 @@
 #include "broker/metrics/private.h"
 
 static const struct metric brokers[] = {
-    {"kafka_brokers", METRIC_GAUGE, "Brokers that are registered."},
+    {"kafka_brokers", METRIC_GAUGE, "Brokers that are unfenced. Every broker reports it."},
 };
 
 static const struct metric clock_state[] = {
@@ -18,8 +18,7 @@ static const struct metric info[] = {
 };
 
 static const struct metric topics[] = {
-    {"kafka_topic_partitions", METRIC_GAUGE,
-     "Partitions of the topic, reported by the leader of partition 0."},
+    {"kafka_topic_partitions", METRIC_GAUGE, "Partitions of the topic. One broker reports it."},
 };
 
 enum { FAILURES, AGE };
@@ -68,23 +67,46 @@ static void add_info(const struct broker *broker, struct metrics_page *page)
     buf_fini(&address);
 }
 
+bool broker_metrics_reports_leaderless(const struct broker *broker)
+{
+    struct metadata_iter it = metadata_brokers(broker->image);
+    int64_t lowest = INT64_MAX;
+    for (const struct metadata_broker *each; (each = metadata_broker_next(&it)) != NULL;) {
+        lowest = each->fenced ? lowest : min_i64(lowest, each->id);
+    }
+    return lowest == broker->id;
+}
+
+/* Adds the topics whose partition 0 is in that set of the image, and has that leader. */
+static void add_topics(const struct broker *broker, struct metrics_sheet *sheet, int64_t set,
+                       int32_t leader)
+{
+    struct metadata_partition_iter it = metadata_partition_set(broker->image, set);
+    for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
+        if (it.index == 0 && p->leader == leader) {
+            metrics_label(sheet, "topic", it.topic->name);
+            metrics_row(sheet)[0] = it.topic->partition_count;
+        }
+    }
+}
+
 void broker_metrics_cluster(struct broker_metrics *m, struct metrics_page *page)
 {
     const struct broker *broker = m->broker;
-    metrics_row(metrics_sheet(page, brokers, ARRAY_LEN(brokers)))[0] =
-        (double)metadata_broker_count(broker->image);
+    struct metadata_iter it = metadata_brokers(broker->image);
+    int unfenced = 0;
+    for (const struct metadata_broker *each; (each = metadata_broker_next(&it)) != NULL;) {
+        unfenced += !each->fenced;
+    }
+    metrics_row(metrics_sheet(page, brokers, ARRAY_LEN(brokers)))[0] = unfenced;
     metrics_row(metrics_sheet(page, clock_state, ARRAY_LEN(clock_state)))[0] =
         !broker_clock_is_confirmed(broker);
     add_heartbeats(broker, page);
     add_peers(broker, page);
     add_info(broker, page);
     struct metrics_sheet *sheet = metrics_sheet(page, topics, ARRAY_LEN(topics));
-    struct metadata_partition_iter it =
-        metadata_partition_set(broker->image, METADATA_SET_BROKER(broker->id));
-    for (const struct metadata_partition *p; (p = metadata_partition_set_next(&it)) != NULL;) {
-        if (it.index == 0 && p->leader == broker->id) {
-            metrics_label(sheet, "topic", it.topic->name);
-            metrics_row(sheet)[0] = it.topic->partition_count;
-        }
+    add_topics(broker, sheet, METADATA_SET_BROKER(broker->id), broker->id);
+    if (broker_metrics_reports_leaderless(broker)) {
+        add_topics(broker, sheet, METADATA_SET_NO_LEADER, METADATA_NO_LEADER);
     }
 }

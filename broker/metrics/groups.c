@@ -34,14 +34,14 @@ enum { GROUPS, STABLE, EMPTY, DEAD, PREPARING, COMPLETING, OFFSETS, STATES };
 
 #define MANAGER(what) "kafka_coordinator_group_groupmetadatamanager_" what
 static const struct metric states[STATES] = {
-    [GROUPS] = {MANAGER("numgroups"), METRIC_GAUGE, "Groups coordinated here."},
-    [STABLE] = {MANAGER("numgroupsstable"), METRIC_GAUGE, "Groups in the state Stable."},
-    [EMPTY] = {MANAGER("numgroupsempty"), METRIC_GAUGE, "Groups in the state Empty."},
-    [DEAD] = {MANAGER("numgroupsdead"), METRIC_GAUGE, "Groups in the state Dead."},
+    [GROUPS] = {MANAGER("numgroups"), METRIC_GAUGE, "Classic groups coordinated here."},
+    [STABLE] = {MANAGER("numgroupsstable"), METRIC_GAUGE, "Classic groups in the state Stable."},
+    [EMPTY] = {MANAGER("numgroupsempty"), METRIC_GAUGE, "Classic groups in the state Empty."},
+    [DEAD] = {MANAGER("numgroupsdead"), METRIC_GAUGE, "Classic groups in the state Dead."},
     [PREPARING] = {MANAGER("numgroupspreparingrebalance"), METRIC_GAUGE,
-                   "Groups in the state PreparingRebalance."},
+                   "Classic groups in the state PreparingRebalance."},
     [COMPLETING] = {MANAGER("numgroupscompletingrebalance"), METRIC_GAUGE,
-                    "Groups in the state CompletingRebalance."},
+                    "Classic groups in the state CompletingRebalance."},
     [OFFSETS] = {MANAGER("numoffsets"), METRIC_GAUGE, "Committed offsets kept here."},
 };
 
@@ -251,7 +251,6 @@ static void add_stats(const struct group_shard *shard, double *row)
 {
     struct group_shard_stats stats;
     group_shard_stats(shard, &stats);
-    row[GROUPS] += (double)stats.groups;
     row[EMPTY] += (double)stats.groups_by_state[0];
     row[PREPARING] += (double)stats.groups_by_state[1];
     row[COMPLETING] += (double)stats.groups_by_state[2];
@@ -273,6 +272,7 @@ void broker_metrics_groups(struct broker_metrics *m, struct metrics_page *page)
             group_shard_visit(shard, &visitor);
         }
     }
+    all[GROUPS] = all[STABLE] + all[EMPTY] + all[DEAD] + all[PREPARING] + all[COMPLETING];
     memcpy(metrics_row(metrics_sheet(page, states, ARRAY_LEN(states))), all, sizeof all);
     add_counts(types, page);
 }

@@ -46,6 +46,10 @@ void broker_metrics_disks(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_clients(struct broker_metrics *m, struct metrics_page *page);
 void broker_metrics_cluster(struct broker_metrics *m, struct metrics_page *page);
 
+/* kafka_exporter's series say what a Metadata response says, once in the cluster. A partition's
+ * leader reports them; without one, the unfenced broker with the lowest id does. Is it this one? */
+bool broker_metrics_reports_leaderless(const struct broker *broker);
+
 /* A row for each topic that `is_shown` (NULL: all), then one without a label for the broker's
  * total, which is returned. */
 struct traffic_counts
@@ -57,6 +61,14 @@ broker_metrics_traffic(const struct broker *broker, struct metrics_sheet *sheet,
 static inline bool metrics_is_leader(const struct replica *r)
 {
     return r->part.role == PARTITION_ROLE_LEADER && replica_is_online(r);
+}
+
+/* As in Kafka's beans, the replicas that a reassignment is adding do not count. */
+static inline int metrics_replication_factor(const struct replica *r)
+{
+    const struct metadata_topic *topic = metadata_topic_by_id(r->broker->image, r->topic_id);
+    const struct metadata_partition *p = topic == NULL ? NULL : metadata_partition(topic, r->index);
+    return p == NULL ? r->part.state.replicas_count : p->replica_count - p->adding_count;
 }
 
 /* How many the ISR must have for acks=all, by what the partition can have. */

@@ -9,7 +9,7 @@ enum { FETCHES, FETCH_BYTES, FETCH_ERRORS };
 #define TOPIC(what) "kafka_server_brokertopicmetrics_" what "_total"
 static const struct metric by_topic[] = {
     [FETCHES] = {TOPIC("remotefetchrequests"), METRIC_COUNTER,
-                 "Partitions of responses whose records came from the object store."},
+                 "Reads from the object store, one for each partition, failed ones too."},
     [FETCH_BYTES] = {TOPIC("remotefetchbytes"), METRIC_COUNTER,
                      "Bytes of records served from the object store."},
     [FETCH_ERRORS] = {TOPIC("remotefetcherrors"), METRIC_COUNTER,
@@ -18,7 +18,7 @@ static const struct metric by_topic[] = {
 
 static void fill(double *row, const struct traffic_counts *counts)
 {
-    row[FETCHES] = (double)counts->remote_fetches;
+    row[FETCHES] = (double)(counts->remote_fetches + counts->remote_fetch_errors);
     row[FETCH_BYTES] = (double)counts->remote_fetch_bytes;
     row[FETCH_ERRORS] = (double)counts->remote_fetch_errors;
 }

@@ -25,7 +25,7 @@ static const struct metric metrics[] = {
     [LEADERS] = {NAME("leadercount"), METRIC_GAUGE, "Partitions led here."},
     [PARTITIONS] = {NAME("partitioncount"), METRIC_GAUGE, "Replicas here."},
     [UNDER_REPLICATED] = {NAME("underreplicatedpartitions"), METRIC_GAUGE,
-                          "Partitions led here whose ISR lacks a replica."},
+                          "Partitions led here whose ISR is smaller than the replication factor."},
     [UNDER_MIN_ISR] = {NAME("underminisrpartitioncount"), METRIC_GAUGE,
                        "Partitions led here whose ISR is below min.insync.replicas."},
     [AT_MIN_ISR] = {NAME("atminisrpartitioncount"), METRIC_GAUGE,
@@ -82,12 +82,14 @@ static void add(struct sums *sums, const struct replica *r)
     if (metrics_is_leader(r)) {
         int min_isr = metrics_min_isr(r);
         sums->leaders++;
-        sums->under_replicated += state->isr_count < state->replicas_count;
+        sums->under_replicated += state->isr_count < state->replicas_count &&
+                                  state->isr_count < metrics_replication_factor(r);
         sums->under_min_isr += state->isr_count < min_isr;
         sums->at_min_isr += state->isr_count == min_isr;
         sums->late += has_late_transaction(r, sums->late_before_ms);
     } else if (replica_is_online(r)) {
-        sums->lag = max_i64(sums->lag, r->leader_hw - r->part.log_end_offset);
+        bool fetches = r->part.role == PARTITION_ROLE_FOLLOWER && state->leader >= 0;
+        sums->lag = max_i64(sums->lag, fetches ? r->leader_hw - r->part.log_end_offset : 0);
     } else if (!replica_is_busy(r)) {
         sums->offline++;
     }

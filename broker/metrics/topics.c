@@ -46,10 +46,11 @@ static void fill(double *row, const struct traffic_counts *counts)
 enum { ISR_SHRINKS, ISR_EXPANDS };
 
 static const struct metric isr[] = {
-    [ISR_SHRINKS] = {"kafka_server_replicamanager_isrshrinks_total", METRIC_COUNTER,
-                     "Times that an ISR of a partition led here got smaller."},
+    [ISR_SHRINKS] =
+        {"kafka_server_replicamanager_isrshrinks_total", METRIC_COUNTER,
+         "Times that this leader removed followers from an ISR. Fencing does not count."},
     [ISR_EXPANDS] = {"kafka_server_replicamanager_isrexpands_total", METRIC_COUNTER,
-                     "Times that an ISR of a partition led here got larger."},
+                     "Times that this leader added followers to an ISR."},
 };
 
 struct traffic_counts

@@ -2,11 +2,14 @@
 import gzip
 import struct
 import time
+from collections.abc import Callable
 from typing import Any
 
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer, TopicPartition
 
-from lib import Cluster, case, http_get, main, new_topic, produce_all, scrape, unique, wait_for
+import cli_lib
+from lib import (Cluster, case, http_get, main, metric, new_topic, produce_all, scrape, unique,
+                 wait_for)
 from raw import APPEND, CLIENT_METRICS, DELETE, SET, Raw
 from wire import Connection, uvarint
 
@@ -27,7 +30,6 @@ OF_CONTROLLERS = """
     kafka_server_raftchannelmetrics_incoming_byte_total
     kafka_server_raftchannelmetrics_outgoing_byte_total
     kafka_server_raftchannelmetrics_request_total kafka_server_raftchannelmetrics_response_total
-    kafka_server_raftmetrics_commit_latency_avg
     """.split()
 OF_ACTIVE = """
     kafka_controller_kafkacontroller_offlinepartitionscount
@@ -36,6 +38,7 @@ OF_ACTIVE = """
     kafka_controller_kafkacontroller_globaltopiccount
     kafka_controller_kafkacontroller_globalpartitioncount
     kafka_controller_kafkacontroller_preferredreplicaimbalancecount
+    kafka_server_raftmetrics_commit_latency_avg
     """.split()
 OF_BROKERS = """
     kafka_server_replicamanager_leadercount kafka_server_replicamanager_partitioncount
@@ -59,6 +62,11 @@ OF_SOME_BROKERS = """
     kafka_topic_partitions kafka_consumergroup_current_offset kafka_consumergroup_lag
     kafka_consumergroup_lag_seconds kafka_consumergroup_lag_sum kafka_consumergroup_members
     """.split()
+EXPORTED: dict[str, Callable[[Any], int]] = {
+    "replicas": lambda p: len(p["ReplicaNodes"]),
+    "in_sync_replica": lambda p: len(p["IsrNodes"]),
+    "under_replicated_partition": lambda p: len(p["IsrNodes"]) < len(p["ReplicaNodes"]),
+    "leader_is_preferred": lambda p: p["LeaderId"] == p["ReplicaNodes"][0]}
 
 
 def get(cluster: Cluster, node: str, path: str) -> tuple[int, str]:
@@ -86,6 +94,9 @@ def known_boards_find_their_series(cluster: Cluster) -> None:
         wanted += OF_ACTIVE if node == active else []
         missing = [name for name in wanted if name not in samples]
         assert not missing, f"{node}: {missing}"
+        assert node == active or not set(OF_ACTIVE) & set(samples), node
+        role = "leader" if node == active else "observer" if node in cluster.brokers else "follower"
+        assert samples.by("kafka_server_raftmetrics_current_state", "current_state") == {role: 1}
     some = {name for node in cluster.brokers for name in pages[node]}
     assert not set(OF_SOME_BROKERS) - some, set(OF_SOME_BROKERS) - some
 
@@ -285,19 +296,103 @@ def ready_is_true(cluster: Cluster) -> None:
 @case
 def a_dead_broker_is_seen(cluster: Cluster) -> None:
     new_topic(cluster, "seen", 6)
+
+    def of_survivors(change: str) -> float:
+        return sum(metric(cluster.node(name), f"kafka_server_replicamanager_isr{change}_total")
+                   for name in ("broker-1", "broker-2"))
+    shrinks, expands = of_survivors("shrinks"), of_survivors("expands")
     cluster.kill("broker-3")
     wait_for(lambda: of_cluster(
         cluster, "kafka_controller_kafkacontroller_fencedbrokercount") == 1, 20, "it is fenced")
     wait_for(lambda: (of_cluster(
         cluster, "kafka_server_replicamanager_underreplicatedpartitions") or 0) >= 6, 20,
         "partitions lack a replica")
-    assert (of_cluster(cluster, "kafka_server_replicamanager_isrshrinks_total") or 0) >= 0
+    assert of_survivors("shrinks") == shrinks, "in Kafka, fencing does not count"
     assert (of_cluster(cluster, "craft_controller_isr_shrinks_total") or 0) >= 6
     cluster.node(cluster.active_controller()).wait_for_line("controller: ISR shrunk partition=")
     cluster.node("broker-1").wait_for_line("replica: ISR shrunk partition=")
     cluster.start("broker-3")
     wait_for(lambda: of_cluster(
         cluster, "kafka_server_replicamanager_underreplicatedpartitions") == 0, 30, "all is well")
+    assert of_survivors("expands") >= expands + 6
+
+
+def check_as_kafka_exporter(cluster: Cluster, topic: str, by_partition: bool = True) -> None:
+    """That program's series are those of one Metadata response."""
+    cluster.settle()
+    with cluster.connect(cluster.port("broker-3")) as broker:
+        response = broker.call("Metadata", 9, Topics=[{"Name": topic}])
+    pages = [scrape(cluster.node(name)) for name in cluster.brokers if name in cluster.up]
+    assert {page.value("kafka_brokers") for page in pages} == {len(response["Brokers"])}
+    partitions = response["Topics"][0]["Partitions"]
+    assert of_cluster(cluster, "kafka_topic_partitions", topic=topic) == len(partitions)
+    for name, of in EXPORTED.items():
+        wanted = sorted((str(p["PartitionIndex"]), of(p)) for p in partitions)
+        found = sorted((labels["partition"], value) for page in pages for labels, value
+                       in page.get(f"kafka_topic_partition_{name}", []) if labels["topic"] == topic)
+        assert sum(dict(wanted).values()) == sum(value for _, value in found), (name, found)
+        assert found == wanted or not by_partition, (name, found, wanted)
+
+
+@case
+def borrowed_names_keep_their_values_in_failures(cluster: Cluster) -> None:
+    def of_topic(name: str, topic: str) -> float | None:
+        return of_cluster(cluster, name, topic=topic)
+
+    def coordinator(group: str) -> int:
+        with cluster.connect(cluster.port("broker-3")) as broker:
+            return int(broker.call("FindCoordinator", 2, Key=group)["NodeId"])
+    for topic, assignment in ("lost", "1:2,3:2"), ("moved", "1"):
+        cli_lib.at(cluster, "topic", "create", topic, "--assignment", assignment)
+    cli_lib.at(cluster, "config", "set", "topic", "lost", "min.insync.replicas=1",
+               "follower.replication.throttled.replicas=*")
+    cli_lib.at(cluster, "config", "set", "broker", "2", "follower.replication.throttled.rate=10000")
+    check_as_kafka_exporter(cluster, "lost")
+
+    cluster.kill("broker-2")
+    cluster.wait_until_fenced(2)
+    check_as_kafka_exporter(cluster, "lost")
+    beans = "kafka_server_replicamanager_underreplicatedpartitions"
+    before = of_cluster(cluster, beans)
+    with cluster.connect(cluster.port("broker-1")) as broker:
+        broker.call("AlterPartitionReassignments", 0, TimeoutMs=30000, Topics=[
+            {"Name": "moved", "Partitions": [{"PartitionIndex": 0, "Replicas": [1, 2]}]}])
+    check_as_kafka_exporter(cluster, "moved")
+    assert of_topic("kafka_topic_partition_under_replicated_partition", "moved") == 1
+    assert of_topic("kafka_cluster_partition_replicascount", "moved") == 1
+    assert of_topic("kafka_cluster_partition_underreplicated", "moved") == 0
+    assert of_cluster(cluster, beans) == before, "in Kafka, an added replica does not count"
+
+    # Broker 2 returns, but stays behind. Then the leader dies, and the coordinator does not.
+    produce_all(cluster, "lost", ({"value": bytes(900_000), "partition": p} for p in [0] * 3))
+    cluster.start("broker-2")
+    group = wait_for(lambda: coordinator(name := unique("lost")) == 3 and name, 30, "a group")
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group})
+    consumer.commit(offsets=[TopicPartition("lost", 0, 1)], asynchronous=False)
+    consumer.close()
+    max_lag = "kafka_server_replicafetchermanager_maxlag"
+    wait_for(lambda: of_topic("kafka_consumergroup_lag", "lost") == 2 and
+             metric(cluster.node("broker-2"), max_lag) > 0, 30, "both lags")
+    cluster.kill("broker-1")
+    cluster.wait_until_fenced(1)
+    check_as_kafka_exporter(cluster, "lost")
+    assert cluster.metadata("lost").partitions[0].leader == -1
+    assert of_cluster(cluster, "kafka_log_log_size", topic="lost", partition="0") is not None
+    wait_for(lambda: metric(cluster.node("broker-2"), max_lag) == 0, 20, "nothing to fetch")
+    wait_for(lambda: of_topic("kafka_consumergroup_lag", "lost") is None, 20, "the lag is unknown")
+    assert of_topic("kafka_consumergroup_current_offset", "lost") == 1
+    assert of_cluster(cluster, "kafka_controller_kafkacontroller_preferredreplicaimbalancecount") \
+        == sum(p.leader != p.replicas[0] for topic in cluster.metadata().topics.values()
+               for p in topic.partitions.values())
+
+    cluster.stop("broker-2")
+    cluster.start("broker-2", overrides=["craft.metrics.partitions=false"])
+    wait_for(lambda: cluster.unfenced() == {2, 3}, 30, "broker 2 serves")
+    check_as_kafka_exporter(cluster, "lost", by_partition=False)
+    cli_lib.at(cluster, "topic", "delete", "lost", "moved")
+    cluster.stop("broker-2")
+    cluster.start()
+    cluster.wait_until_whole()
 
 
 main(needs_nodes=True, overrides=["craft.http.listener=127.0.0.1:0",

@@ -128,6 +128,11 @@ def a_store_in_trouble_delays_only_what_needs_it(cluster: Cluster) -> None:
             wait_for(lambda: "craft doctor" in cluster.craft(
                 "consume", topic, "--from-beginning", "--until-end", "-b", cluster.bootstrap,
                 "--timeout", "1", timeout=PATIENCE_S)[2], PATIENCE_S, "craft consume to give up")
+            tried, failed = (
+                metric(cluster.node("broker-1"),
+                       f"kafka_server_brokertopicmetrics_remotefetch{name}_total", topic=topic)
+                for name in ("requests", "errors"))
+            assert tried > 0 and failed > 0, "as in Kafka, a read that fails is a request too"
 
             S3.faults[0].name = "stall"
             requests = len(S3.requests)

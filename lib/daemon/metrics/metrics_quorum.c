@@ -1,4 +1,6 @@
 /* The metadata log and this node's part in its quorum. */
+#include <math.h>
+
 #include "daemon/metrics/metrics.h"
 #include "raft/node/node.h"
 #include "raft/node/scrub.h"
@@ -60,7 +62,8 @@ void daemon_metrics_quorum(struct daemon_metrics *m, struct metrics_page *page)
     row[FETCH_RATE] = glance.leads ? 0 : rate;
     row[DAMAGE] = (double)node_scrub_state(m->node).found;
     if (m->commits != NULL) {
-        row[COMMIT_MS] = mean_ms(&m->commit, m->commits, now_ms);
+        double mean = mean_ms(&m->commit, m->commits, now_ms);
+        row[COMMIT_MS] = glance.leads ? mean : NAN;
     }
     struct metrics_sheet *sheet = metrics_sheet(page, states, ARRAY_LEN(states));
     metrics_label(sheet, "current_state", slice_str(state.role));
