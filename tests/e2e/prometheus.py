@@ -27,6 +27,25 @@ LABELS = {"CraftLogDirectoryFailed": "instance job target",
           "CraftStoreFailing": "instance job target", "CraftStoreMissing": "instance job target",
           "CraftRemoteCopyBehind": "instance job target", "CraftBackupOld": "instance job",
           "CraftArchiveSuperseded": "instance job"}
+PANELS = {panel["title"]: panel
+          for panel in json.loads((SHIPPED / "grafana-craft.json").read_text())["panels"]
+          if "targets" in panel}
+
+
+def query_of(target: Any, cluster: str, window: str) -> str:
+    """With Grafana's variables filled in."""
+    text = target["expr"].replace("$cluster", cluster).replace("$__rate_interval", window)
+    return re.sub(r"\$(node|topic|group)", ".*", text)
+
+
+def color_of(tile: Any, value: float | None) -> str:
+    """As Grafana colors a stat panel. Without a mapping, no data has the lowest step's color."""
+    style = tile["fieldConfig"]["defaults"]
+    mapped = [each["options"]["result"]["color"] for each in style.get("mappings", [])
+              if value is None and each["options"]["match"] == "null"]
+    reached = [step["color"] for step in style["thresholds"]["steps"]
+               if step["value"] is None or (value is not None and value >= step["value"])]
+    return str((mapped or reached)[-1])
 
 
 class Prometheus:
@@ -54,6 +73,13 @@ class Prometheus:
         url = f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(words)}"
         with urllib.request.urlopen(url, timeout=5) as response:
             return json.load(response)["data"]
+
+    def plots(self, panel: Any, window: str) -> dict[str, float]:
+        """The present value of each of the panel's series, by its legend."""
+        return {re.sub(r"{{(\w+)}}", lambda name: row["metric"][name[1]], target["legendFormat"]):
+                float(row["value"][1]) for target in panel["targets"]
+                for row in self.get("query", query=query_of(target, "", window))["result"]
+                if row["value"][1] != "NaN"}
 
     def has_data(self, expression: str) -> bool:
         values = [float(row["value"][1]) for row in self.get("query", query=expression)["result"]]

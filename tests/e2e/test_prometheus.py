@@ -1,15 +1,16 @@
-"""A real Prometheus watches real nodes. The shipped dashboard finds its data. Each shipped alert is
-silent on a healthy cluster, and fires when its fault is injected."""
+"""A real Prometheus watches real nodes. The shipped dashboard shows the right values. Each shipped
+alert is silent on a healthy cluster, and fires when its fault is injected."""
 import json
 import os
 import re
 import resource
+import shutil
 import struct
 import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from functools import wraps
 from pathlib import Path
@@ -18,12 +19,14 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 
 import tiers
+from batches import batch
 from certificates import install_keystore, issue
 from lib import (BIN, DIR, ROOT, Cluster, Skip, case, fresh_dir, http_port, main, metric, new_topic,
-                 produce_all, read_all, scope, wait_for)
+                 produce_all, read_all, scope, scrape, wait_for)
 from own_nodes import must, tool
 from ports import free_port
-from prometheus import PROGRAM, PROMTOOL, RULES, SHIPPED, TIMEOUT_S, Prometheus
+from prometheus import (PANELS, PROGRAM, PROMTOOL, RULES, SHIPPED, TIMEOUT_S, Prometheus, color_of,
+                        query_of)
 from queues import REJECT, Queue
 from txn import producer_of
 from wire import Connection
@@ -34,13 +37,15 @@ from harness.node import Node  # isort: skip
 sys.path.append(os.path.join(ROOT, "jepsen"))
 from nemesis import preload  # noqa: E402
 
-HOUR_NS = 3600 * 10**9
+HOUR_S = 3600
+HOUR_NS = HOUR_S * 10**9
 DISK_BYTES = 1 << 30
 PROMOTE = 5
 SMALL = ["offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1",
          "transaction.state.log.num.partitions=1", "craft.disk.reserve.bytes=1048576",
          "craft.journal.bytes=1048576"]
 COVERED: set[str] = set()
+TILES = [title for title, panel in PANELS.items() if panel["type"] == "stat"]
 
 
 class Watched(Cluster):
@@ -146,11 +151,11 @@ def limits_that_the_rules_repeat_are_those_of_the_servers() -> None:
     assert f"time() < {days} * 86400\n" in RULES
 
 
-def check_rules(tests: list[dict[str, Any]]) -> None:
+def check_rules(tests: list[dict[str, Any]], rules: str = "craft-alerts.yml") -> None:
     if PROMTOOL is None:
         raise Skip("promtool is not here; `make build/promtool` gets it")
     test = Path(fresh_dir("promtool"), "test.yml")
-    test.write_text(json.dumps({"rule_files": [str(SHIPPED / "craft-alerts.yml")], "tests": tests}))
+    test.write_text(json.dumps({"rule_files": [str(SHIPPED / rules)], "tests": tests}))
     subprocess.run([PROMTOOL, "test", "rules", test], check=True)
 
 
@@ -220,10 +225,77 @@ def alerts_name_the_instance_at_fault_and_fire_without_it() -> None:
         "input_series": [{"series": each, "values": "1+0x10"} for each in series]}])
 
 
+@case
+def cruise_control_finds_its_series() -> None:
+    """These are its DefaultPrometheusQuerySupplier's queries. Host b also runs a controller."""
+    broker = 'instance="b:9404", job="craft"'
+    series = {f"kafka_broker_info{{{broker}}}": "1x20",
+              f"process_cpu_seconds_total{{{broker}}}": "0+3.75x20",
+              'process_cpu_seconds_total{instance="b:9405", job="craft"}': "0x20",
+              f'kafka_log_log_size{{{broker}, topic="t", partition="3"}}': "777x20"}
+    wanted = {'1 - avg by (instance) (irate(node_cpu_seconds_total{mode="idle"}[1m]))':
+              [('{instance="b:9404"}', 0.25)],
+              'kafka_log_Log_Value{name="Size",topic!="",partition!=""} + 0':
+              [(f'{{{broker}, name="Size", topic="t", partition="3"}}', 777.0)]}
+    for rate, bean in enumerate(("BytesIn", "BytesOut", "MessagesIn", "TotalFetchRequests",
+                                 "TotalProduceRequests", "ReplicationBytesIn"), 1):
+        for topic, test, factor in ("", "=", 10), (', topic="t"', "!=", 1):
+            counter = f"kafka_server_brokertopicmetrics_{bean.lower()}_total{{{broker}{topic}}}"
+            series[counter] = f"0+{15 * rate * factor}x20"
+            name = f'name="{bean}PerSec"'
+            query = f'kafka_server_BrokerTopicMetrics_OneMinuteRate{{{name},topic{test}""}}'
+            wanted[f"round({query})"] = [] if "Replication" in bean else [
+                (f"{{{broker}, {name}{topic}}}", rate * factor)]
+    check_rules([values_test(series, wanted)], "craft-cruise-control.yml")
+
+
+def values_test(series: dict[str, str], wanted: dict[str, list[tuple[str, float]]]) -> Any:
+    """From these series, each query gives those labels and values after four minutes."""
+    return {"interval": "15s",
+            "input_series": [{"series": name, "values": values} for name, values in series.items()],
+            "promql_expr_test": [
+                {"expr": query, "eval_time": "4m",
+                 "exp_samples": [{"labels": labels, "value": value} for labels, value in samples]}
+                for query, samples in wanted.items()]}
+
+
 def dashboard_queries(cluster: str) -> list[str]:
-    text = (SHIPPED / "grafana-craft.json").read_text().replace("$cluster", cluster)
-    return [re.sub(r"\$(node|topic|group)", ".*", target["expr"].replace("$__rate_interval", "10s"))
-            for panel in json.loads(text)["panels"] for target in panel.get("targets", [])]
+    return [query_of(target, cluster, "10s")
+            for panel in PANELS.values() for target in panel["targets"]]
+
+
+@case
+def no_tile_is_green_without_data() -> None:
+    """Each cluster has two unfenced brokers. Its sum is shown if it is positive, or complete."""
+    assert len(TILES) == 6
+    for title in TILES:
+        assert all(target.get("instant") for target in PANELS[title]["targets"]), \
+            f"{title} would keep its last value for the whole time range"
+        assert color_of(PANELS[title], None) == "red", title
+    series, wanted = {}, {}
+    for title, name in (("Under min ISR", "underminisrpartitioncount"),
+                        ("Under-replicated", "underreplicatedpartitions")):
+        for cluster, counts, shown in (("well", [0, 0], [0]), ("ill", [1, 2], [3]),
+                                       ("unscraped", [0], []), ("ill and unscraped", [2], [2]),
+                                       ("no controller", [0, 0], []), ("no brokers", [], [])):
+            label = f'cluster="{cluster}"'
+            if cluster != "no controller":
+                series[f"kafka_controller_kafkacontroller_activebrokercount{{{label}}}"] = "2x20"
+            for i, count in enumerate(counts):
+                series[f'kafka_server_replicamanager_{name}{{{label}, instance="{i}"}}'] = \
+                    f"{count}x20"
+            wanted[query_of(PANELS[title]["targets"][0], cluster, "")] = [
+                ("{}", float(value)) for value in shown]
+    check_rules([values_test(series, wanted)])
+
+
+@case
+def the_main_loop_is_not_the_network_threads_and_records_are_not_reads() -> None:
+    assert PANELS["Records in"]["fieldConfig"]["defaults"]["unit"] == "recps"
+    check_rules([values_test(
+        {"kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent": "0.25x20",
+         "kafka_network_socketserver_networkprocessoravgidle_percent": "1x20"},
+        {query_of(PANELS["Main loop utilization"]["targets"][0], "", ""): [("{}", 0.75)]})])
 
 
 @case
@@ -280,6 +352,158 @@ def the_dashboard_has_data_and_traffic_raises_no_alert(cluster: Watched, watch: 
     except AssertionError as error:
         raise AssertionError(f"without data: {left}") from error
     watch.wait_until_silent()
+
+
+Range = tuple[float, float]
+Panels = dict[str, dict[str, Range]]
+ZERO, ONE = (0, 0), (1, 1)
+
+
+def expect_panels(watch: Prometheus, window: str, wanted: Panels, colors: str,
+                  dead: Sequence[str] = ()) -> None:
+    """Each panel has at least these series, in these ranges; {} means that it is empty. No series
+    is of a `dead` instance."""
+    assert wanted.keys() == PANELS.keys(), wanted.keys() ^ PANELS.keys()
+    wrong: dict[str, object] = {}
+
+    def all_right() -> bool:
+        shown = {title: watch.plots(panel, window) for title, panel in PANELS.items()}
+        wrong.clear()
+        for title, series in shown.items():
+            if (bool(series) != bool(wanted[title]) or
+                    any(legend.split(" ")[0] in dead for legend in series) or
+                    any(not low <= series.get(legend, -1) <= high
+                        for legend, (low, high) in wanted[title].items())):
+                wrong[title] = (series, wanted[title])
+        found = [color_of(PANELS[title], shown[title].get("")) for title in TILES]
+        if found != colors.split():
+            wrong["colors"] = found
+        return not wrong
+    try:
+        wait_for(all_right, TIMEOUT_S, "the panels' values")
+    except AssertionError as error:
+        raise AssertionError(f"shown, and wanted: {wrong}") from error
+
+
+def tiles(*values: int | None) -> Panels:
+    return {title: {} if value is None else {"": (value, value)}
+            for title, value in zip(TILES, values, strict=True)}
+
+
+def in_an_hour(total: float) -> Range:
+    """rate() extrapolates a little beyond the first and the last sample."""
+    return total * 0.99 / HOUR_S, total * 1.1 / HOUR_S
+
+
+def apply_known_load(cluster: Watched, watch: Prometheus) -> Panels:
+    """Broker 2 leads `t`, and its syncs take 100 ms. Returns the panels of clients' activity."""
+    cluster.inject("broker-2", "sync_delay_ms", 100)
+    for topic, assignment, *settings in (
+            ("t", "2:3", "--config", "min.insync.replicas=2", "--config", "flush.messages=1"),
+            ("lonely", "3"), ("jobs", "1"), ("__consumer_offsets", "1"),
+            ("__share_group_state", "1")):
+        cluster.run("kafka-topics", "--create", "--topic", topic, "--replica-assignment",
+                    assignment, *settings)
+    cluster.run("kafka-configs", "--alter", "--client", "greedy", "--add-config",
+                "producer_byte_rate=1000")
+    cluster.settle()
+    records = bytes(batch([int(time.time() - HOUR_S) * 1000] * 10, value=bytes(100)))
+
+    def produce(id: int, topic: str, data: bytes, client: str = "modest") -> int:
+        with cluster.dial(id) as leader:
+            topics = [{"Name": topic, "PartitionData": [{"Records": data}]}]
+            return int(leader.call("Produce", 9, client_id=client, Acks=-1, TimeoutMs=60000,
+                                   TopicData=topics)["ThrottleTimeMs"])
+    for id, topic in (2, "t"), (3, "lonely"):  # a request's series begin with its first one
+        produce(id, topic, records)
+    watch.wait_for('count(craft_request_seconds_count{request="Produce"}) == 2')
+    for _ in range(20):
+        produce(2, "t", records)
+    throttled_ms = produce(3, "lonely", bytes(batch([0], value=bytes(50_000))), "greedy")
+    assert throttled_ms > 1000
+    assert len(read_all(cluster, "t")[0]) == 210
+    cluster.commit("t", 60)
+    queue = Queue(cluster.dial, "jobs", errors_deadletterqueue_topic_name="dlq.missing")
+    queue.produce(7, age_s=HOUR_S)
+    member = queue.member()
+    member.take()
+    assert member.acknowledge((0, 1, REJECT)) == 0
+    old = (HOUR_S, HOUR_S + 600)
+    return {"Bytes in": {"t": in_an_hour(20 * len(records))},
+            "Bytes out": {"t": in_an_hour(21 * len(records))},
+            "Records in": {"t": in_an_hour(200)}, "Requests": {"Produce": in_an_hour(21)},
+            "Throttled clients": {"producer_byte_rate": in_an_hour(throttled_ms / 1000),
+                                  "consumer_byte_rate": ZERO},
+            "Lag in seconds": {"watched t": old}, "Lag in records": {"watched t": (150, 150)},
+            "Queues: oldest record": {f"{queue.group} jobs": old},
+            "Queues: lag": {f"{queue.group} jobs": (7, 7)},
+            "Queues: dead letters waiting": {f"{queue.group} jobs": (2, 2)},
+            "Produce latency": {"median": (0.06, 2), "99 %": (0.06, 20)},
+            "Produce local time": {"median": (0, 2), "99 %": (0, 20)},
+            "Largest topics": {"t": (2 * 21 * len(records),) * 2}}
+
+
+@scenario("", controllers=3, brokers=3)
+def every_panel_is_right_under_load_and_in_outages(cluster: Watched, watch: Prometheus) -> None:
+    at = {name: f"127.0.0.1:{http_port(cluster.node(name))}" for name in cluster.nodes}
+    one, slow, node = at["broker-1"], at["broker-2"], cluster.node("broker-1")
+    [directory] = scrape(node).by("craft_log_directory_free_bytes", "directory")
+    standby = min(set(cluster.controllers) - {cluster.active_controller()})
+    cluster.inject(standby, "sync_delay_ms", 100)
+    panels = apply_known_load(cluster, watch)
+    watch.wait_for('craft_health_finding{severity="error", problem="dead_letters"}')
+    committed = cluster.quorum(cluster.quorum_address(cluster.active_controller()))["highWatermark"]
+    resident = int(Path(f"/proc/{node.pid}/statm").read_text().split()[1]) * resource.getpagesize()
+    descriptors = (len(os.listdir(f"/proc/{node.pid}/fd")) + 100) / resource.prlimit(
+        node.pid, resource.RLIMIT_NOFILE)[0]
+    free = shutil.disk_usage(cluster.disk).free
+    with ExitStack() as stack:
+        for _ in range(100):
+            stack.enter_context(cluster.dial(1))
+        panels |= tiles(1, 3, 0, 0, 0, 0) | {
+            "Connections": {f"{one} PLAINTEXT": (100, 130)}, "Waiting TLS handshakes": {one: ZERO},
+            "Main loop iterations": {one: (1e-6, 1)}, "Main loop utilization": {one: (1e-6, 0.5)},
+            "Memory": {one: (resident * 0.7, resident * 1.5)},
+            "Free disk space": {f"{one} {directory}": (free * 0.99, free * 1.01)},
+            "File descriptors": {one: (descriptors * 0.85, descriptors * 1.15)},
+            "Flushes": {slow: (0.06, 20)}, "Metadata syncs": {at[standby]: (0.06, 20)},
+            "Metadata records": {"committed": (committed, committed + 500),
+                                 "the slowest node": (committed, committed + 500)},
+            "Commit latency": {"mean": (0, 2000)}, "Findings": {"error": ONE},
+            "ISR shrinks": {"shrinks": ZERO}, "Heartbeat age": {one: (0, 5)},
+            "Oldest disk operation": {f"{one} {directory}": ZERO},
+            "Unreachable brokers": {f"broker {id}": ZERO for id in (1, 2, 3)}}
+        expect_panels(watch, "1h", panels, "green " * 6)
+
+    # From here on, rates are of the last seconds, in which no client is active.
+    cluster.kill("broker-3")
+    wait_for(lambda: 1 <= watch.plots(PANELS["ISR shrinks"], "1h")["shrinks"] < 2.2, TIMEOUT_S,
+             "the ISRs of broker 3 have shrunk")
+    size = panels["Largest topics"]["t"][0] / 2
+    panels |= tiles(1, 2, 1, 1, 1, 1) | {
+        title: {legend: ZERO for legend in panels[title]}
+        for title in ("Bytes in", "Bytes out", "Records in", "Requests", "Throttled clients")} | {
+        "Produce latency": {}, "Produce local time": {}, "Flushes": {},
+        "Connections": {f"{one} PLAINTEXT": (0, 30)}, "Largest topics": {"t": (size, size)},
+        "File descriptors": {one: (1e-9, descriptors * 0.85)}, "Findings": {"error": (2, 20)},
+        "Unreachable brokers": {"broker 1": ZERO, "broker 2": ZERO}}
+    dead = ["broker-3"]
+    expect_panels(watch, "5s", panels, "green green red red red orange", [at[n] for n in dead])
+
+    # One standby survives. Nobody fences the leader of `t`, so nothing may be called 0.
+    active = cluster.active_controller()
+    dead += [active, min(set(cluster.controllers) - {active}), "broker-2"]
+    for name in dead[1:]:
+        cluster.kill(name)
+    panels |= tiles(0, *[None] * 5) | {title: {} for title in (
+        "Lag in seconds", "Lag in records", "Commit latency", "Metadata syncs", "ISR shrinks")} | {
+        title: {"jobs": ZERO} for title in ("Bytes in", "Bytes out", "Records in")} | {
+        "Largest topics": {"jobs": (1, 1000)}, "Heartbeat age": {one: (10, 600)},
+        "Unreachable brokers": {"broker 2": ONE}}
+    expect_panels(watch, "5s", panels, "red " * 6, [at[name] for name in dead])
+
+    cluster.kill()
+    expect_panels(watch, "5s", {title: {} for title in PANELS}, "red " * 6)
 
 
 @scenario("CraftBrokerFenced CraftNodeSilent CraftUnderReplicated CraftUnderMinIsr "
@@ -346,6 +570,7 @@ def a_follower_keeps_pausing(cluster: Watched, watch: Prometheus) -> None:
             cluster.pause("broker-2")
             queue.produce(1)
             watch.wait_for(f"changes(craft_controller_isr_shrinks_total[15m]) >= {pauses}")
+            watch.wait_for(f"kafka_server_replicamanager_isrshrinks_total == {pauses}")
             cluster.resume("broker-2")
             cluster.wait_until_whole()
 
