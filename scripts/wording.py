@@ -29,7 +29,8 @@ RULES = [(re.compile(pattern), better) for pattern, better in (
 
 def literals(source: str) -> Iterator[tuple[int, str]]:
     """Yields the position and the text of each literal; adjacent ones are joined."""
-    start, parts = 0, []
+    start = 0
+    parts: list[str] = []
     for token in TOKEN.finditer(source + ";"):
         if token[0].startswith('"'):
             start = start if parts else token.start()

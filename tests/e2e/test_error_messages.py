@@ -230,16 +230,18 @@ def forbidden_partition() -> list[str]:
         return [line for line in complaints(node.refuses()) if " ERROR " in line]
 
 
-def write_to(node: Node) -> None:
+def write_to(node: Node) -> bool:
+    """Returns whether the node has exited."""
     subprocess.run([BIN + "/craft", "produce", "t", "-b", node.address, "--timeout", "1"],
                    input=b"b" * 100_000 + b"\n", capture_output=True, timeout=PATIENCE_S)
+    return not node.runs()
 
 
 def forbidden_while_serving() -> list[str]:
     """The new segment is created on another thread than the one that logs."""
     node = serving(log_roll_ms=1)
     with forbidden(node.path + "/t-0", 0o555):
-        wait_for(lambda: not node.runs() or write_to(node), PATIENCE_S, "a failed write")
+        wait_for(lambda: write_to(node), PATIENCE_S, "a failed write")
         return [line for line in complaints(node.exits(1)) if " ERROR " in line]
 
 
@@ -252,8 +254,7 @@ def forbidden_checkpoint() -> list[str]:
             with suppress(FileExistsError):
                 os.link(node.path + "/link", node.path + "/replication-offset-checkpoint.tmp",
                         follow_symlinks=False)
-            write_to(node)
-            return not node.runs()
+            return write_to(node)
         wait_for(fails, PATIENCE_S, "a failed checkpoint")
         return [line for line in complaints(node.exits(1)) if " ERROR " in line]
 
@@ -401,7 +402,9 @@ def failures_name_their_cause() -> None:
         except (AssertionError, subprocess.SubprocessError) as error:
             wrong.append(f"{name} was not provoked: {error}")
             continue
-        for message in [said.strip()] if isinstance(said, str) else said or [""]:
+        if isinstance(said, str):
+            said = [re.sub(r"(?m)^\S+ INFO .*\n", "", said).strip()]
+        for message in said or [""]:
             print(f"{name}: {message}", flush=True)
             wrong += [f"{name} {fault}: {message}" for fault in faults_of(message, words)]
     assert not wrong, "\n".join(wrong)
