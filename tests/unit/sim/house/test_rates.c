@@ -36,12 +36,15 @@ static const struct row {
     enum past past;
     bool waits;      /* the fetches wait at the log end, where a batch arrives every 30 s */
     bool reconnects; /* for each request, and at once */
+    bool is_one_way; /* a Produce gets no response */
     bool is_distant; /* a Produce waits 100 ms for its follower */
     int percent;     /* of the quota that the client asks for; default: all that it can get */
     int seconds;     /* default 100 */
 } rows[] = {
     {"one producer", PRODUCE, 1, .bytes = RATE / 2},
     {"one producer, full pipeline", PRODUCE, 1, .bytes = 10 * RATE, .depth = PIPELINE},
+    {"one producer, acks=0", PRODUCE, 1, .bytes = 10 * RATE, .depth = 2 * PIPELINE,
+     .is_one_way = true},
     {"producers", PRODUCE, MANY, .bytes = RATE / 4},
     {"producers, full pipelines", PRODUCE, MANY, .bytes = RATE / 2, .depth = PIPELINE},
     {"producers, full pipelines that wait", PRODUCE, MANY, .bytes = RATE / 2, .depth = PIPELINE,
@@ -55,6 +58,7 @@ static const struct row {
     {"one consumer", FETCH, 1, .bytes = RATE / 2},
     {"one consumer, full pipeline", FETCH, 1, .bytes = 9 * RATE, .depth = PIPELINE, .seconds = 300},
     {"consumers", FETCH, MANY, .bytes = RATE / 2},
+    {"consumers, time for one batch each", FETCH, 10, .bytes = 9 * RATE},
     {"consumers, large batches", FETCH, MANY, .bytes = 9 * RATE, .seconds = 900},
     {"consumers, too many large batches", FETCH, MANY, .bytes = 40 * RATE, .seconds = 650},
     {"consumers, full pipelines", FETCH, MANY, .bytes = RATE / 2, .depth = PIPELINE},
@@ -155,7 +159,7 @@ static void send_request(int16_t api, int16_t version, const void *request)
 static void send_produce(struct worker *worker)
 {
     sender = worker;
-    produce_by(send_request, "t", -1, row->bytes);
+    produce_by(send_request, "t", row->is_one_way ? 0 : -1, row->bytes);
 }
 
 /* It gets one batch. With a backlog that is always the first. */
@@ -308,6 +312,9 @@ static void measure_clients(void)
         run_s(600);
     }
     run_clients(seconds());
+    if (row->is_one_way) {
+        workers[0].done = replica_at(1, "t")->part.log_end_offset * (row->bytes + OVERHEAD);
+    }
 }
 
 /* ---- replicas ---- */
