@@ -356,11 +356,11 @@ def cut_over_and_back(site: Machines, relay: Relay, moment: str) -> None:
     for n in site.brokers:
         site.stop_kafka(n)
     site.stop("craft-controller@3001")
-    words = f"--broker $SERVER --controller {site.settings_dir}/controller-3001.properties"
-    site.shell(1, f"craft migrate copy {words}").end()
+    words = f"--controller {site.settings_dir}/controller-3001.properties"
+    site.shell(1, f"craft migrate copy --broker $SERVER {words}").end()
     assert site.is_guarded()
     expect_drops(b"craftMigration")
-    site.shell(1, f"craft migrate rollback {words}").end()
+    site.migrate(1, "rollback", words).end()
     assert not site.is_guarded()
     expect_drops(b"/controller")
 

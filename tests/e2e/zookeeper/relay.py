@@ -34,8 +34,8 @@ class Relay:
         threading.Thread(target=self.accept, daemon=True).start()
 
     def drop_each_write(self, moment: str) -> None:
-        """From now on each write ends its connection, BEFORE or AFTER it has taken effect. It passes
-        when it is sent again, also for a newer version of its znode."""
+        """From now on each write ends its connection, BEFORE or AFTER it has taken effect. It
+        passes when it is sent again, also for a newer version of its znode."""
         self.moment, self.dropped = moment, set()
 
     def accept(self) -> None:
