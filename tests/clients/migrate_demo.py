@@ -8,6 +8,7 @@ The site lives in namespaces (namespaces.py), so it ends with this process.
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import readline  # noqa: F401  input() edits lines with it
 import signal
@@ -20,10 +21,11 @@ from confluent_kafka import KafkaException
 from four_commands import line
 from kafka_site import OVERRIDE, SERVER, Site
 from nodes import fetch_jars
+from on_zookeeper import CHROOT
 
 from lib import read_all, scope  # isort: skip (kafka_site.py finds it)
 from load import Load  # isort: skip
-from namespaces import enter_world  # isort: skip
+from namespaces import Machine, enter_world  # isort: skip
 
 RELEASE = "3.9.1"
 RATE = 50  # records a second
@@ -33,7 +35,14 @@ PROMPT = "demo> "
 SETTINGS = {"offsets.topic.num.partitions": "3", **dict([OVERRIDE.split("=")])}
 
 
-def instructions(load: Load) -> str:
+def advised_order(site: Site) -> str:
+    """Returns the brokers' ids as `craft migrate status` advises them: Kafka's controller last."""
+    with site.zookeeper() as client:
+        controller = str(json.loads(client.get(f"{CHROOT}/controller")[0])["brokerid"])
+    return "123".replace(controller, "") + controller
+
+
+def instructions(load: Load, order: str) -> str:
     def on(numbers: str, beginning: str, page: str = "README.md") -> str:
         command = line(beginning, page)
         return "".join(f"    kafka-{n} {command.replace('3001', f'300{n}')}\n" for n in numbers)
@@ -47,26 +56,40 @@ Write craft's settings, and start its controllers:
 See where the migration stands. Repeat this until it says that a broker is safe to replace:
 {on("1", "craft migrate status", manual)}
 Replace a canary, and take it back to Apache Kafka if you like:
-{on("3", "craft migrate replace")}{on("3", "craft migrate revert", manual)}
+{on(order[0], "craft migrate replace")}{on(order[0], "craft migrate revert", manual)}
 Replace all brokers, and end the way back:
-{on("321", "craft migrate replace")}{on("1", "craft migrate finalize")}{on("1", "craft feature")}
-`help` prints this again. `exit`, Ctrl-D or Ctrl-C counts the records and stops everything.
+{on(order, "craft migrate replace")}{on("1", "craft migrate finalize")}{on("1", "craft feature")}
+Other commands work too: `craft topic list`, or `systemctl status UNIT` for the end of a log.
+Ctrl-C interrupts a command. `help` prints this again.
+`exit`, or Ctrl-D or Ctrl-C at the prompt, counts the records and stops everything.
 """
+
+
+def execute(site: Site, machine: Machine, command: str) -> int:
+    """Returns the exit status. Ctrl-C meanwhile ends only the command."""
+    before = signal.signal(signal.SIGINT, lambda *_: None)  # the command would inherit SIG_IGN
+    try:
+        status = machine.launch(["env", f"CRAFT_BOOTSTRAP_SERVER={site.endpoint(machine)}",
+                                 "bash", "-c", command]).wait()
+    finally:
+        signal.signal(signal.SIGINT, before)
+    return status if status >= 0 else 128 - status
 
 
 def converse(site: Site, load: Load) -> None:
     """Commands run only on the site's machines, whose `systemctl` and /etc are their own."""
     machines = {machine.name: machine for machine in site.machines}
-    print(instructions(load))
-    while (typed := input(PROMPT).strip()) != "exit":
+    text = instructions(load, advised_order(site))
+    print(text)
+    while (typed := input(PROMPT).strip()) not in ("exit", "quit"):
         name, _, command = typed.partition(" ")
         if name in machines:
-            if status := machines[name].launch(["bash", "-c", command]).wait():
+            if status := execute(site, machines[name], command):
                 print(f"(exit status {status})")
         elif typed == "help":
-            print(instructions(load))
+            print(text)
         elif typed:
-            print(f"Begin with a machine, as in: kafka-1 {typed}")
+            print(f"Begin with a machine ({', '.join(machines)}), or type `help` or `exit`.")
 
 
 def report(site: Any, load: Load, began: float) -> bool:
@@ -97,7 +120,8 @@ def report(site: Any, load: Load, began: float) -> bool:
 def demonstrate(release: str) -> bool:
     site: Any = Site("site", release, settings=SETTINGS)
     with site:
-        print(f"Starting ZooKeeper and three brokers. Their data and logs are in {site.dir}.")
+        print("Starting ZooKeeper and three brokers.\n"
+              f"Outside the demo, their data and logs are in {site.dir}.")
         site.start()
         load = Load(site, rate=RATE).__enter__()  # its exit would stop at the first lost record
         began = time.monotonic()

@@ -76,19 +76,53 @@ def counts(said: str) -> dict[str, float]:
     return {name: float(value) for name, value in re.findall(r"^([a-z ]+): +([\d.]+)", said, re.M)}
 
 
+def other_commands(terminal: Terminal) -> None:
+    for typed in "systemctl cat kafka", "kafka1 craft topic list":
+        assert "Begin with a machine (kafka-1, kafka-2, kafka-3)" in terminal.run(typed)
+    assert "__consumer_offsets" in terminal.run("kafka-2 craft topic list")
+    said = terminal.run("kafka-2 systemctl status kafka")
+    assert "kafka on kafka-2: active" in said and len(said.splitlines()) > 3, said
+    for words in "start craft-controller@3001", "restart kafka", "":
+        said = terminal.type(f"kafka-2 systemctl {words}\n")
+        assert "craft-controller@3002" in said and "(exit status 1)" in said, said
+
+
+def interrupt(terminal: Terminal, command: str) -> None:
+    terminal.type(command + "\n", until="stopping Apache Kafka")
+    said = terminal.type(CTRL_C)
+    assert "(exit status 130)" in said and said.endswith(PROMPT), said
+
+
+def stop_the_canary(terminal: Terminal, n: str, status: str) -> None:
+    """Apache Kafka refuses its directory, and both `status` and the file name the way back."""
+    terminal.run(f"kafka-{n} systemctl stop craft-broker@{n}; systemctl start kafka")
+    wait_for(lambda: "implicit when the `version` field is missing" in terminal.run(
+        f"kafka-{n} systemctl status kafka; true"), 120, "Kafka's refusal")
+    terminal.run(f"kafka-{n} systemctl stop kafka")
+    assert "run craft migrate revert" in terminal.run(
+        f"kafka-{n} cat /var/lib/kafka/meta.properties")
+    wait_for(lambda: f"Next: start broker {n}, which is down. Or run craft migrate revert"
+             in terminal.run(status), 60, "the advice")
+
+
 def the_printed_commands(release: str) -> None:
     with demo(release) as terminal:
         commands = re.findall(r"^    (kafka-\d .*)", terminal.type(""), re.M)
         assert processes().count("java") == 4
-        assert "Begin with a machine" in terminal.run("systemctl cat kafka")
+        other_commands(terminal)
+        [status] = [command for command in commands if "migrate status" in command]
+        [canary] = [command[len("kafka-")] for command in commands if "revert" in command]
         said = ""
         for command in commands:
-            if "status" in command:
-                wait_for(lambda: "safe now" in terminal.type(command + "\n"), 120, "the quorum")
+            if command == status:
+                wait_for(lambda: f"broker {canary}, which is safe now"
+                         in terminal.type(status + "\n"), 120, "the quorum")
+            if "revert" in command:
+                stop_the_canary(terminal, canary, status)
             said += terminal.run(command)
-        assert "broker 3 runs Apache Kafka" in said and processes().count("java") == 1
+        assert f"broker {canary} runs Apache Kafka" in said and processes().count("java") == 1
         assert "Next: nothing" in terminal.run("kafka-2 craft migrate status --broker $SERVER")
-        found = counts(terminal.type("exit\n"))
+        found = counts(terminal.type("quit\n"))
         assert found["acknowledged"] > 100 and found["longest pause"] > 0, found
         assert (found["lost"], found["repeated"]) == (0, 0), found
     assert terminal.process.returncode == 0
@@ -96,10 +130,18 @@ def the_printed_commands(release: str) -> None:
 
 def ctrl_c_after_a_loss(release: str) -> None:
     with demo(release) as terminal:
-        [topic] = re.findall(r"to the topic (\S+),", terminal.type(""))
+        said = terminal.type("")
+        [topic] = re.findall(r"to the topic (\S+),", said)
         terminal.run(f"kafka-1 craft records delete {topic}:0 --before-offset 7 -b kafka-1:9092")
         terminal.run(f"kafka-1 echo 1 | craft produce {topic} -b kafka-1:9092")
-        terminal.type("kafka-2 echo $((6 * 7)); sleep infinity\n", until="42")
+        commands = re.findall(r"^    (kafka-\d .*)", said, re.M)
+        replace = next(command for command in commands if "replace" in command)
+        for command in commands[:commands.index(replace) - 1]:
+            terminal.run(command)
+        wait_for(lambda: "safe now" in terminal.type(commands[commands.index(replace) - 1] + "\n"),
+                 120, "the quorum")
+        interrupt(terminal, replace)
+        assert "runs craft" in terminal.run(replace)
         found = counts(terminal.type(CTRL_C))
         assert (found["lost"], found["repeated"]) == (7, 1), found
 

@@ -27,12 +27,16 @@ RESTART_S = 1
 STOP_S = 900  # Apache Kafka does not stop while it is cut off
 KILL_AFTER_S = 90  # systemd's default for TimeoutStopSec
 CONFIG_ERROR = 2  # as RestartPreventExitStatus in craft's units
+VERBS = "cat", "start", "stop", "enable", "disable", "status"
+STATUS_LINES = 30  # of the log
 SYSTEMCTL = """#!/usr/bin/python3 -IS
 import socket, sys
 manager = socket.socket(socket.AF_UNIX)
 manager.connect("/var/lib/manager")
 manager.sendall(" ".join(sys.argv[1:]).encode() + b"\\n")
-sys.exit(int(manager.recv(8)))
+status, _, text = manager.makefile("rb").read().partition(b" ")
+(sys.stderr if status == b"1" else sys.stdout).buffer.write(text)
+sys.exit(int(status))
 """
 FURNISH = """
     ip link set lo up
@@ -241,20 +245,29 @@ class Machine:
     def serve(self, connection: socket.socket) -> None:
         with contextlib.suppress(OSError), connection, connection.makefile() as lines:
             words = lines.readline().split()
-            verb, *names = (word for word in words if not word.startswith("--"))
-            connection.sendall(b"0" if all(self.systemctl(verb, name, "--now" in words)
-                                           for name in names) else b"1")
+            verb, *names = [word for word in words if not word.startswith("--")] or [""]
+            connection.sendall(self.respond(verb, names, "--now" in words).encode())
 
-    def systemctl(self, verb: str, name: str, now: bool) -> bool:
-        unit = self.units.get(name)
-        if unit is None or verb not in ("cat", "start", "stop", "enable", "disable"):
-            return False
+    def respond(self, verb: str, names: list[str], now: bool) -> str:
+        """Returns the exit status of `systemctl`, a blank and its output."""
+        if verb not in VERBS or not names or not set(names) <= set(self.units):
+            return (f"1 This systemctl has the verbs {', '.join(VERBS)}, and on {self} the units "
+                    f"{', '.join(self.units)}.\n")
+        units = [self.units[name] for name in names]
+        if verb == "status":
+            return f"{0 if all(unit.runs() for unit in units) else 3} " + "".join(
+                f"{unit}: {'active' if unit.runs() else 'inactive'}\n" +
+                "".join(unit.log().splitlines(keepends=True)[-STATUS_LINES:]) for unit in units)
+        for unit in units:
+            self.systemctl(verb, unit, now)
+        return "0 "
+
+    def systemctl(self, verb: str, unit: Unit, now: bool) -> None:
         unit.is_enabled = {"enable": True, "disable": False}.get(verb, unit.is_enabled)
         if verb == "start" or (verb == "enable" and now):
             unit.start()
         if verb == "stop" or (verb == "disable" and now):
             unit.stop()
-        return True
 
     def restart(self) -> None:
         while self.is_on:
