@@ -272,12 +272,13 @@ def no_tile_is_green_without_data() -> None:
         assert all(target.get("instant") for target in PANELS[title]["targets"]), \
             f"{title} would keep its last value for the whole time range"
         assert color_of(PANELS[title], None) == "red", title
+    clusters: dict[str, tuple[list[int], list[int]]] = {
+        "well": ([0, 0], [0]), "ill": ([1, 2], [3]), "unscraped": ([0], []),
+        "ill and unscraped": ([2], [2]), "no controller": ([0, 0], []), "no brokers": ([], [])}
     series, wanted = {}, {}
     for title, name in (("Under min ISR", "underminisrpartitioncount"),
                         ("Under-replicated", "underreplicatedpartitions")):
-        for cluster, counts, shown in (("well", [0, 0], [0]), ("ill", [1, 2], [3]),
-                                       ("unscraped", [0], []), ("ill and unscraped", [2], [2]),
-                                       ("no controller", [0, 0], []), ("no brokers", [], [])):
+        for cluster, (counts, shown) in clusters.items():
             label = f'cluster="{cluster}"'
             if cluster != "no controller":
                 series[f"kafka_controller_kafkacontroller_activebrokercount{{{label}}}"] = "2x20"
@@ -460,7 +461,8 @@ def every_panel_is_right_under_load_and_in_outages(cluster: Watched, watch: Prom
     with ExitStack() as stack:
         for _ in range(100):
             stack.enter_context(cluster.dial(1))
-        panels |= tiles(1, 3, 0, 0, 0, 0) | {
+        panels = {
+            **panels, **tiles(1, 3, 0, 0, 0, 0),
             "Connections": {f"{one} PLAINTEXT": (100, 130)}, "Waiting TLS handshakes": {one: ZERO},
             "Main loop iterations": {one: (1e-6, 1)}, "Main loop utilization": {one: (1e-6, 0.5)},
             "Memory": {one: (resident * 0.7, resident * 1.5)},
@@ -480,9 +482,10 @@ def every_panel_is_right_under_load_and_in_outages(cluster: Watched, watch: Prom
     wait_for(lambda: 1 <= watch.plots(PANELS["ISR shrinks"], "1h")["shrinks"] < 2.2, TIMEOUT_S,
              "the ISRs of broker 3 have shrunk")
     size = panels["Largest topics"]["t"][0] / 2
-    panels |= tiles(1, 2, 1, 1, 1, 1) | {
-        title: {legend: ZERO for legend in panels[title]}
-        for title in ("Bytes in", "Bytes out", "Records in", "Requests", "Throttled clients")} | {
+    for title in "Bytes in", "Bytes out", "Records in", "Requests", "Throttled clients":
+        panels[title] = dict.fromkeys(panels[title], ZERO)
+    panels = {
+        **panels, **tiles(1, 2, 1, 1, 1, 1),
         "Produce latency": {}, "Produce local time": {}, "Flushes": {},
         "Connections": {f"{one} PLAINTEXT": (0, 30)}, "Largest topics": {"t": (size, size)},
         "File descriptors": {one: (1e-9, descriptors * 0.85)}, "Findings": {"error": (2, 20)},
@@ -495,9 +498,11 @@ def every_panel_is_right_under_load_and_in_outages(cluster: Watched, watch: Prom
     dead += [active, min(set(cluster.controllers) - {active}), "broker-2"]
     for name in dead[1:]:
         cluster.kill(name)
-    panels |= tiles(0, *[None] * 5) | {title: {} for title in (
-        "Lag in seconds", "Lag in records", "Commit latency", "Metadata syncs", "ISR shrinks")} | {
-        title: {"jobs": ZERO} for title in ("Bytes in", "Bytes out", "Records in")} | {
+    for title in "Bytes in", "Bytes out", "Records in":
+        panels[title] = {"jobs": ZERO}
+    panels = {
+        **panels, **tiles(0, *[None] * 5), "Lag in seconds": {}, "Lag in records": {},
+        "Commit latency": {}, "Metadata syncs": {}, "ISR shrinks": {},
         "Largest topics": {"jobs": (1, 1000)}, "Heartbeat age": {one: (10, 600)},
         "Unreachable brokers": {"broker 2": ONE}}
     expect_panels(watch, "5s", panels, "red " * 6, [at[name] for name in dead])
