@@ -57,6 +57,7 @@ def java_command(jars: str, properties: str) -> list[str]:
 
 class Kafka(Cluster):
     name = "kafka"
+    has_own_sessions = True
 
     def __init__(self, craft, release):
         super().__init__(free_port_base(3, 3), craft)
@@ -130,7 +131,7 @@ class Kafka(Cluster):
         command = self.command(node)
         # A session for each, as craft's have: Linux shares out busy cores by session.
         self.running[node] = Node(os.path.join(self.dir, node), kafka=self.env["KAFKA_RELEASE"],
-                                  command=command, start_new_session=True)
+                                  command=command, start_new_session=self.has_own_sessions)
         self.running[node].start()
         with open(self.file(node, "pid"), "w") as f:
             f.write(str(self.running[node].pid))

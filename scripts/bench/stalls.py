@@ -58,6 +58,9 @@ These measure one broker that has many clients. Peak memory has one round, for b
   recompressed    600 each send five of 3 kB, stored as 130 kB, to one of 10 MB/s; the pool has 32 MiB
   batches         the CPU time for small and large batches at full speed
   distant-read    one consumer with TLS and a round trip of 30 ms; needs a network namespace
+  storm           4,900 modelled Java clients and 100 of librdkafka connect at once to one of three
+                  brokers, with RSA 2048 and SCRAM, while a connected producer writes 50 times a
+                  second; also to a single, warm broker of Apache Kafka
 
 A part that fails is reported and the others go on; the exit status is then 1.
 """
@@ -84,6 +87,7 @@ from stalls_link import (BACKFILL_LINK_RATE, CATCH_UP_LINK_RATE, CatchUpPair, Di
 
 import mirror
 import stalls_clients as clients
+import stalls_storm
 from fleet import Figures, pump_fleet
 from lib import enter_own_network, wait_for
 from measure import BENCH_DIR, Cluster, FullPageCache, machine, save
@@ -94,7 +98,7 @@ Clusters = dict[str, SlowCluster]  # by build
 Measurement = Callable[[SlowCluster], Figures]
 
 PARTS = [*JOBS, "link", "acks-all", "catch-up", "distant", "crash", "busy-crash", "stop",
-         "resume", "min-bytes", "backlog", *clients.PEAKS, "batches", "distant-read"]
+         "resume", "min-bytes", "backlog", *clients.PEAKS, "batches", "distant-read", "storm"]
 CRASHED = Topic("crashed", 1000, 1)
 CRASHED_RECORDS = 200_000
 STOPPED = Topic("stopped", 1500, 1)
@@ -148,6 +152,7 @@ ROWS = [
     Row("greatest age of a log's point: median, s", "resume", "median_s"),
     Row("– of the worst log, s", "resume", "max_s"),
     *clients.ROWS,
+    *stalls_storm.ROWS,
 ]
 
 
@@ -324,6 +329,19 @@ class Bench(Report):
                 if kafka:
                     self.record("backlog", "kafka", clients.backlog(kafka))
 
+    def storm(self) -> None:
+        with self.running(stalls_storm.StormCluster, "storm") as clusters:
+            for cluster in clusters.values():
+                stalls_storm.prepare(cluster)
+            self.in_turn("storm", clusters, stalls_storm.connect_at_once)
+        with clients.apache_kafka(self.programs["craft"], stalls_storm.StormKafka) as kafka:
+            if kafka:
+                stalls_storm.prepare(kafka)
+                for cpu_ms in stalls_storm.warm_up(kafka):
+                    self.say(f"# Apache Kafka warms up: {cpu_ms:.1f} ms of CPU time per client")
+                for _ in range(self.options.rounds):
+                    self.record("storm", "kafka", stalls_storm.connect_at_once(kafka))
+
     def distant_read(self) -> None:
         with mirror.long_link(DEFAULT_SOCKET_BYTES), \
                 self.running(clients.DistantSingle, "distant-read") as nodes:
@@ -337,7 +355,7 @@ class Bench(Report):
                  "crash": self.crash, "stop": self.stop, "jobs": self.jobs,
                  "distant": self.distant, "resume": self.resume,
                  "min-bytes": partial(self.single, "min-bytes", clients.beside_waiting_consumers),
-                 "backlog": self.backlog, "distant-read": self.distant_read,
+                 "backlog": self.backlog, "distant-read": self.distant_read, "storm": self.storm,
                  "batches": partial(self.single, "batches", clients.batches),
                  **{part: partial(self.peak, part) for part in clients.PEAKS}}
         possible = {**dict.fromkeys(("link", "acks-all", "catch-up"), can_limit()),
@@ -386,9 +404,8 @@ def main() -> None:
     except KeyboardInterrupt:
         bench.failed.append("interrupted")
     print("\n" + markdown(bench.results, {build: build for build in programs}, ROWS))
-    if "kafka" in bench.results.get("backlog", {}):
-        print("\n" + markdown({"backlog": bench.results["backlog"]},
-                              {"craft": "craft", "kafka": "Apache Kafka"}, ROWS))
+    if with_kafka := {part: runs for part, runs in bench.results.items() if "kafka" in runs}:
+        print("\n" + markdown(with_kafka, {"craft": "craft", "kafka": "Apache Kafka"}, ROWS))
     if bench.failed:
         sys.exit(f"\nFAILED: {'; '.join(bench.failed)}. The clusters are in {Cluster.data}")
     print(f"\n# removing {Cluster.data}", flush=True)

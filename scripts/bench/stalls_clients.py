@@ -120,9 +120,9 @@ class SingleKafka(Kafka):
 
 
 @contextlib.contextmanager
-def apache_kafka(programs: str) -> Iterator[Cluster | None]:
+def apache_kafka(programs: str, new: type[Kafka] = SingleKafka) -> Iterator[Cluster | None]:
     """None: Java or the jars are missing."""
-    kafka = SingleKafka(os.path.join(programs, "craft"), "4.4.0")
+    kafka = new(os.path.join(programs, "craft"), "4.4.0")
     try:
         kafka.jars()
     except SystemExit as end:

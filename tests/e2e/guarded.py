@@ -10,6 +10,7 @@ ones that Apache Kafka reads too, so `kafka` can name a release to run instead.
 from __future__ import annotations
 
 import base64
+import functools
 import hashlib
 import hmac
 import os
@@ -39,6 +40,21 @@ def password_of(user: str) -> str:
     return f"{user}-password"
 
 
+salted_password = functools.cache(hashlib.pbkdf2_hmac)
+
+
+def scram_final(first: str, challenge: str, password: str) -> str:
+    """The client's last message of SCRAM-SHA-256."""
+    fields = dict(field.split("=", 1) for field in challenge.split(","))
+    salted = salted_password("sha256", password.encode(), base64.b64decode(fields["s"]),
+                             int(fields["i"]))
+    key = hmac.digest(salted, b"Client Key", "sha256")
+    final = f"c=biws,r={fields['r']}"
+    signature = hmac.digest(hashlib.sha256(key).digest(),
+                            f"{first},{challenge},{final}".encode(), "sha256")
+    return f"{final},p={base64.b64encode(bytes(a ^ b for a, b in zip(key, signature))).decode()}"
+
+
 def scram(port: int, user: str, password: str, is_token: bool = False) -> Connection | None:
     """A connection that has authenticated with SCRAM-SHA-256; None if that is refused."""
     connection = Connection("127.0.0.1", port, 60)
@@ -46,17 +62,8 @@ def scram(port: int, user: str, password: str, is_token: bool = False) -> Connec
     first = f"n={user},r=nonce" + (",tokenauth=true" if is_token else "")
     response = connection.call("SaslAuthenticate", 2, AuthBytes=f"n,,{first}".encode())
     if response["ErrorCode"] == 0:
-        challenge = response["AuthBytes"].decode()
-        fields = dict(field.split("=", 1) for field in challenge.split(","))
-        salted = hashlib.pbkdf2_hmac("sha256", password.encode(),
-                                     base64.b64decode(fields["s"]), int(fields["i"]))
-        key = hmac.digest(salted, b"Client Key", "sha256")
-        final = f"c=biws,r={fields['r']}"
-        signature = hmac.digest(hashlib.sha256(key).digest(),
-                                f"{first},{challenge},{final}".encode(), "sha256")
-        proof = base64.b64encode(bytes(a ^ b for a, b in zip(key, signature))).decode()
-        response = connection.call("SaslAuthenticate", 2,
-                                   AuthBytes=f"{final},p={proof}".encode())
+        final = scram_final(first, response["AuthBytes"].decode(), password)
+        response = connection.call("SaslAuthenticate", 2, AuthBytes=final.encode())
     if response["ErrorCode"] == 0:
         return connection
     connection.socket.close()

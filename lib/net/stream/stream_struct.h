@@ -66,8 +66,7 @@ struct stream_ops {
 enum read_mode {
     READ_ON,     /* `input` fires; it is left on until it fires in vain */
     READ_PAUSED, /* the owner wants no more frames now; the peer's death is watched for */
-    READ_HUNGRY  /* waits in a queue, for memory or to go on with its handshake; nothing is watched
-                  */
+    READ_HUNGRY  /* waits in a queue, for memory or for its handshake; nothing is watched */
 };
 
 struct input {

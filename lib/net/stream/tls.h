@@ -14,10 +14,8 @@
  * - Handshakes that have begun go first.
  * - Of the others the newest goes first. The oldest is about to time out, which would waste its
  *   signature; and another node or an operator gets in without waiting for the end of a storm.
- * - A handshake takes some 40 KB, so there are at most TLS_SHAKING_MAX, of which each network
- * thread has its share. The oldest is closed for a new one, but not within TLS_GRACE_MS of our
- * response.
- */
+ * - A handshake takes some 40 KB, so the network threads share a limit of TLS_SHAKING_MAX. The
+ *   oldest is closed for a new one, but not within TLS_GRACE_MS of our response. */
 #ifndef NET_STREAM_TLS_H
 #define NET_STREAM_TLS_H
 
