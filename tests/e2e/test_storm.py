@@ -65,4 +65,5 @@ main(needs_nodes=True, controllers=1, brokers=1, secure=True,
      overrides=["socket.listen.backlog.size=4096"],
      controller=["craft.http.listener=127.0.0.1:0"],
      broker=[*map("=".join, issuer.TRUSTED.items()), "craft.http.listener=https://127.0.0.1:0",
-             "listener.name.client.sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256,OAUTHBEARER"])
+             "listener.name.client.sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256,"
+             "OAUTHBEARER"])
