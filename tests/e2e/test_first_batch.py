@@ -18,12 +18,14 @@ RETRY = Error.NOT_LEADER_OR_FOLLOWER
 class Writer:
     """An idempotent producer that is connected to the follower of a partition with one record."""
 
-    def __init__(self, cluster: Cluster, software: str = "librdkafka") -> None:
+    def __init__(self, cluster: Cluster, software: str | None = "librdkafka") -> None:
         self.cluster, self.topic = cluster, new_topic(cluster, "first", partitions=1)
         produce_all(cluster, self.topic, [{"value": b"-"}])
         self.replicas = cluster.metadata(self.topic).partitions[0].replicas[::-1]
         self.broker = cluster.connect(cluster.port(f"broker-{self.replicas[0]}"))
-        self.broker.call("ApiVersions", 3, ClientSoftwareName=software, ClientSoftwareVersion="2")
+        if software is not None:
+            self.broker.call("ApiVersions", 3, ClientSoftwareName=software,
+                             ClientSoftwareVersion="2")
 
     def send(self, sequence: int, offset_delta: int = 0) -> int:
         batch = DefaultRecordBatchBuilder(2, 0, False, 7, 0, sequence, 1 << 20)
@@ -110,12 +112,21 @@ def a_producer_that_does_not_repeat_its_first_batch_goes_on(cluster: Cluster) ->
 
 
 @case
-def a_forgotten_producer_and_other_clients_begin_anywhere(cluster: Cluster) -> None:
-    for software, sequence in ("librdkafka", 5), ("aiokafka", 1):
+def a_forgotten_producer_begins_anywhere(cluster: Cluster) -> None:
+    writer = Writer(cluster)
+    assert writer.send(0) == RETRY
+    writer.make_leader()
+    assert writer.send(5) == Error.NONE
+
+
+@case
+def the_name_of_the_client_does_not_matter(cluster: Cluster) -> None:
+    for software in "apache-kafka-java", "ClickHouse", None:
         writer = Writer(cluster, software)
         assert writer.send(0) == RETRY
         writer.make_leader()
-        assert writer.send(sequence) == Error.NONE
+        assert [writer.send(1), writer.send(0), writer.send(1)] == [RETRY, Error.NONE, Error.NONE]
+        assert writer.stored() == b"-01"
 
 
 @case
