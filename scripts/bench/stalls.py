@@ -37,7 +37,9 @@ makes, and change no other network.
             with 365 MB get a second replica
   catch-up  acks=1 writes to 8 partitions use 65 % of such a link, and 2 other partitions with 17 MB
             get a second replica. To save time the link has 4 MB/s, fetches have a tenth of their
-            default sizes, and replica.lag.time.max.ms is 4 s. The builds run at the same time
+            default sizes, and replica.lag.time.max.ms is 4 s. The builds run at the same time.
+            Then the same on a link of 0.6 MB/s with one queue of 90 kB, which writes to 10
+            partitions fill to 70 %. Fetches have a seventh of their sizes, and the lag is 12 s
   distant   a reassignment with a round trip of 30 ms between brokers
   crash     kill -9 of a broker with 1,000 logs that has just taken 210 MB: from its start until
             each log has acknowledged a write; busy-crash: beside two busy processes
@@ -82,8 +84,9 @@ from statistics import median
 from stalls_cluster import (DEADLINE_S, FLUSHED, GLANCE_S, PLAIN, SlowCluster, Topic,
                             busy_processes, poll)
 from stalls_jobs import JOBS, backfill, beside_busy, nothing, reassign
-from stalls_link import (BACKFILL_LINK_RATE, CATCH_UP_LINK_RATE, CatchUpPair, DistantCluster, Pair,
-                         acks_beside_catch_up, can_limit, catch_up, narrow_links)
+from stalls_link import (BACKFILL_LINK_RATE, QUEUED_LINK, SHARED_LINK, CatchUpPair, DistantCluster,
+                         Pair, QueuedPair, acks_beside_catch_up, can_limit, catch_up, narrow_links,
+                         queued_links)
 
 import mirror
 import stalls_clients as clients
@@ -135,6 +138,10 @@ ROWS = [
     Row("in-sync replicas that leave the ISR, of 8", "catch-up", "left_isr"),
     Row("their greatest lag together, MB", "catch-up", "lag_MB"),
     Row("the catch-up's time, s", "catch-up", "job_s"),
+    Row("A catch-up on a link with one queue that is 70 % used"),
+    Row("in-sync replicas that leave the ISR, of 10", "queued", "left_isr"),
+    Row("their greatest lag together, MB", "queued", "lag_MB"),
+    Row("the catch-up's time, s", "queued", "job_s"),
     Row(f"A start after kill -9 with {CRASHED.partitions:,} logs"),
     Row("seconds", "crash", "s"),
     Row("– beside two busy processes", "busy-crash", "s"),
@@ -278,9 +285,13 @@ class Bench(Report):
             self.in_turn("acks-all", pairs, acks_beside_catch_up)
 
     def catch_up(self) -> None:
-        with self.pairs(CatchUpPair, "catch-up", CATCH_UP_LINK_RATE) as pairs:
+        with self.pairs(CatchUpPair, "catch-up", SHARED_LINK.link_rate) as pairs:
             for _ in range(self.options.rounds):
-                self.at_once("catch-up", pairs, catch_up)
+                self.at_once("catch-up", pairs, partial(catch_up, SHARED_LINK))
+        with self.running(QueuedPair, "queued") as pairs, queued_links(
+                [pair.replication_port(1) for pair in pairs.values()], QUEUED_LINK.link_rate):
+            for _ in range(self.options.rounds):
+                self.at_once("queued", pairs, partial(catch_up, QUEUED_LINK))
 
     def distant(self) -> None:
         def usual(cluster: SlowCluster) -> Figures:

@@ -3,6 +3,7 @@ import contextlib
 import os
 import time
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from stalls_cluster import DEADLINE_S, GLANCE_S, SlowCluster, Topic, poll
 from stalls_jobs import STORED_BYTES, add_second_replicas
@@ -20,14 +21,29 @@ BACKFILL_LINK_RATE = 100_000_000  # bytes a second
 CATCH_UP_LINK_RATE = 4_000_000
 CATCH_UP_SETTINGS = {"replica.fetch.max.bytes": 104_857, "replica.lag.time.max.ms": 4000,
                      "replica.fetch.response.max.bytes": 1_048_576}
-LINK_USED = 0.65
-CATCH_UP_RECORDS = 16_000
-STEADY = Topic("steady", 8, 2, {"min.insync.replicas": "1"})
-BEHIND = Topic("behind", 2, 1)
+# The same with a link of 4.2 MB/s that has one short queue, scaled down to a seventh.
+QUEUED_LINK_RATE = 600_000
+QUEUED_SETTINGS = {"replica.fetch.max.bytes": 150_000, "replica.lag.time.max.ms": 12_000,
+                   "replica.fetch.response.max.bytes": 1_500_000}
+QUEUE_BYTES = 90_000
 LIVE = Topic("live", 1, 2)
 LIVE_S = 2
 BACKLOG = Topic("backlog", 12, 1)
 BACKLOG_RECORDS = 350_000  # they would fill the link for longer than LIVE_S
+
+
+class CatchUp(NamedTuple):
+    link_rate: int
+    link_used: float  # by the writes to `steady`
+    steady: Topic
+    behind: Topic
+    records: int  # of `behind`
+
+
+SHARED_LINK = CatchUp(CATCH_UP_LINK_RATE, 0.65, Topic("steady", 8, 2, {"min.insync.replicas": "1"}),
+                      Topic("behind", 2, 1), 16_000)
+QUEUED_LINK = CatchUp(QUEUED_LINK_RATE, 0.7, SHARED_LINK.steady._replace(partitions=10),
+                      Topic("behind", 1, 1), 10_000)
 
 
 def can_limit() -> bool:
@@ -56,6 +72,27 @@ def narrow_links(ports: list[int], rate: int) -> Iterator[None]:
                       f"burst {PACKET_BYTES} {ceiling}",
                       f"{add_filter} protocol ip u32 ht {link}:{queue:x}: match u32 0 0 "
                       f"flowid {name}"]
+    with shaped(lines):
+        yield
+
+
+@contextlib.contextmanager
+def queued_links(ports: list[int], rate: int) -> Iterator[None]:
+    """Like narrow_links(), but a port's connections share one queue that drops its tail."""
+    assert can_limit()
+    lines = []
+    for link, port in enumerate(ports, 1):
+        lines += [f"class add dev lo parent 1: classid 1:{link} htb rate {rate}bps "
+                  f"quantum {PACKET_BYTES}",
+                  f"qdisc add dev lo parent 1:{link} bfifo limit {QUEUE_BYTES}",
+                  "filter add dev lo parent 1: prio 1 protocol ip u32 "
+                  f"match ip sport {port} 0xffff flowid 1:{link}"]
+    with shaped(lines):
+        yield
+
+
+@contextlib.contextmanager
+def shaped(lines: list[str]) -> Iterator[None]:
     must("tc", "qdisc", "add", "dev", "lo", "root", "handle", "1:", "htb")
     try:
         must("tc", "-batch", "-", text="\n".join(lines) + "\n")
@@ -90,8 +127,14 @@ class CatchUpPair(Pair):
         self.settings |= CATCH_UP_SETTINGS
 
 
-def catch_up(pair: SlowCluster) -> Figures:
-    """Adds replicas of BEHIND without a throttle, while STEADY uses LINK_USED of the link."""
+class QueuedPair(Pair):
+    def __init__(self, programs: str, name: str) -> None:
+        super().__init__(programs, name)
+        self.settings |= QUEUED_SETTINGS
+
+
+def catch_up(case: CatchUp, pair: SlowCluster) -> Figures:
+    """Adds replicas without a throttle, while writes to in-sync replicas use most of the link."""
     def has_ended() -> bool:
         lags.append(pair.size_on(steady, 1) - pair.size_on(steady, 2))
         partitions = client.list_topics(steady.name, DEADLINE_S).topics[steady.name].partitions
@@ -100,13 +143,13 @@ def catch_up(pair: SlowCluster) -> Figures:
 
     lags: list[int] = []
     left: set[int] = set()
-    client, rate = pair.admin(), int(LINK_USED * CATCH_UP_LINK_RATE / STORED_BYTES)
-    with pair.temporary(STEADY) as steady, pair.temporary(BEHIND) as behind:
+    client, rate = pair.admin(), int(case.link_used * case.link_rate / STORED_BYTES)
+    with pair.temporary(case.steady) as steady, pair.temporary(case.behind) as behind:
         small_batches = "--batches", 1, "--records", 10, "--connections", 1, "--acks", 1
-        pair.fill(behind, CATCH_UP_RECORDS, *small_batches)
+        pair.fill(behind, case.records, *small_batches)
         with Raw(pair.address, DEADLINE_S) as admin, \
                 pair.producer(steady, rate, *small_batches) as producer:
-            poll(lambda: pair.size_on(steady, 2) > CATCH_UP_LINK_RATE / 2, "the load", GLANCE_S)
+            poll(lambda: pair.size_on(steady, 2) > case.link_rate / 2, "the load", GLANCE_S)
             began = time.monotonic()
             add_second_replicas(pair, admin, behind)
             poll(has_ended, "the catch-up", GLANCE_S)
@@ -114,7 +157,7 @@ def catch_up(pair: SlowCluster) -> Figures:
             done = producer.request("stop")
         size = pair.size_on(behind, 1)
         assert pair.size_on(behind, 2) == size, "the catch-up has not copied everything"
-        assert size / seconds < CATCH_UP_LINK_RATE, "the link is not limited"
+        assert size / seconds < case.link_rate, "the link is not limited"
         assert done["records"] > 0.98 * rate * done["seconds"], "the load fell behind"
     return {"left_isr": len(left), "lag_MB": max(lags) / 1e6, "job_s": seconds, "MB": size / 1e6}
 

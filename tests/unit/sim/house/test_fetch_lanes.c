@@ -570,6 +570,47 @@ START_TEST(full_responses_of_four_fetchers_push_no_replica_out)
 }
 END_TEST
 
+/* A seventh of the default fetch sizes on a link of 0.8 MB/s, in proportion. */
+static void configure_queued_link(void)
+{
+    restart(broker(1), "replica.lag.time.max.ms=12000\nsocket.send.buffer.bytes=250");
+    restart(broker(2), "replica.lag.time.max.ms=12000");
+    restart(broker(2), "replica.fetch.max.bytes=9400\nreplica.fetch.response.max.bytes=94000");
+}
+
+/* Ten partitions take 70 % of the link, of which the catch-up's connection could get a half, three
+ * quarters or nine tenths. The backlog needs 54 s at the rate that is left. */
+START_TEST(a_catch_up_that_wins_the_queue_pushes_no_replica_out)
+{
+    static const size_t windows[] = {500, 1500, 4500};
+    char names[10][16];
+    begin(configure_queued_link);
+    create("old", 1);
+    for (int i = 0; i < 5 * LINK_BACKLOG_BATCHES; i++) {
+        produce("old", 1, LARGE);
+    }
+    for (size_t t = 0; t < ARRAY_LEN(names); t++) {
+        snprintf(names[t], sizeof names[t], "s%zu", t);
+        create(names[t], 2);
+    }
+    sim_net_link(w.net, broker(1)->host, broker(2)->host)->bytes_per_second = LINK_BYTES;
+    add_replica("old");
+    wait_for_the_copy_to_begin();
+    sim_net_set_newest_window(w.net, broker(1)->host, broker(2)->host, windows[_i]);
+    int64_t began_ms = now_ms();
+    for (int64_t written = 0; !is_in_sync(); house_run_for(&w, 10000)) {
+        int64_t ms = now_ms() - began_ms;
+        for (; written < ms * LINK_BYTES / 1000 * 70 / 100 / (LARGE + 70); written++) {
+            const char *name = names[written % (int64_t)ARRAY_LEN(names)];
+            produce(name, 1, LARGE);
+            ck_assert(partition_in_isr(&replica_at(1, name)->part, 2));
+        }
+        ck_assert_int_lt(ms, 60000);
+    }
+    end();
+}
+END_TEST
+
 START_TEST(three_kinds_share_two_connections_if_the_leader_accepts_no_more)
 {
     begin_with_backlog(configure_follower, 1);
@@ -792,6 +833,7 @@ int main(void)
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
     tcase_add_loop_test(tc, a_catch_up_takes_the_room_that_a_long_round_trip_leaves, 0, 4);
     tcase_add_loop_test(tc, it_yields_again_when_that_room_is_gone, 0, 4);
+    tcase_add_loop_test(tc, a_catch_up_that_wins_the_queue_pushes_no_replica_out, 0, 3);
     /* The night runs all cells. */
     for (int i = 0; i < CELLS; i += getenv("CRAFT_ALL_CELLS") != NULL ? 1 : 11) {
         tcase_add_loop_test(tc, a_writer_keeps_its_share, i, i + 1);
