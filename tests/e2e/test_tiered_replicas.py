@@ -159,8 +159,11 @@ def a_topic_comes_back_to_the_disks_of_all_its_replicas(cluster: Cluster) -> Non
     assert metric(cluster.node("broker-1"), "craft_remote_recall_replicas") == 1
     assert metric(cluster.node("broker-1"), "craft_remote_recall_lag_offsets") == 0
     assert metric(cluster.node("broker-1"), "craft_remote_recall_bytes_total") > 60 * 50000
-    # Giving up, and beginning again.
-    configure(cluster, topic, {"remote.storage.enable": "true", "craft.remote.recall": "false"})
+    # Giving up, and beginning again. The flag of the recall stays set, and must not stop copies.
+    configure(cluster, topic, {"remote.storage.enable": "true"})
+    end = offset(cluster, 1, topic, LATEST)
+    values += fill(cluster, topic, 1)
+    await_offset(cluster, 1, topic, LATEST_TIERED, end)
     wait_for(lambda: offset(cluster, 1, topic, EARLIEST_LOCAL) > 62, 60, "local retention")
     configure(cluster, topic, {"remote.storage.enable": "false", "craft.remote.recall": "true"})
     await_offset(cluster, 1, topic, EARLIEST_LOCAL, 0)

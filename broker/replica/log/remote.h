@@ -23,8 +23,8 @@ struct replica_limits {
 /* Topic settings, resolved once per change. */
 struct replica_remote_config {
     bool enabled; /* remote.storage.enable, in an archive that is not superseded */
-    bool copies;  /* enabled, without remote.log.copy.disable and craft.remote.recall */
-    bool recall;  /* craft.remote.recall */
+    bool copies;  /* enabled, without remote.log.copy.disable */
+    bool recall;  /* craft.remote.recall, while tiering is off */
     bool discard; /* switched off, with remote.log.delete.on.disable */
     bool held;    /* the whole archive is */
     struct replica_limits retention; /* none unless cleanup.policy has "delete" */

@@ -41,9 +41,9 @@ static void tier_other_loads(struct draw *d)
         const char *modes; /* a compacted log must keep its beginning */
         void (*add)(struct draw *d);
     } topics[] = {
-        {"a", 70, "frozen,warm,recall,discard", NULL},
-        {"t", 90, "frozen,warm,recall,discard", draw_transactions},
-        {"r", 90, "frozen,warm,recall,discard", draw_retention},
+        {"a", 70, "frozen,again,recall,discard", NULL},
+        {"t", 90, "frozen,again,recall,discard", draw_transactions},
+        {"r", 90, "frozen,again,recall,discard", draw_retention},
         {"k", 90, "recall", draw_compaction},
         {"l", 50, "recall", NULL},
         {"q", 90, "recall", draw_queue},

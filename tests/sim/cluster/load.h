@@ -38,7 +38,7 @@
  *     clone    a second controller from a copy of the metadata, with the same bucket
  *     lose     topic=NAME [suffix=TEXT] [percent=N] [every=TIMES] [operator=1]   objects vanish
  *     tier     topic=NAME [local=MS] [segment=MS] [lag=MS] [first=MODE]
- *              [modes=frozen,warm,recall,discard] [every=TIMES]   switches tiered storage on or
+ *              [modes=frozen,again,recall,discard] [every=TIMES]   switches tiered storage on or
  *              to the first mode, with that local.retention.ms, segment.ms and
  *              remote.copy.lag.ms, and then among the modes
  *     audit    topic=NAME [every=TIMES]    reads what is copied, also after unclean elections

@@ -12,7 +12,7 @@ static const struct mode {
 } modes[] = {
     {"on", .enable = true},
     {"frozen", .enable = true, .copy_disable = true},
-    {"warm", .enable = true, .recall = true},
+    {"again", .enable = true, .recall = true}, /* on, with the flag of a finished recall */
     {"recall", .recall = true},
     {"discard", .delete_on_disable = true},
 };

@@ -417,7 +417,7 @@ static const struct {
     {ENABLE "=true remote.log.copy.disable=true local.retention.ms=10", "copy.disable"},
     {ENABLE "=true remote.log.copy.disable=true local.retention.bytes=10", "copy.disable"},
     {ENABLE "=true remote.log.copy.disable=true cleanup.policy=compact", "compacted"},
-    {ENABLE "=true " RECALL "=true cleanup.policy=compact", "compacted"},
+    {ENABLE "=true " RECALL "=true cleanup.policy=compact", NULL},
     {ENABLE "=true remote.log.copy.disable=true retention.ms=10 local.retention.ms=10", NULL},
     {ENABLE "=true retention.ms=-1 local.retention.ms=-1 remote.copy.lag.ms=99", NULL},
     {ENABLE "=true cleanup.policy=compact,delete local.retention.bytes=1", NULL},

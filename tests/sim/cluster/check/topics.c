@@ -59,8 +59,7 @@ static void learn_tiering(const struct sim_checks *checks, const struct metadata
                           struct check_tiering *t)
 {
     t->is_on = is_set(checks, topic, "remote.storage.enable");
-    t->copies = t->is_on && !is_set(checks, topic, "remote.log.copy.disable") &&
-                !is_set(checks, topic, "craft.remote.recall");
+    t->copies = t->is_on && !is_set(checks, topic, "remote.log.copy.disable");
     t->discards = !t->is_on && is_set(checks, topic, "remote.log.delete.on.disable");
     t->may_discard |= t->discards;
 }
