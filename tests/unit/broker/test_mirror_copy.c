@@ -132,7 +132,7 @@ START_TEST(only_a_lasting_doubt_fails)
 }
 END_TEST
 
-START_TEST(a_last_batch_that_is_gone_is_counted_only_under_compaction)
+START_TEST(a_last_batch_that_is_gone_is_counted_whatever_the_present_policy)
 {
     for (int is_compacted = 0; is_compacted < 2; is_compacted++) {
         begin(20);
@@ -140,8 +140,8 @@ START_TEST(a_last_batch_that_is_gone_is_counted_only_under_compaction)
         connect_again(40);
         put(30);
         respond(40);
-        ck_assert_int_eq(copy.phase, is_compacted ? MIRROR_COPY : MIRROR_LOCATE);
-        ck_assert_int_eq(copy.uncompared, is_compacted);
+        ck_assert_int_eq(copy.phase, MIRROR_COPY);
+        ck_assert_int_eq(copy.uncompared, 1);
     }
 }
 END_TEST
@@ -406,7 +406,7 @@ END_TEST
 
 UNIT_MAIN("mirror_copy", a_source_that_has_truncated_and_grown_again_fails,
           a_lower_high_watermark_is_no_truncation, only_a_lasting_doubt_fails,
-          a_last_batch_that_is_gone_is_counted_only_under_compaction,
+          a_last_batch_that_is_gone_is_counted_whatever_the_present_policy,
           a_damaged_base_offset_is_never_stored,
           a_lone_batch_behind_a_gap_is_fetched_again_by_its_last_offset,
           no_changed_bit_gets_into_the_log,
