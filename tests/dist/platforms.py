@@ -218,7 +218,9 @@ def a_local_cluster_uploads_to_s3_and_decodes_records() -> None:
     root, certificate = OldRoot("local"), new_certificate()
     write(root.path + RHEL_CAS, Path(certificate[0]).read_text())
     s3, schemas = MockS3(certificate), registry.Registry()
-    settings = [*tiers.settings(s3.settings()), *map("=".join, schemas.settings.items())]
+    by_role = [*s3.settings(with_keys=False), "craft.remote.s3.credentials=instance",
+               f"craft.remote.s3.credentials.endpoint={s3.url}"]
+    settings = [*tiers.settings(by_role), *map("=".join, schemas.settings.items())]
     root.run("craft cluster start --combined 1 --brokers 1 --console --port-base 21091 "
              + " ".join(f"--override {pair}" for pair in settings))
     root.run("craft topic create orders --config remote.storage.enable=true -b localhost:21092")

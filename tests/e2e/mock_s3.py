@@ -91,6 +91,7 @@ class MockS3:
         self.page_size = 1000
         self.first_page_is_empty = False
         self.upload_headers: dict[str, str] = {}  # that the bucket's policy demands
+        self.uploads_need_md5 = True  # as with Object Lock; a bulk delete always needs it
         self.lock = threading.Lock()
         self.healed = threading.Event()
         self.server = Server(("127.0.0.1", 0), Handler)
@@ -266,7 +267,8 @@ class Handler(BaseHTTPRequestHandler):
             return error(404, "NoSuchBucket")
         if self.fault == "damaged upload":
             self.body = self.body[1:]
-        if self.command in ("PUT", "POST") and self.headers["Content-MD5"] != base64.b64encode(
+        needs_md5 = self.command == "POST" or self.command == "PUT" and self.s3.uploads_need_md5
+        if needs_md5 and self.headers["Content-MD5"] != base64.b64encode(
                 hashlib.md5(self.body).digest()).decode():
             return error(400, "BadDigest")
         if self.command == "PUT":

@@ -338,6 +338,27 @@ def temporary_keys_are_fetched_and_renewed() -> None:
 
 
 @case
+def temporary_keys_work_with_the_glibc_of_rhel_7() -> None:
+    s3 = MockS3()
+    with Store([*s3.settings(False), S3 + "credentials=instance",
+                f"{S3}credentials.endpoint={s3.url}"], AS_OLD_GLIBC="1") as store:
+        store.put("k", b"")
+    assert s3.last_key_id.startswith("temporary")
+
+
+@case
+def without_md5_keys_are_deleted_one_by_one() -> None:
+    s3 = MockS3()
+    s3.uploads_need_md5 = False
+    for environment, method in ({"AS_FIPS": "1"}, "DELETE"), ({}, "POST"):
+        with Store(s3.settings(), **environment) as store:
+            stores.put_many(store, [*"abc"])
+            s3.requests.clear()
+            store.must("delete", *"abc")
+        assert not s3.objects and {sent for sent, _ in s3.requests} == {method}, s3.requests
+
+
+@case
 def a_cluster_tiers_to_s3_and_shows_no_secret() -> None:
     s3 = MockS3()
     s3.first_page_is_empty = True

@@ -4,10 +4,15 @@
  *
  *     ID put KEY FILE | ID get KEY POSITION LENGTH FILE | ID list PREFIX SHALLOW [PAGE] |
  *     ID delete KEY… | ID cancel | ID health
- *     ID ERROR WHY NEXT_PAGE [KEY SIZE]… */
+ *     ID ERROR WHY NEXT_PAGE [KEY SIZE]…
+ *
+ * The variables AS_FIPS and AS_OLD_GLIBC make it imitate such a system. */
+#include <dlfcn.h>
 #include <inttypes.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "base/mem.h"
 #include "metadata/settings/settings.h"
@@ -32,6 +37,20 @@ struct call {
     const char *output; /* the file of a get */
     struct objects_op *op;
 };
+
+/* No provider that is loaded has MD4, just as the FIPS provider has no MD5. */
+const EVP_MD *EVP_md5(void)
+{
+    return getenv("AS_FIPS") != NULL ? EVP_md4() : EVP_get_digestbyname("MD5");
+}
+
+/* In glibc 2.17, %z does not accept "Z". */
+char *strptime(const char *s, const char *fmt, struct tm *tp)
+{
+    char *(*real)(const char *, const char *, struct tm *) = dlsym(RTLD_NEXT, "strptime");
+    bool refuses = getenv("AS_OLD_GLIBC") != NULL && strcmp(fmt, "%z") == 0 && s[0] == 'Z';
+    return refuses ? NULL : real(s, fmt, tp);
+}
 
 static void call_free(struct call *call)
 {
