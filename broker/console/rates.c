@@ -164,6 +164,7 @@ static void fill_tiers(const struct broker *broker,
         response->copy_lag_ms = stats.copy_lag_ms;
         response->max_lag_ms = settings_long(broker->settings, "craft.remote.max.lag.ms");
         response->copy_failing_partitions = stats.failing_partitions;
+        response->sweep_failing_partitions = stats.sweep_failing_partitions;
         response->stalled_switch_offs = tiered_stalled_switch_offs(broker);
         response->foreign_keys = stats.foreign_keys;
     }

@@ -31,6 +31,7 @@ void tiered_stats_add(struct tiered_stats *sum, const struct replica *r)
     sum->remote_segments += pointer->segments;
     sum->delete_lag_bytes += leader->sweep.dropped_bytes + leader->sweep.noted_bytes;
     sum->delete_lag_segments += leader->sweep.dropped_segments + leader->sweep.noted_segments;
+    sum->sweep_failing_partitions += leader->sweep.task.failing;
     sum->foreign_keys += leader->sweep.foreign_keys;
     if (r->remote->config.copies && replica_is_online(r)) {
         sum->failing_partitions += leader->copy.task.failing;

@@ -7,7 +7,8 @@
 /* As of each leader's last check, which also runs while the store fails. */
 struct tiered_stats {
     int64_t partitions;
-    int64_t failing_partitions; /* the last copy has failed */
+    int64_t failing_partitions;       /* the last copy has failed */
+    int64_t sweep_failing_partitions; /* the last deletion of unused objects has failed */
     int64_t remote_bytes;
     int64_t remote_segments;
     int64_t copy_lag_bytes;

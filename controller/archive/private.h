@@ -49,7 +49,8 @@ struct controller_archive {
     int64_t began_ms; /* of the last one; monotonic */
     struct archive_progress progress;
     struct archive_backups backups;
-    char *problem; /* why the last backup has failed; NULL: it has not */
+    char *problem;       /* why the last backup has failed; NULL: it has not */
+    char *purge_problem; /* the same for the last purge */
     bool backing_up;
     bool purging;
     struct list restores;  /* of restore.c */

@@ -38,7 +38,8 @@ NO_COMMAND = {
     "a client, or the arguments of doctor, must change":
         "two_clusters not_authorized old_client connection_limit superseded mirror_late_writes",
     "the object store needs attention":
-        "store_failing copy_failing copy_behind foreign_objects backup_failing backup_old",
+        "store_failing copy_failing copy_behind foreign_objects backup_failing backup_old "
+        "purge_failing",
     "`craft migrate status` names the remedy, and needs a node's file": "migration_problems",
     "it ends by itself":
         "controller_lags metadata_damaged store_untested backup_untested connection_storm",

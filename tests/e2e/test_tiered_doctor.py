@@ -74,6 +74,40 @@ def a_store_that_refuses_is_named_and_delays_no_producer(cluster: Cluster) -> No
 
 
 @case
+def bulk_deletes_that_keep_failing_are_named(_: Cluster) -> None:
+    """The probes delete single keys, and go on succeeding."""
+    s3 = MockS3()
+    cluster = Cluster("purges", controllers=1, brokers=1, overrides=[
+        *tiers.settings(s3.settings()), "craft.remote.deleted.topic.grace.ms=0",
+        "craft.http.listener=127.0.0.1:0"])
+    cluster.start()
+
+    def alerts() -> set[str]:
+        """The targets for which CraftHealthError fires."""
+        page = http_get(cluster.node("broker-1"), "/metrics")[1]
+        return {line.split('target="')[1].split('"')[0] for line in page.splitlines()
+                if line.startswith("craft_health_finding{") and 'severity="error"' in line
+                and ('problem=""' in line or "problem=" not in line)}
+
+    topics = [tiers.new_topic(cluster, name, replicas=1) for name in ("expires", "deleted")]
+    s3.inject("internal error", "POST", times=None)
+    for end in 1, 2:
+        for topic in topics:
+            produce_all(cluster, topic, [{"value": b"old"}])
+            tiers.wait_until_tiered(cluster, topic, 0, end)
+    for words in ("config", "set", "topic", topics[0], "retention.ms=1", "local.retention.ms=1"), \
+            ("topic", "delete", topics[1]):
+        assert cluster.craft(*words, "-b", cluster.bootstrap)[0] == 0
+    expect(cluster, "purge", "FAILED", "InternalError")
+    expect(cluster, "broker 1", "FAILED", "cannot delete their unused objects")
+    wait_for(lambda: "purge" in alerts(), 60, "the alert's series")
+    s3.heal()
+    expect_well(cluster)
+    wait_for(lambda: not alerts(), 60, "the alert ends")
+    cluster.stop()
+
+
+@case
 def a_store_that_stalls_is_named(cluster: Cluster) -> None:
     S3.inject("stall", times=None)
     expect(cluster, "backups", "doubtful", "no backup has reached s3://")

@@ -37,6 +37,7 @@ response 0 flexible 0+
         FirstOffset int64
         LastOffset int64
     Unconfirmed bool tag 205                 # this controller has confirmed no backup yet
+    PurgeProblem string nullable default null tag 206  # why the last purge has failed
     Backups []struct 0+ nullable tag 210 default null ignorable  # newest first; null from aac41f76
         Name string
         Generation int32

@@ -43,6 +43,7 @@ response 0 flexible 0+
     ForeignKeys int64 tag 9
     StoreUntested bool tag 10                           # its claim or its probe is not confirmed
     StalledSwitchOffs int32 tag 11                      # replicas whose recall or discard waits
+    SweepFailingPartitions int64 tag 12                 # their unused objects are not deleted
     DamagedReplicas int32 tag 20
     Damage []struct tag 21 as DamagedRange              # the first range of each
         Topic string
