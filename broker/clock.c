@@ -128,3 +128,8 @@ void broker_clock_review(struct broker *broker)
                  broker->id);
     }
 }
+
+int64_t broker_clock_lag_ms(const struct broker *broker)
+{
+    return max_i64(0, broker_clock_earliest_ms(broker) - net_wall_ms(broker->loop));
+}

@@ -38,4 +38,7 @@ struct broker_time broker_clock_now(const struct broker *broker);
 int64_t broker_clock_earliest_ms(const struct broker *broker);
 int64_t broker_clock_latest_ms(const struct broker *broker);
 
+/* How far the wall clock, by which the kernel dates files, is known to be behind the true time. */
+int64_t broker_clock_lag_ms(const struct broker *broker);
+
 #endif

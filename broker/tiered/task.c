@@ -1,4 +1,5 @@
 /* What the tasks of a leader have in common. */
+#include "broker/clock.h"
 #include "broker/replica/log/read.h"
 #include "broker/tiered/private.h"
 #include "objects/objects.h"
@@ -59,6 +60,7 @@ int64_t tiered_leader_expired_end(struct tiered_leader *leader, struct store_ret
 {
     struct replica *r = leader->replica;
     int64_t end = from;
+    retention.file_lag_ms = broker_clock_lag_ms(r->broker);
     store_log_nowait_begin(r->log);
     enum err e = store_log_expired_end(r->log, &retention, from, &end);
     int64_t missed = store_log_nowait_end(r->log);
