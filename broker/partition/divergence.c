@@ -1,21 +1,24 @@
 /* See divergence.h. */
 #include "broker/partition/divergence.h"
 
+#include "metadata/record/loss.h"
+
 enum fact {
     /* The metadata record at most one of these; see loss_facts(). */
     NO_LOSS = 1 << 0,
     UNCLEAN = 1 << 1, /* the topic allows such elections */
     UNCLEAN_BY_OPERATOR = 1 << 2,
-    ACCEPTED = 1 << 3, /* by an operator, or by a controller before 0.6.0 */
-    CRASH = 1 << 4,
+    ACCEPTED = 1 << 3,    /* by an operator, or by a controller before 0.6.0 */
+    CANNOT_HOLD = 1 << 4, /* a crash explains the loss; MUST_FOLLOW implies it too */
     /* Of the records that the leader lacks. */
     ABOVE_HIGH_WATERMARK = 1 << 5,
     MAYBE_COMPACTED = 1 << 6,
-    REPLACED_IN_STORE = 1 << 7, /* the remote part, which every leader continues, has others */
+    /* No controller can end a conflict, or the remote part, which every leader continues, has
+     * other records. */
+    MUST_FOLLOW = 1 << 7,
     /* The follower has every record that the leader may have committed, or is about to commit. */
     COULD_LEAD = 1 << 8,
     LEADER_CANNOT_COMMIT = 1 << 9,
-    MUST_FOLLOW = 1 << 10,
 };
 
 /* The first row whose facts all hold decides. */
@@ -32,9 +35,7 @@ static const struct {
     {MAYBE_COMPACTED, DIVERGENCE_SET_ASIDE, "epoch that compaction may have emptied"},
     {COULD_LEAD, DIVERGENCE_TAKE_OVER, "idle leader"},
     {ACCEPTED, DIVERGENCE_SET_ASIDE, "accepted loss"},
-    {CRASH, DIVERGENCE_SET_ASIDE_LOST, "conflict after a crash"},
-    {MUST_FOLLOW, DIVERGENCE_SET_ASIDE_LOST, "conflict that no controller can end"},
-    {REPLACED_IN_STORE, DIVERGENCE_SET_ASIDE_LOST, "conflict with the remote part"},
+    {CANNOT_HOLD, DIVERGENCE_SET_ASIDE_LOST, "conflict that cannot be held"},
     {0, DIVERGENCE_HOLD, "conflict"},
 };
 
@@ -42,21 +43,28 @@ static const struct {
  * has grown since, nor what a later election takes from a replica that has been in sync since. */
 static unsigned loss_facts(const struct divergence_follower *f, int64_t offset)
 {
-    const struct metadata_partition_record *m = f->metadata;
-    if (m->loss == METADATA_LOSS_NONE || offset >= f->loss_start) {
+    struct metadata_loss_state loss = metadata_loss_of(f->metadata);
+    if (loss.kind == LOSS_NONE || offset >= f->loss_start) {
         return NO_LOSS;
     }
-    if (m->loss == METADATA_LOSS_ACCEPTED &&
-        (m->crash_epoch == m->loss_epoch || m->crash_epoch < 0)) {
-        return f->last_epoch < -m->crash_epoch && !f->once_had_all ? UNCLEAN_BY_OPERATOR : CRASH;
+    bool has_grown = f->loss_start < f->part->log_end_offset;
+    switch (loss.kind) {
+    case LOSS_NONE:
+    case LOSS_POSSIBLE:
+        break;
+    case LOSS_ACCEPTED:
+        return has_grown ? 0 : ACCEPTED;
+    case LOSS_BY_CRASH:
+        return CANNOT_HOLD;
+    case LOSS_UNCLEAN:
+        return has_grown ? 0 : UNCLEAN;
+    case LOSS_FORCED:
+        return has_grown ? 0 : UNCLEAN_BY_OPERATOR;
+    case LOSS_SINCE_FORCED:
+        return f->last_epoch < loss.forced_epoch && !f->once_had_all ? UNCLEAN_BY_OPERATOR
+                                                                     : CANNOT_HOLD;
     }
-    if (m->loss == METADATA_LOSS_POSSIBLE || f->loss_start < f->part->log_end_offset) {
-        return 0;
-    }
-    if (m->loss == METADATA_LOSS_UNCLEAN) {
-        return m->crash_epoch < 0 ? UNCLEAN_BY_OPERATOR : UNCLEAN;
-    }
-    return ACCEPTED;
+    return 0;
 }
 
 /* Compaction can make an epoch seem to begin later, but never earlier. A topic may have been
@@ -77,7 +85,7 @@ static bool could_lead(const struct divergence_follower *f, const struct diverge
                        const struct divergence *d, unsigned facts)
 {
     /* Until the last round of a truncation, the offset is only a bound of the common prefix. */
-    if (d->again || (facts & (MUST_FOLLOW | REPLACED_IN_STORE)) != 0) {
+    if (d->again || (facts & MUST_FOLLOW) != 0) {
         return false;
     }
     int64_t common = min_i64(d->offset, leader->epoch_end);
@@ -110,11 +118,11 @@ static struct divergence decide(const struct divergence_follower *f,
     if (offset >= f->part->log_end_offset) {
         return d;
     }
-    unsigned facts = loss_facts(f, offset) | (f->must_follow ? MUST_FOLLOW : 0);
+    bool is_replaced_in_store =
+        min_i64(offset, max_i64(leader->epoch_end, f->local_start)) < f->remote_end;
+    unsigned facts = loss_facts(f, offset);
+    facts |= f->must_follow || is_replaced_in_store ? MUST_FOLLOW | CANNOT_HOLD : 0;
     facts |= partition_check_min_isr(f->part) != ERR_NONE ? LEADER_CANNOT_COMMIT : 0;
-    facts |= min_i64(offset, max_i64(leader->epoch_end, f->local_start)) < f->remote_end
-                 ? REPLACED_IN_STORE
-                 : 0;
     facts |= record_facts(f, leader, offset, facts);
     facts |= could_lead(f, leader, &d, facts) ? COULD_LEAD : 0;
     size_t row = 0;

@@ -5,6 +5,7 @@
 #include "cli/client/client.h"
 #include "cli/commands/migrate/rolling/rolling.h"
 #include "cli/commands/migrate/running.h"
+#include "metadata/record/loss.h"
 #include "store/dir/epochs.h"
 #include "store/store.h"
 
@@ -49,10 +50,9 @@ static int32_t last_epoch(const char *path, int64_t end)
 static bool is_loss_accepted(const struct metadata_partition *p, int32_t epoch)
 {
     struct metadata_partition_record state = metadata_partition_unpack(p);
+    enum metadata_loss_kind kind = metadata_loss_of(&state).kind;
     return state.loss_epoch > epoch &&
-           (state.loss == METADATA_LOSS_UNCLEAN ||
-            (state.loss == METADATA_LOSS_ACCEPTED && state.crash_epoch >= 0 &&
-             state.crash_epoch != state.loss_epoch));
+           (kind == LOSS_UNCLEAN || kind == LOSS_FORCED || kind == LOSS_ACCEPTED);
 }
 
 /* Where that epoch ends in the leader's log; -1: it does not know the epoch. */

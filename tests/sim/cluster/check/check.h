@@ -23,7 +23,7 @@
  * election.c (G-ELECTION, G-LONGEST): EligibleStays, UncleanLeaderHasMost.
  *
  * retention.c (G-RETENTION): LogStartWithinHighWatermark, RetentionKeeps. share_state.c
- * (X-SHARE-PRUNED): PruningKeeps.
+ * (X-DELETED): PruningKeeps.
  *
  * compaction.c (G-COMPACT): CompactionKeeps, CompactionForgets, ProducerIsCurrent, against a model
  * of each partition. remains.c (G-RECOVER): LogMatching of compacted logs without one, and

@@ -188,7 +188,7 @@ static void check_offsets(struct sim_checks *checks, struct check_partition *p,
         sim_tally(checks->world->report,
                   p->tiering.may_discard ? "remote parts discarded" : "remote parts recalled", 1);
     }
-    if (had_records && p->tiering.may_discard) { /* X-TIER-DISCARDED */
+    if (had_records && p->tiering.may_discard) { /* X-DELETED */
         int64_t highest = highest_local_start(checks, p);
         sim_check_may_delete(checks->world, p,
                              is_dropped ? old->end_offset

@@ -118,7 +118,7 @@ static void judge(struct sim_checks *checks, struct sim_machine *m, const struct
                  "%s %s-%d begins at %" PRId64 ", which %s does not have", m->name, view->topic,
                  view->index, start, lacks->name);
     }
-    if (p->share_state != NULL) { /* X-SHARE-PRUNED */
+    if (p->share_state != NULL) { /* X-DELETED */
         int64_t needed = check_share_state_needed(p->share_state);
         sim_tally(checks->world->report, "share state logs pruned", 1);
         if (start > needed) {
