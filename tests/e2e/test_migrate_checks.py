@@ -287,7 +287,7 @@ def a_broker_with_new_disks_goes_back() -> None:
         site.assert_kafka()
 
 
-@case_with("aac41f76", "27660609", "efee0bc8", "49ba8717", "73a96241", "8147e975")
+@case_with("aac41f76", "27660609", "efee0bc8", "49ba8717", "73a96241", "8147e975", "0741cf94")
 def a_cutover_of_an_older_release_is_finalized_after_an_upgrade(commit: str) -> None:
     old = bin_of(commit)
     with Machines(server(), 28) as site:

@@ -465,7 +465,7 @@ def an_idle_group_below_both_log_starts_refuses_no_change_of_direction() -> None
         assert NEW.committed("dormant") == OLD.committed("dormant") == {0: 6}
 
 
-@case_with("efee0bc8", "49ba8717", "73a96241", "8147e975")
+@case_with("efee0bc8", "49ba8717", "73a96241", "8147e975", "0741cf94")
 def a_drill_says_what_is_not_checked_on_a_primary_of(commit: str) -> None:
     old = Site("released")
     old.command = [f"{bin_of(commit)}/craft-broker", "--config", old.properties]

@@ -55,5 +55,10 @@ def a_cluster_of_8147e975_that_was_killed_during_a_move_between_log_directories(
     its_move_between_log_directories_ends(opened("8147e975", "killed"))
 
 
+@case
+def a_cluster_of_0741cf94_that_was_killed_during_a_move_between_log_directories() -> None:
+    its_move_between_log_directories_ends(opened("0741cf94", "killed"))
+
+
 enter_own_network()
 main(own_clusters=True)

@@ -46,6 +46,11 @@ def a_mirror_of_8147e975_goes_on_and_its_held_records_come_back() -> None:
     its_mirror_goes_on_and_its_held_records_come_back("8147e975")
 
 
+@case
+def a_mirror_of_0741cf94_goes_on_and_its_held_records_come_back() -> None:
+    its_mirror_goes_on_and_its_held_records_come_back("0741cf94")
+
+
 def its_accepted_losses_hold_no_late_replica(commit: str) -> None:
     cluster = losses.new_cluster()
     unpack(f"{commit}-losses", "stopped", cluster.dir)
@@ -72,6 +77,11 @@ def losses_that_73a96241_has_accepted_hold_no_late_replica() -> None:
 @case
 def losses_that_8147e975_has_accepted_hold_no_late_replica() -> None:
     its_accepted_losses_hold_no_late_replica("8147e975")
+
+
+@case
+def losses_that_0741cf94_has_accepted_hold_no_late_replica() -> None:
+    its_accepted_losses_hold_no_late_replica("0741cf94")
 
 
 enter_own_network()
