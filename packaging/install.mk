@@ -47,7 +47,7 @@ install: manual ## install programs, manual, completions and units below PREFIX 
 	    sed 's|@BINDIR@|$(BINDIR)|' packaging/$$unit > $(DESTDIR)$(UNITDIR)/$$unit; done
 	@install -m 644 packaging/*.properties packaging/monitoring/* $(DESTDIR)$(EXAMPLES)
 	@install -D -m 644 -t $(DESTDIR)$(EXAMPLES)/migrate packaging/migrate/*
-	@install -m 644 README.md CONTRIBUTING.md SECURITY.md $(DESTDIR)$(DOCDIR)
+	@install -m 644 README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md $(DESTDIR)$(DOCDIR)
 	@find docs -type f -exec install -D -m 644 {} $(DESTDIR)$(DOCDIR)/{} \;
 	@echo "installed below $(DESTDIR)$(PREFIX)"
 

@@ -63,4 +63,4 @@ jobs:
         run: |
           sha256sum --check SHA256SUMS
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "craft ${GITHUB_REF_NAME#v}" \
-            --notes "See docs/operators/releases.md." ./*
+            --notes "See CHANGELOG.md." ./*

@@ -1,4 +1,4 @@
-"""Where the cluster of a test runs (docs/developers/jepsen-own-cluster.md). site.py is the
+"""Where the cluster of a test runs (docs/faults/own-cluster.md). site.py is the
 interface.
 
     site.py       in local network namespaces; needs root
@@ -25,7 +25,7 @@ SITES = (Site, Rootless, Running, Remote, Migrating)
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     group = parser.add_argument_group(
-        "where the cluster runs (docs/developers/jepsen-own-cluster.md)")
+        "where the cluster runs (docs/faults/own-cluster.md)")
     where = group.add_mutually_exclusive_group().add_argument
     where("--proxy", action="store_true",
           help="here, with partitions by a proxy: the default without root")

@@ -17,7 +17,7 @@ $(O)/jepsen/faults.so: $(SHIM_SOURCES) jepsen/shim/faults.h
 	@echo "  LD  $@"; $(CC) -std=gnu11 -D_GNU_SOURCE -I. -O2 -g $(WARN) -shared -fPIC $(SHIM_SOURCES) -o $@
 .PHONY: jepsen jepsen-smoke jepsen-soak jepsen-power jepsen-lasting jepsen-mutants jepsen-ready
 JEPSEN ?= --workload all --nemesis all --draw --time-limit 450
-jepsen: jepsen-ready ## run partition tests for an hour (docs/developers/jepsen.md; JEPSEN="--seed 7 …")
+jepsen: jepsen-ready ## run partition tests for an hour (docs/faults/partition-tests.md; JEPSEN="--seed 7 …")
 	@jepsen/run $(JEPSEN)
 # Each fault in turn. Brokers that fall silent are missed after 3 s, so that it is over soon.
 # Without root a proxy makes the partitions, and there are no power cuts.

@@ -138,6 +138,20 @@ def getting_started() -> None:
         assert not os.path.exists(f"{page.directory}/craft/cluster/broker-1")
 
 
+@case
+def the_timeline_of_the_concepts() -> None:
+    stop, start = parse("concepts", Path(ROOT, "docs/concepts.md").read_text())
+    with tutorial("concepts.md") as page:
+        for block in stop, start:
+            output = " ".join(page.shell(block.text, 0).split())
+            # Here the numbers and the order count.
+            pattern = ".*".join(re.escape(" ".join(part.split()))
+                                for part in re.split("[…\n]", block.sample))
+            assert re.search(pattern, output), output
+        assert read(page, "orders") == ["paid"]
+        check_logs(page)
+
+
 def read(page: Page, topic: str) -> list[str]:
     return page.type(f"craft consume {topic} --from-beginning --until-end").splitlines()
 
