@@ -64,6 +64,14 @@ These measure one broker that has many clients. Peak memory has one round, for b
                   brokers, with RSA 2048 and SCRAM, while a connected producer writes 50 times a
                   second; also to a single, warm broker of Apache Kafka
 
+In these, requests wait for a slow disk. Each has one broker, and one round for both builds at once.
+
+  timeouts   40 librdkafka producers with acks=1, Java's timeout and records of 950 kB begin with
+             seven each, and then offer 1.5 MB/s to a disk of 3 MB/s; for at most 300 s
+  one-stall  they write two records each, without retries, while the disk stalls for 25 s
+  admins     40 clients each create a topic while 2,000 are auto-created, and the controller's
+             syncs take 300 ms
+
 A part that fails is reported and the others go on; the exit status is then 1.
 """
 import argparse
@@ -91,6 +99,7 @@ from stalls_link import (BACKFILL_LINK_RATE, QUEUED_LINK, SHARED_LINK, CatchUpPa
 import mirror
 import stalls_clients as clients
 import stalls_storm
+import stalls_timeouts as timeouts
 from fleet import Figures, pump_fleet
 from lib import enter_own_network, wait_for
 from measure import BENCH_DIR, Cluster, FullPageCache, machine, save
@@ -101,7 +110,8 @@ Clusters = dict[str, SlowCluster]  # by build
 Measurement = Callable[[SlowCluster], Figures]
 
 PARTS = [*JOBS, "link", "acks-all", "catch-up", "distant", "crash", "busy-crash", "stop",
-         "resume", "min-bytes", "backlog", *clients.PEAKS, "batches", "distant-read", "storm"]
+         "resume", "min-bytes", "backlog", *clients.PEAKS, "batches", "distant-read", "storm",
+         *timeouts.PARTS]
 CRASHED = Topic("crashed", 1000, 1)
 CRASHED_RECORDS = 200_000
 STOPPED = Topic("stopped", 1500, 1)
@@ -160,6 +170,7 @@ ROWS = [
     Row("– of the worst log, s", "resume", "max_s"),
     *clients.ROWS,
     *stalls_storm.ROWS,
+    *timeouts.ROWS,
 ]
 
 
@@ -333,6 +344,11 @@ class Bench(Report):
         with self.running(new, part) as clusters:
             self.at_once(part, clusters, measure)
 
+    def timeouts(self, part: str) -> None:
+        new, measure = timeouts.PARTS[part]
+        with self.running(new, part) as nodes:
+            self.at_once(part, nodes, measure)
+
     def backlog(self) -> None:
         self.single("backlog", clients.backlog)
         with clients.apache_kafka(self.programs["craft"]) as kafka:
@@ -366,6 +382,7 @@ class Bench(Report):
                  "crash": self.crash, "stop": self.stop, "jobs": self.jobs,
                  "distant": self.distant, "resume": self.resume,
                  "min-bytes": partial(self.single, "min-bytes", clients.beside_waiting_consumers),
+                 **{part: partial(self.timeouts, part) for part in timeouts.PARTS},
                  "backlog": self.backlog, "distant-read": self.distant_read, "storm": self.storm,
                  "batches": partial(self.single, "batches", clients.batches),
                  **{part: partial(self.peak, part) for part in clients.PEAKS}}
