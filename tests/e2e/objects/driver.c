@@ -41,7 +41,8 @@ struct call {
 /* No provider that is loaded has MD4, just as the FIPS provider has no MD5. */
 const EVP_MD *EVP_md5(void)
 {
-    return getenv("AS_FIPS") != NULL ? EVP_md4() : EVP_get_digestbyname("MD5");
+    const EVP_MD *(*real)(void) = dlsym(RTLD_NEXT, "EVP_md5");
+    return getenv("AS_FIPS") != NULL ? EVP_md4() : real();
 }
 
 /* In glibc 2.17, %z does not accept "Z". */
