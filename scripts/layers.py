@@ -183,7 +183,7 @@ PUBLIC = {
     "broker/clients": "*",
     "broker/queues": "queues.h headers.h",
     "broker/zookeeper": "zookeeper.h",
-    "broker/api": "api.h",
+    "broker/api": "api.h query.h",
     "broker/health": "health.h",
     "broker/metrics": "metrics.h",
     "broker/console": "console.h",

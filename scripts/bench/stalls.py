@@ -57,7 +57,7 @@ These measure one broker that has many clients. Peak memory has one round, for b
   overload        300 producers of 1 MB before a disk of 10 MB/s, 200 slow consumers, and half of
                   those commits to load from a killed broker; then a minute of light writes
   waiting         1,500 producers each send two requests of 1 MB to a disk of 100 MB/s
-  recompressed    600 each send five of 3 kB, stored as 130 kB, to one of 10 MB/s; the pool has 32 MiB
+  recompressed    600 each send five of 3 kB, stored as 130 kB, to one of 10 MB/s; a pool of 32 MiB
   batches         the CPU time for small and large batches at full speed
   distant-read    one consumer with TLS and a round trip of 30 ms; needs a network namespace
   storm           4,900 modelled Java clients and 100 of librdkafka connect at once to one of three

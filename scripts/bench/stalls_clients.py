@@ -58,7 +58,7 @@ ROWS = [
     Row("– a write's p99 meanwhile, ms", "overload", "waited_p99_ms"),
     Row("– the longest write, ms", "overload", "waited_max_ms"),
     Row(f"{WAITING:,} waiting producers, MiB", "waiting", "peak_MiB"),
-    Row(f"{RECOMPRESSED} producers whose batches are recompressed, MiB", "recompressed", "peak_MiB"),
+    Row(f"{RECOMPRESSED} producers with recompression, MiB", "recompressed", "peak_MiB"),
     Row("One broker's CPU time"),
     Row("per small batch, µs", "batches", "small_us"),
     Row("– of idempotent producers", "batches", "idempotent_us"),
@@ -360,7 +360,8 @@ def flood(node: SlowCluster, topic: Topic, records: bytes, producers: int, each:
 
 def waiting_producers(node: SlowCluster) -> Figures:
     node.set_fault("write_kb_per_s", 100_000)
-    return flood(node, LARGE, bytes(batch([int(time.time() * 1000)], value=bytes(10**6))), WAITING, 2)
+    records = batch([int(time.time() * 1000)], value=bytes(10**6))
+    return flood(node, LARGE, bytes(records), WAITING, 2)
 
 
 def recompressed_producers(node: SlowCluster) -> Figures:

@@ -131,10 +131,11 @@ def small_requests_that_grow_by_recompression_stay_within_the_pool() -> None:
     node, records = Guarded("recompressed", settings=SETTINGS), log_batch()
     produce = {"Acks": 1, "TimeoutMs": LONG_MS,
                "TopicData": [{"Name": "t", "PartitionData": [{"Records": records}]}]}
-    with open(f"{fresh_dir('recompressed-disk')}/faults", "wb", buffering=0) as faults:
+    path = os.path.join(fresh_dir("recompressed-disk"), "faults")
+    with open(path, "wb", buffering=0) as faults:
         faults.write(bytes(preload.SIZE))
         node.settings["compression.type"] = "uncompressed"
-        node.command = ["env", f"LD_PRELOAD={preload.LIBRARY}", f"JEPSEN_FAULTS={faults.name}",
+        node.command = ["env", f"LD_PRELOAD={preload.LIBRARY}", f"JEPSEN_FAULTS={path}",
                         "ASAN_OPTIONS=verify_asan_link_order=0", *node.usual_command()]
         with node, ExitStack() as undo:
             clients = [undo.enter_context(Session(node.port, "admin")) for _ in range(10)]
