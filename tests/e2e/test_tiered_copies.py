@@ -367,8 +367,8 @@ def settings_hold_copies_back(cluster: Cluster) -> None:
         disabled.configure("remote.log.copy.disable=false")
         wait_for(lambda: disabled.offset(LATEST_TIERED) >= 0, PATIENCE_S, "one object")
         lagging.configure("remote.copy.lag.ms=0")
-        wait_for(lambda: metric(cluster.node("broker-1"), throttle) > 1e9, PATIENCE_S,
-                 "the throttle")
+        wait_for(lambda: metric(cluster.node("broker-1"), throttle) > 2000 * BATCH_BYTES,
+                 PATIENCE_S, "the throttle")  # in ms: the object has three batches
         assert disabled.offset(LATEST_TIERED) == 3 * RECORDS - 1, "more than one local segment"
         assert lagging.offset(LATEST_TIERED) == 3 * RECORDS - 1
     finally:
