@@ -1,10 +1,15 @@
 #!/usr/bin/python3
 """Nodes of the released versions beside those of today: rolling upgrades and downgrades."""
+import glob
 import os
+import time
+from datetime import datetime, timezone
 from functools import partial
 from typing import Any
 
-from lib import BIN, Cluster, enter_own_network, main, wait_for
+import tiers
+from confluent_kafka import Producer
+from lib import BIN, Cluster, enter_own_network, main, read_all, wait_for
 from load import Load
 from released import contents, expected
 from released.builds import TESTED, bin_of
@@ -106,6 +111,55 @@ def the_balancer_waits_for_old_brokers_and_old_controllers_follow_its_log(commit
     cluster.stop("controller-1")  # nothing is committed now without the old controller
     contents.craft(cluster, "topic", "create", "later", "--assignment", "2")
     wait_for(lambda: leaders() == {1, 2}, 60, "the old broker leads what was moved to it")
+
+
+@case_with("0741cf94")
+def expired_records_are_removed_from_an_object_that_spans_many_segments(commit: str) -> None:
+    """The procedure of the release notes."""
+    cluster = tiers.TieredCluster("joined", controllers=1, brokers=1)
+    cluster.options[cluster.options.index("--bin") + 1] = bin_of(commit)
+    cluster.start()
+    configure = partial(contents.craft, cluster, "config", "set", "topic", "t")
+    contents.craft(cluster, "topic", "create", "t", "--assignment", "1")
+    configure("segment.ms=3600000", "file.delete.delay.ms=0", "retention.ms=-1")
+    now, day = int(time.time()), 86400
+    values = [b"<day %d>" % number for number in range(30)]
+    producer = Producer({"bootstrap.servers": cluster.bootstrap})
+    for number, value in enumerate(values):  # one at a time, so that each gets a segment
+        producer.produce("t", value, timestamp=(now - (29 - number) * day) * 1000)
+        assert producer.flush(60) == 0
+    del producer
+
+    def files_with(value: bytes) -> list[str]:
+        def has(path: str) -> bool:
+            try:
+                with open(path, "rb") as file:
+                    return value in file.read()
+            except FileNotFoundError:
+                return False
+        return list(filter(has, glob.glob(f"{cluster.store}/*/topics/*/0/*.segment") +
+                           glob.glob(f"{cluster.dir}/broker-1/t-0/*")))
+
+    def served() -> list[bytes]:
+        return [message.value() for message in read_all(cluster, "t")[0]]
+    configure("remote.storage.enable=true", "local.retention.bytes=1")
+    wait_for(lambda: set(files_with(values[0])) == set(files_with(values[28])), 60, "one object")
+    for node in cluster.nodes:
+        restart_from(cluster, node, BIN)
+    configure(f"retention.ms={(7 * day - day // 2) * 1000}")
+    assert served() == values
+
+    limit = datetime.fromtimestamp(now - 7 * day + day // 2, timezone.utc)
+    contents.craft(cluster, "records", "delete", "t", "--before-datetime", f"{limit:%FT%TZ}")
+    assert served() == values[23:]
+    assert files_with(values[22])
+
+    configure("remote.storage.enable=false", "craft.remote.recall=true")
+    wait_for(lambda: tiers.offset(cluster, "t", 0, "earliest-local") == 23 and
+             not glob.glob(f"{cluster.store}/*/topics/*/0/*.segment"), 60, "the recall")
+    configure("remote.storage.enable=true", "craft.remote.recall=false")
+    wait_for(lambda: not files_with(values[22]), 60, "the expired records are erased")
+    assert served() == values[23:]
 
 
 enter_own_network()
