@@ -277,9 +277,12 @@ static inline void sites_init(void)
                                    "log.cleaner.min.cleanable.ratio=0.01\n";
     world.seed = number_from("CRAFT_SEED", 1);
     for (enum site site = PRIMARY; site < SITES; site++) {
-        house_init_with(&sites[site],
-                        &(struct house_options){world.seed, CONTROLLERS, BROKERS, settings,
-                                                site == PRIMARY ? NULL : &sites[PRIMARY]});
+        house_init_with(&sites[site], &(struct house_options){
+                                          .seed = world.seed,
+                                          .controllers = CONTROLLERS,
+                                          .brokers = BROKERS,
+                                          .settings = settings,
+                                          .beside = site == PRIMARY ? NULL : &sites[PRIMARY]});
         sim_host_enter(sites[site].client_host);
         for (int32_t id = 1; id <= BROKERS; id++) {
             struct net_client_options options = {.host = sim_host_name(broker(site, id)->host),
