@@ -103,7 +103,7 @@ class Revert(Way):
 
 
 class Rollback(Way):
-    """docs/migration/migrate.md"""
+    """docs/migration/migrate-at-once.md"""
 
     def there(self) -> None:
         four_commands.prepare(self.site)

@@ -1,4 +1,4 @@
-"""The lines of docs/migration/migrate.md, run as they stand there on each machine of a site."""
+"""The lines of docs/migration/migrate-at-once.md, run as written on each machine of a site."""
 from __future__ import annotations
 
 import ctypes
@@ -13,6 +13,7 @@ from typing import TypeVar
 from kafka_site import OVERRIDE, Site
 
 from lib import ROOT  # isort: skip (kafka_site.py finds it)
+from migration import AT_ONCE, blocks_of  # isort: skip
 from namespaces import Machine  # isort: skip
 
 T = TypeVar("T")
@@ -20,10 +21,9 @@ STEP = re.compile(r"^ *\d+\.\d s  (\w+): ")
 PAGE_BYTES = 4096
 
 
-def line(beginning: str, page: str = "docs/migration/migrate.md") -> str:
+def line(beginning: str, page: str | None = None) -> str:
     """The first command on the page that begins so, without its comment."""
-    with open(os.path.join(ROOT, page), encoding="utf-8") as file:
-        blocks = re.findall(r"^ *```sh.*\n((?:.*\n)*?) *```$", file.read(), re.M)
+    blocks = blocks_of(os.path.join(ROOT, page) if page else AT_ONCE)
     joined = "".join(blocks).replace("\\\n", "")
     lines = [text.split("  #")[0].strip() for text in joined.split("\n")]
     return next(text for text in lines if text.startswith(beginning))

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """A cluster of Apache Kafka on ZooKeeper moves to craft, back, and to craft for good, by the four
-commands of docs/migration/migrate.md.
+commands of docs/migration/migrate-at-once.md.
 
     tests/clients/kafka_migrate.py           Apache Kafka 2.1.1, 2.4.1, 2.8.2, 3.3.2 and 3.9.1
     tests/clients/kafka_migrate.py 3.6.2     another release on ZooKeeper

@@ -1,6 +1,5 @@
-"""What tests of migrations share: the commands of docs/migration/migrate.md and
-docs/migration/migrate-kafka.md, run as they stand there, and a cluster that Apache Kafka left on
-ZooKeeper."""
+"""What tests of migrations share: the commands of docs/migration, run as they stand there, and a
+cluster that Apache Kafka left on ZooKeeper."""
 from __future__ import annotations
 
 import json
@@ -18,16 +17,21 @@ from zookeeper import ZooKeeper, committed, load, read_all, unpack
 Systemctl = Callable[[str, str], None]
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 OVERRIDES = ("offsets.topic.replication.factor=3", "log.cleaner.enable=false")
+AT_ONCE = "migration/migrate-at-once.md"
 
 
 def blocks_of(name: str) -> list[str]:
+    """The blocks of a page. Those of AT_ONCE include the preparations, after its overview."""
     with open(os.path.join(ROOT, "docs", name), encoding="utf-8") as file:
-        return re.findall(r"^ *```sh.*\n((?:.*\n)*?) *```$", file.read(), re.M)
+        blocks = re.findall(r"^ *```sh.*\n((?:.*\n)*?) *```$", file.read(), re.M)
+    if name == AT_ONCE:
+        blocks[1:1] = blocks_of("migration/migrate-prepare.md")
+    return blocks
 
 
 def line_of(verb: str) -> str:
-    """The first line of docs/migration/migrate.md that runs `craft migrate VERB`."""
-    return next(line for block in blocks_of("migration/migrate.md") for line in block.splitlines()
+    """The first line of a migration all at once that runs `craft migrate VERB`."""
+    return next(line for block in blocks_of(AT_ONCE) for line in block.splitlines()
                 if line.startswith(f"craft migrate {verb} "))
 
 
@@ -35,7 +39,7 @@ class Page:
     """A shell in `directory`, with the names that the page's example sets. `systemctl` does what
     that command would: it gets the verb and the unit."""
 
-    def __init__(self, directory: str, name: str = "migration/migrate.md",
+    def __init__(self, directory: str, name: str = AT_ONCE,
                  systemctl: Systemctl | None = None, **settings: str) -> None:
         self.blocks = blocks_of(name)
         examples = [block for block in self.blocks if re.match(r" *[A-Z_]+=", block)]

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""craft migrate run and its rollback on stored clusters: the lines of docs/migration/migrate.md,
+"""craft migrate run and its rollback on stored clusters: the lines of migrate-at-once.md,
 waiting controllers, and failures before and after the decision."""
 from __future__ import annotations
 

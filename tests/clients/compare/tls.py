@@ -175,7 +175,7 @@ def has_dhe() -> bool:
 
 def passes_preparations(case: Case) -> bool:
     """Runs the command with which the manual checks a client's certificate before a migration."""
-    page = Path(ROOT, "docs/migration/migrate.md").read_text(encoding="utf-8")
+    page = Path(ROOT, "docs/migration/migrate-prepare.md").read_text(encoding="utf-8")
     [command] = re.findall(r"`(openssl verify [^`]*)`", page)
     words = command.replace("TRUSTED.pem", case.listener.trust).replace("CLIENT.pem", case.key)
     return subprocess.run(words.split(), cwd=STORES, capture_output=True).returncode == 0
