@@ -294,7 +294,7 @@ START_TEST(retention_by_size_and_time)
     ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
     fill(&b, 40);
     uint32_t segments = store_log_segment_count(b.log);
-    struct store_retention r = {-1, -1, FAR, 5000, NULL, false};
+    struct store_retention r = {-1, -1, FAR, 5000, NULL, false, 0};
     ck_assert_int_eq(store_log_retain(b.log, &r, &removed), ERR_NONE);
     ck_assert_uint_eq(removed, 0);
 
@@ -310,7 +310,7 @@ START_TEST(retention_by_size_and_time)
     ck_assert_int_gt(store_log_start_offset(b.log), 0);
 
     /* By time: all of it, so that the active one is rolled. */
-    r = (struct store_retention){-1, 100, FAR, 9000, NULL, false};
+    r = (struct store_retention){-1, 100, FAR, 9000, NULL, false, 0};
     ck_assert_int_eq(store_log_retain(b.log, &r, &removed), ERR_NONE);
     ck_assert_uint_eq(removed, segments - 1);
     ck_assert_int_eq(store_log_start_offset(b.log), 120);
