@@ -355,12 +355,11 @@ START_TEST(no_time_is_stated_for_a_topic_whose_recall_has_stopped_its_copies)
     init(&old, OLD_ARCHIVE, 1, 1);
     init(&w, (struct uuid){2, 2000}, 7, 1);
     apply(&old, pointer(world_topic(&old, "t", "1"), 0));
-    world_config(&old, "t", "remote.storage.enable", "true");
     world_config(&old, "t", "craft.remote.recall", "true");
     ck_assert_int_eq(restore(&w, &old, true)->topics[0].coverage, UNTIL_COPYING_STOPPED);
     archive_progress_follow(&p, old.image);
     archive_progress_report(&p, 1, metadata_image_offset(old.image), 800);
-    world_config(&old, "t", "craft.remote.recall", "false");
+    world_config(&old, "t", "remote.storage.enable", "true"); /* the flag no longer counts */
     ck_assert_int_eq(restore(&w, &old, true)->topics[0].coverage, TIERED);
     archive_progress_follow(&p, old.image);
     ck_assert_int_eq(archive_progress_time_ms(&p, 900), -1);
