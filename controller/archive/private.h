@@ -51,6 +51,7 @@ struct controller_archive {
     struct archive_backups backups;
     char *problem;       /* why the last backup has failed; NULL: it has not */
     char *purge_problem; /* the same for the last purge */
+    char *prune_problem; /* and for prune.c */
     bool backing_up;
     bool purging;
     struct list restores;  /* of restore.c */

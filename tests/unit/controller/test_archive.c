@@ -22,6 +22,7 @@ struct bucket {
     struct remote_key keys[OBJECTS_MAX];
     struct buf bodies[OBJECTS_MAX];
     size_t count;
+    bool keeps_offsets; /* it refuses to delete the backups of groups' offsets */
 };
 
 struct cluster {
@@ -107,6 +108,10 @@ static void serve(struct bucket *b, struct objects_attempt *attempt)
         objects_fail(&attempt->outcome, ERR_NOT_FOUND, "no such key");
     } else if (r->verb == OBJECTS_GET) {
         buf_put_slice(&attempt->outcome.body, buf_slice(&b->bodies[find(b, r->key)]));
+    } else if (r->verb == OBJECTS_DELETE && b->keeps_offsets &&
+               strstr(r->keys[0], ".offsets") != NULL) {
+        objects_fail(&attempt->outcome, ERR_CONFIG, "access denied");
+        return;
     }
     for (size_t i = 0; r->verb == OBJECTS_DELETE && i < r->count; i++) {
         if (find(b, r->keys[i]) < b->count) {
@@ -532,25 +537,52 @@ START_TEST(a_strangers_backup_holds_all_deletions_until_a_release)
 }
 END_TEST
 
-START_TEST(offsets_of_a_lost_history_with_a_higher_epoch_do_not_displace_newer_ones)
+/* Four backups of one partition's offsets; the older two have the higher leader epoch. */
+static void add_offsets(struct cluster *c)
 {
     static const int32_t replicas[] = {1};
-    struct bucket bucket = {0};
-    struct cluster c;
-    cluster_init(&c, &bucket, OLD_ARCHIVE);
     for (int64_t taken_ms = 11; taken_ms <= 14; taken_ms++) {
         struct remote_object object = {{OLD_ARCHIVE, TOPIC, 0},
                                        REMOTE_OFFSETS,
                                        remote_offsets_id(1, taken_ms <= 12 ? 9 : 7, taken_ms)};
-        put(&bucket, remote_key(&object).text, slice_str(""));
+        put(c->bucket, remote_key(&object).text, slice_str(""));
     }
-    write_record(&c, (struct metadata_record){METADATA_RECORD_TOPIC,
-                                              .topic = {slice_str("__consumer_offsets"), TOPIC}});
-    write_record(&c, (struct metadata_record){METADATA_RECORD_PARTITION,
-                                              .partition = {0, TOPIC, .replicas = {replicas, 1},
-                                                            .isr = {replicas, 1}, .leader = 1}});
+    write_record(c, (struct metadata_record){METADATA_RECORD_TOPIC,
+                                             .topic = {slice_str("__consumer_offsets"), TOPIC}});
+    write_record(c, (struct metadata_record){METADATA_RECORD_PARTITION,
+                                             .partition = {0, TOPIC, .replicas = {replicas, 1},
+                                                           .isr = {replicas, 1}, .leader = 1}});
+}
+
+START_TEST(offsets_of_a_lost_history_with_a_higher_epoch_do_not_displace_newer_ones)
+{
+    struct bucket bucket = {0};
+    struct cluster c;
+    cluster_init(&c, &bucket, OLD_ARCHIVE);
+    add_offsets(&c);
     RUN_UNTIL(&c, count_keys(&bucket, ".offsets") < 4);
     ck_assert_uint_eq(count_keys(&bucket, "/0/1-7-"), 2);
+    cluster_fini(&c);
+}
+END_TEST
+
+static bool has_purge_problem(struct cluster *c)
+{
+    struct wire_describe_archives_response response = {0};
+    controller_archive_describe(c->archive, &c->arena, &response);
+    return response.purge_problem.len > 0;
+}
+
+START_TEST(old_offsets_that_cannot_be_deleted_are_reported_until_they_are)
+{
+    struct bucket bucket = {.keeps_offsets = true};
+    struct cluster c;
+    cluster_init(&c, &bucket, OLD_ARCHIVE);
+    add_offsets(&c);
+    RUN_UNTIL(&c, has_purge_problem(&c));
+    bucket.keeps_offsets = false;
+    RUN_UNTIL(&c, !has_purge_problem(&c));
+    ck_assert_uint_eq(count_keys(&bucket, ".offsets"), 2);
     cluster_fini(&c);
 }
 END_TEST
@@ -664,6 +696,7 @@ UNIT_MAIN("archive", a_log_that_was_set_back_keeps_the_later_backup_and_confirms
           an_emptied_store_is_held_and_claimed_only_by_a_release,
           a_held_cluster_that_starts_again_numbers_its_backups_above_the_strangers,
           offsets_of_a_lost_history_with_a_higher_epoch_do_not_displace_newer_ones,
+          old_offsets_that_cannot_be_deleted_are_reported_until_they_are,
           a_new_controller_vouches_for_the_store_only_after_a_backup,
           backups_stay_for_the_delay_and_then_the_one_of_its_beginning,
           failovers_never_shorten_the_delay_and_at_most_double_it,
