@@ -292,11 +292,6 @@ START_TEST(an_epoch_that_goes_back_stops_only_its_partition)
 }
 END_TEST
 
-static void deny(const char *path, bool is_denied)
-{
-    ((struct model_znode *)map_get(&zk.znodes, slice_str(path)))->is_denied = is_denied;
-}
-
 START_TEST(a_denied_znode_is_read_again_and_removes_nothing)
 {
     begin();

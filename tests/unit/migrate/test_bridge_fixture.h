@@ -174,6 +174,11 @@ static void expect_problem(const char *text)
                   "not \"%s\", but %zu: %s", text == NULL ? "" : text, all.count, first);
 }
 
+static inline void deny(const char *path, bool is_denied)
+{
+    ((struct model_znode *)map_get(&zk.znodes, slice_str(path)))->is_denied = is_denied;
+}
+
 static void order_takeover(void)
 {
     migrate_bridge_check_take_over(bridge, &step);
