@@ -3,7 +3,9 @@
 patterns    20,000 topics, 2,200 ACLs, and 200 consumer groups that each subscribe to 100 topics by
             a pattern of their own. A row is the main loop's CPU time for a change and a heartbeat
             of each group; the median of five. Then costly patterns: the most CPU time of the main
-            loop for one request, which bounds its longest iteration.
+            loop for one request, which bounds its longest iteration. On two shared cores, the
+            heartbeats took 12.9 ms (10.4 to 29.4), and 100 ms (98.1 to 101) after a new topic. In
+            one run, a costly pattern that matches nothing took 0.8 ms, and a join with .* 192 ms.
 compaction  500 and 5,000 small partitions come due at once. Fails if ten times as many cost more
             than 15 times as much. The periodic checkpoint is off, as its cost goes by the time.
 

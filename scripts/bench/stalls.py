@@ -72,6 +72,22 @@ In these, requests wait for a slow disk. Each has one broker, and one round for 
   admins     40 clients each create a topic while 2,000 are auto-created, and the controller's
              syncs take 300 ms
 
+docs/reference/benchmarks.md has the figures that concern operators. These only guard against
+regressions. They are from two shared cores, and from one run unless they have a range.
+
+  crash           0.433 s (0.318 to 0.516)
+  min-bytes       82.5 us (75 to 87.5) of the main loop per batch; about half of that of release
+                  0.7.0, and 0.63 of it on an overloaded machine
+  remote-readers  a peak of 247 MiB
+  commits         a peak of 146 MiB
+  overload        a write's p99 in the minute after it is 79 ms
+  timeouts        92.7 % of the written bytes are acknowledged, and the backlog ends after 272 s
+  one-stall       0 of 80 writes fail
+  admins          0 of 40 get a false TOPIC_ALREADY_EXISTS; the longest CreateTopics takes 1.25 s
+
+In the part `link`, the build in the first column tends to have the higher median beside a backfill.
+So also compare with --bin and --baseline exchanged.
+
 A part that fails is reported and the others go on; the exit status is then 1.
 """
 import argparse
