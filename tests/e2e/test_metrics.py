@@ -319,13 +319,23 @@ def a_dead_broker_is_seen(cluster: Cluster) -> None:
 
 def check_as_kafka_exporter(cluster: Cluster, topic: str, by_partition: bool = True) -> None:
     """That program's series are those of one Metadata response."""
-    cluster.settle()
-    with cluster.connect(cluster.port("broker-3")) as broker:
-        response = broker.call("Metadata", 9, Topics=[{"Name": topic}])
-    pages = [scrape(cluster.node(name)) for name in cluster.brokers if name in cluster.up]
+    def metadata() -> Any:
+        cluster.settle()
+        with cluster.connect(cluster.port("broker-3")) as broker:
+            response = broker.call("Metadata", 9, Topics=[{"Name": topic}])
+        return {key: response[key] for key in ("Brokers", "Topics")}
+
+    def between_changes() -> Any:
+        """A follower may join an ISR meanwhile."""
+        before = metadata()
+        cluster.settle()
+        pages = [scrape(cluster.node(name)) for name in cluster.brokers if name in cluster.up]
+        return metadata() == before and (before, pages)
+    response, pages = wait_for(between_changes, 30, "scrapes of unchanged metadata")
     assert {page.value("kafka_brokers") for page in pages} == {len(response["Brokers"])}
     partitions = response["Topics"][0]["Partitions"]
-    assert of_cluster(cluster, "kafka_topic_partitions", topic=topic) == len(partitions)
+    counts = [page.value("kafka_topic_partitions", topic=topic) for page in pages]
+    assert [count for count in counts if count is not None] == [len(partitions)], counts
     for name, of in EXPORTED.items():
         wanted = sorted((str(p["PartitionIndex"]), of(p)) for p in partitions)
         found = sorted((labels["partition"], value) for page in pages for labels, value
