@@ -490,6 +490,40 @@ START_TEST(connection_hooks_and_data)
 }
 END_TEST
 
+static struct hooks added_late;
+
+static void add_hook_and_end(void *arg)
+{
+    struct net_request *req = arg;
+    net_conn_on_close(req->conn, conn_gone, &added_late);
+    net_request_close(req);
+}
+
+/* The first close has scheduled the release of both before the second adds its hook. */
+START_TEST(a_hook_may_be_added_while_the_connection_closes)
+{
+    struct fix f;
+    fix_init(&f, NULL, NULL);
+    struct buf out = {0};
+    fix_put_heartbeat(&out, 0);
+    int fds[2];
+    for (int i = 0; i < 2; i++) {
+        fds[i] = fix_connect(&f);
+        fix_send(&f, fds[i], buf_slice(&out));
+        FIX_UNTIL(&f, f.parked_count == i + 1);
+        net_request_on_close(f.parked[i], add_hook_and_end, f.parked[i]);
+    }
+    added_late.calls = 0;
+    os_close(fds[0]);
+    os_close(fds[1]);
+    FIX_UNTIL(&f, net_server_stats(f.server).connections == 0);
+    fix_settle(&f);
+    ck_assert_int_eq(added_late.calls, 2);
+    buf_fini(&out);
+    fix_fini(&f);
+}
+END_TEST
+
 START_TEST(a_connection_is_finished_in_order)
 {
     struct fix f;
@@ -556,6 +590,7 @@ int main(void)
     tcase_add_test(tc, what_expects_no_answer_is_read_to_its_end);
     tcase_add_test(tc, unsupported_versions_are_answered);
     tcase_add_test(tc, connection_hooks_and_data);
+    tcase_add_test(tc, a_hook_may_be_added_while_the_connection_closes);
     tcase_add_test(tc, a_connection_is_finished_in_order);
     suite_add_tcase(suite, tc);
     return fix_run(suite);
