@@ -461,6 +461,59 @@ START_TEST(the_requests_of_one_client_keep_their_order)
 }
 END_TEST
 
+/* The controller refuses further connections, as at max.connections.per.ip, or leaves them in its
+ * backlog, as at max.connections. */
+START_TEST(requests_share_the_connections_that_the_controller_accepts)
+{
+    struct house w;
+    struct client admins[10];
+    start_house(&w, 1, NULL);
+    house_create_topic(&w, "dials", 1, 1);
+    sim_disk_set_sync_time(w.nodes[0].disk, 50 * 1000);
+    if (_i == 0) {
+        sim_net_link(w.net, broker_of(&w, 1)->host, w.nodes[0].host)->refuse = true;
+    } else {
+        sim_host_fail_accepts(w.nodes[0].host, UINT32_MAX);
+    }
+    start_admins(admins, ARRAY_LEN(admins), &w, 1);
+    for (size_t i = 0; i < ARRAY_LEN(admins); i++) {
+        HOUSE_UNTIL(&w, 5, admins[i].succeeded == 1);
+        client_fini(&admins[i]);
+    }
+    house_fini(&w);
+}
+END_TEST
+
+/* Each client has two requests waiting when the controller is gone, or when the broker stops. */
+START_TEST(waiting_requests_outlast_the_controller_and_end_with_the_broker)
+{
+    struct house w;
+    struct client admins[ADMINS];
+    start_house(&w, 1, NULL);
+    house_node_crash(&w.nodes[0], SIM_CRASH_KILL);
+    start_admins(admins, ADMINS, &w, 1);
+    for (int i = 0; i < ADMINS; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "admin-%d", i);
+        create_topic(&admins[i], name, 1);
+    }
+    run_ms(&w, 5000);
+    if (_i == 0) {
+        sim_host_boot(w.nodes[0].host);
+        house_node_start(&w.nodes[0], false);
+    } else {
+        house_node_crash(broker_of(&w, 1), SIM_CRASH_KILL);
+    }
+    for (int i = 0; i < ADMINS; i++) {
+        HOUSE_UNTIL(&w, 15, admins[i].in_flight == 0);
+        ck_assert_int_eq(admins[i].succeeded, _i == 0);
+        ck_assert_int_eq(admins[i].unheard, _i == 0 ? 0 : 2);
+        client_fini(&admins[i]);
+    }
+    house_fini(&w);
+}
+END_TEST
+
 START_TEST(the_request_of_a_client_that_has_left_is_not_forwarded)
 {
     struct house w;
@@ -530,5 +583,7 @@ int main(void)
     TCase *tc = tcase_create("overload");
     tcase_set_timeout(tc, 60);
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
+    tcase_add_loop_test(tc, requests_share_the_connections_that_the_controller_accepts, 0, 2);
+    tcase_add_loop_test(tc, waiting_requests_outlast_the_controller_and_end_with_the_broker, 0, 2);
     return unit_run(suite_create("overload"), tc);
 }
