@@ -2,7 +2,7 @@
 #include "remote/merge.h"
 
 #include "remote/edit.h"
-#include "store/clean/period.h"
+#include "store/cleaning/cleaning.h"
 
 enum { GROWING_GROUP_MIN = 8, CLOSED_GROUP_MIN = 4 };
 
