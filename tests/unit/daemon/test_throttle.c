@@ -111,6 +111,25 @@ START_TEST(changes_count_at_once)
 }
 END_TEST
 
+/* As in Kafka, request_percentage delays a request for at most quota.window.size.seconds. */
+START_TEST(a_longer_sample_allows_a_longer_delay)
+{
+    struct gate g;
+    struct buf why = {0};
+    gate_init(&g);
+    ck_assert_int_eq(
+        settings_parse(g.settings, slice_str("quota.window.size.seconds=5"), "test", &why),
+        ERR_NONE);
+    daemon_throttle_init(&g.throttle, g.loop, g.settings);
+    set_quota(&g, "request_percentage", 1);
+    struct net_request req = request_of(&g, WIRE_API_HEARTBEAT, 4);
+    daemon_throttle_count(&g.throttle, g.image, &req, METADATA_QUOTA_REQUEST, 10000000);
+    ck_assert_int_eq(delay_ms(&g, WIRE_API_HEARTBEAT), 5000);
+    buf_fini(&why);
+    gate_fini(&g);
+}
+END_TEST
+
 /* Else each answer is over it, and nothing comes through (KAFKA-9677). */
 START_TEST(a_fetch_is_no_larger_than_what_may_come_at_once)
 {
@@ -290,6 +309,7 @@ START_TEST(partitions_are_paid_for)
 END_TEST
 
 UNIT_MAIN("throttle", addresses_have_a_rate_of_connections, who_changes_his_client_id_frees_nobody,
-          no_number_of_addresses_frees_the_next, partitions_are_paid_for, changes_count_at_once,
+          no_number_of_addresses_frees_the_next, partitions_are_paid_for,
+          a_longer_sample_allows_a_longer_delay, changes_count_at_once,
           a_fetch_is_no_larger_than_what_may_come_at_once, bytes_hold_up_requests_of_their_kind,
           nodes_are_spared)
