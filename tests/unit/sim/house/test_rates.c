@@ -1,8 +1,12 @@
-/* Measures how much gets past each quota and replication throttle, on one controller and two
+/* Measures how much gets past each quota and throttle, on one controller and two
  * brokers in simulated time. request_percentage needs a real clock: see e2e/test_broker_apis.py.
  * Each row prints its result as a multiple of the rate. */
 #include <stdio.h>
 
+#include "broker/repair/repair.h"
+#include "broker/replica/move/move.h"
+#include "metadata/remote.h"
+#include "proto/kafka/mirror.h"
 #include "tests/unit/sim/house/lanes_fixture.h"
 
 enum {
@@ -15,14 +19,46 @@ enum {
     PIPELINE = 16,
     BATCH_OVERHEAD = 70, /* beside its record's value */
     OVERHEAD = 110,      /* the same of a Produce */
-    PEAK_BYTES = 100 * RATE,
+    PEAK_S = 100,
+    PEAK_BYTES = PEAK_S * RATE,
+    FEW = 4,
+    SEGMENT_BYTES = 2 * RATE + 1000, /* of a background job's topics */
 };
 
-enum limit { PRODUCE, FETCH, MUTATIONS, CONNECTIONS, LEADER, FOLLOWER };
+enum limit {
+    PRODUCE, /* the limits of clients */
+    FETCH,
+    SHARE_FETCH,
+    MUTATIONS,
+    CONNECTIONS,
+    REMOTE_FETCH,
+    LEADER, /* of replication */
+    FOLLOWER,
+    REMOTE_COPY, /* of background jobs */
+    CLEANER,
+    DISK_MOVE,
+    SCRUB,
+    MIRROR,
+    BALANCER,
+};
+
+static const char *const keys[] = {[PRODUCE] = "producer_byte_rate",
+                                   [FETCH] = "consumer_byte_rate",
+                                   [SHARE_FETCH] = "consumer_byte_rate",
+                                   [MUTATIONS] = "controller_mutation_rate",
+                                   [CONNECTIONS] = "connection_creation_rate",
+                                   [REMOTE_FETCH] = "remote.log.manager.fetch.max.bytes.per.second",
+                                   [LEADER] = "leader.replication.throttled.rate",
+                                   [FOLLOWER] = "follower.replication.throttled.rate",
+                                   [REMOTE_COPY] = "remote.log.manager.copy.max.bytes.per.second",
+                                   [CLEANER] = "log.cleaner.io.max.bytes.per.second",
+                                   [DISK_MOVE] = "replica.alter.log.dirs.io.max.bytes.per.second",
+                                   [SCRUB] = "craft.log.scrub.bytes.per.second",
+                                   [BALANCER] = "craft.balancer.rate.bytes"};
 
 enum past {
     NO_PAST,
-    AFTER_IDLE,   /* the limit was used, and then not for ten minutes */
+    AFTER_IDLE,   /* the limit was used, and then not for minutes */
     AFTER_PEAK,   /* the limit was far exceeded by what it cannot hold up */
     AFTER_CHANGE, /* the peak was under a far higher rate, which has just been lowered */
 };
@@ -30,7 +66,7 @@ enum past {
 static const struct row {
     const char *name;
     enum limit limit;
-    int count;      /* connections that share the quota, or replicas that move */
+    int count;      /* connections that share the quota, or partitions that share the throttle */
     uint32_t bytes; /* of a batch */
     int depth;      /* of each connection's pipeline; default 1 */
     enum past past;
@@ -40,6 +76,7 @@ static const struct row {
     bool is_distant; /* a Produce waits 100 ms for its follower */
     int percent;     /* of the quota that the client asks for; default: all that it can get */
     int seconds;     /* default 100 */
+    int sample_s;    /* quota.window.size.seconds; default 1 */
 } rows[] = {
     {"one producer", PRODUCE, 1, .bytes = RATE / 2},
     {"one producer, full pipeline", PRODUCE, 1, .bytes = 10 * RATE, .depth = PIPELINE},
@@ -67,8 +104,18 @@ static const struct row {
     {"consumers after idle time", FETCH, MANY, .bytes = RATE / 2, .past = AFTER_IDLE},
     {"consumer after a peak", FETCH, 1, .bytes = RATE / 2, .past = AFTER_PEAK},
     {"consumer within its quota", FETCH, 1, .bytes = RATE / 2, .percent = 90},
+    {"consumer, long window", FETCH, 1, .bytes = 99 * RATE, .sample_s = 10, .seconds = 900},
+    {"one share consumer", SHARE_FETCH, 1, .bytes = RATE / 2},
+    {"share consumers", SHARE_FETCH, MANY, .bytes = RATE / 2},
+    {"share consumers after idle time", SHARE_FETCH, MANY, .bytes = RATE / 2, .past = AFTER_IDLE},
+    {"share consumer after a peak", SHARE_FETCH, 1, .bytes = RATE / 2, .past = AFTER_PEAK},
+    {"one remote reader", REMOTE_FETCH, 1, .bytes = RATE / 2},
+    {"remote readers, full pipelines", REMOTE_FETCH, FEW, .bytes = RATE / 2, .depth = PIPELINE},
+    {"remote readers after idle time", REMOTE_FETCH, MANY, .bytes = RATE / 2, .past = AFTER_IDLE},
+    {"remote reader after a peak", REMOTE_FETCH, 1, .bytes = RATE / 2, .past = AFTER_PEAK},
     {"one creator of topics", MUTATIONS, 1, .bytes = RATE},
-    {"creators of topics", MUTATIONS, MANY, .bytes = RATE, .seconds = 200},
+    {"a few creators of topics", MUTATIONS, FEW, .bytes = RATE, .seconds = 200},
+    {"creators of topics", MUTATIONS, MANY, .bytes = RATE, .seconds = 300},
     {"one client connects", CONNECTIONS, 1, .bytes = RATE, .reconnects = true},
     {"clients connect", CONNECTIONS, MANY, .bytes = RATE, .reconnects = true},
     {"leader, one move", LEADER, 1, .bytes = RATE / 2},
@@ -81,15 +128,45 @@ static const struct row {
     {"follower after idle time", FOLLOWER, 1, .bytes = RATE / 2, .past = AFTER_IDLE},
     {"follower after a peak", FOLLOWER, 1, .bytes = RATE / 2, .past = AFTER_PEAK},
     {"follower after a change", FOLLOWER, 1, .bytes = RATE / 2, .past = AFTER_CHANGE},
+    {"tiered copies", REMOTE_COPY, 1, .bytes = RATE / 2},
+    {"tiered copies after idle time", REMOTE_COPY, FEW, .bytes = RATE / 2, .past = AFTER_IDLE},
+    {"tiered copies after a peak", REMOTE_COPY, FEW, .bytes = RATE / 2, .past = AFTER_PEAK},
+    {"cleaner", CLEANER, MANY, .bytes = RATE / 2},
+    {"cleaner after idle time", CLEANER, MANY, .bytes = RATE / 2, .past = AFTER_IDLE},
+    {"cleaner after a peak", CLEANER, MANY, .bytes = RATE / 2, .past = AFTER_PEAK},
+    {"disk moves", DISK_MOVE, 1, .bytes = RATE / 2},
+    {"disk moves after idle time", DISK_MOVE, FEW, .bytes = RATE / 2, .past = AFTER_IDLE},
+    {"disk moves after a peak", DISK_MOVE, FEW, .bytes = RATE / 2, .past = AFTER_PEAK},
+    {"scrub", SCRUB, 1, .bytes = RATE / 2},
+    {"scrub after idle time", SCRUB, FEW, .bytes = RATE / 2, .past = AFTER_IDLE},
+    {"scrub after a peak", SCRUB, FEW, .bytes = RATE / 2, .past = AFTER_PEAK},
+    {"mirror", MIRROR, 1, .bytes = RATE / 2},
+    {"mirror after idle time", MIRROR, FEW, .bytes = RATE / 2, .past = AFTER_IDLE},
+    {"mirror after a peak", MIRROR, FEW, .bytes = RATE / 2, .past = AFTER_PEAK},
+    {"balancer", BALANCER, MANY, .bytes = RATE / 2},
+    {"balancer after idle time", BALANCER, MANY, .bytes = RATE / 2, .past = AFTER_IDLE},
+    {"balancer after a peak", BALANCER, MANY, .bytes = RATE / 2, .past = AFTER_PEAK},
 };
 
+static const char *const settings_of[] = {
+    [REMOTE_FETCH] = "remote.log.storage.system.enable=true\nlog.retention.check.interval.ms=2000\n"
+                     "log.initial.task.delay.ms=0",
+    [REMOTE_COPY] = "remote.log.storage.system.enable=true",
+    [CLEANER] = "log.cleaner.backoff.ms=1000",
+    [DISK_MOVE] = "log.dirs=/data,/data2",
+    [SCRUB] = "craft.log.scrub.interval.ms=0",
+    [MIRROR] = "offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\n",
+    [BALANCER] = "craft.balancer.interval.ms=1000"};
+
 static const struct row *row;
+static struct sim_disk *store;
 
 static struct worker {
     struct net_client *client;
     struct net_timer timer;
-    int64_t offset;
-    int64_t done; /* in bytes; a topic or a connection counts as RATE */
+    int64_t offset; /* to fetch next, or for a share consumer to accept; -1: none */
+    int32_t epoch;  /* of its share session */
+    int64_t done;   /* in bytes; a topic or a connection counts as RATE */
 } workers[MANY];
 
 static bool is_running;
@@ -99,6 +176,19 @@ static int64_t delays; /* responses with a ThrottleTimeMs */
 static int seconds(void)
 {
     return row->seconds == 0 ? 100 : row->seconds;
+}
+
+static void set_rate(int rate)
+{
+    char text[16];
+    snprintf(text, sizeof text, "%d", rate);
+    set_config(METADATA_CONFIG_BROKER, row->limit == FOLLOWER ? "2" : "1", keys[row->limit], text);
+    run_s(1);
+}
+
+static void enable_tiering(const char *topic)
+{
+    set_config(METADATA_CONFIG_TOPIC, topic, "remote.storage.enable", "true");
 }
 
 /* ---- clients ---- */
@@ -112,7 +202,15 @@ static void note_response(struct worker *worker, const void *response)
         ck_assert_int_eq(r->responses[0].partition_responses[0].error_code, 0);
         worker->done += row->bytes + OVERHEAD;
         delays += r->throttle_time_ms > 0;
-    } else if (row->limit == FETCH) {
+    } else if (row->limit == SHARE_FETCH) {
+        const struct wire_share_fetch_response *r = response;
+        ck_assert_int_eq(r->error_code, 0);
+        worker->offset = -1;
+        if (r->responses_count > 0 && r->responses->partitions->acquired_records_count > 0) {
+            worker->done += (int64_t)r->responses->partitions->records.len;
+            worker->offset = r->responses->partitions->acquired_records->first_offset;
+        }
+    } else if (row->limit == FETCH || row->limit == REMOTE_FETCH) {
         const struct wire_fetch_response *r = response;
         size_t bytes = r->responses[0].partitions[0].records.len;
         ck_assert_int_eq(r->responses[0].partitions[0].error_code, 0);
@@ -180,6 +278,28 @@ static void send_fetch(struct worker *worker)
     send_request(WIRE_API_FETCH, 11, &request);
 }
 
+/* It accepts the last batch, and acquires one more. */
+static void send_share_fetch(struct worker *worker)
+{
+    char member[16];
+    snprintf(member, sizeof member, "m%d", (int)(worker - workers));
+    int8_t accept = 1;
+    struct wire_share_acknowledgement ack = {worker->offset, worker->offset, &accept, 1};
+    struct wire_share_partition partition = {0, &ack, worker->epoch > 0 && worker->offset >= 0};
+    struct wire_share_topic topic = {replica_at(1, "t")->topic_id, &partition, 1};
+    sender = worker;
+    send_request(WIRE_API_SHARE_FETCH, 2,
+                 &(struct wire_share_fetch_request){.group_id = slice_str("g"),
+                                                    .member_id = slice_str(member),
+                                                    .share_session_epoch = worker->epoch++,
+                                                    .max_wait_ms = 500,
+                                                    .min_bytes = 1,
+                                                    .max_bytes = INT32_MAX,
+                                                    .max_records = 1,
+                                                    .topics = &topic,
+                                                    .topics_count = 1});
+}
+
 static void send_creation(struct worker *worker)
 {
     static int number;
@@ -219,8 +339,10 @@ static void send_next(void *arg)
     }
     if (row->limit == PRODUCE) {
         send_produce(worker);
-    } else if (row->limit == FETCH) {
+    } else if (row->limit == FETCH || row->limit == REMOTE_FETCH) {
         send_fetch(worker);
+    } else if (row->limit == SHARE_FETCH) {
+        send_share_fetch(worker);
     } else if (row->limit == MUTATIONS) {
         send_creation(worker);
     } else {
@@ -257,20 +379,17 @@ static void run_clients(int run_seconds)
     sim_host_leave();
 }
 
-static void set_quota(void)
+/* A rate of 0 removes it. */
+static void set_quota(int rate)
 {
-    static const char *const keys[] = {[PRODUCE] = "producer_byte_rate",
-                                       [FETCH] = "consumer_byte_rate",
-                                       [MUTATIONS] = "controller_mutation_rate",
-                                       [CONNECTIONS] = "connection_creation_rate"};
     struct wire_alter_client_quotas_request_entries_entity entity = {slice_str("client-id"),
                                                                      slice_str("tenant")};
     if (row->limit == CONNECTIONS) {
         entity.entity_type = slice_str("ip");
         entity.entity_name = SLICE_NULL;
     }
-    struct wire_alter_client_quotas_request_entries_ops op = {
-        slice_str(keys[row->limit]), row->limit <= FETCH ? RATE : 1, false};
+    struct wire_alter_client_quotas_request_entries_ops op = {slice_str(keys[row->limit]), rate,
+                                                              rate == 0};
     struct wire_alter_client_quotas_request_entries entry = {&entity, 1, &op, 1};
     call(WIRE_API_ALTER_CLIENT_QUOTAS, 1,
          &(struct wire_alter_client_quotas_request){.entries = &entry, .entries_count = 1});
@@ -281,16 +400,45 @@ static void set_quota(void)
 static void exceed_quota(void)
 {
     const struct row *real = row;
-    struct row peak = {.limit = row->limit,
+    struct row peak = {.limit = row->limit == PRODUCE ? PRODUCE : FETCH,
                        .count = 1,
                        .bytes = PEAK_BYTES,
                        .percent = 1,
-                       .waits = row->limit == FETCH};
+                       .waits = row->limit == FETCH || row->limit == SHARE_FETCH};
     row = &peak;
     run_clients(5);
     ck_assert_int_ge(workers[0].done, PEAK_BYTES);
     row = real;
-    run_s(DEBT_S);
+    run_s(row->limit == REMOTE_FETCH ? PEAK_S - 5 : DEBT_S);
+}
+
+/* Group "g" begins at the log end, behind which a backlog arrives. */
+static void fill_queue(void)
+{
+    struct wire_initialize_share_group_state_request_topics_partitions partition = {
+        .start_offset = replica_at(1, "t")->part.log_end_offset};
+    struct wire_initialize_share_group_state_request_topics topic = {
+        .topic_id = replica_at(1, "t")->topic_id, .partitions = &partition, .partitions_count = 1};
+    create("__share_group_state", 1);
+    call(WIRE_API_INITIALIZE_SHARE_GROUP_STATE, 0,
+         &(struct wire_initialize_share_group_state_request){slice_str("g"), &topic, 1});
+    for (int k = 0; k < 2 * seconds() * RATE / (int)row->bytes; k++) {
+        produce("t", 1, row->bytes);
+    }
+}
+
+/* Only the object store has the peak's batch at offset 0, and the row's at offset 1. */
+static void fill_remote_tier(void)
+{
+    set_config(METADATA_CONFIG_TOPIC, "t", "local.retention.bytes", "1");
+    set_config(METADATA_CONFIG_TOPIC, "t", "segment.ms", "1000");
+    enable_tiering("t");
+    const uint32_t sizes[] = {PEAK_BYTES, row->bytes, SMALL};
+    for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
+        run_s(2);
+        produce("t", 1, sizes[i]);
+    }
+    HOUSE_UNTIL(&w, 60, store_log_start_offset(replica_at(1, "t")->log) >= 2);
 }
 
 static void measure_clients(void)
@@ -299,13 +447,22 @@ static void measure_clients(void)
     if (row->is_distant) {
         lengthen_the_link();
     }
-    set_quota();
+    if (row->limit == REMOTE_FETCH) {
+        fill_remote_tier();
+        set_rate(RATE);
+    } else {
+        set_quota(row->limit <= SHARE_FETCH ? RATE : 1);
+    }
     if (row->past == AFTER_PEAK) {
         exceed_quota();
     }
     if (row->limit == FETCH && !row->waits) {
         produce("t", 1, row->bytes);
         first_offset = replica_at(1, "t")->part.log_end_offset - 1;
+    } else if (row->limit == SHARE_FETCH) {
+        fill_queue();
+    } else if (row->limit == REMOTE_FETCH) {
+        first_offset = 1;
     }
     if (row->past == AFTER_IDLE) {
         run_clients(5);
@@ -325,17 +482,6 @@ static void throttle_topic(const char *topic)
                row->limit == LEADER ? "leader.replication.throttled.replicas"
                                     : "follower.replication.throttled.replicas",
                "*");
-}
-
-static void set_rate(int rate)
-{
-    char text[16];
-    snprintf(text, sizeof text, "%d", rate);
-    set_config(METADATA_CONFIG_BROKER, row->limit == LEADER ? "1" : "2",
-               row->limit == LEADER ? "leader.replication.throttled.rate"
-                                    : "follower.replication.throttled.rate",
-               text);
-    run_s(1);
 }
 
 static void measure_moves(void)
@@ -372,18 +518,241 @@ static void measure_moves(void)
     }
 }
 
+/* ---- background jobs ---- */
+
+static struct house standby;
+static struct wire_alter_mirror_request mirror;
+static int64_t cleaned_bytes;
+
+static int64_t batch_bytes(int64_t batches)
+{
+    return batches * (row->bytes + BATCH_OVERHEAD);
+}
+
+static int64_t uploaded(const char *topic)
+{
+    const struct metadata_remote *pointer =
+        metadata_remote(broker_server_image(broker(1)->broker), replica_at(1, topic)->topic_id, 0);
+    return pointer == NULL ? 0 : batch_bytes(pointer->end_offset);
+}
+
+/* The cleaner reads a log once for its keys, and once more to rewrite it. */
+static void note_cleaning(void *arg, enum log_level level, const char *line)
+{
+    keep_warning(arg, level, line);
+    if (strstr(line, "log compacted") != NULL) {
+        char *arrow;
+        cleaned_bytes += 2 * strtoll(strstr(line, "bytes=") + strlen("bytes="), &arrow, 10);
+        cleaned_bytes += strtoll(arrow + strlen("->"), NULL, 10);
+    }
+}
+
+static void start_cleaning(const char *topic)
+{
+    broker(1)->log.write = note_cleaning;
+    broker(1)->log.arg = &warnings[1];
+    set_config(METADATA_CONFIG_TOPIC, topic, "cleanup.policy", "compact");
+}
+
+/* The broker counts for all topics together, so the first stands for them. */
+static int64_t cleaned(const char *topic)
+{
+    return strcmp(topic + 1, "0") == 0 ? cleaned_bytes : 0;
+}
+
+static int64_t scrubbed(const char *topic)
+{
+    struct broker_repair_stats stats = broker_repair_stats(replica_at(1, topic)->broker);
+    return strcmp(topic + 1, "0") == 0 ? (int64_t)stats.scrubbed_bytes : 0;
+}
+
+static void start_disk_move(const char *topic)
+{
+    int32_t index = 0;
+    bool is_on_first = strcmp(replica_at(1, topic)->dir->path, "/data") == 0;
+    struct wire_alter_replica_log_dirs_request_dirs_topics one = {slice_str(topic), &index, 1};
+    struct wire_alter_replica_log_dirs_request_dirs dir = {
+        slice_str(is_on_first ? "/data2" : "/data"), &one, 1};
+    call(WIRE_API_ALTER_REPLICA_LOG_DIRS, 2,
+         &(struct wire_alter_replica_log_dirs_request){&dir, 1});
+}
+
+static int64_t moved_between_disks(const char *topic)
+{
+    const struct replica *r = replica_at(1, topic);
+    struct replica_move_view view;
+    return batch_bytes(replica_move_view(r, &view) ? view.end_offset : r->part.log_end_offset);
+}
+
+static void on_probed(void *arg, enum err e, const void *response, struct net_response *raw)
+{
+    ck_assert_int_eq(e, ERR_NONE);
+    const struct wire_probe_mirror_response *probed = response;
+    mirror.probed_topics = probed->topics;
+    mirror.probed_topics_count = probed->topics_count;
+    mirror.options = probed->options;
+    mirror.source_cluster_id = probed->source_cluster_id;
+    *(struct net_kept **)arg = net_response_take(raw);
+}
+
+/* A second cluster copies all topics from now on. */
+static void create_mirror(void)
+{
+    struct net_kept *kept = NULL;
+    house_init_with(&standby, &(struct house_options){7, 1, 1, settings_of[MIRROR], .beside = &w});
+    HOUSE_UNTIL(&w, 30, house_all_unfenced(&standby));
+    run_s(1);
+    wire_init(&wire_msg_alter_mirror_request, &mirror);
+    mirror.action = WIRE_MIRROR_CREATE;
+    mirror.name = slice_str("dr");
+    mirror.mirror_id = (struct uuid){1, 1};
+    mirror.options.servers = slice_str("b1:9092");
+    mirror.options.rate_bytes = RATE;
+    sim_host_enter(standby.client_host);
+    net_call(standby.client,
+             &(struct net_call_args){
+                 .api = WIRE_API_PROBE_MIRROR,
+                 .request = &(struct wire_probe_mirror_request){.name = mirror.name,
+                                                                .options = mirror.options},
+                 .done = on_probed,
+                 .arg = &kept});
+    sim_host_leave();
+    HOUSE_UNTIL(&w, 30, kept != NULL);
+    ck_assert_int_eq(house_call(&standby, WIRE_API_ALTER_MIRROR, 0, &mirror), ERR_NONE);
+    net_kept_free(kept);
+    run_s(10);
+}
+
+static int64_t mirrored(const char *topic)
+{
+    size_t at = 0;
+    struct broker_server_partition p;
+    do {
+        ck_assert(broker_server_partition_next(standby.nodes[1].broker, &at, &p));
+    } while (strcmp(p.topic, topic) != 0);
+    return batch_bytes(p.state->log_end_offset);
+}
+
+static int64_t balanced(const char *topic)
+{
+    return replica_at(2, topic) == NULL ? 0 : batch_bytes(copied_of(topic));
+}
+
+static const struct job {
+    void (*start)(const char *topic);       /* or NULL */
+    int64_t (*progress)(const char *topic); /* in bytes, for batches of the row's size */
+    const char *key;                        /* a setting that starts and stops it, or NULL */
+    const char *on;
+    const char *off;
+} jobs[] = {
+    [REMOTE_COPY] = {enable_tiering, uploaded},
+    [CLEANER] = {start_cleaning, cleaned},
+    [DISK_MOVE] = {start_disk_move, moved_between_disks},
+    [SCRUB] = {NULL, scrubbed, "craft.log.scrub.interval.ms", "5000", "0"},
+    [MIRROR] = {NULL, mirrored},
+    [BALANCER] = {NULL, balanced, "craft.balancer.enable", "true", "false"},
+};
+
+/* Small segments bound what a job takes at once. The scrub takes slices of its own. */
+static void create_segmented(const char *topic, int bytes)
+{
+    char text[16];
+    snprintf(text, sizeof text, "%d", row->limit == SCRUB ? 2 * PEAK_BYTES : bytes);
+    create(topic, 1);
+    set_config(METADATA_CONFIG_TOPIC, topic, "internal.segment.bytes", text);
+}
+
+static void create_backlog_topics(char (*names)[16])
+{
+    for (int i = 0; i < row->count; i++) {
+        snprintf(names[i], sizeof names[i], "m%d", i);
+        create_segmented(names[i], SEGMENT_BYTES);
+    }
+}
+
+static void switch_job(const struct job *job, bool is_on)
+{
+    if (job->key != NULL) {
+        set_config(METADATA_CONFIG_BROKER, "", job->key, is_on ? job->on : job->off);
+    }
+}
+
+/* The job takes one batch of topic "t0" at once, and then has just the time to pay for it, or five
+ * minutes. */
+static void run_past_job(const struct job *job)
+{
+    uint32_t bytes = row->past == AFTER_PEAK ? PEAK_BYTES : RATE;
+    produce("t0", 1, bytes);
+    produce("t0", 1, LARGE);
+    if (row->limit == BALANCER) { /* it moves one of two */
+        create("t1", 1);
+        produce("t1", 1, bytes);
+    }
+    if (job->start != NULL) {
+        job->start("t0");
+    }
+    switch_job(job, true);
+    run_s(row->limit == CLEANER ? 3 * PEAK_S : 10);
+    ck_assert(job->progress("t0") > 0 || (row->limit == BALANCER && balanced("t1") > 0));
+    switch_job(job, false);
+    if (row->limit == BALANCER) { /* or the other would be its next move */
+        struct slice names[] = {slice_str("t0"), slice_str("t1")};
+        call(WIRE_API_DELETE_TOPICS, 5,
+             &(struct wire_delete_topics_request){
+                 .topic_names = names, .topic_names_count = 2, .timeout_ms = 5000});
+    }
+    run_s(row->past == AFTER_PEAK ? PEAK_S : 300);
+}
+
+static void measure_job(void)
+{
+    const struct job *job = &jobs[row->limit];
+    char names[MANY][16];
+    create_segmented("t0", row->past == AFTER_PEAK ? PEAK_BYTES + OVERHEAD : RATE + OVERHEAD);
+    if (row->limit == MIRROR) {
+        create_backlog_topics(names);
+        create_mirror();
+    } else {
+        set_rate(RATE);
+    }
+    if (row->past != NO_PAST) {
+        run_past_job(job);
+    }
+    if (row->limit != MIRROR) { /* the balancer would have moved them while they were empty */
+        create_backlog_topics(names);
+    }
+    for (int i = 0; i < row->count; i++) {
+        workers[i].done = -job->progress(names[i]);
+        for (int k = 0; k < 3 * seconds() * RATE / (int)row->bytes / row->count; k++) {
+            produce(names[i], 1, row->bytes);
+        }
+    }
+    for (int i = 0; job->start != NULL && i < row->count; i++) {
+        job->start(names[i]);
+    }
+    switch_job(job, true);
+    run_s(seconds());
+    for (int i = 0; i < row->count; i++) {
+        workers[i].done += job->progress(names[i]);
+    }
+    if (row->limit == MIRROR) {
+        house_fini(&standby);
+    }
+}
+
 /* ---- the promises of docs/reference/limits.md ---- */
 
 static int64_t bytes_max(void)
 {
     int64_t request = row->bytes + OVERHEAD;
     int64_t steady = (int64_t)RATE * seconds();
-    int64_t with_burst = steady + (int64_t)RATE * BURST_S;
+    int64_t with_burst = steady + (int64_t)RATE * BURST_S * max_i64(row->sample_s, 1);
     switch (row->limit) {
     case PRODUCE: /* a connection sends one request after each mute, whatever its quota */
         return max_i64(with_burst, row->count * request * seconds() / MUTE_S) +
                2 * row->count * request;
     case FETCH:
+    case SHARE_FETCH:
         if (row->count * request > (int64_t)RATE * TURN_S) { /* the quota is too small for turns */
             return with_burst + row->count * request * (seconds() / TURN_S);
         }
@@ -391,23 +760,67 @@ static int64_t bytes_max(void)
     case MUTATIONS:
     case CONNECTIONS:
         return with_burst + 2 * RATE;
+    case MIRROR: /* one response has a segment of each partition */
+        return steady + RATE + (int64_t)row->count * SEGMENT_BYTES;
+    case REMOTE_FETCH:
     case LEADER:
     case FOLLOWER:
+    case REMOTE_COPY:
+    case CLEANER:
+    case DISK_MOVE:
+    case SCRUB:
+    case BALANCER:
         return steady + 5 * RATE;
     }
     UNREACHABLE();
 }
 
+static bool is_fair(int64_t least, int64_t total)
+{
+    /* Connection attempts and remote reads do not queue, and a job may finish one partition after
+     * the other. */
+    if (row->limit == CONNECTIONS || row->limit == REMOTE_FETCH || row->limit > FOLLOWER) {
+        return true;
+    }
+    /* A move that is slower at first catches up later. Chance decides between refused creators, so
+     * ten topics each are too few for even shares. */
+    if (row->limit >= LEADER || (row->limit == MUTATIONS && row->count == MANY)) {
+        return least > 0;
+    }
+    return 2 * least * row->count >= total;
+}
+
+static void start_cluster(void)
+{
+    char settings[512];
+    const char *more = settings_of[row->limit];
+    snprintf(settings, sizeof settings, "quota.window.size.seconds=%d\n%s\n",
+             row->sample_s == 0 ? 1 : row->sample_s, more == NULL ? "" : more);
+    store = sim_disk_new_standalone(1);
+    ck_assert_int_eq(store_fs_mkdir(sim_disk_store(store), HOUSE_STORE), ERR_NONE);
+    bool is_tiered = row->limit == REMOTE_FETCH || row->limit == REMOTE_COPY;
+    house_init_with(&w, &(struct house_options){7, 1, 2, settings,
+                                                .store = is_tiered ? sim_disk_store(store) : NULL});
+    HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
+    run_s(1);
+}
+
+static void end_cluster(void)
+{
+    end();
+    sim_disk_free(store);
+}
+
 START_TEST(a_limit_lets_its_rate_through)
 {
     row = &rows[_i];
-    house_init(&w, 7, 1, 2);
-    HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
-    run_s(1);
+    start_cluster();
     if (row->limit < LEADER) {
         measure_clients();
-    } else {
+    } else if (row->limit <= FOLLOWER) {
         measure_moves();
+    } else {
+        measure_job();
     }
     int64_t total = 0;
     int64_t least = INT64_MAX;
@@ -419,15 +832,62 @@ START_TEST(a_limit_lets_its_rate_through)
     printf("%-40s %5.2f, the smallest share %.2f of the mean\n", row->name,
            (double)total / (double)steady, (double)(least * row->count) / (double)total);
     fflush(stdout);
-    /* Connection attempts do not queue, and a move that is slower at first catches up later. */
-    bool is_fair = row->limit == CONNECTIONS ||
-                   (row->limit >= LEADER ? least > 0 : 2 * least * row->count >= total);
     ck_assert_msg(total <= bytes_max(), "%s: too much", row->name);
     ck_assert_msg(total >= steady * (row->percent > 0 ? 80 : 90) / 100, "%s: too little",
                   row->name);
     ck_assert_msg(row->percent == 0 || delays == 0, "%s: delayed", row->name);
-    ck_assert_msg(is_fair, "%s: unfair", row->name);
-    end();
+    ck_assert_msg(is_fair(least, total), "%s: unfair", row->name);
+    end_cluster();
+}
+END_TEST
+
+/* Returns how many of a burst of Produce requests are appended before the first has a response. */
+static int64_t pipelined(int requests)
+{
+    int64_t before = replica_at(1, "t")->part.log_end_offset;
+    sim_host_enter(w.client_host);
+    for (int i = 0; i < requests; i++) {
+        send_produce(&workers[0]);
+    }
+    sim_host_leave();
+    house_run_for(&w, ONE_WAY_US);
+    int64_t appended = replica_at(1, "t")->part.log_end_offset - before;
+    run_s(MUTE_S + 1);
+    return appended;
+}
+
+/* A transactional producer, for one, sends other requests between its bursts. */
+START_TEST(a_producer_within_its_quota_keeps_its_pipeline)
+{
+    row = &(struct row){.limit = PRODUCE, .bytes = RATE};
+    start_cluster();
+    create("t", 2);
+    lengthen_the_link();
+    set_quota(RATE);
+    sim_host_enter(w.client_host);
+    connect_worker(&workers[0]);
+    sim_host_leave();
+    ck_assert_int_eq(pipelined(FEW), 1);
+    ck_assert_int_eq(pipelined(FEW), FEW);
+    sim_host_enter(w.client_host);
+    send_request(WIRE_API_API_VERSIONS, 0, &(struct wire_api_versions_request){0});
+    sim_host_leave();
+    run_s(1);
+    ck_assert_int_eq(pipelined(FEW), FEW);
+    /* After a quota that was too low has been raised or removed, one response restores it. */
+    const int rates[] = {10 * RATE, 0};
+    for (size_t i = 0; i < ARRAY_LEN(rates); i++) {
+        set_quota(RATE / 100);
+        pipelined(1);
+        ck_assert_int_eq(pipelined(1), 1);
+        set_quota(rates[i]);
+        ck_assert_int_eq(pipelined(FEW), 1);
+        ck_assert_int_eq(pipelined(FEW), FEW);
+    }
+    sim_host_enter(w.client_host);
+    net_client_free(workers[0].client);
+    sim_host_leave();
+    end_cluster();
 }
 END_TEST
 
@@ -436,5 +896,6 @@ int main(void)
     TCase *tc = tcase_create("rates");
     tcase_set_timeout(tc, 600);
     tcase_add_loop_test(tc, a_limit_lets_its_rate_through, 0, ARRAY_LEN(rows));
+    tcase_add_test(tc, a_producer_within_its_quota_keeps_its_pipeline);
     return unit_run(suite_create("rates"), tc);
 }
