@@ -372,6 +372,18 @@ static void start_house(struct house *w, int brokers, const char *settings)
     HOUSE_UNTIL(w, 30, house_all_unfenced(w));
 }
 
+static int64_t time_a_producer_id_ms(struct house *w)
+{
+    int64_t began_ms = now_ms(w);
+    struct wire_init_producer_id_request init;
+    wire_init(wire_request(WIRE_API_INIT_PRODUCER_ID), &init);
+    init.transactional_id = SLICE_NULL;
+    while (house_call(w, WIRE_API_INIT_PRODUCER_ID, 1, &init) != ERR_NONE) {
+        run_ms(w, BACKOFF_MS);
+    }
+    return now_ms(w) - began_ms;
+}
+
 /* Most auto-creations expire before the controller could take them. */
 START_TEST(no_request_runs_twice_because_others_expire)
 {
@@ -416,12 +428,7 @@ START_TEST(calls_that_wait_for_a_frozen_broker_delay_no_other_client)
     client_init(&other, &w);
     create_topic(&other, "other", 1);
     HOUSE_UNTIL(&w, 30, other.succeeded == 1);
-    struct wire_init_producer_id_request init;
-    wire_init(wire_request(WIRE_API_INIT_PRODUCER_ID), &init);
-    init.transactional_id = SLICE_NULL;
-    while (house_call(&w, WIRE_API_INIT_PRODUCER_ID, 1, &init) != ERR_NONE) {
-        run_ms(&w, BACKOFF_MS);
-    }
+    (void)time_a_producer_id_ms(&w);
     ck_assert_int_lt(now_ms(&w) - began_ms, 1000);
     ck_assert_int_eq(admins[0].in_flight, 1);
     sim_host_resume(broker_of(&w, 2)->host);
@@ -480,6 +487,42 @@ START_TEST(requests_share_the_connections_that_the_controller_accepts)
         HOUSE_UNTIL(&w, 5, admins[i].succeeded == 1);
         client_fini(&admins[i]);
     }
+    house_fini(&w);
+}
+END_TEST
+
+/* The broker's heartbeats and own requests get their connections before the pools take the rest. */
+START_TEST(busy_admins_do_not_keep_the_broker_from_a_new_controller)
+{
+    struct house w;
+    struct client admins[20];
+    struct buf why = {0};
+    const char *limit = "max.connections.per.ip=8\n";
+    house_init_with(
+        &w, &(struct house_options){.seed = 2, .controllers = 3, .brokers = 1, .settings = limit});
+    struct house_node *broker = broker_of(&w, 1);
+    house_node_crash(broker, SIM_CRASH_KILL);
+    ck_assert(!settings_parse(broker->settings, slice_str("max.connections.per.ip=99"), "t", &why));
+    sim_host_boot(broker->host);
+    house_node_start(broker, true);
+    HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
+    house_node_crash(house_active(&w), SIM_CRASH_KILL);
+    start_admins(admins, ARRAY_LEN(admins), &w, 1);
+    for (int ms = 0; ms < 15000; ms += BACKOFF_MS) {
+        run_ms(&w, BACKOFF_MS);
+        for (size_t i = 0; i < ARRAY_LEN(admins); i++) {
+            if (admins[i].in_flight == 0) {
+                create_topic(&admins[i], "admin-0", 1);
+            }
+        }
+    }
+    ck_assert(house_all_unfenced(&w));
+    ck_assert_int_lt(time_a_producer_id_ms(&w), 1000);
+    for (size_t i = 0; i < ARRAY_LEN(admins); i++) {
+        ck_assert_int_eq(admins[i].succeeded, 1);
+        client_fini(&admins[i]);
+    }
+    buf_fini(&why);
     house_fini(&w);
 }
 END_TEST
@@ -577,6 +620,7 @@ int main(void)
                                   no_request_runs_twice_because_others_expire,
                                   calls_that_wait_for_a_frozen_broker_delay_no_other_client,
                                   the_requests_of_one_client_keep_their_order,
+                                  busy_admins_do_not_keep_the_broker_from_a_new_controller,
                                   the_request_of_a_client_that_has_left_is_not_forwarded,
                                   the_topics_of_one_metadata_request_are_created_together,
                                   wide_topics_are_created_in_smaller_calls};
