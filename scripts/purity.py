@@ -63,6 +63,7 @@ GLOBALS_ALLOWED = {
     ("lib/base/mem.o", "allocated_bytes"): "the heap is the process's; only its trim depends on it",
     ("lib/base/mem.o", "peak_bytes"): "the same",
     ("lib/base/mem.o", "uncounted_bytes"): "the same",
+    ("lib/base/err.o", "latest_errno"): "thread-local, like errno; only messages depend on it",
     ("lib/base/crash.o", "crash"): "a signal handler has no argument",
     # These programs never share a process with a node.
     ("cli/commands/migrate/drive.o", "is_interrupted"): "a signal handler has no argument",

@@ -85,6 +85,21 @@ static inline void lengthen_the_link(void)
     sim_net_link(w.net, broker(2)->host, broker(1)->host)->delay = delay;
 }
 
+static inline bool is_in_sync(void)
+{
+    return partition_in_isr(&replica_at(1, "old")->part, 2);
+}
+
+static inline void begin_with_backlog(void (*configure)(void), int32_t replicas)
+{
+    begin(configure);
+    create("old", replicas);
+    lengthen_the_link();
+    for (int i = 0; i < BACKLOG_BATCHES; i++) {
+        produce("old", 1, LARGE);
+    }
+}
+
 /* ---- backlogs on a slow link ---- */
 
 enum { LINK_BYTES = 50 * LARGE, BACKLOGS = 4, LINK_BACKLOG_BATCHES = 150 };

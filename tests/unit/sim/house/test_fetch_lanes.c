@@ -26,11 +26,6 @@ static void watch_lanes(void)
 
 #define WATCH_UNTIL(condition) HOUSE_UNTIL(&w, 120, (watch_lanes(), (condition)))
 
-static bool is_in_sync(void)
-{
-    return partition_in_isr(&replica_at(1, "old")->part, 2);
-}
-
 static bool has_own_lane(void)
 {
     return lane_of("old") != NULL && lane_of("old") != lane_of("t");
@@ -45,16 +40,6 @@ static void configure_without_sessions(void)
 {
     configure_follower();
     restart(broker(1), "max.incremental.fetch.session.cache.slots=0");
-}
-
-static void begin_with_backlog(void (*configure)(void), int32_t replicas)
-{
-    begin(configure);
-    create("old", replicas);
-    lengthen_the_link();
-    for (int i = 0; i < BACKLOG_BATCHES; i++) {
-        produce("old", 1, LARGE);
-    }
 }
 
 /* A write takes one round trip. In the lane of a backlog it would take two. */
@@ -744,62 +729,6 @@ START_TEST(a_mirrored_append_yields_only_if_no_other_partition_waits_for_it)
 }
 END_TEST
 
-/* ---- batches above the fetch size ---- */
-
-enum { OVERSIZED = 9 * LARGE };
-
-static void configure_slow_link_with_many_fetchers(void)
-{
-    configure_slow_link();
-    restart(broker(2), "num.replica.fetchers=64");
-}
-
-/* Each fills a response, but none waits at the leader. They leave over half of the link. */
-START_TEST(lone_oversized_batches_of_another_fetcher_starve_no_catch_up)
-{
-    begin_catch_up(configure_slow_link_with_many_fetchers, LINK_BACKLOG_BATCHES);
-    for (int ms = 0; !has_caught_up(); ms += 400) {
-        produce("t", 1, OVERSIZED);
-        house_run_for(&w, 400 * 1000);
-        ck_assert_int_lt(ms, 60000);
-    }
-    end();
-}
-END_TEST
-
-/* A leader sends such a batch only as the first of a response (KIP-74). */
-START_TEST(oversized_batches_get_their_turn_beside_bulk_without_fetch_sessions)
-{
-    begin_with_backlog(configure_slow_link_without_sessions, 1);
-    produce("old", 1, OVERSIZED);
-    for (int ms = 0; !is_in_sync(); ms += 25) {
-        if (ms == 2000) {
-            ck_assert(fetch_source_is_bulk(lane_of("t")));
-            add_replica("old");
-        }
-        produce("t", 1, LARGE);
-        house_run_for(&w, 25 * 1000);
-        ck_assert_int_lt(ms, 15000);
-    }
-    end();
-}
-END_TEST
-
-static void configure_single_batches_without_sessions(void)
-{
-    restart(broker(1), "max.incremental.fetch.session.cache.slots=0");
-    restart(broker(2), "replica.fetch.max.bytes=0");
-}
-
-START_TEST(an_idle_partition_is_not_behind_at_a_fetch_size_of_0)
-{
-    begin_with_backlog(configure_single_batches_without_sessions, 1);
-    add_replica("old");
-    HOUSE_UNTIL(&w, 15, is_in_sync());
-    end();
-}
-END_TEST
-
 int main(void)
 {
     const TTest *const tests[] = {
@@ -825,10 +754,7 @@ int main(void)
         it_does_so_beside_small_writes_of_other_fetchers,
         full_responses_of_four_fetchers_push_no_replica_out,
         catch_ups_that_yield_take_turns,
-        a_mirrored_append_yields_only_if_no_other_partition_waits_for_it,
-        lone_oversized_batches_of_another_fetcher_starve_no_catch_up,
-        oversized_batches_get_their_turn_beside_bulk_without_fetch_sessions,
-        an_idle_partition_is_not_behind_at_a_fetch_size_of_0};
+        a_mirrored_append_yields_only_if_no_other_partition_waits_for_it};
     TCase *tc = tcase_create("fetch_lanes");
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
     tcase_add_loop_test(tc, a_catch_up_takes_the_room_that_a_long_round_trip_leaves, 0, 4);
