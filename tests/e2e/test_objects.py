@@ -350,8 +350,8 @@ def temporary_keys_work_with_the_glibc_of_rhel_7() -> None:
 def without_md5_keys_are_deleted_one_by_one() -> None:
     s3 = MockS3()
     s3.uploads_need_md5 = False
-    for environment, method in ({"AS_FIPS": "1"}, "DELETE"), ({}, "POST"):
-        with Store(s3.settings(), **environment) as store:
+    for variable, method in ("AS_FIPS", "DELETE"), ("AS_USUAL", "POST"):
+        with Store(s3.settings(), **{variable: "1"}) as store:
             stores.put_many(store, [*"abc"])
             s3.requests.clear()
             store.must("delete", *"abc")

@@ -81,8 +81,9 @@ struct row {
 };
 
 static const char *const settings_of[] = {
-    [REMOTE_FETCH] = "remote.log.storage.system.enable=true\nlog.retention.check.interval.ms=2000\n"
-                     "log.initial.task.delay.ms=0",
+    [REMOTE_FETCH] =
+        ("remote.log.storage.system.enable=true\nlog.retention.check.interval.ms=2000\n"
+         "log.initial.task.delay.ms=0"),
     [REMOTE_COPY] = "remote.log.storage.system.enable=true",
     [CLEANER] = "log.cleaner.backoff.ms=1000",
     [DISK_MOVE] = "log.dirs=/data,/data2",
