@@ -246,11 +246,11 @@ static const struct job {
     const char *on;
     const char *off;
 } jobs[] = {
-    [REMOTE_COPY] = {enable_tiering, uploaded},
-    [CLEANER] = {start_cleaning, cleaned},
-    [DISK_MOVE] = {start_disk_move, moved_between_disks},
+    [REMOTE_COPY] = {enable_tiering, uploaded, NULL},
+    [CLEANER] = {start_cleaning, cleaned, NULL},
+    [DISK_MOVE] = {start_disk_move, moved_between_disks, NULL},
     [SCRUB] = {NULL, scrubbed, "craft.log.scrub.interval.ms", "5000", "0"},
-    [MIRROR] = {NULL, mirrored},
+    [MIRROR] = {NULL, mirrored, NULL},
     [BALANCER] = {NULL, balanced, "craft.balancer.enable", "true", "false"},
 };
 
