@@ -246,11 +246,11 @@ static const struct job {
     const char *on;
     const char *off;
 } jobs[] = {
-    [REMOTE_COPY] = {enable_tiering, uploaded, NULL},
-    [CLEANER] = {start_cleaning, cleaned, NULL},
-    [DISK_MOVE] = {start_disk_move, moved_between_disks, NULL},
+    [REMOTE_COPY] = {.start = enable_tiering, .progress = uploaded},
+    [CLEANER] = {.start = start_cleaning, .progress = cleaned},
+    [DISK_MOVE] = {.start = start_disk_move, .progress = moved_between_disks},
     [SCRUB] = {NULL, scrubbed, "craft.log.scrub.interval.ms", "5000", "0"},
-    [MIRROR] = {NULL, mirrored, NULL},
+    [MIRROR] = {.progress = mirrored},
     [BALANCER] = {NULL, balanced, "craft.balancer.enable", "true", "false"},
 };
 
