@@ -25,6 +25,7 @@ LABELS = {
     "cluster.c": {"peers": "peer", "info": "id address", "topics": "topic"},
     "disks.c": {"metrics": "directory", "journals": "directory", "stalls": "directory"},
     "findings.c": {"totals": "severity", "details": "check severity problem target node"},
+    "front.c": {"families": "role"},
     "groups.c": {"metrics": "consumergroup topic partition", "sums": "consumergroup topic",
                  "members": "consumergroup", "by_type": "protocol", "by_state": "state"},
     "metrics_loop.c": {"connections": "listener networkProcessor", "stalls": "cause"},
