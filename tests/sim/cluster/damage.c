@@ -255,7 +255,7 @@ static bool has_waited_for_controller(const struct sim_machine *m, struct slice 
     return m->other_dir_failed_us != INT64_MAX && m->broker != NULL &&
            broker_server_has_unconfirmed_failure(m->broker) &&
            memmem(why.data, why.len, setting, strlen(setting)) != NULL &&
-           sim_readings_since(m->world, sim_clock_of(m), m->other_dir_failed_us).age_ms >=
+           sim_readings_since(m->world, sim_clock_of(m), m->other_dir_failed_us).own_age_ms >=
                settings_long(m->settings, setting);
 }
 
