@@ -130,7 +130,7 @@ START_TEST(fetch_with_tagged_fields)
            "UnsyncedStart=0, "
            "LogDamaged=false}]}], ForgottenTopicsData=[], "
            "RackId=\"r\", Committed={EndOffset=0, Epoch=0, EpochTimestamp=0}, Seekers=[], "
-           "Voters=[]}");
+           "Voters=[], MayOmitUncompacted=false}");
     golden(&wire_msg_fetch_response, 16,
            "00000000000000000000020000000000000000000000000000000102000000000006ffffffffffffffffff"
            "ffffffffffffffffffffffffffffff01ffffffff010101090000000200000008000001000d0200000002"
@@ -145,7 +145,7 @@ START_TEST(fetch_with_tagged_fields)
            "TombstonesFrom=0, DeleteRetentionMs=0, IsDamaged=false, IntactFrom=-1, "
            "MissingStart=0}]}], "
            "NodeEndpoints=[{NodeId=2, "
-           "Host=\"h\", Port=9092, Rack=null}]}");
+           "Host=\"h\", Port=9092, Rack=null}], OmitsUncompacted=false}");
 }
 END_TEST
 
