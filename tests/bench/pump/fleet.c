@@ -10,6 +10,7 @@
  *     --rate N            records a second; without it, as many as the brokers take
  *     --total N           ends after so many records, if that is earlier
  *     --acks 1            only the leader acknowledges
+ *     --idempotent        each connection is a new idempotent producer
  *     --until-input       with --rate: prints "ready", and ends when the standard input has a line.
  *                         Requests that were due by then are still sent and measured
  *
@@ -31,10 +32,13 @@
 enum { IN_FLIGHT_MAX = 64 };
 
 static const struct api produce_api = {WIRE_API_PRODUCE, 9};
+static const struct api init_api = {WIRE_API_INIT_PRODUCER_ID, 4};
 
 struct producer {
     struct connection connection;
     struct leader *leader;
+    int64_t id;
+    int32_t *sequences; /* the next one, by partition; NULL: it is not idempotent */
     size_t sent;
     size_t acknowledged;
     int64_t due_ns[IN_FLIGHT_MAX]; /* of the requests in flight; a ring */
@@ -50,6 +54,7 @@ struct fleet {
     size_t total;
     size_t acks; /* 0: all */
     bool until_input;
+    bool is_idempotent;
 
     struct topic topic;
     struct producer *producers;
@@ -66,32 +71,45 @@ struct fleet {
     struct latencies latencies;
 };
 
-static struct slice build_batch(struct fleet *f, int64_t due_ns)
+/* Adds it to `f->batch`. */
+static void build_batch(struct fleet *f, struct producer *p, int32_t partition, int64_t due_ns)
 {
     struct wire_builder builder;
     struct wire_builder_options options = {WIRE_BUILDER_DEFAULTS};
+    if (p->sequences != NULL) {
+        options.producer_id = p->id;
+        options.producer_epoch = 0;
+        options.base_sequence = p->sequences[partition];
+        p->sequences[partition] += (int32_t)f->records;
+    }
     struct wire_record record = {.timestamp = (int64_t)time(NULL) * 1000,
                                  .key = slice_str("some-key"),
                                  .value = slice_of(f->value, f->record_bytes)};
     store_u64(f->value, (uint64_t)due_ns);
-    buf_reset(&f->batch);
     wire_builder_init(&builder, &options, &f->batch);
     for (size_t i = 0; i < f->records; i++) {
         wire_builder_add(&builder, &record);
     }
-    return wire_builder_finish(&builder);
+    (void)wire_builder_finish(&builder);
 }
 
 static void send_request(struct fleet *f, struct producer *p, int64_t due_ns)
 {
-    struct slice batch = build_batch(f, due_ns);
+    size_t different = f->is_idempotent ? f->batches : 1;
     int32_t *led = p->leader->partitions;
     for (size_t i = 0; i < f->batches; i++) { /* the start of a shuffle: no partition twice */
         size_t chosen = i + prng_below(&f->prng, p->leader->count - i);
         f->partitions[i].index = led[chosen];
-        f->partitions[i].records = batch;
         led[chosen] = led[i];
         led[i] = f->partitions[i].index;
+    }
+    buf_reset(&f->batch);
+    for (size_t i = 0; i < different; i++) {
+        build_batch(f, p, led[i], due_ns);
+    }
+    size_t bytes = f->batch.len / different;
+    for (size_t i = 0; i < f->batches; i++) {
+        f->partitions[i].records = slice_of(f->batch.data + i % different * bytes, bytes);
     }
     struct wire_produce_request_topic_data topic = {.name = slice_str(f->topic.name),
                                                     .partition_data = f->partitions,
@@ -182,6 +200,18 @@ static void run(struct fleet *f, int epoll)
     arena_fini(&arena);
 }
 
+static void make_idempotent(const struct fleet *f, struct producer *p, struct arena *arena)
+{
+    struct wire_init_producer_id_request request;
+    wire_init(wire_request(init_api.key), &request);
+    request.transactional_id = SLICE_NULL;
+    request.transaction_timeout_ms = TIMEOUT_MS;
+    const struct wire_init_producer_id_response *response =
+        connection_call(&p->connection, init_api, &request, arena);
+    p->id = response->producer_id;
+    p->sequences = ARENA_ARRAY(arena, f->topic.partitions, int32_t);
+}
+
 static void connect_all(struct fleet *f, int epoll, struct arena *arena)
 {
     f->producer_count = f->connections * f->topic.leader_count;
@@ -193,6 +223,9 @@ static void connect_all(struct fleet *f, int epoll, struct arena *arena)
             die(leader->address, "leads fewer partitions than a request has batches");
         }
         *p = (struct producer){.connection.fd = dial(leader->address), .leader = leader};
+        if (f->is_idempotent) {
+            make_idempotent(f, p, arena);
+        }
         epoll_ctl(epoll, EPOLL_CTL_ADD, p->connection.fd, &(struct epoll_event){EPOLLIN, {p}});
     }
 }
@@ -209,19 +242,25 @@ static void watch_input(struct fleet *f, int epoll)
 
 static void read_options(struct fleet *f, int argc, char **argv)
 {
-    static const struct option options[] = {
-        {"connections", required_argument, NULL, 0},  {"in-flight", required_argument, NULL, 0},
-        {"batches", required_argument, NULL, 0},      {"records", required_argument, NULL, 0},
-        {"record-bytes", required_argument, NULL, 0}, {"rate", required_argument, NULL, 0},
-        {"total", required_argument, NULL, 0},        {"acks", required_argument, NULL, 0},
-        {"until-input", no_argument, NULL, 0},        {NULL, 0, NULL, 0}};
+    static const struct option options[] = {{"connections", required_argument, NULL, 0},
+                                            {"in-flight", required_argument, NULL, 0},
+                                            {"batches", required_argument, NULL, 0},
+                                            {"records", required_argument, NULL, 0},
+                                            {"record-bytes", required_argument, NULL, 0},
+                                            {"rate", required_argument, NULL, 0},
+                                            {"total", required_argument, NULL, 0},
+                                            {"acks", required_argument, NULL, 0},
+                                            {"until-input", no_argument, NULL, 0},
+                                            {"idempotent", no_argument, NULL, 0},
+                                            {NULL, 0, NULL, 0}};
     size_t *values[] = {&f->connections,  &f->in_flight, &f->batches, &f->records,
                         &f->record_bytes, &f->rate,      &f->total,   &f->acks};
+    bool *flags[] = {&f->until_input, &f->is_idempotent};
     int which = 0;
     int got = 0;
     while ((got = getopt_long(argc, argv, "", options, &which)) == 0) {
         if (options[which].has_arg == no_argument) {
-            f->until_input = true;
+            *flags[(size_t)which - ARRAY_LEN(values)] = true;
         } else {
             *values[which] = number(optarg, INT32_MAX);
         }
