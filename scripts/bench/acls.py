@@ -1,37 +1,41 @@
 #!/usr/bin/python3
 """What ACLs cost a producer's request, counted in instructions of the whole broker.
 
-    make bench-acls     needs valgrind
+    make bench-acls
 
-A broker handles the same requests without an authorizer, and with one and 100,000 ACLs. Counted is
-all that it does from the whole request to its answer (server_dispatch); sockets and the kernel,
-which are the same for both, are left out. Time varies from run to run by more than what is looked
-for.
+A broker handles the same requests without an authorizer, and with one and 100,000 ACLs (10,000 at
+the small size). Counted are the decoding of a request on its network thread, and its handling on
+the main loop until the append is queued. The write, the response and the kernel are the same for
+both, and are left out. Time varies from run to run by more than what is looked for.
+
+Fails if a request of 100 records costs over 2 % more with the ACLs.
 """
 import os
 import re
-import shutil
 import struct
-import subprocess
 import sys
-import tempfile
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PROGRAMS = os.path.join(ROOT, "build/opt/bin")
 os.environ["CRAFT_BIN"] = PROGRAMS
 os.environ["CRAFT_TEST_DIR"] = os.path.join(ROOT, "build/bench/acls")
 sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
+from callgrind import BROKER, CountedBroker, require_functions  # noqa: E402
 from kafka.record.default_records import DefaultRecordBatchBuilder  # noqa: E402
 from lib import Cluster, wait_for  # noqa: E402
+from size import sized  # noqa: E402
 from wire import Connection, request  # noqa: E402
 
-ACLS = 100_000
+ACLS = sized(10_000, 100_000)
 ACLS_AT_ONCE = 5000
 TOPICS = 10
-REQUESTS = 5000
+REQUESTS = sized(1000, 5000)
 SIZE = 100
 AT_MOST = 0.02
-BROKER = "broker-1"
+ENTRIES = ["request_receive", "take_request"]
+STAGES = ["read_body", "broker_api_produce", "replica_append"]  # they must be among the counted
+# With one thread the entries would be nested, and the inner one would turn the counting off.
+THREADS = ["num.network.threads=2"]
 GUARDED = ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
            "super.users=User:nobody", "allow.everyone.if.no.acl.found=true"]
 TOPIC, CLUSTER, LITERAL, ALL, WRITE, ALLOW = 2, 4, 3, 2, 4, 3
@@ -91,58 +95,30 @@ def wait_for_leaders(node: Connection) -> None:
         wait_for(lambda: is_taken(node, frame, topic), 60, f"the leader of {topic}")
 
 
-def valgrind_in(directory: str) -> None:
-    """The programs, but for a broker that counts once it is told to."""
-    for program in "craft", "craft-controller":
-        os.symlink(os.path.join(PROGRAMS, program), os.path.join(directory, program))
-    script = os.path.join(directory, "craft-broker")
-    with open(script, "w") as file:
-        file.write("#!/bin/sh\nexec valgrind --tool=callgrind --instr-atstart=no "
-                   "--toggle-collect=server_dispatch "
-                   f"--callgrind-out-file={directory}/counts {PROGRAMS}/craft-broker \"$@\"\n")
-    os.chmod(script, 0o755)
-
-
 def instructions(guarded: bool) -> dict[int, float]:
     """Of a request, by how many records it has."""
-    with tempfile.TemporaryDirectory() as directory:
-        valgrind_in(directory)
-        cluster = Cluster("guarded" if guarded else "open", controllers=1, brokers=1,
-                          overrides=GUARDED if guarded else [])
-        cluster.start()
-        with Connection("127.0.0.1", cluster.port(BROKER), 120) as node:
-            node.call("CreateTopics", 5, Topics=[
-                {"Name": name_of(number), "NumPartitions": 1, "ReplicationFactor": 1}
-                for number in range(TOPICS)])
-            if guarded:
-                create_acls(node)
-        cluster.stop(BROKER)
-        cluster.must("start", BROKER, *cluster.options_of(BROKER), "--bin", directory)
-        with open(os.path.join(cluster.dir, BROKER + ".pid")) as file:
-            pid = file.read().strip()
-        counts = {}
-        with Connection("127.0.0.1", cluster.port(BROKER), 120) as node:
-            wait_for_leaders(node)
-            for part, records in enumerate((1, 100), start=1):
-                produce(node, records)  # what happens once has happened
-                subprocess.run(["callgrind_control", "--instr=on", pid], check=True,
-                               capture_output=True)
-                produce(node, records)
-                subprocess.run(["callgrind_control", "--dump", pid], check=True,
-                               capture_output=True)
-                subprocess.run(["callgrind_control", "--instr=off", pid], check=True,
-                               capture_output=True)
-                with open(f"{directory}/counts.{part}") as file:
-                    total = re.search(r"^(?:summary|totals): (\d+)", file.read(), re.M)
-                assert total is not None
-                counts[records] = int(total[1]) / REQUESTS
-        cluster.end()
-        return counts
+    cluster = Cluster("guarded" if guarded else "open", controllers=1, brokers=1,
+                      overrides=THREADS + (GUARDED if guarded else []))
+    cluster.start()
+    with Connection("127.0.0.1", cluster.port(BROKER), 120) as node:
+        node.call("CreateTopics", 5, Topics=[
+            {"Name": name_of(number), "NumPartitions": 1, "ReplicationFactor": 1}
+            for number in range(TOPICS)])
+        if guarded:
+            create_acls(node)
+    broker = CountedBroker(cluster, *(f"--toggle-collect={function}" for function in ENTRIES))
+    counts = {}
+    with Connection("127.0.0.1", cluster.port(BROKER), 120) as node:
+        wait_for_leaders(node)
+        for records in 1, 100:
+            profile = broker.profile(lambda: produce(node, records))
+            require_functions(profile, *ENTRIES, *STAGES, *["acl_guard_recalls"] * guarded)
+            counts[records] = int(re.findall(r"(?m)^totals: (\d+)", profile)[0]) / REQUESTS
+    cluster.end()
+    return counts
 
 
 def main() -> None:
-    if shutil.which("valgrind") is None:
-        sys.exit("there is no valgrind: apt-get install valgrind")
     plain, guarded = instructions(False), instructions(True)
     for records, count in plain.items():
         more = guarded[records] / count - 1

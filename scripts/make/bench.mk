@@ -107,7 +107,8 @@ bench-migrate-pause: ## how long clients wait while 3,000 partitions leave Apach
 	@$(MAKE) --no-print-directory V=opt all
 	@tests/clients/migrate_pause.py $(RELEASE)
 .PHONY: bench-acls
-bench-acls: ## what 100,000 ACLs cost a produce, in instructions (needs valgrind)
+bench-acls: ## what 100,000 ACLs cost a produce, in instructions
+	@scripts/deps.sh valgrind
 	@$(MAKE) --no-print-directory V=opt all
 	@$(PYTHON) scripts/bench/acls.py
 .PHONY: bench-metrics
