@@ -1,26 +1,30 @@
 #!/usr/bin/python3
-"""The tracked table of the commit on which each step of the night last passed.
+"""passed.md, the tracked table of the commit on which each step of the night last passed.
 
-Run as a program, it adds the rows of new steps and removes those of deleted ones."""
+Run as a program, it brings the steps and their descriptions up to date, and keeps the passes."""
 import calendar
+import os
 import re
 import subprocess
 import time
 from pathlib import Path
+from typing import NamedTuple
 
-from night_steps import STEPS
+from night_step import Step
+from night_steps import CLAIMS
 from programs import ROOT
 from share import git
 
-PAGE = "docs/developers/passed.md"
+PAGE = "tests/passed.md"
 HEAD = """# What has passed
 
-These are the steps that CI has no time for, each with the last commit on which it passed without a
-skip. A step that has only passed with skips says what was skipped.
-[`make night`](testing.md#the-night) generates this page.
-
-| step | last passed on | date |
-|---|---|---|
+CI runs the unit, simulation and end-to-end tests. These are the steps that take too long for it,
+grouped by the claim that they support. Each has the last commit on which it passed at its full
+size, and how much ran then. "Small, in turn" means that CI also runs the step at its smallest size,
+once in ten commits. [`make night`](../docs/developers/testing.md#the-night) generates this page.
+"""
+COLUMNS = """| step | shows | in CI | last passed on | date | what ran |
+|---|---|---|---|---|---|
 """
 DATE = "%Y-%m-%d"
 
@@ -35,41 +39,64 @@ def tested_commit(root: str) -> str:
         return "unknown"
 
 
+class Row(NamedTuple):
+    commit: str  # followed by the skip, if the step has only passed with one
+    date: str
+    amount: str
+
+    @property
+    def is_pass(self) -> bool:
+        return self.commit.isalnum()
+
+    @property
+    def time(self) -> float:
+        return calendar.timegm(time.strptime(self.date, DATE))
+
+    @property
+    def last_seed(self) -> int:
+        seeds = re.match(r"seeds? (?:\d+ to )?(\d+)", self.amount)
+        return int(seeds[1]) if seeds else 0
+
+
 class Record:
-    def __init__(self, page: str, steps: list[str]) -> None:
-        self.page, self.steps = Path(page), steps
+    def __init__(self, page: str, claims: dict[str, list[Step]]) -> None:
+        self.page, self.claims = Path(page), claims
         self.read()
 
     def read(self) -> None:
         text = self.page.read_text() if self.page.exists() else ""
-        self.rows: dict[str, tuple[str, float]] = {
-            step: (commit, calendar.timegm(time.strptime(date, DATE)))
-            for step, commit, date in re.findall(r"^\| `(\S+)` \| (\w+) \| (\S+) \|", text, re.M)
-            if step in self.steps}
-        self.partial = dict(re.findall(r"^\| `(\S+)` \| (\w+, but skipped .*) \|$", text, re.M))
+        self.rows = {step: Row(*cells) for step, *cells in re.findall(
+            r"^\| `(\S+)` \|.*\| ([^|]+) \| (\d{4}-\d\d-\d\d) \| ([^|]*?) ?\|$", text, re.M)}
 
-    def note(self, step: str, commit: str, result: str, reason: str = "") -> None:
+    def note(self, step: str, commit: str, result: str, reason: str = "", amount: str = "") -> None:
+        """The caller keeps other writers out."""
         self.read()
-        if result == "partial":
-            self.partial[step] = \
-                f"{commit}, but skipped `{re.sub('[`|]', ' ', reason)}` | {time.strftime(DATE)}"
-        elif result == "FAILED":
-            self.partial.pop(step, None)
+        old = self.rows.get(step)
+        today = time.strftime(DATE, time.gmtime())
         if result == "passed":
-            self.rows[step] = commit, time.time()
-        elif result == "FAILED" and self.rows.get(step, [""])[0] == commit:
+            self.rows[step] = Row(commit, today, amount)
+        elif result == "partial" and not (old and old.is_pass):
+            self.rows[step] = Row(f"{commit}, but skipped `{re.sub('[`|]', ' ', reason)}`", today,
+                                  amount)
+        elif result == "FAILED" and old and (old.commit == commit or not old.is_pass):
             del self.rows[step]
         self.write()
 
+    def line(self, step: Step) -> str:
+        never = f"cannot pass: {step.cannot_pass}" if step.cannot_pass else "not run, or failed"
+        in_ci = "; ".join(filter(None, [step.ci, "small, in turn" if step.small else ""]))
+        cells = f"`{step.name}`", step.shows, in_ci, *self.rows.get(step.name, (never, "", ""))
+        return "|" + "".join(f" {cell} |" if cell else " |" for cell in cells) + "\n"
+
     def text(self) -> str:
-        cells = self.partial | {step: f"{commit} | {time.strftime(DATE, time.gmtime(when))}"
-                                for step, (commit, when) in self.rows.items()}
-        return HEAD + "".join(f"| `{step}` | {cells.get(step, 'not run, or never passed |')} |\n"
-                              for step in sorted(self.steps))
+        return HEAD + "".join(f"\n## {claim}\n\n{COLUMNS}" + "".join(map(self.line, steps))
+                              for claim, steps in self.claims.items())
 
     def write(self) -> None:
-        self.page.write_text(self.text())
+        new = self.page.with_suffix(".new")
+        new.write_text(self.text())
+        os.replace(new, self.page)
 
 
 if __name__ == "__main__":
-    Record(f"{ROOT}/{PAGE}", [step.name for step in STEPS]).write()
+    Record(f"{ROOT}/{PAGE}", CLAIMS).write()

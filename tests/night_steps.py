@@ -1,177 +1,240 @@
-"""The steps of `make night`: the searches, and every test and benchmark that CI does not run."""
+"""The steps of `make night`, by the claim that they support. night_step.py explains the fields.
+After a change, tests/night_record.py brings passed.md up to date."""
 import os
-import shutil
-from dataclasses import dataclass, field
-from pathlib import Path
+from typing import Any
 
 from cores import usable_cores
+from night_benchmarks import BENCHMARKS
+from night_faults import INJECTED_BUGS, PARTITION_TESTS
+from night_step import AS_IN_CI, HOUSE, JAVA, NODES, Step, in_parts, target
 from programs import ROOT
+from tree import make_values
 
+SIM = "build/opt/tests/sim/"
 ASAN = "build/asan/tests/"
+SEEDS = "--seed SEED --seeds COUNT"
+ON_ALL_CORES = f"{SEEDS} --jobs {usable_cores()}"
 RANDOM = {"CRAFT_SEED": "SEED", "CRAFT_RUNS": "COUNT", "CK_TIMEOUT_MULTIPLIER": "60"}
-SEEDS = ["--seed", "SEED", "--seeds", "COUNT"]
-JOBS = ["--jobs", str(usable_cores())]
-JAVA = "java mvn"
+NO_DHE = "OpenSSL has no DHE suites"
 
 
-@dataclass
-class Step:
-    """A search, which has seeds or a fuzzer, never ends. Other steps run once for each commit."""
-
-    name: str
-    command: list[str]  # SEED and COUNT stand for the seeds of a run, in `env` too
-    seeds: int = 0  # of a run
-    env: dict[str, str] = field(default_factory=dict)
-    needs: str = ""  # "root", and programs that the step does not install
-    hours_max: float = 2
-    parts: str = ""  # more names that select it
-
-    @property
-    def is_fuzzer(self) -> bool:
-        return self.name.startswith("fuzz-")
-
-    @property
-    def is_search(self) -> bool:
-        return self.seeds > 0 or self.is_fuzzer
-
-    def missing(self) -> list[str]:
-        return [need for need in self.needs.split()
-                if not (os.geteuid() == 0 if need == "root" else shutil.which(need))]
+def end_to_end(name: str, shows: str, builds: str = "", **more: Any) -> Step:
+    return Step(name, f"/usr/bin/python3 tests/e2e/test_{name.replace('-', '_')}.py", shows,
+                builds=f"{NODES} {builds}", **more)
 
 
-def target(name: str, needs: str = "", hours_max: float = 2, parts: str = "") -> Step:
-    return Step(name, ["make", name], needs=needs, hours_max=hours_max, parts=parts)
+def with_java(name: str, program: str, shows: str, **more: Any) -> Step:
+    return Step(name, "tests/clients/" + program, shows, builds=NODES, needs=JAVA, **more)
 
 
-def end_to_end(name: str, needs: str = "", **env: str) -> Step:
-    return Step(name, ["/usr/bin/python3", f"tests/e2e/test_{name.replace('-', '_')}.py"],
-                needs=needs, env={"CRAFT_BIN": "build/opt/bin", **env})
-
-
-def partition_test(name: str, options: str, needs: str = "") -> Step:
-    return Step("jepsen-" + name, ["tests/night_jepsen.py", "SEED", "--only", "--rate", "40",
-                                   *options.split()], 1, needs=f"root {needs}")
-
-
-def fuzzers() -> list[Step]:
-    names = [file.removesuffix(".c") for file in sorted(os.listdir(f"{ROOT}/tests/fuzz"))
-             if file.startswith("fuzz_") and file.endswith(".c")]
-    return [Step(name.replace("_", "-"), ["build/fuzz/tests/fuzz/" + name]) for name in names]
-
-
-def migrations() -> list[Step]:
-    rules = Path(ROOT, "scripts/make/tests.mk").read_text().replace("\\\n", " ")
-    names = rules.split("\nMIGRATIONS ?=")[1].partition("\n")[0].split()
-    return [Step("e2e-migrate-" + name.replace("_", "-"),
-                 ["make", "e2e-migrate", f"MIGRATIONS={name}"], needs=JAVA) for name in names]
-
-
-LAST_REPLICA = "jepsen/run --replay jepsen/schedules/last-replica"
-STEPS = [
-    Step("quorums", [ASAN + "sim/sim_raft", *SEEDS], 20000),
-    # A run is long enough to need every aimed fault (SIM_LONG_SEARCH_RUNS).
-    Step("clusters", ["build/opt/tests/sim/sim_cluster", *SEEDS, *JOBS], 3000),
-    Step("clusters-asan", [ASAN + "sim/sim_cluster", *SEEDS, *JOBS], 200),
-    Step("elections", ["build/opt/tests/sim/sim_elections", "--states", "5000000"]),
-    Step("single-faults", ["build/opt/tests/sim/sim_cluster", "--single-faults", *SEEDS, *JOBS],
-         1000),
-    Step("fault-pairs", ["build/opt/tests/sim/sim_cluster", "--fault-pairs", *SEEDS, *JOBS], 18000),
-    Step("shared-faults", ["build/opt/tests/sim/sim_cluster", "--shared-faults", *SEEDS, *JOBS],
-         3780),
-    Step("operator-acts", ["build/opt/tests/sim/sim_cluster", "--operator-acts", *SEEDS, *JOBS],
-         1000),
-    Step("mirror-stops", ["build/opt/tests/unit/sim/house/test_mirror_stops"], 1,
-         {"CRAFT_SEED": "SEED", "CRAFT_EVERY": "1", "CK_DEFAULT_TIMEOUT": "1800"}),
-    Step("mirror-history", ["build/opt/tests/unit/sim/house/test_mirror_history"], 1,
-         {"CRAFT_SEED": "SEED"}),
-    Step("partitions", [ASAN + "unit/broker/test_partition_sim", "--seeds", "COUNT", "SEED"],
-         20000),
-    Step("groups", [ASAN + "unit/broker/test_group_random"], 100, RANDOM),
-    Step("transactions", [ASAN + "unit/broker/test_txn_random"], 100, RANDOM),
-    Step("histories", ["/usr/bin/python3", "tests/e2e/test_histories.py"], 1000,
-         {**RANDOM, "CRAFT_BIN": "build/asan/bin"}),
-    *fuzzers(),
-    Step("jepsen-matrix", ["tests/night_jepsen.py", "SEED"], 1),
-    Step("java-jepsen", ["tests/night_jepsen.py", "SEED", "--java"], 1, needs=f"root {JAVA}"),
-    partition_test("dns", "--nemesis dns --workload txn --profile single --time-limit 120"),
-    partition_test("admin", "--nemesis admin --workload append,txn --draw --bin build/asan/bin"),
-    partition_test("admin-kills", "--nemesis admin,kill,term --workload append,txn,compact,queue "
-                   "--draw --bin build/asan/bin"),
-    partition_test("one-broker", "--brokers 1 --workload append,txn,queue"),
-    partition_test("two-brokers", "--brokers 2 --workload append,txn,queue"),
-    Step("shown-loss", ["sh", "-c", f"{LAST_REPLICA} && {LAST_REPLICA} --set min.insync.replicas=1 "
-                        "--set unclean.leader.election.enable=true | grep '^INVALID  retained'"]),
-    partition_test("blackout", "--nemesis blackout --workload append,txn --with java "
-                   "--kinds late-broker,late-broker-no-elr", JAVA),
-    partition_test("blackout-idle", "--nemesis blackout --workload append,txn "
-                   "--kinds idle,idle-no-elr"),
-    partition_test("blackout-disk", "--nemesis blackout --workload append "
-                   "--kinds new-disk,new-disk-no-elr"),
-
-    Step("older-releases", ["sh", "-c", "tests/e2e/released/builds.py && tests/run.py "
-                            "e2e/test_released_nodes e2e/test_journal e2e/test_migrate_checks "
-                            "e2e/test_old_image e2e/test_migrate_rolling e2e/test_mirror"],
-         env={"CRAFT_ALL_RELEASES": "1"}),
-    target("test-all"),
-    Step("restart-orders", ["tests/run.py", "e2e/test_restart_orders"],
-         env={"CRAFT_ALL_ORDERS": "1"}),
-    target("check-analyzer"),
-    target("test-races"),
-    target("test-prometheus"),
-    target("test-browser"),
-    Step("clients", ["make", "e2e-clients"], parts="e2e-clients"),
-    Step("karapace", ["tests/clients/companions.py", "karapace"], needs="karapace",
-         env={"CRAFT_BIN": "build/opt/bin"}),  # no registry has a build that runs
-    target("e2e-java", JAVA,
-           parts="java-tools java-directories java-permissions java-streams e2e-java-settings"),
-    target("e2e-java-names", JAVA),
-    target("e2e-upstream", f"{JAVA} javac"),
-    *migrations(),
-    Step("migration-matrix", ["make", "e2e-migrate", "MATRIX=all"], needs=f"{JAVA} nft"),
-    target("e2e-s3", "micromamba"),
-    target("test-active-directory", "root"),
-    target("test-package", "root"),
-    target("test-dist", "root micromamba java"),
-    target("test-systemd", f"root {JAVA}"),
-    Step("jepsen-package", ["make", "test-jepsen-package"], needs="root"),
-    target("test-image", "root"),
-    target("test-kubernetes", "root micromamba"),
-    target("test-engine", "root micromamba"),
-    target("test-debian13", "root"),
-    target("test-newest", "root micromamba"),
-    target("test-arm64"),
-    target("jepsen-power", "root"),
-    target("jepsen-lasting", "root"),
-    target("jepsen-migrate", f"root {JAVA}"),
-    Step("planted-raft", ["tests/sim/plants.sh", "raft"]),
-    Step("planted-partition", ["tests/sim/plants.sh", "partition"]),
-    Step("planted-rolling", ["tests/sim/plants.sh", "rolling"]),
-    Step("planted-cluster", ["make", "sim-mutants"]),
-    target("jepsen-mutants", "root"),
-    end_to_end("advice", CRAFT_ALL_ADVICE="1"),
-    end_to_end("advice-mirrors", CRAFT_ALL_ADVICE="1"),
-    Step("fetch-lanes", ["build/opt/tests/unit/sim/house/test_fetch_lanes"],
-         env={"CRAFT_ALL_CELLS": "1"}),
-    end_to_end("cli-bad-day", CRAFT_ALL_COMMANDS="1"),
-    end_to_end("exchanged-addresses", CRAFT_ALL_EXCHANGES="1"),
-    end_to_end("start-order", CRAFT_START_ORDER_S="600"),
-    end_to_end("networks", CRAFT_ALL_NETWORKS="1"),
-    end_to_end("many-topics"),
-    end_to_end("manual", "root"),
-    end_to_end("mirror-faults"),
-    end_to_end("exactly-once", CRAFT_EXACTLY_ONCE_S="600"),
-    end_to_end("full-speed", CRAFT_FULL_SPEED_S="3600"),
-    target("jepsen"),
-    target("jepsen-soak", hours_max=4),
-    target("e2e-java-faults", f"root {JAVA}"),
-
-    Step("busy-cores", ["make", "bench-burn"]),
-    Step("large-log", ["make", "bench-large-log"]),
-    target("bench", hours_max=4, parts="bench-queue bench-stalls bench-tiered-leader"),
-    *(target("bench-" + name) for name in ("cores", "takeover", "metadata", "scale",
-                                           "crowd", "records", "clean", "jepsen", "etcd")),
-    *(target("bench-" + name, "valgrind") for name in ("idempotence", "growth", "acls", "metrics")),
-    target("bench-migrate", JAVA),
-    target("bench-migrate-pause", JAVA),
-    target("bench-peer", JAVA),
+SIMULATIONS = [
+    Step("clusters", f"{SIM}sim_cluster {ON_ALL_CORES}",
+         "Whole clusters keep the guarantees under drawn loads and faults.",
+         "40 fixed seeds, and the stored scenarios",
+         seeds=3000),  # enough to need every aimed fault (SIM_LONG_SEARCH_RUNS)
+    Step("clusters-asan", f"{ASAN}sim/sim_cluster {ON_ALL_CORES}",
+         "The same, with sanitizers and the invariant checks.",
+         "40 fixed seeds, with sanitizers every fourth commit", seeds=200),
+    Step("single-faults", f"{SIM}sim_cluster --single-faults {ON_ALL_CORES}",
+         "No single fault breaks a guarantee.", "each fault with one seed", seeds=1000),
+    Step("fault-pairs", f"{SIM}sim_cluster --fault-pairs {ON_ALL_CORES}",
+         "No pair of faults does.", "every 181st pair", seeds=18000),
+    Step("shared-faults", f"{SIM}sim_cluster --shared-faults {ON_ALL_CORES}",
+         "Nor does a fault that hits several nodes at once.", "every 23rd case", seeds=3780),
+    Step("operator-acts", f"{SIM}sim_cluster --operator-acts {ON_ALL_CORES}",
+         "Nor does an operator's action beside a fault.", "every 61st case", seeds=1000),
+    Step("quorums", f"{ASAN}sim/sim_raft {SEEDS}",
+         "The metadata quorum has one leader in an epoch, and keeps what it has committed.",
+         "1,200 fixed seeds", seeds=20000),
+    Step("elections", f"{SIM}sim_elections --states 5000000",
+         "No order of stops, lost disks and elections in one partition breaks a guarantee.",
+         "200,000 states of each configuration"),
+    Step("partitions", f"{ASAN}unit/broker/test_partition_sim --seeds COUNT SEED",
+         "The replicas of one partition agree, and keep acknowledged records.",
+         "1,500 fixed seeds", seeds=20000),
+    Step("groups", f"{ASAN}unit/broker/test_group_random",
+         "The group coordinator keeps its invariants under random requests.", "fixed seeds",
+         seeds=100, env=RANDOM),
+    Step("transactions", f"{ASAN}unit/broker/test_txn_random",
+         "The transaction coordinator keeps its invariants under random requests.", "fixed seeds",
+         seeds=100, env=RANDOM),
+    Step("mirror-stops", f"{HOUSE}test_mirror_stops",
+         "A mirror's promotion, failover and reversal survive each fault at each step.",
+         "every 101st case", seeds=1, env={"CRAFT_SEED": "SEED", "CK_DEFAULT_TIMEOUT": "1800"}),
+    Step("mirror-history", f"{HOUSE}test_mirror_history",
+         "Two clusters keep their records while a mirror changes direction again and again.",
+         "one fixed seed", seeds=1, env={"CRAFT_SEED": "SEED"}),
 ]
+
+FUZZED = {"clients": "what clients and browsers send inside their requests",
+          "metadata": "metadata records", "objects": "the responses of an object store",
+          "providers": "settings files and their providers",
+          "security": "authentication, tokens and key files",
+          "servers": "what other servers send, and remote objects", "store": "the files of a log",
+          "wire": "Kafka's protocol", "zookeeper": "ZooKeeper's protocol"}
+BAD_INPUT = [
+    *(Step("fuzz-" + name, f"build/fuzz/tests/fuzz/fuzz_{name}",
+           f"No input crashes the parsers of {FUZZED[name]}.", "up to 10 seconds")
+      for name in sorted(file[len("fuzz_"):-len(".c")] for file in os.listdir(f"{ROOT}/tests/fuzz")
+                         if file.startswith("fuzz_") and file.endswith(".c"))),
+    Step("histories", "/usr/bin/python3 tests/e2e/test_histories.py",
+         "No sequence of well-formed requests harms a node.", "fixed seeds",
+         builds="build/.deps-test asan:all", seeds=1000,
+         env={**RANDOM, "CRAFT_BIN": "build/asan/bin"}),
+]
+
+REAL_NODES = [
+    end_to_end("exactly-once", "Each input is once in the output while every process is killed "
+               "in turn, for ten minutes.", ci="one round of kills"),
+    end_to_end("restart-orders", "No listed order of stops, crashes and disk changes loses a "
+               "committed record.", "e2e-programs", ci="a few orders"),
+    end_to_end("mirror-faults", "Mirrors cope with a bad source, restarts, tiers and queues."),
+    end_to_end("full-speed", "A topic that is written at full speed keeps to `retention.bytes`, "
+               "for half an hour."),
+    Step("busy-cores", "make bench-burn", "Busy cores cause no election and change no ISR, for "
+         "ten minutes.", "20 seconds", builds=NODES),
+    Step("fetch-lanes", f"{HOUSE}test_fetch_lanes",
+         "A catch-up leaves in-sync replicas their share of a link.", "every 11th case"),
+    end_to_end("networks", "Nodes and commands work behind shared names, sidecars and firewalls.",
+               ci="all but real connection tracking"),
+    end_to_end("start-order", "Nodes recover if what they depend on starts ten minutes late.",
+               ci="short outages, without ZooKeeper"),
+    end_to_end("exchanged-addresses", "Nodes recover after their addresses have led to each other.",
+               "last-release", ci="all but the case with SASL"),
+    Step("older-releases", "tests/run.py e2e/test_released_nodes e2e/test_journal "
+         "e2e/test_migrate_checks e2e/test_old_image e2e/test_migrate_rolling e2e/test_mirror",
+         "Upgrades from the programs of each earlier release work.", "those of the last release",
+         builds="build/.deps-test released-programs asan:all asan:e2e-programs",
+         env={"CRAFT_BIN": f"{ROOT}/build/asan/bin"}),
+]
+
+MEMORY = [
+    *in_parts(3, "test-all", "make test-all", "All programs pass with ASan and UBSan.",
+              ci="the light programs, and a share of the heavy ones", builds="test-all-programs",
+              env=AS_IN_CI, may_skip=f"no chromium|Prometheus is not here|{NO_DHE}"),
+    target("test-races", "ThreadSanitizer finds no race in the nodes of end-to-end tests.",
+           "build/.deps-test tsan:all", env=AS_IN_CI, rebuilds=True),
+    target("check-analyzer", "The path analyzer of clang-tidy finds nothing.", "check-ready",
+           ci="clang-tidy without the path analyzer", rebuilds=True),
+]
+
+OPERATIONS = [
+    end_to_end("manual", "The commands of the README and the operators' pages work as written.",
+               "e2e-programs", needs="root"),
+    end_to_end("advice", "The advice of `craft doctor` works when it is pasted.", "e2e-programs",
+               ci="all but the cases that wait for long"),
+    end_to_end("advice-mirrors", "The same for the advice about mirrors.",
+               ci="all but the cases that wait for long"),
+    end_to_end("cli-bad-day", "Every command copes with silent and slow brokers and a lost "
+               "response.", ci="a sample of the commands"),
+    target("test-prometheus", "The shipped alerts and dashboard are right in a real Prometheus.",
+           "build/.deps-test asan:all asan:build/asan/jepsen/faults.so",
+           ci="the rule tests, with promtool"),
+    target("test-browser", "The console works in Chromium.",
+           "build/.deps-test build/.deps-browser asan:all asan:build/asan/jepsen/faults.so",
+           ci="the console's HTTP API"),
+    end_to_end("many-topics", "The console's pages stay small with 10,000 topics.",
+               "build/.deps-browser"),
+]
+
+OTHER_SOFTWARE = [
+    Step("clients", "make e2e-clients", "Clients in Go, Java, JavaScript, Python and Rust work, "
+         "and get the responses that Apache Kafka gives.", "librdkafka, kcat and kafka-python",
+         builds=NODES, needs=JAVA, parts="e2e-clients"),
+    Step("e2e-java-settings", "make e2e-java-settings",
+         "The settings have Apache Kafka's definitions.", builds="build/opt/tests/e2e/settings",
+         needs=JAVA),
+    with_java("e2e-java-tools", "java_tools.py", "Apache Kafka's own tools work, unchanged."),
+    target("e2e-java-names", "craft prints what those tools print, under their names.",
+           ci="stored output of the tools", needs=JAVA),
+    with_java("e2e-java-directories", "kafka_dirs.py",
+              "Apache Kafka and craft read each other's partition directories."),
+    with_java("e2e-java-streams", "streams.py",
+              "Kafka Streams counts exactly once while brokers and instances are killed."),
+    with_java("e2e-java-permissions", "kafka_permissions.py",
+              "ACLs allow and deny the same requests as on Apache Kafka."),
+    with_java("e2e-java-share-groups", "kafka_share_groups.py",
+              "Share groups respond as on Apache Kafka."),
+    with_java("e2e-java-companions", "companions.py connect mirrormaker kafka-ui",
+              "Kafka Connect, MirrorMaker 2 and Kafka UI work."),
+    *in_parts(3, "e2e-upstream", "make e2e-upstream",
+              "Apache Kafka's integration tests pass, but for the listed ones.",
+              builds="all build/opt/tests/upstream/recode", needs=f"{JAVA} javac"),
+    target("e2e-s3", "Tiered storage works on MinIO and Ceph.",
+           f"{NODES} build/opt/tests/e2e/objects", ci="the same checks on a mock",
+           needs="micromamba"),
+    target("test-active-directory", "The manual's settings for Active Directory work with Samba.",
+           ci="OpenLDAP", needs="root"),
+]
+
+MIGRATED = {
+    "mixed": "A cluster of Apache Kafka {} on KRaft moves to craft node by node, and back.",
+    "mixed_transactions": "Transactions run between brokers of craft and of Apache Kafka.",
+    "mixed_groups": "Share groups and streams groups keep working during that move.",
+    "mixed_controllers": "The controllers move one by one under writes, and go back.",
+    "hops": "A cluster on ZooKeeper reaches craft through Kafka's own migration to KRaft.",
+    "kafka_mirror": "craft mirrors a cluster of Apache Kafka, and the mirror is promoted.",
+    "kafka_rolling": "A cluster on ZooKeeper moves broker by broker, and back.",
+    "rolling_secured": "Two secured sites do so, with no change to a client.",
+    "rolling_mistakes": "Its commands may come in the wrong order, twice, or be killed.",
+    "rolling_past": "A site with the leftovers of years moves by the advice of `plan`.",
+    "rolling_released": "Today's programs end a migration that the last release has begun.",
+    "rolling_playbook": "A site's old playbook, which starts Apache Kafka again, does no harm.",
+    "migrate_demo_typed": "The commands that `make migrate-demo` prints work.",
+    "kafka_aged": "Apache Kafka takes back logs that have aged on craft.",
+    "rolling_containers": "The examples for containers move a cluster and take it back.",
+    "kafka_migrate": "A cluster on ZooKeeper moves all at once, and back.",
+    "migrate_faults": "That move loses nothing with a fault at each of its steps.",
+    "migrate_by_hand": "The manual procedure of that move works.",
+}
+RELEASES_IN_TURN = {"mixed": ["3.9.1", "4.4.0"]}
+MIGRATIONS = [
+    *(Step("-".join(["e2e-migrate", name.replace("_", "-"), release]).rstrip("-"),
+           f"make e2e-migrate MIGRATIONS={name} RELEASE={release}", MIGRATED[name].format(release),
+           builds=NODES, needs=JAVA, rebuilds=name == "rolling_secured")
+      for name in make_values("MIGRATIONS")["MIGRATIONS"].split()
+      for release in RELEASES_IN_TURN.get(name, [""])),
+    *(step for release in ("2.8.2", "3.9.1") for step in in_parts(
+        3, f"migration-matrix-{release}",
+        f"make e2e-migrate 'MATRIX={release} canary one-left taken-over handed-back'",
+        f"A half-migrated cluster of {release} loses nothing at any fault, and recovers.",
+        builds=NODES, needs=f"{JAVA} nft")),
+]
+
+PLATFORMS = [
+    target("test-package", "The Debian package installs, runs, upgrades and purges.", "all",
+           needs="root", rebuilds=True),
+    target("test-systemd", "The installation page works on four machines with systemd.", "all",
+           needs=f"root {JAVA}", rebuilds=True),
+    target("test-dist", "The tarball runs on glibc 2.17 and Linux 3.10, and the RPM installs.", "",
+           ci="compilation with the tarball's headers", needs="root micromamba java",
+           rebuilds=True),
+    target("test-image", "The image starts Kafka's cluster shapes, and follows Testcontainers' "
+           "steps.", "all", needs="root", rebuilds=True),
+    target("test-kubernetes", "The chart works on a real API server.", "all",
+           needs="root micromamba", rebuilds=True),
+    target("test-engine", "The image runs in Docker, in Compose and on a kubelet.", "all",
+           needs="root micromamba", emulated=True, rebuilds=True),
+    target("test-debian13", "craft builds without a warning on Debian 13, and serves real clients "
+           "there.", "", needs="root", env=AS_IN_CI, rebuilds=True),
+    target("test-newest", "`make cluster` and `make test` work without root, with the newest "
+           "compiler and libraries.", "", needs="root micromamba", env=AS_IN_CI, rebuilds=True),
+    *in_parts(4, "test-arm64", "make test-arm64",
+              "The unit tests and real clients pass on emulated ARM.", builds=NODES, env=AS_IN_CI,
+              emulated=True, rebuilds=True),
+]
+
+CLAIMS = {
+    "Simulated clusters keep the guarantees": SIMULATIONS,
+    "Real clusters keep them under faults": PARTITION_TESTS,
+    "The simulators find bugs": INJECTED_BUGS,
+    "Real nodes survive restarts, upgrades and bad networks": REAL_NODES,
+    "Bad input harms no node": BAD_INPUT,
+    "The programs have no memory errors or races": MEMORY,
+    "The manual and the tools work": OPERATIONS,
+    "Kafka's clients and tools work": OTHER_SOFTWARE,
+    "Clusters of Apache Kafka move to craft, and back": MIGRATIONS,
+    "craft installs and runs elsewhere": PLATFORMS,
+    "The figures hold": BENCHMARKS,
+}
+STEPS = [step for steps in CLAIMS.values() for step in steps]

@@ -7,6 +7,7 @@ Do that after a whole .ci/run on an otherwise idle machine, and commit the list.
 a run slower, and leaves out no test.
 """
 import functools
+import os
 import sys
 from pathlib import Path
 from typing import NamedTuple
@@ -40,7 +41,9 @@ def save(path: Path, table: Table) -> None:
     for (name, variant), each in sorted(table.items()):
         lines[name] = f"{lines.get(name, name)} {variant}={each.seconds:.1f}/{each.cpu_s:.2f}"
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(HEADING + "".join(line + "\n" for line in lines.values()))
+    new = path.with_suffix(f".{os.getpid()}")  # another run may be reading the list
+    new.write_text(HEADING + "".join(line + "\n" for line in lines.values()))
+    new.replace(path)
 
 
 def record(table: Table) -> None:

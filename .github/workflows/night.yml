@@ -1,5 +1,5 @@
 # What CI has no time for. Each night continues where the last one ended, and leaves the new
-# docs/developers/passed.md as an artifact for a maintainer to commit.
+# tests/passed.md as an artifact for a maintainer to commit.
 name: Night
 
 on:
@@ -39,7 +39,7 @@ jobs:
           path: |
             build/night/state.json
             build/night/*/corpus
-            docs/developers/passed.md
+            tests/passed.md
           key: night/${{ github.run_id }}
           restore-keys: night/
       - name: Start steps for three hours
@@ -54,13 +54,13 @@ jobs:
           path: |
             build/night/state.json
             build/night/*/corpus
-            docs/developers/passed.md
+            tests/passed.md
           key: night/${{ github.run_id }}
       - uses: actions/upload-artifact@v4
         if: always()
         with:
           name: night
           path: |
-            docs/developers/passed.md
+            tests/passed.md
             build/night/*.log
             build/night/*/found

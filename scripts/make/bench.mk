@@ -130,7 +130,7 @@ bench-jepsen: ## judge a history of 10,000,000 operations: time and memory
 bench-burn: ## a cluster beside busy cores for ten minutes: no elections, no changed ISR
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all
-	@CRAFT_BURN_S=$${CRAFT_BURN_S:-600} $(PYTHON) tests/e2e/test_burn.py
+	@CRAFT_SIZE=$${CRAFT_SIZE:-full} $(PYTHON) tests/e2e/test_burn.py
 bench-peer: ## the same loads and partial failures beside Apache Kafka, in turn (needs Java and Maven Central)
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump jepsen-programs

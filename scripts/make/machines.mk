@@ -18,12 +18,14 @@ all: $(if $(EMULATOR),$(EMULATED))
 # Real clients against a cluster: plain, with TLS and SASL, and with transactions.
 MAIN_JOB := e2e/test_kcat e2e/test_confluent e2e/test_kafka_python e2e/test_transactions
 
+ON_ARM64 = CRAFT_VARIANT=arm64 CRAFT_BIN=$(CURDIR)/build/arm64/emulated $(PYTHON) tests/run.py \
+           $(IN_PART) unit/ $(MAIN_JOB)
 test-arm64: ## under qemu-user: unit tests, a cluster with real clients, files of both architectures
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all
-	@$(MAKE) --no-print-directory V=arm64 all unit-programs
-	@CRAFT_VARIANT=arm64 CRAFT_BIN=$(CURDIR)/build/arm64/emulated $(PYTHON) tests/run.py unit/ $(MAIN_JOB)
-	@$(PYTHON) tests/e2e/architectures.py
+	@programs=$$($(ON_ARM64) --programs) && $(MAKE) --no-print-directory V=arm64 all $$programs
+	@$(ON_ARM64)
+	@$(if $(filter-out 1/%,$(PART)),,$(PYTHON) tests/e2e/architectures.py)
 
 # These depend on the version of OpenSSL.
 TLS_UNITS := $(filter tests/unit/security/% tests/unit/net/test_tls,$(UNIT_SOURCES:.c=))

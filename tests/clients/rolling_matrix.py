@@ -33,6 +33,7 @@ from rolling_cells import ALONE, EVENTS, INTERVAL_S, STAGES, MatrixSite, measure
 
 from lib import BIN, DIR, SKIPPED  # isort: skip (ends.py finds it)
 from cores import usable_cores  # isort: skip
+from size import part  # isort: skip
 
 RELEASES = ["2.8.2", "3.9.1"]
 STAGGER_S = 20  # between the starts of two sites, whose JVMs would otherwise starve each other
@@ -138,6 +139,8 @@ def main() -> None:
     parser.add_argument("--results", default=f"{DIR}/results.jsonl", help="it is appended to")
     parser.add_argument("--jobs", type=int, default=2 * usable_cores(),
                         help="sites that run at once; default: two for each core")
+    parser.add_argument("--part", type=part, default="1/1", metavar="K/N",
+                        help="only every Nth event, from the Kth on")
     parser.add_argument("--table", action="store_true", help="run nothing")
     parser.add_argument("--site", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
@@ -153,7 +156,7 @@ def main() -> None:
     for prefix in prefixes:
         if not any(event.startswith(prefix) for event in EVENTS):
             parser.error(f"{prefix} is no release, stage or event")
-    events = [event for event in EVENTS if event.startswith(prefixes or "")]
+    events = [event for event in EVENTS if event.startswith(prefixes or "")][options.part]
     sites = [(release, stage) for stage in stages or STAGES for release in releases or RELEASES]
     os.makedirs(DIR, exist_ok=True)
     ends = [] if options.table else run_sites(sites, events, options.results, options.jobs)

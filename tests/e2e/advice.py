@@ -7,7 +7,7 @@ import subprocess
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from lib import BIN, DIR, case, wait_for
+from lib import BIN, DIR, IS_FULL, case, wait_for
 from wire import Connection
 
 DEADLINE_S = 120  # some findings take a minute to come or to go
@@ -21,8 +21,8 @@ Finding = dict[str, Any]
 
 
 def night_case(function: Callable[..., None]) -> Callable[..., None]:
-    """A case that waits for long, and runs only with CRAFT_ALL_ADVICE=1."""
-    return case(function) if os.environ.get("CRAFT_ALL_ADVICE") else function
+    """A case that waits for long, and runs only at the full size."""
+    return case(function) if IS_FULL else function
 
 
 def doctor(bootstrap: str, *words: str) -> str:

@@ -36,6 +36,7 @@ from harness.node import (JVM_TERMINATED, KILLED, REFUSALS, Node, check_end, che
                           end_nodes, refusal, scope)
 from harness.roles import settings_of
 from ports import free_port, free_port_base
+from size import IS_FULL
 
 # A command without an address must never reach the user's own cluster: this one is rejected.
 os.environ["CRAFT_BOOTSTRAP_SERVER"] = "none"

@@ -2,7 +2,7 @@
 """Under attack and under load: hostile frames, idle and slow and greedy peers, no descriptors left,
 no memory left. Whatever they do, a client beside them works, and memory keeps its bounds.
 
-CRAFT_ATTACK_S is how long the frames are thrown (12 s)."""
+The frames are thrown for 12 s, or for 120 s with CRAFT_SIZE=full."""
 import os
 import random
 import resource
@@ -14,11 +14,11 @@ import time
 
 from confluent_kafka import Consumer, Producer
 
-from lib import (Cluster, case, create_topic, main, new_topic, produce_all, read_all, unique,
-                 wait_for)
+from lib import (IS_FULL, Cluster, case, create_topic, main, new_topic, produce_all, read_all,
+                 unique, wait_for)
 from wire import APIS, Connection, has, request
 
-SECONDS = float(os.environ.get("CRAFT_ATTACK_S", "12"))
+SECONDS = 120 if IS_FULL else 12
 SEED = int(os.environ.get("SEED", "20261121"))
 CONNECTIONS = 64
 BUDGET = 32 << 20

@@ -2,7 +2,7 @@
 """Every core is busy with other things: the cluster gets slower and nothing else. No controller is
 elected, no broker is fenced, no leader changes, no replica leaves an ISR.
 
-CRAFT_BURN_S is for how long (20 s), CRAFT_BURN_NICE with which niceness (0).
+It lasts 20 s, or ten minutes with CRAFT_SIZE=full. CRAFT_BURN_NICE is the niceness (0).
 `make bench-burn` does it for ten minutes with the optimised build."""
 import json
 import os
@@ -13,9 +13,9 @@ import time
 
 from confluent_kafka import Producer
 
-from lib import case, main, new_topic, wait_for
+from lib import IS_FULL, case, main, new_topic, wait_for
 
-SECONDS = float(os.environ.get("CRAFT_BURN_S", "20"))
+SECONDS = 600 if IS_FULL else 20
 NICENESS = int(os.environ.get("CRAFT_BURN_NICE", "0"))
 PARTITIONS = 12
 INTERVAL_S = 0.01

@@ -1,14 +1,13 @@
 #!/usr/bin/python3
 """Consume, transform, produce, while every process is killed in turn: each input is once in the
-output. CRAFT_EXACTLY_ONCE_S: for how many seconds (make test-all: one round)."""
-import os
+output. It runs one round, or ten minutes with CRAFT_SIZE=full."""
 import time
 from collections import Counter
 
-from lib import case, main, new_topic, produce_all, wait_for
+from lib import IS_FULL, case, main, new_topic, produce_all, wait_for
 from txn import Copier, read_to_end
 
-SECONDS = int(os.environ.get("CRAFT_EXACTLY_ONCE_S", "0"))
+SECONDS = 600 if IS_FULL else 0
 INPUTS_A_FAULT = 500
 
 

@@ -6,7 +6,7 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from lib import BIN, Node, case, free_port, main, wait_for
+from lib import BIN, IS_FULL, Node, case, free_port, main, wait_for
 from own_nodes import Site, listeners, must, site, tool
 from relay import ByteRelay
 from released.builds import RELEASES, bin_of
@@ -107,7 +107,7 @@ def nodes_recover_with_sasl_and_one_certificate() -> None:
         wait_for(lambda: not cluster.reports_wrong_address(), 60, "the finding's end")
 
 
-if os.environ.get("CRAFT_ALL_EXCHANGES"):  # it waits for two health checks; the night sets this
+if IS_FULL:  # it waits for two health checks
     case(nodes_recover_with_sasl_and_one_certificate)
 
 

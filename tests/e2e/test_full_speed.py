@@ -1,5 +1,5 @@
-"""A topic that is written at full speed keeps to retention.bytes. CRAFT_FULL_SPEED_S is for how
-long; it runs only when it is asked for by name, and in the night."""
+"""A topic that is written at full speed keeps to retention.bytes. It is written for 30 s, or for
+half an hour with CRAFT_SIZE=full."""
 import glob
 import os
 import threading
@@ -7,9 +7,9 @@ import time
 
 from confluent_kafka import Message, Producer
 
-from lib import Cluster, case, main, new_topic, wait_for
+from lib import IS_FULL, Cluster, case, main, new_topic, wait_for
 
-SECONDS = float(os.environ.get("CRAFT_FULL_SPEED_S", "30"))
+SECONDS = 1800 if IS_FULL else 30
 MIB = 1 << 20
 QUEUE_KIB = 8 << 10  # of the producer: some milliseconds of its load
 SEGMENT_BYTES = 8 * MIB
@@ -100,7 +100,7 @@ def retention_by_size_keeps_the_size(cluster: Cluster) -> None:
     turns = load.sent / (RETENTION_BYTES + SEGMENT_BYTES)
     print(f"    {load.sent / MIB:.0f} MiB written, {turns:.0f} times what stays; at most "
           f"{largest / MIB:.0f} MiB on a disk", flush=True)
-    assert turns > 2 or SECONDS < 30
+    assert turns > 2
     wait_for(lambda: all(size_of(f"{cluster.dir}/{node}/{topic}-0/*.log*") <=
                          RETENTION_BYTES + SEGMENT_BYTES for node in cluster.brokers),
              OVER_S, "no broker keeps too much")

@@ -10,7 +10,7 @@ from pathlib import Path
 import tiers
 import world
 from cli_lib import craft
-from lib import (BIN, Cluster, Node, case, free_port, fresh_dir, http_port, main, unique,
+from lib import (BIN, IS_FULL, Cluster, Node, case, free_port, fresh_dir, http_port, main, unique,
                  wait_for)
 from mock_s3 import MockS3
 from own_nodes import must, tool
@@ -177,7 +177,7 @@ def a_change_succeeds_after_the_firewall_has_forgotten_idle_connections() -> Non
         cluster.end()
 
 
-if os.environ.get("CRAFT_ALL_NETWORKS"):  # it waits for over a minute; the night sets this
+if IS_FULL:  # it waits for over a minute
     case(a_change_succeeds_after_the_firewall_has_forgotten_idle_connections)
 
 world.enter()

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Orders of stops, crashes and disk changes that must not lose or replace a committed record.
 
-CI runs the cases marked with @case. `make night ONLY=restart-orders` runs all of them.
+CI runs the cases marked with @case. CRAFT_SIZE=full runs all of them.
 """
 import contextlib
 import fcntl
@@ -17,7 +17,7 @@ from typing import Any
 
 import tiers
 from advice import await_finding
-from lib import Cluster, case, main, produce_all, read_all, wait_for
+from lib import IS_FULL, Cluster, case, main, produce_all, read_all, wait_for
 from moves import raw
 from relay import Front, Request, edited
 from released.builds import bin_of
@@ -34,7 +34,7 @@ TIERED = "remote.storage.enable=true"
 
 
 def night_case(function: Callable[[], None]) -> None:
-    if os.environ.get("CRAFT_ALL_ORDERS"):
+    if IS_FULL:
         case(function)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """A node starts before each thing that it depends on, and serves once that is there. It is
-restarted by the rules of the shipped units. CRAFT_START_ORDER_S prolongs the outages."""
+restarted by the rules of the shipped units. CRAFT_SIZE=full prolongs the outages."""
 import http.server
 import os
 import re
@@ -19,13 +19,13 @@ import rolling_scene
 import tiers
 import world
 from guarded import MODULES, password_of
-from lib import BIN, DIR, ROOT, Node, case, free_port, fresh_dir, main, wait_for
+from lib import BIN, DIR, IS_FULL, ROOT, Node, case, free_port, fresh_dir, main, wait_for
 from mock_s3 import MockS3
 from old_site import write
 from own_nodes import tool
 from slapd import Slapd
 
-OUTAGE_S = float(os.environ.get("CRAFT_START_ORDER_S", "0"))
+OUTAGE_S = 600 if IS_FULL else 0
 BEARER = f"{MODULES}.oauthbearer.OAuthBearerLoginModule required"
 LATE_NAME, LATE_ADDRESS = "late.craft.test", "10.26.1.1"
 
@@ -156,7 +156,7 @@ def zookeeper(stack: ExitStack) -> Row:
 
 TABLE = [own_name, controllers_name, own_address, address_of_metrics, issuers_keys, issuers_tokens,
          kerberos, ldap, object_store]
-if OUTAGE_S > 0:  # a JVM costs too much for CI; the night sets this
+if IS_FULL:  # a JVM costs too much for CI
     TABLE.append(zookeeper)
 
 

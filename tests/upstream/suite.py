@@ -20,6 +20,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 
+import size
 from cores import usable_cores
 from jvm import BIN, HERE, OUT, SKIPPED, Adapter, Worker, digest, isolated
 from verdict import REASONS, Expected, Result, matches
@@ -91,8 +92,9 @@ class Suite:
         problems = list(filter(None, map(self.expected.surprise, results)))
         if not all(by_method):
             problems.append(f"{by_method.count([])} of {len(methods)} methods have not run")
-        elif methods == self.adapter.methods:
-            problems += [f"UNUSED ENTRY  {pattern}" for pattern in self.expected.unused(results)]
+        elif all(of_all := [self.results(method) for method in self.adapter.methods]):
+            problems += [f"UNUSED ENTRY  {pattern}" for pattern in self.expected.unused(
+                [result for some in of_all for result in some])]
         for problem in problems:
             print(problem)
         counts = Counter(result.status for result in results)
@@ -110,6 +112,8 @@ def main() -> None:
     parser.add_argument("names", nargs="*", metavar="CLASS[#METHOD]", help="run these, also again")
     parser.add_argument("--jobs", type=int, default=min(JOBS_PER_CORE * usable_cores(), JOBS_MAX),
                         help="tests at a time")
+    parser.add_argument("--part", type=size.part, default="1/1", metavar="K/N",
+                        help="only every Nth method, from the Kth on")
     parser.add_argument("--keep", action="store_true", help="accept results of earlier builds")
     parser.add_argument("--report", action="store_true", help="run nothing")
     parser.add_argument("--server", choices=("craft", "kafka"), default="craft",
@@ -126,6 +130,7 @@ def main() -> None:
     if options.names:
         methods = [method for method in methods
                    if any(matches(method, name) for name in options.names)]
+    methods = methods[options.part]
     if not options.report:
         suite.run([method for method in methods if options.names or not suite.results(method)],
                   options.jobs)

@@ -12,10 +12,13 @@ import subprocess
 import sys
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), os.pardir, os.pardir, os.pardir))
+sys.path.append(os.path.join(ROOT, "tests"))
+from size import IS_FULL  # noqa: E402
+
 RELEASES = ("72b5ae2", "cf807b4", "aac41f76", "27660609", "efee0bc8", "49ba8717", "73a96241",
             "8147e975", "0741cf94")
-# Those whose programs the tests run. `make night` sets the variable.
-TESTED = RELEASES[1:] if os.environ.get("CRAFT_ALL_RELEASES") else RELEASES[-1:]
+# Those whose programs the tests run.
+TESTED = RELEASES[1:] if IS_FULL else RELEASES[-1:]
 
 
 def bin_of(commit: str, optimized: bool = False) -> str:
@@ -34,7 +37,8 @@ def build(commit: str, optimized: bool = False) -> bool:
     os.makedirs(tree, exist_ok=True)
     subprocess.run(["tar", "-x", "-C", tree], input=files.stdout, check=True)
     print(f"  building release {commit}", flush=True)
-    env = {name: value for name, value in os.environ.items() if not name.startswith("MAKE")}
+    env = {name: value for name, value in os.environ.items()
+           if not name.startswith(("MAKE", "COMMIT"))}
     flags = [] if optimized else ["FLAGS_opt=-O0"]
     subprocess.run(["make", "-C", tree, "V=opt", *flags, "WARN=", "all"], env=env,
                    stdout=subprocess.DEVNULL, check=True)

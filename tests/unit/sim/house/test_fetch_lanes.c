@@ -760,8 +760,8 @@ int main(void)
     tcase_add_loop_test(tc, a_catch_up_takes_the_room_that_a_long_round_trip_leaves, 0, 4);
     tcase_add_loop_test(tc, it_yields_again_when_that_room_is_gone, 0, 4);
     tcase_add_loop_test(tc, a_catch_up_that_wins_the_queue_pushes_no_replica_out, 0, 3);
-    /* The night runs all cells. */
-    for (int i = 0; i < CELLS; i += getenv("CRAFT_ALL_CELLS") != NULL ? 1 : 11) {
+    const char *size = getenv("CRAFT_SIZE");
+    for (int i = 0; i < CELLS; i += size != NULL && strcmp(size, "full") == 0 ? 1 : 11) {
         tcase_add_loop_test(tc, a_writer_keeps_its_share, i, i + 1);
     }
     return unit_run(suite_create("fetch_lanes"), tc);

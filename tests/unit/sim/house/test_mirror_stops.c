@@ -5,7 +5,7 @@
  * for each case: a kill, power cut or shutdown, of a broker or the active controller, on either
  * side. The child runs the rest of the drill.
  *
- * CRAFT_EVERY=1 runs all cases instead of a sample; CRAFT_CASE=n only that one of each drill. */
+ * CRAFT_SIZE=full runs all cases instead of a sample; CRAFT_CASE=n only that one of each drill. */
 #include "tests/unit/sim/house/mirror_fixture.h"
 
 #include <sys/wait.h>
@@ -72,12 +72,13 @@ static void fork_case(uint64_t number)
 static void take_step(void)
 {
     uint64_t only = number_from("CRAFT_CASE", 0);
-    uint64_t every = number_from("CRAFT_EVERY", SAMPLE_EVERY);
+    const char *size = getenv("CRAFT_SIZE");
+    uint64_t every = size != NULL && strcmp(size, "full") == 0 ? 1 : SAMPLE_EVERY;
     for (int i = 0; i < CASES_PER_STEP && world.after_event != NULL; i++) {
         if (++search.cases == only) {
             search.run++;
             inject(only);
-        } else if (only == 0 && every > 0 && (search.cases + world.seed) % every == 0) {
+        } else if (only == 0 && (search.cases + world.seed) % every == 0) {
             fork_case(search.cases);
         }
     }
