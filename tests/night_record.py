@@ -40,7 +40,7 @@ def tested_commit(root: str) -> str:
 
 
 class Row(NamedTuple):
-    commit: str  # followed by the skip, if the step has only passed with one
+    commit: str  # with a remark, if the step has only failed, or passed with a skip
     date: str
     amount: str
 
@@ -78,14 +78,15 @@ class Record:
         elif result == "partial" and not (old and old.is_pass):
             self.rows[step] = Row(f"{commit}, but skipped `{re.sub('[`|]', ' ', reason)}`", today,
                                   amount)
-        elif result == "FAILED" and old and (old.commit == commit or not old.is_pass):
-            del self.rows[step]
+        elif result == "FAILED" and (not old or old.commit == commit or not old.is_pass):
+            self.rows[step] = Row(f"**failed** on {commit}", today, amount)
         self.write()
 
     def line(self, step: Step) -> str:
-        never = f"cannot pass: {step.cannot_pass}" if step.cannot_pass else "not run, or failed"
+        result = (f"cannot pass: {step.cannot_pass}", "", "") if step.cannot_pass else \
+            self.rows.get(step.name, ("not run", "", ""))
         in_ci = "; ".join(filter(None, [step.ci, "small, in turn" if step.small else ""]))
-        cells = f"`{step.name}`", step.shows, in_ci, *self.rows.get(step.name, (never, "", ""))
+        cells = f"`{step.name}`", step.shows, in_ci, *result
         return "|" + "".join(f" {cell} |" if cell else " |" for cell in cells) + "\n"
 
     def text(self) -> str:
