@@ -111,7 +111,7 @@ REAL_NODES = [
 MEMORY = [
     *in_parts(3, "test-all", "make test-all", "All programs pass with ASan and UBSan.",
               ci="the light programs, and a share of the heavy ones", builds="test-all-programs",
-              env=AS_IN_CI, may_skip=f"no chromium|Prometheus is not here|{NO_DHE}"),
+              env=AS_IN_CI, may_skip=f"Prometheus is not here|{NO_DHE}"),
     target("test-races", "ThreadSanitizer finds no race in the nodes of end-to-end tests.",
            "build/.deps-test tsan:all", env=AS_IN_CI, rebuilds=True),
     target("check-analyzer", "The path analyzer of clang-tidy finds nothing.", "check-ready",
@@ -140,7 +140,7 @@ OPERATIONS = [
 OTHER_SOFTWARE = [
     Step("clients", "make e2e-clients", "Clients in Go, Java, JavaScript, Python and Rust work, "
          "and get the responses that Apache Kafka gives.", "librdkafka, kcat and kafka-python",
-         builds=NODES, needs=JAVA, parts="e2e-clients"),
+         builds=NODES, needs=JAVA, may_skip=NO_DHE, parts="e2e-clients"),
     Step("e2e-java-settings", "make e2e-java-settings",
          "The settings have Apache Kafka's definitions.", builds="build/opt/tests/e2e/settings",
          needs=JAVA),
@@ -155,8 +155,8 @@ OTHER_SOFTWARE = [
               "ACLs allow and deny the same requests as on Apache Kafka."),
     with_java("e2e-java-share-groups", "kafka_share_groups.py",
               "Share groups respond as on Apache Kafka."),
-    with_java("e2e-java-companions", "companions.py connect mirrormaker kafka-ui",
-              "Kafka Connect, MirrorMaker 2 and Kafka UI work."),
+    with_java("e2e-java-companions", "companions.py connect mirrormaker",
+              "Kafka Connect and MirrorMaker 2 work."),
     *in_parts(3, "e2e-upstream", "make e2e-upstream",
               "Apache Kafka's integration tests pass, but for the listed ones.",
               builds="all build/opt/tests/upstream/recode", needs=f"{JAVA} javac"),

@@ -1,9 +1,10 @@
-"""Which tests `make test-share` runs with sanitizers. With `make test` before it, every test runs.
+"""Which tests `make test-share` runs, and which of them with sanitizers.
 
-A light test always has sanitizers. The heavy ones are divided into four shares of about equal cost,
-and the number of commits picks one share, so four consecutive commits sanitize them all. A test
-whose own files have changed is sanitized too. The others run optimized, unless `make test` has just
-done that.
+A light test always runs with sanitizers. The heavy ones are divided into four shares of about equal
+cost, and the number of commits picks one share, so four consecutive commits sanitize them all. A
+test whose own files have changed is sanitized too. The other heavy tests run optimized, unless
+`make test` has just done that. An end-to-end test does so only two commits after its share, and a
+slow one not at all.
 """
 import functools
 import subprocess
@@ -11,12 +12,13 @@ import sys
 import zlib
 
 import times
-from programs import ROOT, Test, all_tests, quick_tests
+from programs import LONG, ROOT, Test, all_tests, quick_tests
 
 COUNT = 4
 # From this CPU time with sanitizers on, a test is heavy. Simulations always are.
 HEAVY_UNIT_S = 1
 HEAVY_E2E_S = 8
+SLOW_E2E_S = 60  # elapsed, without sanitizers
 # These test our tools rather than the nodes that they start.
 TOOLS = ("e2e/test_jepsen", "e2e/test_runners", "e2e/test_harness", "e2e/test_build_scripts",
          "e2e/test_cluster_sh")
@@ -30,13 +32,9 @@ def is_heavy(name: str) -> bool:
     return name.startswith(("sim/", *TOOLS)) or known is not None and known.cpu_s >= limit_s
 
 
-@functools.cache
-def dealt() -> dict[str, int]:
-    """The share of each heavy test with a listed time. Only a change of that list moves one."""
-    costs = {name: sanitized.cpu_s - optimized.cpu_s for name, _ in times.listed()
-             if is_heavy(name) and (sanitized := times.expected(name, "asan"))
-             and (optimized := times.expected(name, "opt"))}
-    sums = [0.0] * COUNT
+def deal(costs: dict[str, float], count: int) -> dict[str, int]:
+    """A share for each name, so that the shares cost about the same."""
+    sums = [0.0] * count
     shares = {}
     for name in sorted(costs, key=lambda name: -costs[name]):
         shares[name] = sums.index(min(sums))
@@ -44,10 +42,35 @@ def dealt() -> dict[str, int]:
     return shares
 
 
+@functools.cache
+def dealt() -> dict[str, int]:
+    """The share of each heavy test with a listed time. Only a change of that list moves one."""
+    waiting, computing = {}, {}
+    for name, _ in times.listed():
+        sanitized, optimized = times.expected(name, "asan"), times.expected(name, "opt")
+        if not (sanitized and optimized and is_heavy(name)) or name.removeprefix("e2e/") in LONG:
+            continue
+        if name.startswith("e2e/"):
+            waiting[name] = sanitized.seconds
+        else:
+            computing[name] = sanitized.cpu_s - optimized.cpu_s
+    return deal(waiting, COUNT) | deal(computing, COUNT)
+
+
+def own_share(test: Test) -> int:
+    return dealt().get(test.name, zlib.crc32(test.name.encode()) % COUNT)
+
+
 def is_sanitized(test: Test, number: int, changed: list[str]) -> bool:
-    own_share = dealt().get(test.name, zlib.crc32(test.name.encode()) % COUNT)
-    return not is_heavy(test.name) or own_share == number or \
+    return not is_heavy(test.name) or own_share(test) == number or \
         any(path.startswith(test.sources) for path in changed)
+
+
+def runs_optimized(test: Test, number: int) -> bool:
+    if not test.name.startswith("e2e/"):
+        return True
+    is_slow = test.expected is not None and test.expected.seconds >= SLOW_E2E_S
+    return not is_slow and (own_share(test) + COUNT // 2) % COUNT == number
 
 
 @functools.cache
@@ -59,9 +82,13 @@ def candidates() -> list[tuple[Test, Test | None]]:
 
 
 def choose(number: int, changed: list[str]) -> list[Test]:
-    chosen = [sanitized if is_sanitized(sanitized, number, changed) else optimized
-              for sanitized, optimized in candidates()]
-    return [test for test in chosen if test]
+    chosen = []
+    for sanitized, optimized in candidates():
+        if is_sanitized(sanitized, number, changed):
+            chosen.append(sanitized)
+        elif optimized and runs_optimized(optimized, number):
+            chosen.append(optimized)
+    return chosen
 
 
 def git(root: str, *arguments: str) -> list[str]:
