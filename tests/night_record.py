@@ -20,8 +20,10 @@ HEAD = """# What has passed
 
 CI runs the unit, simulation and end-to-end tests. These are the steps that take too long for it,
 grouped by the claim that they support. Each has the last commit on which it passed at its full
-size, and how much ran then. "Small, in turn" means that CI also runs the step at its smallest size,
-once in ten commits. [`make night`](../docs/developers/testing.md#the-night) generates this page.
+size, and how much ran then. The column "in CI" says what CI runs of the step: at every commit, or
+for a [heavy program](README.md#shares-of-the-test-programs) at least at every fourth. "Small, in
+turn" means that CI runs the step at its smallest size once in ten commits.
+[`make night`](../docs/developers/testing.md#the-night) generates this page.
 """
 COLUMNS = """| step | shows | in CI | last passed on | date | what ran |
 |---|---|---|---|---|---|

@@ -30,7 +30,7 @@ class Step:
     name: str
     command: str  # SEED and COUNT stand for the seeds of a round, in `env` too
     shows: str = ""  # one line for passed.md
-    ci: str = ""  # what CI runs of it at every commit
+    ci: str = ""  # what CI runs of it outside the rotation
     small: Small | None = None
     # Targets of make, as TARGET or VARIANT:TARGET. A command in build/ is built without mention.
     builds: str = ""
