@@ -22,6 +22,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests"))
 from injection import Bug, Escaped, options, run_all  # noqa: E402
+from size import IS_SMALL, part  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(HERE)
@@ -167,6 +168,9 @@ LATE = {MISTAKES[name]: turns for name, turns in {
     "jepsen/24-a-denial-is-ignored": ALWAYS_LATE,
     "jepsen/25-sweep-takes-listed-segments": ALWAYS_LATE,
 }.items()}
+# All that run with CRAFT_SIZE=small: they need no fault, and the first test finds them.
+QUICKEST = ["cluster_plants/95-second-batch-of-a-transaction-is-refused",
+            "jepsen/17-batch-without-a-producer-id-is-dropped"]
 # Schedules that once made a test INVALID. They run with the tests that have no bug.
 SOUND = ["old-copy-then-power", "proposed-member"]
 # Those that only the simulators find, and why.
@@ -235,19 +239,23 @@ def hunt(bug: Bug, tries: int) -> tuple[str, str]:
 def main() -> None:
     parser = options(__doc__, jobs=1)
     parser.add_argument("--tries", type=int, default=5, help="seeds for each bug (%(default)s)")
+    parser.add_argument("--part", type=part, default=slice(None), metavar="K/N",
+                        help="only every Nth test, with its bugs")
     given = parser.parse_args()
+    words = given.words or (QUICKEST if IS_SMALL else [""])
 
     def chosen(table: Iterable[str]) -> list[str]:
-        return [name for name in table if any(word in name for word in given.words or [""])]
+        return [name for name in table if any(word in name for word in words)]
+    all_tests = sorted({*(MISTAKES[name] for name in chosen(MISTAKES)), *chosen(SOUND)})
+    tests = all_tests[given.part]
     if not given.no_baseline:
-        tests = sorted({*(MISTAKES[name] for name in chosen(MISTAKES)), *chosen(SOUND)})
         with ThreadPoolExecutor(given.jobs) as pool:
-            if any(pool.map(has_false_alarm, range(len(tests)), tests)):
+            if any(pool.map(has_false_alarm, map(all_tests.index, tests), tests)):
                 sys.exit(1)
         print(f"ok   no mistake: nothing is found in {len(tests)} tests", flush=True)
     for name in chosen(HIDDEN):
-        print(f"skip {name}: only the simulators find it: {HIDDEN[name]}")
-    run_all([Bug(Path(patch_of(name))) for name in chosen(MISTAKES)],
+        print(f"SKIPPED: {name}: only the simulators find it: {HIDDEN[name]}")
+    run_all([Bug(Path(patch_of(name))) for name in chosen(MISTAKES) if MISTAKES[name] in tests],
             lambda bug: hunt(bug, given.tries), given.jobs, True, len(chosen(HIDDEN)))
 
 

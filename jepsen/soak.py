@@ -8,10 +8,11 @@ account.jsonl and index.html in --out, and a later call continues with the next 
 results of tests that are not valid are kept. Exit status: 1 if a test of this call is INVALID, 2
 if none is valid.
 
-Six consecutive seeds, from a multiple of six, have every family of faults.
+Seven consecutive seeds, from a multiple of seven, have every family of faults.
 """
 import argparse
 import glob
+import math
 import os
 import re
 import shutil
@@ -72,7 +73,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("--minutes", type=int, default=120, metavar="N", help="of faults, in all tests (120)")
+    add("--minutes", type=float, default=120, metavar="N", help="of faults, in all tests (120)")
     add("--jobs", type=int, default=1, metavar="N", help="clusters side by side (1)")
     add("--time-limit", type=int, default=180, metavar="S", help="of each test (180)")
     add("--rate", type=int, default=100, metavar="HZ", help="of each test (100)")
@@ -86,7 +87,7 @@ def main() -> int:
     os.makedirs(arguments.out, exist_ok=True)
     first = max((one.seed + 1 for one in account.read(arguments.out)), default=0) \
         if arguments.seed is None else arguments.seed
-    seeds = range(first, first - (-60 * arguments.minutes // arguments.time_limit))
+    seeds = range(first, first + math.ceil(60 * arguments.minutes / arguments.time_limit))
     verdicts = set()
     pool = ThreadPoolExecutor(arguments.jobs)
     try:

@@ -3,6 +3,8 @@
 running cluster, and on hosts over SSH (jepsen_hosts.py). Needs root and Debian's archive.
 
     tests/jepsen_package.py [WORD…]     the packages of build/deb (make deb); cases with these words
+
+With CRAFT_SIZE=small it runs one short case of each of the three.
 """
 import glob
 import hashlib
@@ -27,6 +29,7 @@ from isolate import must
 from jepsen_hosts import Machine, read, write
 from lib import CASES, SKIPPED, case, run_case, wait_for
 from network import Network
+from size import sized
 
 OUT = os.path.join(ROOT, "build/test/jepsen-package")
 # The test has a /tmp of its own, which lacks the mount point of a tree that is there.
@@ -36,6 +39,7 @@ NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 QUICK = ["broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500"]
 CONTROLLERS = [f"controller-{i}" for i in (1, 2, 3)]
 FAULTS = ["kill", "partition", "pause", "restart", "term", "clock"]
+SHORT_CASES = ["after_kill_9", "client_certificate", "cannot_be_used"]
 HOSTS: dict[str, Machine] = {}
 
 
@@ -400,8 +404,8 @@ def world() -> int:
     for name in "one", "two", "three", "other", "unknown":
         HOSTS[name] = Machine(network, name, is_known=name != "unknown")
         HOSTS[name].run("nft", "add table inet own")
-    words = [run_case(one, None) for one in CASES
-             if len(sys.argv) < 2 or any(word in one.__name__ for word in sys.argv[1:])]
+    chosen = sys.argv[1:] or sized(SHORT_CASES, [""])
+    words = [run_case(one, None) for one in CASES if any(word in one.__name__ for word in chosen)]
     print(f"{words.count('ok')} passed, {words.count('FAIL')} failed; their files: {OUT}/tmp")
     return 0 if set(words) == {"ok"} else 1
 

@@ -1,70 +1,115 @@
 """The steps of the night that are partition tests, or inject bugs. See night_steps.py."""
 from typing import Any
 
-from night_step import AS_IN_CI, JAVA, Step, target
+from night_step import JAVA, Small, Step, in_parts, target
+
+READY = "jepsen-ready"
 
 
-def partition_test(name: str, options: str, shows: str, needs: str = "",
-                   builds: str = "", **more: Any) -> Step:
-    return Step("jepsen-" + name, f"tests/night_jepsen.py SEED --only --rate 40 {options}", shows,
-                builds=f"jepsen-ready {builds}", seeds=1, needs=f"root {needs}", **more)
+def partition_test(name: str, options: str, if_small: str, shows: str, seconds: int = 0,
+                   **more: Any) -> Step:
+    return Step("jepsen-" + name, f"tests/night_jepsen.py SEED --only {options} --small {if_small}",
+                shows, seeds=1, **{"builds": READY, "needs": "root",
+                                   "small": Small(seconds) if seconds else None, **more})
 
 
-LAST_REPLICA = "jepsen/run --replay jepsen/schedules/last-replica"
-SMOKE = "`make jepsen-smoke`"
+def admin_test(name: str, options: str, if_small: str, shows: str, seconds: int) -> Step:
+    """CI has no nodes with sanitizers at hand."""
+    return partition_test(name, f"--rate 40 {options} --draw --bin build/asan/bin",
+                          f"{if_small} --bin build/opt/bin", shows, builds=f"{READY} asan:all",
+                          small=Small(seconds, builds=READY))
+
+
+def blackout(name: str, options: str, if_small: str, shows: str, seconds: int = 0,
+             **more: Any) -> Step:
+    return partition_test(name, f"--rate 40 --nemesis blackout {options}",
+                          f"{if_small} --set craft.unclean.recovery.wait.ms=5000", shows, seconds,
+                          **more)
+
+
+# `make jepsen`, one workload at a time. At the small size they share the families of faults that no
+# other small step and no smoke test has: the options, and the seconds.
+WORKLOADS = {"append": ("--nemesis store,unclean", 30),
+             "txn": ("--nemesis damage,freeze", 20),
+             "retention": ("--nemesis clock,log-dirs", 20),
+             "compact": ("--nemesis rot,delay", 20),
+             "eos": ("--nemesis restore,loss", 20),
+             "queue": ("--nemesis term,starve", 20),
+             "registers": ("--nemesis blip,membership", 20),
+             "topics": ("--nemesis disk,shared", 20),
+             "offsets": ("--nemesis restart,away", 20)}
+# `make jepsen-lasting`, in two halves: the families, and the options of the small size.
+LASTING = {"network": ("partition,partial,loss,delay,starve,clock,disk,rot",
+                       "--nemesis partial --kinds leader-from-followers"),
+           "stops": ("kill,term,pause,restart,power", "--nemesis kill --kinds leader")}
+LAST_REPLICA = "jepsen/run --replay jepsen/schedules/last-replica --out build/jepsen/last-replica"
+UNSAFE = "--set min.insync.replicas=1 --set unclean.leader.election.enable=true"
 PARTITION_TESTS = [
-    target("jepsen", "Every workload is valid under every family of faults.", "jepsen-ready",
-           ci=SMOKE),
-    Step("jepsen-matrix", "tests/night_jepsen.py SEED",
-         "Each workload is valid with each combination of its switches.", SMOKE,
-         builds="jepsen-ready", seeds=1),
-    Step("java-jepsen", "tests/night_jepsen.py SEED --java", "The same with the Java client.",
-         builds="jepsen-ready", seeds=1, needs=f"root {JAVA}"),
-    target("jepsen-soak", "Drawn tests in a row are valid.", "jepsen-ready"),
-    partition_test("dns", "--nemesis dns --workload txn --profile single --time-limit 120",
-                   "Transactions survive faults of name resolution."),
-    partition_test("admin", "--nemesis admin --workload append,txn --draw --bin build/asan/bin",
-                   "Admin operations under load lose nothing.", builds="asan:all"),
-    partition_test("admin-kills", "--nemesis admin,kill,term --workload append,txn,compact,queue "
-                   "--draw --bin build/asan/bin", "The same while nodes are killed.",
-                   builds="asan:all"),
-    partition_test("one-broker", "--brokers 1 --workload append,txn,queue",
-                   "A cluster of one broker is valid under faults."),
-    partition_test("two-brokers", "--brokers 2 --workload append,txn,queue",
-                   "A cluster of two brokers is valid under faults."),
-    partition_test("blackout", "--nemesis blackout --workload append,txn --with java "
-                   "--kinds late-broker,late-broker-no-elr",
-                   "Nothing is lost if a broker returns late from a blackout.", JAVA),
-    partition_test("blackout-idle", "--nemesis blackout --workload append,txn "
-                   "--kinds idle,idle-no-elr", "An idle cluster loses nothing in a blackout."),
-    partition_test("blackout-disk", "--nemesis blackout --workload append "
-                   "--kinds new-disk,new-disk-no-elr",
-                   "Nothing is lost if a broker returns from a blackout with a new disk."),
-    target("jepsen-power", "Power cuts on ext4 and XFS lose nothing.", "jepsen-ready",
+    *(partition_test(name, f"--workload {name} --nemesis all --draw --time-limit 450", if_small,
+                     f"The workload `{name}` is valid under every family of faults.", seconds,
+                     ci="`make jepsen-smoke`" * (name in ("append", "txn")), parts="jepsen")
+      for name, (if_small, seconds) in WORKLOADS.items()),
+    Step("jepsen-matrix", "tests/night_jepsen.py SEED --small --nemesis term --time-limit 8",
+         "Each workload is valid with each combination of its switches.", small=Small(15),
+         builds=READY, seeds=1),
+    Step("java-jepsen", "tests/night_jepsen.py SEED --java --small --workload txn --with java "
+         "--nemesis term --time-limit 30", "The same with the Java client among the features.",
+         builds=READY, seeds=1, needs=f"root {JAVA}"),
+    target("jepsen-soak", "Drawn tests in a row are valid.", READY, small=Small(25), seeds=7,
+           env={"CRAFT_SEED": "SEED", "SOAK": "--minutes 21"}),
+    partition_test("dns", "--rate 40 --nemesis dns --workload txn --profile single "
+                   "--time-limit 120", "--time-limit 8",
+                   "Transactions survive faults of name resolution.", 15),
+    admin_test("admin", "--nemesis admin --workload append,txn", "--workload append",
+               "Admin operations under load lose nothing.", 25),
+    admin_test("admin-kills", "--nemesis admin,kill,term --workload append,txn,compact,queue",
+               "--workload txn", "The same while nodes are killed.", 25),
+    partition_test("one-broker", "--rate 40 --brokers 1 --workload append,txn,queue",
+                   "--workload txn --nemesis kill --time-limit 8",
+                   "A cluster of one broker is valid under faults.", 15),
+    partition_test("two-brokers", "--rate 40 --brokers 2 --workload append,txn,queue",
+                   "--workload append --nemesis kill --time-limit 8",
+                   "A cluster of two brokers is valid under faults.", 15),
+    blackout("blackout", "--workload append,txn --with java --kinds late-broker,late-broker-no-elr",
+             "--workload txn --time-limit 70",
+             "Nothing is lost if a broker returns late from a blackout.", needs=f"root {JAVA}"),
+    blackout("blackout-idle", "--workload append,txn --kinds idle,idle-no-elr",
+             "--workload txn --kinds idle --time-limit 25",
+             "An idle cluster loses nothing in a blackout.", 55),
+    blackout("blackout-disk", "--workload append --kinds new-disk,new-disk-no-elr",
+             "--kinds new-disk-no-elr --time-limit 20",
+             "Nothing is lost if a broker returns from a blackout with a new disk.", 55),
+    target("jepsen-power", "Power cuts on ext4 and XFS lose nothing.", READY, small=Small(35),
            needs="root"),
-    target("jepsen-lasting", "Under each lasting fault, clients progress and `craft doctor` names "
-           "the fault.", "jepsen-ready", needs="root"),
-    target("jepsen-migrate", "A rolling migration from ZooKeeper is valid under faults.",
-           "jepsen-ready", needs=f"root {JAVA}"),
-    target("e2e-java-faults", "craft and Apache Kafka meet the same faults, side by side.",
-           "jepsen-ready", needs=f"root {JAVA}"),
+    *(Step("jepsen-lasting-" + name, f"make jepsen-lasting 'JEPSEN_LASTING=--nemesis {families}'",
+           f"Clients progress, and `craft doctor` names the fault: {families.replace(',', ', ')}.",
+           small=Small(55, f"make jepsen-lasting 'JEPSEN_LASTING={if_small}'"), builds=READY,
+           needs="root") for name, (families, if_small) in LASTING.items()),
+    *(Step("jepsen-migrate-" + release, f"make jepsen-migrate RELEASE={release}",
+           f"A rolling migration from Apache Kafka {release} on ZooKeeper is valid under faults.",
+           builds=READY, needs=f"root {JAVA}") for release in ("2.8.2", "3.9.1")),
+    target("e2e-java-faults", "craft and Apache Kafka meet the same faults, side by side.", READY,
+           needs=f"root {JAVA}", env={"FAULTS": "--minutes 30"}),
     Step("jepsen-package", "make test-jepsen-package",
          "The packaged partition tests run without root, on a running cluster, and over SSH.",
-         builds="jepsen-ready", needs="root", rebuilds=True),
-    Step("shown-loss", f'sh -c "{LAST_REPLICA} && {LAST_REPLICA} --set min.insync.replicas=1 '
-         "--set unclean.leader.election.enable=true | grep '^INVALID  retained'\"",
+         small=Small(40), builds=READY, needs="root"),
+    Step("shown-loss", f'sh -c "{LAST_REPLICA}-safe & {LAST_REPLICA}-unsafe {UNSAFE} | '
+         "grep '^INVALID  retained' && wait $!\"",
          "One schedule is valid with the defaults, and loses records with unsafe settings.",
-         builds="jepsen-ready"),
-    target("jepsen-mutants", "The partition tests find each injected bug.", "jepsen-ready",
-           needs="root"),
+         small=Small(55), builds=READY),
+    *in_parts(2, "jepsen-mutants", "make jepsen-mutants",
+              "The partition tests find each injected bug.", small=Small(30), builds=READY,
+              needs="root", env={"PLANT": "--jobs 3"}, may_skip="only the simulators find it"),
 ]
 
+SIM = "build/opt/tests/sim/"
 INJECTED_BUGS = [
     Step("planted-cluster", "make sim-mutants", "The cluster simulator finds each injected bug.",
-         "an eighth of the bugs", builds="mutant-programs", env=AS_IN_CI),
+         "an eighth of the bugs", builds=f"{SIM}sim_cluster {SIM}sim_elections"),
     *(Step("planted-" + core, "tests/sim/plants.sh " + core,
-           f"The simulator of {what} finds each injected bug.", builds="mutant-programs",
-           env=AS_IN_CI)
-      for core, what in (("raft", "the quorum"), ("partition", "one partition"),
-                         ("rolling", "the rolling migration"))),
+           f"The simulator of {what} finds each injected bug.", small=Small(10), builds=program)
+      for core, what, program in (
+          ("raft", "the quorum", f"{SIM}sim_raft"),
+          ("partition", "one partition", "build/opt/tests/unit/broker/test_partition_sim"),
+          ("rolling", "the rolling migration", "build/opt/tests/unit/migrate/test_bridge_sim"))),
 ]

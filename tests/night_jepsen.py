@@ -4,6 +4,9 @@
     tests/night_jepsen.py SEED [OPTION…]     the options are added to those of jepsen/run
     tests/night_jepsen.py SEED --only OPTION…     these options in place of a row
 
+With CRAFT_SIZE=small the test is brief and has no drawn features, and the options after a word
+--small are added, too.
+
 Consecutive seeds go through all rows. The fault profile, the site and the drawn features change
 with the seed, too. A valid result is deleted; "unknown" counts as a finding, as nothing was shown.
 """
@@ -17,6 +20,7 @@ from random import Random
 
 from programs import ROOT
 from run import SKIPPED
+from size import IS_SMALL
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
 from features import ALL, GROUPS, RECORDS, TRANSACTIONS
@@ -28,6 +32,10 @@ SWITCHES = {"--subscribe": GROUPS - {"eos"}, "--no-idempotent": RECORDS - TRANSA
 PROFILES = ("jepsen", "storm", "brief")
 PROXY_EVERY = 7
 TIME_LIMIT_S = 300  # every family of faults has its turn
+# Two faults begin within 8 s. With this seed each is the first kind of its family.
+BRIEF = ("--profile brief --seed 0 --rate 40 --time-limit 13 --final-time-limit 60 "
+         "--set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500 "
+         "--set transaction.abort.timed.out.transaction.cleanup.interval.ms=1000").split()
 
 
 def matrix() -> list[list[str]]:
@@ -49,6 +57,15 @@ def options(seed: int) -> list[str]:
             "--if-possible", "--draw", "--seed", str(seed), "--time-limit", str(TIME_LIMIT_S)]
 
 
+def command_line(seed: int, given: list[str], is_small: bool) -> list[str]:
+    at = [*given, "--small"].index("--small")
+    words = ["--seed", str(seed), "--time-limit", str(TIME_LIMIT_S), *given[1:at]] \
+        if given[:1] == ["--only"] else [*options(seed), *given[:at]]
+    if is_small:
+        return [word for word in words if word != "--draw"] + BRIEF + given[at + 1:]
+    return words
+
+
 def main() -> int:
     if len(sys.argv) < 2 or not sys.argv[1].isdecimal():
         sys.exit(__doc__)
@@ -56,9 +73,7 @@ def main() -> int:
             subprocess.run([f"{ROOT}/scripts/kafka-tool.sh", "--fetch"]).returncode == SKIPPED:
         return SKIPPED
     out = os.path.join(os.environ.get("CRAFT_TEST_DIR", f"{ROOT}/build/night/jepsen"), sys.argv[1])
-    words = ["--seed", sys.argv[1], "--time-limit", str(TIME_LIMIT_S), *sys.argv[3:]] \
-        if sys.argv[2:3] == ["--only"] else [*options(int(sys.argv[1])), *sys.argv[2:]]
-    command = ["jepsen/run", "--out", out, *words]
+    command = ["jepsen/run", "--out", out, *command_line(int(sys.argv[1]), sys.argv[2:], IS_SMALL)]
     if TIERED in command and os.geteuid() != 0:
         command.remove(TIERED)
     print(shlex.join(command), flush=True)

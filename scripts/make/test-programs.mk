@@ -90,10 +90,6 @@ $(O)/tests/sim/sim_raft: $(SIM_RAFT_SOURCES:%.c=$(O)/obj/%.o) $(TESTLIB) $(call 
 $(O)/tests/sim/sim_elections: $(SIM_ELECTIONS_SOURCES:%.c=$(O)/obj/%.o) $(call libs_for,house)
 $(SIM_PROGRAMS):
 	$(call link,)
-# Those that find the injected bugs of tests/sim.
-mutant-programs: $(SIM_PROGRAMS) $(filter %_sim $(O)/tests/unit/sim/house/%,$(UNIT_PROGRAMS))
-	@:
-
 # tests/e2e/versions: the client of tests/e2e/test_versions.py.
 E2E_SOURCES := $(sort $(wildcard tests/e2e/versions/*.c tests/e2e/objects/*.c tests/e2e/settings/*.c \
                                  tests/upstream/*.c))
@@ -124,4 +120,4 @@ e2e-programs: $(E2E_PROGRAMS) $(JEPSEN_PROGRAMS)
 test-programs: $(foreach f,$(FOLDERS),$(call lib_of,$(f))) $(UNIT_PROGRAMS) $(SIM_PROGRAMS) e2e-programs
 	@:
 
-.PHONY: mutant-programs unit unit-programs fuzz-programs e2e-programs test-programs
+.PHONY: unit unit-programs fuzz-programs e2e-programs test-programs

@@ -6,5 +6,4 @@ set -eu
 cd "$(dirname "$0")/../.."
 cores=(raft partition rolling)
 [[ " ${cores[*]} " != *" ${1-} "* ]] || { cores=("$1") && shift; }
-make -s V=opt mutant-programs
 exec tests/sim/mutants.py "${cores[@]/#/--core=}" ${SEEDS:+--seeds "$SEEDS"} "$@"
