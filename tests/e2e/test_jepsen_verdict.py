@@ -29,7 +29,7 @@ from drivers.driver import Driver, Node  # noqa: E402
 from epochs import Epochs  # noqa: E402
 from nemesis import FAMILIES, disk, membership, partition, preload, rot, store  # noqa: E402
 from nemesis.fault import Family, Fault, Scene  # noqa: E402
-from nemesis.schedule import PROFILES, Drawn, Nemesis  # noqa: E402
+from nemesis.schedule import PROFILES, Drawn, Nemesis, trouble  # noqa: E402
 from workloads import WORKLOADS, partition_of_group  # noqa: E402
 
 judge.CHECKER = os.path.join(os.path.dirname(os.path.realpath(BIN)), "jepsen/jepsen-check")
@@ -367,6 +367,19 @@ def a_slow_fault_does_not_use_up_the_turn_of_the_next() -> None:
         nemesis.end_due(shells.now_s)
         plan.due(nemesis, shells.now_s)
     assert [fault.family for fault in nemesis.past] == ["slow", "late"]
+
+
+@case
+def no_fault_begins_after_the_time_limit() -> None:
+    """Like a blackout, it takes 20 s to begin, and then at once 20 s to end."""
+    shells = Shells()
+
+    def take_long(*_: object) -> None:
+        shells.now_s += 20
+    slow = Family("slow", {"any": lambda scene, rng: {}}, take_long, take_long, lasts_max_s=0)
+    nemesis = Nemesis(shells.scene, {"slow": slow})
+    trouble(nemesis, Drawn(replace(PROFILES["brief"], pause_s=0), [slow], 0), 30)
+    assert len(nemesis.past) == 1
 
 
 def faults_of_a_test(profile: str, seed: int, draws: dict[str, Callable[[Scene], bool]],
