@@ -8,9 +8,9 @@ READY = "jepsen-ready"
 
 def partition_test(name: str, options: str, if_small: str, shows: str, seconds: int = 0,
                    **more: Any) -> Step:
+    more = {"builds": READY, "needs": "root", "small": Small(seconds) if seconds else None} | more
     return Step("jepsen-" + name, f"tests/night_jepsen.py SEED --only {options} --small {if_small}",
-                shows, seeds=1, **{"builds": READY, "needs": "root",
-                                   "small": Small(seconds) if seconds else None, **more})
+                shows, seeds=1, **more)
 
 
 def admin_test(name: str, options: str, if_small: str, shows: str, seconds: int) -> Step:
@@ -29,14 +29,14 @@ def blackout(name: str, options: str, if_small: str, shows: str, seconds: int = 
 
 # `make jepsen`, one workload at a time. At the small size they share the families of faults that no
 # other small step and no smoke test has: the options, and the seconds.
-WORKLOADS = {"append": ("--nemesis store,unclean", 30),
-             "txn": ("--nemesis damage,freeze", 20),
-             "retention": ("--nemesis clock,log-dirs", 20),
-             "compact": ("--nemesis rot,delay", 20),
-             "eos": ("--nemesis restore,loss", 20),
-             "queue": ("--nemesis term,starve", 20),
-             "registers": ("--nemesis blip,membership", 20),
-             "topics": ("--nemesis disk,shared", 20),
+WORKLOADS = {"append": ("--nemesis store,unclean", 35),
+             "txn": ("--nemesis damage,freeze", 24),
+             "retention": ("--nemesis clock,log-dirs", 23),
+             "compact": ("--nemesis rot,delay", 24),
+             "eos": ("--nemesis restore,loss", 33),
+             "queue": ("--nemesis term,starve", 25),
+             "registers": ("--nemesis blip,membership", 22),
+             "topics": ("--nemesis disk,shared", 22),
              "offsets": ("--nemesis restart,away", 20)}
 # `make jepsen-lasting`, in two halves: the families, and the options of the small size.
 LASTING = {"network": ("partition,partial,loss,delay,starve,clock,disk,rot",
@@ -50,40 +50,40 @@ PARTITION_TESTS = [
                      ci="`make jepsen-smoke`" * (name in ("append", "txn")), parts="jepsen")
       for name, (if_small, seconds) in WORKLOADS.items()),
     Step("jepsen-matrix", "tests/night_jepsen.py SEED --small --nemesis term --time-limit 8",
-         "Each workload is valid with each combination of its switches.", small=Small(15),
+         "Each workload is valid with each combination of its switches.", small=Small(23),
          builds=READY, seeds=1),
     Step("java-jepsen", "tests/night_jepsen.py SEED --java --small --workload txn --with java "
          "--nemesis term --time-limit 30", "The same with the Java client among the features.",
          builds=READY, seeds=1, needs=f"root {JAVA}"),
-    target("jepsen-soak", "Drawn tests in a row are valid.", READY, small=Small(25), seeds=7,
+    target("jepsen-soak", "Drawn tests in a row are valid.", READY, small=Small(31), seeds=7,
            env={"CRAFT_SEED": "SEED", "SOAK": "--minutes 21"}),
     partition_test("dns", "--rate 40 --nemesis dns --workload txn --profile single "
                    "--time-limit 120", "--time-limit 8",
-                   "Transactions survive faults of name resolution.", 15),
+                   "Transactions survive faults of name resolution.", 19),
     admin_test("admin", "--nemesis admin --workload append,txn", "--workload append",
-               "Admin operations under load lose nothing.", 25),
+               "Admin operations under load lose nothing.", 30),
     admin_test("admin-kills", "--nemesis admin,kill,term --workload append,txn,compact,queue",
-               "--workload txn", "The same while nodes are killed.", 25),
+               "--workload txn", "The same while nodes are killed.", 32),
     partition_test("one-broker", "--rate 40 --brokers 1 --workload append,txn,queue",
                    "--workload txn --nemesis kill --time-limit 8",
-                   "A cluster of one broker is valid under faults.", 15),
+                   "A cluster of one broker is valid under faults.", 21),
     partition_test("two-brokers", "--rate 40 --brokers 2 --workload append,txn,queue",
                    "--workload append --nemesis kill --time-limit 8",
-                   "A cluster of two brokers is valid under faults.", 15),
+                   "A cluster of two brokers is valid under faults.", 21),
     blackout("blackout", "--workload append,txn --with java --kinds late-broker,late-broker-no-elr",
              "--workload txn --time-limit 70",
              "Nothing is lost if a broker returns late from a blackout.", needs=f"root {JAVA}"),
     blackout("blackout-idle", "--workload append,txn --kinds idle,idle-no-elr",
-             "--workload txn --kinds idle --time-limit 25",
-             "An idle cluster loses nothing in a blackout.", 55),
+             "--workload txn --kinds idle --time-limit 35",
+             "An idle cluster loses nothing in a blackout.", 68),
     blackout("blackout-disk", "--workload append --kinds new-disk,new-disk-no-elr",
-             "--kinds new-disk-no-elr --time-limit 20",
-             "Nothing is lost if a broker returns from a blackout with a new disk.", 55),
-    target("jepsen-power", "Power cuts on ext4 and XFS lose nothing.", READY, small=Small(35),
+             "--kinds new-disk-no-elr --time-limit 25",
+             "Nothing is lost if a broker returns from a blackout with a new disk.", 48),
+    target("jepsen-power", "Power cuts on ext4 and XFS lose nothing.", READY, small=Small(50),
            needs="root"),
     *(Step("jepsen-lasting-" + name, f"make jepsen-lasting 'JEPSEN_LASTING=--nemesis {families}'",
            f"Clients progress, and `craft doctor` names the fault: {families.replace(',', ', ')}.",
-           small=Small(55, f"make jepsen-lasting 'JEPSEN_LASTING={if_small}'"), builds=READY,
+           small=Small(61, f"make jepsen-lasting 'JEPSEN_LASTING={if_small}'"), builds=READY,
            needs="root") for name, (families, if_small) in LASTING.items()),
     *(Step("jepsen-migrate-" + release, f"make jepsen-migrate RELEASE={release}",
            f"A rolling migration from Apache Kafka {release} on ZooKeeper is valid under faults.",
@@ -92,13 +92,13 @@ PARTITION_TESTS = [
            needs=f"root {JAVA}", env={"FAULTS": "--minutes 30"}),
     Step("jepsen-package", "make test-jepsen-package",
          "The packaged partition tests run without root, on a running cluster, and over SSH.",
-         small=Small(40), builds=READY, needs="root"),
+         small=Small(57), builds=READY, needs="root"),
     Step("shown-loss", f'sh -c "{LAST_REPLICA}-safe & {LAST_REPLICA}-unsafe {UNSAFE} | '
          "grep '^INVALID  retained' && wait $!\"",
          "One schedule is valid with the defaults, and loses records with unsafe settings.",
-         small=Small(55), builds=READY),
+         small=Small(61), builds=READY),
     *in_parts(2, "jepsen-mutants", "make jepsen-mutants",
-              "The partition tests find each injected bug.", small=Small(30), builds=READY,
+              "The partition tests find each injected bug.", small=Small(60), builds=READY,
               needs="root", env={"PLANT": "--jobs 3"}, may_skip="only the simulators find it"),
 ]
 
@@ -107,7 +107,7 @@ INJECTED_BUGS = [
     Step("planted-cluster", "make sim-mutants", "The cluster simulator finds each injected bug.",
          "an eighth of the bugs", builds=f"{SIM}sim_cluster {SIM}sim_elections"),
     *(Step("planted-" + core, "tests/sim/plants.sh " + core,
-           f"The simulator of {what} finds each injected bug.", small=Small(10), builds=program)
+           f"The simulator of {what} finds each injected bug.", small=Small(8), builds=program)
       for core, what, program in (
           ("raft", "the quorum", f"{SIM}sim_raft"),
           ("partition", "one partition", "build/opt/tests/unit/broker/test_partition_sim"),

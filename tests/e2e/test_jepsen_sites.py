@@ -11,9 +11,11 @@ from collections.abc import Callable
 from lib import BIN, DIR, ROOT, case, main, wait_for
 
 sys.path += [os.path.join(ROOT, "jepsen"), os.path.join(ROOT, "tests")]
+import night_faults  # noqa: E402
 import night_jepsen  # noqa: E402
 from failure import Unusable  # noqa: E402
-from nemesis import preload  # noqa: E402
+from lasting import kinds  # noqa: E402
+from nemesis import FAMILIES, preload  # noqa: E402
 from sites import nodes_file, proxy  # noqa: E402
 from sites.nodes_file import Entry  # noqa: E402
 from workloads import WORKLOADS  # noqa: E402
@@ -197,6 +199,13 @@ def the_night_tries_each_combination_of_the_switches() -> None:
     switches = set(night_jepsen.SWITCHES)
     assert len({frozenset(words & switches) for words in tried if "append" in words}) == 32
     assert {*WORKLOADS, "--proxy", "storm"} <= set().union(*tried)
+
+
+@case
+def the_nights_parts_have_every_workload_and_lasting_fault() -> None:
+    assert night_faults.WORKLOADS.keys() == WORKLOADS.keys()
+    families = [name for names, _ in night_faults.LASTING.values() for name in names.split(",")]
+    assert sorted(families) == sorted(dict(kinds.select(list(FAMILIES), [])))
 
 
 if __name__ == "__main__":
