@@ -6,7 +6,7 @@ from typing import Any
 from cores import usable_cores
 from night_benchmarks import BENCHMARKS
 from night_faults import INJECTED_BUGS, PARTITION_TESTS
-from night_step import AS_IN_CI, HOUSE, JAVA, NODES, Step, in_parts, target
+from night_step import AS_IN_CI, HOUSE, JAVA, NODES, Small, Step, in_parts, target
 from programs import ROOT
 from tree import make_values
 
@@ -21,6 +21,17 @@ NO_DHE = "OpenSSL has no DHE suites"
 def end_to_end(name: str, shows: str, builds: str = "", **more: Any) -> Step:
     return Step(name, f"/usr/bin/python3 tests/e2e/test_{name.replace('-', '_')}.py", shows,
                 builds=f"{NODES} {builds}", **more)
+
+
+def cases(seconds: int, name: str, words: str, builds: str | None = None) -> Small:
+    """Those cases of an end-to-end test whose names contain one of the words."""
+    return Small(seconds, f"/usr/bin/python3 tests/e2e/{name}.py {words}", builds)
+
+
+def on_image(seconds: int, command: str) -> Small:
+    """With the image of this machine's architecture only."""
+    image = "scripts/deps.sh image && make image ARCH=$(dpkg --print-architecture)"
+    return Small(seconds, f'sh -c "{image} && {command}"')
 
 
 def with_java(name: str, program: str, shows: str, **more: Any) -> Step:
@@ -88,9 +99,11 @@ REAL_NODES = [
                "in turn, for ten minutes.", ci="one round of kills"),
     end_to_end("restart-orders", "No listed order of stops, crashes and disk changes loses a "
                "committed record.", "e2e-programs", ci="a few orders"),
-    end_to_end("mirror-faults", "Mirrors cope with a bad source, restarts, tiers and queues."),
+    end_to_end("mirror-faults", "Mirrors cope with a bad source, restarts, tiers and queues.",
+               small=cases(30, "test_mirror_faults",
+                           "the_gap_survives a_tiered_copy a_deleted_topic returns_with_other")),
     end_to_end("full-speed", "A topic that is written at full speed keeps to `retention.bytes`, "
-               "for half an hour."),
+               "for half an hour.", small=Small(35)),
     Step("busy-cores", "make bench-burn", "Busy cores cause no election and change no ISR, for "
          "ten minutes.", "20 seconds", builds=NODES),
     Step("fetch-lanes", f"{HOUSE}test_fetch_lanes",
@@ -120,7 +133,9 @@ MEMORY = [
 
 OPERATIONS = [
     end_to_end("manual", "The commands of the README and the operators' pages work as written.",
-               "e2e-programs", needs="root"),
+               "e2e-programs", needs="root", small=cases(
+                   75, "test_manual", "the_readme getting_started the_timeline replace_beans "
+                   "every_block in_sentences three_steps stopped_nodes is_watched")),
     end_to_end("advice", "The advice of `craft doctor` works when it is pasted.", "e2e-programs",
                ci="all but the cases that wait for long"),
     end_to_end("advice-mirrors", "The same for the advice about mirrors.",
@@ -129,12 +144,16 @@ OPERATIONS = [
                "response.", ci="a sample of the commands"),
     target("test-prometheus", "The shipped alerts and dashboard are right in a real Prometheus.",
            "build/.deps-test asan:all asan:build/asan/jepsen/faults.so",
-           ci="the rule tests, with promtool"),
+           ci="the rule tests, with promtool",
+           small=cases(70, "test_prometheus", "the_dashboard_has_data brokers_die",
+                       f"{NODES} prometheus build/opt/jepsen/faults.so")),
     target("test-browser", "The console works in Chromium.",
            "build/.deps-test build/.deps-browser asan:all asan:build/asan/jepsen/faults.so",
-           ci="the console's HTTP API"),
+           ci="the console's HTTP API",
+           small=cases(70, "test_browser", "topics_and_lag a_dead_broker messages_are_found",
+                       f"{NODES} build/.deps-browser build/opt/jepsen/faults.so")),
     end_to_end("many-topics", "The console's pages stay small with 10,000 topics.",
-               "build/.deps-browser"),
+               "build/.deps-browser", small=Small(45)),
 ]
 
 OTHER_SOFTWARE = [
@@ -162,9 +181,9 @@ OTHER_SOFTWARE = [
               builds="all build/opt/tests/upstream/recode", needs=f"{JAVA} javac"),
     target("e2e-s3", "Tiered storage works on MinIO and Ceph.",
            f"{NODES} build/opt/tests/e2e/objects", ci="the same checks on a mock",
-           needs="micromamba"),
+           needs="micromamba", small=cases(30, "real_s3", "minio")),
     target("test-active-directory", "The manual's settings for Active Directory work with Samba.",
-           ci="OpenLDAP", needs="root"),
+           ci="OpenLDAP", needs="root", small=Small(35)),
 ]
 
 MIGRATED = {
@@ -203,16 +222,18 @@ MIGRATIONS = [
 
 PLATFORMS = [
     target("test-package", "The Debian package installs, runs, upgrades and purges.", "all",
-           needs="root", rebuilds=True),
+           needs="root", rebuilds=True, small=Small(90)),
     target("test-systemd", "The installation page works on four machines with systemd.", "all",
            needs=f"root {JAVA}", rebuilds=True),
     target("test-dist", "The tarball runs on glibc 2.17 and Linux 3.10, and the RPM installs.", "",
            ci="compilation with the tarball's headers", needs="root micromamba java",
            rebuilds=True),
     target("test-image", "The image starts Kafka's cluster shapes, and follows Testcontainers' "
-           "steps.", "all", needs="root", rebuilds=True),
+           "steps.", "all", needs="root", rebuilds=True,
+           small=on_image(80, "tests/image/run.py one_node_with_tls three_combined for_java")),
     target("test-kubernetes", "The chart works on a real API server.", "all",
-           needs="root micromamba", rebuilds=True),
+           needs="root micromamba", rebuilds=True,
+           small=on_image(55, "scripts/kubernetes.sh tests/image/chart.py the_usual_values")),
     target("test-engine", "The image runs in Docker, in Compose and on a kubelet.", "all",
            needs="root micromamba", emulated=True, rebuilds=True),
     target("test-debian13", "craft builds without a warning on Debian 13, and serves real clients "
