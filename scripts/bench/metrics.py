@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """What watching costs a broker.
 
-    make bench-metrics     the second part needs valgrind
+    make bench-metrics
 
 Scrapes: a broker that leads 10,000 partitions is asked for /metrics. Told are the time from the
 question to the last byte, the broker's processor time, and the longest turn of its loop meanwhile,
@@ -9,18 +9,16 @@ which is how long others may have waited: medians, as the machine has other thin
 
 Counting: the share of a broker's instructions that go into numbers for /metrics, while clients
 produce and fetch 100 records at a time and one at a time. Counted is all that the process does; the
-kernel is left out, so the share of processor time is smaller.
+kernel is left out, so the share of processor time is smaller. Fails if it is over 1 %.
 """
 import os
 import re
-import shutil
 import socket
 import statistics
-import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Iterator
+from typing import Any
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PROGRAMS = os.path.join(ROOT, "build/opt/bin")
@@ -28,23 +26,24 @@ os.environ["CRAFT_BIN"] = PROGRAMS
 os.environ["CRAFT_TEST_DIR"] = os.path.join(ROOT, "build/bench/metrics")
 sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
 from acls import batch  # noqa: E402
+from callgrind import BROKER, CountedBroker  # noqa: E402
 from lib import Cluster, http_port, wait_for  # noqa: E402
+from size import IS_SMALL, sized  # noqa: E402
 from wire import Connection  # noqa: E402
 
-BROKER = "broker-1"
 PAGES = "craft.http.listener=127.0.0.1:0"
-PARTITIONS = 10_000
-SCRAPES = 50
-REQUESTS = 5000
+PARTITIONS = sized(200, 10_000)
+SCRAPES = sized(5, 50)
+REQUESTS = sized(1000, 5000)
 AT_MOST = 0.01
 
 # Where counting stands in the sources: whole files, functions, and lines that hold a text.
 COUNTING_FILES = ["lib/base/histogram.h", "lib/daemon/front/door_times.c"]
 COUNTING_FUNCTIONS = {"lib/daemon/front/door.c": ["count_in", "count_out"]}
-COUNTING_LINES = {"lib/net/loop/loop.c": "&loop->turns", "broker/api/produce.c": "traffic->counts",
+COUNTING_LINES = {"broker/api/produce.c": "traffic->counts",
                   "broker/api/fetch.c": "traffic->counts",
                   "broker/api/fetch_answer.c": "counts->",
-                  "broker/replica/log/append.c": "traffic->counts"}
+                  "broker/replica/log/append.c": "counts->"}
 
 
 # ---- scrapes ----
@@ -100,7 +99,8 @@ def measure_scrapes(*overrides: str) -> None:
     led = f"kafka_server_replicamanager_leadercount {PARTITIONS}\n"
     wait_for(lambda: led in scrape(port), 60, "the broker leads all partitions")
     took, held, pid = [], [], pid_of(cluster)
-    wait_until_idle(pid)
+    if not IS_SMALL:
+        wait_until_idle(pid)
     last, cpu = scrape(port), cpu_s(pid)
     for _ in range(SCRAPES):
         began = time.monotonic()
@@ -136,44 +136,49 @@ def lines_of(path: str) -> set[int]:
     return found
 
 
-def costs(path: str) -> Iterator[tuple[str, int, int]]:
-    """File, line and instructions, from a file of callgrind's; calls are told in their line, with
-    all that they cost, by a negative number: that of the callee is told at its own lines."""
+def costs(profile: str) -> Iterator[tuple[str, int, int]]:
+    """File, line and instructions, from a profile of callgrind's; calls are told in their line,
+    with all that they cost, by a negative number: that of the callee is told at its own lines."""
     names: dict[str, str] = {}
     file, line, of_call = "", 0, False
-    with open(path, encoding="utf-8") as text:
-        for row in text:
-            if named := re.match(r"(fl|fi|fe)=(\(\d+\))(?: (.*))?", row):
-                file = names.setdefault(named[2], named[3] or "")
-            elif row.startswith("calls="):
-                of_call = True
-            elif spent := re.match(r"([+-]?\d+|\*) (\d+)$", row):
-                at = spent[1]
-                line = line if at == "*" else line + int(at) if at[0] in "+-" else int(at)
-                yield file, line, -int(spent[2]) if of_call else int(spent[2])
-                of_call = False
+    for row in profile.splitlines():
+        if named := re.match(r"(c?f[lie])=(\(\d+\))(?: (.*))?", row):
+            name = names.setdefault(named[2], named[3] or "")  # a callee's file gets its name too
+            file = file if named[1].startswith("c") else name
+        elif row.startswith("calls="):
+            of_call = True
+        elif spent := re.match(r"([+-]?\d+|\*) (\d+)$", row):
+            at = spent[1]
+            line = line if at == "*" else line + int(at) if at[0] in "+-" else int(at)
+            yield file, line, -int(spent[2]) if of_call else int(spent[2])
+            of_call = False
 
 
-def share_of_counting(path: str) -> float:
+def share_of_counting(profile: str) -> float:
     counts = {name: lines_of(name)
               for name in [*COUNTING_FILES, *COUNTING_FUNCTIONS, *COUNTING_LINES]}
-    total = counting = 0
-    for file, line, cost in costs(path):
+    total, counting = 0, dict.fromkeys(counts, 0)
+    for file, line, cost in costs(profile):
         total += max(cost, 0)
-        # The compiler's cache may tell the path of another clone.
-        if any(line in lines for name, lines in counts.items() if f"/{file}".endswith(f"/{name}")):
-            counting += abs(cost)
-    assert counting > 0, "no line that counts was found"
-    return counting / total
+        for name, lines in counts.items():
+            # The compiler's cache may tell the path of another clone.
+            if line in lines and f"/{file}".endswith(f"/{name}"):
+                counting[name] += abs(cost)
+    assert all(counting.values()), f"no instruction was counted in some files: {counting}"
+    return sum(counting.values()) / total
+
+
+def write(node: Connection, records: bytes) -> Any:
+    answer = node.call("Produce", 9, Acks=1, TimeoutMs=30000, TopicData=[
+        {"Name": "few", "PartitionData": [{"Index": 0, "Records": records}]}])
+    return answer["Responses"][0]["PartitionResponses"][0]
 
 
 def work(node: Connection, records: int) -> None:
     """Each request writes so many records, and the next one reads them."""
     written = batch(records)
-    for number in range(REQUESTS):
-        answer = node.call("Produce", 9, Acks=1, TimeoutMs=30000, TopicData=[
-            {"Name": "few", "PartitionData": [{"Index": 0, "Records": written}]}])
-        [part] = answer["Responses"][0]["PartitionResponses"]
+    for _ in range(REQUESTS):
+        part = write(node, written)
         assert part["ErrorCode"] == 0, part
         node.call("Fetch", 11, ReplicaId=-1, MaxWaitMs=0, MinBytes=1, MaxBytes=1 << 20, Topics=[
             {"Topic": "few", "Partitions": [{"Partition": 0, "FetchOffset": part["BaseOffset"],
@@ -181,40 +186,19 @@ def work(node: Connection, records: int) -> None:
 
 
 def measure_counting() -> bool:
-    if shutil.which("valgrind") is None:
-        print("the share of counting was not measured: apt-get install valgrind")
-        return True
-    with tempfile.TemporaryDirectory() as directory:
-        for program in "craft", "craft-controller":
-            os.symlink(os.path.join(PROGRAMS, program), os.path.join(directory, program))
-        script = os.path.join(directory, "craft-broker")
-        with open(script, "w", encoding="utf-8") as file:
-            file.write("#!/bin/sh\nexec valgrind --tool=callgrind --instr-atstart=no "
-                       f"--callgrind-out-file={directory}/counts {PROGRAMS}/craft-broker \"$@\"\n")
-        os.chmod(script, 0o755)
-        cluster = Cluster("counted", controllers=1, brokers=1, overrides=[PAGES])
-        cluster.start()
-        with Connection("127.0.0.1", cluster.port(BROKER), 120) as node:
-            node.call("CreateTopics", 5, Topics=[
-                {"Name": "few", "NumPartitions": 1, "ReplicationFactor": 1}])
-        cluster.stop(BROKER)
-        cluster.must("start", BROKER, *cluster.options_of(BROKER), "--bin", directory)
-        pid = str(pid_of(cluster))
-
-        def control(*words: str) -> None:
-            subprocess.run(["callgrind_control", *words, pid], check=True, capture_output=True)
-        shares = []
-        with Connection("127.0.0.1", cluster.port(BROKER), 120) as node:
-            for part, records in enumerate((1, 100), start=1):
-                work(node, records)  # what happens once has happened
-                control("--instr=on")
-                work(node, records)
-                control("--dump")
-                control("--instr=off")
-                shares.append(share_of_counting(f"{directory}/counts.{part}"))
-                print(f"of the instructions for requests with {records} records each "
-                      f"{shares[-1] * 100:.2f} % count", flush=True)
-        cluster.end()
+    cluster = Cluster("counted", controllers=1, brokers=1, overrides=[PAGES])
+    cluster.start()
+    with Connection("127.0.0.1", cluster.port(BROKER), 120) as node:
+        node.call("CreateTopics", 5, Topics=[
+            {"Name": "few", "NumPartitions": 1, "ReplicationFactor": 1}])
+    broker, shares = CountedBroker(cluster), []
+    with Connection("127.0.0.1", cluster.port(BROKER), 120) as node:
+        wait_for(lambda: not write(node, batch(1))["ErrorCode"], 60, "the leader")
+        for records in 1, 100:
+            shares.append(share_of_counting(broker.profile(lambda: work(node, records))))
+            print(f"of the instructions for requests with {records} records each "
+                  f"{shares[-1] * 100:.2f} % count", flush=True)
+    cluster.end()
     return max(shares) <= AT_MOST
 
 
