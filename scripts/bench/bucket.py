@@ -1,8 +1,9 @@
 """The parts `bucket…` of table.py: what the object store costs consumers and producers.
 
-The store is MinIO on loopback, or a directory if MinIO cannot be installed (`make e2e-s3`). A real
-store has machines of its own, so MinIO's CPU time is counted apart. `bucket-apart` also gives it
-its own cores, and in `bucket-p99` it gets only the time that the cluster leaves.
+The store is MinIO on loopback, or a directory if MinIO cannot be installed (`make e2e-s3`) and at
+the small size. A real store has machines of its own, so MinIO's CPU time is counted apart.
+`bucket-apart` also gives it its own cores, and in `bucket-p99` it gets only the time that the
+cluster leaves.
 """
 import contextlib
 import glob
@@ -22,15 +23,19 @@ from confluent_kafka.admin import NewTopic
 from bench import Craft
 from fetch import Fetcher, walk
 from fleet import Figures, Run
-from measure import BATCHING, HZ, Cluster, wait_for
+from measure import BATCHING, Cluster, process_cpu_s, wait_for
 from s3_servers import CACHE, Minio
+from size import IS_SMALL, sized
 from wire import Connection
 
-RECORDS, RECORD_BYTES = 600_000, 1000
+RECORDS, RECORD_BYTES = sized(10_000, 600_000), 1000
 DOWNLOADS = 8  # as many as the broker reads ahead
 BLOCK_BYTES = 5_000_000  # what it requests at a time, with batches of 1 MB
 RATE, LARGE_BYTES = 2000, 10_000
-SLOW_COPIES = 215
+SLOW_COPIES = sized(3, 215)
+LOCAL_MS = sized("100", "2000")
+# A small run writes too little to make a copy due by its size.
+SOON: dict[str, str] = sized({"craft.remote.max.lag.ms": "150"}, {})
 EARLIEST_LOCAL, LATEST_TIERED = -4, -5
 TIERED = {"remote.storage.enable": "true"}
 
@@ -66,11 +71,7 @@ class Bucket:
 
 
 def cpu_s(store: Directory | Bucket) -> float:
-    ticks = 0
-    for pid in store.pids:
-        with open(f"/proc/{pid}/stat") as stat:
-            ticks += sum(map(int, stat.read().rsplit(")", 1)[1].split()[11:13]))
-    return float(ticks / HZ)
+    return sum(map(process_cpu_s, store.pids))
 
 
 def threads(pids: list[int]) -> list[int]:
@@ -93,7 +94,7 @@ def yield_cpu(store: Directory | Bucket) -> None:
 
 @contextlib.contextmanager
 def new_store(data: str, in_memory: bool) -> Iterator[Directory | Bucket]:
-    if os.path.exists(CACHE + "/minio/bin/minio") or shutil.which("micromamba"):
+    if not IS_SMALL and (os.path.exists(CACHE + "/minio/bin/minio") or shutil.which("micromamba")):
         server = Minio(own_session=True)
         if in_memory and shutil.disk_usage("/dev/shm").free > 1 << 30:
             server.dir = tempfile.mkdtemp(dir="/dev/shm", prefix="craft-bench-")
@@ -150,7 +151,7 @@ def reading(store: Directory | Bucket, cluster: Cluster) -> Run:
     def run(_: float) -> Figures:
         before = store.sizes()
         topic = new_topic(cluster, [1], {**TIERED, "segment.bytes": str(64 << 20),
-                                         "local.retention.ms": "2000"})
+                                         "local.retention.ms": LOCAL_MS})
         cluster.generate("produce", topic, RECORDS, RECORD_BYTES, *BATCHING)
         wait_until_remote(cluster, topic, RECORDS)
         segments = {url: size for url, size in store.sizes().items() if url not in before}
@@ -192,6 +193,8 @@ def p99_us(cluster: Cluster, tiered: bool, seconds: float) -> float:
     topic = new_topic(cluster, [1, 2, 3], TIERED if tiered else {})
     result = cluster.generate("latency", topic, int(RATE * seconds), LARGE_BYTES, "acks=all",
                               "linger.ms=0", "partition=0", f"rate={RATE}")
+    if tiered and IS_SMALL:
+        wait_for(lambda: offset_of(cluster, topic, LATEST_TIERED) >= 0, "a copy")
     if tiered and offset_of(cluster, topic, LATEST_TIERED) < 0:
         raise SystemExit("nothing was copied during the run")
     cluster.delete(topic)
@@ -225,7 +228,7 @@ def slow_partition(_: Directory | Bucket, cluster: Craft) -> Run:
     """Each record is a copy of its own. A broker that has just started reads them all."""
     def run(_: float) -> Figures:
         topic = new_topic(cluster, [1], {**TIERED, "retention.ms": "-1",
-                                         "local.retention.ms": "2000"})
+                                         "local.retention.ms": LOCAL_MS})
         producer = Producer({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
         for offset in range(SLOW_COPIES):
             producer.produce(topic, bytes(LARGE_BYTES))
@@ -247,7 +250,7 @@ class Part(NamedTuple):
     in_memory: bool = False  # the store's syncs do not share the brokers' disk
 
 
-SECONDS = 10  # of a run of `producing`
+SECONDS = sized(0.3, 10)  # of a run of `producing`
 PARTS = {
     "bucket": Part(reading, 3, {"craft.remote.max.lag.ms": "6000"}),
     "bucket-apart": Part(reading_apart, 3, {"craft.remote.max.lag.ms": "6000"}),

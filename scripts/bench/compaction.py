@@ -11,14 +11,15 @@ import time
 from typing import Any
 
 from confluent_kafka.admin import ConfigResource, NewTopic
+from size import sized
 
 HZ = os.sysconf("SC_CLK_TCK")
 # The names of the threads, as far as the kernel keeps them.
 CLEANERS = ("craft-cleaner", "kafka-log-clean")
-MESSAGES = 2_000_000
-KEYS = 400_000
+MESSAGES = sized(400_000, 2_000_000)
+KEYS = MESSAGES // 5
 SIZE = 100
-SEGMENT_BYTES = 64 << 20
+SEGMENT_BYTES = sized(16, 64) << 20
 DEADLINE_S = 120
 CONFIG = {"cleanup.policy": "compact", "segment.bytes": str(SEGMENT_BYTES),
           "min.cleanable.dirty.ratio": "0.01"}

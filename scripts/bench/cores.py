@@ -36,6 +36,7 @@ PROGRAMS = os.path.join(ROOT, "build/opt/bin")
 os.environ["CRAFT_BIN"] = PROGRAMS
 sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
 from lib import Cluster, create_topic  # noqa: E402
+from size import sized  # noqa: E402
 
 PUMP = os.path.join(ROOT, "build/opt/tests/pump")
 FLOOR = os.path.join(ROOT, "build/opt/tests/floor")
@@ -141,9 +142,9 @@ def show(where: str, load: str, samples: dict[int, list[Figures]]) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--runs", type=int, default=5)
-    parser.add_argument("--seconds", type=int, default=2)
-    parser.add_argument("--only", default=",".join(LOADS))
+    parser.add_argument("--runs", type=int, default=sized(1, 5))
+    parser.add_argument("--seconds", type=int, default=sized(1, 2))
+    parser.add_argument("--only", default=sized("produce,fetch-tls", ",".join(LOADS)))
     parser.add_argument("--data", action="append", help="default: /dev/shm and build/bench")
     parser.add_argument("--json", help="a file for all samples")
     options = parser.parse_args()
@@ -155,7 +156,7 @@ def main() -> None:
         sys.exit("this machine has but one core")
     print(f"# {machine()}")
     results = {}
-    for data in options.data or ["/dev/shm", BENCH_DIR]:
+    for data in options.data or sized([BENCH_DIR], ["/dev/shm", BENCH_DIR]):
         os.makedirs(data, exist_ok=True)
         show_floor(data, options.runs, options.seconds)
         for tls in sorted({load.endswith("-tls") for load in loads}):

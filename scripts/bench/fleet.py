@@ -16,14 +16,15 @@ from collections.abc import Callable, Iterator
 from typing import IO, Any, ContextManager
 
 from confluent_kafka.admin import ConfigResource, NewTopic
-from measure import HZ, PUMP, ROOT, Cluster, wait_for
+from measure import PUMP, ROOT, Cluster, wait_for
+from size import sized
 
 Figures = dict[str, float]
 Run = Callable[[float], Figures]
 Load = Callable[[Cluster], ContextManager[Run]]
 
 FLOOR = os.path.join(os.path.dirname(PUMP), "floor")
-PARTITIONS = 300
+PARTITIONS = sized(30, 300)
 REPLICAS = 3
 GROUPS = 3
 BATCH_BYTES = 1102  # one record of `pump fleet`, as stored
@@ -36,10 +37,10 @@ GRACE_S = 90  # beyond its duration, before a client counts as hung
 
 # Old records, for a reader that lags and for retention.
 BACKLOG_PARTITIONS = 12
-BACKLOG_RATE = 100_000  # records of 1 KiB a second, the same for every system
+BACKLOG_RATE = sized(10_000, 100_000)  # records of 1 KiB a second, the same for every system
 DELETED_RATE = 40_000
 RECOVERED_RATE = 40_000
-BACKLOG = {"segment.bytes": str(4 << 20)}
+BACKLOG = {"segment.bytes": str(sized(1, 4) << 20)}
 
 
 def pump_fleet(cluster: Cluster, topic: str, seconds: float, *options: object) -> Figures:
@@ -137,8 +138,8 @@ def shared_topic(cluster: Cluster) -> str:
 
 
 def thread_cpu_s(thread: int) -> float:
-    with open(f"/proc/{thread}/task/{thread}/stat") as stat:
-        return sum(map(int, stat.read().rsplit(")", 1)[1].split()[11:13])) / HZ
+    with open(f"/proc/{thread}/task/{thread}/schedstat") as stat:
+        return int(stat.read().split()[0]) / 1e9
 
 
 def main_loops_cpu_s(cluster: Cluster) -> float:

@@ -14,7 +14,7 @@ import time
 from confluent_kafka.admin import NewTopic
 
 from bench import Craft, free_port_base
-from measure import BATCHING, SETTINGS, wait_for
+from measure import BATCHING, SETTINGS, TIMER_MS, wait_for
 
 PARTITIONS = 12
 REPLICAS = 2
@@ -42,7 +42,7 @@ class FourBrokers(Craft):
         os.makedirs(self.store)
         settings = {**SETTINGS, "remote.log.storage.system.enable": "true",
                     "craft.remote.directory": self.store,
-                    "remote.log.manager.task.interval.ms": 1000}
+                    "remote.log.manager.task.interval.ms": TIMER_MS}
         self.sh("start", "--brokers", "4",
                 *(word for pair in settings.items() for word in ("--override", "%s=%s" % pair)))
 

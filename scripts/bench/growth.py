@@ -1,19 +1,20 @@
 #!/usr/bin/python3
 """What ten times the data costs the main loop, counted in instructions by callgrind.
 
-    make bench-growth                   all cases; needs valgrind
+    make bench-growth                   all cases
     make bench-growth ONLY="acls read"  those of tests/bench/growth/ with one of the words
+    make bench-growth ONLY=cases        all of those
     make bench-growth ONLY=node         a real node's requests, routes and tasks (growth_site.py)
     make bench-growth ONLY=stalls       instead: that node's long iterations at 30,000 partitions
     make bench-growth ONLY=patterns     or compaction: in CPU time and bytes (growth_cpu.py)
 
 Fails if a case grows by more than its bound (tests/bench/growth/growth.h), or if the node serves an
 API or a route that has no row. The profiles stay in build/bench/growth, for callgrind_annotate.
-The node needs a free core: if it is starved, its periodic work falls into the rows of routes.
+The node needs a free core: if it is starved, its periodic work falls into the rows of routes. So
+with CRAFT_SIZE=small it has one size, and its rows show no growth.
 """
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -34,9 +35,13 @@ sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
 from growth_cpu import PARTS
 from growth_site import IDLE, LINEAR, SETUP, Site, sources
 from probes import errors
+from size import IS_SMALL, sized
 
-NODE_PARTITIONS = 1000
-STALL_PARTITIONS = 30_000
+SMALL_CASE_SIZE = 100  # below it, a case has fewer items than operations
+# They keep their size: in a smaller one the logarithm grows by more than the bound allows.
+N_LOG_N = {"users/describe-all-by-name"}
+NODE_PARTITIONS = sized(100, 1000)
+STALL_PARTITIONS = sized(100, 30_000)
 STALL_MS = 50
 # A heartbeat or a fetch of the metadata log may fall into any operation of the node.
 NOISE_INSTRUCTIONS = 100_000
@@ -75,10 +80,12 @@ def case_rows(words: list[str]) -> Iterator[Row]:
     listed = subprocess.run([PROGRAM], check=True, capture_output=True, text=True).stdout
     cases = [(name, int(size), int(bound))
              for name, size, bound in map(str.split, listed.splitlines())
-             if not words or any(word in name for word in words)]
+             if words in ([], ["cases"]) or any(word in name for word in words)]
     if not cases:
         sys.exit(f"no case matches; {PROGRAM} lists them")
     for name, size, bound in cases:
+        if IS_SMALL and name not in N_LOG_N:
+            size = max(size // 50, SMALL_CASE_SIZE)
         yield Row(name, size, bound, instructions(name, size // 10), instructions(name, size))
 
 
@@ -159,7 +166,8 @@ def measure_node(size: int) -> dict[str, tuple[int, int]]:
 
 
 def node_rows() -> Iterator[Row]:
-    small, large = measure_node(NODE_PARTITIONS // 10), measure_node(NODE_PARTITIONS)
+    large = measure_node(NODE_PARTITIONS)
+    small = large if IS_SMALL else measure_node(NODE_PARTITIONS // 10)
     for name, (bound, count) in large.items():
         if name in small:
             yield Row(name, NODE_PARTITIONS, bound, small[name][1], count, NOISE_INSTRUCTIONS)
@@ -204,8 +212,6 @@ def main() -> None:
         return
     if len(words) == 1 and words[0] in PARTS:
         sys.exit(0 if PARTS[words[0]]() else 1)
-    if shutil.which("valgrind") is None:
-        sys.exit("there is no valgrind: apt-get install valgrind")
     os.makedirs(PROFILES, exist_ok=True)
     print(f"{'case':60}{'size':>10}{'at a tenth':>16}{'at the size':>16}{'ratio':>8}{'bound':>7}")
     passed = words == ["node"] or print_rows(case_rows(words))

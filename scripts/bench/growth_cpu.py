@@ -9,6 +9,7 @@ patterns    20,000 topics, 2,200 ACLs, and 200 consumer groups that each subscri
 compaction  500 and 5,000 small partitions come due at once. Fails if ten times as many cost more
             than 15 times as much. The periodic checkpoint is off, as its cost goes by the time.
 
+At the small size there are 200 topics or partitions, and only the bytes are judged.
 CRAFT_BIN selects the programs of another build.
 """
 import time
@@ -21,15 +22,17 @@ from batches import batch
 from guarded import ALLOW, LITERAL, OPERATIONS, Body, Guarded
 from lib import Error, wait_for
 from probes import STILL, errors
+from size import IS_SMALL, sized
 
 DEADLINE_S = 600
-TOPICS, GROUPS, OTHER_ACLS, TRANSACTIONS, CHANGES = 20_000, 200, 2000, 2000, 5
+TOPICS, GROUPS, OTHER_ACLS, TRANSACTIONS, CHANGES = sized((200, 10, 20, 20, 1),
+                                                          (20_000, 200, 2000, 2000, 5))
 TOPICS_PER_REQUEST = 500
 COSTLY = {"60 alternatives": "|".join(rf".*\.app{i}\..*" for i in range(60)),
           "200 look-aheads in a repeat": "(?:" + "(?!#)" * 200 + ".)*#",
           "300 counted repeats": "|".join([".*7.{25}#"] * 300),
           "one that matches every name": ".*"}
-COMPACTED_PARTITIONS, COMPACTION_BOUND = 5000, 15
+COMPACTED_PARTITIONS, COMPACTION_BOUND = sized(200, 5000), 15
 TOPIC_RESOURCE = 2
 # On a busy machine, thousands of new logs outlast the timeout of a forwarded request.
 SETTINGS = {**STILL, "log.cleaner.backoff.ms": 1000, "request.timeout.ms": DEADLINE_S * 1000,
@@ -159,7 +162,8 @@ def print_compaction() -> bool:
     print(f"{'compacted partitions':30}{sizes[0]:10,}{sizes[1]:10,}{'ratio':>8}")
     for name, cost in large.items():
         print(f"{name:30}{small[name]:10.2f}{cost:10.2f}{cost / small[name]:8.1f}", flush=True)
-    return all(cost <= COMPACTION_BOUND * small[name] for name, cost in large.items())
+    return all(cost <= COMPACTION_BOUND * small[name] for name, cost in large.items()
+               if not (IS_SMALL and "CPU" in name))
 
 
 PARTS = {"patterns": print_patterns, "compaction": print_compaction}

@@ -1,15 +1,16 @@
 #!/usr/bin/python3
 """What idempotent producers cost a broker more than others, counted in instructions.
 
-    make bench-idempotence     needs valgrind
+    make bench-idempotence
 
 Time varies from run to run by more than what is looked for; instructions do not. Only appends are
 counted (tests/bench/idempotence.c), of batches of 100 records of 100 B: the rest of a request is
 the same for both. What copies the bytes is left out, as a disk is the kernel's.
+
+Fails if an idempotent producer's append costs over 3 % more. It has one size.
 """
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -32,12 +33,11 @@ def instructions(*producer_id: str) -> float:
     rows = re.findall(r"^ *([\d,]+) \([^)]*\)  (.*)$", text, re.M)
     own = [int(count.replace(",", "")) for count, place in rows
            if "PROGRAM TOTALS" not in place and not re.search("mem(cpy|move)", place)]
+    assert any("replica_append" in place for _, place in rows), "no append was counted"
     return sum(own) / BATCHES
 
 
 def main() -> None:
-    if shutil.which("valgrind") is None:
-        sys.exit("there is no valgrind: apt-get install valgrind")
     plain, idempotent = instructions(), instructions("7")
     more = idempotent / plain - 1
     print(f"instructions of an append: {plain:.0f}; of an idempotent producer's {idempotent:.0f}: "

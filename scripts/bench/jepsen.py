@@ -1,26 +1,25 @@
 #!/usr/bin/python3
 """How long jepsen-check takes for 10,000,000 operations, on one core, and how much memory.
 
-    make bench-jepsen                    build/bench-jepsen.edn is written once, some 3 GB
-    scripts/bench/jepsen.py 1000000      another number of operations
+    make bench-jepsen                    writes a history of some 3 GB to build/
+    scripts/bench/jepsen.py 1000000      another number of operations; 100,000 at the small size
+
+Fails unless the checker finds the history valid.
 """
 import os
 import resource
 import subprocess
 import sys
+import tempfile
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PROGRAMS = os.path.join(ROOT, "build/opt")
+sys.path.append(os.path.join(ROOT, "tests"))
+from size import sized
 
 
-def main() -> int:
-    operations = int(sys.argv[1]) if len(sys.argv) > 1 else 10_000_000
-    history = os.path.join(ROOT, f"build/bench-jepsen-{operations}.edn")
-    if not os.path.exists(history):
-        with open(history + ".tmp", "wb") as file:
-            subprocess.run([f"{PROGRAMS}/tests/history", str(operations)], stdout=file, check=True)
-        os.rename(history + ".tmp", history)
+def check(history: str) -> int:
     for words in (["kafka"], ["kafka", "--ww-deps"]):
         before = resource.getrusage(resource.RUSAGE_CHILDREN)
         began = time.monotonic()
@@ -36,6 +35,13 @@ def main() -> int:
         if run.returncode != 0:
             return 1
     return 0
+
+
+def main() -> int:
+    operations = int(sys.argv[1]) if len(sys.argv) > 1 else sized(100_000, 10_000_000)
+    with tempfile.NamedTemporaryFile(suffix=".edn", dir=os.path.join(ROOT, "build")) as history:
+        subprocess.run([f"{PROGRAMS}/tests/history", str(operations)], stdout=history, check=True)
+        return check(history.name)
 
 
 if __name__ == "__main__":

@@ -21,15 +21,17 @@ from concurrent.futures import ThreadPoolExecutor
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from compaction import compact
-from connect import Newcomers
-from fetch import Fetcher
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-BENCH_DIR = os.path.join(ROOT, "build", "bench")
+sys.path.append(os.path.join(ROOT, "tests"))
+from compaction import compact  # noqa: E402
+from connect import Newcomers  # noqa: E402
+from fetch import Fetcher  # noqa: E402
+from size import IS_SMALL, sized  # noqa: E402
+
+BENCH_DIR = os.path.abspath(os.environ.get("CRAFT_TEST_DIR", os.path.join(ROOT, "build", "bench")))
 LOAD = os.path.join(ROOT, "build", "opt", "tests", "load")
 PUMP = os.path.join(ROOT, "build", "opt", "tests", "pump")
-HZ = os.sysconf("SC_CLK_TCK")
 GIB = 1 << 30
 BATCHING = [
     "linger.ms=50",
@@ -39,11 +41,18 @@ BATCHING = [
     "queue.buffering.max.kbytes=1048576",
 ]
 # Deleted topics are not written to the disk beside the next load; cleaners look often.
-SETTINGS = {"log.segment.delete.delay.ms": 1000, "log.cleaner.backoff.ms": 1000}
+TIMER_MS = sized(100, 1000)
+SETTINGS = {"log.segment.delete.delay.ms": TIMER_MS, "log.cleaner.backoff.ms": TIMER_MS}
 DEADLINE_S = 60
-CONSUMED = 5_000_000
-PUMP_S = 3
-FETCH_PASSES = 4  # CPU is counted in steps of 10 ms; a pass takes but a few dozen of them
+CONSUMED = sized(50_000, 5_000_000)
+PUMP_S = sized(1, 3)
+RUN_S = sized(1, 20)  # of the loads at a fixed rate
+FETCH_PASSES = 4
+
+
+def process_cpu_s(pid: int) -> float:
+    """Unlike the ticks in /proc, this resolves a short run."""
+    return time.clock_gettime(~pid << 3 | 2)  # the clock of clock_getcpuclockid()
 
 
 class Cluster:
@@ -69,8 +78,7 @@ class Cluster:
         used = {}
         for kind in kinds or ("broker", "controller"):
             for number, pid in enumerate(self.pids(kind), 1):
-                fields = open(f"/proc/{pid}/stat").read().rsplit(")", 1)[1].split()
-                used[f"{kind}-{number}"] = (int(fields[11]) + int(fields[12])) / HZ
+                used[f"{kind}-{number}"] = process_cpu_s(pid)
         return used
 
     def cpu_s(self, *kinds):
@@ -239,8 +247,8 @@ def produce(size, count, warm, *properties, partitions=4):
     def run(cluster):
         topic = cluster.create(partitions)
         args = ["acks=all", *BATCHING, *properties]
-        cluster.generate("produce", topic, warm, size, *args)
-        result = timed_load(cluster, "produce", topic, count, size, args)
+        cluster.generate("produce", topic, warm // sized(100, 1), size, *args)
+        result = timed_load(cluster, "produce", topic, count // sized(100, 1), size, args)
         cluster.delete(topic)
         return result
 
@@ -293,8 +301,8 @@ def transactions(cluster):
     """Of 100 messages of 100 B each, one after the other."""
     topic = cluster.create(4)
     args = [f"transactional.id={topic}", "txn=100"]
-    cluster.generate("produce", topic, 2_000, 100, *args)
-    result = timed_load(cluster, "produce", topic, 20_000, 100, args)
+    cluster.generate("produce", topic, sized(100, 2_000), 100, *args)
+    result = timed_load(cluster, "produce", topic, sized(1000, 20_000), 100, args)
     cluster.delete(topic)
     return {"txn/s": result["msg/s"] / 100, "server_cpu_us/txn": result["server_cpu_us/msg"] * 100}
 
@@ -342,10 +350,10 @@ def latency(rate):
     def run(cluster):
         topic = cluster.create(1)
         args = ["acks=all", "linger.ms=0", "partition=0", f"rate={rate}"]
-        cluster.generate("latency", topic, rate * 3, 100, *args)
+        cluster.generate("latency", topic, sized(1, rate * 3), 100, *args)
         before = cluster.cpu_s()
-        result = cluster.generate("latency", topic, rate * 20, 100, *args)
-        cpu = (cluster.cpu_s() - before) * 1e6 / (rate * 20)
+        result = cluster.generate("latency", topic, rate * RUN_S, 100, *args)
+        cpu = (cluster.cpu_s() - before) * 1e6 / (rate * RUN_S)
         cluster.delete(topic)
         return {
             "p50_us": result["p50_us"],
@@ -359,10 +367,10 @@ def latency(rate):
 
 def idle(cluster):
     before = {kind: cluster.cpu_s(kind) for kind in ("broker", "controller")}
-    time.sleep(20)
+    time.sleep(RUN_S)
     out = {}
     for kind in before:
-        out[f"{kind}_cpu_%"] = (cluster.cpu_s(kind) - before[kind]) / 20 * 100 / 3
+        out[f"{kind}_cpu_%"] = (cluster.cpu_s(kind) - before[kind]) / RUN_S * 100 / 3
         out[f"{kind}_rss_MiB"] = statistics.median(cluster.rss_mib(kind))
     return out
 
@@ -437,7 +445,7 @@ def kill_leader(cluster):
 
     thread = threading.Thread(target=pump)
     thread.start()
-    wait_for(lambda: len(acked) > 400, "a steady load")
+    wait_for(lambda: len(acked) > sized(20, 400), "a steady load")
     cluster.kill(node)
     killed = time.monotonic()
     wait_for(
@@ -488,12 +496,12 @@ def connect1000(cluster):
     """What new connections cost, and those who are there: latency200 beside them."""
     with Newcomers(cluster, 1000) as newcomers:
         cpu, before = cluster.cpu_s("broker"), newcomers.count
-        time.sleep(10)
+        time.sleep(RUN_S / 2)
         count = newcomers.count - before
         cpu = cluster.cpu_s("broker") - cpu
         beside = LOADS["latency200"](cluster)
     return {
-        "connections/s": count / 10,
+        "connections/s": count / (RUN_S / 2),
         "server_cpu_us/connection": cpu * 1e6 / count,
         "latency200_p50_us": beside["p50_us"],
         "latency200_p99_us": beside["p99_us"],
@@ -533,6 +541,7 @@ def machine():
     return (
         f"{os.cpu_count()} cores ({model[1] if model else platform.machine()}), "
         f"{int(memory[1]) // 1048576} GiB, Linux {platform.release()}"
+        + sized("; CRAFT_SIZE=small, so the loads are smaller than their titles say", "")
     )
 
 
@@ -557,7 +566,8 @@ def wait_for_rest(directory):
         time.sleep(0.5)
         return busy_ms() - before < 250 and not glob.glob(f"{directory}/*/*/*-delete")
 
-    wait_for(rests, "a disk at rest")
+    if not IS_SMALL:  # which may share the disk
+        wait_for(rests, "a disk at rest")
 
 
 class FullPageCache:
@@ -567,7 +577,8 @@ class FullPageCache:
     into pages taken from an old file. A virtual machine that was just started, or that gave memory
     back to its host, pays some 10 us for the first touch of each page instead, more than all the
     rest of a write. The removal of a topic gives memory back, too, so `refill` before each load.
-    `gib` None: all memory; 0: none. A partial fill leaves untouched memory for writes to pay for.
+    `gib` None: all memory, or none at the small size. A partial fill leaves untouched memory for
+    writes to pay for.
     """
 
     FREE = 400 << 20  # as much as the kernel keeps free by itself
@@ -576,7 +587,7 @@ class FullPageCache:
     def __init__(self, gib):
         os.makedirs(BENCH_DIR, exist_ok=True)
         self.path = os.path.join(BENCH_DIR, "filling")
-        self.size = memory_bytes("MemTotal") if gib is None else int(gib * GIB)
+        self.size = sized(0, memory_bytes("MemTotal")) if gib is None else int(gib * GIB)
         self.is_partial = 0 < self.size < memory_bytes("MemAvailable")
         self.blocks = range(0, self.size, self.BLOCK)
         self.oldest = itertools.cycle(self.blocks)
@@ -630,7 +641,7 @@ def show_ratios(name, samples):
 
 
 def options_of(parser, loads):
-    parser.add_argument("--runs", type=int, default=5)
+    parser.add_argument("--runs", type=int, default=sized(1, 5))
     parser.add_argument("--only", default=",".join(loads))
     parser.add_argument("--bin", default="build/opt/bin")
     parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")

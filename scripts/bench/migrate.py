@@ -28,10 +28,11 @@ sys.path.insert(0, os.path.join(ROOT, "tests/e2e"))
 from kazoo.client import KazooClient  # noqa: E402
 from lib import BIN, Node, scope, wait_for  # noqa: E402
 from ports import free_port  # noqa: E402
+from size import IS_SMALL, sized  # noqa: E402
 from wire import Connection  # noqa: E402
 from zookeeper import ZooKeeper  # noqa: E402
 
-TOPICS = 1000
+TOPICS = sized(10, 1000)
 PARTITIONS = 100
 BROKERS = 6
 AT_ONCE = 500  # znodes of a transaction
@@ -187,7 +188,7 @@ def follow(quorum: Quorum) -> None:
         assert json.loads(fenced)["leader"] == -1
     sessions = sum(node.log().count('stage="following"') for node in quorum.controllers)
     assert sessions == 2 and "taken over" in active.log(), "the quorum had a needless election"
-    assert quorum.longest_s <= AT_MOST_S, f"more than {AT_MOST_S} s"
+    assert IS_SMALL or quorum.longest_s <= AT_MOST_S, f"more than {AT_MOST_S} s"
 
 
 def main() -> None:
@@ -211,7 +212,7 @@ def main() -> None:
             client.delete("/controller")  # the guard of `copy`
             client.set("/controller_epoch", b"7")
             follow(Quorum(server, client))
-    sys.exit(seconds > AT_MOST_S)
+    sys.exit(seconds > AT_MOST_S and not IS_SMALL)
 
 
 if __name__ == "__main__":

@@ -32,10 +32,11 @@ from rolling_site import RollingSite
 from run import java  # type: ignore[attr-defined]
 
 from lib import Node, wait_for  # isort: skip (ends.py finds it)
+from size import IS_SMALL, sized  # isort: skip
 
 CLIENT = "3.9.1"
-WARM_UP_S = 20
-SETTLE_S = 3  # the last election of a step may delay these rounds
+WARM_UP_S = sized(1, 20)
+SETTLE_S = sized(1, 3)  # the last election of a step may delay these rounds
 TAKEOVER_GOAL_S = 3
 TIMEOUT_S = 600
 QUERY_PERIOD_S = 1  # a query of all partitions takes CPU time from the brokers
@@ -108,6 +109,8 @@ def compare(site: RollingSite, prober: Prober) -> None:
                for machine in first),
              step(f"takeover from {last}", partial(take_over, site, last))]
     print(f"    rolling restart {restart_s:.2f} s, migration {max(waits):.2f} s", flush=True)
+    if IS_SMALL:
+        return
     assert max(waits) <= restart_s, "a longer wait than in the rolling restart"
     assert waits[-1] <= TAKEOVER_GOAL_S, f"more than {TAKEOVER_GOAL_S} s at the takeover"
 

@@ -5,8 +5,9 @@ from functools import partial
 
 from fleet import Figures, Run, new_topic, offered, produce, pump_fleet, stored_bytes
 from measure import DEADLINE_S, Cluster
+from size import sized
 
-RATE = 1_000_000
+RATE = sized(100_000, 1_000_000)
 RATE_MIN = 10_000
 PARTITIONS = 6
 SEGMENT_BYTES = 64 << 20

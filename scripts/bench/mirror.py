@@ -19,7 +19,8 @@ trip comes from a process on the same cores that delays each packet, with no los
 It needs `make V=opt all build/opt/tests/load`. Without Java and Maven Central it is skipped, and so
 is `distant` without a network namespace and /dev/net/tun.
 
-With --peer, the mirror of another build takes the place of MirrorMaker, and no Java is needed.
+With --peer, the mirror of another build takes the place of MirrorMaker, and no Java is needed. At
+the small size that is this build.
 """
 import argparse
 import multiprocessing
@@ -36,7 +37,7 @@ from pathlib import Path
 from statistics import median
 
 from fleet import Figures, thread_cpu_s
-from measure import BATCHING, BENCH_DIR, HZ, LOAD, ROOT, FullPageCache, machine
+from measure import BATCHING, BENCH_DIR, LOAD, ROOT, FullPageCache, machine, process_cpu_s
 from warmup import compiler_threads
 
 os.environ.setdefault("CRAFT_BIN", os.path.join(ROOT, "build/opt/bin"))
@@ -47,6 +48,7 @@ from cli_lib import craft
 from isolate import must
 from lib import BIN, KAFKA_TOOL, SKIPPED, Node, enter_own_network, free_port, scope, wait_for
 from recorded import take_frame
+from size import sized
 from wire import Connection, request
 
 DIR = os.path.join(BENCH_DIR, "mirror")
@@ -94,7 +96,7 @@ class Row:
 ROWS = {"few": Row("8 partitions", 8, 2),
         "tls": Row("8 partitions, TLS", 8, 2, protocol="SSL"),
         "distant": Row("8 partitions, round trip of 30 ms", 8, 4, True),
-        "many": Row("3,000 partitions", 3000, 2)}  # last: ext4 is slow after its removal
+        "many": Row("3,000 partitions", sized(30, 3000), 2)}  # last: its removal slows ext4
 
 
 def jit_s(node: Node) -> float:
@@ -103,8 +105,7 @@ def jit_s(node: Node) -> float:
 
 def cpu_s(node: Node) -> float:
     """Without the compilers of a JVM, which would come to rest in a longer run."""
-    fields = Path(f"/proc/{node.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / HZ - jit_s(node)
+    return process_cpu_s(node.pid) - jit_s(node)
 
 
 def can_delay() -> bool:
@@ -181,7 +182,7 @@ class Site(Node):
     def write_backlog(self, count: int, size: int) -> None:
         subprocess.run([LOAD, "produce", self.address, TOPIC, str(count), str(size), *BATCHING,
                         "enable.idempotence=true", "sticky.partitioning.linger.ms=0",
-                        "linger.ms=500", "queue.buffering.max.kbytes=262144"],
+                        f"linger.ms={sized(5, 500)}", "queue.buffering.max.kbytes=262144"],
                        check=True, stdout=subprocess.DEVNULL, timeout=TIMEOUT_S)
 
 
@@ -288,10 +289,10 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", nargs="+", choices=ROWS, default=list(ROWS))
-    parser.add_argument("--records", type=int, default=400_000, help="of each backlog")
-    parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--records", type=int, default=sized(5000, 400_000), help="of each backlog")
+    parser.add_argument("--runs", type=int, default=sized(1, 3))
     parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")
-    parser.add_argument("--peer", help="the programs of another build")
+    parser.add_argument("--peer", default=sized(BIN, None), help="the programs of another build")
     options = parser.parse_args()
     if not options.peer:
         fetch = subprocess.run([KAFKA_TOOL, "--fetch"], env=os.environ | JVM)

@@ -26,6 +26,7 @@ from random import Random
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "jepsen"))
+sys.path.append(os.path.join(ROOT, "tests"))
 import isolate
 import java_client
 from canary import READ, WEAK_WRITE, WRITE, Canary, Event, Gap, create_topic, longest_gap, times_of
@@ -39,6 +40,7 @@ from nemesis.fault import Family, Scene, Value
 from nemesis.partial import AIMS, PARTIAL
 from nemesis.shared import BLIP, BLIP_S, DNS, SHARED
 from paths import BIN
+from size import sized
 from trial import Options, Trial, wait_until_well
 from verdict import Floors
 from watcher import Watcher
@@ -262,11 +264,11 @@ def main() -> int:
     add = parser.add_argument
     add("--driver", type=names_of(CLUSTERS), default=list(CLUSTERS), metavar="NAME,…",
         help="craft, kafka (both)")
-    add("--kinds", type=names_of(KINDS), default=KINDS, metavar="NAME,…",
-        help=", ".join(KINDS) + " (all)")
+    add("--kinds", type=names_of(KINDS), default=sized(["one-link", "refused"], KINDS),
+        metavar="NAME,…", help=", ".join(KINDS) + " (all)")
     add("--clients", type=names_of(CLIENTS), default=list(CLIENTS), metavar="NAME,…",
         help="librdkafka, java, short: librdkafka with short timeouts (all)")
-    add("--seconds", type=at_least(1), default=90, metavar="S", help="of each row (90)")
+    add("--seconds", type=at_least(1), default=sized(5, 90), metavar="S", help="of each row (90)")
     arguments = parser.parse_args()
     if too_long := [kind for kind in arguments.kinds if kind in SHARED_FAULTS and
                     SHARED_FAULTS[kind].lasts_s >= arguments.seconds]:

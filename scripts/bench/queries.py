@@ -18,34 +18,34 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from pathlib import Path
 from typing import Any, cast
 
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, ConfigResource
 
 import mirror  # noqa: F401  # it finds the programs, and the modules of tests/e2e
-from fleet import Figures, Run
+from fleet import Figures, Run, thread_cpu_s
 from guarded import password_of
 from large_site import ALL_ACLS, LOCAL, LargeSite, named, next_response, resources
-from measure import LOAD, Cluster, machine, save
+from measure import LOAD, Cluster, machine, process_cpu_s, save
 from peer import Kafka, java_command
 from rows import Results, Row, markdown
+from size import sized
 from table import build_baseline, line_of
 from warmup import warm_up, with_jit_cores
 
-TOPICS = [f"topic-{n:04}" for n in range(3000)]
-ACLS = 10_000
+TOPICS = [f"topic-{n:04}" for n in range(sized(60, 3000))]
+ACLS = sized(100, 10_000)
 ALL, FEW = "all", "few"  # users, by the topics that they may describe
-CLIENTS, WRITE_RATE = 40, 200
+CLIENTS, WRITE_RATE = sized(4, 40), 200
 REPEATS = 3
 TIMEOUT_S = 120
 
 
 class Site(LargeSite):
     def fill(self) -> None:
-        self.add_topics(TOPICS[:1000], 10)
-        self.add_topics(TOPICS[1000:], 11)
+        self.add_topics(TOPICS[:len(TOPICS) // 3], 10)
+        self.add_topics(TOPICS[len(TOPICS) // 3:], 11)
         acls = [(ALL, ("ALL", "TOPIC", "*")), (ALL, ("ALL", "CLUSTER", "kafka-cluster")),
                 *((FEW, ("WRITE", "TOPIC", name)) for name in [LOCAL, *TOPICS[::20]])]
         self.add_acls(acls)
@@ -64,9 +64,8 @@ class Site(LargeSite):
 
     def cpu_ms(self) -> Figures:
         """The main loop runs on the first thread."""
-        process_clock = ~self.pid << 3 | 2  # what clock_getcpuclockid() returns
-        main_ns = int(Path(f"/proc/{self.pid}/schedstat").read_text().split()[0])
-        return {"total_ms": time.clock_gettime(process_clock) * 1000, "main_ms": main_ns / 1e6}
+        return {"total_ms": process_cpu_s(self.pid) * 1000,
+                "main_ms": thread_cpu_s(self.pid) * 1000}
 
 
 def list_topics(site: Site, user: str, expected: int) -> None:
@@ -122,7 +121,8 @@ def writes(site: Site, seconds: float) -> Figures:
         while True:
             time.sleep(max(began + count + number / CLIENTS - time.monotonic(), 0))
             # A system that has fallen behind must be able to catch up.
-            if writer.poll() is not None or time.monotonic() - began > 2 * seconds:
+            is_over = writer.poll() is not None or time.monotonic() - began > 2 * seconds
+            if is_over and (count or number):  # the figures need one request
                 return count
             assert site.listers[number].list_topics(timeout=TIMEOUT_S).topics
             count += 1
@@ -189,12 +189,15 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", default="build/opt/bin", help="craft's programs")
-    parser.add_argument("--baseline", help="none, or an earlier build's programs")
-    parser.add_argument("--release", default="4.4.0", help="of Apache Kafka, or none")
+    parser.add_argument("--baseline", default=sized("none", None),
+                        help="none, or an earlier build's programs")
+    parser.add_argument("--release", default=sized("none", "4.4.0"),
+                        help="of Apache Kafka, or none")
     parser.add_argument("--only", nargs="+", choices=("costs", "writes"),
                         default=("costs", "writes"))
-    parser.add_argument("--rounds", type=int, default=3, help="runs of each system, in turn")
-    parser.add_argument("--seconds", type=float, default=10, help="of a run of writes")
+    parser.add_argument("--rounds", type=int, default=sized(1, 3),
+                        help="runs of each system, in turn")
+    parser.add_argument("--seconds", type=float, default=sized(1, 10), help="of a run of writes")
     parser.add_argument("--warm", type=float, default=300, help="most seconds of the warm-up")
     parser.add_argument("--json", help="a file for all figures")
     options = parser.parse_args()

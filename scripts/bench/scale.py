@@ -16,7 +16,7 @@ of all; there are no more connections than this process may have files open. A l
   take over   kill -9 of the active controller: until the next topic is created
 
 No figure may grow faster than what it is the price of: the status is 1 if one does. Times vary with
-whatever else the machine does; memory and idle CPU hardly.
+whatever else the machine does; memory and idle CPU hardly. At the small size only memory is judged.
 """
 import argparse
 import json
@@ -35,17 +35,19 @@ from measure import kill_controller, kill_leader, machine
 
 sys.path.insert(0, os.path.join(measure.ROOT, "tests", "e2e"))
 from lib import wait_for  # noqa: E402
+from size import sized  # noqa: E402
 from wire import Connection, request  # noqa: E402
 
-SIZES = {"partitions": [10, 1_000, 100_000], "connections": [10, 1_000, 20_000],
-         "groups": [1, 100, 10_000]}
+SIZES = sized({"partitions": [10, 100], "connections": [100], "groups": [10]},
+              {"partitions": [10, 1_000, 100_000], "connections": [10, 1_000, 20_000],
+               "groups": [1, 100, 10_000]})
 OTHER_FILES = 500  # that a process has open beside connections
 DEADLINE_S = 900
 TOPIC_PARTITIONS = 10_000  # as many as one request makes
 AT_ONCE = 200  # connections that are being opened
-IDLE_S = 10
+IDLE_S = sized(0.2, 10)
 QUIET = 0.1  # of a core, all brokers together
-QUIET_S = 300  # it is as quiet as it gets
+QUIET_S = sized(0, 300)  # it is as quiet as it gets
 RATE = 200
 SESSION_MS = 1_800_000  # members that say nothing meanwhile
 NOISE = 1.5  # a figure may be so much off
@@ -173,8 +175,8 @@ def idle(cluster: Craft) -> dict[str, float]:
 def p99_ms(cluster: Craft) -> float:
     topic = cluster.create(1)
     args = ["acks=all", "linger.ms=0", "partition=0", f"rate={RATE}"]
-    cluster.generate("latency", topic, RATE, 100, *args)
-    result = cluster.generate("latency", topic, RATE * 10, 100, *args)
+    cluster.generate("latency", topic, sized(1, RATE), 100, *args)
+    result = cluster.generate("latency", topic, int(RATE * IDLE_S), 100, *args)
     return float(result["p99_us"]) / 1000
 
 
@@ -206,7 +208,7 @@ def line(cluster: Craft, kind: str, size: int) -> dict[str, float]:
 def grown_too_fast(kind: str, lines: dict[int, dict[str, float]]) -> list[str]:
     sizes = sorted(lines)
     return [f"{name} from {less} to {more} {kind}" for less, more in zip(sizes, sizes[1:])
-            for name in COLUMNS
+            for name in sized(["memory_MiB"], list(COLUMNS))
             if lines[more][name] > max(lines[less][name], 0.1) * more / less * NOISE]
 
 
@@ -215,7 +217,8 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", default=",".join(SIZES))
     parser.add_argument("--largest", type=int, default=max(max(sizes) for sizes in SIZES.values()))
-    parser.add_argument("--data", default="/dev/shm/craft-scale", help="a directory")
+    parser.add_argument("--data", default=sized(measure.BENCH_DIR, "/dev/shm/craft-scale"),
+                        help="a directory")
     parser.add_argument("--json", help="a file for all figures")
     options = parser.parse_args()
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]

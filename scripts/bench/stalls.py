@@ -88,6 +88,9 @@ regressions. They are from two shared cores, and from one run unless they have a
 In the part `link`, the build in the first column tends to have the higher median beside a backfill.
 So also compare with --bin and --baseline exchanged.
 
+With CRAFT_SIZE=small each part has one round with little data, on this build alone, and no
+assertion depends on the machine's speed.
+
 A part that fails is reported and the others go on; the exit status is then 1.
 """
 import argparse
@@ -120,6 +123,7 @@ from fleet import Figures, pump_fleet
 from lib import enter_own_network, wait_for
 from measure import BENCH_DIR, Cluster, FullPageCache, machine, save
 from rows import Row, markdown
+from size import IS_SMALL, sized
 from table import BASELINE, Report, build_baseline, line_of
 
 Clusters = dict[str, SlowCluster]  # by build
@@ -128,10 +132,10 @@ Measurement = Callable[[SlowCluster], Figures]
 PARTS = [*JOBS, "link", "acks-all", "catch-up", "distant", "crash", "busy-crash", "stop",
          "resume", "min-bytes", "backlog", *clients.PEAKS, "batches", "distant-read", "storm",
          *timeouts.PARTS]
-CRASHED = Topic("crashed", 1000, 1)
-CRASHED_RECORDS = 200_000
-STOPPED = Topic("stopped", 1500, 1)
-ACTIVE = Topic("active", 3000, 1)
+CRASHED = Topic("crashed", sized(30, 1000), 1)
+CRASHED_RECORDS = sized(6000, 200_000)
+STOPPED = Topic("stopped", sized(30, 1500), 1)
+ACTIVE = Topic("active", sized(30, 3000), 1)
 ACTIVE_BYTES = 5500  # a second, to each log: in 50 s that is the 256 KiB that a resume point needs
 SAMPLE_S = 10  # less than the time between two resume points
 # With larger ones a copy saturates the process that delays packets, and all packets queue there.
@@ -191,9 +195,10 @@ ROWS = [
 
 
 def device_flushes(directory: str) -> int:
+    """0 if the file system has no block device of its own, as in a container."""
     device = os.stat(directory).st_dev
     stat = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
-    return int(stat.read_text().split()[FLUSHES_FIELD])
+    return int(stat.read_text().split()[FLUSHES_FIELD]) if stat.exists() else 0
 
 
 def clean_stop(node: SlowCluster) -> Figures:
@@ -239,7 +244,7 @@ def resume_points(node: SlowCluster, seconds: int) -> Figures:
                 written[log].add(os.path.getmtime(f"{log}/resume-point"))
         time.sleep(max(began + second - time.time(), 0))
     now = time.time()
-    assert now - began < 1.1 * seconds, "the writes fell behind"
+    assert IS_SMALL or now - began < 1.1 * seconds, "the writes fell behind"
     ages = [max(later - earlier for earlier, later in pairwise([*sorted(times), now]))
             for times in written.values()]
     return {"s": now - began, "missing": sum(len(times) == 1 for times in written.values()),
@@ -304,7 +309,7 @@ class Bench(Report):
         with self.pairs(Pair, "link", BACKFILL_LINK_RATE) as pairs:
             for pair in pairs.values():
                 pair.add_measured(PLAIN._replace(partitions=30, replicas=2))
-            self.in_turn("link-none", pairs, partial(nothing, seconds=1))
+            self.in_turn("link-none", pairs, partial(nothing, seconds=sized(0.2, 1)))
             self.in_turn("link", pairs, limited_backfill)
 
     def acks_all(self) -> None:
@@ -416,12 +421,15 @@ def read_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", default="build/opt/bin", help="craft's programs")
-    parser.add_argument("--baseline", help="none, or an earlier build's programs; the default is "
+    parser.add_argument("--baseline", default=sized("none", None),
+                        help="none, or an earlier build's programs; the default is "
                         f"to build release {BASELINE}")
     parser.add_argument("--only", type=lambda text: text.split(","), default=PARTS,
                         help=f"with commas between them: {', '.join(PARTS)}")
-    parser.add_argument("--rounds", type=int, default=5, help="runs of each build, in turn")
-    parser.add_argument("--resume-seconds", type=int, default=130, help="of the part resume")
+    parser.add_argument("--rounds", type=int, default=sized(1, 5),
+                        help="runs of each build, in turn")
+    parser.add_argument("--resume-seconds", type=int, default=sized(1, 130),
+                        help="of the part resume")
     parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")
     parser.add_argument("--data", default=BENCH_DIR, help="a directory with 12 GB of free space")
     parser.add_argument("--json", help="a file for all figures")

@@ -25,22 +25,24 @@ from measure import PUMP, Cluster
 from peer import SKIPPED, Kafka
 from probes import errors
 from rows import Row
+from size import IS_SMALL, sized
 from wire import Connection, request
 
 MIB = 1 << 20
 HOUR_MS = 3_600_000
-LOAD_S = 4
-READERS, PRODUCERS = 200, 300
-WAITING, RECOMPRESSED = 1500, 600  # producers
+LOAD_S = sized(1, 4)
+READERS, PRODUCERS = sized((4, 20), (200, 300))
+WAITING, RECOMPRESSED = sized((20, 10), (1500, 600))  # producers
 READ_RATE = 500_000  # bytes a second, of each slow reader
-RETURN_S = 60  # recycled buffers expire, and then the heaps are trimmed
+RETURN_S = sized(0.2, 60)  # recycled buffers expire, and then the heaps are trimmed
 WAITED = Topic("waited", 12, 1)
 LARGE = Topic("large", 1, 1, {"segment.bytes": str(64 * MIB), "retention.bytes": str(256 * MIB)})
 UNCOMPRESSED = LARGE._replace(partitions=100, config={"compression.type": "uncompressed"})
-TIERED = Topic("tiered", 48, 1, {"segment.bytes": str(4 * MIB), "local.retention.bytes": "1"})
+TIERED = Topic("tiered", sized(2, 48), 1,
+               {"segment.bytes": str(4 * MIB), "local.retention.bytes": "1"})
 COMMITTED = Topic("committed", 200, 1)
-GROUPS = [f"group-{chr(ord('A') + n)}" for n in range(50)]  # one in each offsets partition
-COMMITS = 300  # of a group: 3.5 MB
+GROUPS = [f"group-{chr(ord('A') + n)}" for n in range(sized(4, 50))]  # one per offsets partition
+COMMITS = sized(5, 300)  # of a group: 3.5 MB
 ROWS = [
     Row("`fetch.min.bytes`"),
     Row("main loop's time per batch beside 20 waiting consumers, µs", "min-bytes", "main_loop_us"),
@@ -121,7 +123,10 @@ class SingleKafka(Kafka):
 
 @contextlib.contextmanager
 def apache_kafka(programs: str, new: type[Kafka] = SingleKafka) -> Iterator[Cluster | None]:
-    """None: Java or the jars are missing."""
+    """None: Java or the jars are missing, or the run is small."""
+    if IS_SMALL:
+        yield None
+        return
     kafka = new(os.path.join(programs, "craft"), "4.4.0")
     try:
         kafka.jars()
@@ -197,26 +202,28 @@ def fetch_of(topic: Topic, partitions: range) -> dict[str, Any]:
 @contextlib.contextmanager
 def slow_readers(cluster: SlowCluster, topic: Topic) -> Iterator[None]:
     """They fetch the start of all partitions with default sizes, each in another order."""
-    def read(first: int) -> int:
+    def read(first: int) -> None:
         frame = request("Fetch", 11, **fetch_of(topic, range(first, first + topic.partitions)))
-        left = largest = 0
+        left = 0
         with connect(cluster) as broker:
             while not has_ended.wait(GLANCE_S):
                 if left == 0:
                     broker.socket.sendall(frame)
                     left = int.from_bytes(broker.receive(4), "big")
-                    largest = max(largest, left)
+                    largest[first] = max(largest[first], left)
                 left -= len(broker.receive(min(left, int(READ_RATE * GLANCE_S))))
-        return largest
 
-    has_ended = threading.Event()
+    has_ended, largest = threading.Event(), [0] * READERS
     with ThreadPoolExecutor(READERS) as pool:
-        sizes = pool.map(read, range(READERS))
+        readers = pool.map(read, range(READERS))
         try:
             yield
+            if IS_SMALL:
+                poll(lambda: min(largest) > MIB / 2, "records for each reader")
         finally:
             has_ended.set()
-        assert min(sizes) > MIB / 2, "a reader has got no records"
+        list(readers)  # raises what they have raised
+        assert min(largest) > MIB / 2, "a reader has got no records"
 
 
 def remote_readers(node: SlowCluster) -> Figures:
@@ -231,7 +238,7 @@ def remote_readers(node: SlowCluster) -> Figures:
                  ["Responses"][0]["Partitions"][0]["Records"], "a download")
     Path(f"/proc/{node.nodes[0].pid}/clear_refs").write_text("5")  # resets the peak
     with slow_readers(node, TIERED):
-        time.sleep(5 * LOAD_S)  # more than a response takes
+        time.sleep(sized(0, 5 * LOAD_S))  # more than a response takes
     return {"peak_MiB": memory_mib(node, "VmHWM")}
 
 
@@ -303,7 +310,7 @@ def blocked_producers(cluster: SlowCluster) -> Iterator[None]:
     words = "produce", cluster.address, LARGE.name, 1, 10**6, 1024, DEADLINE_S, PRODUCERS
     with subprocess.Popen([PUMP, *map(str, words), "--in-flight", "5"]) as pump:
         try:
-            poll(lambda: memory_mib(cluster, "VmRSS") > 500, "a full request pool")
+            poll(lambda: memory_mib(cluster, "VmRSS") > sized(32, 500), "a full request pool")
             yield
             assert pump.poll() is None, "the producers have ended"
         finally:
@@ -321,12 +328,12 @@ def overload(pair: SlowCluster) -> Figures:
     commit_in_transactions(pair)
     pair.add(LARGE)
     pair.add(WAITED)
-    pair.fill(WAITED, 50_000)
+    pair.fill(WAITED, sized(6000, 50_000))
     pair.measured = [WAITED]
     with slow_readers(pair, WAITED), blocked_producers(pair):
         pair.nodes[1].kill()
         os.remove(pair.nodes[1].path + ".pid")
-        time.sleep(2 * LOAD_S)
+        time.sleep(sized(0, 2 * LOAD_S))
         queues = socket_queues(pair)
     await_groups(pair)
     poll(lambda: socket_queues(pair)["unread_MiB"] == 0, "the end of the overload")
@@ -402,13 +409,16 @@ def idempotent_cpu_s(node: SlowCluster, topic: Topic, count: int, size: int) -> 
 
 def batches(node: SlowCluster) -> Figures:
     with node.temporary(WAITED) as topic:
-        small = produce(node, topic.name, DEADLINE_S, "--total", 300_000)
+        small = produce(node, topic.name, DEADLINE_S, "--total", sized(3000, 300_000))
     with node.temporary(LARGE) as topic:
-        large = pump_large(node, "produce", node.address, topic.name, 1, 10**6, 1024, 2, 1)
+        large = pump_large(node, "produce", node.address, topic.name, 1, 10**6, 1024,
+                           sized(1, 2), 1)
         many = pump_large(node, "produce", node.address, topic.name, 1, 10**6, 1024, 1, 100)
+    count, large_count = sized((500, 10), (50_000, 1000))
     return {"small_us": small["cpu_us"], "produce_s/GB": large["s/GB"], "many_s/GB": many["s/GB"],
-            "idempotent_us": idempotent_cpu_s(node, WAITED, 50_000, 1024) * 1e6 / 50_000,
-            "idempotent_s/GB": idempotent_cpu_s(node, LARGE, 1000, 900_000) / 0.9,
+            "idempotent_us": idempotent_cpu_s(node, WAITED, count, 1024) * 1e6 / count,
+            "idempotent_s/GB": idempotent_cpu_s(node, LARGE, large_count, 900_000) * 1e9
+            / (large_count * 900_000),
             "fetch_s/GB": fetch_large(node, node.address)["s/GB"]}
 
 

@@ -19,19 +19,20 @@ import mirror  # noqa: F401  # it finds the modules of tests/e2e and jepsen
 from bench import Craft
 from fleet import SYNCED, Client, Figures, pump_consume, pump_fleet
 from lib import Node, Samples, scrape, wait_for
-from measure import PUMP
+from measure import PUMP, TIMER_MS
 from nemesis import preload
 from raw import BROKER, TOPIC, Raw
+from size import IS_SMALL, sized
 
 SLOW_DISK = os.path.join(os.path.dirname(PUMP), "slow_disk.so")
 SYNC_MS = 3
 RATE = 200  # of each measured producer, in requests a second
 DEADLINE_S = 120
-POLL_S = 0.5  # polling shares the cores with what is measured
+POLL_S = sized(0.1, 0.5)  # polling shares the cores with what is measured
 GLANCE_S = 0.1  # for conditions that cost little, and whose time is a figure
-SCRAPE_S = 2  # a scrape holds up a main loop for milliseconds
-SETTINGS = {"craft.journal.bytes": 16 << 20, "log.retention.check.interval.ms": 1000,
-            "log.initial.task.delay.ms": 1000, "craft.http.listener": "127.0.0.1:0",
+SCRAPE_S = sized(0.1, 2)  # a scrape holds up a main loop for milliseconds
+SETTINGS = {"craft.journal.bytes": 16 << 20, "log.retention.check.interval.ms": TIMER_MS,
+            "log.initial.task.delay.ms": TIMER_MS, "craft.http.listener": "127.0.0.1:0",
             "craft.metrics.partitions": "false", "craft.log.scrub.interval.ms": 0}
 # The first write to a segment is synced outside the journal, so it can wait for other work.
 ROLLING = {"segment.ms": "200000", "segment.jitter.ms": "190000"}
@@ -45,9 +46,9 @@ class Topic(NamedTuple):
     config: dict[str, str] = {}
 
 
-PLAIN = Topic("plain", 960)
-FLUSHED = Topic("flushed", 30, config=SYNCED | ROLLING)
-JOURNALED = Topic("journaled", 2010, config=SYNCED)
+PLAIN = Topic("plain", sized(30, 960))
+FLUSHED = Topic("flushed", sized(3, 30), config=SYNCED | ROLLING)
+JOURNALED = Topic("journaled", sized(30, 2010), config=SYNCED)
 
 
 def poll(condition: Callable[[], object], what: str, interval_s: float = POLL_S) -> None:
@@ -260,7 +261,7 @@ class SlowCluster(Craft):
         set_delay(24 * 3600 * 1000)
         self.delete(topic.name)
         poll(lambda: all(log.endswith("-delete") for log in self.logs(topic)), "the deletion")
-        set_delay(1000)
+        set_delay(TIMER_MS)
 
     @contextlib.contextmanager
     def temporary(self, topic: Topic) -> Iterator[Topic]:
@@ -339,6 +340,7 @@ class SlowCluster(Craft):
                 producer.send("stop")
             for topic, producer in zip(topics, producers):
                 done = producer.response()
-                assert done["records"] >= RATE * (figures["s"] - POLL_S), "writes were left out"
+                assert IS_SMALL or done["records"] >= RATE * (figures["s"] - POLL_S), \
+                    "writes were left out"
                 figures |= {f"{topic.name}_{key}": done[key]
                             for key in ("p50_ms", "p99_ms", "max_ms")}

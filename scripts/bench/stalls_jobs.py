@@ -18,26 +18,28 @@ from fleet import (BACKLOG, SYNCED, Figures, disk_read_bytes, evict, produce, pu
                    pump_fleet, stored_bytes)
 from measure import memory_bytes
 from raw import Raw
+from size import IS_SMALL, sized
 from wire import Connection
 
-IDLE_S = 3
+IDLE_S = sized(0.2, 3)
 BULK = Topic("bulk", 24)
-BULK_S = 2
+BULK_S = sized(0.2, 2)
 # 24 MB are in flight, so that followers get responses of the greatest size.
 BULK_REQUESTS = 24
-SATURATED_S = 1.5
-SEGMENT_BYTES = 512 << 20
+SATURATED_S = sized(0.2, 1.5)
+SEGMENT_BYTES = sized(8, 512) << 20
 ROLLED = Topic("rolled", 1, 1, {"segment.bytes": str(SEGMENT_BYTES)})
 ROLL_FILL_RATE, ROLL_RATE = 200_000, 58_000  # records of 1 KiB a second
+BEFORE_ROLL = sized(1000, ROLL_RATE)  # records
 STORED_BYTES = 1042  # of such a record in a large batch
-LARGE = Topic("large", 1500)
+LARGE = Topic("large", sized(30, 1500))
 OLD = Topic("old", 24, 1, BACKLOG)
-OLD_RECORDS = 300_000
+OLD_RECORDS = sized(12_000, 300_000)
 READ_RATE = 75_000
 COMPACTED = Topic("compacted", 3, config=compaction.HELD_BACK | BACKLOG)
 MIRRORED = Topic("mirrored", 24, 1)
-MIRRORED_RECORDS = 200_000
-FILLING_S, FILLING_RATE, FILLING_BYTES = 8, 1000, 6000
+MIRRORED_RECORDS = sized(6000, 200_000)
+FILLING_S, FILLING_RATE, FILLING_BYTES = sized(0.2, 8), sized(5000, 1000), 6000
 ENTRY_BYTES = 3000
 
 
@@ -70,13 +72,13 @@ def backfill(cluster: SlowCluster) -> Figures:
 def roll(cluster: SlowCluster) -> Figures:
     """The window begins a second before the roll, and lasts until the segment is on the disk."""
     def is_written() -> bool:
-        return memory_bytes("Dirty") + memory_bytes("Writeback") < SEGMENT_BYTES
+        return IS_SMALL or memory_bytes("Dirty") + memory_bytes("Writeback") < SEGMENT_BYTES
 
     with cluster.temporary(ROLLED) as topic:
-        cluster.fill(topic, SEGMENT_BYTES // STORED_BYTES - ROLL_RATE, "--rate", ROLL_FILL_RATE)
+        cluster.fill(topic, SEGMENT_BYTES // STORED_BYTES - BEFORE_ROLL, "--rate", ROLL_FILL_RATE)
         assert len(cluster.segments(topic, 1)) == 1, "the segment has rolled too early"
         with cluster.window() as figures:
-            cluster.fill(topic, 3 * ROLL_RATE, "--rate", ROLL_RATE)
+            cluster.fill(topic, 3 * BEFORE_ROLL, "--rate", ROLL_RATE)
             poll(is_written, "the sync of the segment")
         assert len(cluster.segments(topic, 1)) == 2, "the segment has not rolled"
     return figures
@@ -111,19 +113,25 @@ def all_have_checkpointed(cluster: SlowCluster, before: dict[str, float]) -> boo
 
 
 def checkpoint(cluster: SlowCluster) -> Figures:
-    """Lasts until the brokers have made one by themselves, which they do every 30 s."""
+    """Lasts until the brokers have made one by themselves, which they do every 30 s. A small
+    run causes one."""
+    used = 0.0
+
     def fill_journals() -> bool:
         """False if a checkpoint has come between."""
+        nonlocal used
         before.update(checkpoints(cluster))
         cluster.write_to_each(JOURNALED, ENTRY_BYTES)
+        used = cluster.total("craft_journal_used_bytes")
         return dict(checkpoints(cluster)) == before
 
     add_journaled(cluster)
     before: dict[str, float] = {}
     poll(fill_journals, "entries of all logs in the journals")
-    used = cluster.total("craft_journal_used_bytes")
     assert used >= JOURNALED.partitions * JOURNALED.replicas * ENTRY_BYTES, "unused journals"
     with cluster.window() as figures:
+        if IS_SMALL:
+            empty_journals(cluster)
         poll(lambda: all_have_checkpointed(cluster, before), "the checkpoints", SCRAPE_S)
     return figures | {"MB": used / 1e6}
 
@@ -135,6 +143,8 @@ def full_journal(cluster: SlowCluster) -> Figures:
             cluster.producer(JOURNALED, FILLING_RATE, "--record-bytes", FILLING_BYTES,
                              "--batches", 10) as load:
         time.sleep(FILLING_S)
+        if IS_SMALL:  # however slow the machine is
+            poll(lambda: all_have_checkpointed(cluster, before), "full journals")
         load.request("stop")
         poll(lambda: all_have_checkpointed(cluster, before), "the checkpoints", SCRAPE_S)
     count = sum(dict(checkpoints(cluster)).values()) - sum(before.values())
@@ -236,7 +246,8 @@ def retention(cluster: SlowCluster) -> Figures:
 
 def compact(cluster: SlowCluster) -> Figures:
     with cluster.temporary(COMPACTED) as topic:
-        cluster.generate("produce", topic.name, 600_000, 250, "acks=all", "keys=200000")
+        cluster.generate("produce", topic.name, sized(60_000, 600_000), 250, "acks=all",
+                         f"keys={sized(2000, 200_000)}")
         os.sync()
         size, logs = stored_bytes(cluster, topic.name), cluster.logs(topic)
         with cluster.window() as figures:
@@ -292,7 +303,7 @@ JOBS = {
     "busy-mirror": Job("two busy processes and a mirror", beside_busy(mirror)),
     "create": Job("creating 1,500 partitions", create),
     "busy-create": Job("two busy processes and creating 300 partitions",
-                       beside_busy(partial(create, partitions=300))),
+                       beside_busy(partial(create, partitions=sized(30, 300)))),
     "cpu": Job("", saturated),
     "cold": Job("a cold consumer", cold_consumer),
     "scrub": Job("the scrub", scrub),

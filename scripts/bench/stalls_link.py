@@ -12,6 +12,7 @@ import mirror
 from fleet import Figures, pump_fleet
 from isolate import must
 from raw import Raw
+from size import IS_SMALL, sized
 
 QUEUES = 256  # of a link
 PACKET_BYTES = 66_000  # the largest on the loopback device
@@ -27,9 +28,9 @@ QUEUED_SETTINGS = {"replica.fetch.max.bytes": 150_000, "replica.lag.time.max.ms"
                    "replica.fetch.response.max.bytes": 1_500_000}
 QUEUE_BYTES = 90_000
 LIVE = Topic("live", 1, 2)
-LIVE_S = 2
+LIVE_S = sized(0.2, 2)
 BACKLOG = Topic("backlog", 12, 1)
-BACKLOG_RECORDS = 350_000  # they would fill the link for longer than LIVE_S
+BACKLOG_RECORDS = sized(30_000, 350_000)  # they would fill the link for longer than LIVE_S
 
 
 class CatchUp(NamedTuple):
@@ -41,9 +42,9 @@ class CatchUp(NamedTuple):
 
 
 SHARED_LINK = CatchUp(CATCH_UP_LINK_RATE, 0.65, Topic("steady", 8, 2, {"min.insync.replicas": "1"}),
-                      Topic("behind", 2, 1), 16_000)
+                      Topic("behind", 2, 1), sized(1000, 16_000))
 QUEUED_LINK = CatchUp(QUEUED_LINK_RATE, 0.7, SHARED_LINK.steady._replace(partitions=10),
-                      Topic("behind", 1, 1), 10_000)
+                      Topic("behind", 1, 1), sized(200, 10_000))
 
 
 def can_limit() -> bool:
@@ -158,7 +159,7 @@ def catch_up(case: CatchUp, pair: SlowCluster) -> Figures:
         size = pair.size_on(behind, 1)
         assert pair.size_on(behind, 2) == size, "the catch-up has not copied everything"
         assert size / seconds < case.link_rate, "the link is not limited"
-        assert done["records"] > 0.98 * rate * done["seconds"], "the load fell behind"
+        assert IS_SMALL or done["records"] > 0.98 * rate * done["seconds"], "the load fell behind"
     return {"left_isr": len(left), "lag_MB": max(lags) / 1e6, "job_s": seconds, "MB": size / 1e6}
 
 
@@ -177,7 +178,8 @@ def acks_beside_catch_up(pair: SlowCluster) -> Figures:
         add_second_replicas(pair, admin, backlog)
         poll(lambda: pair.size_on(backlog, 2) > 0, "the start of the catch-up", GLANCE_S)
         done = write(LIVE_S)
-        assert pair.size_on(backlog, 2) < pair.size_on(backlog, 1), "the catch-up ended too early"
+        assert IS_SMALL or pair.size_on(backlog, 2) < pair.size_on(backlog, 1), \
+            "the catch-up ended too early"
         poll(lambda: not admin.list_reassignments(), "the catch-up", GLANCE_S)
         return {"MB/s": done["records"] * STORED_BYTES / done["seconds"] / 1e6,
                 "p50_ms": done["p50_ms"], "job_s": time.monotonic() - began}

@@ -20,12 +20,14 @@ from fleet import Figures
 from guarded import MODULES
 from measure import Cluster
 from rows import Row
+from size import IS_SMALL, sized
 from wire import Connection
 
-MODELLED, REAL = 4900, 100
+MODELLED, REAL = sized((40, 4), (4900, 100))
 PROCESSES = 4  # of the modelled clients, so that the broker is the bottleneck
 LIMIT_S = 45  # a client that is not in by then has failed
 WRITE_INTERVAL_S = 0.02
+IDLE_CLIENTS = sized(5, 101)
 WARM_STORMS, WARM_CLIENTS = 4, 1000
 USER, PASSWORD = "alice", "secret"
 ROWS = [
@@ -114,7 +116,9 @@ def real(settings: dict[str, object], port: int) -> Figures:
 
     clients: list[Producer] = []
     os.nice(10)  # or their hundreds of threads would take the cores from the brokers' few
-    poll(lambda: Path("/proc/net/tcp").read_text().count(f":{port:04X} 01 ") > REAL, "the storm")
+    if not IS_SMALL:  # whose storm may be over by now
+        poll(lambda: Path("/proc/net/tcp").read_text().count(f":{port:04X} 01 ") > REAL,
+             "the storm")
     began = time.monotonic()
     with ThreadPoolExecutor(REAL) as pool:
         seconds = [each for each in pool.map(connect, range(REAL)) if each is not None]
@@ -165,7 +169,7 @@ def connect_at_once(cluster: Cluster) -> Figures:
     producer = Producer(settings | {"linger.ms": 0, "acks": "all"})
     producer.produce("storm", bytes(100), partition=0)
     assert producer.flush(DEADLINE_S) == 0
-    idle_s = sorted(modelled(port, 1)["s"] for _ in range(101))[50]
+    idle_s = sorted(modelled(port, 1)["s"] for _ in range(IDLE_CLIENTS))[IDLE_CLIENTS // 2]
     before = changes(cluster)
     with ProcessPoolExecutor(PROCESSES + 1, multiprocessing.get_context("spawn")) as pool:
         runs = [pool.submit(modelled, port, MODELLED // PROCESSES) for _ in range(PROCESSES)]

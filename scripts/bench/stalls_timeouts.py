@@ -14,16 +14,17 @@ from fleet import Figures
 from lib import Node
 from nemesis import preload
 from rows import Row
+from size import sized
 
-CLIENTS = 40
+CLIENTS = sized(3, 40)
 RECORD = bytes(950_000)
 TIMED = Topic("timed", CLIENTS, 1)
 DISK_KB_PER_S = 3000
-BACKLOG = 7  # records of each producer
+BACKLOG = sized(1, 7)  # records of each producer
 LOAD_S = 300
-STALL_S = 25
-AUTO_CREATED = 2000
-METADATA_SYNC_MS = 300
+STALL_S = sized(2, 25)
+AUTO_CREATED = sized(20, 2000)
+METADATA_SYNC_MS = sized(30, 300)
 ROWS = [
     Row(f"{CLIENTS} producers that time out on a slow disk"),
     Row("written bytes that are acknowledged, %", "timeouts", "acknowledged_%"),

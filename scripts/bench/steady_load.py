@@ -15,12 +15,14 @@ from statistics import median
 from confluent_kafka import Consumer, KafkaError, Producer
 from fleet import GROUPS, Figures, create_topic, produce, pump_consume, stored_bytes
 from measure import DEADLINE_S, Cluster
+from size import sized
 
 RATE = 1000  # records of 1 KiB a second
 KEYS = 1000
 RECORDS_A_VISIT = 200
-VISIT_S = 2
-WARM_MINUTES = 2  # until retention and expiry remove as much as is added
+VISIT_S = sized(0.2, 2)
+MINUTE_S = sized(1, 60)
+WARM_MINUTES = sized(1, 2)  # until retention and expiry remove as much as is added
 # What a client leaves behind expires within the warm-up, not after days.
 SETTINGS = {"producer.id.expiration.ms": 60_000, "producer.id.expiration.check.interval.ms": 10_000,
             "offsets.retention.minutes": 1, "offsets.retention.check.interval.ms": 10_000,
@@ -93,12 +95,12 @@ def resources(cluster: Cluster, retained: str, compacted: str) -> Figures:
 
 
 def one_minute(cluster: Cluster, topic: str, visitors: Visitors) -> Figures:
-    samples = []
+    samples: list[Figures] = []
     with pump_consume(cluster, topic, "--consumers", GROUPS) as consumers:
         with ThreadPoolExecutor() as pool:
-            producing = pool.submit(produce, cluster, topic, 60, "--rate", RATE, "--batches", 5,
-                                    "--records", 4)
-            while not producing.done():
+            producing = pool.submit(produce, cluster, topic, MINUTE_S, "--rate", RATE,
+                                    "--batches", 5, "--records", 4)
+            while not (samples and producing.done()):
                 due = time.monotonic() + VISIT_S
                 samples.append(resources(cluster, topic, visitors.topic))
                 visitors.visit()

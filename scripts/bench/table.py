@@ -15,6 +15,9 @@ Apache Kafka runs each load until it is steady (warmup.py). In place of a figure
 The page cache is filled before each run, as a virtual machine pays for the first touch of memory.
 A partial --fill-gib leaves that cost in the figures, so million and the floods then refuse to run.
 
+With CRAFT_SIZE=small each part has one short run with few partitions, on this build alone. Parts
+that need Java then run only if named.
+
 Parts, for --only:
 
   idle        resident memory after the start
@@ -91,6 +94,7 @@ from measure import BENCH_DIR, LOADS, Cluster, FullPageCache, machine, save, wai
 from peer import SKIPPED, Kafka
 from released import builds
 from rows import CURVE, Results, digits, markdown
+from size import IS_SMALL, sized
 
 SHORT_PARTS = "fleet,fleet-sync"
 JAVA_PARTS = ("site", "site-300", "site-full", "java", "perf-tools")
@@ -102,8 +106,9 @@ FLOOD_BYTES_A_SECOND = 2e9  # an estimate for all replicas, to fit a run on the 
 ROLL_PARTS = "million-alone", "rolls", "rolls-sync"
 CURVE_WARM_RATE = 5000
 # For the parts that wait for retention or compaction. The others run with the default timers.
-SHORT_TIMERS = {"log.retention.check.interval.ms": 1000, "log.initial.task.delay.ms": 1000,
-                "log.cleaner.backoff.ms": 1000}
+SHORT_TIMERS = dict.fromkeys(("log.retention.check.interval.ms", "log.initial.task.delay.ms",
+                              "log.cleaner.backoff.ms"), measure.TIMER_MS)
+MANY_PARTITIONS = sized(60, groups.PARTITIONS)
 
 
 class Plan(NamedTuple):
@@ -244,6 +249,8 @@ class Bench(Report):
             yield
 
     def rest(self) -> None:
+        if IS_SMALL:
+            return
         wait_for_rest(Cluster.data)  # first, so that deleted topics are not written
         os.sync()
         self.page_cache.refill()
@@ -260,7 +267,7 @@ class Bench(Report):
                 outcome = self.warm_jvms(name, cluster, run, plan.seconds)
                 yield lambda seconds: warmup.with_jit_cores(cluster, run)(seconds) | outcome
             else:
-                if plan.warm_s:
+                if plan.warm_s and not IS_SMALL:
                     run(min(plan.warm_s, plan.seconds))
                 yield run
 
@@ -338,11 +345,11 @@ class Bench(Report):
         parts: dict[str, Callable[[], tuple[Load, Plan]]] = {
             "idle": lambda: (idle, once),
             "fleet": lambda: (fleet.producers({}), many._replace(renews=True)),
-            "fleet-3000": lambda: (fleet.producers({}, partitions=groups.PARTITIONS),
+            "fleet-3000": lambda: (fleet.producers({}, partitions=MANY_PARTITIONS),
                                    few._replace(warm_s=10, renews=True)),
-            "site": lambda: site(groups.PARTITIONS),
+            "site": lambda: site(MANY_PARTITIONS),
             "site-300": lambda: site(fleet.PARTITIONS),
-            "site-full": lambda: (groups.site(groups.PARTITIONS, 0, self.jars()),
+            "site-full": lambda: (groups.site(MANY_PARTITIONS, 0, self.jars()),
                                   few._replace(warm_s=10)),
             "floor": lambda: (floor, Plan(many.runs, 0.5, warm_s=0)),
             "fleet-sync": lambda: (fleet.producers(fleet.SYNCED), many._replace(renews=True)),
@@ -391,7 +398,7 @@ class Bench(Report):
         for cluster in reversed(self.clusters_of("curve")):
             with self.surviving(f"curve on {cluster.name}"):
                 warm, outcome = partial(fleet.end_to_end, cluster, rate=CURVE_WARM_RATE), {}
-                warm(1)
+                warm(min(seconds, 1))
                 if isinstance(cluster, Kafka):
                     outcome = self.warm_jvms("curve", cluster, warm, seconds)
                 for rate, row in CURVE.items():
@@ -400,7 +407,7 @@ class Bench(Report):
                         figures = fleet.end_to_end(cluster, seconds, rate) | outcome
                         self.record(row.load, cluster, figures)
                         self.say(f"{row.load:12} {cluster.name:6} {line_of(figures)}")
-                    if figures["saturated"] or rate >= (self.options.rate or math.inf):
+                    if figures["saturated"] or rate >= (self.options.rate or sized(0, math.inf)):
                         break
 
     def million_at(self, name: str, rate: int, runs: dict[Cluster, million.RunAt],
@@ -435,7 +442,7 @@ class Bench(Report):
                                         self.options.million_seconds)
                 for cluster, run in runs.items() if isinstance(cluster, Kafka)}
             name, rate = "million", million.RATE
-            while not self.million_at(name, rate, runs, warm_ups):
+            while not self.million_at(name, rate, runs, warm_ups) and not IS_SMALL:
                 name, rate = "million-halved", rate // 2
                 if rate < million.RATE_MIN:
                     raise RuntimeError("no rate is sustained")
@@ -488,7 +495,7 @@ class Bench(Report):
         with bucket.new_store(self.options.data, part.in_memory) as store:
             self.say(f"{name}: the store is {store.name}")
             cluster.settings = {"remote.log.storage.system.enable": "true", **part.settings,
-                                **store.settings}
+                                **bucket.SOON, **store.settings}
             with short_timers(), self.running([cluster]):
                 self.compare(name, lambda _: contextlib.nullcontext(part.load(store, cluster)),
                              Plan(min(self.options.runs, part.runs_max), bucket.SECONDS, warm_s=0))
@@ -526,7 +533,7 @@ class Bench(Report):
             self.record("soak-first", cluster, first)
             self.record("soak-last", cluster, last)
             drifted = steady_load.drifted(first, last)
-            if drifted:
+            if drifted and not IS_SMALL:
                 raise RuntimeError("worse at the end than at the start: " + ", ".join(drifted))
 
     def run(self, wanted: list[str]) -> None:
@@ -558,22 +565,23 @@ def read_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bin", default="build/opt/bin", help="craft's programs")
-    parser.add_argument("--peer", default="kafka", help="kafka, none, or another build's programs")
+    parser.add_argument("--peer", default=sized("none", "kafka"),
+                        help="kafka, none, or another build's programs")
     parser.add_argument("--baseline", help="none, or an earlier build's programs, for the parts "
                         f"{', '.join(BASELINE_PARTS)}; beside Apache Kafka the default is to "
                         f"build release {BASELINE}")
     parser.add_argument("--release", default="4.4.0", help="of Apache Kafka")
     parser.add_argument("--only", help="parts, with commas between them")
-    parser.add_argument("--runs", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=20, help="of a run")
+    parser.add_argument("--runs", type=int, default=sized(1, 5))
+    parser.add_argument("--seconds", type=float, default=sized(0.3, 20), help="of a run")
     parser.add_argument("--warm", type=float, default=600,
                         help="the longest warm-up of Apache Kafka for one load, in seconds")
     parser.add_argument("--rate", type=int, help="records a second, from producer to consumer")
     parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")
-    parser.add_argument("--grow-gb", type=float, default=20,
+    parser.add_argument("--grow-gb", type=float, default=sized(0.03, 20),
                         help="records of the part grow; it needs 2.5 times as much free space")
-    parser.add_argument("--million-seconds", type=float, default=60)
-    parser.add_argument("--soak-minutes", type=int, default=30)
+    parser.add_argument("--million-seconds", type=float, default=sized(0.3, 60))
+    parser.add_argument("--soak-minutes", type=int, default=sized(1, 30))
     parser.add_argument("--data", default=BENCH_DIR, help="a directory")
     parser.add_argument("--json", help="a file for the figures of all runs")
     parser.add_argument("--short", action="store_true",
@@ -602,7 +610,9 @@ def main() -> None:
     bench = Bench(options, FullPageCache(options.fill_gib))
     known = [*bench.shared_parts(), "one-broker", *("one-" + name for name in ONE_BROKER_PARTS),
              "million", *ROLL_PARTS, "retention", "tls", *bucket.PARTS, "grow", "xfs", "soak"]
-    wanted = options.only.split(",") if options.only else [n for n in known if n != "floor"]
+    unless_named = ["floor", *sized(JAVA_PARTS, ())]
+    wanted = options.only.split(",") if options.only else [
+        name for name in known if name not in unless_named]
     if not set(wanted) <= set(known):
         sys.exit(f"--only {options.only}: the parts are {', '.join(known)}")
     if options.peer == "kafka" and not has_kafka(options.release):

@@ -9,6 +9,7 @@ from typing import Any
 import bench  # noqa: F401  (puts tests/e2e on the path)
 from fleet import GRACE_S, Figures, Load, Run, new_topic, pump_fleet
 from measure import PUMP, Cluster, wait_for
+from size import sized
 from wire import Connection
 
 PARTITIONS = 3
@@ -67,5 +68,6 @@ def backlog_of(records: int, record_bytes: int, per_batch: int, per_fetch: int) 
     return load
 
 
-BATCHED = backlog_of(records=4_000_000, record_bytes=100, per_batch=100, per_fetch=500)
-SINGLE = backlog_of(records=200_000, record_bytes=1024, per_batch=1, per_fetch=1)
+BATCHED = backlog_of(records=sized(200_000, 4_000_000), record_bytes=100, per_batch=100,
+                     per_fetch=500)
+SINGLE = backlog_of(records=sized(5000, 200_000), record_bytes=1024, per_batch=1, per_fetch=1)

@@ -1,4 +1,7 @@
-# Benchmarks.
+# Benchmarks. With CRAFT_SIZE=small each takes seconds, and judges no bound on time.
+
+# $(call sized,SMALL,FULL), as in tests/size.py.
+sized = $(if $(filter small,$(CRAFT_SIZE)),$1,$2)
 
 # tests/bench/load.c: the load generator of the measurements, on librdkafka.
 # tests/bench/pump/: a client that costs next to nothing.
@@ -54,30 +57,34 @@ $(O)/tests/large_log: $(O)/obj/tests/bench/large_log.o $(call libs_for,lib/store
 	$(call link,)
 .PHONY: bench-large-log
 bench-large-log: ## a log of 100 GB: opening, searching, retention, compaction, within bounds
+	@scripts/deps.sh build
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/large_log
 	@build/opt/tests/large_log
 $(O)/tests/takeover: $(O)/obj/tests/bench/takeover.o $(TESTLIB) $(call libs_for,broker)
 	$(call link,-lcheck -lsubunit -lrt)
 .PHONY: bench-takeover
 bench-takeover: ## how long a new coordinator reads before it serves its groups
+	@scripts/deps.sh unit
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/takeover
 	@build/opt/tests/takeover
 $(O)/tests/idempotence: $(O)/obj/tests/bench/idempotence.o $(TESTLIB) $(call libs_for,broker)
 	$(call link,-lcheck -lsubunit -lrt)
 .PHONY: bench-idempotence
-bench-idempotence: ## what idempotence costs a broker, in instructions (needs valgrind)
+bench-idempotence: ## what idempotence costs a broker, in instructions
+	@scripts/deps.sh valgrind
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/idempotence
 	@$(PYTHON) scripts/bench/idempotence.py
 $(O)/tests/growth: $(GROWTH_SOURCES:%.c=$(O)/obj/%.o) $(TESTLIB) $(call libs_for,house)
 	$(call link,-lcheck -lsubunit -lrt)
 .PHONY: bench-growth
-bench-growth: ## what ten times the data costs the main loop, in instructions (needs valgrind; ONLY="words")
-	@scripts/deps.sh test
+bench-growth: ## what ten times the data costs the main loop, in instructions (ONLY="words")
+	@scripts/deps.sh valgrind
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/growth
 	@$(PYTHON) scripts/bench/growth.py $(ONLY)
 $(O)/tests/metadata: $(METADATA_SOURCES:%.c=$(O)/obj/%.o) $(call libs_for,lib/daemon)
 	$(call link,)
 bench-metadata: ## measure an image of a million partitions: replay, deltas, commits beside snapshots
+	@scripts/deps.sh build
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/metadata
 	@build/opt/tests/metadata
 .PHONY: bench-scale
@@ -87,8 +94,9 @@ bench-scale: ## what partitions, connections and groups cost: a table (docs/oper
 	@$(PYTHON) scripts/bench/scale.py
 .PHONY: bench-crowd
 bench-crowd: ## 200 brokers, 2,000,000 partitions, simulated: a broker dies, then the active controller
+	@scripts/deps.sh unit
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/unit/sim/house/test_crowd
-	@CRAFT_PARTITIONS=30000 build/opt/tests/unit/sim/house/test_crowd
+	@CRAFT_PARTITIONS=$(call sized,1500,30000) build/opt/tests/unit/sim/house/test_crowd
 $(O)/tests/records: $(O)/obj/tests/bench/records.o $(call libs_for,proto/kafka)
 	$(call link,)
 .PHONY: bench-records
@@ -112,7 +120,8 @@ bench-acls: ## what 100,000 ACLs cost a produce, in instructions
 	@$(MAKE) --no-print-directory V=opt all
 	@$(PYTHON) scripts/bench/acls.py
 .PHONY: bench-metrics
-bench-metrics: ## a scrape of 10,000 partitions, and the share of counting (needs valgrind)
+bench-metrics: ## a scrape of 10,000 partitions, and the share of counting
+	@scripts/deps.sh valgrind
 	@$(MAKE) --no-print-directory V=opt all
 	@$(PYTHON) scripts/bench/metrics.py
 $(O)/tests/clean: $(O)/obj/tests/bench/clean.o $(call libs_for,lib/store)
@@ -125,6 +134,7 @@ $(O)/tests/history: $(O)/obj/tests/bench/history.o $(TESTLIB) $(call libs_for,li
 	$(call link,)
 .PHONY: bench-jepsen
 bench-jepsen: ## judge a history of 10,000,000 operations: time and memory
+	@scripts/deps.sh unit
 	@$(MAKE) --no-print-directory V=opt jepsen-programs build/opt/tests/history
 	@$(PYTHON) scripts/bench/jepsen.py
 bench-burn: ## a cluster beside busy cores for ten minutes: no elections, no changed ISR

@@ -4,7 +4,8 @@
  *
  * Segments are sparse files of 1 GiB: of each batch of 8 MB the disk holds the first page, and the
  * rest of its value are zeros that nobody wrote. All that is read is read and checked as usual.
- * Exit status 1: a bound was not kept. */
+ * Exit status 1: a bound was not kept. With CRAFT_SIZE=small the log has ten segments of 64 MB, and
+ * only the bounds on memory are judged. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,17 +15,18 @@
 
 #include "base/mem.h"
 #include "store/store.h"
+#include "tests/bench/size.h"
 
 enum {
     PAGE = 4096,
     PATH_BYTES = 4096,
     VALUE_BYTES = 8 << 20,
-    SEGMENT_BATCHES = 127,
     SEARCHES = 1000,
     RESIDENT_MIB_MAX = 256,
     HOUR_MS = 3600000
 };
 
+static int segment_batches = 127;
 static bool missed;
 
 static double seconds(void)
@@ -44,9 +46,10 @@ static void must(bool good, const char *what)
 
 static void judge(const char *what, double value, double limit, const char *unit)
 {
-    printf("%-44s %10.3f %s (at most %.0f)%s\n", what, value, unit, limit,
-           value <= limit ? "" : "  MISSED");
-    missed = missed || value > limit;
+    bool ok = value <= limit || (bench_is_small() && strcmp(unit, "s") == 0);
+    printf("%-44s %10.3f %s (at most %.0f)%s\n", what, value, unit, limit, ok ? "" : "  MISSED");
+    fflush(stdout);
+    missed = missed || !ok;
 }
 
 /* ---- making it ---- */
@@ -70,16 +73,16 @@ static void make_segment(const char *dir, int number, struct slice batch)
 {
     char path[PATH_BYTES + 32];
     uint8_t *bytes = (uint8_t *)(uintptr_t)batch.data;
-    int64_t base = (int64_t)number * SEGMENT_BATCHES;
+    int64_t base = (int64_t)number * segment_batches;
     snprintf(path, sizeof path, "%s/%020lld.log", dir, (long long)base);
     int fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
     must(fd >= 0, path);
     wire_batch_stamp_max_timestamp(bytes, (int64_t)number * HOUR_MS);
-    for (int i = 0; i < SEGMENT_BATCHES; i++) {
+    for (int i = 0; i < segment_batches; i++) {
         wire_batch_stamp(bytes, base + i, 1);
         must(pwrite(fd, bytes, PAGE, (off_t)((size_t)i * batch.len)) == PAGE, path);
     }
-    must(ftruncate(fd, (off_t)(SEGMENT_BATCHES * batch.len)) == 0, path);
+    must(ftruncate(fd, (off_t)((size_t)segment_batches * batch.len)) == 0, path);
     close(fd);
 }
 
@@ -113,7 +116,7 @@ static void search(struct store_log *log, int segments)
         bool found;
         int64_t number = (int64_t)i * 7919 % segments;
         must(store_log_find_timestamp(log, number * HOUR_MS, &batch, &read, &found) == ERR_NONE &&
-                 found && batch.base_offset == number * SEGMENT_BATCHES,
+                 found && batch.base_offset == number * segment_batches,
              "search by time");
         store_read_done(&read);
     }
@@ -156,12 +159,14 @@ static void compact(struct store_log *log)
     store_cleaning_free(c);
     judge("compacted, CPU for each GB", (seconds() - began) / gb, 5, "s");
     /* One record of the key, and the active segment. */
-    must(store_log_size(log) <= (SEGMENT_BATCHES + 1) * (uint64_t)(VALUE_BYTES + PAGE), "its size");
+    must(store_log_size(log) <= (uint64_t)(segment_batches + 1) * (VALUE_BYTES + PAGE), "its size");
 }
 
 int main(int argc, char **argv)
 {
-    int segments = argc > 1 ? (int)strtol(argv[1], NULL, 10) : 100;
+    int segments = bench_is_small() ? 10 : 100;
+    segments = argc > 1 ? (int)strtol(argv[1], NULL, 10) : segments;
+    segment_batches = bench_is_small() ? 8 : segment_batches;
     char dir[PATH_BYTES];
     struct buf bytes = {0};
     snprintf(dir, sizeof dir, "%s/craft-large-log-%d", argc > 2 ? argv[2] : "/tmp", getpid());
@@ -172,7 +177,7 @@ int main(int argc, char **argv)
     }
     buf_fini(&bytes);
     struct store_files *files = store_files_new(store_fs_posix(), 64);
-    struct store_log *log = open_log(files, dir, (int64_t)segments * SEGMENT_BATCHES);
+    struct store_log *log = open_log(files, dir, (int64_t)segments * segment_batches);
     printf("%.1f GB in %u segments\n", (double)store_log_size(log) / 1e9,
            store_log_segment_count(log));
     judge("memory of the log", (double)store_log_memory(log) / 1024, 1024, "KiB");

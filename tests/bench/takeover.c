@@ -3,13 +3,14 @@
  *     build/opt/tests/takeover [COMMITS [GROUPS]]     1,000,000 commits of 10,000 groups
  *
  * The log was not compacted: each commit is a batch of its own, as the broker writes them. The disk
- * is memory. */
+ * is memory. CRAFT_SIZE=small has a twentieth of the commits. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
 #include "broker/coordinator/groups.h"
 #include "broker/group/records.h"
+#include "tests/bench/size.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 
 static double seconds(clockid_t clock)
@@ -74,6 +75,7 @@ END_TEST
 /* The broker comes from a fixture of unit tests, so this is one for Check. */
 int main(int argc, char **argv)
 {
+    commits = bench_is_small() ? commits / 20 : commits;
     commits = argc > 1 ? strtoll(argv[1], NULL, 10) : commits;
     group_count = argc > 2 ? strtoll(argv[2], NULL, 10) : group_count;
     Suite *suite = suite_create("takeover");
@@ -82,7 +84,7 @@ int main(int argc, char **argv)
     suite_add_tcase(suite, tc);
     SRunner *runner = srunner_create(suite);
     srunner_set_fork_status(runner, CK_NOFORK);
-    srunner_run_all(runner, CK_SILENT);
+    srunner_run_all(runner, CK_NORMAL);
     int failed = srunner_ntests_failed(runner);
     srunner_free(runner);
     return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -29,9 +29,10 @@ from kafka_site import Site
 from nodes import enter_world_with, run
 
 from lib import admin, wait_for  # isort: skip (ends.py finds it)
+from size import IS_SMALL, sized  # isort: skip
 
-TOPICS = [f"topic-{number}" for number in range(30)]
-PARTITIONS = 100
+TOPICS = [f"topic-{number}" for number in range(sized(3, 30))]
+PARTITIONS = sized(10, 100)
 ALL = len(TOPICS) * PARTITIONS
 RATE = 100  # each record is a request, and a connection handles one at a time
 DELAYED_S = 1
@@ -139,7 +140,8 @@ def measure(site: Site, writers: list[Writer], reader: Reader) -> None:
               f"no acknowledgement at all for {gap:.1f} s")
     print(f"    the group: no record for {longest_gap(reader.times, since):.1f} s", flush=True)
     assert not reader.errors, reader.errors[:5]
-    assert max(writer.pause(since)[0] for writer in writers) <= GOAL_S, f"more than {GOAL_S} s"
+    assert IS_SMALL or max(writer.pause(since)[0] for writer in writers) <= GOAL_S, \
+        f"more than {GOAL_S} s"
 
 
 def check(release: str) -> None:

@@ -116,7 +116,8 @@ static void roll_flush_expire(uint32_t size)
     struct many m = many_open(size);
     growth_begin();
     for (int64_t i = 0; i < OPERATIONS; i++) {
-        struct store_retention retention = {-1, 0, INT64_MAX, i + 1, NULL, false};
+        struct store_retention retention = {
+            .bytes = -1, .ms = 0, .high_watermark = INT64_MAX, .now_ms = i + 1};
         uint32_t removed = 0;
         ASSERT(append_segment(m.log) == ERR_NONE);
         flush(m.log, false);

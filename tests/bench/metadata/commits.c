@@ -126,7 +126,7 @@ static void written(void *arg, enum err e)
 
 static void begin_snapshot(struct commits *c)
 {
-    struct node_snapshot_place place = {c->next, c->last_epoch, 1};
+    struct node_snapshot_place place = {c->next, c->last_epoch, 1, false};
     c->source = metadata_snapshot_begin(c->latest);
     c->writing = true;
     enum err e = node_snapshot_write(

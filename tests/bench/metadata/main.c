@@ -14,7 +14,8 @@
  *    may delay a commit by at most 5 ms.
  *
  * What waits for nothing is timed by the processor time that it takes, so that other programs on
- * the machine do not count. The exit status is 1 if a limit is missed. */
+ * the machine do not count. The exit status is 1 if a limit is missed. With CRAFT_SIZE=small, N
+ * is 100,000 and only the memory is judged. */
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,10 +23,11 @@
 #include "base/mem.h"
 #include "store/store.h"
 #include "tests/bench/metadata/bench.h"
+#include "tests/bench/size.h"
 
 void bench_judge(struct bench *b, const char *what, double value, double limit, const char *unit)
 {
-    bool ok = value <= limit;
+    bool ok = value <= limit || (bench_is_small() && strcmp(unit, "ms") == 0);
     printf("%-44s %10.2f %-3s (limit %.0f)%s\n", what, value, unit, limit, ok ? "" : "  MISSED");
     fflush(stdout);
     b->missed |= !ok;
@@ -64,6 +66,9 @@ int main(int argc, char **argv)
                                             {"only", required_argument, NULL, 'o'},
                                             {NULL, 0, NULL, 0}};
     struct bench b = {.partitions = 1000000, .seconds = 10};
+    if (bench_is_small()) {
+        b = (struct bench){.partitions = 100000, .seconds = 1};
+    }
     char dir[] = "build/bench-metadata-XXXXXX";
     const char *only = NULL;
     int option;

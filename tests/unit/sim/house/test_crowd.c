@@ -4,11 +4,12 @@
  *
  * `make test` runs it with a few hundred partitions a broker; CRAFT_PARTITIONS=30000 says another
  * number, as `make bench-crowd` does: with 30,000 they are 2,000,000 in all. In that benchmark the
- * second also includes the processor time of all nodes together. */
+ * second also includes the processor time of all nodes together, unless CRAFT_SIZE is small. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
+#include "tests/bench/size.h"
 #include "tests/lib/crowd.h"
 
 enum {
@@ -52,7 +53,7 @@ static void judge(const struct house *w, struct moment since, const char *what)
     printf("%-50s %6.1f ms simulated, %6.1f ms of CPU\n", what, (double)simulated_us / 1000,
            (double)worked_us / 1000);
     fflush(stdout); /* what fails does not return */
-    bool is_benchmark = getenv("CRAFT_PARTITIONS") != NULL;
+    bool is_benchmark = getenv("CRAFT_PARTITIONS") != NULL && !bench_is_small();
     ck_assert_int_le(simulated_us + (is_benchmark ? worked_us : 0), LIMIT_US);
 }
 
