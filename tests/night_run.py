@@ -9,10 +9,10 @@ from typing import NamedTuple
 
 from night_step import MINUTES_MAX, Step
 from programs import ROOT, fuzz_command
-from run import OUR_SUMMARY, SETTINGS, SKIPPED, Ran, skips, supervised
+from run import NOISE, OUR_SUMMARY, SETTINGS, SKIPPED, Ran, skips, supervised
 
 FUZZ_SECONDS = 600
-TAIL_LINES = 15
+TAIL_LINES = 30
 MAKE_ERROR = re.compile(r"^make(?:\[\d+\])?: \*\*\* .*Error (\d+)\n", re.M)
 NO_PACKAGES = re.compile(r"^deps\.sh: packages are missing.*\n.*--no-install-recommends (.*)", re.M)
 SOME_PASSED = re.compile(r"^(ok|valid) |^[1-9]\d* passed, ", re.M)
@@ -27,7 +27,8 @@ class Outcome(NamedTuple):
     output: str = ""
 
     def tail(self) -> str:
-        return "\n".join("    | " + line for line in self.output.rstrip().split("\n")[-TAIL_LINES:])
+        lines = [line for line in self.output.split("\n") if line and not NOISE.match(line)]
+        return "\n".join("    | " + line for line in lines[-TAIL_LINES:])
 
 
 @contextmanager
