@@ -574,7 +574,7 @@ def read_options() -> argparse.Namespace:
     parser.add_argument("--only", help="parts, with commas between them")
     parser.add_argument("--runs", type=int, default=sized(1, 5))
     parser.add_argument("--seconds", type=float, default=sized(0.3, 20), help="of a run")
-    parser.add_argument("--warm", type=float, default=600,
+    parser.add_argument("--warm", type=float, default=sized(1, 600),
                         help="the longest warm-up of Apache Kafka for one load, in seconds")
     parser.add_argument("--rate", type=int, help="records a second, from producer to consumer")
     parser.add_argument("--fill-gib", type=float, help="of the page cache; default: all memory")
