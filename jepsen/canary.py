@@ -96,7 +96,7 @@ class Canary:
 
     def events(self) -> list[Event]:
         with open(self.path + ".txt", encoding="ascii") as file:
-            rows = [line.split() for line in file if line.endswith("\n")]
+            rows = [line.split() for line in file.read().split("\n")[:-1]]  # it may be writing
         return [Event(what, int(partition), value, (int(time_ns) - self.start_ns) / 1e9)
                 for what, partition, value, time_ns in rows]
 

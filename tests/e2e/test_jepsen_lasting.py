@@ -3,6 +3,7 @@ import contextlib
 import io
 import os
 import sys
+from typing import Any
 from unittest.mock import patch
 
 from lib import ROOT, case, main
@@ -10,7 +11,7 @@ from lib import ROOT, case, main
 sys.path.append(os.path.join(ROOT, "jepsen"))
 import main as command_line  # noqa: E402
 import page  # noqa: E402
-from canary import READ, WEAK_WRITE, WRITE, Event  # noqa: E402
+from canary import READ, WEAK_WRITE, WRITE, Canary, Event  # noqa: E402
 from lasting import diagnosis, kinds, progress  # noqa: E402
 from lasting.diagnosis import Case, Problem, Report  # noqa: E402
 from nemesis import FAMILIES  # noqa: E402
@@ -173,6 +174,27 @@ def an_option_that_would_have_no_effect_is_refused() -> None:
                 contextlib.redirect_stderr(io.StringIO()) as said, contextlib.suppress(SystemExit):
             command_line.parse()
         assert reason in said.getvalue(), words
+
+
+class GrowingFile(io.RawIOBase):
+    """A reader reaches its end in the middle of a line, whose rest is written next."""
+
+    def __init__(self) -> None:
+        self.pieces = [b"read 0 a 1000000000\nread 0", b"", b" b 2000000000\n"]
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        piece = self.pieces.pop(0) if self.pieces else b""
+        buffer[:len(piece)] = piece
+        return len(piece)
+
+
+@case
+def a_line_that_the_canary_is_still_writing_is_left_out() -> None:
+    with patch("builtins.open", return_value=io.TextIOWrapper(io.BufferedReader(GrowingFile()))):
+        assert Canary("canary", "topic", 1, 0).events() == [Event(READ, 0, "a", 1)]
 
 
 if __name__ == "__main__":
