@@ -51,12 +51,12 @@ def site(partitions: int, rate: int, jars: str) -> Load:
         def deliver(seconds: float, *options: object) -> Figures:
             """The costs count until both groups have read every record."""
             before, read = cpu_used(cluster), sum(m.records for m in members)
-            done = pump_fleet(cluster, topic, seconds, *options)
+            done = pump_fleet(cluster, topic, seconds, "--idempotent", *options)
             if java.request(int(done["records"]))["surplus"]:
                 raise RuntimeError("Java's group has read records twice")
             wait_for(lambda: sum(m.records for m in members) - read == done["records"],
                      "librdkafka's group to read each record once")
-            return {"records/s": done["records"] / done["seconds"],
+            return {"records/s": done["records"] / done["seconds"], "p50_ms": done["p50_ms"],
                     **costs_since(cluster, before, done["records"])}
 
         def counts_per_record() -> Figures:

@@ -1,6 +1,7 @@
 """The part `perf-tools` of table.py: kafka-producer-perf-test and kafka-consumer-perf-test.
 
-They use idempotence, lz4 and TLS, and otherwise their defaults. The rates are those they print.
+With one broker they have their default settings, and a topic of one partition. With three they use
+idempotence, lz4 and TLS. The rates are those they print.
 """
 import contextlib
 import re
@@ -19,19 +20,30 @@ BOUNDED = {"segment.bytes": str(128 << 20), "retention.bytes": str(128 << 20)}
 Pass = tuple[int, float]  # records and seconds of one call of a tool
 
 
+def has_defaults(cluster: Cluster) -> bool:
+    return cluster.size == 1
+
+
+def partitions_of(cluster: Cluster) -> int:
+    return 1 if has_defaults(cluster) else PARTITIONS
+
+
 def call(jvm: Client, cluster: Cluster, tool: str, topic: str, records: int,
          *options: object) -> str:
-    servers = ",".join(cluster.tls_address(number) for number in cluster.numbers)
-    words = [tool, "--bootstrap-server", servers, "--topic", topic, "--num-records", records,
-             "--command-config", f"{cluster.secured()}/admin.properties", *options]
+    servers = [cluster.bootstrap] if has_defaults(cluster) else [
+        ",".join(cluster.tls_address(number) for number in cluster.numbers),
+        "--command-config", f"{cluster.secured()}/admin.properties"]
+    words = [tool, "--bootstrap-server", *servers, "--topic", topic, "--num-records", records,
+             *options]
     jvm.send("\t".join(map(str, words)))
     return "".join(jvm.read_until("done", records / FIRST_RATE))
 
 
 def produce(jvm: Client, cluster: Cluster, topic: str, records: int) -> Pass:
+    settings = [] if has_defaults(cluster) else [
+        "--command-property", "acks=all", "enable.idempotence=true", "compression.type=lz4"]
     output = call(jvm, cluster, "ProducerPerformance", topic, records, "--throughput", -1,
-                  "--record-size", RECORD_BYTES, "--command-property", "acks=all",
-                  "enable.idempotence=true", "compression.type=lz4")
+                  "--record-size", RECORD_BYTES, *settings)
     summary = re.search(rf"^{records} records sent, ([\d.]+) records/sec.*99\.9th", output, re.M)
     if not summary:
         raise RuntimeError(f"not all records were sent: {output[-2000:]}")
@@ -67,13 +79,13 @@ def producer(jvm: Client, cluster: Cluster) -> Iterator[Run]:
         rate = records / took
         return records, took
 
-    with new_topic(cluster, PARTITIONS, BOUNDED) as topic:
+    with new_topic(cluster, partitions_of(cluster), BOUNDED) as topic:
         yield lambda seconds: repeat(cluster, seconds, one_pass)
 
 
 @contextlib.contextmanager
 def consumer(jvm: Client, run_s: float, cluster: Cluster) -> Iterator[Run]:
-    with new_topic(cluster, PARTITIONS, {}) as topic:
+    with new_topic(cluster, partitions_of(cluster), {}) as topic:
         records, _ = produce(jvm, cluster, topic, int(BACKLOG_A_SECOND * run_s))
         yield lambda seconds: repeat(cluster, seconds,
                                      lambda _: consume(jvm, cluster, topic, records))

@@ -24,8 +24,8 @@ Parts, for --only:
   fleet       300 partitions, 60 connections with 5 requests in flight; a request is 10 records of
               1 KiB, each for another partition
   fleet-3000  fleet with 3,000 partitions
-  site        fleet with 3,000 partitions at 1,000 records a second (or --rate), read by a group of
-              librdkafka's consumers and one of Java's; site-300: with 300 partitions
+  site        fleet with idempotence and 3,000 partitions at 1,000 records a second (or --rate),
+              read by a group of librdkafka's consumers and one of Java's; site-300: 300 partitions
   site-full   site at full speed
   fleet-sync  fleet with flush.messages=1
   single      one record of 200 B at a time to each broker
@@ -44,7 +44,8 @@ Parts, for --only:
   restart     kill -9 of a broker after fleet at a fixed rate: from its start until it is in sync
   controller  kill -9 of the active controller; leader: of a partition's leader (see bench.py)
   one-broker  idle, fleet, flood1k and perf-tools on new clusters of one broker and one controller;
-              one-idle, one-fleet and one-flood1k are single parts of it
+              one-idle, one-fleet, one-flood1k and one-perf-tools are single parts of it. The tools
+              have their default settings there
   million     1,000,000 records of 100 B a second in batches of 600, to 6 partitions of new
               clusters, for --million-seconds. The rate is halved until every system sustains it.
               Retention deletes segments of 64 MiB. Apache Kafka is warmed up at the full rate
@@ -97,7 +98,7 @@ from rows import CURVE, Results, digits, markdown
 from size import IS_SMALL, sized
 
 SHORT_PARTS = "fleet,fleet-sync"
-JAVA_PARTS = ("site", "site-300", "site-full", "java", "perf-tools")
+JAVA_PARTS = ("site", "site-300", "site-full", "java", "perf-tools", "one-perf-tools")
 BASELINE_PARTS = ("idle", "fleet", "fleet-3000", "site", "quiet", "flood1k")
 ONE_BROKER_PARTS = ("idle", "fleet", "flood1k")
 BASELINE = builds.RELEASES[-1]
@@ -339,7 +340,7 @@ class Bench(Report):
 
         def site(partitions: int) -> tuple[Load, Plan]:
             load = groups.site(partitions, self.options.rate or groups.RATE, self.jars())
-            return load, few._replace(warm_s=20)
+            return load, many._replace(warm_s=20)
 
         # Each is made when its turn comes.
         parts: dict[str, Callable[[], tuple[Load, Plan]]] = {
@@ -350,12 +351,12 @@ class Bench(Report):
             "site": lambda: site(MANY_PARTITIONS),
             "site-300": lambda: site(fleet.PARTITIONS),
             "site-full": lambda: (groups.site(MANY_PARTITIONS, 0, self.jars()),
-                                  few._replace(warm_s=10)),
+                                  many._replace(warm_s=10)),
             "floor": lambda: (floor, Plan(many.runs, 0.5, warm_s=0)),
             "fleet-sync": lambda: (fleet.producers(fleet.SYNCED), many._replace(renews=True)),
             "single": lambda: (fleet.light(*fleet.SINGLE), many),
             "single-sync": lambda: (fleet.producers(fleet.SYNCED, *fleet.SINGLE), many),
-            "quiet": lambda: (fleet.quiet, few._replace(warm_s=5)),
+            "quiet": lambda: (fleet.quiet, many._replace(warm_s=5)),
             "tail": lambda: (fleet.at_the_end(self.rate()), few),
             "disk": lambda: (fleet.beside_disk_reader(self.rate(), seconds), few),
             "java": lambda: (fleet.java_clients(self.rate(), self.jars()), few._replace(warm_s=20)),
@@ -385,7 +386,7 @@ class Bench(Report):
     def perf_tools(self, prefix: str, plan: Plan) -> None:
         with self.surviving("perf-tools"), fleet.java_client(self.jars(), "PerfTools.java") as jvm:
             for cluster in self.clusters_of("perf-tools"):
-                if isinstance(cluster, Craft):
+                if isinstance(cluster, Craft) and not perf_tools.has_defaults(cluster):
                     cluster.add_tls_listeners()
             if self.options.peer != "kafka":  # whose warm-up is also that of the tools
                 plan = plan._replace(warm_s=plan.seconds)
@@ -466,7 +467,7 @@ class Bench(Report):
 
     def one_broker(self, wanted: list[str]) -> None:
         names = [name for name in ONE_BROKER_PARTS if {"one-broker", "one-" + name} & set(wanted)]
-        if self.options.peer == "kafka" and "one-broker" in wanted:
+        if "one-perf-tools" in wanted or (self.options.peer == "kafka" and "one-broker" in wanted):
             names.append("perf-tools")
         size, Cluster.size = Cluster.size, 1
         try:
@@ -609,8 +610,9 @@ def main() -> None:
     options.data = os.path.abspath(options.data)
     bench = Bench(options, FullPageCache(options.fill_gib))
     known = [*bench.shared_parts(), "one-broker", *("one-" + name for name in ONE_BROKER_PARTS),
-             "million", *ROLL_PARTS, "retention", "tls", *bucket.PARTS, "grow", "xfs", "soak"]
-    unless_named = ["floor", *sized(JAVA_PARTS, ())]
+             "one-perf-tools", "million", *ROLL_PARTS, "retention", "tls", *bucket.PARTS, "grow",
+             "xfs", "soak"]
+    unless_named = ["floor", "one-perf-tools", *sized(JAVA_PARTS, ())]
     wanted = options.only.split(",") if options.only else [
         name for name in known if name not in unless_named]
     if not set(wanted) <= set(known):
