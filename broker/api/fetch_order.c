@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "broker/api/fetch_private.h"
+#include "broker/replica/prefetch.h"
 
 enum {
     /* A response is full when the first batches of so many partitions did not fit into it. */
@@ -16,6 +17,9 @@ enum {
 
 static enum fetch_rank rank_of(const struct fetch_entry *entry)
 {
+    if (entry->is_at_end) {
+        return FETCH_RANK_AT_END;
+    }
     if (!entry->session->incremental || entry->was_overtaken) {
         return FETCH_RANK_FIRST;
     }
@@ -55,6 +59,31 @@ void fetch_order_collect(struct fetch *fetch)
     if (!session->incremental && !is_sorted) {
         qsort(fetch->results, fetch->count, sizeof *fetch->results, compare_positions);
     }
+}
+
+void fetch_order_prefetch(const struct fetch *fetch, enum fetch_rank rank, size_t index)
+{
+    const struct fetch_entry *entries[PREFETCH_GROUP];
+    struct replica_target targets[PREFETCH_GROUP];
+    size_t end = index + replicas_prefetch_count(fetch->broker, index, fetch->count);
+    size_t count = 0;
+    for (size_t i = index; i < end; i++) {
+        if (fetch->results[i].rank == rank) {
+            entries[count++] = fetch->results[i].entry;
+            prefetch(fetch->results[i].entry, sizeof **entries);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        targets[i] = (struct replica_target){.replica = entries[i]->watched,
+                                             .topic = entries[i]->topic,
+                                             .topic_id = entries[i]->topic_id,
+                                             .index = entries[i]->index,
+                                             .fetch_offset = entries[i]->fetch_offset};
+    }
+    replicas_prefetch(fetch->broker,
+                      fetch_is_follower(fetch) ? REPLICA_STEP_SERVE_FOLLOWER
+                                               : REPLICA_STEP_SERVE_CONSUMER,
+                      targets, count);
 }
 
 /* A running lookup counts as all that it may find. If the lookups find less, each pass may double

@@ -28,6 +28,11 @@ void map_fini(struct map *m);
 /* The value, or NULL. */
 void *map_get(const struct map *m, struct slice key);
 
+/* See base/prefetch.h. The last link compares only hashes: it returns NULL or some value of the
+ * map, and almost always that of the key. The others return NULL. */
+enum { MAP_LINKS = 3 };
+void *map_prefetch(const struct map *m, struct slice key, int link);
+
 /* Adds or replaces; returns the old value or NULL. `value` must not be NULL. A replaced entry
  * keeps its place but takes the new key pointer. */
 void *map_put(struct map *m, struct slice key, void *value);

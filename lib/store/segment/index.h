@@ -7,6 +7,7 @@
 #ifndef STORE_INDEX_H
 #define STORE_INDEX_H
 
+#include "base/prefetch.h"
 #include "store/fs/files_private.h"
 
 enum { INDEX_OFFSET_ENTRY = 8, INDEX_TIME_ENTRY = 12, INDEX_TAIL_MAX = 64 };
@@ -42,6 +43,14 @@ static inline uint32_t index_count(const struct index *x)
 {
     ASSERT(x->loaded);
     return x->in_file + x->in_tail;
+}
+
+/* The newest entry in memory. */
+static inline void index_prefetch(const struct index *x)
+{
+    if (x->in_tail > 0) {
+        prefetch(x->tail + (size_t)(x->in_tail - 1) * x->entry_size, 2 * (size_t)x->entry_size);
+    }
 }
 
 /* Copies the i-th entry. */

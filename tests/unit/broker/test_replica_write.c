@@ -37,7 +37,7 @@ static void end_other(struct dir_write *write, bool ran)
 
 static void add_other(struct other_write *other)
 {
-    static const struct dir_write_type type = {begin_other, run_other, end_other};
+    static const struct dir_write_type type = {begin_other, run_other, end_other, NULL};
     other->io.type = &type;
     dir_io_add(f.r->dir, &other->io);
 }

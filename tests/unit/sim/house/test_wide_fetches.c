@@ -1,5 +1,6 @@
 /* Fetches of many partitions: which are served first, and how much work they are for the broker. */
 #include "base/prng.h"
+#include "broker/fetcher/fetcher.h"
 #include "broker/replica/replica.h"
 #include "metadata/settings/settings.h"
 #include "store/log/view.h"
@@ -469,6 +470,145 @@ START_TEST(each_response_without_a_session_follows_its_request)
 }
 END_TEST
 
+/* ---- after the records: little work, and no stale high watermark ---- */
+
+START_TEST(a_consumer_that_has_read_to_the_end_causes_no_visit)
+{
+    start(1, _i == 1);
+    fetch();
+    produce_backlog(1);
+    fetch();
+    ck_assert_int_eq(t.batches, QUIET);
+    t.visits = 0;
+    fetch();
+    ck_assert_int_eq(t.response_count, _i == 1 ? QUIET : PARTITIONS);
+    fetch();
+    ck_assert_int_eq(t.response_count, _i == 1 ? 0 : PARTITIONS);
+    ck_assert_int_eq(t.visits, 0);
+    produce(0);
+    fetch();
+    ck_assert_int_eq(t.batches, 1);
+    end();
+}
+END_TEST
+
+/* A consumer drops what was in flight when it seeks: back, or to the end. */
+START_TEST(a_consumer_that_drops_responses_learns_each_high_watermark)
+{
+    enum { USED = 3 };
+    struct prng prng;
+    int64_t known[USED] = {0};
+    prng_init(&prng, SEED);
+    start(1, true);
+    fetch();
+    for (int round = 0; round < 500; round++) {
+        int64_t before[USED];
+        memcpy(before, t.positions, sizeof before);
+        for (int64_t n = prng_range(&prng, 1, 4); n > 0; n--) {
+            produce((int32_t)prng_below(&prng, USED));
+        }
+        t.request.max_bytes = (int32_t)prng_range(&prng, 1, 4) * t.batch_bytes;
+        for (int i = 0; i == 0 || t.response_count > 0; i++) {
+            fetch();
+            for (int k = 0; k < t.response_count; k++) {
+                int index = t.response[k].partition_index;
+                if (i >= 3 || prng_chance(&prng, 1, 2)) {
+                    known[index] = t.response[k].high_watermark;
+                    before[index] = t.positions[index];
+                    continue;
+                }
+                before[index] = prng_chance(&prng, 1, 2) ? t.ends[index] : before[index];
+                t.positions[index] = before[index];
+                t.has_moved[index] = true;
+            }
+        }
+        for (int index = 0; index < USED; index++) {
+            ck_assert_int_eq(known[index], t.ends[index]);
+        }
+    }
+    end();
+}
+END_TEST
+
+static struct replica *replica_at(const struct house_node *node, int32_t index)
+{
+    struct broker_server_partition p;
+    ck_assert(broker_server_partition_find(node->broker, the_topic()->id, index, &p));
+    return container_of(p.state, struct replica, part);
+}
+
+/* A second request makes the leader repeat the records of a response that is in flight, and the
+ * follower drops the repetition. Outside the ISR, its next fetch does not move the high watermark.
+ */
+START_TEST(a_follower_that_hurries_its_fetches_learns_each_high_watermark)
+{
+    enum { DELAY_US = 20 * 1000 };
+    struct house *w = &t.house;
+    struct prng prng;
+    prng_init(&prng, SEED);
+    start(3, true);
+    struct house_node *follower = &w->nodes[3];
+    int32_t led[2];
+    for (int32_t i = 0, found = 0; found < 2; i++) {
+        led[found] = i;
+        found += metadata_partition(the_topic(), i)->leader == 1;
+    }
+    sim_net_link(w->net, t.leader->host, follower->host)->delay =
+        (struct sim_delay){.min_us = DELAY_US, .max_us = DELAY_US};
+    sim_net_link(w->net, follower->host, w->nodes[0].host)->cut = _i == 1;
+    HOUSE_UNTIL(w, 30, metadata_partition(the_topic(), led[0])->isr_count == 3 - _i);
+    for (int round = 0; round < 100; round++) {
+        produce_with(led[0], 1);
+        house_run_for(w, prng_range(&prng, 0, 2 * DELAY_US));
+        sim_host_enter(follower->host);
+        broker_fetcher_tell_leader(replica_at(follower, led[prng_chance(&prng, 3, 4)]));
+        sim_host_leave();
+        HOUSE_UNTIL(w, 2, replica_at(follower, led[0])->part.high_watermark == t.ends[led[0]]);
+    }
+    end();
+}
+END_TEST
+
+/* ---- CompactedTo ---- */
+
+static void on_fetched_as_follower(void *arg, enum err e, const void *response,
+                                   struct net_response *raw)
+{
+    const struct wire_fetch_response *r = response;
+    on_done(arg, e, response, raw);
+    ck_assert_int_eq(r->omits_uncompacted, t.request.may_omit_uncompacted);
+    t.response[0] = r->responses[0].partitions[0];
+}
+
+/* A follower that is told nothing compacts by its own settings, and 0.8.0 expects the field. */
+START_TEST(every_follower_learns_that_its_leader_has_compacted_nothing)
+{
+    start(2, true);
+    int32_t index = metadata_partition(the_topic(), 0)->leader == 1 ? 0 : 1;
+    produce(index);
+    struct replica_leader_compaction told = replica_at(&t.house.nodes[2], index)->compaction.leader;
+    ck_assert(told.leader_id == 1 && told.done_to == 0);
+
+    struct wire_fetch_request_topics_partitions p;
+    wire_init(&wire_msg_fetch_request_topics_partitions, &p);
+    p.partition = index;
+    p.fetch_offset = 1;
+    struct wire_fetch_request_topics topic = {
+        .topic = slice_str("t"), .partitions = &p, .partitions_count = 1};
+    t.request.replica_id = 2;
+    t.request.topics = &topic;
+    t.request.topics_count = 1;
+    t.request.may_omit_uncompacted = _i == 1;
+    call_and_wait((struct net_call_args){.api = WIRE_API_FETCH,
+                                         .version = 12,
+                                         .request = &t.request,
+                                         .done = on_fetched_as_follower});
+    ck_assert_int_eq(t.response[0].error_code, 0);
+    ck_assert_int_eq(t.response[0].compacted_to, _i == 1 ? -1 : 0);
+    end();
+}
+END_TEST
+
 /* ---- min.bytes: a fetch waits only while waiting can add to it ---- */
 
 static void assert_waits(void)
@@ -598,6 +738,10 @@ int main(void)
     tcase_add_loop_test(tc, collecting_min_bytes_reads_only_what_has_changed, 0, 2);
     tcase_add_test(tc, idle_partitions_get_their_errors);
     tcase_add_test(tc, each_response_without_a_session_follows_its_request);
+    tcase_add_loop_test(tc, a_consumer_that_has_read_to_the_end_causes_no_visit, 0, 2);
+    tcase_add_test(tc, a_consumer_that_drops_responses_learns_each_high_watermark);
+    tcase_add_loop_test(tc, a_follower_that_hurries_its_fetches_learns_each_high_watermark, 0, 2);
+    tcase_add_loop_test(tc, every_follower_learns_that_its_leader_has_compacted_nothing, 0, 2);
     tcase_add_loop_test(tc, a_wait_ends_with_the_segment_and_counts_only_new_batches, 0,
                         READER_KINDS);
     tcase_add_test(tc, a_full_response_does_not_wait);
