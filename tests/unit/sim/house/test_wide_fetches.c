@@ -537,6 +537,48 @@ static struct replica *replica_at(const struct house_node *node, int32_t index)
     return container_of(p.state, struct replica, part);
 }
 
+/* It has dropped the response with the records, and the ISR changes while it waits. */
+START_TEST(a_consumer_that_waits_at_the_end_learns_the_high_watermark)
+{
+    start(1, true);
+    fetch();
+    produce(0);
+    fetch();
+    t.request.min_bytes = 1;
+    t.request.max_wait_ms = 2000;
+    send_fetch(0, PARTITIONS);
+    house_run_for(&t.house, HOUSE_SECOND_US);
+    replica_state_changed(replica_at(t.leader, 0));
+    await_fetch();
+    ck_assert(t.response_count == 1 && t.response[0].high_watermark == 1);
+    end();
+}
+END_TEST
+
+/* The second batch begins a transaction. */
+START_TEST(a_session_may_change_its_isolation_level)
+{
+    struct producer_batch open = {.transactional = true, .first_offset = 1, .last_offset = 1};
+    start(1, true);
+    produce(0);
+    produce(0);
+    producer_append(&replica_at(t.leader, 0)->producers, &open, 0);
+    t.request.max_bytes = 1;
+    t.request.isolation_level = (int8_t)_i;
+    fetch();
+    t.request.isolation_level = 0;
+    fetch();
+    ck_assert_int_eq(t.positions[0], 2);
+    t.request.isolation_level = 1;
+    for (int i = 0; i < 2; i++) {
+        t.has_moved[0] = i == 1;
+        fetch();
+    }
+    ck_assert(t.response_count == 1 && t.response[0].last_stable_offset == 1);
+    end();
+}
+END_TEST
+
 /* A second request makes the leader repeat the records of a response that is in flight, and the
  * follower drops the repetition. Outside the ISR, its next fetch does not move the high watermark.
  */
@@ -740,6 +782,8 @@ int main(void)
     tcase_add_test(tc, each_response_without_a_session_follows_its_request);
     tcase_add_loop_test(tc, a_consumer_that_has_read_to_the_end_causes_no_visit, 0, 2);
     tcase_add_test(tc, a_consumer_that_drops_responses_learns_each_high_watermark);
+    tcase_add_test(tc, a_consumer_that_waits_at_the_end_learns_the_high_watermark);
+    tcase_add_loop_test(tc, a_session_may_change_its_isolation_level, 0, 2);
     tcase_add_loop_test(tc, a_follower_that_hurries_its_fetches_learns_each_high_watermark, 0, 2);
     tcase_add_loop_test(tc, every_follower_learns_that_its_leader_has_compacted_nothing, 0, 2);
     tcase_add_loop_test(tc, a_wait_ends_with_the_segment_and_counts_only_new_batches, 0,
