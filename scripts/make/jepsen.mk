@@ -43,7 +43,7 @@ jepsen-migrate: jepsen-ready ## faults while Apache Kafka leaves ZooKeeper broke
 	@for release in $(or $(RELEASE),2.8.2 3.9.1); do \
 	    jepsen/run --migrate-from $$release --workload append,txn --nemesis kill,pause,partition \
 	        --time-limit 300 --rate 40 $(JEPSEN_MIGRATE) \
-	        $(call if_small,--workload txn --nemesis kill --profile brief --time-limit 60) || exit; done
+	        $(call if_small,--workload txn --nemesis kill --time-limit 150) || exit; done
 # The small size has a seed that draws three brief faults.
 jepsen-soak: jepsen-ready ## two hours of drawn tests, with an account (SOAK="--jobs 3 --rate 50")
 	@$(PYTHON) -B jepsen/soak.py $(if $(CRAFT_SEED),--seed $(CRAFT_SEED)) $(SOAK) \
