@@ -15,6 +15,7 @@ PARTITIONS = 6
 RECORD_BYTES = 1024
 FIRST_RATE = 10_000  # records a second, until one is measured
 BACKLOG_A_SECOND = 25_000  # records, for each second of a run
+DEFAULT_BACKLOG_A_SECOND = 200_000
 BOUNDED = {"segment.bytes": str(128 << 20), "retention.bytes": str(128 << 20)}
 
 Pass = tuple[int, float]  # records and seconds of one call of a tool
@@ -86,6 +87,7 @@ def producer(jvm: Client, cluster: Cluster) -> Iterator[Run]:
 @contextlib.contextmanager
 def consumer(jvm: Client, run_s: float, cluster: Cluster) -> Iterator[Run]:
     with new_topic(cluster, partitions_of(cluster), {}) as topic:
-        records, _ = produce(jvm, cluster, topic, int(BACKLOG_A_SECOND * run_s))
+        backlog = DEFAULT_BACKLOG_A_SECOND if has_defaults(cluster) else BACKLOG_A_SECOND
+        records, _ = produce(jvm, cluster, topic, int(backlog * run_s))
         yield lambda seconds: repeat(cluster, seconds,
                                      lambda _: consume(jvm, cluster, topic, records))

@@ -59,7 +59,9 @@ bool connection_next(struct connection *c, struct api api, struct arena *arena, 
     int32_t id = 0;
     check(wire_name(m), wire_response_header_decode(&r, api.key, api.version, &id));
     check(wire_name(m), wire_decode_prefix(m, api.version, &r, arena, response));
-    check(wire_name(m), wire_error(m, response, true, &message));
+    enum err e = wire_error(m, response, true, &message);
+    bool is_early = api.key == WIRE_API_INIT_PRODUCER_ID && e == ERR_COORDINATOR_LOAD_IN_PROGRESS;
+    check(wire_name(m), is_early ? ERR_NONE : e);
     return true;
 }
 

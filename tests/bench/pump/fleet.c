@@ -206,8 +206,12 @@ static void make_idempotent(const struct fleet *f, struct producer *p, struct ar
     wire_init(wire_request(init_api.key), &request);
     request.transactional_id = SLICE_NULL;
     request.transaction_timeout_ms = TIMEOUT_MS;
-    const struct wire_init_producer_id_response *response =
-        connection_call(&p->connection, init_api, &request, arena);
+    const struct wire_init_producer_id_response *response;
+    int64_t deadline_ns = now_ns() + TIMEOUT_MS * (NS_PER_S / 1000L);
+    do {
+        response = connection_call(&p->connection, init_api, &request, arena);
+    } while (response->error_code != 0 && now_ns() < deadline_ns);
+    check("InitProducerId", (enum err)response->error_code);
     p->id = response->producer_id;
     p->sequences = ARENA_ARRAY(arena, f->topic.partitions, int32_t);
 }

@@ -52,7 +52,8 @@ void connection_send(struct connection *c, struct api api, const void *request);
 /* Reads once, blocking if nothing has arrived. Invalidates decoded responses. */
 void connection_read(struct connection *c);
 
-/* Decodes the next response; false if it is not complete. An error code anywhere in it is fatal. */
+/* Decodes the next response; false if it is not complete. An error code anywhere in it is fatal,
+ * except that of Apache Kafka while it has no producer ids to give. */
 bool connection_next(struct connection *c, struct api api, struct arena *arena, void *response);
 
 /* Sends a request and waits for its response. */
