@@ -46,7 +46,8 @@ LAST_REPLICA = "jepsen/run --replay jepsen/schedules/last-replica --out build/je
 UNSAFE = "--set min.insync.replicas=1 --set unclean.leader.election.enable=true"
 PARTITION_TESTS = [
     *(partition_test(name, f"--workload {name} --nemesis all --draw --time-limit 450", if_small,
-                     f"The workload `{name}` is valid under every family of faults.", seconds,
+                     f"The workload `{name}` is valid under every family of faults that goes with "
+                     "its drawn features.", seconds,
                      ci="`make jepsen-smoke`" * (name in ("append", "txn")), parts="jepsen")
       for name, (if_small, seconds) in WORKLOADS.items()),
     Step("jepsen-matrix", "tests/night_jepsen.py SEED --small --nemesis term --time-limit 8",

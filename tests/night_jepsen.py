@@ -16,6 +16,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+import zlib
 from random import Random
 
 from programs import ROOT
@@ -59,7 +60,9 @@ def options(seed: int) -> list[str]:
 
 def command_line(seed: int, given: list[str], is_small: bool) -> list[str]:
     at = [*given, "--small"].index("--small")
-    words = ["--seed", str(seed), "--time-limit", str(TIME_LIMIT_S), *given[1:at]] \
+    # All steps start with the same seed, and would otherwise draw the same features and faults.
+    own_seed = seed + zlib.crc32(" ".join(given[:at]).encode()) % 1000 * 1_000_000
+    words = ["--seed", str(own_seed), "--time-limit", str(TIME_LIMIT_S), *given[1:at]] \
         if given[:1] == ["--only"] else [*options(seed), *given[:at]]
     if is_small:
         return [word for word in words if word != "--draw"] + BRIEF + given[at + 1:]
