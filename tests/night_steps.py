@@ -98,7 +98,7 @@ REAL_NODES = [
     end_to_end("exactly-once", "Each input is once in the output while every process is killed "
                "in turn, for ten minutes.", ci="one round of kills"),
     end_to_end("restart-orders", "No listed order of stops, crashes and disk changes loses a "
-               "committed record.", "e2e-programs", ci="a few orders"),
+               "committed record.", "e2e-programs build/released/8147e975/bin", ci="a few orders"),
     end_to_end("mirror-faults", "Mirrors cope with a bad source, restarts, tiers and queues.",
                small=cases(30, "test_mirror_faults",
                            "the_gap_survives a_tiered_copy a_deleted_topic returns_with_other")),
