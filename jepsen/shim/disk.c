@@ -105,7 +105,7 @@ static bool is_slow(int file)
            (strstr(path, "/__cluster_metadata-0/") == NULL || strstr(path, ".checkpoint") != NULL);
 }
 
-/* What another thread has read lately is in the page cache for the main loop. */
+/* What a thread other than the main loop has read lately is in the page cache. */
 static bool is_prefetched(int file, off_t offset, size_t size)
 {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -122,13 +122,12 @@ static bool is_prefetched(int file, off_t offset, size_t size)
     struct range range = {status.st_ino, offset, offset + (off_t)size};
     bool found = false;
     pthread_mutex_lock(&lock);
+    for (size_t i = 0; i < PREFETCHES_KEPT && !found; i++) {
+        found = recent[i].inode == range.inode && recent[i].from <= range.from &&
+                range.to <= recent[i].to;
+    }
     if (gettid() != getpid()) {
         recent[next++ % PREFETCHES_KEPT] = range;
-    } else {
-        for (size_t i = 0; i < PREFETCHES_KEPT && !found; i++) {
-            found = recent[i].inode == range.inode && recent[i].from <= range.from &&
-                    range.to <= recent[i].to;
-        }
     }
     pthread_mutex_unlock(&lock);
     return found;

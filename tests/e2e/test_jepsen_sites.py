@@ -156,6 +156,25 @@ def the_shim_delays_a_read_of_the_main_loop_unless_a_thread_has_prefetched_it() 
             assert stored.read()[preload.FIELDS["longest_stall_ms"][0]] == stall_ms
 
 
+REREADS = """
+import ctypes, os, sys, threading
+read = os.open(sys.executable, os.O_RDONLY), ctypes.create_string_buffer(9), 9, ctypes.c_long(0)
+threading.Thread(target=lambda: [ctypes.CDLL(None).pread(*read) for _ in range(1000)]).start()
+"""
+
+
+@case
+def a_thread_waits_once_for_what_it_reads_again() -> None:
+    """A lookup in a log reads the same pages many times. With a seek each, no fetch was in time."""
+    path = os.path.join(DIR, "rereads")
+    faults = bytearray(preload.SIZE)
+    faults[preload.FIELDS["read_delay_ms"][0]] = 40
+    with open(path, "wb") as file:
+        file.write(faults)
+    subprocess.run([sys.executable, "-c", REREADS], check=True, timeout=1000 * 0.040,
+                   env={"LD_PRELOAD": f"{PROGRAMS}/faults.so", "JEPSEN_FAULTS": path})
+
+
 @case
 def the_proxy_cuts_exactly_the_directions_that_it_is_told() -> None:
     proxy.LIBRARY = f"{PROGRAMS}/faults.so"
