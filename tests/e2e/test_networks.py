@@ -6,6 +6,7 @@ import re
 import socket
 import subprocess
 from pathlib import Path
+from unittest.mock import patch
 
 import tiers
 import world
@@ -108,6 +109,25 @@ def an_attempt_ends_when_each_address_has_failed_once() -> None:
     name, relays = sidecars(*[free_port()] * 3)
     assert "closes the connection at once" in tool("craft", "doctor", "-b", name).stdout
     assert [len(relay.sockets) - 1 for relay in relays] == [1, 1, 1]
+
+
+@case
+def a_node_exits_while_its_name_server_is_silent() -> None:
+    """The resolver repeats its query after 10 s, and would give up after 50 s."""
+    with socket.socket(type=socket.SOCK_DGRAM) as silent:
+        silent.bind(("127.0.0.1", 53))
+        node = new_node("controller", 1, f"127.0.0.1:{free_port()}", "unlisted.craft.test:9093")
+        node.format("--no-initial-controllers")
+        with patch.dict(os.environ, RES_OPTIONS="timeout:10 attempts:5"):
+            node.start()
+        silent.settimeout(60)
+        question = silent.recv(512)[2:]
+        while silent.recv(512)[2:] != question:
+            pass
+        assert node.process
+        node.process.terminate()
+        node.process.wait(30)
+        node.reap(0)
 
 
 @case
