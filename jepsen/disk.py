@@ -19,8 +19,8 @@ FS_IOC_SHUTDOWN = 0x8004587D
 NO_LOG_FLUSH = 2
 BALLAST = "jepsen-ballast"
 MKFS = {
-    # Inodes for hundreds of partitions; no blocks kept for root, or a full disk is not full.
-    "ext4": ("mkfs.ext4", "-q", "-F", "-m", "0", "-N", "16384", "-J", "size=16",
+    # Segments of 2 s take 20 inodes a second. No blocks kept for root, or a full disk is not full.
+    "ext4": ("mkfs.ext4", "-q", "-F", "-m", "0", "-i", "8192", "-J", "size=16",
              "-E", "nodiscard,lazy_itable_init=1,lazy_journal_init=1"),
     "xfs": ("mkfs.xfs", "-q", "-f", "-K"),
 }
