@@ -12,9 +12,9 @@ MOVING: dict[str, list[str]] = {}  # by the fault: the folders that it is to cre
 
 
 def draw(scene: Scene, rng: Random) -> Value | None:
-    """To the directory that has fewer."""
+    """To the directory that has fewer. A broker that is starting would not take the request."""
     value = whom("broker")(scene, rng)
-    if value is None:
+    if value is None or not scene.nodes(value)[0].has_served:
         return None
     counts = [len(glob.glob(f"{root}/*-*[0-9]")) for root in scene.nodes(value)[0].log_dirs]
     return {**value, "to": counts.index(min(counts))}

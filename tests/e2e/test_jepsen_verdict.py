@@ -382,6 +382,16 @@ def no_fault_begins_after_the_time_limit() -> None:
     assert len(nemesis.past) == 1
 
 
+@case
+def replicas_move_only_on_a_broker_that_serves() -> None:
+    node = SimpleNamespace(has_served=False, log_dirs=[DIR])
+    scene: Any = SimpleNamespace(nodes=lambda value: [node])
+    with patch("nemesis.log_dirs.whom", lambda role: lambda *_: {"nodes": ["broker-1"]}):
+        assert FAMILIES["log-dirs"].draws["move"](scene, Random(0)) is None
+        node.has_served = True
+        assert FAMILIES["log-dirs"].draws["move"](scene, Random(0))
+
+
 def faults_of_a_test(profile: str, seed: int, draws: dict[str, Callable[[Scene], bool]],
                      changes_after_s: float = 0, time_s: int = 180,
                      poll_s: float = 0.25) -> list[Fault]:
