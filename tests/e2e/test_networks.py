@@ -124,9 +124,8 @@ def a_node_exits_while_its_name_server_is_silent() -> None:
         question = silent.recv(512)[2:]
         while silent.recv(512)[2:] != question:
             pass
-        assert node.process
-        node.process.terminate()
-        node.process.wait(30)
+        node.terminate()
+        wait_for(lambda: not node.runs(), 30, "the exit")
         node.reap(0)
 
 
