@@ -72,7 +72,8 @@ def check(_: str, kind: type[ContainerSite]) -> None:
                 check_console(site)
             check_empty_volumes(site, 2, "has had a metadata log")
             site.stop("kafka-2")
-            expect_status(site, "Next: start broker 2, which is down. .* revert --container")
+            expect_status(site, f"Next: start broker {old.env['KAFKA_BROKER_ID']}, which is down. "
+                                ".* revert --container")
             assert re.search("(?i)expected.* version", site.run("kafka-2", old, status=1))
             move(site, stages, 2, "back")
 
