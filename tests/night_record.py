@@ -29,6 +29,7 @@ COLUMNS = """| step | shows | in CI | last passed on | date | what ran |
 |---|---|---|---|---|---|
 """
 DATE = "%Y-%m-%d"
+PASSED_BEFORE = "; passed on "
 
 
 def tested_commit(root: str) -> str:
@@ -42,13 +43,17 @@ def tested_commit(root: str) -> str:
 
 
 class Row(NamedTuple):
-    commit: str  # with a remark, if the step has only failed, or passed with a skip
+    commit: str  # with a remark, if the step has failed, or has only passed with a skip
     date: str
     amount: str
 
     @property
     def is_pass(self) -> bool:
         return self.commit.isalnum()
+
+    @property
+    def last_pass(self) -> str:
+        return self.commit if self.is_pass else self.commit.partition(PASSED_BEFORE)[2]
 
     @property
     def time(self) -> float:
@@ -73,15 +78,16 @@ class Record:
     def note(self, step: str, commit: str, result: str, reason: str = "", amount: str = "") -> None:
         """The caller keeps other writers out."""
         self.read()
-        old = self.rows.get(step)
+        last_pass = self.rows[step].last_pass if step in self.rows else ""
         today = time.strftime(DATE, time.gmtime())
         if result == "passed":
             self.rows[step] = Row(commit, today, amount)
-        elif result == "partial" and not (old and old.is_pass):
+        elif result == "partial" and not last_pass:
             self.rows[step] = Row(f"{commit}, but skipped `{re.sub('[`|]', ' ', reason)}`", today,
                                   amount)
-        elif result == "FAILED" and (not old or old.commit == commit or not old.is_pass):
-            self.rows[step] = Row(f"**failed** on {commit}", today, amount)
+        elif result == "FAILED":
+            before = PASSED_BEFORE + last_pass if last_pass not in ("", commit) else ""
+            self.rows[step] = Row(f"**failed** on {commit}{before}", today, amount)
         self.write()
 
     def line(self, step: Step) -> str:
