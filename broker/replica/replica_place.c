@@ -33,7 +33,7 @@ bool replica_may_be_assigned_to(const struct replica *r, struct uuid dir)
 }
 
 /* What the scan has found, as far as its directories are still online. NULL: nothing. */
-static struct log_copies *take_copies(const struct replica *r)
+static struct log_copies *take_copies(struct replica *r)
 {
     struct store_dir_text name = store_dir_format(slice_str(r->topic), r->index);
     struct log_copies *copies = map_remove(&r->broker->replicas->found, slice_str(name.text));
@@ -43,6 +43,7 @@ static struct log_copies *take_copies(const struct replica *r)
         if (copy->dir->online && known != NULL) {
             copy->is_assigned = uuid_eq(copy->dir->id, replica_assigned_dir(r));
             copy->checkpoint = known->entry;
+            r->assign.moved |= copy->is_future && copy->is_assigned;
         } else {
             mem_free(log_copies_take(copies, i).path);
         }
