@@ -392,11 +392,12 @@ static void list_benign(struct listing *l)
     /* X-OPERATOR */
     add(l, s->swapped && k->leader == NOBODY && (k->replicas & k->fenced) == 0, STEP_ELECT_UNCLEAN,
         0, 0);
+    bool may_conflict = s->swapped || s->passed_over;
     for (int b = 0; b < BROKERS; b++) {
-        add(l, s->swapped && s->replicas[b].holds, STEP_RECOVER, b, 0);
+        add(l, may_conflict && s->replicas[b].holds, STEP_RECOVER, b, 0);
         is_held |= s->replicas[b].holds;
     }
-    add(l, s->swapped && is_held, STEP_RECOVER, k->leader, 0);
+    add(l, may_conflict && is_held, STEP_RECOVER, k->leader, 0);
 }
 
 static void list_starts(struct listing *l, int b)
