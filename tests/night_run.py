@@ -15,6 +15,7 @@ FUZZ_SECONDS = 600
 TAIL_LINES = 30
 MAKE_ERROR = re.compile(r"^make(?:\[\d+\])?: \*\*\* .*Error (\d+)\n", re.M)
 NO_PACKAGES = re.compile(r"^deps\.sh: packages are missing.*\n.*--no-install-recommends (.*)", re.M)
+FUZZER_SUMMARY = re.compile(r"^Done (\d+) runs in ", re.M)
 SOME_PASSED = re.compile(r"^(ok|valid) |^[1-9]\d* passed, ", re.M)
 # What `make night ONLY=…` exports is not meant for the targets that it runs.
 OF_THIS_MAKE = ("MAKEFLAGS", "MAKELEVEL", "MAKEOVERRIDES", "MFLAGS", "ONLY", "ONCE", "SHARE")
@@ -25,6 +26,9 @@ class Outcome(NamedTuple):
     reason: str = ""  # after a pass: the skips that the step allows
     seconds: float = 0  # without the build
     output: str = ""
+
+    def fuzzed_inputs(self) -> int:
+        return sum(map(int, FUZZER_SUMMARY.findall(self.output)))
 
     def tail(self) -> str:
         lines = [line for line in self.output.split("\n") if line and not NOISE.match(line)]
