@@ -179,6 +179,11 @@ void sim_queue_acquired(void *machine, const struct share_key *key,
 bool sim_find_holder(struct sim_world *world, bool of_given_up,
                      struct broker_server_partition *out);
 
+/* A partition of the transaction log that only an operator can give a leader (X-OPERATOR), or −1.
+ * Its transactions cannot end, so the readers of other topics wait too. The operator first waits
+ * for all brokers. */
+int32_t sim_find_abandoned_txn_log(struct sim_world *world);
+
 /* A move of one partition; `count` −1 calls one off. */
 struct sim_reassignment {
     const char *topic;

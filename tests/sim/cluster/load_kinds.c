@@ -118,7 +118,8 @@ void sim_loads_recover_given_up(struct sim_world *world)
         }
     }
     struct broker_server_partition holder;
-    if (has_disk_changed(world) && sim_find_holder(world, true, &holder)) {
+    if (has_disk_changed(world) &&
+        (sim_find_holder(world, true, &holder) || sim_find_abandoned_txn_log(world) >= 0)) {
         struct sim_load *load = MEM_NEW(struct sim_load);
         *load = (struct sim_load){.kind = &sim_load_recover,
                                   .machine = sim_machine_find(world, "client-1")};

@@ -1,5 +1,6 @@
 /* A load: the operator who runs `craft partition recover` when a replica holds records that its
- * leader lacks. */
+ * leader lacks, and `craft partition elect --unclean` when the transaction log waits for that. */
+#include "broker/coordinator/txns.h"
 #include "broker/partition/partition.h"
 #include "proto/kafka/elect_leaders.h"
 #include "tests/sim/cluster/check/check.h"
@@ -26,6 +27,25 @@ bool sim_find_holder(struct sim_world *world, bool of_given_up, struct broker_se
     return found;
 }
 
+int32_t sim_find_abandoned_txn_log(struct sim_world *world)
+{
+    const struct metadata_image *image = sim_checks_image(world->checks);
+    for (int32_t id = 1; id <= world->scenario->brokers; id++) {
+        const struct metadata_broker *broker = metadata_broker(image, id);
+        if (broker == NULL || !metadata_broker_is_active(broker)) {
+            return -1;
+        }
+    }
+    const struct metadata_topic *log = metadata_topic_by_name(image, slice_str(TXN_TOPIC));
+    for (int32_t i = 0; log != NULL && i < log->partition_count; i++) {
+        if (metadata_partition(log, i)->leader < 0 &&
+            sim_check_standing(world->checks, log->id, i) == CHECK_ABANDONED) {
+            return i;
+        }
+    }
+    return -1;
+}
+
 static void start(struct sim_worker *w)
 {
     net_timer_set(&w->timer, INTERVAL_MS);
@@ -44,28 +64,42 @@ static void on_response(void *arg, enum err e, const void *body, struct net_resp
     start(w);
 }
 
-static void tick(void *arg)
+static void elect(struct sim_worker *w, int8_t type,
+                  struct wire_elect_leaders_request_topic_partitions *partition)
 {
-    struct sim_worker *w = arg;
-    bool restores = sim_load_int(w->load, "restore", 0) != 0;
-    struct broker_server_partition holder;
-    if (!sim_find_holder(w->client->world, !restores, &holder)) {
-        start(w);
-        return;
-    }
-    struct wire_elect_leaders_request_topic_partitions partition = {
-        .topic = slice_str(holder.topic),
-        .partitions = &holder.index,
-        .partitions_count = 1,
-        .designated_leader = restores ? holder.state->local_id : holder.state->state.leader,
-        .leader_epoch = holder.state->state.leader_epoch};
-    struct wire_elect_leaders_request request = {.election_type = WIRE_ELECTION_DESIGNATED,
-                                                 .topic_partitions = &partition,
+    struct wire_elect_leaders_request request = {.election_type = type,
+                                                 .topic_partitions = partition,
                                                  .topic_partitions_count = 1,
                                                  .timeout_ms = TIMEOUT_MS};
     w->call =
         sim_client_ask(sim_client_any(w->client), &(struct sim_ask){WIRE_API_ELECT_LEADERS, VERSION,
                                                                     &request, on_response, w});
+}
+
+static void tick(void *arg)
+{
+    struct sim_worker *w = arg;
+    struct sim_world *world = w->client->world;
+    bool restores = sim_load_int(w->load, "restore", 0) != 0;
+    struct broker_server_partition holder;
+    struct wire_elect_leaders_request_topic_partitions partition;
+    wire_init(&wire_msg_elect_leaders_request_topic_partitions, &partition);
+    partition.partitions_count = 1;
+    int32_t abandoned = world->quiet ? sim_find_abandoned_txn_log(world) : -1;
+    if (sim_find_holder(world, !restores, &holder)) {
+        partition.topic = slice_str(holder.topic);
+        partition.partitions = &holder.index;
+        partition.designated_leader =
+            restores ? holder.state->local_id : holder.state->state.leader;
+        partition.leader_epoch = holder.state->state.leader_epoch;
+        elect(w, WIRE_ELECTION_DESIGNATED, &partition);
+    } else if (abandoned >= 0) {
+        partition.topic = slice_str(TXN_TOPIC);
+        partition.partitions = &abandoned;
+        elect(w, WIRE_ELECTION_UNCLEAN, &partition);
+    } else {
+        start(w);
+    }
 }
 
 static const char *const options[] = {"restore", NULL};
