@@ -216,8 +216,8 @@ static void check_election(struct move *m, const struct control *before, struct 
     check_forced(m, before, event, !has_eligible && s->control.recovering);
     int common = log_common(&s->committed, &leader->log);
     s->passed_over |= !by_operator && !is_designated && !has_eligible &&
-                    common < min_i64(s->committed.count, leader->log.count) &&
-                    log_last_epoch(&leader->log) < before->loss_epoch;
+                      common < min_i64(s->committed.count, leader->log.count) &&
+                      log_last_epoch(&leader->log) < before->loss_epoch;
     log_truncate(&s->committed, common);
     note_restored(s, before, is_designated);
 }
