@@ -1,12 +1,13 @@
 /* A load: the operator who runs `craft partition recover` when a replica holds records that its
  * leader lacks, and `craft partition elect --unclean` when the transaction log waits for that. */
-#include "broker/coordinator/txns.h"
 #include "broker/partition/partition.h"
 #include "proto/kafka/elect_leaders.h"
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/load.h"
 
 enum { VERSION = 2, TIMEOUT_MS = 5000, INTERVAL_MS = 500 };
+
+static const char txn_topic[] = "__transaction_state";
 
 bool sim_find_holder(struct sim_world *world, bool of_given_up, struct broker_server_partition *out)
 {
@@ -36,7 +37,7 @@ int32_t sim_find_abandoned_txn_log(struct sim_world *world)
             return -1;
         }
     }
-    const struct metadata_topic *log = metadata_topic_by_name(image, slice_str(TXN_TOPIC));
+    const struct metadata_topic *log = metadata_topic_by_name(image, slice_str(txn_topic));
     for (int32_t i = 0; log != NULL && i < log->partition_count; i++) {
         if (metadata_partition(log, i)->leader < 0 &&
             sim_check_standing(world->checks, log->id, i) == CHECK_ABANDONED) {
@@ -94,7 +95,7 @@ static void tick(void *arg)
         partition.leader_epoch = holder.state->state.leader_epoch;
         elect(w, WIRE_ELECTION_DESIGNATED, &partition);
     } else if (abandoned >= 0) {
-        partition.topic = slice_str(TXN_TOPIC);
+        partition.topic = slice_str(txn_topic);
         partition.partitions = &abandoned;
         elect(w, WIRE_ELECTION_UNCLEAN, &partition);
     } else {
