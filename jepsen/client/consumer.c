@@ -2,9 +2,7 @@
 #include "jepsen/client/consumer.h"
 
 #include <inttypes.h>
-#include <pthread.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "base/mem.h"
 #include "jepsen/client/payload.h"
@@ -95,12 +93,8 @@ static void *destroy(void *rk)
  * An abandoned client fetches nothing and calls no callback. */
 static void destroy_or_abandon(rd_kafka_t *rk)
 {
-    pthread_t thread;
-    struct timespec deadline = {time(NULL) + DESTROY_TIMEOUT_S, 0};
-    ASSERT(pthread_create(&thread, NULL, destroy, rk) == 0);
-    if (pthread_timedjoin_np(thread, NULL, &deadline) != 0) {
+    if (!kafka_returns_within(DESTROY_TIMEOUT_S, destroy, rk)) {
         fprintf(stderr, "jepsen-client: abandoned a consumer that librdkafka does not destroy\n");
-        pthread_detach(thread);
     }
 }
 

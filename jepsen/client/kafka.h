@@ -19,4 +19,7 @@ void kafka_conf_set_pairs(rd_kafka_conf_t *conf, const struct pairs *pairs);
 /* Takes `conf`. The client lives until rd_kafka_destroy(). */
 rd_kafka_t *kafka_start(rd_kafka_type_t type, rd_kafka_conf_t *conf);
 
+/* For calls that librdkafka may never end. False: it goes on in its thread, which keeps `arg`. */
+bool kafka_returns_within(int seconds, void *(*call)(void *), void *arg);
+
 #endif

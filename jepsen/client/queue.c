@@ -90,7 +90,9 @@ void queue_close(struct process *process)
     if (!process->is_stand_in) {
         consumer_crash(&queue->consumer);
     }
-    rd_kafka_destroy(queue->producer);
+    if (!queue->is_abandoned) {
+        rd_kafka_destroy(queue->producer);
+    }
     mem_free(queue);
     process->clients = NULL;
 }

@@ -30,6 +30,7 @@ struct queue_step {
 /* The clients of a process, and the operation at work. */
 struct queue {
     rd_kafka_t *producer;
+    bool is_abandoned; /* a call of it hangs, so it cannot be destroyed */
     struct consumer consumer;
     char group[NAME_SIZE];
     bool copies;      /* it passes on what it polls: workload eos */

@@ -4,9 +4,11 @@
  * what nobody ends. Once a commit was asked for, only its answer is believed. */
 #include <stdio.h>
 
+#include "base/mem.h"
 #include "jepsen/client/queue.h"
 
 enum { ZOMBIE_ONE_IN = 100, FENCE_DEADLINE_S = 10, INIT_DEADLINE_S = 5 };
+enum { OFFSETS_DEADLINE_S = 12 }; /* twice transaction.timeout.ms */
 
 static struct outcome given_up(const char *why)
 {
@@ -30,19 +32,41 @@ static struct outcome copy(struct queue *queue)
     return (struct outcome){.type = OP_OK};
 }
 
+struct offsets_call {
+    rd_kafka_t *producer;
+    rd_kafka_topic_partition_list_t *offsets;
+    rd_kafka_consumer_group_metadata_t *group;
+    rd_kafka_error_t *error;
+};
+
+static void *call_send_offsets(void *arg)
+{
+    struct offsets_call *c = arg;
+    c->error = rd_kafka_send_offsets_to_transaction(c->producer, c->offsets, c->group, -1);
+    return NULL;
+}
+
+/* librdkafka promises to return by the transaction's timeout, whatever the brokers do. It sometimes
+ * never does after brokers have stopped, as in its #5511. Then only that producer is lost. */
 static struct outcome send_offsets(struct queue *queue)
 {
-    rd_kafka_topic_partition_list_t *offsets = consumer_offsets(&queue->consumer);
-    struct outcome outcome = {.type = OP_OK};
-    if (offsets->cnt > 0) {
-        rd_kafka_consumer_group_metadata_t *group =
-            queue->consumer.grouped ? rd_kafka_consumer_group_metadata(queue->consumer.rk)
-                                    : rd_kafka_consumer_group_metadata_new(queue->group);
-        outcome = outcome_of(
-            rd_kafka_send_offsets_to_transaction(queue->producer, offsets, group, -1), OP_FAIL);
-        rd_kafka_consumer_group_metadata_destroy(group);
+    struct offsets_call *c = MEM_NEW(struct offsets_call);
+    c->producer = queue->producer;
+    c->offsets = consumer_offsets(&queue->consumer);
+    if (c->offsets->cnt > 0) {
+        c->group = queue->consumer.grouped ? rd_kafka_consumer_group_metadata(queue->consumer.rk)
+                                           : rd_kafka_consumer_group_metadata_new(queue->group);
+        if (!kafka_returns_within(OFFSETS_DEADLINE_S, call_send_offsets, c)) {
+            fprintf(stderr, "jepsen-client: abandoned the producer %s, whose call hangs\n",
+                    queue->id);
+            queue->is_abandoned = true;
+            return given_up("librdkafka has not kept its timeout");
+        }
+        rd_kafka_consumer_group_metadata_destroy(c->group);
     }
-    rd_kafka_topic_partition_list_destroy(offsets);
+    struct outcome outcome = outcome_of(c->error, OP_FAIL);
+    rd_kafka_topic_partition_list_destroy(c->offsets);
+    mem_free(c);
     return outcome;
 }
 
@@ -128,7 +152,8 @@ struct outcome queue_run_transaction(struct process *process, bool *end)
         outcome = producer_commit(queue->producer);
     } else {
         outcome.type = OP_FAIL;
-        *end = !producer_abort(queue->producer) || !consumer_rewind(&queue->consumer);
+        *end = queue->is_abandoned || !producer_abort(queue->producer) ||
+               !consumer_rewind(&queue->consumer);
     }
     *end = *end || clock_ns() - began_ns > PRODUCER_SLOW_MS * (int64_t)1000000;
     return outcome;

@@ -13,7 +13,7 @@ from types import SimpleNamespace
 from typing import Any
 from unittest.mock import MagicMock, Mock, PropertyMock, patch
 
-from lib import BIN, DIR, ROOT, case, main
+from lib import BIN, DIR, ROOT, Cluster, case, main, wait_for
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
 import failure  # noqa: E402
@@ -68,6 +68,40 @@ def missing_programs_are_named_before_the_test() -> None:
     os.symlink(os.path.realpath(BIN), f"{DIR}/tree/build/opt/bin")
     fails("jepsen-client is missing: run `make jepsen-ready`", root=f"{DIR}/tree")
     assert not os.path.exists(f"{DIR}/out")
+
+
+FIRST_CALL_HANGS = """
+#include <dlfcn.h>
+#include <unistd.h>
+void *rd_kafka_send_offsets_to_transaction(void *rk, void *offsets, void *group, int ms)
+{
+    static _Atomic int calls;
+    for (int is_first = calls++ == 0; is_first;)
+        pause();
+    void *(*real)(void *, void *, void *, int) = dlsym(RTLD_NEXT, __func__);
+    return real(rk, offsets, group, ms);
+}
+"""
+
+
+@case
+def a_call_that_hangs_in_librdkafka_costs_only_its_producer() -> None:
+    shim, history = f"{DIR}/hangs.so", Path(DIR, "hangs.edn")
+    subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", shim,
+                    saved("hangs.c", FIRST_CALL_HANGS)], check=True)
+    cluster = Cluster(controllers=1)
+    cluster.start()
+    history.write_text("")
+    client = subprocess.Popen([Path(judge.CHECKER).with_name("jepsen-client"), "--workload", "txn",
+                               "--bootstrap", cluster.bootstrap, "--concurrency", "1",
+                               "--time-limit", "600", "--history", history],
+                              env={"LD_PRELOAD": shim}, stdin=subprocess.PIPE)
+    try:
+        wait_for(lambda: ":ok :f :txn" in history.read_text().partition("not kept its timeout")[2],
+                 120, "a transaction of the next producer")
+    finally:
+        client.kill()
+        client.wait()
 
 
 @case
