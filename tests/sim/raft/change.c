@@ -219,6 +219,8 @@ static void add_all(struct sim_world *world)
 /* The others go on without it; it goes on following, and may come back. */
 static void remove_the_leader(struct sim_world *world)
 {
+    /* A former leader may still back off from a voter that it could not reach. */
+    sim_run_until(world, world->now_us + (int64_t)SIM_BACKOFF_MS_MAX * SIM_MS, NULL);
     struct sim_node *old = sim_leader(world);
     if (raft_voters(old->raft)->count < 2) {
         return;

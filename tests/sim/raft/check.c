@@ -67,6 +67,9 @@ void check_boot(struct sim_node *node)
 
 void check_appended(struct sim_node *node, const struct sim_batch *batch)
 {
+    if (node->spliced) {
+        return;
+    }
     if (!batch->foreign) {
         check_log_matching(node, batch); /* also where a founder takes it */
     } else if (!node->foreign) {

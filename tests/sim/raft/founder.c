@@ -25,13 +25,30 @@ void sim_found(struct sim_node *node)
     sim_say(world, "node %d founds a quorum after epoch %d", node->index, node->saved.epoch);
 }
 
-void sim_note_foreign_word(struct sim_node *node)
+bool sim_has_static_voters(const struct sim_node *node)
 {
     int64_t offset;
-    if (!node->foreign && !raft_voters_offset(node->raft, &offset)) {
+    return node->world->swarm.static_voters && !raft_voters_offset(node->raft, &offset);
+}
+
+/* Static voters have no directory ids. So a node that knows no others takes the founder's epoch,
+ * and also tells it to nodes of the cluster. */
+void sim_note_foreign_word(struct sim_node *node, const struct sim_event *event)
+{
+    int64_t offset;
+    if (!node->foreign && (event->is_static || !raft_voters_offset(node->raft, &offset))) {
         node->foreign = true;
         sim_say(node->world, "node %d may have joined the founder", node->index);
     }
+}
+
+/* A log that begins at a snapshot lacks the old voter sets: "Two histories" in raft.md. */
+void sim_note_foreign_fetch(const struct sim_node *node, struct sim_node *from,
+                            const struct raft_fetch_request *fetch)
+{
+    int64_t start = raft_log_start(node->raft).offset;
+    from->spliced |= from->foreign && start > 0 && fetch->offset >= start &&
+                     fetch->last_epoch <= raft_snapshot(node->raft).epoch;
 }
 
 void sim_foreign_stops(struct sim_node *node)

@@ -96,7 +96,10 @@ static void deliver_request(struct sim_world *world, struct sim_event *event)
     }
     const struct raft_request *request = &event->request;
     if (event->foreign && request->rpc == RAFT_RPC_BEGIN_EPOCH) {
-        sim_note_foreign_word(node);
+        sim_note_foreign_word(node, event);
+    }
+    if (event->foreign && request->rpc == RAFT_RPC_FETCH) {
+        sim_note_foreign_fetch(node, &world->nodes[event->peer], &request->u.fetch);
     }
     bool fetches = request->rpc == RAFT_RPC_FETCH || request->rpc == RAFT_RPC_FETCH_SNAPSHOT;
     if (fetches && request->epoch == raft_epoch(node->raft)) {
@@ -149,6 +152,7 @@ void sim_net_answer(struct sim_node *from, const struct raft_answer *answer)
         event->id = token->message_id;
         event->response = *response;
         event->foreign = from->foreign;
+        event->is_static = sim_has_static_voters(from);
         if (response->rpc == RAFT_RPC_FETCH_SNAPSHOT && response->error == ERR_NONE) {
             sim_snapshot_serve(from, &event->response, &event->piece);
         }
@@ -163,7 +167,7 @@ static void deliver_response(struct sim_node *node, struct sim_event *event)
 {
     struct raft_batch *batches = NULL;
     if (event->foreign && event->response.leader_epoch >= 0) {
-        sim_note_foreign_word(node);
+        sim_note_foreign_word(node, event);
     }
     if (event->response.rpc == RAFT_RPC_FETCH) {
         batches = mem_zalloc((size_t)event->batches.count + 1, sizeof *batches);

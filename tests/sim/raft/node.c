@@ -41,7 +41,7 @@ static struct raft_options make_options(const struct sim_node *node)
         .fetch_timeout_ms = swarm->fetch_timeout_ms,
         .request_timeout_ms = swarm->request_timeout_ms,
         .retry_backoff_ms = 20,
-        .election_backoff_max_ms = 1000,
+        .election_backoff_max_ms = SIM_BACKOFF_MS_MAX,
         .seed = node->world->seed * 1000 + (uint64_t)node->index * 100 + node->life,
         .log = (struct log *)&node->trace,
     };

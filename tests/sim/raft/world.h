@@ -28,6 +28,7 @@ enum {
     /* Each is a replica of its own. Nine may be lost, and one more of each node in the end. */
     SIM_DISKS_MAX = 2 * SIM_NODES_MAX + 9,
     SIM_CLOG_MS_MAX = 5000,
+    SIM_BACKOFF_MS_MAX = 1000,
     SIM_LINE_MAX = 256,
     SIM_LINES_KEPT = 80, /* of the trace, shown when a seed fails */
 };
@@ -177,6 +178,7 @@ struct sim_node {
     int disk;     /* its number; the first ones are those of the nodes */
     bool founder; /* that disk was formatted with itself as the only voter */
     bool foreign; /* see founder.c */
+    bool spliced; /* it is foreign, and has fetched from a node that could not tell */
     struct raft_voter_set
         formatted; /* the first voters of that disk; empty: the cluster's, or none */
     struct raft_key key;
@@ -257,7 +259,8 @@ struct sim_event {
     uint64_t id; /* of the message, or the offset flushed */
     uint64_t token;
     bool closed;
-    bool foreign; /* its sender is */
+    bool foreign;   /* its sender is */
+    bool is_static; /* its sender knows only the static voters */
     struct raft_request request;
     struct raft_response response;
     struct sim_log batches; /* of a fetch response */
@@ -434,7 +437,11 @@ bool sim_has_spare_disk(const struct sim_world *world);
 void sim_found(struct sim_node *node);
 
 /* The node is about to hear an epoch from a foreign one. */
-void sim_note_foreign_word(struct sim_node *node);
+void sim_note_foreign_word(struct sim_node *node, const struct sim_event *event);
+bool sim_has_static_voters(const struct sim_node *node);
+/* The node is about to get a fetch from a foreign one. */
+void sim_note_foreign_fetch(const struct sim_node *node, struct sim_node *from,
+                            const struct raft_fetch_request *fetch);
 void sim_foreign_stops(struct sim_node *node);
 
 /* Founders add the controllers that follow them. */

@@ -173,6 +173,21 @@ START_TEST(test_former_voters_are_not_foreign)
 }
 END_TEST
 
+START_TEST(test_a_whole_log_checks_fetches_from_before_its_snapshot)
+{
+    struct core core;
+    core_init(&core, 0);
+    core_log(&core, 1, (struct raft_epoch_start[]){{EPOCH, 0}}, END);
+    core.boot.hard_state.epoch = EPOCH;
+    core.boot.snapshot = (struct raft_position){4, EPOCH};
+    core.boot.voters = &(struct raft_voters_at){2, set_of(key_of, 1, 3)};
+    core.boot.voters_count = 1;
+    core_boot(&core);
+    expect_refusal(&core, fetch_of(set_of(other_key, 1, 1), EPOCH, END));
+    core_fini(&core);
+}
+END_TEST
+
 /* As after an import, or when the old voter sets are trimmed away. */
 START_TEST(test_a_log_that_begins_at_a_snapshot_never_stops)
 {
@@ -240,6 +255,7 @@ RUN_SUITE("foreign", test_a_founder_stops_whoever_speaks_and_whatever_the_epoch,
           test_a_quorum_of_the_same_size_neither_stops_nor_follows,
           test_a_node_with_an_empty_log_stops_nobody_and_may_follow,
           test_former_voters_are_not_foreign, test_a_log_that_begins_at_a_snapshot_never_stops,
+          test_a_whole_log_checks_fetches_from_before_its_snapshot,
           test_an_empty_disk_learns_the_leader_and_tells_nobody,
           test_the_epoch_of_another_replica_does_not_count,
           test_a_voter_is_silent_only_when_the_leader_has_waited_for_it)
