@@ -32,11 +32,15 @@ bool sim_has_static_voters(const struct sim_node *node)
 }
 
 /* Static voters have no directory ids. So a node that knows no others takes the founder's epoch,
- * and also tells it to nodes of the cluster. */
+ * and also tells it to an observer that searches for the leader. */
 void sim_note_foreign_word(struct sim_node *node, const struct sim_event *event)
 {
     int64_t offset;
-    if (!node->foreign && (event->is_static || !raft_voters_offset(node->raft, &offset))) {
+    bool is_passed_on = event->is_static && !raft_is_voter(node->raft) &&
+                        event->response.leader_epoch > raft_epoch(node->raft) &&
+                        event->response.leader_id >= 0 &&
+                        node->world->nodes[event->response.leader_id].founder;
+    if (!node->foreign && (is_passed_on || !raft_voters_offset(node->raft, &offset))) {
         node->foreign = true;
         sim_say(node->world, "node %d may have joined the founder", node->index);
     }
