@@ -95,7 +95,8 @@ def a_call_that_hangs_in_librdkafka_costs_only_its_producer() -> None:
     client = subprocess.Popen([Path(judge.CHECKER).with_name("jepsen-client"), "--workload", "txn",
                                "--bootstrap", cluster.bootstrap, "--concurrency", "1",
                                "--time-limit", "600", "--history", history],
-                              env={"LD_PRELOAD": shim}, stdin=subprocess.PIPE)
+                              env={"LD_PRELOAD": shim, "ASAN_OPTIONS": "verify_asan_link_order=0"},
+                              stdin=subprocess.PIPE)
     try:
         wait_for(lambda: ":ok :f :txn" in history.read_text().partition("not kept its timeout")[2],
                  120, "a transaction of the next producer")
