@@ -52,14 +52,7 @@ static const char *lacks_quorum(struct sim_world *world)
 
 static const char *lacks_brokers(struct sim_world *world)
 {
-    const struct metadata_image *image = sim_checks_image(world->checks);
-    for (int i = 1; i <= world->scenario->brokers; i++) {
-        const struct metadata_broker *broker = metadata_broker(image, i);
-        if (broker == NULL || !metadata_broker_is_active(broker)) {
-            return "a broker is fenced";
-        }
-    }
-    return NULL;
+    return sim_checks_brokers_are_active(world->checks) ? NULL : "a broker is fenced";
 }
 
 static const char *lacks_replicas(struct sim_world *world)

@@ -5,9 +5,10 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "proto/kafka/elect_leaders.h"
 #include "tests/sim/cluster/load.h"
 
-enum { VERSION = 2, TIMEOUT_MS = 5000, PREFERRED = 0, REPLICAS_MAX = 16, BACK_MS = 60 };
+enum { VERSION = 2, TIMEOUT_MS = 5000, REPLICAS_MAX = 16, BACK_MS = 60 };
 
 struct elector {
     struct sim_worker worker;
@@ -18,6 +19,23 @@ struct elector {
     int32_t before; /* who led it until now */
     bool back;      /* and is to lead again at once */
 };
+
+struct net_call *sim_ask_election(struct net_client *to, struct sim_election election,
+                                  net_call_done *done, void *arg)
+{
+    struct wire_elect_leaders_request_topic_partitions topic = {
+        .topic = election.topic,
+        .partitions = &election.partition,
+        .partitions_count = 1,
+        .designated_leader = election.designated_leader,
+        .leader_epoch = election.leader_epoch};
+    struct wire_elect_leaders_request request = {.election_type = election.type,
+                                                 .topic_partitions = &topic,
+                                                 .topic_partitions_count = 1,
+                                                 .timeout_ms = TIMEOUT_MS};
+    return sim_client_ask(to,
+                          &(struct sim_ask){WIRE_API_ELECT_LEADERS, VERSION, &request, done, arg});
+}
 
 static void rest(struct elector *x)
 {
@@ -65,16 +83,9 @@ static void on_ordered(void *arg, enum err e, const void *response, struct net_r
         rest(x);
         return;
     }
-    struct wire_elect_leaders_request_topic_partitions topic = {
-        .topic = slice_str(x->topic), .partitions = &x->partition, .partitions_count = 1};
-    struct wire_elect_leaders_request request;
-    wire_init(&wire_msg_elect_leaders_request, &request);
-    request.election_type = PREFERRED;
-    request.topic_partitions = &topic;
-    request.topic_partitions_count = 1;
-    request.timeout_ms = TIMEOUT_MS;
-    x->worker.call = sim_client_ask(
-        whom(x), &(struct sim_ask){WIRE_API_ELECT_LEADERS, VERSION, &request, on_elected, x});
+    struct sim_election election = {
+        .type = WIRE_ELECTION_PREFERRED, .topic = slice_str(x->topic), .partition = x->partition};
+    x->worker.call = sim_ask_election(whom(x), election, on_elected, x);
 }
 
 /* The replicas as they are, with the next leader in front. */

@@ -197,4 +197,16 @@ enum { SIM_TOPIC_MAX = 64 };
 struct net_call *sim_ask_reassignment(struct net_client *to, const struct sim_reassignment *r,
                                       net_call_done *done, void *arg);
 
+/* An election in one partition. */
+struct sim_election {
+    int8_t type; /* WIRE_ELECTION_… */
+    struct slice topic;
+    int32_t partition;
+    int32_t designated_leader; /* this and the epoch are 0 for the other types */
+    int32_t leader_epoch;
+};
+
+struct net_call *sim_ask_election(struct net_client *to, struct sim_election election,
+                                  net_call_done *done, void *arg);
+
 #endif

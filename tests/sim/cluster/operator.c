@@ -3,11 +3,12 @@
  *
  * The operator also waits until an altered broker leads the partitions that prefer it, so that
  * what it lacks can spread. */
+#include "proto/kafka/elect_leaders.h"
 #include "store/store.h"
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/load.h"
 
-enum { VERSION = 2, UNCLEAN = 1, TIMEOUT_MS = 5000, EVERY_MS = 250 };
+enum { EVERY_MS = 250 };
 enum { FAILED_STARTS_MAX = 2, LEADERLESS_MS_MAX = 8000 };
 
 enum remedy { GROW_DISK, REPLAY, EMPTY_DISK, ELECT_UNCLEAN, REMEDIES };
@@ -84,18 +85,11 @@ static void elect_without(struct attendant *a, const struct sim_machine *m)
         if (state->leader >= 0) {
             continue;
         }
-        struct wire_elect_leaders_request_topic_partitions topic = {
-            .topic = it.topic->name, .partitions = &it.index, .partitions_count = 1};
-        struct wire_elect_leaders_request request;
-        wire_init(&wire_msg_elect_leaders_request, &request);
-        request.election_type = UNCLEAN;
-        request.topic_partitions = &topic;
-        request.topic_partitions_count = 1;
-        request.timeout_ms = TIMEOUT_MS;
+        struct sim_election election = {
+            .type = WIRE_ELECTION_UNCLEAN, .topic = it.topic->name, .partition = it.index};
         count(a, ELECT_UNCLEAN);
-        a->worker.call = sim_client_ask(
-            sim_client_any(a->worker.client),
-            &(struct sim_ask){WIRE_API_ELECT_LEADERS, VERSION, &request, on_elected, a});
+        a->worker.call =
+            sim_ask_election(sim_client_any(a->worker.client), election, on_elected, a);
     }
 }
 

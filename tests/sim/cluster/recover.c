@@ -5,7 +5,7 @@
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/load.h"
 
-enum { VERSION = 2, TIMEOUT_MS = 5000, INTERVAL_MS = 500 };
+enum { INTERVAL_MS = 500 };
 
 static const char txn_topic[] = "__transaction_state";
 
@@ -31,11 +31,8 @@ bool sim_find_holder(struct sim_world *world, bool of_given_up, struct broker_se
 int32_t sim_find_abandoned_txn_log(struct sim_world *world)
 {
     const struct metadata_image *image = sim_checks_image(world->checks);
-    for (int32_t id = 1; id <= world->scenario->brokers; id++) {
-        const struct metadata_broker *broker = metadata_broker(image, id);
-        if (broker == NULL || !metadata_broker_is_active(broker)) {
-            return -1;
-        }
+    if (!sim_checks_brokers_are_active(world->checks)) {
+        return -1;
     }
     const struct metadata_topic *log = metadata_topic_by_name(image, slice_str(txn_topic));
     for (int32_t i = 0; log != NULL && i < log->partition_count; i++) {
@@ -65,39 +62,26 @@ static void on_response(void *arg, enum err e, const void *body, struct net_resp
     start(w);
 }
 
-static void elect(struct sim_worker *w, int8_t type,
-                  struct wire_elect_leaders_request_topic_partitions *partition)
-{
-    struct wire_elect_leaders_request request = {.election_type = type,
-                                                 .topic_partitions = partition,
-                                                 .topic_partitions_count = 1,
-                                                 .timeout_ms = TIMEOUT_MS};
-    w->call =
-        sim_client_ask(sim_client_any(w->client), &(struct sim_ask){WIRE_API_ELECT_LEADERS, VERSION,
-                                                                    &request, on_response, w});
-}
-
 static void tick(void *arg)
 {
     struct sim_worker *w = arg;
     struct sim_world *world = w->client->world;
     bool restores = sim_load_int(w->load, "restore", 0) != 0;
     struct broker_server_partition holder;
-    struct wire_elect_leaders_request_topic_partitions partition;
-    wire_init(&wire_msg_elect_leaders_request_topic_partitions, &partition);
-    partition.partitions_count = 1;
-    int32_t abandoned = world->quiet ? sim_find_abandoned_txn_log(world) : -1;
+    struct sim_election election = {.type = WIRE_ELECTION_UNCLEAN,
+                                    .topic = slice_str(txn_topic),
+                                    .partition =
+                                        world->quiet ? sim_find_abandoned_txn_log(world) : -1};
     if (sim_find_holder(world, !restores, &holder)) {
-        partition.topic = slice_str(holder.topic);
-        partition.partitions = &holder.index;
-        partition.designated_leader =
-            restores ? holder.state->local_id : holder.state->state.leader;
-        partition.leader_epoch = holder.state->state.leader_epoch;
-        elect(w, WIRE_ELECTION_DESIGNATED, &partition);
-    } else if (abandoned >= 0) {
-        partition.topic = slice_str(txn_topic);
-        partition.partitions = &abandoned;
-        elect(w, WIRE_ELECTION_UNCLEAN, &partition);
+        election = (struct sim_election){.type = WIRE_ELECTION_DESIGNATED,
+                                         .topic = slice_str(holder.topic),
+                                         .partition = holder.index,
+                                         .designated_leader = restores ? holder.state->local_id
+                                                                       : holder.state->state.leader,
+                                         .leader_epoch = holder.state->state.leader_epoch};
+    }
+    if (election.partition >= 0) {
+        w->call = sim_ask_election(sim_client_any(w->client), election, on_response, w);
     } else {
         start(w);
     }

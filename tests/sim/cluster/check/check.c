@@ -30,6 +30,17 @@ const struct metadata_image *sim_checks_image(const struct sim_checks *checks)
     return checks->image;
 }
 
+bool sim_checks_brokers_are_active(const struct sim_checks *checks)
+{
+    for (int32_t id = 1; id <= checks->world->scenario->brokers; id++) {
+        const struct metadata_broker *broker = metadata_broker(checks->image, id);
+        if (broker == NULL || !metadata_broker_is_active(broker)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void sim_checks_begin(struct sim_checks *checks, struct sim_machine *m)
 {
     if (m->kind != SIM_CLIENT) {

@@ -96,6 +96,9 @@ const char *sim_check_logs_equal(struct sim_checks *checks);
 /* The metadata as of what is known to be committed; borrowed until the next event. */
 const struct metadata_image *sim_checks_image(const struct sim_checks *checks);
 
+/* Is every broker of the scenario active in those metadata? */
+bool sim_checks_brokers_are_active(const struct sim_checks *checks);
+
 /* ---- the object store ---- */
 
 struct sim_object;
