@@ -54,7 +54,9 @@ rd_kafka_t *producer_new(const struct options *options, const char *transactiona
     rd_kafka_conf_t *conf = kafka_conf(options, settings);
     if (transactional_id != NULL) {
         kafka_conf_set(conf, "transactional.id", transactional_id);
-        kafka_conf_set(conf, "transaction.timeout.ms", "6000");
+        char timeout_ms[16];
+        snprintf(timeout_ms, sizeof timeout_ms, "%d", PRODUCER_TRANSACTION_TIMEOUT_S * 1000);
+        kafka_conf_set(conf, "transaction.timeout.ms", timeout_ms);
     } else if (options->idempotent) {
         kafka_conf_set(conf, "enable.idempotence", "true");
         if (options->burst > 1) {

@@ -5,6 +5,8 @@
 #include "jepsen/client/errors.h"
 #include "jepsen/client/kafka.h"
 
+enum { PRODUCER_TRANSACTION_TIMEOUT_S = 6 };
+
 /* `transactional_id` may be NULL. */
 rd_kafka_t *producer_new(const struct options *options, const char *transactional_id);
 

@@ -8,7 +8,7 @@
 #include "jepsen/client/queue.h"
 
 enum { ZOMBIE_ONE_IN = 100, FENCE_DEADLINE_S = 10, INIT_DEADLINE_S = 5 };
-enum { OFFSETS_DEADLINE_S = 12 }; /* twice transaction.timeout.ms */
+enum { OFFSETS_DEADLINE_S = 2 * PRODUCER_TRANSACTION_TIMEOUT_S };
 
 static struct outcome given_up(const char *why)
 {
