@@ -60,9 +60,12 @@ class Row(NamedTuple):
         return calendar.timegm(time.strptime(self.date, DATE))
 
     @property
-    def last_seed(self) -> int:
-        seeds = re.match(r"seeds? (?:\d+ to )?(\d+)", self.amount)
-        return int(seeds[1]) if seeds else 0
+    def next_seed(self) -> int:
+        """Seeds among which one has failed are run again."""
+        seeds = re.match(r"seeds? (\d+)(?: to (\d+))?", self.amount)
+        if not seeds:
+            return 0
+        return int(seeds[2] or seeds[1]) + 1 if self.is_pass else int(seeds[1])
 
 
 class Record:
