@@ -251,7 +251,9 @@ void check_decision(struct move *m, const struct control *before, struct event e
     if (now->leader != NOBODY && now->epoch != before->epoch) {
         check_election(m, before, event);
     }
-    s->forced = now->isr == now->replicas ? 0 : s->forced;
+    if (now->isr == now->replicas) {
+        s->forced = s->passed_over = 0;
+    }
     s->away &= s->forced > 0 ? (uint8_t)~now->isr : 0;
     if (event.kind == EVENT_OLD_REPORT && now->reports[event.broker] == REPORT_ANSWERED) {
         violate(m, VIOLATION_OLD_REPORT);

@@ -159,7 +159,8 @@ struct state {
     uint8_t forced;  /* the epoch of an operator's unclean election, while it holds; else 0 */
     uint8_t away;    /* the replicas that have not been in the ISR since that election */
     uint8_t chosen;  /* an operator has chosen between two logs */
-    /* A replica that missed an election was elected with records in the place of committed ones. */
+    /* A replica that missed an election was elected with records in the place of committed ones,
+     * and the ISR has not been whole since. */
     uint8_t passed_over;
 };
 
