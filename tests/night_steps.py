@@ -229,7 +229,7 @@ PLATFORMS = [
            ci="compilation with the tarball's headers", needs="root micromamba java",
            rebuilds=True),
     target("test-image", "The image starts Kafka's cluster shapes, and follows Testcontainers' "
-           "steps.", "all", needs="root", rebuilds=True,
+           "steps.", "all", needs="root", rebuilds=True, may_skip="KAFKA_SOURCE is not set",
            small=on_image(80, "tests/image/run.py one_node_with_tls three_combined for_java")),
     target("test-kubernetes", "The chart works on a real API server.", "all",
            needs="root micromamba", rebuilds=True,
