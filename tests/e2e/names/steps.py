@@ -12,7 +12,7 @@ import re
 import subprocess
 import time
 
-from lib import BIN, ROOT, External, wait_for
+from lib import BIN, EXTERNAL, ROOT, External, wait_for
 
 GOLDEN = os.path.join(ROOT, "tests/golden/kafka-names")
 KAFKA = os.path.join(ROOT, "scripts/kafka-tool.sh")
@@ -24,9 +24,12 @@ NAME = "alpha"
 
 
 def names_for_both():
-    """Two names of the same length, so that columns are as wide and both can work in one cluster,
-    even one that has seen such names before. They have the same String.hashCode(), by which
-    the tools order some lists."""
+    """Two names of the same length, so that columns are as wide and both can work in one cluster.
+    They have the String.hashCode() of NAME, by which the tools order some lists. With other names
+    two rows may share a hash bucket, and Kafka's tools then print them in either order. Only a
+    running cluster gets drawn names, as it may have seen these before."""
+    if not EXTERNAL:
+        return {"kafka": "alqIa", "craft": "alpiB"}
     letters = "".join(random.Random(time.time_ns()).choices("abcdefghijklmnopqrstuvwxyz", k=3))
     return {"kafka": "qa" + letters, "craft": "rB" + letters}
 
