@@ -163,6 +163,7 @@ class Machines:
 
     # ---- ZooKeeper ----
     def load_tree(self, tree: dict[str, Any]) -> None:
+        self.client.delete(self.root, recursive=True)  # of an earlier site with this number
         self.client.create(self.root)
         paths = {path for path, znode in tree.items() if not znode["ephemeral_owner"]}
         for path in list(paths):
