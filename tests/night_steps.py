@@ -242,7 +242,7 @@ PLATFORMS = [
            "compiler and libraries.", "", needs="root micromamba", env=AS_IN_CI, rebuilds=True),
     *in_parts(4, "test-arm64", "make test-arm64",
               "The unit tests and real clients pass on emulated ARM.", builds=NODES, env=AS_IN_CI,
-              emulated=True, rebuilds=True),
+              emulated=True, rebuilds=True, may_skip="there is no seccomp"),
 ]
 
 CLAIMS = {
