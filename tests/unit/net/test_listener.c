@@ -1,5 +1,6 @@
 /* Listening sockets: addresses, descriptors, many connections, several loops. Limits:
  * test_places.c. */
+#include <errno.h>
 #include <malloc.h>
 #include <pthread.h>
 #include <sys/mman.h>
@@ -157,8 +158,8 @@ static int64_t resident_frame_bytes(struct net_loop *loop)
 START_TEST(unfinished_frames_hold_no_more_than_the_pool_counts)
 {
     enum { PEERS = 12, POOL = 4 << 20, FRAME = 1000 * 1000, SENT = 20 * 1000 };
-    /* Otherwise a first touch may make 2 MiB resident. */
-    ck_assert_int_eq(prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0), 0);
+    /* Otherwise a first touch may make 2 MiB resident. qemu-user does not know this call. */
+    ck_assert(prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0) == 0 || errno == EINVAL);
     struct fix f;
     struct net_budget *budget = net_budget_new(POOL);
     fix_init(&f, &(struct net_server_options){.budget = budget}, NULL);
