@@ -62,26 +62,29 @@ static void on_response(void *arg, enum err e, const void *body, struct net_resp
     start(w);
 }
 
+static void ask(struct sim_worker *w, struct sim_election election)
+{
+    w->call = sim_ask_election(sim_client_any(w->client), election, on_response, w);
+}
+
 static void tick(void *arg)
 {
     struct sim_worker *w = arg;
     struct sim_world *world = w->client->world;
     bool restores = sim_load_int(w->load, "restore", 0) != 0;
     struct broker_server_partition holder;
-    struct sim_election election = {.type = WIRE_ELECTION_UNCLEAN,
-                                    .topic = slice_str(txn_topic),
-                                    .partition =
-                                        world->quiet ? sim_find_abandoned_txn_log(world) : -1};
+    int32_t abandoned = world->quiet ? sim_find_abandoned_txn_log(world) : -1;
     if (sim_find_holder(world, !restores, &holder)) {
-        election = (struct sim_election){.type = WIRE_ELECTION_DESIGNATED,
-                                         .topic = slice_str(holder.topic),
-                                         .partition = holder.index,
-                                         .designated_leader = restores ? holder.state->local_id
-                                                                       : holder.state->state.leader,
-                                         .leader_epoch = holder.state->state.leader_epoch};
-    }
-    if (election.partition >= 0) {
-        w->call = sim_ask_election(sim_client_any(w->client), election, on_response, w);
+        int32_t leader = restores ? holder.state->local_id : holder.state->state.leader;
+        ask(w, (struct sim_election){.type = WIRE_ELECTION_DESIGNATED,
+                                     .topic = slice_str(holder.topic),
+                                     .partition = holder.index,
+                                     .designated_leader = leader,
+                                     .leader_epoch = holder.state->state.leader_epoch});
+    } else if (abandoned >= 0) {
+        ask(w, (struct sim_election){.type = WIRE_ELECTION_UNCLEAN,
+                                     .topic = slice_str(txn_topic),
+                                     .partition = abandoned});
     } else {
         start(w);
     }

@@ -76,8 +76,7 @@ void check_note_if_whole(const struct sim_checks *checks, const struct sim_machi
 static bool is_a_replica_away(const struct sim_checks *checks, struct metadata_ids replicas)
 {
     for (size_t i = 0; i < replicas.count; i++) {
-        const struct metadata_broker *broker = metadata_broker(checks->image, replicas.items[i]);
-        if (broker == NULL || !metadata_broker_is_active(broker)) {
+        if (!check_is_active(checks->image, replicas.items[i])) {
             return true;
         }
     }

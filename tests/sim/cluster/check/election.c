@@ -176,12 +176,6 @@ static bool lacks_committed(struct log_end own, struct log_end leader)
     return epoch >= 0 && committed >= 0 && epoch != committed;
 }
 
-static bool is_active(const struct metadata_image *image, int32_t id)
-{
-    const struct metadata_broker *broker = metadata_broker(image, id);
-    return broker != NULL && metadata_broker_is_active(broker);
-}
-
 /* G-ELECTION: no replica stays eligible if a conflict is resolved for a log outside the ISR. After
  * a comparison, only a live one that lacks committed records of the winner does not. */
 static bool may_be_dropped(struct sim_checks *checks, const struct metadata_image *before,
@@ -193,7 +187,7 @@ static bool may_be_dropped(struct sim_checks *checks, const struct metadata_imag
         return !metadata_ids_contain(metadata_isr(d->before), d->after->leader);
     }
     if (d->before->leader >= 0 || d->after->leader < 0 ||
-        !(is_active(before, id) || is_active(checks->image, id))) {
+        !(check_is_active(before, id) || check_is_active(checks->image, id))) {
         return false;
     }
     if (find_end(checks, id, d, &own) && find_end(checks, d->after->leader, d, &leader)) {
