@@ -126,7 +126,8 @@ MEMORY = [
               ci="the light programs, and a share of the heavy ones", builds="test-all-programs",
               env=AS_IN_CI, may_skip=f"Prometheus is not here|{NO_DHE}"),
     target("test-races", "ThreadSanitizer finds no race in the nodes of end-to-end tests.",
-           "build/.deps-test tsan:all", env=AS_IN_CI, rebuilds=True),
+           "build/.deps-test tsan:all", env=AS_IN_CI, rebuilds=True,
+           small=Small(50, "make test-races 'RACES=e2e/test_journal e2e/test_topics'")),
     target("check-analyzer", "The path analyzer of clang-tidy finds nothing.", "check-ready",
            ci="clang-tidy without the path analyzer", rebuilds=True),
 ]
@@ -237,9 +238,11 @@ PLATFORMS = [
     target("test-engine", "The image runs in Docker, in Compose and on a kubelet.", "all",
            needs="root micromamba", emulated=True, rebuilds=True),
     target("test-debian13", "craft builds without a warning on Debian 13, and serves real clients "
-           "there.", "", needs="root", env=AS_IN_CI, rebuilds=True),
+           "there.", "", needs="root", env=AS_IN_CI, rebuilds=True,
+           small=Small(100, "make test-debian13 'ON_DEBIAN13=unit/net/test_tls e2e/test_kcat'")),
     target("test-newest", "`make cluster` and `make test` work without root, with the newest "
-           "compiler and libraries.", "", needs="root micromamba", env=AS_IN_CI, rebuilds=True),
+           "compiler and libraries.", "", needs="root micromamba", env=AS_IN_CI, rebuilds=True,
+           small=Small(120, "tests/newest.sh 'make cluster; make cluster-stop'")),
     *in_parts(4, "test-arm64", "make test-arm64",
               "The unit tests and real clients pass on emulated ARM.", builds=NODES, env=AS_IN_CI,
               emulated=True, rebuilds=True, may_skip="there is no seccomp"),

@@ -29,12 +29,12 @@ test-arm64: ## under qemu-user: unit tests, a cluster with real clients, files o
 
 # These depend on the version of OpenSSL.
 TLS_UNITS := $(filter tests/unit/security/% tests/unit/net/test_tls,$(UNIT_SOURCES:.c=))
+ON_DEBIAN13 := unit/security/ unit/net/test_tls e2e/test_security $(MAIN_JOB)
 test-debian13: ## build with -Werror in a Debian 13 root; real clients, TLS, SASL and the image's files there (needs root)
 	@scripts/root.sh debian13
 	@mkdir -p build/debian13; touch build/debian13/.deps-unit
 	@scripts/root.sh debian13 make WERROR=-Werror all $(TLS_UNITS:%=build/opt/%)
-	@scripts/root.sh debian13 env CRAFT_VARIANT=opt CRAFT_BIN=build/bin tests/run.py \
-	    unit/security/ unit/net/test_tls e2e/test_security $(MAIN_JOB)
+	@scripts/root.sh debian13 env CRAFT_VARIANT=opt CRAFT_BIN=build/bin tests/run.py $(ON_DEBIAN13)
 	@scripts/root.sh debian13 make WERROR=-Werror REQUIRE_DECODER=yes install PREFIX=/usr DESTDIR=build/installed
 	@scripts/root.sh debian13 tests/image/own_debian.sh build/installed
 
