@@ -126,7 +126,7 @@ MEMORY = [
               ci="the light programs, and a share of the heavy ones", builds="test-all-programs",
               env=AS_IN_CI, may_skip=f"Prometheus is not here|{NO_DHE}"),
     target("test-races", "ThreadSanitizer finds no race in the nodes of end-to-end tests.",
-           "build/.deps-test tsan:all", env=AS_IN_CI, rebuilds=True,
+           "last-release tsan:all", env=AS_IN_CI, rebuilds=True,
            small=Small(50, "make test-races 'RACES=e2e/test_journal e2e/test_topics'")),
     target("check-analyzer", "The path analyzer of clang-tidy finds nothing.", "check-ready",
            ci="clang-tidy without the path analyzer", rebuilds=True),
