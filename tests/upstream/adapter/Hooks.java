@@ -67,6 +67,11 @@ public class Hooks {
         edit("kafka.server.DynamicBrokerReconfigurationTest")
             .getDeclaredMethod("testSocketServerConfigTest").instrument(
                 replacing("incrementalAlterConfigs", "{ $_ = $proceed($$); $_.all().get(); }"));
+        // It closes the client right after a call. A client whose thread has just looked for new
+        // calls then drops that one unsent, and the test would not see an error response either.
+        edit("org.apache.kafka.server.KRaftClusterTest")
+            .getDeclaredMethod("testUnregisterBroker").instrument(
+                replacing("unregisterBroker", "{ $_ = $proceed($$); $_.all().get(); }"));
         // It takes the lowest producer id for the transaction's, but craft's brokers get their
         // blocks of ids in any order. This lambda is the sort key.
         boolean found = false;
