@@ -96,6 +96,7 @@ static void build_batch(struct fleet *f, struct producer *p, int32_t partition, 
 static void send_request(struct fleet *f, struct producer *p, int64_t due_ns)
 {
     size_t different = f->is_idempotent ? f->batches : 1;
+    ASSERT(different > 0);
     int32_t *led = p->leader->partitions;
     for (size_t i = 0; i < f->batches; i++) { /* the start of a shuffle: no partition twice */
         size_t chosen = i + prng_below(&f->prng, p->leader->count - i);
