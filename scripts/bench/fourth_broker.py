@@ -45,6 +45,9 @@ class FourBrokers(Craft):
                     "remote.log.manager.task.interval.ms": TIMER_MS}
         self.sh("start", "--brokers", "4",
                 *(word for pair in settings.items() for word in ("--override", "%s=%s" % pair)))
+        # Otherwise nothing moves on a disk that is three quarters full.
+        subprocess.run([self.craft, "config", "set", "defaults", "craft.balancer.disk.percent=100",
+                        "--bootstrap-server", self.bootstrap], check=True, capture_output=True)
 
     def discard(self) -> None:
         super().discard()
