@@ -30,8 +30,9 @@ def growth(only: str, shows: str, small: Small) -> Step:
 
 
 def peer(name: str, only: str, shows: str) -> Step:
-    return Step(name, f"{SCRIPTS}peer.py --only {only}", shows, builds=LOADS, needs=JAVA,
-                parts="bench-peer")
+    """Each system is first once. The five runs of `make bench-peer` leave no time to spare."""
+    return Step(name, f"{SCRIPTS}peer.py --runs 2 --only {only}", f"{shows} Two runs of each.",
+                builds=LOADS, needs=JAVA, parts="bench-peer")
 
 
 def partial_failures(driver: str, shows: str) -> Step:
