@@ -30,7 +30,7 @@ def growth(only: str, shows: str, small: Small) -> Step:
 
 
 def peer(name: str, only: str, shows: str) -> Step:
-    """Each system is first once. The five runs of `make bench-peer` leave no time to spare."""
+    """Each system is first once. `make bench-peer` makes five runs."""
     return Step(name, f"{SCRIPTS}peer.py --runs 2 --only {only}", f"{shows} Two runs of each.",
                 builds=LOADS, needs=JAVA, parts="bench-peer")
 
