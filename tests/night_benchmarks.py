@@ -70,11 +70,10 @@ BOUNDS = [
     Step("bench-migrate", f"{SCRIPTS}migrate.py", "100,000 partitions are copied from ZooKeeper, "
          "and followed there, within 30 s.", builds=NODES, needs=JAVA, parts="bench-migrate"),
     Step("bench-migrate-rolling", f"{SCRIPTS}migrate_rolling.py", "A rolling migration delays "
-         "writes no longer than a rolling restart of Apache Kafka.", builds=NODES, needs=JAVA,
-         cannot_pass="its bounds need more than two cores"),
+         "writes no longer than a rolling restart of Apache Kafka.", builds=NODES, needs=JAVA),
     target("bench-migrate-pause", "Migrating 3,000 partitions at once pauses clients for at most "
            "15 s.", needs=JAVA,
-           cannot_pass="on two cores, Apache Kafka's own shutdown exceeds the bound"),
+           cannot_pass="on two cores, Apache Kafka alone takes 16 s to shut down"),
 ]
 
 FIGURES = [

@@ -127,7 +127,7 @@ MEMORY = [
               env=AS_IN_CI, may_skip=f"Prometheus is not here|{NO_DHE}"),
     target("test-races", "ThreadSanitizer finds no race in the nodes of end-to-end tests.",
            "last-release tsan:all", env=AS_IN_CI, rebuilds=True,
-           small=Small(50, "make test-races 'RACES=e2e/test_journal e2e/test_topics'")),
+           small=Small(55, "make test-races 'RACES=e2e/test_journal e2e/test_topics'")),
     target("check-analyzer", "The path analyzer of clang-tidy finds nothing.", "check-ready",
            ci="clang-tidy without the path analyzer", rebuilds=True),
 ]
@@ -239,10 +239,10 @@ PLATFORMS = [
            needs="root micromamba", emulated=True, rebuilds=True),
     target("test-debian13", "craft builds without a warning on Debian 13, and serves real clients "
            "there.", "", needs="root", env=AS_IN_CI, rebuilds=True,
-           small=Small(100, "make test-debian13 'ON_DEBIAN13=unit/net/test_tls e2e/test_kcat'")),
+           small=Small(95, "make test-debian13 'ON_DEBIAN13=unit/net/test_tls e2e/test_kcat'")),
     target("test-newest", "`make cluster` and `make test` work without root, with the newest "
            "compiler and libraries.", "", needs="root micromamba", env=AS_IN_CI, rebuilds=True,
-           small=Small(120, "tests/newest.sh 'make cluster; make cluster-stop'")),
+           small=Small(155, "tests/newest.sh 'make cluster; make cluster-stop'")),
     *in_parts(4, "test-arm64", "make test-arm64",
               "The unit tests and real clients pass on emulated ARM.", builds=NODES, env=AS_IN_CI,
               emulated=True, rebuilds=True, may_skip="there is no seccomp"),
