@@ -26,6 +26,8 @@ static bool write_key(struct process *process, int key)
 
 void queue_write_last(struct process *process, int end)
 {
+    /* A poll that ends after the last write would bring back an offset that a power cut lost. */
+    pthread_barrier_wait(&process->program->barrier);
     for (int key = process->index; key < end; key += (int)process->program->options->concurrency) {
         if (!keys_exists(&process->program->keys, key)) {
             continue;
