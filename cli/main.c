@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/crash.h"
+#include "base/text.h"
 #include "base/version.h"
 #include "commit.h"
 #include "base/standard_files.h"
@@ -19,7 +20,7 @@ static void count_words(const struct cli_verb *verb, int *min, int *max)
     *max = verb->words_max;
     struct slice rest = slice_str(*max == 0 ? verb->words : NULL);
     struct slice word;
-    while (args_item(&rest, ' ', &word)) {
+    while (text_item(&rest, ' ', &word)) {
         bool is_list = memmem(word.data, word.len, "…", strlen("…")) != NULL;
         *min += word.data[0] != '[';
         *max = is_list ? CLI_WORDS_ANY : *max + 1;

@@ -8,6 +8,7 @@
 #ifndef METADATA_DISK_LIMITS_H
 #define METADATA_DISK_LIMITS_H
 
+#include "base/text.h"
 #include "metadata/settings/rows.h"
 #include "proto/kafka/messages.h"
 
@@ -27,7 +28,7 @@ static inline int64_t metadata_disk_limit(const struct wire_describe_configs_res
     int64_t percent;
     for (int32_t i = 0; of != NULL && i < of->configs_count; i++) {
         if (slice_eq_str(of->configs[i].name, METADATA_DISK_SETTING) &&
-            settings_parse_long(of->configs[i].value, &percent) && percent > 0 && percent <= 100) {
+            text_signed(of->configs[i].value, &percent) && percent > 0 && percent <= 100) {
             return percent;
         }
     }

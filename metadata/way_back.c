@@ -1,6 +1,7 @@
 /* See way_back.h. */
 #include "metadata/way_back.h"
 
+#include "base/text.h"
 #include "metadata/metadata.h"
 #include "metadata/record/format.h"
 #include "metadata/settings/rows.h"
@@ -142,7 +143,7 @@ int64_t metadata_migration_token(const struct metadata_image *image)
 {
     struct slice text = value_of(image, "token");
     int64_t token;
-    return text.len > 0 && settings_parse_long(text, &token) ? token : 0;
+    return text.len > 0 && text_signed(text, &token) ? token : 0;
 }
 
 struct metadata_record metadata_migration_token_record(int64_t token, struct arena *arena)
@@ -173,7 +174,7 @@ int32_t metadata_kafka_controller(const struct metadata_image *image)
 {
     struct slice value = value_of(image, "controller");
     int64_t id;
-    return value.len > 0 && settings_parse_long(value, &id) ? (int32_t)id : METADATA_NOT_COPIED;
+    return value.len > 0 && text_signed(value, &id) ? (int32_t)id : METADATA_NOT_COPIED;
 }
 
 struct metadata_record metadata_kafka_controller_record(int32_t broker_id, struct arena *arena)
@@ -218,7 +219,7 @@ int32_t metadata_guard_epoch(const struct metadata_image *image)
     struct slice value = metadata_config_get(image, METADATA_CONFIG_MIGRATION, slice_str("guard"),
                                              slice_str("epoch"));
     int64_t epoch;
-    return value.len > 0 && settings_parse_long(value, &epoch) ? (int32_t)epoch : -1;
+    return value.len > 0 && text_signed(value, &epoch) ? (int32_t)epoch : -1;
 }
 
 struct metadata_record metadata_guard_epoch_record(int32_t epoch, struct arena *arena)

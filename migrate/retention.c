@@ -3,6 +3,7 @@
 
 #include <jansson.h>
 
+#include "base/text.h"
 #include "metadata/settings/rows.h"
 #include "store/store.h"
 
@@ -47,8 +48,8 @@ static struct limits limits_of(struct partition *p, const struct settings *setti
                 ? text
                 : settings_topic_effective(&view, slice_str(topic), names[i], &p->arena).value));
     }
-    return settings_list_has(values[0], "delete") && settings_parse_long(values[1], &limits.ms) &&
-                   settings_parse_long(values[2], &limits.bytes)
+    return settings_list_has(values[0], "delete") && text_signed(values[1], &limits.ms) &&
+                   text_signed(values[2], &limits.bytes)
                ? limits
                : (struct limits){-1, -1};
 }

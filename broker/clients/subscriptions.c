@@ -4,6 +4,7 @@
 #include "base/crc32c.h"
 #include "base/grow.h"
 #include "base/map.h"
+#include "base/text.h"
 #include "metadata/pattern.h"
 #include "metadata/settings/rows.h"
 
@@ -29,7 +30,7 @@ static enum err add_stored(struct broker_subscriptions *all, const struct metada
                                          .metrics = value_of(image, name, "metrics", arena)};
     struct slice interval = settings_trim(value_of(image, name, "interval.ms", arena));
     TRY(settings_client_metrics_validate(slice_str("interval.ms"), interval, why));
-    (void)settings_parse_long(interval, &stored.interval_ms);
+    (void)text_signed(interval, &stored.interval_ms);
     TRY(settings_client_match_init(&stored.match, value_of(image, name, "match", arena), why));
     all->stored = GROW(arena, all->stored, all->count);
     all->stored[all->count++] = stored;

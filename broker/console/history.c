@@ -6,6 +6,7 @@
  *
  * A change has what it changed: "leader", "isr", "replicas" of a partition, "state" of a broker.
  * The first one may be the state of a snapshot, which has no reason. */
+#include "base/text.h"
 #include "net/http/http_request.h"
 #include "base/mem.h"
 #include "broker/console/private.h"
@@ -286,8 +287,8 @@ static bool read_id(const struct net_http_request *req, const char *name, int32_
 {
     struct buf text = {0};
     int64_t id = -1;
-    bool good = net_http_parameter(req, name, &text) &&
-                settings_parse_long(buf_slice(&text), &id) && id >= 0 && id <= INT32_MAX;
+    bool good = net_http_parameter(req, name, &text) && text_signed(buf_slice(&text), &id) &&
+                id >= 0 && id <= INT32_MAX;
     buf_fini(&text);
     *out = (int32_t)id;
     return good;

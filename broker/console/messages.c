@@ -11,6 +11,7 @@
  *     /console/message?topic=T&partition=N&offset=O&part=key|value   the bytes, whole; or &decode=1
  *
  * A response covers the offsets before its `next`. The page continues from there (search.js). */
+#include "base/text.h"
 #include "net/http/http_request.h"
 #include "base/mem.h"
 #include "broker/console/private.h"
@@ -302,7 +303,7 @@ static bool read_number(const struct look *look, const char *name, int64_t *out)
     struct buf text = {0};
     int64_t number = 0;
     bool given = net_http_parameter(look->req, name, &text);
-    bool good = !given || (settings_parse_long(buf_slice(&text), &number) && number >= 0);
+    bool good = !given || (text_signed(buf_slice(&text), &number) && number >= 0);
     if (given && good) {
         *out = number;
     }

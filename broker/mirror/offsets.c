@@ -1,6 +1,7 @@
 /* See offsets.h. */
 #include "broker/mirror/offsets.h"
 
+#include "base/text.h"
 #include "metadata/settings/rows.h"
 
 #include <inttypes.h>
@@ -44,7 +45,7 @@ int64_t mirror_source_start(const struct mirror_view *view, const struct mirror_
     bool is_surveyed = theirs != NULL && index < theirs->partition_count;
     int64_t stored = 0;
     if (floor != NULL) {
-        (void)settings_parse_long(floor->metadata, &stored);
+        (void)text_signed(floor->metadata, &stored);
     }
     return max_i64(stored, is_surveyed ? theirs->partitions[index].log_start : 0);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "base/text.h"
 #include "cli/frame/args.h"
 #include "base/grow.h"
 #include "proto/kafka/field.h"
@@ -108,12 +109,12 @@ enum err parts_read(struct slice text, struct arena *arena, struct parts *out, s
     struct slice rest = text;
     struct slice topic;
     struct slice numbers;
-    (void)args_item(&rest, ':', &topic);
+    (void)text_item(&rest, ':', &topic);
     if (slice_is_null(rest) && topic.len > 0) {
         parts_add(topics, arena, topic, -1);
         return ERR_NONE;
     }
-    (void)args_item(&rest, ':', &numbers);
+    (void)text_item(&rest, ':', &numbers);
     if (!slice_is_null(rest) || topic.len == 0) {
         buf_printf(why, "Invalid topic arg '%.*s', expected topic name and partitions",
                    SLICE_ARG(text));
@@ -123,9 +124,9 @@ enum err parts_read(struct slice text, struct arena *arena, struct parts *out, s
     if (numbers.len > 1 && numbers.data[numbers.len - 1] == ',') {
         numbers.len--; /* so does Java's split() */
     }
-    while (args_item(&numbers, ',', &item)) {
+    while (text_item(&numbers, ',', &item)) {
         int64_t number;
-        if (!args_parse_number(item, &number) || number < 0 || number > INT32_MAX) {
+        if (!text_signed(item, &number) || number < 0 || number > INT32_MAX) {
             buf_printf(why, "Invalid partition '%.*s' specified in topic arg '%.*s''",
                        SLICE_ARG(item), SLICE_ARG(text));
             return ERR_INVALID_REQUEST;

@@ -1,6 +1,7 @@
 /* craft acl: who may do what, written as one would say it. */
 #include <ctype.h>
 
+#include "base/text.h"
 #include "cli/client/admin/acls.h"
 #include "cli/client/admin/configs.h"
 #include "metadata/image/delta.h"
@@ -27,7 +28,7 @@ static void read_operations(struct cli *cli, const char *text, struct sentence *
 {
     struct slice rest = slice_str(text);
     struct slice item;
-    while (args_item(&rest, ',', &item)) {
+    while (text_item(&rest, ',', &item)) {
         int8_t operation = metadata_acl_operation_parse(item);
         cli_require(cli, operation >= METADATA_OPERATION_ALL,
                     "unknown operation \"%.*s\": expected all, read, write, create, delete, alter, "
@@ -252,8 +253,8 @@ static void check_question(struct cli *cli)
     for (int i = 0; i < cli->args.word_count; i++) {
         struct slice rest = slice_str(cli->args.words[i]);
         struct slice word;
-        while (args_item(&rest, ' ', &word)) {
-            word = args_trim(word, " ");
+        while (text_item(&rest, ' ', &word)) {
+            word = text_strip(word, " ");
             bool is_last =
                 word.len > 1 && (word.data[word.len - 1] == ',' || word.data[word.len - 1] == '?');
             word.len -= is_last;

@@ -1,6 +1,8 @@
 /* The list of commands; see commands.h. */
 #include "cli/commands/commands.h"
 
+#include "base/text.h"
+
 #define DECLARE(name) extern const struct cli_verb cli_##name;
 COMMANDS(DECLARE)
 
@@ -61,7 +63,7 @@ static int match(const struct cli_verb *verb, char **argv, bool *whole)
     struct slice rest = slice_str(verb->name);
     struct slice word;
     int count = 0;
-    while (args_item(&rest, ' ', &word)) {
+    while (text_item(&rest, ' ', &word)) {
         if (argv[count] == NULL || !slice_eq_str(word, argv[count])) {
             *whole = false;
             return count;

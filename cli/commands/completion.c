@@ -1,6 +1,7 @@
 /* craft completion: the commands and options for a shell, made of the tables. */
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/commands/commands.h"
 
 /* ---- what both shells know ---- */
@@ -31,7 +32,7 @@ static void put_words(struct slice prefix, struct buf *out)
         size_t start = prefix.len == 0 ? 0 : prefix.len + 1;
         struct slice rest = slice_of(name.data + start, name.len - start);
         struct slice word;
-        (void)args_item(&rest, ' ', &word);
+        (void)text_item(&rest, ' ', &word);
         if (!slice_eq(word, last)) {
             buf_printf(out, "%.*s ", SLICE_ARG(word));
         }

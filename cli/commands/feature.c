@@ -1,6 +1,7 @@
 /* craft feature: the levels of the cluster's features (KIP-584), the second step of an upgrade. */
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/client/admin/features.h"
 #include "metadata/record/format.h"
 #include "metadata/metadata.h"
@@ -59,7 +60,7 @@ static void parse_item(struct cli *cli, const char *word,
     cli_require(cli, args_pair(word, &out->feature, &value),
                 "invalid argument \"%s\": expected FEATURE=LEVEL, such as metadata.version=33",
                 word);
-    if (args_parse_number(value, &number) && number >= 0 && number <= INT16_MAX) {
+    if (text_signed(value, &number) && number >= 0 && number <= INT16_MAX) {
         out->max_version_level = (int16_t)number;
     } else {
         cli_require(

@@ -2,6 +2,7 @@
 #include "cli/formats/metadata_text.h"
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/frame/args.h"
 #include "base/grow.h"
 
@@ -64,8 +65,7 @@ static bool take_value(struct slice *line, const char *name, struct slice *out)
 static bool take_number(struct slice *line, const char *name, int64_t max, int64_t *out)
 {
     struct slice text;
-    return take_value(line, name, &text) && args_parse_number(text, out) && *out >= -1 &&
-           *out <= max;
+    return take_value(line, name, &text) && text_signed(text, out) && *out >= -1 && *out <= max;
 }
 
 struct head {

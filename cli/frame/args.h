@@ -84,14 +84,4 @@ enum err args_check_numbers(const struct args *args, struct buf *why) MUST_USE;
 /* "name=value"; false: there is no '=', or nothing in front of it. */
 bool args_pair(const char *text, struct slice *name, struct slice *value);
 
-/* A whole decimal number of 64 bits, perhaps with a sign. */
-bool args_parse_number(struct slice text, int64_t *out);
-
-/* Takes the text up to `separator` (or the end) off the front of `rest`; false: nothing is left.
- * An empty text has one empty item unless it is null. */
-bool args_item(struct slice *rest, char separator, struct slice *item);
-
-/* The text without these characters at its begin and end. */
-struct slice args_trim(struct slice text, const char *characters);
-
 #endif

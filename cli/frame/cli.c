@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/system.h"
+#include "base/text.h"
 #include "cli/frame/times.h"
 #include "store/fs/fs.h"
 
@@ -270,7 +271,7 @@ const int32_t *cli_ids(struct cli *cli, const char *option)
 int64_t cli_number(const struct cli *cli, const char *name, int64_t usual)
 {
     const char *text = cli_text(cli, name);
-    bool is_number = text == NULL || args_parse_number(slice_str(text), &usual);
+    bool is_number = text == NULL || text_signed(slice_str(text), &usual);
     ASSERT(is_number); /* args_check_numbers() */
     return usual;
 }
@@ -285,7 +286,7 @@ int64_t cli_moment(struct cli *cli, const char *option, int64_t usual)
         cli, times_parse_moment(slice_str(text), system_wall_ms(), &usual),
         "--%s is e.g. 2026-11-21T14:50:17 (UTC), 1h (ago), or milliseconds since 1970, not \"%s\"",
         option, text);
-    if (args_parse_number(slice_str(text), &(int64_t){0}) && usual >= DOUBTFUL_MS_MIN &&
+    if (text_signed(slice_str(text), &(int64_t){0}) && usual >= DOUBTFUL_MS_MIN &&
         usual < DOUBTFUL_MS_MAX) {
         char date[TIMES_DATE_BYTES];
         times_put_date(usual, date);
@@ -307,7 +308,7 @@ void cli_allow_one(struct cli *cli, const char *const *options)
 int32_t cli_id(struct cli *cli, const char *what, const char *text)
 {
     int64_t id;
-    cli_require(cli, args_parse_number(slice_str(text), &id) && id >= 0 && id <= INT32_MAX,
+    cli_require(cli, text_signed(slice_str(text), &id) && id >= 0 && id <= INT32_MAX,
                 "a %s is named by its id, not \"%s\"", what, text);
     return (int32_t)id;
 }

@@ -2,6 +2,7 @@
 #include "cli/frame/help.h"
 
 #include "base/spelling.h"
+#include "base/text.h"
 #include "cli/commands/commands.h"
 
 enum { COMMAND_WIDTH = 31, OPTION_WIDTH = 34 };
@@ -48,7 +49,7 @@ static struct slice word_at(const struct cli_verb *verb, int index)
 {
     struct slice rest = slice_str(verb->name);
     struct slice word;
-    while (args_item(&rest, ' ', &word)) {
+    while (text_item(&rest, ' ', &word)) {
         if (index-- == 0) {
             return word;
         }
@@ -61,7 +62,7 @@ static size_t section_of(const struct cli_verb *verb)
     for (size_t i = 0; i < ARRAY_LEN(sections); i++) {
         struct slice rest = slice_str(sections[i].nouns);
         struct slice noun;
-        while (args_item(&rest, ' ', &noun)) {
+        while (text_item(&rest, ' ', &noun)) {
             if (slice_cmp(noun, word_at(verb, 0)) == 0) {
                 return i;
             }
@@ -132,7 +133,7 @@ static void print_option(FILE *out, const struct args_option *option)
     fprintf(out, "  %-*s%s", width, head, is_first ? " " : "\n");
     struct slice rest = slice_str(option->help);
     struct slice line;
-    while (args_item(&rest, '\n', &line)) {
+    while (text_item(&rest, '\n', &line)) {
         fprintf(out, "%*s%.*s\n", is_first ? 0 : OPTION_WIDTH + 3, "", SLICE_ARG(line));
         is_first = false;
     }

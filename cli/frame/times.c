@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/text.h"
 #include "cli/frame/args.h"
 
 enum { MS_PER_SECOND = 1000, SECONDS_PER_MINUTE = 60, SECONDS_PER_HOUR = 3600 };
@@ -124,7 +125,7 @@ bool times_parse_moment(struct slice text, int64_t now_ms, int64_t *out_ms)
         *out_ms = max_i64(now_ms - *out_ms, 0); /* negative times have other meanings */
         return true;
     }
-    return args_parse_number(text, out_ms) || times_parse_date(text, out_ms);
+    return text_signed(text, out_ms) || times_parse_date(text, out_ms);
 }
 
 void times_put_date(int64_t ms, char *out)

@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/client/admin/acls.h"
 #include "cli/kafka/tool.h"
 
@@ -59,7 +60,7 @@ static void read_values(struct cli *cli, const char *option, struct values *out)
         if (out->count == (int32_t)ARRAY_LEN(out->items)) {
             cli_fail(cli, "These are too many values of --%s.", option);
         }
-        out->items[out->count++] = args_trim(slice_str(*at), " ");
+        out->items[out->count++] = text_strip(slice_str(*at), " ");
     }
 }
 

@@ -1,6 +1,7 @@
 /* kafka-client-metrics: the subscriptions by which brokers ask clients for metrics (KIP-714). */
 #include <stdio.h>
 
+#include "base/text.h"
 #include "base/uuid.h"
 #include "cli/client/admin/configs.h"
 #include "cli/kafka/java_order.h"
@@ -120,7 +121,7 @@ static void check(struct cli *cli)
     }
     cli_require(cli, !cli_has(cli, "alter") || tool_count(cli, "name,generate-name") == 1,
                 "One of --name or --generate-name must be specified with --alter.");
-    cli_require(cli, interval.len == 0 || args_parse_number(interval, &number),
+    cli_require(cli, interval.len == 0 || text_signed(interval, &number),
                 "Invalid interval value. Enter an integer, or leave empty to reset.");
     cli_require(cli, !cli_has(cli, "delete") || cli_has(cli, "name"),
                 "A client metrics resource name must be specified with --delete.");

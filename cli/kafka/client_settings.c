@@ -3,6 +3,8 @@
 
 #include <strings.h>
 
+#include "base/text.h"
+
 enum { DELIVERY_TIMEOUT_MS = CLIENT_RECORDS_TIMEOUT_S * 1000 };
 
 static noreturn void refuse(const struct properties *p, const char *name, const char *valid)
@@ -90,7 +92,7 @@ struct slice client_settings_group(const struct properties *p, const char *file_
                 "'%.*s'",
                 file_option, SLICE_ARG(given), SLICE_ARG(property));
     struct slice group = slice_is_null(given) ? property : given;
-    cli_require(p->cli, slice_is_null(group) || args_trim(group, " ").len > 0,
+    cli_require(p->cli, slice_is_null(group) || text_strip(group, " ").len > 0,
                 "org.apache.kafka.common.errors.InvalidGroupIdException: The configured group.id "
                 "should not be an empty string or whitespace.");
     return group;

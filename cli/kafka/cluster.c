@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "base/version.h"
 #include "cli/client/cluster.h"
 #include "cli/kafka/subcommand.h"
@@ -225,7 +226,7 @@ static void probe_and_list(struct cli *cli)
     enum err e = ERR_CLOSED;
     struct slice rest = slice_str(cli_text(cli, "bootstrap-server"));
     struct slice server;
-    while (e != ERR_NONE && args_item(&rest, ',', &server)) {
+    while (e != ERR_NONE && text_item(&rest, ',', &server)) {
         e = client_call_once(
             cli, CLIENT_CALL(CLIENT_ANY, METADATA, CLUSTER_METADATA_VERSION, request), &response);
     }

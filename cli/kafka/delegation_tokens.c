@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/text.h"
 #include "cli/kafka/tool.h"
 #include "cli/client/admin/tokens.h"
 
@@ -34,7 +35,7 @@ static const char **principals(struct cli *cli, const char *option)
 {
     const char **texts = cli_texts(cli, option);
     for (size_t i = 0; texts[i] != NULL; i++) {
-        texts[i] = arena_str(&cli->arena, args_trim(slice_str(texts[i]), " \t"));
+        texts[i] = arena_str(&cli->arena, text_strip(slice_str(texts[i]), " \t"));
         if (strchr(texts[i], ':') == NULL) {
             tool_fail(cli, "expected a string in format principalType:principalName but got %s",
                       texts[i]);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "cli/client/cluster.h"
 #include "cli/client/admin/features.h"
 #include "cli/kafka/releases.h"
@@ -87,7 +88,7 @@ static void add_pair(struct cli *cli, struct changes *changes, const char *text)
     if (!args_pair(text, &name, &value)) {
         cli_fail(cli, "Can't parse feature=level string %s: equals sign not found.", text);
     }
-    if (!args_parse_number(value, &number) || number < INT16_MIN || number > INT16_MAX) {
+    if (!text_signed(value, &number) || number < INT16_MIN || number > INT16_MAX) {
         cli_fail(cli, "Can't parse feature=level string %s: unable to parse %.*s as a short.", text,
                  SLICE_ARG(value));
     }

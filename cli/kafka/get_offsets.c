@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "cli/client/cluster.h"
 #include "cli/kafka/tool.h"
 #include "cli/frame/match.h"
@@ -40,7 +41,7 @@ static int64_t read_time(struct cli *cli)
             return rows[i].timestamp;
         }
     }
-    if (!args_parse_number(slice_str(text), &timestamp)) {
+    if (!text_signed(slice_str(text), &timestamp)) {
         tool_fail(cli,
                   "Malformed time argument %s. Please use -1 or latest / -2 or earliest / -3 or "
                   "max-timestamp / -4 or earliest-local / -5 or latest-tiered / -6 or "
@@ -56,15 +57,15 @@ static struct rule read_rule(struct cli *cli, struct slice text)
     struct slice rest = text;
     struct slice topic;
     struct slice numbers;
-    (void)args_item(&rest, ':', &topic);
+    (void)text_item(&rest, ':', &topic);
     struct rule rule = {.to = INT64_MAX, .list = SLICE_NULL};
     bool is_good = true;
-    if (args_item(&rest, ':', &numbers) && numbers.len > 0) {
+    if (text_item(&rest, ':', &numbers) && numbers.len > 0) {
         struct slice first;
-        (void)args_item(&numbers, '-', &first);
+        (void)text_item(&numbers, '-', &first);
         bool is_one = slice_is_null(numbers);
-        is_good = slice_is_null(rest) && (first.len == 0 || args_parse_number(first, &rule.from)) &&
-                  (is_one || numbers.len == 0 || args_parse_number(numbers, &rule.to));
+        is_good = slice_is_null(rest) && (first.len == 0 || text_signed(first, &rule.from)) &&
+                  (is_one || numbers.len == 0 || text_signed(numbers, &rule.to));
         rule.to = is_one ? rule.from + 1 : rule.to;
     }
     rule.topics = tool_pattern(topic.len == 0 ? slice_str(".*") : topic);
@@ -91,8 +92,8 @@ static struct rule read_usual_rule(struct cli *cli)
     struct slice numbers = rule.list;
     struct slice item;
     int64_t number;
-    while (numbers.len > 0 && args_item(&numbers, ',', &item)) {
-        if (!args_parse_number(item, &number)) {
+    while (numbers.len > 0 && text_item(&numbers, ',', &item)) {
+        if (!text_signed(item, &number)) {
             tool_fail(cli,
                       "--partitions expects a comma separated list of numeric partition ids, but "
                       "received: %.*s",
@@ -110,7 +111,7 @@ static struct rules read_rules(struct cli *cli)
         tool_fail(cli, "--topic-partitions cannot be used with --topic or --partitions");
     }
     struct slice item;
-    while (args_item(&rest, ',', &item)) {
+    while (text_item(&rest, ',', &item)) {
         rules.items[rules.count++] = read_rule(cli, item);
     }
     if (rules.count == 0) {
@@ -131,8 +132,8 @@ static bool rule_allows(struct cli *cli, const struct rule *rule, struct slice t
     if (numbers.len == 0) {
         return partition >= rule->from && partition < rule->to;
     }
-    while (args_item(&numbers, ',', &item)) {
-        if (args_parse_number(item, &number) && number == partition) {
+    while (text_item(&numbers, ',', &item)) {
+        if (text_signed(item, &number) && number == partition) {
             return true;
         }
     }

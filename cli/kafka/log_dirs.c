@@ -1,6 +1,7 @@
 /* kafka-log-dirs. */
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/kafka/java_order.h"
 #include "cli/kafka/tool.h"
 #include "cli/client/admin/log_dirs.h"
@@ -19,11 +20,10 @@ static void check(struct cli *cli)
     struct slice rest = slice_str(cli_text(cli, "broker-list"));
     brokers->ids = ARENA_ARRAY(&cli->arena, rest.len + 1, int32_t);
     struct slice item;
-    while (args_item(&rest, ',', &item)) {
+    while (text_item(&rest, ',', &item)) {
         int64_t id = 0;
         cli_require(cli,
-                    item.len == 0 ||
-                        (args_parse_number(item, &id) && id >= INT32_MIN && id <= INT32_MAX),
+                    item.len == 0 || (text_signed(item, &id) && id >= INT32_MIN && id <= INT32_MAX),
                     "For input string: \"%.*s\"", SLICE_ARG(item));
         brokers->ids[brokers->count] = (int32_t)id;
         brokers->count += item.len > 0;
@@ -66,7 +66,7 @@ static bool is_wanted(const struct cli *cli, struct slice topic)
     struct slice rest = slice_str(cli_text(cli, "topic-list"));
     struct slice item;
     bool has_any = false;
-    while (args_item(&rest, ',', &item)) {
+    while (text_item(&rest, ',', &item)) {
         if (item.len > 0 && slice_eq(item, topic)) {
             return true;
         }

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/grow.h"
+#include "base/text.h"
 #include "cli/client/secure.h"
 #include "metadata/settings/file.h"
 #include "metadata/settings/lines.h"
@@ -93,7 +94,7 @@ const char *properties_text(void *arg, const char *name)
 /* The word, whatever its case and however many blanks are around it. */
 static bool is_word(struct slice value, const char *word)
 {
-    value = args_trim(value, " ");
+    value = text_strip(value, " ");
     return value.len == strlen(word) && strncasecmp((const char *)value.data, word, value.len) == 0;
 }
 
@@ -112,7 +113,7 @@ int64_t properties_number(const struct properties *p, const char *name, int64_t 
     if (slice_is_null(value)) {
         return usual;
     }
-    if (!args_parse_number(value, &number)) {
+    if (!text_signed(value, &number)) {
         tool_fail(p->cli, EXCEPTION "Invalid value %.*s for configuration %s: Not a number",
                   SLICE_ARG(value), name);
     }
@@ -180,7 +181,7 @@ static void check_type(const struct properties *p, const char *name, enum kind k
     int64_t number;
     bool is_good = kind == KIND_BOOLEAN
                        ? is_word(value, "true") || is_word(value, "false")
-                       : args_parse_number(value, &number) &&
+                       : text_signed(value, &number) &&
                              (kind == KIND_LONG || (number >= INT32_MIN && number <= INT32_MAX));
     if (!is_good) {
         tool_fail(p->cli, EXCEPTION "Invalid value %.*s for configuration %s: %s", SLICE_ARG(value),

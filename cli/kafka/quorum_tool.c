@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/frame/node_settings.h"
 #include "daemon/daemon.h"
 #include "metadata/settings/addresses.h"
@@ -68,7 +69,7 @@ void quorum_tool_remove(struct cli *cli)
     int64_t id;
     wire_init(&wire_msg_remove_raft_voter_request, &request);
     request.cluster_id = SLICE_NULL;
-    cli_require(cli, args_parse_number(slice_str(text), &id) && id >= INT32_MIN && id <= INT32_MAX,
+    cli_require(cli, text_signed(slice_str(text), &id) && id >= INT32_MIN && id <= INT32_MAX,
                 "%sargument --controller-id/-i: could not convert '%s' to Integer", cli->verb->more,
                 text);
     if (id < 0) {

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
 #include "metadata/metadata.h"
 #include "metadata/record/format.h"
 
@@ -90,9 +91,9 @@ void releases_print_dependencies(struct cli *cli)
                      "'group.version=1')",
                      *at);
         }
-        name = args_trim(name, " ");
-        value = args_trim(value, " ");
-        if (!args_parse_number(value, &level) || level < INT16_MIN || level > INT16_MAX) {
+        name = text_strip(name, " ");
+        value = text_strip(value, " ");
+        if (!text_signed(value, &level) || level < INT16_MIN || level > INT16_MAX) {
             cli_fail(cli, "Invalid version format: %.*s for feature %.*s", SLICE_ARG(value),
                      SLICE_ARG(name));
         }

@@ -1,6 +1,8 @@
 /* See subcommand.h. */
 #include "cli/kafka/subcommand.h"
 
+#include "base/text.h"
+
 /* "--config/-c" */
 static const char *spelling(struct cli *cli, struct slice name)
 {
@@ -17,7 +19,7 @@ void subcommand_require(struct cli *cli, const char *options)
 {
     struct slice rest = slice_str(options);
     struct slice name;
-    while (args_item(&rest, ',', &name)) {
+    while (text_item(&rest, ',', &name)) {
         cli_require(cli, cli_has(cli, arena_str(&cli->arena, name)), "%sargument %s is required",
                     cli->verb->more, spelling(cli, name));
     }
@@ -44,7 +46,7 @@ void subcommand_require_one(struct cli *cli, const char *options)
     struct slice rest = slice_str(options);
     struct slice name;
     const char *names = "";
-    while (args_item(&rest, ',', &name)) {
+    while (text_item(&rest, ',', &name)) {
         names = arena_printf(&cli->arena, "%s %s", names, spelling(cli, name));
     }
     cli_require(cli, tool_count(cli, options) > 0, "%sone of the arguments%s is required",

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "cli/kafka/properties.h"
 
 enum { TIMEOUT_MS = 60000 }; /* default.api.timeout.ms */
@@ -55,7 +56,7 @@ bool tool_lists(const char *list, struct slice name)
 {
     struct slice rest = slice_str(list);
     struct slice item;
-    while (args_item(&rest, ',', &item)) {
+    while (text_item(&rest, ',', &item)) {
         if (slice_eq(item, name)) {
             return true;
         }
@@ -76,7 +77,7 @@ int tool_count(const struct cli *cli, const char *options)
     struct slice rest = slice_str(options);
     struct slice name;
     int count = 0;
-    while (args_item(&rest, ',', &name)) {
+    while (text_item(&rest, ',', &name)) {
         count += has_slice(cli, name);
     }
     return count;
@@ -86,7 +87,7 @@ void tool_allow(struct cli *cli, const char *option, const char *others)
 {
     struct slice rest = slice_str(others);
     struct slice name;
-    while (cli_has(cli, option) && args_item(&rest, ',', &name)) {
+    while (cli_has(cli, option) && text_item(&rest, ',', &name)) {
         cli_require(cli, !has_slice(cli, name),
                     "Option \"[%s]\" can't be used with option \"[%.*s]\"", option,
                     SLICE_ARG(name));
@@ -97,7 +98,7 @@ void tool_require(struct cli *cli, const char *options)
 {
     struct slice rest = slice_str(options);
     struct slice name;
-    while (args_item(&rest, ',', &name)) {
+    while (text_item(&rest, ',', &name)) {
         cli_require(cli, has_slice(cli, name), "Missing required argument \"[%.*s]\"",
                     SLICE_ARG(name));
     }
@@ -112,7 +113,7 @@ void tool_require_either(struct cli *cli, const char *one, const char *other)
 int64_t tool_long(struct cli *cli, const char *option, int64_t usual)
 {
     const char *text = cli_text(cli, option);
-    if (text != NULL && !args_parse_number(slice_str(text), &usual)) {
+    if (text != NULL && !text_signed(slice_str(text), &usual)) {
         tool_fail(cli, "Cannot parse argument '%s' of option %s", text, option);
     }
     return usual;
@@ -135,7 +136,7 @@ struct metadata_pattern *tool_pattern(struct slice text)
         buf_put(&clean, &c, c == ' ' ? 0 : 1);
     }
     struct metadata_pattern *pattern =
-        metadata_pattern_new(args_trim(buf_slice(&clean), "\"'"), NULL);
+        metadata_pattern_new(text_strip(buf_slice(&clean), "\"'"), NULL);
     buf_fini(&clean);
     return pattern;
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/system.h"
+#include "base/text.h"
 #include "cli/kafka/tool.h"
 #include "cli/client/admin/txns.h"
 
@@ -224,7 +225,7 @@ static void check(struct cli *cli)
                 cli->args.words[0]);
     struct slice rest = slice_str(command->required);
     struct slice name;
-    while (args_item(&rest, ',', &name)) {
+    while (text_item(&rest, ',', &name)) {
         cli_require(cli, cli_has(cli, arena_str(&cli->arena, name)),
                     "%sargument --%.*s is required", usage, SLICE_ARG(name));
     }

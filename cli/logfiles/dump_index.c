@@ -1,6 +1,7 @@
 /* Index files and producer snapshots; see dump.h. */
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/logfiles/dump.h"
 #include "cli/logfiles/entries.h"
 
@@ -11,7 +12,7 @@ static int64_t base_offset_of(const struct dump *dump)
     struct slice name = slice_str(slash == NULL ? dump->path : slash + 1);
     struct slice digits;
     int64_t base;
-    return args_item(&name, '.', &digits) && args_parse_number(digits, &base) ? base : 0;
+    return text_item(&name, '.', &digits) && text_signed(digits, &base) ? base : 0;
 }
 
 /* Zeroes at the end are room for more entries. */

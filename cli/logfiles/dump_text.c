@@ -1,4 +1,5 @@
 /* The small text files of a log directory; see dump.h. */
+#include "base/text.h"
 #include "cli/logfiles/dump.h"
 
 enum { CHECKPOINT_VERSION = 0 };
@@ -16,7 +17,7 @@ struct checkpoint {
 static bool next_line(struct checkpoint *c)
 {
     c->at = c->next;
-    if (c->rest.len == 0 || !args_item(&c->rest, '\n', &c->line)) {
+    if (c->rest.len == 0 || !text_item(&c->rest, '\n', &c->line)) {
         return false;
     }
     c->next += (int64_t)c->line.len + 1;
@@ -26,7 +27,7 @@ static bool next_line(struct checkpoint *c)
 static bool take_number(struct slice *line, int64_t *out)
 {
     struct slice word;
-    return args_item(line, ' ', &word) && args_parse_number(word, out);
+    return text_item(line, ' ', &word) && text_signed(word, out);
 }
 
 /* Reads the two lines at the head; −1: they are wrong. */
@@ -34,11 +35,11 @@ static int64_t read_head(struct checkpoint *c)
 {
     int64_t version;
     int64_t count;
-    if (!next_line(c) || !args_parse_number(c->line, &version) || version != CHECKPOINT_VERSION) {
+    if (!next_line(c) || !text_signed(c->line, &version) || version != CHECKPOINT_VERSION) {
         dump_error(c->dump, c->at, "the first line should be the version, 0");
         return -1;
     }
-    if (!next_line(c) || !args_parse_number(c->line, &count) || count < 0) {
+    if (!next_line(c) || !text_signed(c->line, &count) || count < 0) {
         dump_error(c->dump, c->at, "the second line should be the number of entries");
         return -1;
     }
@@ -78,7 +79,7 @@ static bool read_partition_line(struct slice line, json_t *json)
     struct slice topic;
     int64_t partition;
     int64_t offset;
-    if (!args_item(&line, ' ', &topic) || !take_number(&line, &partition) ||
+    if (!text_item(&line, ' ', &topic) || !take_number(&line, &partition) ||
         !take_number(&line, &offset)) {
         return false;
     }
@@ -120,7 +121,7 @@ void dump_properties(struct dump *dump)
     if (dump_read(dump, &bytes)) {
         struct slice rest = buf_slice(&bytes);
         struct slice line;
-        while (args_item(&rest, '\n', &line)) {
+        while (text_item(&rest, '\n', &line)) {
             size_t at = 0;
             while (at < line.len && line.data[at] != '=' && line.data[at] != ':') {
                 at++;

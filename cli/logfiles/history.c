@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/frame/times.h"
 #include "daemon/batch.h"
 #include "raft/node/log_reader.h"
@@ -54,7 +55,7 @@ struct history *history_open(struct cli *cli, const char *dir)
 bool history_parse_point(struct slice text, struct history_point *out)
 {
     *out = HISTORY_END;
-    if (args_parse_number(text, &out->offset)) {
+    if (text_signed(text, &out->offset)) {
         return out->offset >= 0;
     }
     out->offset = -1;

@@ -1,4 +1,5 @@
 /* The balancer's settings; see balance.h. */
+#include "base/text.h"
 #include "controller/balance/balance.h"
 #include "controller/decide/drained.h"
 #include "metadata/settings/rows.h"
@@ -8,7 +9,7 @@ static int64_t number_of(const struct settings *given, const struct metadata_ima
 {
     int64_t number = 0;
     bool is_number =
-        settings_parse_long(slice_str(decide_cluster_setting(given, image, name, arena)), &number);
+        text_signed(slice_str(decide_cluster_setting(given, image, name, arena)), &number);
     ASSERT(is_number); /* other values do not count */
     return number;
 }

@@ -2,6 +2,7 @@
 #include "controller/decide/drained.h"
 
 #include "base/grow.h"
+#include "base/text.h"
 #include "metadata/settings/config_change.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/topic_rules.h"
@@ -29,7 +30,7 @@ static struct metadata_ids parse_ids(const char *text, struct arena *arena)
     int32_t *ids = NULL;
     size_t count = 0;
     int64_t id;
-    while (settings_next_item(&rest, &item) && settings_parse_long(item, &id)) {
+    while (settings_next_item(&rest, &item) && text_signed(item, &id)) {
         ids = GROW(arena, ids, count);
         ids[count++] = (int32_t)id;
     }
@@ -58,7 +59,7 @@ bool decide_is_demoted(const struct decide_input *in, int32_t broker_id)
     }
     struct slice item;
     int64_t id;
-    while (settings_next_item(&rest, &item) && settings_parse_long(item, &id)) {
+    while (settings_next_item(&rest, &item) && text_signed(item, &id)) {
         if (id == broker_id) {
             return true;
         }

@@ -1,6 +1,7 @@
 /* The retention of restored topics; see restore_retention.h. */
 #include "controller/decide/restore_retention.h"
 
+#include "base/text.h"
 #include "metadata/settings/rows.h"
 
 struct subject {
@@ -121,8 +122,8 @@ struct decide_retention decide_restored_retention(const struct metadata_image *f
     bool is_guessed = out.is_unknown;
     if (settings_list_has(policy, "delete")) {
         int64_t bytes = -1;
-        (void)settings_parse_long(resolve(&s, METADATA_RETENTION_MS, &out), &out.retention_ms);
-        (void)settings_parse_long(resolve(&s, METADATA_RETENTION_BYTES, &out), &bytes);
+        (void)text_signed(resolve(&s, METADATA_RETENTION_MS, &out), &out.retention_ms);
+        (void)text_signed(resolve(&s, METADATA_RETENTION_BYTES, &out), &bytes);
         /* A guess must not put a limit into effect. An empty policy deletes nothing. */
         if (is_guessed && (out.retention_ms >= 0 || bytes >= 0)) {
             out.settings[0].value = slice_str("");

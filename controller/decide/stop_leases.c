@@ -1,6 +1,7 @@
 /* Leases to stop; see stop_leases.h. */
 #include "controller/decide/stop_leases.h"
 
+#include "base/text.h"
 #include "metadata/settings/rows.h"
 #include "metadata/way_back.h"
 
@@ -34,7 +35,7 @@ static struct uuid_text incarnation_of(const struct metadata_image *image, enum 
 static bool read_number(struct slice *rest, int64_t *number)
 {
     struct slice item;
-    return settings_next_item(rest, &item) && settings_parse_long(item, number) && *number >= 0;
+    return settings_next_item(rest, &item) && text_signed(item, number) && *number >= 0;
 }
 
 static struct lease lease_of(const struct metadata_image *image, enum role role, int64_t now_ms)

@@ -1,6 +1,7 @@
 /* The settings of a subscription to client metrics; see client_metrics.h. */
 #include "metadata/settings/client_metrics.h"
 
+#include "base/text.h"
 #include "metadata/pattern.h"
 #include "metadata/settings/rows.h"
 
@@ -115,7 +116,7 @@ enum err settings_client_metrics_validate(struct slice name, struct slice value,
             settings_describe_allowed(row, message);
         }
         int64_t number = 0;
-        return settings_parse_long(value, &number) ? ERR_INVALID_REQUEST : ERR_INVALID_CONFIG;
+        return text_signed(value, &number) ? ERR_INVALID_REQUEST : ERR_INVALID_CONFIG;
     }
     if (strcmp(row->name, "match") == 0) {
         struct client_match match;

@@ -1,6 +1,7 @@
 /* The value in effect: dynamic over static over default, topic over server. */
 #include <stdio.h>
 
+#include "base/text.h"
 #include "metadata/settings/rows.h"
 
 /* Milliseconds of the unit that a name ends with. */
@@ -49,7 +50,7 @@ static void add(struct builder *b, enum settings_source source, const struct set
     int64_t number;
     const char *value = text;
     if (text != NULL && unit_of(from->name) != unit_of(b->row->name) &&
-        settings_parse_long(slice_str(text), &number)) {
+        text_signed(slice_str(text), &number)) {
         value =
             arena_printf(b->arena, "%" PRId64, settings_scale(number, from->name, b->row->name));
     }
@@ -181,7 +182,7 @@ int64_t settings_topic_long(const struct settings_view *view, struct slice topic
     struct arena arena = {0};
     int64_t value = 0;
     const char *text = settings_topic_effective(view, topic, name, &arena).value;
-    bool good = text == NULL || settings_parse_long(slice_str(text), &value);
+    bool good = text == NULL || text_signed(slice_str(text), &value);
     ASSERT(good);
     arena_fini(&arena);
     return value;

@@ -1,6 +1,7 @@
 /* See group.h. */
 #include "metadata/settings/group.h"
 
+#include "base/text.h"
 #include "metadata/settings/rows.h"
 
 /* The server's settings that bound a group's; NULL: there is no such bound. */
@@ -46,7 +47,7 @@ static const struct bounds *bounds_of(struct slice name)
 static int64_t number_of(struct slice text)
 {
     int64_t number = 0;
-    bool is_number = settings_parse_long(settings_trim(text), &number);
+    bool is_number = text_signed(settings_trim(text), &number);
     ASSERT(is_number);
     return number;
 }

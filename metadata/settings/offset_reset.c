@@ -1,6 +1,7 @@
 /* The values of share.auto.offset.reset: latest, earliest, by_duration:PnDTnHnMn.nS (KIP-1106). */
 #include <ctype.h>
 
+#include "base/text.h"
 #include "metadata/settings/rows.h"
 
 static bool take_char(struct slice *rest, char wanted)
@@ -29,9 +30,8 @@ static bool take_part(struct slice *rest, char unit, int64_t unit_ms, int64_t *m
     struct slice text = *rest;
     int64_t part = 0;
     int64_t sum = 0;
-    if (!settings_parse_long(take_digits(&text), &part) ||
-        __builtin_mul_overflow(part, unit_ms, &part) || __builtin_add_overflow(*ms, part, &sum) ||
-        sum > INT64_MAX - unit_ms) {
+    if (!text_signed(take_digits(&text), &part) || __builtin_mul_overflow(part, unit_ms, &part) ||
+        __builtin_add_overflow(*ms, part, &sum) || sum > INT64_MAX - unit_ms) {
         return false;
     }
     if (unit == 'S' && (take_char(&text, '.') || take_char(&text, ','))) {

@@ -95,8 +95,7 @@ void settings_replace_text(struct settings *s, const char *name, const char *tex
 /* The text that the operator gave for the server's setting, or NULL. */
 const char *settings_given(const struct settings *s, const struct setting *row);
 
-/* A whole number as Java reads it. */
-bool settings_parse_long(struct slice text, int64_t *out);
+/* A floating-point number as Java reads it. */
 bool settings_parse_double(struct slice text, double *out);
 
 bool settings_parse_offset_reset(struct slice text, struct settings_offset_reset *out);

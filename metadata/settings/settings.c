@@ -6,6 +6,7 @@
 
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "metadata/settings/lines.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
@@ -417,7 +418,7 @@ static int64_t number_of(const struct settings *s, const struct setting *row)
     if (text == NULL) {
         return 0;
     }
-    bool good = settings_parse_long(slice_str(text), &value);
+    bool good = text_signed(slice_str(text), &value);
     ASSERT(good); /* it was looked at when it was set */
     return from == row ? value : settings_scale(value, from->name, row->name);
 }

@@ -1,6 +1,7 @@
 /* Rules for creating, changing and deleting topics; see topic_rules.h. */
 #include "metadata/settings/topic_rules.h"
 
+#include "base/text.h"
 #include "metadata/pattern_list.h"
 #include "metadata/record/format.h"
 #include "metadata/settings/rows.h"
@@ -50,7 +51,7 @@ static const char *check_partitions(struct slice rule, const struct topic_change
                                     struct arena *arena)
 {
     int64_t most;
-    return settings_parse_long(rule, &most) && change->partitions <= most
+    return text_signed(rule, &most) && change->partitions <= most
                ? NULL
                : arena_printf(arena, "it would have %" PRId32 " partitions", change->partitions);
 }
@@ -59,7 +60,7 @@ static const char *check_replicas(struct slice rule, const struct topic_change *
                                   struct arena *arena)
 {
     int64_t least;
-    return settings_parse_long(rule, &least) && change->replication_factor >= least
+    return text_signed(rule, &least) && change->replication_factor >= least
                ? NULL
                : arena_printf(arena, "its replication factor would be %" PRId32,
                               change->replication_factor);

@@ -1,6 +1,7 @@
 /* See unsupported.h. */
 #include "metadata/settings/unsupported.h"
 
+#include "base/text.h"
 #include "metadata/settings/rows.h"
 
 #define SECURITY "org.apache.kafka.common.security."
@@ -124,8 +125,7 @@ static bool is_accepted(const struct settings_unsupported *row, const char *usua
 {
     int64_t number;
     int64_t usual_number;
-    if (settings_parse_long(value, &number) &&
-        settings_parse_long(slice_str(usual), &usual_number)) {
+    if (text_signed(value, &number) && text_signed(slice_str(usual), &usual_number)) {
         return number == usual_number;
     }
     struct slice item;

@@ -2,6 +2,7 @@
 #include "cli/client/admin/configs.h"
 
 #include "base/grow.h"
+#include "base/text.h"
 #include "metadata/settings/unsupported.h"
 
 enum { DESCRIBE_VERSION = 4, ALTER_VERSION = 1 };
@@ -15,7 +16,7 @@ static int32_t node_for(const struct configs_resource *resource)
     bool is_of_broker = resource->name.len > 0 && (resource->type == METADATA_CONFIG_BROKER ||
                                                    resource->type == METADATA_CONFIG_BROKER_LOGGER);
     int64_t id;
-    return is_of_broker && args_parse_number(resource->name, &id) ? (int32_t)id : ASK_ACTIVE;
+    return is_of_broker && text_signed(resource->name, &id) ? (int32_t)id : ASK_ACTIVE;
 }
 
 const char *configs_source(int8_t source)

@@ -2,6 +2,7 @@
 #include "cli/client/admin/topics.h"
 
 #include "base/grow.h"
+#include "base/text.h"
 #include "cli/client/admin/configs.h"
 
 enum { CREATE_VERSION = 7, DELETE_VERSION = 5, GROW_VERSION = 3 };
@@ -110,9 +111,9 @@ static bool read_brokers(struct slice text, struct arena *arena, struct part *ou
 {
     int32_t *ids = ARENA_ARRAY(arena, text.len / 2 + 1, int32_t);
     struct slice item;
-    while (args_item(&text, ':', &item)) {
+    while (text_item(&text, ':', &item)) {
         int64_t id;
-        if (!args_parse_number(item, &id) || id < 0 || id > INT32_MAX) {
+        if (!text_signed(item, &id) || id < 0 || id > INT32_MAX) {
             return false;
         }
         ids[out->replica_count++] = (int32_t)id;
@@ -125,7 +126,7 @@ enum err topics_read_assignment(struct slice text, struct arena *arena, struct p
                                 struct buf *why)
 {
     struct slice item;
-    while (args_item(&text, ',', &item)) {
+    while (text_item(&text, ',', &item)) {
         if (!read_brokers(item, arena, parts_add(out, arena, SLICE_NULL, out->count))) {
             buf_printf(why,
                        "\"%.*s\" is not a list of brokers; two partitions on three brokers are "

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/text.h"
 #include "base/uuid.h"
 #include "base/grow.h"
 #include "cli/commands/cluster/local.h"
@@ -50,7 +51,7 @@ static const char *find_line(struct slice text, struct arena *arena, const char 
     struct slice line;
     struct slice name;
     struct slice value;
-    while (args_item(&text, '\n', &line)) {
+    while (text_item(&text, '\n', &line)) {
         const uint8_t *equals = memchr(line.data, '=', line.len);
         if (equals == NULL) {
             continue;
@@ -81,8 +82,7 @@ static int number(const struct local *l, const char *key, const char *usual)
 {
     int64_t value;
     const char *text = setting(l, key, usual);
-    cli_require(l->cli,
-                args_parse_number(slice_str(text), &value) && value >= 0 && value <= UINT16_MAX,
+    cli_require(l->cli, text_signed(slice_str(text), &value) && value >= 0 && value <= UINT16_MAX,
                 "--%s takes a number, not \"%s\"", key, text);
     return (int)value;
 }
@@ -346,7 +346,7 @@ bool local_was_formatted(const struct local *l, const struct local_node *node)
 {
     struct slice rest = slice_str(formatted(l));
     struct slice name;
-    while (args_item(&rest, ' ', &name)) {
+    while (text_item(&rest, ' ', &name)) {
         if (slice_eq_str(name, node->name)) {
             return true;
         }

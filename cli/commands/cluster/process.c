@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/system.h"
+#include "base/text.h"
 #include "cli/commands/cluster/local.h"
 #include "cli/frame/programs.h"
 #include "cli/frame/spawn.h"
@@ -28,12 +29,12 @@ pid_t local_pid(const struct local *l, const struct local_node *node)
     int64_t pid;
     struct slice text = cli_read_proc(arena, local_path(l, node, ".pid"));
     struct slice word;
-    if (!args_parse_number(args_trim(text, "\n"), &pid) || pid <= 0 || pid > INT32_MAX) {
+    if (!text_signed(text_strip(text, "\n"), &pid) || pid <= 0 || pid > INT32_MAX) {
         return 0;
     }
     const char *config = local_path(l, node, ".properties");
     text = proc_of(arena, (pid_t)pid, "cmdline");
-    while (args_item(&text, '\0', &word)) {
+    while (text_item(&text, '\0', &word)) {
         if (slice_eq_str(word, config)) {
             return (pid_t)pid;
         }
@@ -62,15 +63,15 @@ bool local_look(pid_t pid, struct local_process *out)
     bool is_there = stat_fields(&arena, pid, &rest);
     bool is_dead = false;
     *out = (struct local_process){0};
-    for (int i = 0; is_there && i <= RESIDENT_PAGES && args_item(&rest, ' ', &field); i++) {
+    for (int i = 0; is_there && i <= RESIDENT_PAGES && text_item(&rest, ' ', &field); i++) {
         int64_t value = 0;
         if (i == STATE) {
             is_dead = slice_eq_str(field, "Z") || slice_eq_str(field, "X");
             out->is_paused = slice_eq_str(field, "T");
         } else if (i == THREADS && is_dead) {
             /* A thread that waits for a disk keeps the ports and the files of a killed process. */
-            is_there = args_parse_number(field, &value) && value > 1;
-        } else if (args_parse_number(field, &value)) {
+            is_there = text_signed(field, &value) && value > 1;
+        } else if (text_signed(field, &value)) {
             out->cpu_ms +=
                 i == USER_TICKS || i == SYSTEM_TICKS ? value * 1000 / sysconf(_SC_CLK_TCK) : 0;
             out->resident_bytes = i == RESIDENT_PAGES ? value * sysconf(_SC_PAGESIZE) : 0;
@@ -88,7 +89,7 @@ bool local_is_listening(int port)
     for (size_t i = 0; i < ARRAY_LEN(tables) && !found; i++) {
         struct slice text = cli_read_proc(&arena, tables[i]);
         struct slice line;
-        while (!found && args_item(&text, '\n', &line)) {
+        while (!found && text_item(&text, '\n', &line)) {
             /* "0: 0100007F:2384 00000000:0000 0A …", 0A: it listens. */
             unsigned local;
             unsigned state;
@@ -168,7 +169,7 @@ void local_put_log_end(const struct local *l, const struct local_node *node, int
     }
     text = slice_of(text.data + begin, text.len - begin);
     struct slice line;
-    while (text.len > 0 && args_item(&text, '\n', &line)) {
+    while (text.len > 0 && text_item(&text, '\n', &line)) {
         buf_printf(out, "%s%.*s\n", indent, SLICE_ARG(line));
     }
 }

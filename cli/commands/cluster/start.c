@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/system.h"
+#include "base/text.h"
 #include "cli/client/client.h"
 #include "cli/frame/profiles.h"
 #include "cli/commands/cluster/local.h"
@@ -170,7 +171,7 @@ static void wait_until_serving(struct local *l, const pid_t *started, bool is_wh
 {
     const char *text = getenv("CRAFT_START_DEADLINE_S");
     int64_t seconds = DEADLINE_S;
-    cli_require(l->cli, text == NULL || args_parse_number(slice_str(text), &seconds),
+    cli_require(l->cli, text == NULL || text_signed(slice_str(text), &seconds),
                 "CRAFT_START_DEADLINE_S is a number, not \"%s\"", text);
     int64_t deadline_ms = system_now_ms() + seconds * 1000;
     const struct local_node *behind;

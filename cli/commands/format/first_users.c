@@ -40,7 +40,7 @@ static struct slice read_password(struct cli *cli, const char *path)
     if (cli_read_file(cli, path, &text) != ERR_NONE) {
         cli_fail(cli, "--add-user: %s: %s", path, strerror(errno));
     }
-    if (!args_item(&text, '\n', &line) || line.len == 0) {
+    if (!text_item(&text, '\n', &line) || line.len == 0) {
         cli_fail(cli, "--add-user: %s: its first line has no password", path);
     }
     return line;

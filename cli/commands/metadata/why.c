@@ -3,6 +3,7 @@
 #include "cli/commands/metadata/metadata.h"
 
 #include "base/grow.h"
+#include "base/text.h"
 #include "metadata/record/quote.h"
 
 enum { SHOWN_STEPS = 20 };
@@ -324,7 +325,7 @@ static void parse_partition(struct cli *cli, const char *text, struct why *why)
     const char *dash = strrchr(text, '-');
     int64_t index = -1;
     cli_require(cli,
-                dash != NULL && dash != text && args_parse_number(slice_str(dash + 1), &index) &&
+                dash != NULL && dash != text && text_signed(slice_str(dash + 1), &index) &&
                     index >= 0 && index <= INT32_MAX,
                 "invalid partition \"%s\": expected TOPIC-PARTITION, such as clicks-0", text);
     why->topic = slice_of(text, (size_t)(dash - text));

@@ -1,6 +1,7 @@
 /* See access.h. */
 #include "cli/commands/migrate/access.h"
 
+#include "base/text.h"
 #include "daemon/settings/jvm_options.h"
 #include "store/fs/cause.h"
 
@@ -72,7 +73,7 @@ static const char *read_digest(struct migration *m)
         cli_fail(cli, "%s cannot be read: %s", file,
                  e == ERR_NONE ? "it is too long" : store_cause(e));
     }
-    return arena_str(&cli->arena, args_trim(text, " \t\r\n"));
+    return arena_str(&cli->arena, text_strip(text, " \t\r\n"));
 }
 
 const char *migration_jaas_path(struct migration *m)

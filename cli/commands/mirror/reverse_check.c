@@ -1,5 +1,6 @@
 /* What a reverse would keep, delete and fail on, before the topics become read-only. */
 #include "base/grow.h"
+#include "base/text.h"
 #include "cli/commands/mirror/mirror.h"
 #include "metadata/mirror_reverse.h"
 #include "metadata/settings/rows.h"
@@ -91,7 +92,7 @@ static int64_t compare_retention(const struct check *c,
         const struct wire_mirror_setting *s = &source->settings[i];
         deletes |= slice_eq_str(s->name, "cleanup.policy") && settings_list_has(s->value, "delete");
         if (slice_eq_str(s->name, name)) {
-            (void)settings_parse_long(s->value, &theirs);
+            (void)text_signed(s->value, &theirs);
         }
     }
     if (deletes && theirs >= 0 && (ours < 0 || theirs < ours)) {

@@ -1,4 +1,5 @@
 /* craft partition reassign plan: where replicas should move. */
+#include "base/text.h"
 #include "cli/client/admin/reassignments.h"
 
 enum { REPLICAS_MAX = 1000 };
@@ -10,8 +11,8 @@ static bool is_listed(struct cli *cli, const char *option, int32_t id)
     struct slice rest = slice_str(cli_joined(cli, option, ","));
     struct slice item;
     int64_t number;
-    while (args_item(&rest, ',', &item)) {
-        if (args_parse_number(item, &number) && number == id) {
+    while (text_item(&rest, ',', &item)) {
+        if (text_signed(item, &number) && number == id) {
             return true;
         }
     }
@@ -24,9 +25,9 @@ static void check_ids(struct cli *cli, const char *option, bool must_serve)
     struct slice rest = slice_str(cli_joined(cli, option, ","));
     struct slice item;
     int64_t id;
-    while (args_item(&rest, ',', &item)) {
-        cli_require(cli, args_parse_number(item, &id), "--%s takes ids of brokers, not \"%.*s\"",
-                    option, SLICE_ARG(item));
+    while (text_item(&rest, ',', &item)) {
+        cli_require(cli, text_signed(item, &id), "--%s takes ids of brokers, not \"%.*s\"", option,
+                    SLICE_ARG(item));
         cli_require(cli, !must_serve || cluster_has_broker(cli, id),
                     "broker %" PRId64 " does not serve", id);
     }

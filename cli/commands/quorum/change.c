@@ -5,6 +5,7 @@
  * that is lost does no harm: before each attempt the command looks at what the voters are. */
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/client/ask.h"
 #include "cli/client/admin/quorum.h"
 #include "metadata/metadata.h"
@@ -218,8 +219,7 @@ static void read_arguments(struct cli *cli)
     const char *directory = text_of(cli, "directory-id");
     const char *text = text_of(cli, "address");
     int64_t id;
-    cli_require(cli,
-                args_parse_number(slice_str(cli->args.words[0]), &id) && id >= 0 && id <= INT32_MAX,
+    cli_require(cli, text_signed(slice_str(cli->args.words[0]), &id) && id >= 0 && id <= INT32_MAX,
                 "invalid node id \"%s\"", cli->args.words[0]);
     cli_require(cli,
                 directory == NULL || (uuid_parse(slice_str(directory), &out->directory_id) &&

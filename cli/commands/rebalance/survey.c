@@ -2,6 +2,7 @@
 #include "cli/commands/rebalance/survey.h"
 
 #include "base/grow.h"
+#include "base/text.h"
 #include "cli/commands/rebalance/drained.h"
 #include "cli/commands/rebalance/space.h"
 
@@ -54,10 +55,10 @@ static int32_t *read_ids(struct cli *cli, const struct wire_describe_cluster_res
     struct slice item;
     int32_t *ids = ARENA_ARRAY(&cli->arena, rest.len + 1, int32_t);
     *count = 0;
-    while (args_item(&rest, ',', &item)) {
+    while (text_item(&rest, ',', &item)) {
         int64_t id;
-        cli_require(cli, args_parse_number(item, &id),
-                    "--brokers takes ids of brokers, not \"%.*s\"", SLICE_ARG(item));
+        cli_require(cli, text_signed(item, &id), "--brokers takes ids of brokers, not \"%.*s\"",
+                    SLICE_ARG(item));
         cli_require(cli, is_serving(response, id), "broker %" PRId64 " does not serve", id);
         ids[(*count)++] = (int32_t)id;
     }

@@ -2,6 +2,7 @@
  *
  * Each step changes ca.pem before ca.key, so one that is interrupted can be run again. One
  * that is done succeeds without a change, so that a script goes on to copy ca.pem. */
+#include "base/text.h"
 #include "base/uuid.h"
 #include "cli/commands/secure/dir.h"
 #include "security/sasl/secret.h"
@@ -10,7 +11,7 @@
 /* They record how clients authenticate. */
 static void put_comments(struct slice key, struct buf *out)
 {
-    for (struct slice line; args_item(&key, '\n', &line);) {
+    for (struct slice line; text_item(&key, '\n', &line);) {
         if (line.len > 0 && line.data[0] == '#') {
             buf_printf(out, "%.*s\n", SLICE_ARG(line));
         }

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/kafka/configs/tool.h"
 #include "cli/kafka/properties.h"
 #include "store/fs/cause.h"
@@ -32,9 +33,9 @@ static bool read_pair(struct changes *changes, struct slice pair)
         return false;
     }
     size_t len = (size_t)(equals - pair.data);
-    struct slice name = args_trim(slice_of(pair.data, len), " \t");
+    struct slice name = text_strip(slice_of(pair.data, len), " \t");
     if (configs_tool_is_credential(name)) {
-        set_change(changes, name, args_trim(slice_of(equals + 1, pair.len - len - 1), " \t"));
+        set_change(changes, name, text_strip(slice_of(equals + 1, pair.len - len - 1), " \t"));
         return true;
     }
     struct buf value = {0};
@@ -47,7 +48,7 @@ static bool read_pair(struct changes *changes, struct slice pair)
     }
     if (is_good) {
         set_change(changes, name,
-                   args_trim(arena_dup(&changes->cli->arena, buf_slice(&value)), " \t"));
+                   text_strip(arena_dup(&changes->cli->arena, buf_slice(&value)), " \t"));
     }
     buf_fini(&value);
     return is_good;
@@ -122,8 +123,8 @@ static void read_deleted(struct changes *changes)
     for (const char **at = cli_texts(cli, "delete-config"); *at != NULL; at++) {
         struct slice rest = slice_str(*at);
         struct slice name;
-        while (args_item(&rest, ',', &name)) {
-            configs_add(&changes->all, args_trim(name, " \t"), SLICE_NULL, &cli->arena);
+        while (text_item(&rest, ',', &name)) {
+            configs_add(&changes->all, text_strip(name, " \t"), SLICE_NULL, &cli->arena);
         }
     }
 }

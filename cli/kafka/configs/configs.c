@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "cli/client/admin/groups.h"
 #include "cli/kafka/configs/alter.h"
 #include "cli/kafka/configs/quotas.h"
@@ -129,7 +130,7 @@ static void check_name(struct cli *cli, const struct configs_tool *tool)
     int64_t id;
     cli_require(cli,
                 (!is_logger && kind->type != METADATA_CONFIG_BROKER) || !has_name ||
-                    args_parse_number(slice_str(tool->name), &id),
+                    text_signed(slice_str(tool->name), &id),
                 "The entity name for %s must be a valid integer broker id, but it is: %s",
                 kind->name, tool->name);
     if (cli_has(cli, "describe")) {
@@ -367,7 +368,7 @@ static bool is_there_for_controllers(struct cli *cli, const struct configs_tool 
     int64_t id;
     bool is_node = tool->kind->type == METADATA_CONFIG_BROKER ||
                    tool->kind->type == METADATA_CONFIG_BROKER_LOGGER;
-    if (!is_node || !args_parse_number(slice_str(tool->name), &id)) {
+    if (!is_node || !text_signed(slice_str(tool->name), &id)) {
         return true;
     }
     ask_need(cli, NULL, cluster_learn_nodes(cli));

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "cli/kafka/tool.h"
 
 /* As Java writes a double: "1048576.0", "1.5E7". */
@@ -82,7 +83,7 @@ void configs_quotas_alter(struct cli *cli, const struct metadata_quota_entity *e
         double number = 0; /* removes it */
         if (!slice_is_null(value)) {
             char *end;
-            number = strtod(arena_str(&cli->arena, args_trim(value, " \t")), &end);
+            number = strtod(arena_str(&cli->arena, text_strip(value, " \t")), &end);
             if (*end != '\0' || !(number > 0)) {
                 cli_fail(cli, "Cannot parse quota configuration value for %.*s: %.*s",
                          SLICE_ARG(given->items[i].name), SLICE_ARG(value));

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/prng.h"
+#include "base/text.h"
 #include "base/uuid.h"
 #include "cli/client/consumer/consumer.h"
 #include "cli/kafka/client_settings.h"
@@ -98,7 +99,7 @@ static void read_offset(struct console_consumer *c)
     if (text != NULL && strcasecmp(text, "earliest") == 0) {
         c->offset = CLUSTER_EARLIEST;
     } else if (text != NULL && strcasecmp(text, "latest") != 0) {
-        cli_require(c->cli, args_parse_number(slice_str(text), &c->offset) && c->offset >= 0,
+        cli_require(c->cli, text_signed(slice_str(text), &c->offset) && c->offset >= 0,
                     "The provided offset value '%s' is incorrect. Valid values are 'earliest', "
                     "'latest', or a non-negative long.",
                     text);

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/client/producer/feeder.h"
 #include "cli/kafka/client_settings.h"
 #include "cli/kafka/console/line_reader.h"
@@ -140,7 +141,7 @@ static bool each(void *arg, struct slice piece)
     if (rest.len > 0 && rest.data[rest.len - 1] == '\r') {
         rest.len--;
     }
-    while (args_item(&rest, '\r', &line)) {
+    while (text_item(&rest, '\r', &line)) {
         if (!add_line(p, line)) {
             return false;
         }
@@ -217,7 +218,7 @@ static void check_servers(struct cli *cli)
                 "Error while validating the bootstrap address\n");
     struct slice rest = slice_str(servers);
     struct slice item;
-    while (args_item(&rest, ',', &item)) {
+    while (text_item(&rest, ',', &item)) {
         cli_require(cli, item.len > 0 && memchr(item.data, ':', item.len) != NULL,
                     "Please provide valid host:port like host1:9091,host2:9092\n");
     }

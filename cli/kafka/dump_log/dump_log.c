@@ -1,6 +1,7 @@
 /* kafka-dump-log: its command line, and what kind of file is which. */
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/kafka/dump_log/tool.h"
 
 enum { MESSAGE_BYTES_DEFAULT = 5 << 20 };
@@ -89,7 +90,7 @@ static void run(struct cli *cli)
     struct dump_log *dump = cli->state;
     struct slice rest = slice_str(cli_text(cli, "files"));
     struct slice path;
-    while (args_item(&rest, ',', &path)) {
+    while (text_item(&rest, ',', &path)) {
         dump->path = arena_str(&cli->arena, path);
         dump_file(dump);
     }

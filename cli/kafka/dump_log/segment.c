@@ -1,6 +1,7 @@
 /* kafka-dump-log: segments and snapshots; see tool.h. */
 #include <stdio.h>
 
+#include "base/text.h"
 #include "cli/kafka/dump_log/tool.h"
 #include "cli/logfiles/segment.h"
 #include "proto/kafka/legacy.h"
@@ -277,8 +278,8 @@ static void put_title(struct dump_log *dump)
     struct slice epoch_digits;
     int64_t offset;
     int64_t epoch;
-    if (!args_item(&rest, '-', &digits) || !args_parse_number(digits, &offset) ||
-        !args_item(&rest, '-', &epoch_digits) || !args_parse_number(epoch_digits, &epoch)) {
+    if (!text_item(&rest, '-', &digits) || !text_signed(digits, &offset) ||
+        !text_item(&rest, '-', &epoch_digits) || !text_signed(epoch_digits, &epoch)) {
         dump_log_fail(dump, "%s: the name of a snapshot is OFFSET-EPOCH.checkpoint", dump->path);
     }
     buf_printf(&dump->out, "Snapshot end offset: %" PRId64 ", epoch: %" PRId64 "\n", offset, epoch);

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/text.h"
+
 static void say(struct dump_log *dump, const char *fmt, va_list args)
 {
     char text[1024];
@@ -40,7 +42,7 @@ int64_t dump_log_base_offset(struct dump_log *dump)
     struct slice rest = file_name(dump->path);
     struct slice digits;
     int64_t offset;
-    if (!args_item(&rest, '.', &digits) || !args_parse_number(digits, &offset)) {
+    if (!text_item(&rest, '.', &digits) || !text_signed(digits, &offset)) {
         dump_log_fail(dump, "For input string: \"%.*s\"", SLICE_ARG(digits));
     }
     return offset;
@@ -61,7 +63,7 @@ const char *dump_log_beside(struct dump_log *dump, const char *suffix)
     struct slice name = file_name(dump->path);
     struct slice rest = name;
     struct slice stem;
-    (void)args_item(&rest, '.', &stem);
+    (void)text_item(&rest, '.', &stem);
     return arena_printf(&dump->cli->arena, "%.*s%.*s%s",
                         (int)(name.data - (const uint8_t *)dump->path), dump->path, SLICE_ARG(stem),
                         suffix);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/text.h"
 #include "cli/frame/programs.h"
 #include "cli/kafka/tool.h"
 #include "metadata/settings/file.h"
@@ -29,7 +30,7 @@ static int read_signal(struct cli *cli)
     }
     const char *name = strncasecmp(text, "SIG", 3) == 0 ? text + 3 : text;
     int64_t number = 0;
-    bool is_number = args_parse_number(slice_str(text), &number);
+    bool is_number = text_signed(slice_str(text), &number);
     for (int i = 1; i < NSIG; i++) {
         const char *known = signal_names[i];
         if (known != NULL && (is_number ? number == i : strcasecmp(name, known) == 0)) {
@@ -45,7 +46,7 @@ static char **node_arguments(struct cli *cli, const char *pid)
     struct slice rest =
         cli_read_proc(&cli->arena, arena_printf(&cli->arena, "/proc/%s/cmdline", pid));
     struct slice word;
-    if (rest.len == 0 || !args_item(&rest, '\0', &word)) {
+    if (rest.len == 0 || !text_item(&rest, '\0', &word)) {
         return NULL;
     }
     const char *path = arena_str(&cli->arena, word);
@@ -54,7 +55,7 @@ static char **node_arguments(struct cli *cli, const char *pid)
         return NULL;
     }
     char **argv = ARENA_ARRAY(&cli->arena, rest.len + 1, char *);
-    for (size_t count = 0; rest.len > 0 && args_item(&rest, '\0', &word); count++) {
+    for (size_t count = 0; rest.len > 0 && text_item(&rest, '\0', &word); count++) {
         argv[count] = arena_str(&cli->arena, word);
     }
     return argv;
@@ -72,7 +73,7 @@ static enum err take_setting(void *arg, int line, struct slice name, struct slic
     (void)line;
     struct filter *filter = arg;
     if (slice_eq_str(name, filter->name)) {
-        filter->matches = slice_eq_str(args_trim(value, " \t"), filter->wanted);
+        filter->matches = slice_eq_str(text_strip(value, " \t"), filter->wanted);
     }
     return ERR_NONE;
 }
@@ -138,7 +139,7 @@ static void stop(struct cli *cli)
     }
     for (const struct dirent *entry; (entry = readdir(proc)) != NULL;) {
         int64_t pid = 0;
-        bool is_process = args_parse_number(slice_str(entry->d_name), &pid) && pid > 0;
+        bool is_process = text_signed(slice_str(entry->d_name), &pid) && pid > 0;
         char **argv = is_process ? node_arguments(cli, entry->d_name) : NULL;
         nodes += argv != NULL;
         if (argv != NULL && is_chosen(cli, entry->d_name, argv) &&

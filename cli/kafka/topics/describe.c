@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "cli/client/admin/configs.h"
 #include "cli/kafka/java_order.h"
 #include "cli/client/admin/reassignments.h"
@@ -155,7 +156,7 @@ static int64_t min_isr(const struct wire_describe_configs_response_results *conf
     int64_t value = 1;
     for (int32_t i = 0; i < configs->configs_count; i++) {
         if (slice_eq_str(configs->configs[i].name, "min.insync.replicas")) {
-            (void)args_parse_number(configs->configs[i].value, &value);
+            (void)text_signed(configs->configs[i].value, &value);
         }
     }
     return value;

@@ -2,6 +2,7 @@
 #include "daemon/http/may_stop.h"
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "daemon/front/groups_file.h"
 #include "daemon/front/secure.h"
 #include "metadata/settings/rows.h"
@@ -85,8 +86,8 @@ static bool read_parameters(struct question *q)
     struct buf outage = {0};
     int64_t wait_s = 0;
     bool is_valid = !net_http_parameter(q->req, "wait", &wait) ||
-                    (wait.len > 0 && settings_parse_long(buf_slice(&wait), &wait_s) &&
-                     wait_s >= 0 && wait_s <= WAIT_MAX_S);
+                    (wait.len > 0 && text_signed(buf_slice(&wait), &wait_s) && wait_s >= 0 &&
+                     wait_s <= WAIT_MAX_S);
     q->stop.node = q->route->node_id;
     q->stop.wants_lease = wait_s > 0 && is_entitled(q);
     q->is_denied_lease = wait_s > 0 && !q->stop.wants_lease;

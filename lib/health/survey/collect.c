@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/grow.h"
+#include "base/text.h"
 #include "health/survey/private.h"
 #include "metadata/settings/rows.h"
 
@@ -76,7 +77,7 @@ static struct slice setting_of(const struct wire_describe_configs_response_resul
 static int32_t min_isr_of(const struct wire_describe_configs_response_results *result)
 {
     int64_t value;
-    bool is_known = settings_parse_long(setting_of(result, "min.insync.replicas"), &value);
+    bool is_known = text_signed(setting_of(result, "min.insync.replicas"), &value);
     return is_known && value > 0 && value <= INT32_MAX ? (int32_t)value : 0;
 }
 

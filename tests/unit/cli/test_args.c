@@ -1,6 +1,7 @@
 /* Options and words of a command line. */
 #include "cli/frame/args.h"
 
+#include "base/text.h"
 #include "tests/unit/unit.h"
 
 static const struct args_option own[] = {ARGS_NUMBER("partitions", "N", 1, 10, "how many"),
@@ -128,18 +129,18 @@ START_TEST(items)
 {
     struct slice rest = SLICE_NULL;
     struct slice item;
-    ck_assert(!args_item(&rest, ',', &item));
+    ck_assert(!text_item(&rest, ',', &item));
     rest = slice_str("");
-    ck_assert(args_item(&rest, ',', &item));
+    ck_assert(text_item(&rest, ',', &item));
     ck_assert(item.len == 0);
-    ck_assert(!args_item(&rest, ',', &item));
+    ck_assert(!text_item(&rest, ',', &item));
     rest = slice_str("a,,b,");
     static const char *const want[] = {"a", "", "b", ""};
     for (size_t i = 0; i < ARRAY_LEN(want); i++) {
-        ck_assert(args_item(&rest, ',', &item));
+        ck_assert(text_item(&rest, ',', &item));
         ck_assert(slice_eq_str(item, want[i]));
     }
-    ck_assert(!args_item(&rest, ',', &item));
+    ck_assert(!text_item(&rest, ',', &item));
 }
 END_TEST
 

@@ -1,6 +1,7 @@
 /* Lines as kafka-console-producer reads them. */
 #include "cli/kafka/console/line_reader.h"
 
+#include "base/text.h"
 #include "tests/unit/unit.h"
 
 struct fixture {
@@ -19,7 +20,7 @@ static bool begin(struct fixture *f, const char *settings)
     struct slice rest = slice_str(settings);
     struct slice item;
     *f = (struct fixture){.cli = {.args = {.style = ARGS_KAFKA}}};
-    while (rest.len > 0 && args_item(&rest, ' ', &item)) {
+    while (rest.len > 0 && text_item(&rest, ' ', &item)) {
         argv[argc++] = arena_printf(&f->cli.arena, "--property");
         argv[argc++] = arena_str(&f->cli.arena, item);
     }
