@@ -183,7 +183,7 @@ spec:
         - {name: tmp, emptyDir: {}}
       containers:
         - name: controller
-          image: craft:0.9.0
+          image: craft:0.10.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -269,7 +269,7 @@ spec:
         - {name: tmp, emptyDir: {}}
       containers:
         - name: broker
-          image: craft:0.9.0
+          image: craft:0.10.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -64,7 +64,7 @@ spec:
                 labelSelector: {matchLabels: {app: craft-controller}}
       containers:
         - name: controller
-          image: craft:0.9.0
+          image: craft:0.10.0
           args:
             - craft-controller
             - --config=/etc/craft/controller.properties
@@ -120,7 +120,7 @@ spec:
                 labelSelector: {matchLabels: {app: craft-broker}}
       containers:
         - name: broker
-          image: craft:0.9.0
+          image: craft:0.10.0
           args:
             - craft-broker
             - --config=/etc/craft/broker.properties

@@ -16,7 +16,7 @@ sys.path.append(os.path.join(ROOT, "tests"))
 from size import IS_FULL  # noqa: E402
 
 RELEASES = ("72b5ae2", "cf807b4", "aac41f76", "27660609", "efee0bc8", "49ba8717", "73a96241",
-            "8147e975", "0741cf94")
+            "8147e975", "0741cf94", "a0872dd3")
 # Those whose programs the tests run.
 TESTED = RELEASES[1:] if IS_FULL else RELEASES[-1:]
 
