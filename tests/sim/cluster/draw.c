@@ -172,19 +172,22 @@ static void draw_late_additions(struct draw *d, uint64_t seed)
     }
 }
 
-void sim_draw(struct sim_scenario *s, uint64_t seed)
+static void draw_seed(struct sim_scenario *s, uint64_t seed, bool always_syncs)
 {
     struct draw d = {.s = s};
     bool is_mixed = false;
     sim_scenario_init(s, seed);
     prng_init(&d.p, seed);
     if (seed % LASTING_EVERY == LASTING_FIRST) {
+        if (always_syncs) {
+            sim_scenario_set(s, "brokers", "log.flush.interval.messages=1");
+        }
         draw_lasting(&d);
         return;
     }
     s->may_lose = true;
     d.end_ms = WARM_UP_MS + some(&d, 5, 60) * S_MS;
-    d.flushed = chance(&d, 35);
+    d.flushed = chance(&d, 35) || always_syncs;
     draw_cluster(&d);
     if (seed % SIM_AIMED_EVERY == AIMED_FIRST) {
         draw_aimed(&d, seed / SIM_AIMED_EVERY);
@@ -238,4 +241,14 @@ void sim_draw(struct sim_scenario *s, uint64_t seed)
         draw_late_additions(&d, seed);
     }
     sim_scenario_at(s, d.end_ms * 1000, "heal");
+}
+
+void sim_draw(struct sim_scenario *s, uint64_t seed)
+{
+    draw_seed(s, seed, false);
+}
+
+void sim_draw_synced(struct sim_scenario *s, uint64_t seed)
+{
+    draw_seed(s, seed, true);
 }

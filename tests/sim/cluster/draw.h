@@ -11,6 +11,9 @@ enum { SIM_AIMED_EVERY = 5 };
 /* The scenario is finished with sim_scenario_fini(). */
 void sim_draw(struct sim_scenario *s, uint64_t seed);
 
+/* The same, but brokers sync every append unless the seed aims its faults at unsynced logs. */
+void sim_draw_synced(struct sim_scenario *s, uint64_t seed);
+
 /* One lasting fault of a link or node, with the checks of progress. Consecutive seeds take all such
  * faults in turn, and then again with other timing. The first round ends soon after the deadline.
  */

@@ -4,6 +4,7 @@
  *     sim_cluster --seeds 200               seeds 1 to 200
  *     sim_cluster --seconds 60 --jobs 2     as many seeds as fit, on two cores
  *     sim_cluster --seed 2 --step 5 --seeds 40      seeds 2, 7, 12, …: those with tiered storage
+ *     sim_cluster --synced --seeds 200      the same seeds, with brokers that sync every append
  *     sim_cluster --seed 17 -v              one seed with its trace; -vv: with all logs
  *     sim_cluster --seed 17 --print-scenario
  *     sim_cluster --single-faults           progress during each lasting fault of one link or node
@@ -33,20 +34,28 @@ static int usage(const char *program)
             "usage: %s [--seed FIRST] [--seeds COUNT | --seconds S] [--jobs N] [--twice] "
             "[--keep-going] [--step N]\n"
             "       %s [--scenario FILE | --single-faults | --fault-pairs | --shared-faults | "
-            "--operator-acts] [--seed N] [--print-scenario] [-v[v]]\n",
+            "--operator-acts | --synced] [--seed N] [--print-scenario] [-v[v]]\n",
             program, program);
     return 2;
 }
 
-static const struct option options[] = {
-    {"seed", required_argument, NULL, 's'},     {"seeds", required_argument, NULL, 'n'},
-    {"seconds", required_argument, NULL, 'd'},  {"step", required_argument, NULL, 'e'},
-    {"jobs", required_argument, NULL, 'j'},     {"scenario", required_argument, NULL, 'f'},
-    {"print-scenario", no_argument, NULL, 'p'}, {"twice", no_argument, NULL, 't'},
-    {"keep-going", no_argument, NULL, 'k'},     {"single-faults", no_argument, NULL, '1'},
-    {"operator-acts", no_argument, NULL, 'o'},  {"fault-pairs", no_argument, NULL, '2'},
-    {"shared-faults", no_argument, NULL, 'a'},  {NULL, 0, NULL, 0}};
+static const struct option options[] = {{"seed", required_argument, NULL, 's'},
+                                        {"seeds", required_argument, NULL, 'n'},
+                                        {"seconds", required_argument, NULL, 'd'},
+                                        {"step", required_argument, NULL, 'e'},
+                                        {"jobs", required_argument, NULL, 'j'},
+                                        {"scenario", required_argument, NULL, 'f'},
+                                        {"print-scenario", no_argument, NULL, 'p'},
+                                        {"twice", no_argument, NULL, 't'},
+                                        {"keep-going", no_argument, NULL, 'k'},
+                                        {"single-faults", no_argument, NULL, '1'},
+                                        {"operator-acts", no_argument, NULL, 'o'},
+                                        {"fault-pairs", no_argument, NULL, '2'},
+                                        {"shared-faults", no_argument, NULL, 'a'},
+                                        {"synced", no_argument, NULL, 'y'},
+                                        {NULL, 0, NULL, 0}};
 
+static const struct enumeration synced = {" --synced", sim_draw_synced, NULL};
 static const struct enumeration single_faults = {" --single-faults", sim_draw_single_fault,
                                                  sim_single_fault_count};
 static const struct enumeration fault_pairs = {" --fault-pairs", sim_draw_fault_pair,
@@ -93,6 +102,9 @@ static bool take_option(struct command *c, int option, const char *text)
     case 'o':
         c->enumeration = &operator_acts;
         return true;
+    case 'y':
+        c->enumeration = &synced;
+        return true;
     case 'p':
         c->print = true;
         return true;
@@ -120,7 +132,8 @@ int main(int argc, char **argv)
             return usage(argv[0]);
         }
     }
-    if (c.enumeration != NULL && (c.first == 0 || c.step > 1) && c.count == 0) {
+    bool has_cases = c.enumeration != NULL && c.enumeration->count != NULL;
+    if (has_cases && (c.first == 0 || c.step > 1) && c.count == 0) {
         uint64_t skipped = c.first == 0 ? 0 : (c.first - 1) % c.enumeration->count();
         c.count = (c.enumeration->count() - skipped + c.step - 1) / c.step;
     }

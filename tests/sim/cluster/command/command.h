@@ -4,7 +4,7 @@
 
 #include "tests/sim/cluster/cluster.h"
 
-/* A search whose seeds enumerate cases. */
+/* A search with its own draws. Its seeds enumerate cases, unless `count` is NULL. */
 struct enumeration {
     const char *option;
     void (*draw)(struct sim_scenario *s, uint64_t seed);
