@@ -24,6 +24,11 @@ def stalls(name: str, only: str, shows: str, **more: Any) -> Step:
                 builds=f"{LOADS} {PROGRAMS}slow_disk.so", **more)
 
 
+def synced(name: str, options: str, shows: str, **more: Any) -> Step:
+    return Step(name, f"make bench-synced 'BENCH=--baseline none {options}'", shows,
+                builds=f"{LOADS} {PROGRAMS}model_disk", needs="root", **more)
+
+
 def growth(only: str, shows: str, small: Small) -> Step:
     return Step(f"bench-growth-{only}", f"make bench-growth ONLY={only}", shows, small=small,
                 builds=f"{VALGRIND} all {PROGRAMS}growth")
@@ -108,6 +113,10 @@ FIGURES = [
     stalls("bench-stalls-clients", "min-bytes,backlog,remote-readers,commits,overload,waiting,"
            "recompressed,batches,storm", "Measures the memory and CPU time that many clients take.",
            small=Small(30), may_skip=NO_KAFKA),
+    synced("bench-synced", "", "Measures syncing on modelled cloud disks. With 3,000 logs no write "
+           "fails and no ISR shrinks.", small=Small(30)),
+    synced("bench-synced-verify", "--verify", "After each of those loads and a remount, all "
+           "records are there, and the replicas are equal.", small=Small(35)),
     Step("bench-queries", f"{SCRIPTS}queries.py --baseline none --release none",
          "Measures requests about a whole large cluster.", builds=f"{NODES} {PROGRAMS}load",
          small=Small(4)),

@@ -210,16 +210,19 @@ class SlowCluster(Craft):
                 missing.pop()
             return not missing
 
-        def leaders_serve() -> bool:
-            with pump_consume(self, topic.name):
-                return True
-
         admin, missing = self.admin(), self.replicas(topic)
         new = NewTopic(topic.name, topic.partitions, replica_assignment=self.placement(topic),
                        config={"min.insync.replicas": str(min(topic.replicas, 2)), **topic.config})
         admin.create_topics([new], request_timeout=DEADLINE_S)[topic.name].result()
         self.topics.add(topic.name)
         poll(logs_exist, f"the logs of {topic.name}", GLANCE_S)
+        self.wait_until_served(topic)
+
+    def wait_until_served(self, topic: Topic) -> None:
+        def leaders_serve() -> bool:
+            with pump_consume(self, topic.name):
+                return True
+
         wait_for(leaders_serve, DEADLINE_S, f"the leaders of {topic.name}")
 
     def add_and_sync(self, topic: Topic) -> float:

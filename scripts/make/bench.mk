@@ -6,6 +6,7 @@ sized = $(if $(filter small,$(CRAFT_SIZE)),$1,$2)
 # tests/bench/load.c: the load generator of the measurements, on librdkafka.
 # tests/bench/pump/: a client that costs next to nothing.
 # tests/bench/floor.c: bare writes, the least that a broker can cost.
+# tests/bench/model_disk.c: a disk with a latency and limits, in memory.
 # tests/bench/records.c: looking at records beside the CRC.
 # tests/bench/clean.c: compacting a log.
 # tests/bench/large_log.c: a log of 100 GB, of sparse files.
@@ -36,6 +37,13 @@ bench-stalls: ## only the latency of writes beside each background job, and the 
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump build/opt/tests/slow_disk.so
 	@$(PYTHON) scripts/bench/stalls.py $(BENCH)
+$(O)/tests/model_disk: $(O)/obj/tests/bench/model_disk.o
+	$(call link,)
+.PHONY: bench-synced
+bench-synced: ## syncing before each acknowledgement on modelled cloud disks, beside the last release (needs root)
+	@scripts/deps.sh test
+	@$(MAKE) --no-print-directory V=opt all $(addprefix build/opt/tests/,load pump model_disk)
+	@$(PYTHON) scripts/bench/synced.py $(BENCH)
 .PHONY: bench-tiered-leader
 bench-tiered-leader: ## only what tiers cost a leader: the producers' p99, and a million segments
 	@scripts/deps.sh test

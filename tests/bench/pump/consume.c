@@ -6,6 +6,7 @@
  *     --consumers N       1
  *     --min-bytes N       of a fetch: 1
  *     --rate N            reads from the start of the logs, N records a second, not at their end
+ *     --verify 1          checks the CRC of every batch, and that no offset is left out
  *
  * Prints "ready" when all sessions exist. A line on the standard input, or its end, stops the
  * consumers; if the line has a number, only after each has read so many records. At the end of the
@@ -46,6 +47,8 @@ struct consumers {
     size_t count;
     size_t min_bytes;
     size_t rate; /* 0: at the end of the logs */
+    size_t verifies;
+    int64_t *next_offsets; /* by partition */
     struct topic topic;
     int64_t began_ns;
     int64_t records;
@@ -91,6 +94,15 @@ static int64_t due_ns_of(const struct wire_batch *batch)
     return (int64_t)load_u64(record.value.data);
 }
 
+static void verify(struct consumers *all, int32_t partition, const struct wire_batch *batch)
+{
+    check("CRC", wire_batch_check_crc(batch));
+    if (batch->base_offset != all->next_offsets[partition]) {
+        die(all->topic.name, "a batch does not begin where the one before it ends");
+    }
+    all->next_offsets[partition] += batch->record_count;
+}
+
 static void take_partition(struct consumers *all, struct session *s,
                            const struct wire_fetch_response_responses_partitions *partition)
 {
@@ -102,6 +114,9 @@ static void take_partition(struct consumers *all, struct session *s,
         if (got) {
             next_offset = wire_batch_last_offset(&batch) + 1;
             all->records += batch.record_count;
+        }
+        if (got && all->verifies) {
+            verify(all, partition->partition_index, &batch);
         }
         if (got && all->rate == 0) {
             latencies_add(&all->latencies, now_ns() - due_ns_of(&batch));
@@ -201,8 +216,9 @@ static void read_options(struct consumers *all, int argc, char **argv)
     static const struct option options[] = {{"consumers", required_argument, NULL, 0},
                                             {"rate", required_argument, NULL, 0},
                                             {"min-bytes", required_argument, NULL, 0},
+                                            {"verify", required_argument, NULL, 0},
                                             {NULL, 0, NULL, 0}};
-    size_t *values[] = {&all->count, &all->rate, &all->min_bytes};
+    size_t *values[] = {&all->count, &all->rate, &all->min_bytes, &all->verifies};
     int which = 0;
     int got = 0;
     while ((got = getopt_long(argc, argv, "", options, &which)) == 0) {
@@ -224,6 +240,7 @@ void pump_consume(int argc, char **argv)
         die("the standard input must be a pipe or a terminal", strerror(errno));
     }
     all.topic = topic_describe(argv[optind], argv[optind + 1], &arena);
+    all.next_offsets = ARENA_ARRAY(&arena, all.topic.partitions, int64_t);
     size_t count = all.count * all.topic.leader_count;
     struct session *sessions = ARENA_ARRAY(&arena, count, struct session);
     double began_cpu_s = cpu_s();

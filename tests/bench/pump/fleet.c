@@ -11,8 +11,9 @@
  *     --total N           ends after so many records, if that is earlier
  *     --acks 1            only the leader acknowledges
  *     --idempotent        each connection is a new idempotent producer
- *     --until-input       with --rate: prints "ready", and ends when the standard input has a line.
- *                         Requests that were due by then are still sent and measured
+ *     --no-acks           acks=0, as fast as the sockets take the requests
+ *     --until-input       prints "ready", and ends when the standard input has a line. With --rate,
+ *                         requests that were due by then are still sent and measured
  *
  * With --rate, requests are due at fixed times whether or not earlier ones were acknowledged, and
  * latency counts from that time (no coordinated omission). Every value begins with it, as
@@ -55,6 +56,7 @@ struct fleet {
     size_t acks; /* 0: all */
     bool until_input;
     bool is_idempotent;
+    bool has_no_acks;
 
     struct topic topic;
     struct producer *producers;
@@ -115,7 +117,8 @@ static void send_request(struct fleet *f, struct producer *p, int64_t due_ns)
     struct wire_produce_request_topic_data topic = {.name = slice_str(f->topic.name),
                                                     .partition_data = f->partitions,
                                                     .partition_data_count = (int32_t)f->batches};
-    struct wire_produce_request request = {.acks = f->acks == 1 ? 1 : -1,
+    int16_t acks = f->acks == 1 ? 1 : -1;
+    struct wire_produce_request request = {.acks = (int16_t)(f->has_no_acks ? 0 : acks),
                                            .timeout_ms = TIMEOUT_MS,
                                            .topic_data = &topic,
                                            .topic_data_count = 1};
@@ -201,6 +204,13 @@ static void run(struct fleet *f, int epoll)
     arena_fini(&arena);
 }
 
+static void run_without_acks(struct fleet *f)
+{
+    for (size_t i = 0; is_sending(f); i++) {
+        send_request(f, &f->producers[i % f->producer_count], now_ns());
+    }
+}
+
 static void make_idempotent(const struct fleet *f, struct producer *p, struct arena *arena)
 {
     struct wire_init_producer_id_request request;
@@ -257,10 +267,11 @@ static void read_options(struct fleet *f, int argc, char **argv)
                                             {"acks", required_argument, NULL, 0},
                                             {"until-input", no_argument, NULL, 0},
                                             {"idempotent", no_argument, NULL, 0},
+                                            {"no-acks", no_argument, NULL, 0},
                                             {NULL, 0, NULL, 0}};
     size_t *values[] = {&f->connections,  &f->in_flight, &f->batches, &f->records,
                         &f->record_bytes, &f->rate,      &f->total,   &f->acks};
-    bool *flags[] = {&f->until_input, &f->is_idempotent};
+    bool *flags[] = {&f->until_input, &f->is_idempotent, &f->has_no_acks};
     int which = 0;
     int got = 0;
     while ((got = getopt_long(argc, argv, "", options, &which)) == 0) {
@@ -303,7 +314,11 @@ void pump_fleet(int argc, char **argv)
     double began_cpu_s = cpu_s();
     f.began_ns = now_ns();
     f.end_ns = f.began_ns + duration_ns;
-    run(&f, epoll);
+    if (f.has_no_acks) {
+        run_without_acks(&f);
+    } else {
+        run(&f, epoll);
+    }
     print_results((int64_t)f.acknowledged, &f.latencies, f.began_ns, began_cpu_s);
     for (size_t i = 0; i < f.producer_count; i++) {
         buf_fini(&f.producers[i].connection.in);
