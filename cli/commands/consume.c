@@ -46,8 +46,22 @@ static struct parts offsets(struct consume *c, const struct wire_metadata_respon
     return parts;
 }
 
+/* Records from `stable` on belong to an open transaction, or lie behind one. */
+static int64_t stop_at_open_transaction(struct cli *cli, const struct part *stable, int64_t to)
+{
+    if (stable->offset < to) {
+        cli_say(cli,
+                "%s: an open transaction hides offsets %" PRId64 " to %" PRId64
+                "; --read-uncommitted prints them, and this lists it: %s",
+                part_name(stable, &cli->arena), stable->offset, to - 1,
+                hints_text(cli, HINT("txn list")));
+    }
+    return min_i64(stable->offset, to);
+}
+
 /* `since`: the offset of that time, −1: the log ends before. */
-static int64_t begin_of(struct cli *cli, const struct part *start, int64_t end, int64_t since)
+static int64_t begin_of(struct cli *cli, const struct part *start, int64_t stable, int64_t end,
+                        int64_t since)
 {
     int64_t offset = cli_number(cli, "offset", 0);
     if (cli_has(cli, "from-beginning")) {
@@ -57,10 +71,10 @@ static int64_t begin_of(struct cli *cli, const struct part *start, int64_t end, 
         return since < 0 ? end : since;
     }
     if (!cli_has(cli, "offset")) {
-        return end;
+        return max_i64(stable, start->offset);
     }
     if (offset < 0) { /* so many before the end */
-        return max_i64(end + offset, start->offset);
+        return max_i64(stable + offset, start->offset);
     }
     if (offset < start->offset || offset > end) {
         cli_fail(cli,
@@ -81,20 +95,24 @@ static void add_topic(struct consume *c, struct slice name)
     client_outlast_failures(cli, c->timeout_ms);
     bool from_begin = cli_has(cli, "from-beginning");
     bool ends = cli_has(cli, "until-end") || cli_has(cli, "until");
+    /* An offset or a time may lie behind an open transaction. The stable offset is asked for last,
+     * so it is below the end only if a transaction is still open. */
+    cli->reads_committed = false;
     struct parts starts = offsets(c, topic, from_begin || cli_has(cli, "offset"), CLUSTER_EARLIEST);
     struct parts latest = offsets(c, topic, !from_begin || ends, CLUSTER_LATEST);
     struct parts since = offsets(c, topic, cli_has(cli, "since"), c->since_ms);
     struct parts until = offsets(c, topic, cli_has(cli, "until"), c->until_ms);
+    cli->reads_committed = !cli_has(cli, "read-uncommitted");
+    struct parts stable = offsets(c, topic, !from_begin || ends, CLUSTER_LATEST);
     for (int32_t i = 0; i < starts.count; i++) {
         const struct part *start = &starts.items[i];
         /* The log may have grown since its start was asked for, not shrunk. */
         int64_t end = max_i64(latest.items[i].offset, start->offset);
         int64_t to = cli_has(cli, "until") ? until.items[i].offset : -1;
-        struct puller_range range = {name, start->partition,
-                                     begin_of(cli, start, end, since.items[i].offset),
-                                     ends ? end : INT64_MAX};
-        range.to = to >= 0 ? to : range.to;
-        consumer_add(c->consumer, &range);
+        int64_t from =
+            begin_of(cli, start, min_i64(stable.items[i].offset, end), end, since.items[i].offset);
+        to = ends ? stop_at_open_transaction(cli, &stable.items[i], to >= 0 ? to : end) : INT64_MAX;
+        consumer_add(c->consumer, &(struct puller_range){name, start->partition, from, to});
     }
     if (c->partitions[0] < 0 && !ends) {
         consumer_follow(c->consumer, name, topic->partitions_count);
@@ -139,7 +157,7 @@ static void consume(struct cli *cli)
     int64_t metadata_ms = min_i64(cli_number(cli, "metadata-ms", METADATA_MS), INT32_MAX);
     struct puller_options puller = {.cli = cli,
                                     .timeout_ms = c->timeout_ms,
-                                    .reads_committed = cli_has(cli, "read-committed"),
+                                    .reads_committed = !cli_has(cli, "read-uncommitted"),
                                     .reset = PULLER_NEAREST};
     struct member_options member = {.cli = cli,
                                     .group = slice_str(cli_text(cli, "group")),
@@ -156,8 +174,8 @@ static void consume(struct cli *cli)
                                   .topic_count = cli->args.word_count,
                                   .timeout_ms = puller.timeout_ms};
     bool in_group = cli_has(cli, "group");
-    if (in_group) {
-        puller.reset = cli_has(cli, "from-beginning") ? PULLER_EARLIEST : PULLER_LATEST;
+    if (in_group && cli_has(cli, "from-beginning")) {
+        puller.reset = PULLER_EARLIEST;
     }
     struct consumer_options options = {.puller = &puller,
                                        .member = in_group ? &member : NULL,
@@ -245,7 +263,7 @@ static void check_queue(struct cli *cli)
                 hints_text(cli, HINT("group reset-offsets", .names = {slice_str(queue)},
                                      .options = {"--queue", "--topic", cli->args.words[0],
                                                  "--to-earliest", "--execute"})));
-    cli_require(cli, !cli_has(cli, "read-committed"),
+    cli_require(cli, !cli_has(cli, "read-committed") && !cli_has(cli, "read-uncommitted"),
                 "a share group has one isolation level for all members: its setting "
                 "share.isolation.level");
 }
@@ -259,6 +277,7 @@ static void check(struct cli *cli)
     read_format(cli, &c->format);
     cli_allow_one(cli, (const char *const[]){"from-beginning", "offset", "since", NULL});
     cli_allow_one(cli, (const char *const[]){"until-end", "until", NULL});
+    cli_allow_one(cli, (const char *const[]){"read-committed", "read-uncommitted", NULL});
     c->since_ms = cli_moment(cli, "since", 0);
     c->until_ms = cli_moment(cli, "until", 0);
     check_group(cli);
@@ -290,7 +309,8 @@ static const struct args_option options[] = {
     ARGS_NUMBER("metadata-ms", "MS", 1, INT64_MAX,
                 "how often to check for new partitions; default: 60000"),
     ARGS_FLAG("read-committed", "omit records of aborted transactions; the log ends where the\n"
-                                "first open transaction begins"),
+                                "first open transaction begins. This is the default"),
+    ARGS_FLAG("read-uncommitted", "also print records of open and aborted transactions"),
     ARGS_TEXT("key-separator,K", "TEXT", "print the key and this text in front of the value"),
     ARGS_TEXT(
         "print,f", "TEMPLATE",

@@ -6,7 +6,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/system.h"
+#include "base/text.h"
+#include "cli/client/admin/configs.h"
 #include "cli/frame/escapes.h"
+#include "cli/frame/hints.h"
 #include "cli/client/producer/feeder.h"
 #include "cli/client/producer/lines.h"
 #include "cli/frame/progress.h"
@@ -26,8 +30,10 @@ struct produce {
     struct slice end;         /* of a record in the input; null: all of it is one */
     struct wire_record fixed; /* what every record has: key, headers, timestamp */
     struct buf headers;
-    int64_t partition; /* −1: the record's, by key, or any */
-    int64_t left;      /* records still to be read */
+    int64_t partition;    /* −1: the record's, by key, or any */
+    int64_t left;         /* records still to be read */
+    int64_t retention_ms; /* −1: the topic is not known to delete records for their timestamps */
+    bool has_expired;     /* some record was refused for that */
     int64_t record_number;
     int64_t bad_records;
     struct arena arena; /* of one record */
@@ -88,10 +94,18 @@ static bool read_json(struct produce *p, struct slice line, struct record_read *
 static bool read_record(struct produce *p, struct slice text, struct record_read *out)
 {
     *out = (struct record_read){.record = p->fixed, .partition = -1};
-    if (p->input == INPUT_JSON) {
-        return read_json(p, text, out);
+    if (!(p->input == INPUT_JSON ? read_json(p, text, out) : read_line(p, text, &out->record))) {
+        return false;
     }
-    return read_line(p, text, &out->record);
+    int64_t timestamp = out->record.timestamp;
+    if (p->retention_ms >= 0 && timestamp >= 0 && system_wall_ms() - timestamp > p->retention_ms) {
+        p->has_expired = true;
+        refuse_record(p,
+                      "is older than the topic's retention.ms=%" PRId64 ", which would delete it",
+                      p->retention_ms);
+        return false;
+    }
+    return true;
 }
 
 static bool add_record(void *arg, struct slice text)
@@ -143,6 +157,13 @@ static void summarise(struct produce *p)
                    counts.records, counts.bytes, failed);
     }
     cli_print(p->cli, &out);
+    if (p->has_expired) {
+        cli_say(
+            p->cli,
+            "to import old records, give --timestamp 0s, which dates them now, or first run: %s",
+            hints_text(p->cli, HINT("config set topic", .names = {slice_str(p->cli->args.words[0]),
+                                                                  slice_str("retention.ms=-1")})));
+    }
     if (failed > 0) {
         cli_fail(p->cli, "%" PRId64 " of %" PRId64 " records were not written", failed,
                  failed + counts.records);
@@ -150,6 +171,32 @@ static void summarise(struct produce *p)
 }
 
 /* ---- the command ---- */
+
+/* A producer need not be allowed to describe its topic, and then refuses nothing. */
+static int64_t retention_of(struct cli *cli, const char *topic)
+{
+    struct configs_resource resource = {METADATA_CONFIG_TOPIC, slice_str(topic)};
+    const struct wire_describe_configs_response *response;
+    if (configs_describe(cli, topic, &(struct configs_question){.resources = &resource, .count = 1},
+                         &response) != ERR_NONE) {
+        return -1;
+    }
+    int64_t retention_ms = -1;
+    bool deletes = false;
+    bool keeps_timestamps = false;
+    for (int32_t i = 0; i < response->results->configs_count; i++) {
+        struct slice name = response->results->configs[i].name;
+        struct slice value = text_strip(response->results->configs[i].value, TEXT_SPACE);
+        if (slice_eq_str(name, "retention.ms")) {
+            retention_ms = text_digits(value, INT64_MAX);
+        } else if (slice_eq_str(name, "cleanup.policy")) {
+            deletes = text_has(value, "delete");
+        } else if (slice_eq_str(name, "message.timestamp.type")) {
+            keeps_timestamps = slice_eq_str(value, "CreateTime");
+        }
+    }
+    return deletes && keeps_timestamps ? retention_ms : -1;
+}
 
 static bool feed(struct produce *p, const char *path)
 {
@@ -180,6 +227,8 @@ static void produce(struct cli *cli)
     p->options.timeout_ms = 1000 * cli_number(cli, "timeout", CLIENT_RECORDS_TIMEOUT_S);
     client_enable_stall_reports(cli);
     p->options.topic = cluster_need(cli, slice_str(args->words[0]), p->partition);
+    bool has_timestamps = p->input == INPUT_JSON || p->fixed.timestamp >= 0;
+    p->retention_ms = has_timestamps ? retention_of(cli, args->words[0]) : -1;
     client_outlast_failures(cli, p->options.timeout_ms);
     p->sender = sender_new(&p->options);
     p->progress.start_ms = client_now_ms(cli);

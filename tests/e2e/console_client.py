@@ -54,12 +54,12 @@ def with_pages(name: str, scheme: str = "http", **settings: object) -> Guarded:
     return node
 
 
-def craft(node: Guarded, *words: str, typed: str = "", status: int = 0) -> str:
-    config = os.path.join(node.dir, "admin.properties")
+def craft(node: Guarded, *words: str, typed: str = "", status: int = 0, user: str = "admin") -> str:
+    config = os.path.join(node.dir, f"{user}.properties")
     with open(config, "w", encoding="utf-8") as file:
         file.write("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="
                    "org.apache.kafka.common.security.plain.PlainLoginModule required "
-                   f'username="admin" password="{password_of("admin")}";\n')
+                   f'username="{user}" password="{password_of(user)}";\n')
     run = subprocess.run([f"{BIN}/craft", *words, "--bootstrap-server", f"127.0.0.1:{node.port}",
                           "--command-config", config], input=typed, text=True,
                          stdout=subprocess.PIPE, timeout=60)

@@ -220,4 +220,15 @@ def a_bad_file_keeps_the_last_good_one_and_stops_a_start() -> None:
         assert "needs authorizer.class.name" in node.refuses()
 
 
+@case
+def craft_produce_refuses_no_old_record_without_the_right_to_read_the_retention() -> None:
+    with Guarded("old", ["alice"]) as node:
+        add_topic(node)
+        node.allow("alice", ("WRITE", "TOPIC", "t"))
+        words = ["produce", "t", "--timestamp", "8d", __file__]
+        craft(node, *words, user="alice")
+        node.allow("alice", ("DESCRIBE_CONFIGS", "TOPIC", "t"))
+        craft(node, *words, user="alice", status=1)
+
+
 main(own_clusters=True)

@@ -4,6 +4,7 @@ import json
 import os
 import pty
 import select
+import shlex
 import signal
 import subprocess
 import threading
@@ -11,7 +12,7 @@ import time
 from collections.abc import Callable
 from contextlib import closing
 
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer, Producer
 
 from cli_lib import FAILED, OK, USAGE, at, craft, json_at
 from lib import BIN, DIR, Cluster, case, main, new_topic, produce_all, read_all, unique, wait_for
@@ -56,7 +57,7 @@ def what_makes_no_sense(cluster):
 # ---- producing ----
 @case
 def what_every_record_has(cluster):
-    topic = new_topic(cluster, "fixed", 2)
+    topic = new_topic(cluster, "fixed", 2, retention_ms=-1)
     at(cluster, "produce", topic, "-p", "1", "-k", "key", "-H", "a=1", "-H", "b=2",
        "--timestamp", "2023-11-14T22:13:20.007Z", text="x\ny\n")
     found = read_all(cluster, topic)
@@ -94,7 +95,7 @@ def files_are_records(cluster):
 @case
 def json_goes_in_as_it_came_out(cluster):
     topic = new_topic(cluster, "out", 3)
-    copy = new_topic(cluster, "in", 3)
+    copy = new_topic(cluster, "in", 3, retention_ms=-1)
     produce_all(cluster, topic, [
         {"key": key, "value": value, "headers": headers, "timestamp": FIRST_MS + n}
         for n, (key, value, headers) in enumerate([
@@ -114,6 +115,37 @@ def json_goes_in_as_it_came_out(cluster):
     assert "line 2 is not valid JSON" in err and "line 3 is for partition 7" in err and \
         "line 4 has a \"value\"" in err, err
     assert json.loads(out)["records"] == 1 and json.loads(out)["failed"] == 3
+
+
+@case
+def a_record_that_retention_would_delete_is_refused(cluster: Cluster) -> None:
+    now_ms, day_ms = int(time.time() * 1000), 86400000
+    export = "".join(json.dumps(record) + "\n" for record in (
+        {"value": "old", "timestamp": now_ms - 8 * day_ms},
+        {"value": "recent", "timestamp": now_ms - 6 * day_ms}, {"value": "undated"}))
+    importing = ["--input", "json", "--key", "k"]
+
+    def values(name: str) -> list[str]:
+        return consumed(cluster, name, "--from-beginning", "--until-end")
+
+    for policy in ("delete", "compact,delete"):
+        topic = new_topic(cluster, "weekly", 1, cleanup_policy=policy)
+        err = at(cluster, "produce", topic, *importing, text=export, status=FAILED)[1]
+        assert "line 1 is older than the topic's retention.ms=604800000" in err, err
+        assert values(topic) == ["recent", "undated"]
+    at(cluster, "produce", topic, "-k", "k", "--timestamp", "8d", text="old\n", status=FAILED)
+    # Both ways that the refusal names.
+    assert "--timestamp 0s" in err, err
+    at(cluster, "produce", topic, *importing, "--timestamp", "0s", text=export)
+    craft(*shlex.split(err.split("first run: craft ")[1].splitlines()[0]))
+    cluster.settle()
+    at(cluster, "produce", topic, *importing, text=export)
+    assert values(topic).count("old") == 2
+    for config in ({"cleanup_policy": "compact"}, {"message_timestamp_type": "LogAppendTime"},
+                   {"retention_ms": 9 * day_ms}):
+        topic = new_topic(cluster, "kept", 1, **config)
+        at(cluster, "produce", topic, *importing, text=export)
+        assert values(topic) == ["old", "recent", "undated"], config
 
 
 @case
@@ -346,6 +378,66 @@ def a_group_goes_on_where_it_was(cluster):
                         "--max-messages", "100")) == 100
     assert not group_of(cluster, other)["offsets"]
     assert consumed(cluster, topic, "-G", other, "--timeout-ms", "5000") == []
+
+
+def kafkas_consumer(cluster: Cluster, topic: str, *words: str) -> list[str]:
+    return subprocess.check_output(
+        [BIN + "/kafka-console-consumer", "--topic", topic, "--bootstrap-server", cluster.bootstrap,
+         *words], text=True, timeout=60).splitlines()
+
+
+@case
+def a_group_skips_nothing_that_is_there(cluster: Cluster) -> None:
+    topic, other = new_topic(cluster, "behind", 1), new_topic(cluster, "unknown", 1)
+    group, kafkas = unique("group"), unique("kafkas")
+    at(cluster, "produce", topic, text="0\n1\n2\n3\n")
+    at(cluster, "produce", other, text="before the group\n")
+    for name in (group, kafkas):
+        assert consumed(cluster, topic, "-G", name, "--from-beginning", "-c", "1") == ["0"]
+    at(cluster, "records", "delete", topic, "--before-offset", "2")
+    out, err = at(cluster, "consume", topic, "-G", group, "-c", "2")
+    assert out == "2\n3\n" and "has no offset 1 any more; going on with 2" in err, err
+    at(cluster, "topic", "alter", topic, "--partitions", "2")
+    at(cluster, "produce", topic, "-p", "1", text="new partition\n")
+    # The other topic is new to the group, so it begins at the end.
+    assert consumed(cluster, topic, other, "-G", group, "-c", "1") == ["new partition"]
+    assert [row["lag"] for row in group_of(cluster, group)["offsets"]] == [0, 0, 0]
+    assert not kafkas_consumer(cluster, topic, "--group", kafkas, "--timeout-ms", "4000")
+
+
+@case
+def only_committed_records_are_printed(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "isolated", 1)
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": topic})
+    producer.init_transactions(60)
+
+    def begin(value: str) -> None:
+        producer.begin_transaction()
+        producer.produce(topic, value, timestamp=FIRST_MS)
+        assert producer.flush(60) == 0
+
+    def read(*words: str) -> tuple[list[str], str]:
+        out, err = at(cluster, "consume", topic, "--until-end", *words)
+        return out.split(), err
+
+    begin("aborted")
+    producer.abort_transaction(60)
+    begin("open")
+    soon = str(int(time.time() + 600) * 1000)  # later than the markers
+    at(cluster, "produce", topic, "--timestamp", soon, text="plain\n")
+    out, err = read("--from-beginning")
+    assert not out and f"{topic}-0: an open transaction hides offsets 2 to 3" in err, err
+    everything = ["aborted", "open", "plain"]
+    assert read("--from-beginning", "--read-uncommitted") == (everything, "")
+    assert kafkas_consumer(cluster, topic, "--from-beginning", "--max-messages", "3") == everything
+    # An offset or a time behind the transaction's start is found all the same.
+    assert not read("--offset", "3")[0]
+    waiting = subprocess.Popen([BIN + "/craft", "consume", topic, "--since", soon, "-c", "1",
+                                "--bootstrap-server", cluster.bootstrap], stdout=subprocess.PIPE)
+    assert at(cluster, "consume", topic, "--from-beginning", "--until", str(FIRST_MS)) == ("", "")
+    producer.commit_transaction(60)
+    assert waiting.communicate(timeout=60)[0] == b"plain\n"
+    assert read("--from-beginning") == (["open", "plain"], "")
 
 
 @case

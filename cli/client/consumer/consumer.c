@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/grow.h"
+#include "cli/client/admin/groups.h"
 #include "cli/client/consumer/outlet.h"
 #include "cli/frame/progress.h"
 
@@ -167,25 +168,60 @@ static enum err begin_with(struct consumer *c, const struct part *part, int64_t 
     return ERR_NONE;
 }
 
-/* Asks where the partitions begin, which also tells who leads them. */
-static enum err begin_given(struct consumer *c)
+static bool has_offset_in(const struct group *group, struct slice topic)
+{
+    for (int32_t i = 0; i < group->offset_count; i++) {
+        if (group->offsets[i].committed >= 0 && slice_eq(group->offsets[i].topic, topic)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Begins with those of the given partitions that begin at `timestamp` if nothing is committed.
+ * Asking for it also tells who leads them. */
+static enum err begin_at(struct consumer *c, const struct group *group, int64_t timestamp)
 {
     struct arena arena = {0};
     struct parts parts = {0};
+    int64_t *committed = ARENA_ARRAY(&arena, (size_t)c->given_count + 1, int64_t);
     for (int32_t i = 0; i < c->given_count; i++) {
-        parts_add(&parts, &arena, c->given[i].topic, c->given[i].partition);
+        const struct member_partition *given = &c->given[i];
+        bool from_begin =
+            c->options.puller->reset == PULLER_EARLIEST || has_offset_in(group, given->topic);
+        if (from_begin == (timestamp == CLUSTER_EARLIEST)) {
+            committed[parts.count] = given->committed;
+            parts_add(&parts, &arena, given->topic, given->partition);
+        }
     }
-    client_restart_clock(c->cli);
-    bool from_begin = c->options.puller->reset == PULLER_EARLIEST;
-    enum err e = cluster_offsets(c->cli, &parts, from_begin ? CLUSTER_EARLIEST : CLUSTER_LATEST);
-    for (int32_t i = 0; i < c->given_count && e == ERR_NONE; i++) {
-        e = begin_with(c, &parts.items[i], c->given[i].committed);
+    enum err e = parts.count > 0 ? cluster_offsets(c->cli, &parts, timestamp) : ERR_NONE;
+    for (int32_t i = 0; i < parts.count && e == ERR_NONE; i++) {
+        e = begin_with(c, &parts.items[i], committed[i]);
     }
     if (e != ERR_NONE && client_why(c->cli)[0] != '\0') {
         cli_complain(c->cli, "%s", client_why(c->cli));
     }
-    c->given = NULL;
     arena_fini(&arena);
+    return e;
+}
+
+static enum err begin_given(struct consumer *c)
+{
+    /* The group's other offsets in a topic may be in partitions of other members. */
+    struct group group = {.name = c->options.member->group, .type = "classic"};
+    bool lacks_offset = false;
+    for (int32_t i = 0; i < c->given_count; i++) {
+        lacks_offset = lacks_offset || c->given[i].committed < 0;
+    }
+    client_restart_clock(c->cli);
+    bool needs_others = lacks_offset && c->options.puller->reset == PULLER_NEAREST;
+    enum err e = needs_others ? group_add_offsets(c->cli, &group) : ERR_NONE;
+    if (e != ERR_NONE) {
+        ask_complain(c->cli, arena_str(&c->cli->arena, group.name), e);
+    }
+    e = e == ERR_NONE ? begin_at(c, &group, CLUSTER_EARLIEST) : e;
+    e = e == ERR_NONE ? begin_at(c, &group, CLUSTER_LATEST) : e;
+    c->given = NULL;
     return e;
 }
 

@@ -24,7 +24,9 @@ struct puller_record {
 
 /* Where to go on when the offset is not there (any more). */
 enum puller_reset {
-    PULLER_NEAREST, /* with the nearest that is there; it is told */
+    /* With the nearest that is there; it is told. Without a committed offset, a group begins at the
+     * end of a topic that is new to it, and at the start of a partition that its topic has got. */
+    PULLER_NEAREST,
     PULLER_EARLIEST,
     PULLER_LATEST,
     PULLER_NONE, /* nowhere: this is an error */

@@ -80,7 +80,8 @@ def a_full_disk_is_emptied_in_each_way(site: Site) -> None:
         site.paste(way)
         wait_for(lambda: shutil.disk_usage(broker.data).free > 8 << 20, DEADLINE_S, "free space")
         site.paste(watch)
-        site.run(f"{CREATE} 1 --if-not-exists; echo new | craft produce clicks --timestamp 1000")
+        site.run(f"{CREATE} 1 --if-not-exists; craft config set topic clicks retention.ms=-1")
+        site.run("echo new | craft produce clicks --timestamp 1000")
 
 
 @procedure("disks#A log directory fails")
