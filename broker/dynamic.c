@@ -9,6 +9,7 @@
 #include "broker/replica/replicas.h"
 #include "daemon/own_controller.h"
 #include "daemon/settings/providers.h"
+#include "metadata/defaults.h"
 #include "metadata/settings/unsupported.h"
 #include "metadata/settings/topic_rules.h"
 
@@ -136,7 +137,9 @@ static bool topic_defaults_differ(const struct broker *broker,
     then.image = previous;
     struct slice no_topic = slice_str("");
     struct arena arena = {0};
-    bool differ = false;
+    bool differ =
+        metadata_has_safe_defaults(previous) != metadata_has_safe_defaults(now.image) ||
+        metadata_min_isr_setting(&then, no_topic) != metadata_min_isr_setting(&now, no_topic);
     size_t at = 0;
     for (const struct setting *row;
          !differ && (row = settings_next(SETTINGS_TOPIC, &at)) != NULL;) {

@@ -350,6 +350,7 @@ void controller_submit(struct controller *c, struct controller_op *op)
         .links = c->options.links,
         .next_offset = c->options.raft.end_offset(c->options.raft.arg),
         .producer_id_min = c->producer_id_min,
+        .voter_count = c->options.raft.voter_count(c->options.raft.arg),
         .node_id = c->options.node_id,
         .api_version = op->api_version,
     };

@@ -65,6 +65,7 @@ struct controller_log {
     /* As node_raise_kraft_version(), which has said that it can be done. */
     enum err (*raise_kraft_version)(void *arg, int32_t epoch, int64_t *offset);
     bool (*has_kafka_voter)(void *arg); /* as node_has_kafka_voter() */
+    size_t (*voter_count)(void *arg);
 };
 
 /* What the rest of the daemon hears. Members may be NULL. */

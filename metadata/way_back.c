@@ -2,6 +2,7 @@
 #include "metadata/way_back.h"
 
 #include "base/text.h"
+#include "metadata/defaults.h"
 #include "metadata/metadata.h"
 #include "metadata/record/format.h"
 #include "metadata/settings/rows.h"
@@ -9,7 +10,7 @@
 static const char *const later_features[] = {METADATA_GROUP_FEATURE,   METADATA_TRANSACTION_FEATURE,
                                              METADATA_ELR_FEATURE,     METADATA_SHARE_FEATURE,
                                              METADATA_STREAMS_FEATURE, METADATA_MIRROR_FEATURE,
-                                             METADATA_REMOTE_FEATURE};
+                                             METADATA_REMOTE_FEATURE,  METADATA_DEFAULTS_FEATURE};
 
 bool metadata_way_back_is_open(const struct metadata_image *image)
 {

@@ -2,13 +2,14 @@
 #include "migrate/copy.h"
 
 #include "daemon/migration.h"
+#include "metadata/defaults.h"
 #include "metadata/metadata.h"
 
 /* Groups of KIP-848, transactions of KIP-890, ISRs that shrink to nothing (KIP-966), share groups,
- * streams groups. */
+ * streams groups, and defaults that are not Kafka's. */
 const char *const migrate_features[] = {
     METADATA_GROUP_FEATURE "=0", METADATA_TRANSACTION_FEATURE "=0", METADATA_ELR_FEATURE "=0",
-    METADATA_SHARE_FEATURE "=0", METADATA_STREAMS_FEATURE "=0"};
+    METADATA_SHARE_FEATURE "=0", METADATA_STREAMS_FEATURE "=0",     METADATA_DEFAULTS_FEATURE "=0"};
 _Static_assert(ARRAY_LEN(migrate_features) == MIGRATE_FEATURES, "the header says how many");
 
 enum err migrate_levels_read(const struct settings *settings, struct migrate_levels *out,

@@ -15,7 +15,7 @@ struct migrate_levels {
 
 /* The same for daemon_format(). */
 extern const char *const migrate_features[];
-enum { MIGRATE_FEATURES = 5 };
+enum { MIGRATE_FEATURES = 6 };
 
 /* `settings` are a controller's. Errors: ERR_CONFIG with a sentence in `why`. */
 enum err migrate_levels_read(const struct settings *settings, struct migrate_levels *out,

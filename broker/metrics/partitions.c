@@ -61,7 +61,7 @@ static const struct metric metrics[COLUMNS] = {
 static void fill_leader(struct replica *r, double *row)
 {
     const struct partition_state *state = &r->part.state;
-    int min_isr = metrics_min_isr(r);
+    int min_isr = partition_min_isr(&r->part);
     row[REPLICAS] = metrics_replication_factor(r);
     row[IN_SYNC] = state->isr_count;
     row[UNDER_REPLICATED] = row[IN_SYNC] < row[REPLICAS];

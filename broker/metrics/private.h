@@ -71,12 +71,4 @@ static inline int metrics_replication_factor(const struct replica *r)
     return p == NULL ? r->part.state.replicas_count : p->replica_count - p->adding_count;
 }
 
-/* How many the ISR must have for acks=all, by what the partition can have. */
-static inline int metrics_min_isr(const struct replica *r)
-{
-    int replicas = r->part.state.replicas_count;
-    int wanted = r->part.config.min_insync_replicas;
-    return wanted < replicas ? wanted : replicas;
-}
-
 #endif

@@ -80,7 +80,7 @@ static void add(struct sums *sums, const struct replica *r)
     const struct partition_state *state = &r->part.state;
     sums->partitions++;
     if (metrics_is_leader(r)) {
-        int min_isr = metrics_min_isr(r);
+        int min_isr = partition_min_isr(&r->part);
         sums->leaders++;
         sums->under_replicated += state->isr_count < state->replicas_count &&
                                   state->isr_count < metrics_replication_factor(r);

@@ -1,6 +1,7 @@
 /* See settings.h. */
 #include "broker/mirror/settings.h"
 
+#include "metadata/defaults.h"
 #include "metadata/remote.h"
 #include "metadata/settings/rows.h"
 
@@ -125,6 +126,7 @@ struct mirror_defaults mirror_defaults_of(const struct settings_view *view, bool
         defaults.durability[i] = number_of(
             settings_topic_effective(view, slice_str(""), durability[i].name, &arena).value);
     }
+    defaults.durability[MIN_ISR] = metadata_min_isr_setting(view, slice_str(""));
     arena_fini(&arena);
     return defaults;
 }
@@ -162,6 +164,9 @@ static void plan_durability(struct mirror_settings *plan, size_t setting, bool i
     }
     int64_t theirs = number_of(value);
     int64_t ours = our_number(plan, name, plan->defaults->durability[setting]);
+    if (setting == MIN_ISR && ours == METADATA_MIN_ISR_UNSET) {
+        ours = metadata_min_isr(METADATA_MIN_ISR_UNSET, (size_t)plan->mirror->replication_factor);
+    }
     if (is_new && is_stricter(setting, possible(plan, setting, theirs), ours)) {
         ours = possible(plan, setting, theirs);
         set(plan, name, text_of(name, ours, plan->arena));

@@ -2,6 +2,7 @@
 #include "broker/partition/partition.h"
 
 #include "broker/partition/private.h"
+#include "metadata/defaults.h"
 
 /* As a leader it would serve records again whose deletion was acknowledged while it was away. */
 static bool has_deleted_records(const struct partition *p, const struct partition_remote *remote)
@@ -136,9 +137,12 @@ static enum partition_isr_outcome apply_answer(struct partition *p,
         p->proposal_in_flight = true;
         return PARTITION_ISR_WAIT;
     }
-    if (loses_member(p, state)) {
-        /* Whether fewer may acknowledge depends on min.insync.replicas, which may have been raised
-         * before the ISR shrank: the metadata log brings both, in their order. */
+    int min_isr_when_moved =
+        metadata_min_isr(p->config.min_insync_replicas, (size_t)p->state.replicas_count);
+    if (loses_member(p, state) || partition_min_isr(p) < min_isr_when_moved) {
+        /* Whether so few may acknowledge depends on the minimum. It may have been raised before the
+         * ISR shrank, or by a reassignment that this ISR has completed: the metadata log brings
+         * all of that, in its order. */
         p->proposal_in_flight = true;
         return PARTITION_ISR_WAIT;
     }

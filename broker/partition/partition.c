@@ -158,6 +158,7 @@ enum partition_change partition_apply(struct partition *p, const struct partitio
     ASSERT(state->replicas_count <= PARTITION_REPLICAS_MAX);
     ASSERT(state->isr_count <= PARTITION_REPLICAS_MAX);
     if (p->known && state->partition_epoch <= p->state.partition_epoch) {
+        p->state.adding_count = state->adding_count; /* a response to AlterPartition lacks it */
         return PARTITION_CHANGE_NONE;
     }
     ASSERT(state->leader_epoch >= p->state.leader_epoch);

@@ -5,7 +5,6 @@
 
 #include "base/text.h"
 #include "metadata/metadata.h"
-#include "metadata/record/format.h"
 
 int16_t releases_read(struct cli *cli, const char *option)
 {
@@ -24,10 +23,7 @@ int16_t releases_read(struct cli *cli, const char *option)
 
 bool releases_have(const char *feature)
 {
-    return strcmp(feature, METADATA_VERSION_FEATURE) != 0 &&
-           strcmp(feature, METADATA_ENCODING_FEATURE) != 0 &&
-           strcmp(feature, METADATA_MIRROR_FEATURE) != 0 &&
-           strcmp(feature, METADATA_REMOTE_FEATURE) != 0;
+    return strcmp(feature, METADATA_VERSION_FEATURE) != 0 && strstr(feature, "craft.") != feature;
 }
 
 void releases_print_levels(struct cli *cli)

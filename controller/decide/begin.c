@@ -2,6 +2,7 @@
 #include "controller/decide/begin.h"
 
 #include "controller/decide/elr.h"
+#include "metadata/record/format.h"
 
 static void add_level(struct decision *out, struct slice name, int16_t level)
 {
@@ -44,6 +45,9 @@ static bool add_levels_of_kafka(const struct decide_input *in, struct decision *
     struct buf why = {0};
     metadata_first_levels_init(&levels, in->supported);
     enum err e = metadata_first_levels_release(&levels, slice_str("3.9"), &why);
+    if (e == ERR_NONE) {
+        e = metadata_first_levels_feature(&levels, slice_str(METADATA_ENCODING_FEATURE "=0"), &why);
+    }
     size_t count = e == ERR_NONE ? metadata_first_levels_records(&levels, records) : 0;
     for (size_t i = 0; i < count; i++) {
         *decision_add(out, records[i].type) = records[i];

@@ -34,6 +34,7 @@ struct decide_input {
     /* controller_mutation_rate: a topic is refused once the request has created or deleted more
      * partitions than this. NULL: no limit. */
     const int64_t *mutations_left;
+    size_t voter_count;
     int32_t node_id;
     int16_t api_version; /* of the request, where the answer depends on it */
 };

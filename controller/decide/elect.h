@@ -59,7 +59,7 @@ struct decide_change {
     int32_t leaving;    /* must not lead whatever its registration says; -1: none */
     int32_t joining;    /* may lead although it is still registered as fenced; -1: none */
     int32_t lost;       /* its log cannot be relied on any more; -1: none */
-    int32_t min_isr;    /* of the topic, where it is known already; else 0 */
+    int32_t min_isr;    /* decide_min_isr(), where it is known already; else 0 */
     int32_t settled;    /* its replica is in the directory `settled_in` from now on; -1: none */
     struct uuid settled_in;
     bool moved; /* the settled replica has the log that it had before */

@@ -1,7 +1,7 @@
 /* Who is eligible, and the number that it depends on; see elr.h. */
 #include "controller/decide/elr.h"
 
-#include <stdlib.h>
+#include "metadata/defaults.h"
 
 bool decide_elr_enabled(const struct metadata_image *image)
 {
@@ -10,25 +10,21 @@ bool decide_elr_enabled(const struct metadata_image *image)
 
 int32_t decide_min_isr(const struct decide_input *in, struct slice topic)
 {
-    struct settings_view view = {in->settings, in->image, -1};
-    struct settings_effective now =
-        settings_topic_effective(&view, topic, DECIDE_MIN_ISR, in->arena);
-    /* A file speaks for one node only. */
-    bool known = now.source == SETTINGS_SOURCE_TOPIC || now.source == SETTINGS_SOURCE_CLUSTER;
-    return known ? (int32_t)strtol(now.value, NULL, 10) : 1;
+    struct settings_view view = {NULL, in->image, -1}; /* a file speaks for one node only */
+    return metadata_min_isr_setting(&view, topic);
 }
 
 /* ---- who is eligible ---- */
 
-static bool can_commit(size_t isr_count, size_t replica_count, int32_t min_isr)
+static bool can_commit(size_t isr_count, int32_t min_isr)
 {
-    return isr_count > 0 && (int64_t)isr_count >= min_i64(min_isr, (int64_t)replica_count);
+    return isr_count > 0 && (int64_t)isr_count >= min_isr;
 }
 
 /* Does the ISR stay too small to commit anything? */
 static bool commits_nothing(const struct decide_elr_change *change)
 {
-    bool acknowledges = can_commit(change->isr.count, change->replicas.count, change->min_isr);
+    bool acknowledges = can_commit(change->isr.count, change->min_isr);
     /* Switched off, an ISR keeps its last member, but one that is empty already needs its ELR. */
     return !acknowledges && (change->min_isr > 0 || change->partition->isr_count == 0);
 }
@@ -68,7 +64,7 @@ struct metadata_ids decide_elr_after(struct arena *arena, const struct decide_el
 /* It stays in the metadata when min.insync.replicas is lowered, but counts no longer. */
 static struct metadata_ids valid_former_elr(const struct metadata_partition *p, int32_t min_isr)
 {
-    bool commits = can_commit(p->isr_count, p->replica_count, min_isr);
+    bool commits = can_commit(p->isr_count, min_isr);
     return commits ? (struct metadata_ids){NULL, 0} : metadata_former_elr(p);
 }
 
@@ -79,7 +75,7 @@ struct metadata_ids decide_former_elr_after(struct arena *arena,
     if (!commits_nothing(change)) {
         return (struct metadata_ids){NULL, 0};
     }
-    struct metadata_ids former = valid_former_elr(p, change->min_isr);
+    struct metadata_ids former = valid_former_elr(p, change->min_isr_before);
     int32_t *items = ARENA_ARRAY(arena, change->replicas.count, int32_t);
     size_t count = 0;
     for (size_t i = 0; i < change->replicas.count; i++) {
@@ -119,7 +115,8 @@ enum err decide_elr_check_config(const struct decide_input *in, struct slice bro
                          "set it for the whole cluster or for topics.");
         return ERR_INVALID_CONFIG;
     }
-    if (slice_is_null(value) && decide_elr_keeps(in->image, broker, name)) {
+    if (slice_is_null(value) && decide_elr_keeps(in->image, broker, name) &&
+        !metadata_has_safe_defaults(in->image)) {
         *why = slice_str("Cluster-level min.insync.replicas cannot be removed while ELR is "
                          "enabled; set another value.");
         return ERR_INVALID_CONFIG;
@@ -160,9 +157,10 @@ static void keep_eligible(const struct decide_input *in, struct slice topic, str
 static void clear_former(const struct decide_input *in, const struct metadata_topic *topic,
                          struct decision *out)
 {
-    int32_t min_isr = decide_elr_enabled(in->image) ? decide_min_isr(in, topic->name) : 0;
+    int32_t setting = decide_elr_enabled(in->image) ? decide_min_isr(in, topic->name) : 0;
     for (int32_t i = 0; i < topic->partition_count; i++) {
         const struct metadata_partition *p = metadata_partition(topic, i);
+        int32_t min_isr = metadata_min_isr_of(in->image, setting, p);
         if (valid_former_elr(p, min_isr).count < metadata_former_elr(p).count) {
             decision_add(out, METADATA_RECORD_PARTITION_CHANGE)->partition_change =
                 METADATA_PARTITION_CHANGE(topic->id, i);

@@ -3,7 +3,7 @@
  * A leader acknowledges nothing while its ISR has fewer than min.insync.replicas members. So who
  * leaves an ISR that is, or gets, too small has everything, and may lead when the ISR is empty,
  * until its log cannot be relied on any more. All leaders and the controller must mean the same
- * number: it is that of the topic, else that of the whole cluster, else 1.
+ * number: it is that of the topic, else that of the whole cluster, else the default.
  */
 #ifndef CONTROLLER_DECIDE_ELR_H
 #define CONTROLLER_DECIDE_ELR_H
@@ -14,7 +14,7 @@
 
 bool decide_elr_enabled(const struct metadata_image *image);
 
-/* min.insync.replicas of the topic as everybody knows it; 1 while nobody has said so. */
+/* metadata_min_isr_setting() of the topic as everybody knows it. */
 int32_t decide_min_isr(const struct decide_input *in, struct slice topic);
 
 /* A partition that changes. */
@@ -23,7 +23,8 @@ struct decide_elr_change {
     struct metadata_ids isr;                    /* as they will be */
     struct metadata_ids replicas;
     int32_t lost;    /* the log of this broker's replica cannot be relied on; -1: none */
-    int32_t min_isr; /* 0: the feature is off, nobody becomes eligible */
+    int32_t min_isr; /* in effect afterwards; 0: the feature is off, nobody becomes eligible */
+    int32_t min_isr_before;
 };
 
 struct metadata_ids decide_elr_after(struct arena *arena, const struct decide_elr_change *change);
@@ -38,7 +39,8 @@ struct metadata_ids decide_former_elr_after(struct arena *arena,
 enum err MUST_USE decide_elr_check_config(const struct decide_input *in, struct slice broker,
                                           struct slice name, struct slice value, struct slice *why);
 
-/* Does the cluster have its own value, which must not go away? */
+/* Does the cluster have its own value, which must not go away unless its deletion is asked for?
+ * That needs the safe defaults. A broker whose file has a value then registers again. */
 bool decide_elr_keeps(const struct metadata_image *image, struct slice broker, struct slice name);
 
 /* The records that go with a change of min.insync.replicas of a topic, or ("") of all. They are of

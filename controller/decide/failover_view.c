@@ -5,6 +5,7 @@
 
 #include "base/grow.h"
 #include "controller/decide/elr.h"
+#include "metadata/defaults.h"
 
 void failover_add_partition(const struct decide_input *in, const struct metadata_partition_iter *at,
                             struct failover_plan *plan)
@@ -68,12 +69,10 @@ size_t failover_needed(struct failover_team *team, const struct metadata_topic *
     if (team->topic != topic) {
         const struct decide_input *in = team->in;
         struct settings_view view = {in->settings, in->image, -1};
-        const char *value =
-            settings_topic_effective(&view, topic->name, DECIDE_MIN_ISR, in->arena).value;
         team->topic = topic;
-        team->min_isr = (size_t)strtol(value, NULL, 10);
+        team->min_isr = metadata_min_isr_setting(&view, topic->name);
     }
-    return min_size(team->min_isr, p->replica_count);
+    return (size_t)metadata_min_isr_of(team->in->image, team->min_isr, p);
 }
 
 size_t failover_isr_under(const struct failover_team *team, const struct metadata_partition *p,

@@ -4,13 +4,17 @@
 #include "controller/decide/drained.h"
 #include "controller/decide/full.h"
 #include "controller/decide/links.h"
+#include "metadata/defaults.h"
+
+/* The flag outlasts the shutdown, until the broker registers again. */
+static bool is_shutting_down(const struct metadata_broker *broker)
+{
+    return broker->in_controlled_shutdown && !broker->fenced;
+}
 
 static bool is_usable(const struct metadata_broker *broker, struct metadata_ids drained)
 {
-    /* The flag outlasts the shutdown, until the broker registers again. */
-    bool is_shutting_down = broker->in_controlled_shutdown && !broker->fenced;
-    return !is_shutting_down && metadata_broker_has_room(broker) &&
-           !metadata_ids_contain(drained, broker->id);
+    return metadata_broker_has_room(broker) && !metadata_ids_contain(drained, broker->id);
 }
 
 /* Index of the rack called `name`; added at its place in the order of names if it is new. */
@@ -41,7 +45,8 @@ static bool any_takes_writes(const struct decide_input *in, struct metadata_ids 
     struct metadata_iter it = metadata_brokers(in->image);
     const struct metadata_broker *broker;
     while ((broker = metadata_broker_next(&it)) != NULL) {
-        if (is_usable(broker, drained) && !broker->fenced && takes_writes(in, broker)) {
+        if (is_usable(broker, drained) && !broker->fenced && !is_shutting_down(broker) &&
+            takes_writes(in, broker)) {
             return true;
         }
     }
@@ -49,7 +54,7 @@ static bool any_takes_writes(const struct decide_input *in, struct metadata_ids 
 }
 
 static void collect_brokers(struct decide_placer *placer, const struct decide_input *in,
-                            struct metadata_ids drained)
+                            struct metadata_ids drained, bool needs_all)
 {
     size_t brokers = metadata_broker_count(in->image);
     bool has_choice = any_takes_writes(in, drained);
@@ -57,11 +62,12 @@ static void collect_brokers(struct decide_placer *placer, const struct decide_in
     struct metadata_iter it = metadata_brokers(in->image);
     const struct metadata_broker *broker;
     while ((broker = metadata_broker_next(&it)) != NULL) {
-        if (!is_usable(broker, drained)) {
+        if (!is_usable(broker, drained) || (is_shutting_down(broker) && !needs_all)) {
             continue;
         }
         struct decide_rack *rack = &placer->racks[rack_of(placer, broker->rack)];
-        bool last_choice = broker->fenced || (has_choice && !takes_writes(in, broker));
+        bool last_choice =
+            broker->fenced || is_shutting_down(broker) || (has_choice && !takes_writes(in, broker));
         struct decide_ring *ring = last_choice ? &rack->fenced : &rack->unfenced;
         if (ring->brokers == NULL) {
             ring->brokers = ARENA_ARRAY(in->arena, brokers, int32_t);
@@ -75,8 +81,8 @@ static void ring_shuffle(struct decide_ring *ring, struct prng *prng)
     ring->start = ring->count == 0 ? 0 : prng_below(prng, ring->count);
 }
 
-enum err decide_placer_init(struct decide_placer *placer, const struct decide_input *in,
-                            int32_t replication_factor, struct slice *why)
+static enum err init(struct decide_placer *placer, const struct decide_input *in,
+                     int32_t replication_factor, bool needs_all, struct slice *why)
 {
     *placer = (struct decide_placer){0};
     *why = SLICE_NULL;
@@ -87,7 +93,7 @@ enum err decide_placer_init(struct decide_placer *placer, const struct decide_in
     }
     struct metadata_ids drained = decide_drained(in->settings, in->image, in->arena);
     const char *note = drained.count == 0 ? "" : " Brokers in " DECIDE_DRAINED " do not count.";
-    collect_brokers(placer, in, drained);
+    collect_brokers(placer, in, drained, needs_all);
     size_t total = 0;
     size_t unfenced = 0;
     for (size_t i = 0; i < placer->rack_count; i++) {
@@ -116,6 +122,34 @@ enum err decide_placer_init(struct decide_placer *placer, const struct decide_in
     placer->start = prng_below(in->prng, placer->rack_count);
     placer->replication_factor = (size_t)replication_factor;
     return ERR_NONE;
+}
+
+enum err decide_placer_init(struct decide_placer *placer, const struct decide_input *in,
+                            int32_t replication_factor, struct slice *why)
+{
+    return init(placer, in, replication_factor, false, why);
+}
+
+enum err decide_placer_init_default(struct decide_placer *placer, const struct decide_input *in,
+                                    struct slice *why)
+{
+    static const char name[] = "default.replication.factor";
+    struct settings_view view = {in->settings, in->image, -1};
+    bool is_set = settings_is_set(in->settings, name);
+    int32_t factor =
+        is_set ? settings_int(in->settings, name) : metadata_default_factor(&view, in->voter_count);
+    enum err e = init(placer, in, factor, false, why);
+    if (e != ERR_NONE && !is_set) {
+        e = init(placer, in, factor, true, why);
+    }
+    if (e != ERR_NONE && factor > 1) {
+        *why = decide_text(in->arena,
+                           "%.*s %s is %" PRId32 "%s. Start more brokers, give the topic a "
+                           "replication factor, or change that setting on the controllers.",
+                           SLICE_ARG(*why), name, factor,
+                           is_set ? "" : " by default, for this many brokers or controllers");
+    }
+    return e;
 }
 
 /* -1: every broker of the ring has its replica of this partition already. */

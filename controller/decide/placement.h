@@ -43,6 +43,11 @@ struct decide_placer {
 enum err MUST_USE decide_placer_init(struct decide_placer *placer, const struct decide_input *in,
                                      int32_t replication_factor, struct slice *why);
 
+/* The same with default.replication.factor. If that is not set, a broker in controlled shutdown
+ * counts as fenced where it is needed: a rolling restart neither lowers the factor nor refuses. */
+enum err MUST_USE decide_placer_init_default(struct decide_placer *placer,
+                                             const struct decide_input *in, struct slice *why);
+
 /* The replicas of the next partition, from `arena`. */
 struct metadata_ids decide_place(struct decide_placer *placer, struct arena *arena);
 

@@ -8,6 +8,7 @@
 #include "controller/decide/names.h"
 #include "controller/decide/placement.h"
 #include "controller/decide/tiers.h"
+#include "metadata/defaults.h"
 #include "metadata/settings/topic_rules.h"
 
 /* From which versions on the answers changed. */
@@ -133,13 +134,9 @@ static void tell_configs(struct creation *c, const struct wire_create_topics_req
     if (c->defaults == NULL) {
         make_defaults(c);
     }
-    result->configs = c->defaults;
     result->configs_count = c->default_count;
-    if (topic->configs_count <= 0) {
-        return;
-    }
     size_t count = (size_t)c->default_count;
-    result->configs = ARENA_ARRAY(c->in->arena, count + (size_t)topic->configs_count,
+    result->configs = ARENA_ARRAY(c->in->arena, count + (size_t)max_i64(topic->configs_count, 0),
                                   struct wire_create_topics_response_topics_configs);
     memcpy(result->configs, c->defaults, count * sizeof result->configs[0]);
     for (size_t i = 0; i < count; i++) {
@@ -147,6 +144,12 @@ static void tell_configs(struct creation *c, const struct wire_create_topics_req
         if (!slice_is_null(given)) {
             result->configs[i].value = given;
             result->configs[i].config_source = SETTINGS_SOURCE_TOPIC;
+        } else if (result->configs[i].config_source == SETTINGS_SOURCE_DEFAULT &&
+                   slice_eq_str(result->configs[i].name, "min.insync.replicas") &&
+                   metadata_has_safe_defaults(c->in->image)) {
+            result->configs[i].value = decide_text(
+                c->in->arena, "%" PRId32,
+                metadata_min_isr(METADATA_MIN_ISR_UNSET, (size_t)result->replication_factor));
         }
     }
     add_internal_configs(topic, result);
@@ -182,13 +185,12 @@ static enum err place_partitions(struct creation *c,
                                       "value.");
         return ERR_INVALID_REPLICATION_FACTOR;
     }
-    int32_t factor = topic->replication_factor == -1
-                         ? settings_int(in->settings, "default.replication.factor")
-                         : topic->replication_factor;
     struct decide_placer placer;
-    TRY(decide_placer_init(&placer, in, factor, why));
+    TRY(topic->replication_factor == -1
+            ? decide_placer_init_default(&placer, in, why)
+            : decide_placer_init(&placer, in, topic->replication_factor, why));
     result->num_partitions = (int32_t)wanted_partitions(in, topic);
-    result->replication_factor = (int16_t)factor;
+    result->replication_factor = (int16_t)placer.replication_factor;
     for (int32_t i = 0; i < result->num_partitions; i++) {
         struct metadata_ids replicas = decide_place(&placer, in->arena);
         struct decide_new_partition partition = {result->topic_id, i, replicas};

@@ -1,6 +1,8 @@
 /* See isr_log.h. */
 #include "daemon/isr_log.h"
 
+#include "metadata/defaults.h"
+
 static const struct {
     enum log_level level;
     const char *event;
@@ -15,7 +17,7 @@ struct walk {
     struct isr_log *log;
     const struct settings_view *view;
     const struct metadata_topic *topic; /* that `min_isr` is of */
-    int64_t min_isr;
+    int32_t min_isr;
 };
 
 static void end_window(void *arg)
@@ -45,10 +47,9 @@ static enum isr_change classify(struct walk *walk, const struct metadata_partiti
     }
     if (walk->topic != diff->topic) {
         walk->topic = diff->topic;
-        walk->min_isr = settings_topic_long(walk->view, diff->topic->name, "min.insync.replicas");
+        walk->min_isr = metadata_min_isr_setting(walk->view, diff->topic->name);
     }
-    int64_t needed = min_i64(walk->min_isr, (int64_t)metadata_replicas(diff->after).count);
-    if ((int64_t)after.count < needed) {
+    if ((int64_t)after.count < metadata_min_isr_of(walk->view->image, walk->min_isr, diff->after)) {
         return ISR_UNDER_MIN;
     }
     return kept < assigned ? ISR_SHRUNK : ISR_REASSIGNED;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "metadata/defaults.h"
 #include "metadata/settings/rows.h"
 
 /* Milliseconds of the unit that a name ends with. */
@@ -32,6 +33,8 @@ enum { FALLBACKS_MAX = 4 };
 struct builder {
     const struct settings_view *view;
     const struct setting *row; /* what was asked for */
+    struct slice topic;        /* "": none */
+    bool skips_defaults;
     struct arena *arena;
     const struct setting *servers[FALLBACKS_MAX]; /* the server settings behind it, in order */
     size_t server_count;
@@ -99,9 +102,12 @@ static void add_servers(struct builder *b)
             add(b, SETTINGS_SOURCE_STATIC, b->servers[i], text);
         }
     }
-    for (size_t i = 0; i < b->server_count && !is_done(b); i++) {
-        if (b->servers[i]->default_text != NULL) {
-            add(b, SETTINGS_SOURCE_DEFAULT, b->servers[i], b->servers[i]->default_text);
+    for (size_t i = 0; i < b->server_count && !is_done(b) && !b->skips_defaults; i++) {
+        const struct setting *row = b->servers[i];
+        const char *text = metadata_default_text(b->view, b->topic, row->name, b->arena);
+        text = text != NULL ? text : row->default_text;
+        if (text != NULL) {
+            add(b, SETTINGS_SOURCE_DEFAULT, row, text);
         }
     }
 }
@@ -123,6 +129,7 @@ static void build(struct builder *b, enum settings_scope scope, struct slice res
     find_servers(b, scope);
     b->wanted = min_size(b->wanted, 2 + 4 * b->server_count);
     b->chain.links = ARENA_ARRAY(b->arena, b->wanted, struct settings_effective);
+    b->topic = scope == SETTINGS_TOPIC ? resource : slice_str("");
     if (scope == SETTINGS_TOPIC) {
         add_dynamic(b, SETTINGS_SOURCE_TOPIC, METADATA_CONFIG_TOPIC, resource, b->row);
     } else if (scope == SETTINGS_GROUP) {
@@ -131,7 +138,7 @@ static void build(struct builder *b, enum settings_scope scope, struct slice res
     add_servers(b);
     if (!is_done(b) && (b->chain.count == 0 ||
                         b->chain.links[b->chain.count - 1].source != SETTINGS_SOURCE_DEFAULT)) {
-        add(b, SETTINGS_SOURCE_DEFAULT, b->row, b->row->default_text);
+        add(b, SETTINGS_SOURCE_DEFAULT, b->row, b->skips_defaults ? NULL : b->row->default_text);
     }
 }
 
@@ -166,6 +173,16 @@ struct settings_effective settings_topic_effective(const struct settings_view *v
                                                    struct arena *arena)
 {
     return strongest(view, SETTINGS_TOPIC, topic, name, arena);
+}
+
+struct settings_effective settings_topic_set(const struct settings_view *view, struct slice topic,
+                                             const char *name, struct arena *arena)
+{
+    struct builder b = builder_of(view, SETTINGS_TOPIC, name, arena);
+    b.wanted = 1;
+    b.skips_defaults = true;
+    build(&b, SETTINGS_TOPIC, topic);
+    return b.chain.links[0];
 }
 
 struct settings_effective settings_group_effective(const struct settings_view *view,

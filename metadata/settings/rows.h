@@ -100,6 +100,10 @@ bool settings_parse_double(struct slice text, double *out);
 
 bool settings_parse_offset_reset(struct slice text, struct settings_offset_reset *out);
 
+/* As settings_topic_effective(), but the value of a default is NULL. */
+struct settings_effective settings_topic_set(const struct settings_view *view, struct slice topic,
+                                             const char *name, struct arena *arena);
+
 /* As settings_topic_effective(); the bounds are not applied. */
 struct settings_effective settings_group_effective(const struct settings_view *view,
                                                    struct slice group, const char *name,

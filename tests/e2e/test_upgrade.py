@@ -13,7 +13,7 @@ NEWEST = 33
 ELR = "eligible.leader.replicas.version"
 SHARE, STREAMS = "share.version", "streams.version"
 ENCODING, REMOTE = "craft.metadata.encoding", "craft.remote.version"
-MIRROR = "craft.mirror.version"
+MIRROR, DEFAULTS = "craft.mirror.version", "craft.defaults.version"
 OLD = f"metadata.version=24,group.version=0,transaction.version=0,{ELR}=0,{SHARE}=0,{STREAMS}=0"
 
 
@@ -162,14 +162,15 @@ def a_cluster_begins_at_the_levels_it_was_formatted_with(cluster):
         return {row["feature"]: row["finalized"] for row in rows}
     wait_for(lambda: levels() == {"metadata.version": 21, "group.version": 0,
                                   "transaction.version": 0, ELR: 0, "kraft.version": 1,
-                                  SHARE: 0, STREAMS: 0, ENCODING: 1, REMOTE: 0, MIRROR: 0}, 20,
+                                  SHARE: 0, STREAMS: 0, ENCODING: 1, REMOTE: 0, MIRROR: 0,
+                                  DEFAULTS: 0}, 20,
              "the levels of 3.9")
     status, _, err = cluster.craft("feature", "upgrade", "--latest",
                                    "--bootstrap-controller", alone.address)
     assert status == 0, err
     assert levels() == {"metadata.version": NEWEST, "group.version": 1,
                         "transaction.version": 2, ELR: 1, "kraft.version": 1,
-                        SHARE: 2, STREAMS: 1, ENCODING: 1, REMOTE: 0, MIRROR: 0}
+                        SHARE: 2, STREAMS: 1, ENCODING: 1, REMOTE: 0, MIRROR: 0, DEFAULTS: 1}
 
 
 def kafka_features(*words):
@@ -199,7 +200,7 @@ def every_release_is_reached_by_its_name(cluster):
     def levels():
         rows = cluster.craft_json("feature", "describe", *asked)
         return {row["feature"]: row["finalized"] for row in rows
-                if row["feature"] not in (ENCODING, REMOTE, MIRROR)}
+                if row["feature"] not in (ENCODING, REMOTE, MIRROR, DEFAULTS)}
     wait_for(lambda: levels()["metadata.version"] == 7, 20, "the level of 3.3")
     for release in ("3.4", "3.5", "3.6", "3.7", "3.8", "3.9", "4.0", "4.1", "4.2", "4.3",
                     "4.4"):

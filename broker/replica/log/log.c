@@ -12,6 +12,7 @@
 #include "broker/replica/log/producers.h"
 #include "broker/replica/log/start.h"
 #include "broker/replica/replicas_private.h"
+#include "metadata/defaults.h"
 #include "proto/kafka/compress.h"
 #include "store/log/prefix.h"
 
@@ -159,8 +160,10 @@ static const struct resolved_settings *resolve(const struct replica *r)
     if (!last->is_valid || !uuid_eq(last->topic_id, topic_id)) {
         *last = (struct resolved_settings){true, topic_id, .replica = resolve_replica(r)};
         last->log = resolve_log(r, last->replica.compact);
+        struct settings_view view = broker_settings_view(r->broker);
         last->partition = (struct partition_config){
-            .min_insync_replicas = (int32_t)replica_log_setting(r, "min.insync.replicas"),
+            .min_insync_replicas = metadata_min_isr_setting(&view, slice_str(r->topic)),
+            .skips_adding = metadata_has_safe_defaults(image),
             .replica_lag_time_max_ms =
                 settings_long(r->broker->settings, "replica.lag.time.max.ms")};
     }

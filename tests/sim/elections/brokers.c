@@ -38,6 +38,7 @@ static void fill_state(const struct control *k, int32_t epoch, struct partition_
     out->partition_epoch = epoch;
     out->recovering = k->recovering;
     out->replicas_count = out->isr_count = 0;
+    out->adding_count = __builtin_popcount(k->adding);
     for (int i = 0; i < BROKERS && k->order[i] != NOBODY; i++) {
         out->replicas[out->replicas_count++] = k->order[i] + 1;
         if (has(k->isr, k->order[i])) {
@@ -76,7 +77,8 @@ static void load_with(const struct move *m, const struct control *k, int broker,
     x->fenced = k->fenced;
     x->eligibility = (struct partition_eligibility){may_join, x};
     fill_state(k, PARTITION_EPOCH, &state);
-    partition_init(p, broker + 1, &(struct partition_config){m->config->min_isr, LAG_MS});
+    struct partition_config config = {m->config->min_isr, true, LAG_MS};
+    partition_init(p, broker + 1, &config);
     p->local_broker_epoch = BROKER_EPOCH;
     partition_apply(p, &state, NOW_MS, &x->effects);
     partition_set_log(p, 0, r->log.count, r->high_watermark);

@@ -70,7 +70,7 @@ END_TEST
 START_TEST(the_high_watermark_is_clamped_into_the_log)
 {
     struct partition p;
-    struct partition_config config = {1, LAG_MS};
+    struct partition_config config = {1, false, LAG_MS};
     partition_init(&p, ME, &config);
     partition_set_log(&p, 5, 10, 99);
     ck_assert_int_eq(p.high_watermark, 10);
@@ -251,7 +251,7 @@ END_TEST
 
 static void follow(struct partition *p, int64_t start, int64_t end, int64_t hw)
 {
-    struct partition_config config = {1, LAG_MS};
+    struct partition_config config = {1, false, LAG_MS};
     partition_init(p, ME, &config);
     partition_set_log(p, start, end, hw);
     ck_assert_int_eq(apply(p, state_with(F2, 5, 10, "12"), 0), PARTITION_CHANGE_NEW_FOLLOWER);

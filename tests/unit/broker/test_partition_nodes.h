@@ -404,7 +404,7 @@ static void crash(struct world *w, int id)
 static void start(struct world *w, int id)
 {
     struct node *n = &w->nodes[id];
-    struct partition_config config = {MIN_ISR, LAG_MS};
+    struct partition_config config = {MIN_ISR, false, LAG_MS};
     int64_t end = n->part.log_end_offset;
     partition_init(&n->part, id, &config);
     partition_set_log(&n->part, 0, end, n->checkpointed_hw);

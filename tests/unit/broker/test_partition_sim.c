@@ -281,7 +281,7 @@ static struct world *new_world(uint64_t seed, bool trace)
     w->states[0] = (struct partition_state){
         .replicas = {0, 1, 2}, .replicas_count = 3, .isr = {0, 1, 2}, .isr_count = 3};
     w->state_count = 1;
-    struct partition_config config = {MIN_ISR, LAG_MS};
+    struct partition_config config = {MIN_ISR, false, LAG_MS};
     for (int i = 0; i < BROKERS; i++) {
         partition_init(&w->nodes[i].part, i, &config);
         w->nodes[i].up = true;

@@ -99,6 +99,12 @@ static inline bool fake_has_kafka_voter(void *arg)
     return ((struct fake_log *)arg)->has_kafka_voter;
 }
 
+static inline size_t fake_voter_count(void *arg)
+{
+    (void)arg;
+    return 1;
+}
+
 static inline void end_read(struct fake_log *log, enum err e)
 {
     void *op = log->reading;
@@ -237,7 +243,7 @@ static inline void set_up(struct fake_log *log, struct settings **settings)
         .supported = &log->supported,
         .seed = 1,
         .raft = {log, fake_end, fake_append, fake_resign, fake_read, fake_raise,
-                 fake_has_kafka_voter},
+                 fake_has_kafka_voter, fake_voter_count},
         .hooks = {.arg = log,
                   .activated = on_activated,
                   .deactivated = on_deactivated,
