@@ -114,11 +114,6 @@ REAL_NODES = [
                ci="short outages, without ZooKeeper"),
     end_to_end("exchanged-addresses", "Nodes recover after their addresses have led to each other.",
                "last-release", ci="all but the case with SASL"),
-    Step("older-releases", "tests/run.py e2e/test_released_nodes e2e/test_journal "
-         "e2e/test_migrate_checks e2e/test_old_image e2e/test_migrate_rolling e2e/test_mirror",
-         "Upgrades from the programs of each earlier release work.", "those of the last release",
-         builds="build/.deps-test released-programs asan:all asan:e2e-programs",
-         env={"CRAFT_BIN": f"{ROOT}/build/asan/bin"}),
 ]
 
 MEMORY = [

@@ -14,7 +14,7 @@ from nodes import enter_world_with, run
 from rolling_cells import ALONE, MatrixSite, restart
 
 from lib import SKIPPED  # isort: skip (ends.py finds it)
-from released.builds import RELEASES, bin_of, build  # isort: skip
+from released.builds import LAST, bin_of, build  # isort: skip
 
 KAFKA = "3.9.1"
 PROGRAMS = "craft", "craft-broker", "craft-controller"
@@ -24,7 +24,7 @@ EARLY_IN_PATH = "/var/lib/bin"
 def begin(site: MatrixSite, stage: str) -> None:
     for machine in site.machines:
         for name in PROGRAMS:
-            shutil.copy(f"{bin_of(RELEASES[-1])}/{name}", machine.path(EARLY_IN_PATH))
+            shutil.copy(f"{bin_of(LAST)}/{name}", machine.path(EARLY_IN_PATH))
     site.migrate_to(stage)
 
 
@@ -79,8 +79,8 @@ def check(release: str) -> None:
 
 
 if __name__ == "__main__":
-    if not build(RELEASES[-1]):
-        print(f"{RELEASES[-1]} is not in the history here")
+    if not build(LAST):
+        print(f"{LAST} is not in the history here")
         sys.exit(SKIPPED)
     enter_world_with([KAFKA])
-    finish([run(KAFKA, check, f"a migration that {RELEASES[-1]} began")])
+    finish([run(KAFKA, check, f"a migration that {LAST} began")])

@@ -9,8 +9,8 @@ from contextlib import contextmanager
 from lib import BIN, IS_FULL, Node, case, free_port, main, wait_for
 from own_nodes import Site, listeners, must, site, tool
 from relay import ByteRelay
-from released.builds import RELEASES, bin_of
-from released.cases import case_with
+from released.builds import bin_of
+from released.cases import case_with_last_release
 
 from harness.metrics import scrape  # isort: skip
 
@@ -111,7 +111,7 @@ if IS_FULL:  # it waits for two health checks
     case(nodes_recover_with_sasl_and_one_certificate)
 
 
-@case_with(RELEASES[-1])
+@case_with_last_release
 def a_follower_recovers_beside_leaders_of_release(commit: str) -> None:
     with site("released") as at:
         cluster = Relayed(at, 1)

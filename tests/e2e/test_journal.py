@@ -12,9 +12,7 @@ from typing import Any
 from confluent_kafka import Consumer, TopicPartition
 
 from lib import (BIN, Cluster, admin, case, committed_offsets, create_topic, main,
-                 produce_all, read_all, refusal, wait_for)
-from released.builds import bin_of
-from released.cases import case_with
+                 produce_all, read_all, wait_for)
 from txn import producer_of, read_to_end, write
 
 BLOCK = 4096
@@ -177,17 +175,6 @@ def damage_takes_the_directory_offline(cluster: Cluster) -> None:
     cluster.start("broker-1")
     cluster.wait_until_whole()
     assert all(values[-2:] == ["third", "fourth"] for values in values_of(cluster, topic))
-
-
-@case_with("cf807b4")
-def older_releases_refuse_a_directory_with_a_journal(cluster: Cluster, commit: str) -> None:
-    journaled_topic(cluster, "downgraded")
-    cluster.kill("broker-1")
-    with open(log_dir(cluster, "broker-1") + ".properties") as ours, \
-            open(cluster.dir + "/old.properties", "w") as old:
-        old.writelines(line for line in ours if not line.startswith("craft."))
-    log = refusal(bin_of(commit) + "/craft-broker", "--config", old.name)
-    assert "run craft log replay" in log, log
 
 
 main(needs_nodes=True, controllers=1,

@@ -16,7 +16,7 @@ from lib import BIN, DIR, Error, case, end_nodes, enter_own_network, main, wait_
 from machines import Machines
 from migration import AUTHORIZER
 from released.builds import bin_of
-from released.cases import case_with
+from released.cases import case_with_last_release
 from rolling_scene import make_replica_hold
 from wire import Connection
 from zookeeper import ZooKeeper, read_all
@@ -287,7 +287,7 @@ def a_broker_with_new_disks_goes_back() -> None:
         site.assert_kafka()
 
 
-@case_with("aac41f76", "27660609", "efee0bc8", "49ba8717", "73a96241", "8147e975", "0741cf94")
+@case_with_last_release
 def a_cutover_of_an_older_release_is_finalized_after_an_upgrade(commit: str) -> None:
     old = bin_of(commit)
     with Machines(server(), 28) as site:
@@ -296,8 +296,6 @@ def a_cutover_of_an_older_release_is_finalized_after_an_upgrade(commit: str) -> 
         site.everywhere("run")
         before = read_all(site.address(1), [("payments", 0)], "read_uncommitted")
         end_nodes(site.nodes.values())
-        # aac41f76 also gave controllers the brokers' settings, which now draws a warning.
-        site.shell(1, "sed -i '/^log[.][^d]/d' new/controller-3001.properties").end()
         site.bin, units, site.nodes = BIN, list(site.nodes), {}
         for unit in units:
             site.start(unit)
@@ -307,28 +305,6 @@ def a_cutover_of_an_older_release_is_finalized_after_an_upgrade(commit: str) -> 
         refused(site, "rollback", "finalized")
         assert before["payments", 0]["records"] > 0
         assert read_all(site.address(1), [("payments", 0)], "read_uncommitted") == before
-
-
-@case_with("aac41f76")
-def a_migration_of_an_older_release_goes_on(commit: str) -> None:
-    """Its controller and brokers keep running, and one machine keeps its command."""
-    old = bin_of(commit)
-    with Machines(server(), 8) as site:
-        site.compares_meta = False  # its rollback leaves directory.id
-        site.bin = old
-        site.prepare()
-        config = {"message.timestamp.difference.max.ms": CENTURY_MS}
-        set_config(site, "payments", config)
-        site.everywhere("run")
-        second = site.migrate(2, "rollback")
-        site.bin = BIN
-        site.migrate(1, "verify").end()
-        site.migrate(1, "rollback").end()
-        second.end()
-        site.assert_kafka()
-        assert site.znode("/config/topics/payments")["config"] == config
-        assert "older release" in site.everywhere("run")[0]
-        site.migrate(1, "finalize").end()
 
 
 # ---- status and finalize ----

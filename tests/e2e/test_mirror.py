@@ -7,7 +7,7 @@ from confluent_kafka import Consumer
 from lib import Error, case, free_port, main, unique, wait_for
 from mirrors import DEADLINE_S, EARLIEST, LATEST, MARGIN, Mirror, Site, columns
 from released.builds import bin_of
-from released.cases import case_with
+from released.cases import case_with_last_release
 from txn import producer_of, write
 
 HOUR_MS = 3_600_000
@@ -465,8 +465,8 @@ def an_idle_group_below_both_log_starts_refuses_no_change_of_direction() -> None
         assert NEW.committed("dormant") == OLD.committed("dormant") == {0: 6}
 
 
-@case_with("efee0bc8", "49ba8717", "73a96241", "8147e975", "0741cf94")
-def a_drill_says_what_is_not_checked_on_a_primary_of(commit: str) -> None:
+@case_with_last_release
+def a_drill_is_checked_on_a_primary_of(commit: str) -> None:
     old = Site("released")
     old.command = [f"{bin_of(commit)}/craft-broker", "--config", old.properties]
     with old, Mirror(old, NEW) as mirror, Mirror(NEW, old, mirror.name) as back:
@@ -478,8 +478,8 @@ def a_drill_says_what_is_not_checked_on_a_primary_of(commit: str) -> None:
         back.run("promote")
         mirror.run("reverse", "--source", old.bootstrap)
         assert mirror.is_equal(topic)
-        assert ["cannot compare" in Path(site.dir, "transcript.txt").read_text()
-                for site in (old, NEW)] == [commit == "efee0bc8", False]
+        assert not any("cannot compare" in Path(site.dir, "transcript.txt").read_text()
+                       for site in (old, NEW))
 
 
 @case

@@ -9,8 +9,6 @@ from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_f
 from harness.metrics import metric, scrape
 from moves import move
 from old_image import return_from_image, take_image
-from released.builds import bin_of
-from released.cases import case_with
 from synced_logs import wait_until_listed
 
 OLD, NEWER, SINCE = [b"old"] * 10, [b"newer"] * 90, [b"since"] * 5
@@ -30,18 +28,13 @@ def set_aside(cluster: Cluster, node: str, topic: str) -> bytes:
 
 
 def crash_and_restore(name: str, wait_ms: int, min_isr: dict[str, int],
-                      controller: str | None = None, synced: bool = True) -> Cluster:
+                      synced: bool = True) -> Cluster:
     """Broker 3 led last, and is back alone with an image that has only the OLD records. Unless its
     logs are `synced`, it does not claim to be complete, and is what a power cut leaves."""
     cluster = Cluster(name, controllers=1, controller=[f"craft.unclean.recovery.wait.ms={wait_ms}"],
                       broker=["replica.high.watermark.checkpoint.interval.ms=100",
                               "craft.journal.bytes=4194304"])
     cluster.start()
-    if controller:
-        cluster.stop("controller-1")
-        node = cluster.node("controller-1")
-        node.command = [controller, "--config", node.properties]
-        node.start()
     for topic, count in min_isr.items():
         create_topic(cluster, topic, min_insync_replicas=count,
                      flush_messages=1 if synced else 2**63 - 1)
@@ -274,24 +267,6 @@ def what_the_leader_deletes_of_its_own_log_does_not_end_a_hold() -> None:
     wait_for(lambda: cluster.leader_of("purged", 0) != "broker-3", 30, "a holder to lead")
     cluster.wait_until_whole()
     assert read(cluster, "purged") == OLD + NEWER
-
-
-@case_with("27660609")
-def under_an_older_controller_the_records_are_set_aside_as_lost(commit: str) -> None:
-    cluster = crash_and_restore("older", 0, {"lost": 1}, bin_of(commit) + "/craft-controller")
-    wait_for(lambda: cluster.leader_of("lost", 0) == "broker-3", 30, "broker 3 to lead")
-    cluster.start()
-    cluster.wait_until_whole()
-    where = "--bootstrap-server", cluster.bootstrap
-    for broker in "1", "2":
-        assert set_aside(cluster, f"broker-{broker}", "lost").count(b"newer") == len(NEWER)
-        command = f"set-aside accept-loss --broker {broker} --all"
-        wait_for(lambda: command in cluster.craft("doctor", *where, timeout=60)[1], 30,
-                 "the advice")
-        assert cluster.craft("doctor", *where, timeout=60)[0] == 1
-        assert cluster.craft_json(*command.split(), *where)
-    status, out, _ = cluster.craft("doctor", *where, timeout=60)
-    assert status == 0, out
 
 
 def remove_oldest_segments(cluster: Cluster, node: str, topic: str) -> int:

@@ -21,7 +21,6 @@ from lib import IS_FULL, Cluster, case, main, produce_all, read_all, wait_for
 from moves import raw
 from relay import Front, Request, edited
 from released.builds import bin_of
-from released.cases import case_with
 from synced_logs import wait_until_listed
 from txn import producer_of
 
@@ -437,10 +436,10 @@ def recover_does_not_call_records_restored_that_it_cannot_check() -> None:
     site.ends_with(EARLY + LATER)
 
 
-@case_with("8147e975")
-def recover_reports_records_that_have_not_returned(commit: str) -> None:
+@night_case
+def recover_reports_records_that_have_not_returned() -> None:
     """That release still offers its log after the copy, as any does just before it."""
-    site = hold_tiered_records("offered", SINCE * 400, bin_of(commit) + "/craft-broker")
+    site = hold_tiered_records("offered", SINCE * 400, bin_of("8147e975") + "/craft-broker")
     site.copy_until(len(EARLY + SINCE * 400))
     assert site.recover() == (1, ["lost"])
 

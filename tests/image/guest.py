@@ -36,7 +36,7 @@ def add_programs(tree: Path, *names: str) -> None:
 def prepare_docker(tree: Path) -> None:
     """released/ gets the last release's packaging, and the image that it makes of its programs."""
     add_programs(tree, "docker-compose")
-    commit = builds.RELEASES[-1]
+    commit = builds.LAST
     assert builds.build(commit), f"{commit} is not in the history of this clone"
     with tempfile.TemporaryDirectory() as unpacked:
         must("git", "archive", "--prefix=released/", f"--output={unpacked}/tar", commit,

@@ -9,7 +9,7 @@
     COMMIT-losses.*     the same for losses that a crash or an operator has accepted (losses.py)
     make.py             makes the files anew with the programs of a commit
     builds.py           builds those
-    cases.py            test cases that run them
+    cases.py            test cases for each release, and those that run the last one
 
 Voters are stored with their addresses, so a stored cluster has to run on the ports that it was made
 with: PORT_BASE, in a network that the test has for itself.

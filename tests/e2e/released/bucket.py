@@ -42,8 +42,7 @@ def fill(cluster: tiers.TieredCluster) -> None:
 def observe(cluster: Cluster) -> dict[str, Any]:
     found: dict[str, Any] = {level: txn.read_to_end(cluster, contents.TRANSACTIONAL, level)
                              for level in ("read_committed", "read_uncommitted")}
-    for name, count in PARTITIONS.items():
-        found |= contents.read_whole(cluster, name, count)
+    found |= contents.read_whole(cluster, PARTITIONS)
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "classic"})
     wanted = [TopicPartition("aged", p) for p in range(2)]
     found["offsets"] = [tp.offset for tp in

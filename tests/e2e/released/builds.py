@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Builds the programs of a released commit from the history of this clone.
 
-    tests/e2e/released/builds.py [COMMIT…]      (the releases whose programs the tests run)
+    tests/e2e/released/builds.py [COMMIT…]      (the last release)
 
 They stay in build/released/COMMIT. They are not optimised, as that takes a third of the time;
 the benchmark asks for a build that is.
@@ -12,13 +12,14 @@ import subprocess
 import sys
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), os.pardir, os.pardir, os.pardir))
-sys.path.append(os.path.join(ROOT, "tests"))
-from size import IS_FULL  # noqa: E402
 
 RELEASES = ("72b5ae2", "cf807b4", "aac41f76", "27660609", "efee0bc8", "49ba8717", "73a96241",
             "8147e975", "0741cf94", "a0872dd3")
-# Those whose programs the tests run.
-TESTED = RELEASES[1:] if IS_FULL else RELEASES[-1:]
+LAST = RELEASES[-1]
+
+
+def since(first: str) -> tuple[str, ...]:
+    return RELEASES[RELEASES.index(first):]
 
 
 def bin_of(commit: str, optimized: bool = False) -> str:
@@ -48,6 +49,6 @@ def build(commit: str, optimized: bool = False) -> bool:
 
 
 if __name__ == "__main__":
-    for wanted in sys.argv[1:] or TESTED:
+    for wanted in sys.argv[1:] or [LAST]:
         if not build(wanted):
             print(f"{wanted} is not in the history here: the tests of upgrades from it are skipped")

@@ -1,24 +1,33 @@
-"""Test cases that run the programs of a release."""
+"""Test cases for the files and the programs of releases."""
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from lib import Skip, case
-from released.builds import TESTED, bin_of
+from released.builds import LAST, bin_of
+
+Case = Callable[..., None]
 
 
-def case_with(*commits: str) -> Callable[[Callable[..., None]], None]:
-    """One case for each of these releases that is tested. Its last argument is the commit."""
-    def add(function: Callable[..., None], commit: str) -> None:
+def case_for(commits: Iterable[str]) -> Callable[[Case], None]:
+    """One case for each of these releases. Its last argument is the commit."""
+    def add(function: Case, commit: str) -> None:
         def run(*cluster: Any) -> None:
-            if not os.path.isdir(bin_of(commit)):
-                raise Skip(f"tests/e2e/released/builds.py has not built {commit}")
             function(*cluster, commit)
         run.__name__ = f"{function.__name__}_{commit}"
         case(run)
 
-    def add_all(function: Callable[..., None]) -> None:
+    def add_all(function: Case) -> None:
         for commit in commits:
-            if commit in TESTED:
-                add(function, commit)
+            add(function, commit)
     return add_all
+
+
+def case_with_last_release(function: Case) -> None:
+    """A case that runs the programs of the last release. Its last argument is the commit."""
+    def run(*arguments: Any) -> None:
+        if not os.path.isdir(bin_of(LAST)):
+            raise Skip(f"tests/e2e/released/builds.py has not built {LAST}")
+        function(*arguments)
+    run.__name__ = function.__name__
+    case_for([LAST])(run)

@@ -24,7 +24,7 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 import tiers
 from lib import BIN, Cluster, create_topic, produce_all, wait_for
-from released.builds import RELEASES
+from released.builds import since
 from txn import producer_of, read_to_end, write
 from wire import Connection
 
@@ -48,7 +48,7 @@ AUTHORIZER = ("authorizer.class.name=org.apache.kafka.metadata.authorizer.Standa
 
 
 def is_since(commit: str, first: str) -> bool:
-    return RELEASES.index(commit) >= RELEASES.index(first)
+    return commit in since(first)
 
 
 def log_dirs(commit: str) -> int:
@@ -270,11 +270,11 @@ def digest(records: list[ConsumerRecord]) -> str:
     return found.hexdigest()[:16]
 
 
-def read_whole(cluster: Cluster, topic: str, partitions: int) -> dict[str, Any]:
+def read_whole(cluster: Cluster, partitions: dict[str, int]) -> dict[str, Any]:
     """By kafka-python: confluent-kafka 1.7 miscounts references where a header's value is null."""
     consumer = KafkaConsumer(bootstrap_servers=cluster.bootstrap.split(","), group_id=None,
                              enable_auto_commit=False)
-    wanted = [KafkaPartition(topic, p) for p in range(partitions)]
+    wanted = [KafkaPartition(topic, p) for topic, count in partitions.items() for p in range(count)]
     first, end = consumer.beginning_offsets(wanted), consumer.end_offsets(wanted)
     consumer.assign(wanted)
     consumer.seek_to_beginning()
@@ -284,15 +284,16 @@ def read_whole(cluster: Cluster, topic: str, partitions: int) -> dict[str, Any]:
         for tp, records in consumer.poll(200).items():
             read[tp] += records
         return all(consumer.position(tp) == end[tp] for tp in wanted)
-    wait_for(whole, 60, f"all of {topic}")
+    wait_for(whole, 60, "all records")
     consumer.close()
-    return {f"{topic}-{tp.partition}: {what}": value for tp in wanted for what, value in (
+    return {f"{tp.topic}-{tp.partition}: {what}": value for tp in wanted for what, value in (
         ("log start", first[tp]), ("log end", end[tp]), ("records", len(read[tp])),
         ("digest", digest(read[tp])))}
 
 
 def observe_topics(cluster: Cluster) -> dict[str, Any]:
     found: dict[str, Any] = {}
+    plain: dict[str, int] = {}
     for topic in cluster.craft_json("topic", "describe", "--bootstrap-server", cluster.bootstrap):
         name = topic["name"]
         if name.startswith("__"):
@@ -300,9 +301,11 @@ def observe_topics(cluster: Cluster) -> dict[str, Any]:
         found[f"{name}: id"] = topic["topicId"]
         for p, partition in enumerate(topic["partitions"]):
             found[f"{name}-{p}: replicas"] = partition["replicas"]
-        found.update(observe_later(cluster) if name == TRANSACTIONAL else
-                     read_whole(cluster, name, len(topic["partitions"])))
-    return found
+        if name == TRANSACTIONAL:
+            found.update(observe_later(cluster))
+        else:
+            plain[name] = len(topic["partitions"])
+    return {**found, **read_whole(cluster, plain)}
 
 
 def observe_later(cluster: Cluster) -> dict[str, Any]:

@@ -15,7 +15,7 @@ import sys
 import time
 from typing import Any
 
-from builds import RELEASES, bin_of, build
+from builds import LAST, bin_of, build
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
@@ -92,7 +92,7 @@ def make_losses(commit: str) -> None:
 
 
 def main() -> None:
-    commit = sys.argv[1] if len(sys.argv) > 1 else RELEASES[-1]
+    commit = sys.argv[1] if len(sys.argv) > 1 else LAST
     if not build(commit):
         sys.exit(f"{commit} is not in the history of this clone")
     os.environ["CRAFT_BIN"] = bin_of(commit)
