@@ -13,7 +13,7 @@ from passed import CACHE, all_pass
 from tree import ROOT, tracked
 
 UNTYPED = """
-    scripts/bench/bench.py scripts/bench/etcd.py scripts/bench/fetch.py scripts/bench/grpc.py
+    scripts/bench/bench.py scripts/bench/fetch.py
     scripts/bench/measure.py scripts/bench/peer.py scripts/golden/golden.py scripts/kafka-names.py
     scripts/layers.py scripts/purity.py scripts/shrink.py scripts/tidy.py tests/clients/ends.py
     tests/clients/java_tools.py tests/clients/python/aiokafka_client.py

@@ -84,7 +84,7 @@ BOUNDS = [
 FIGURES = [
     table("bench-fleet", "idle,fleet,fleet-3000,fleet-sync,single,single-sync,quiet,queue,"
           "queue-one", "Measures small batches, single records and share groups.",
-          small=Small(7), parts="bench-queue"),
+          small=Small(7)),
     table("bench-latency", "fleet,tail,disk,curve,retention,floor",
           "Measures the latency from producer to consumer.", small=Small(6)),
     table("bench-bulk", "flood1k,flood100,drain100,tls,one-broker",

@@ -7,8 +7,6 @@ sized = $(if $(filter small,$(CRAFT_SIZE)),$1,$2)
 # tests/bench/pump/: a client that costs next to nothing.
 # tests/bench/floor.c: bare writes, the least that a broker can cost.
 # tests/bench/model_disk.c: a disk with a latency and limits, in memory.
-# tests/bench/records.c: looking at records beside the CRC.
-# tests/bench/clean.c: compacting a log.
 # tests/bench/large_log.c: a log of 100 GB, of sparse files.
 # tests/bench/takeover.c: a coordinator reads its log.
 # tests/bench/idempotence.c: appends with and without a producer id.
@@ -49,18 +47,10 @@ bench-tiered-leader: ## only what tiers cost a leader: the producers' p99, and a
 	@scripts/deps.sh test
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load
 	@$(PYTHON) scripts/bench/tiered_leader.py
-.PHONY: bench-queue
-bench-queue: ## only the share-group rows of make bench
-	@$(MAKE) --no-print-directory bench BENCH="--only queue,queue-one --fill-gib 0 $(BENCH)"
 $(O)/tests/pump: $(PUMP_SOURCES:%.c=$(O)/obj/%.o) $(call libs_for,proto/kafka)
 	$(call link,)
 $(O)/tests/floor: $(O)/obj/tests/bench/floor.o
 	$(call link,)
-.PHONY: bench-cores
-bench-cores: ## one broker on one core, and on two
-	@scripts/deps.sh test
-	@$(MAKE) --no-print-directory V=opt all build/opt/tests/pump build/opt/tests/floor
-	@$(PYTHON) scripts/bench/cores.py
 $(O)/tests/large_log: $(O)/obj/tests/bench/large_log.o $(call libs_for,lib/store)
 	$(call link,)
 .PHONY: bench-large-log
@@ -105,12 +95,6 @@ bench-crowd: ## 200 brokers, 2,000,000 partitions, simulated: a broker dies, the
 	@scripts/deps.sh unit
 	@$(MAKE) --no-print-directory V=opt build/opt/tests/unit/sim/house/test_crowd
 	@CRAFT_PARTITIONS=$(call sized,1500,30000) build/opt/tests/unit/sim/house/test_crowd
-$(O)/tests/records: $(O)/obj/tests/bench/records.o $(call libs_for,proto/kafka)
-	$(call link,)
-.PHONY: bench-records
-bench-records: ## what looking at producers' records costs a broker, beside the CRC
-	@$(MAKE) --no-print-directory V=opt build/opt/tests/records
-	@build/opt/tests/records
 .PHONY: bench-migrate
 bench-migrate: ## follow 100,000 partitions in ZooKeeper; migrate 3,000 broker by broker (needs Java and Maven Central)
 	@scripts/deps.sh test
@@ -132,12 +116,6 @@ bench-metrics: ## a scrape of 10,000 partitions, and the share of counting
 	@scripts/deps.sh valgrind
 	@$(MAKE) --no-print-directory V=opt all
 	@$(PYTHON) scripts/bench/metrics.py
-$(O)/tests/clean: $(O)/obj/tests/bench/clean.o $(call libs_for,lib/store)
-	$(call link,)
-.PHONY: bench-clean
-bench-clean: ## how fast logs are compacted
-	@$(MAKE) --no-print-directory V=opt build/opt/tests/clean
-	@build/opt/tests/clean
 $(O)/tests/history: $(O)/obj/tests/bench/history.o $(TESTLIB) $(call libs_for,lib/base)
 	$(call link,)
 .PHONY: bench-jepsen
@@ -154,9 +132,5 @@ bench-peer: ## the same loads and partial failures beside Apache Kafka, in turn 
 	@$(MAKE) --no-print-directory V=opt all build/opt/tests/load build/opt/tests/pump jepsen-programs
 	@$(PYTHON) scripts/bench/peer.py
 	@$(PYTHON) scripts/bench/partial_failures.py
-bench-etcd: ## the metadata quorum beside etcd, in turn (needs etcd, or Debian's archive)
-	@scripts/deps.sh test
-	@$(MAKE) --no-print-directory V=opt all
-	@$(PYTHON) scripts/bench/etcd.py
 
-.PHONY: bench bench-burn bench-metadata bench-peer bench-etcd
+.PHONY: bench bench-burn bench-metadata bench-peer
