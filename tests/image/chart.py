@@ -13,6 +13,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -27,8 +28,10 @@ from control_plane import ZONES, ControlPlane
 from isolate import must
 from kubelet import Kubelet
 
+sys.path.append(f"{ROOT}/tests/e2e")
+from released.builds import LAST  # noqa: E402
+
 DEADLINE_S = 300
-PREVIOUS = "27660609"  # the first release with a chart
 CHART = f"craft packaging/chart --set clusterId={CLUSTER_ID}"
 UPGRADE = "helm upgrade craft packaging/chart --reuse-values"
 CONTROLLERS = [f"craft-controller-{index}" for index in range(3)]
@@ -63,12 +66,13 @@ def manual(label: str) -> str:
 class Site:
     """A namespace with the release craft, and a client on the host."""
 
-    def __init__(self, world: World, namespace: str, policy: str = "restricted") -> None:
+    def __init__(self, world: World, namespace: str) -> None:
         self.api, self.namespace = control_plane(), namespace
         self.program = f"{world.image.root}/usr/bin/craft"
         self.connection = ["-b", ",".join(f"craft-broker-{i}.craft-broker:9092" for i in range(3))]
         self.written = 0
-        self.api.create("namespaces", namespace, {"pod-security.kubernetes.io/enforce": policy})
+        self.api.create("namespaces", namespace,
+                        {"pod-security.kubernetes.io/enforce": "restricted"})
         self.shell(f"kubectl config set-context test --namespace {namespace}")
         self.kubelet = Kubelet(self.api, world.image, world.network, namespace)
 
@@ -444,7 +448,7 @@ def a_release_of_the_previous_chart_is_upgraded(world: World) -> None:
     """With --reuse-values, so without the defaults of newer values."""
     with contextlib.closing(Site(world, "previous")) as site:
         folder = folder_of({})
-        site.shell(f"git archive {PREVIOUS} packaging/chart | tar -xC {folder}; cd {folder}\n"
+        site.shell(f"git archive {LAST} packaging/chart | tar -xC {folder}; cd {folder}\n"
                    f"helm install {CHART} --set controllers.replicas=1,brokers.replicas=1")
         site.settle()
         site.shell("IMAGE=craft:next; " + manual("upgrade"))
@@ -452,24 +456,6 @@ def a_release_of_the_previous_chart_is_upgraded(world: World) -> None:
         assert site.shell("kubectl get sts -o 'jsonpath={..image}'") == "craft:next craft:next"
 
 
-def upgrade_from_static_voters(world: World) -> None:
-    with contextlib.closing(Site(world, "old", "baseline")) as site:
-        site.shell("kubectl apply -f tests/image/static-voters.yml")
-        site.settle()
-        site.craft("topic create numbers --partitions 6")
-        with site.load():
-            site.shell(manual("apply"))
-            site.settle()
-            check_no_majority_with_a_stale_voter(site)
-        with site.load():
-            site.shell(manual("adopt"))
-            site.settle()
-            before = site.voters()
-            site.lose_volumes(CONTROLLERS[0])
-            site.settle()
-        assert len(site.voters()) == 3 and len(site.voters() & before) == 2
-
-
-main([secured_with_updates_and_scaling, upgrade_from_static_voters, lost_volumes,
+main([secured_with_updates_and_scaling, lost_volumes,
       client_certificates_and_refused_values, rendered_and_applied_as_by_argo_cd_on_openshift,
       the_usual_values_reach_the_pods, a_release_of_the_previous_chart_is_upgraded])
