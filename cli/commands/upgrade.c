@@ -51,12 +51,29 @@ static void add_brokers(struct cli *cli, const struct quorum *quorum)
     }
 }
 
+/* Brokers before 0.5.0 report no release; nor do those of Apache Kafka. */
+static bool is_too_old(const struct health_facts *facts, int32_t node, struct arena *arena)
+{
+    struct slice release = health_release_of(facts, node);
+    if (!slice_is_null(release)) {
+        return strverscmp(arena_str(arena, release), CRAFT_LAST_RELEASE) < 0;
+    }
+    const struct health_broker *broker = health_find_broker(facts, node);
+    return broker != NULL && broker->stats != NULL;
+}
+
 /* Also lists the node in `upgraded` if it runs this program's release. */
 static void check_node(struct cli *cli, const struct health_facts *facts, int32_t node,
                        struct buf *upgraded)
 {
     if (slice_eq_str(health_release_of(facts, node), CRAFT_VERSION)) {
         buf_printf(upgraded, "%s%" PRId32, upgraded->len > 0 ? ", " : "", node);
+    }
+    if (is_too_old(facts, node, &cli->arena)) {
+        cli_complain(cli,
+                     "do not begin yet: node %" PRId32 " runs a release before " CRAFT_LAST_RELEASE
+                     "; see docs/operators/upgrades.md",
+                     node);
     }
     struct health_stop stop = health_may_stop(facts, node, &cli->arena);
     if (stop.verdict == HEALTH_STOP_NOT_NOW) {

@@ -20,11 +20,15 @@ enum err decide_features_check(const struct decide_input *in, struct metadata_fe
     struct metadata_iter it = metadata_features(in->image);
     const struct metadata_feature *feature;
     while ((feature = metadata_feature_next(&it)) != NULL) {
-        if (!metadata_ranges_contain(ranges, feature->name, feature->level)) {
+        int16_t level = feature->level;
+        if (level > 0 && slice_eq_str(feature->name, METADATA_REMOTE_FEATURE)) {
+            level = METADATA_REMOTE_LEVEL_HOLDS; /* a node without it would ignore holds */
+        }
+        if (!metadata_ranges_contain(ranges, feature->name, level)) {
             *why = decide_text(in->arena,
                                "the node does not support version %d of feature %.*s, which is "
                                "finalized",
-                               feature->level, SLICE_ARG(feature->name));
+                               level, SLICE_ARG(feature->name));
             return ERR_UNSUPPORTED_VERSION;
         }
     }
@@ -143,7 +147,7 @@ enum err decide_features_check_remote(const struct decide_input *in,
         return ERR_INVALID_UPDATE_VERSION;
     }
     TRY(check_range(in, name, level, why));
-    TRY(check_nodes(in, quorum, name, level, why));
+    TRY(check_nodes(in, quorum, name, METADATA_REMOTE_LEVEL_HOLDS, why));
     return check_voters_known(in, quorum, level, why);
 }
 

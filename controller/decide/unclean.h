@@ -87,9 +87,9 @@ struct decide_unclean_log {
         int32_t epoch;
         int64_t start_offset;
     } epochs[DECIDE_UNCLEAN_EPOCHS_MAX]; /* its newest, the oldest first */
-    int epoch_count;                     /* older releases report none */
-    bool intact;                         /* it has lost nothing since it was last in the ISR */
-    bool unconfirmed;                    /* it has not been in sync since its broker started */
+    int epoch_count;
+    bool intact;      /* it has lost nothing since it was last in the ISR */
+    bool unconfirmed; /* it has not been in sync since its broker started */
 };
 
 /* Records that an unclean election may have cost. */

@@ -7,6 +7,9 @@
 
 #define CRAFT_VERSION "0.10.0"
 
+/* The release from which a cluster can be upgraded node by node. */
+#define CRAFT_LAST_RELEASE "0.9.0"
+
 /* What --version prints behind the program's name. */
 #define CRAFT_VERSION_TEXT CRAFT_VERSION " (commit " CRAFT_COMMIT ")"
 

@@ -13,7 +13,7 @@ from confluent_kafka import Consumer, TopicPartition
 from advice import DEADLINE_S, await_finding, doctor, follow, night_case, paste, printed_steps
 from batches import batch
 from cli_lib import FAILED, at, craft, json_at
-from lib import (DIR, ROOT, Cluster, case, fresh_dir, main, produce_all, read_all,
+from lib import (DIR, ROOT, Cluster, case, main, produce_all, read_all,
                  require_free_space, unique, wait_for)
 from mirrors import Site
 from queues import Queue
@@ -249,20 +249,13 @@ def a_setting_of_one_broker_is_removed(cluster: Cluster) -> None:
     follow(cluster.bootstrap, "settings_differ", lambda: True)
 
 
-class SiteOfAnOldRelease(Site):
-    def format(self, *words: str, status: int = 0) -> str:
-        return super().format("--feature", "craft.remote.version=1", *words, status=status)
-
-
 @case
 def features_are_raised(_: Cluster) -> None:
-    site = SiteOfAnOldRelease("old", {"remote.log.storage.system.enable": "true",
-                                      "craft.remote.directory": fresh_dir("store")})
+    site = Site("static")
     with site:
         site.create_topic("t")
         site.append("t")
         follow(site.bootstrap, "static_voters", lambda: len(site.read("t")) == 1)
-        follow(site.bootstrap, "no_holds", lambda: len(site.read("t")) == 1)
 
 
 @case

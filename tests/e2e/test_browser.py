@@ -212,7 +212,7 @@ def messages_are_read_whoever_leads(cluster: Cluster) -> None:
         assert status == 200 and whole.decode() == large
         assert headers["Content-Disposition"] == "attachment"
     with Browser(place(cluster, "broker-1")) as browser:
-        browser.open(f"topic={topic}&from=oldest", "25 messages.")  # an address of release cf807b4
+        browser.open(f"/topics/{topic}/messages?from=oldest", "25 messages.")
         assert not browser.has("main img, main b"), "a value became elements"
         assert "\\u202eevil <img src=x>" in browser.text()
 

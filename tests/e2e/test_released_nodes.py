@@ -1,7 +1,10 @@
 #!/usr/bin/python3
 """Nodes of the last release beside those of today: rolling upgrades and downgrades."""
 import os
+import shutil
+import subprocess
 from functools import partial
+from pathlib import Path
 
 from lib import BIN, Cluster, enter_own_network, main
 from load import Load
@@ -56,6 +59,27 @@ def upgrade_node_by_node_and_back(commit: str) -> None:
     found = contents.observe(cluster)
     wanted = expected(commit)["clean"]
     compare({what: found.get(what) for what in wanted}, wanted)
+
+
+@case_with_last_release
+def the_plan_fails_only_beside_a_node_older_than(commit: str) -> None:
+    cluster = Cluster("plan", controllers=1, brokers=2)
+    cluster.options[cluster.options.index("--bin") + 1] = bin_of(commit)
+    cluster.start()
+    plan = partial(cluster.craft, "upgrade", "plan", "-b", cluster.bootstrap, timeout=60)
+    restart_from(cluster, "broker-1", BIN)
+    status, _, err = plan()
+    assert status == 0, err
+    program = Path(bin_of(commit), "craft-broker")
+    version = subprocess.check_output([program, "--version"]).split()[1]
+    older = Path(cluster.dir, "older")
+    shutil.copytree(bin_of(commit), older, symlinks=True)
+    (older / program.name).write_bytes(
+        program.read_bytes().replace(version + b"\0", b"0.5.0".ljust(len(version) + 1, b"\0")))
+    restart_from(cluster, "broker-2", str(older))
+    status, _, err = plan()
+    assert status == 1 and f"node 2 runs a release before {version.decode()}" in err, err
+    assert "node 1 runs" not in err, err
 
 
 enter_own_network()

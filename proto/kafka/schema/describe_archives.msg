@@ -28,7 +28,7 @@ response 0 flexible 0+
         Topics int32
         Encrypted bool
     Hold int32 tag 200                       # enum metadata_hold
-    HasHolds bool tag 201                    # craft.remote.version is at least 2
+    HasHolds bool tag 201                    # always true
     DeleteDelayMs int64 tag 202
     DamagedPartitions int32 tag 203
     Damage []struct tag 204                  # the first 1,000 of them

@@ -32,8 +32,9 @@ static void on_ready(void *arg)
 
 static void add_archive(void)
 {
-    struct metadata_record feature = {.type = METADATA_RECORD_FEATURE_LEVEL,
-                                      .feature_level = {slice_str(METADATA_REMOTE_FEATURE), 1}};
+    struct metadata_record feature = {
+        .type = METADATA_RECORD_FEATURE_LEVEL,
+        .feature_level = {slice_str(METADATA_REMOTE_FEATURE), METADATA_REMOTE_LEVEL_HOLDS}};
     struct metadata_record archive = {.type = METADATA_RECORD_ARCHIVE,
                                       .archive = {.id = {1, 1}, .generation = 1}};
     struct metadata_delta *delta = metadata_delta_begin(f.broker.image);

@@ -215,9 +215,9 @@ static void cluster_init(struct cluster *c, struct bucket *bucket, struct uuid i
     write_record(
         c, (struct metadata_record){METADATA_RECORD_REGISTER_BROKER,
                                     .register_broker = {.broker_id = 1, .incarnation_id = id}});
-    write_record(
-        c, (struct metadata_record){METADATA_RECORD_FEATURE_LEVEL,
-                                    .feature_level = {slice_str(METADATA_REMOTE_FEATURE), 1}});
+    write_record(c, (struct metadata_record){METADATA_RECORD_FEATURE_LEVEL,
+                                             .feature_level = {slice_str(METADATA_REMOTE_FEATURE),
+                                                               METADATA_REMOTE_LEVEL_HOLDS}});
     write_record(c, (struct metadata_record){METADATA_RECORD_ARCHIVE,
                                              .archive = {id, 1, .backup_offset = -1}});
     controller_archive_start(c->archive);
@@ -428,39 +428,6 @@ START_TEST(a_restore_whose_backups_are_damaged_claims_nothing)
 }
 END_TEST
 
-static bool has_problem(struct cluster *c)
-{
-    struct wire_describe_archives_response response = {0};
-    controller_archive_describe(c->archive, &c->arena, &response);
-    return response.problem.len > 0;
-}
-
-START_TEST(a_log_that_was_set_back_keeps_the_later_backup_and_confirms_nothing)
-{
-    struct bucket bucket = {0};
-    struct cluster c;
-    cluster_init(&c, &bucket, OLD_ARCHIVE);
-    controller_archive_stop(c.archive);
-    struct remote_key later = remote_archive_key(
-        &(struct remote_archive_object){OLD_ARCHIVE, REMOTE_BACKUP, 1, c.log.end + 1, 7});
-    put(&bucket, later.text, slice_str("later"));
-    int64_t confirmed = archive_of(&c)->backup_offset;
-    int uploads = c.uploads;
-    controller_archive_start(c.archive);
-    for (int i = 0; i < 3; i++) { /* the log passes that offset */
-        write_record(&c, (struct metadata_record){.type = METADATA_RECORD_NO_OP});
-    }
-    RUN_UNTIL(&c, has_problem(&c) || c.uploads > uploads);
-    ck_assert_int_eq(c.uploads, uploads);
-    ck_assert_int_eq(archive_of(&c)->backup_offset, confirmed);
-    ck_assert_uint_eq(count_keys(&bucket, ".backup"), 3);
-    erase(&bucket, find(&bucket, later.text));
-    settle(&c);
-    ck_assert(!has_problem(&c));
-    cluster_fini(&c);
-}
-END_TEST
-
 /* ---- holds and the delay ---- */
 
 enum { DAY_MS = 24 * 3600 * 1000 };
@@ -479,12 +446,13 @@ static void run_rounds(struct cluster *c, int count)
     }
 }
 
+/* At level 1, which stored clusters have, and which means the same as 2. */
 static void init_with_holds(struct cluster *c, struct bucket *bucket)
 {
     cluster_init(c, bucket, OLD_ARCHIVE);
     write_record(
         c, (struct metadata_record){METADATA_RECORD_FEATURE_LEVEL,
-                                    .feature_level = {slice_str(METADATA_REMOTE_FEATURE), 2}});
+                                    .feature_level = {slice_str(METADATA_REMOTE_FEATURE), 1}});
     add_topic(c);
     settle(c);
 }
@@ -691,8 +659,7 @@ START_TEST(failovers_never_shorten_the_delay_and_at_most_double_it)
 }
 END_TEST
 
-UNIT_MAIN("archive", a_log_that_was_set_back_keeps_the_later_backup_and_confirms_nothing,
-          a_strangers_backup_holds_all_deletions_until_a_release,
+UNIT_MAIN("archive", a_strangers_backup_holds_all_deletions_until_a_release,
           an_emptied_store_is_held_and_claimed_only_by_a_release,
           a_held_cluster_that_starts_again_numbers_its_backups_above_the_strangers,
           offsets_of_a_lost_history_with_a_higher_epoch_do_not_displace_newer_ones,

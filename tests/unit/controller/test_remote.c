@@ -87,27 +87,35 @@ START_TEST(the_feature_waits_for_nodes_of_older_releases)
     w.quorum.voter_count = 1;
     world_broker(&w, 1, NULL);
     ck_assert_ptr_null(enable(&w));
-    ck_assert_int_eq(remote_level(&w), 1);
+    ck_assert_int_eq(remote_level(&w), METADATA_REMOTE_LEVEL_HOLDS);
     ck_assert_ptr_null(enable(&w));
     ck_assert_uint_eq(w.decision.count, 0);
     world_fini(&w);
 }
 END_TEST
 
-/* As during an upgrade. The world's brokers know only level 1. */
-START_TEST(a_broker_that_is_down_keeps_the_feature_at_its_level)
+START_TEST(a_node_that_would_ignore_holds_is_refused_also_at_level_1)
 {
-    for (int has_broker = 0; has_broker <= 1; has_broker++) {
-        struct world w;
-        world_init(&w, 1);
-        if (has_broker) {
-            world_broker(&w, 1, NULL);
-            world_fence(&w, 1);
+    struct world w;
+    world_init(&w, 1);
+    ck_assert_int_eq(update_feature(&w, METADATA_REMOTE_FEATURE, 1, 1), ERR_NONE);
+    struct wire_broker_registration_request_features known[] = WORLD_FEATURES;
+    struct metadata_feature_range ranges[ARRAY_LEN(known)];
+    for (int max = 1; max <= METADATA_REMOTE_LEVEL_HOLDS; max++) {
+        for (size_t i = 0; i < ARRAY_LEN(known); i++) {
+            bool is_remote = slice_eq_str(known[i].name, METADATA_REMOTE_FEATURE);
+            ranges[i] = (struct metadata_feature_range){
+                .name = known[i].name,
+                .min_version = known[i].min_supported_version,
+                .max_version = is_remote ? (int16_t)max : known[i].max_supported_version};
         }
-        ck_assert_ptr_null(enable(&w));
-        ck_assert_int_eq(remote_level(&w), has_broker ? 1 : METADATA_REMOTE_LEVEL_HOLDS);
-        world_fini(&w);
+        struct slice why;
+        struct decide_input in = world_input(&w);
+        enum err e = decide_features_check(
+            &in, (struct metadata_feature_ranges){ranges, ARRAY_LEN(ranges)}, &why);
+        ck_assert_int_eq(e, max == 1 ? ERR_UNSUPPORTED_VERSION : ERR_NONE);
     }
+    world_fini(&w);
 }
 END_TEST
 
@@ -486,7 +494,7 @@ START_TEST(switching_off_says_what_becomes_of_the_remote_records)
 END_TEST
 
 UNIT_MAIN("remote", the_feature_waits_for_nodes_of_older_releases,
-          a_broker_that_is_down_keeps_the_feature_at_its_level,
+          a_node_that_would_ignore_holds_is_refused_also_at_level_1,
           the_feature_is_not_raised_in_the_encoding_of_kafka,
           only_an_operator_ends_the_way_back_to_zookeeper, an_archive_prevents_downgrades,
           a_commit_is_refused_for_each_fault, impossible_pointers_are_refused,

@@ -31,7 +31,8 @@ static void init(struct world *w, struct uuid archive, int32_t first_broker, int
         world_broker(w, first_broker + i, NULL);
     }
     apply(w, (struct metadata_record){METADATA_RECORD_FEATURE_LEVEL,
-                                      .feature_level = {slice_str(METADATA_REMOTE_FEATURE), 1}});
+                                      .feature_level = {slice_str(METADATA_REMOTE_FEATURE),
+                                                        METADATA_REMOTE_LEVEL_HOLDS}});
     apply(w, (struct metadata_record){METADATA_RECORD_ARCHIVE,
                                       .archive = {archive, 1, .backup_offset = -1}});
 }
@@ -42,12 +43,6 @@ static struct metadata_record pointer(struct uuid topic, int32_t index)
         METADATA_RECORD_REMOTE_POINTER,
         .remote_pointer = {
             topic, index, {5, {1, 0, UINT64_MAX}, 10, 90, 0, -1, 800, .segments = 2}}};
-}
-
-static void upgrade(struct world *w)
-{
-    apply(w, (struct metadata_record){METADATA_RECORD_FEATURE_LEVEL,
-                                      .feature_level = {slice_str(METADATA_REMOTE_FEATURE), 2}});
 }
 
 static struct metadata_record user(const char *name, int8_t mechanism, const char *salt)
@@ -290,7 +285,6 @@ START_TEST(a_backup_of_a_held_archive_has_to_be_named)
     struct world w;
     init(&old, OLD_ARCHIVE, 1, 1);
     init(&w, (struct uuid){2, 2000}, 7, 1);
-    upgrade(&old);
     apply(&old,
           (struct metadata_record){METADATA_RECORD_ARCHIVE,
                                    .archive = {OLD_ARCHIVE, 1, .hold = METADATA_HOLD_STRANGER}});
@@ -310,7 +304,6 @@ START_TEST(offsets_are_in_doubt_until_the_delay_after_a_release_is_over)
         struct world w;
         init(&old, OLD_ARCHIVE, 1, 1);
         init(&w, (struct uuid){2, 2000}, 7, 1);
-        upgrade(&old);
         apply(&old, (struct metadata_record){METADATA_RECORD_ARCHIVE,
                                              .archive = {OLD_ARCHIVE, 1, 2 + is_over,
                                                          .backup_shift = 7, .own = {1, 10, 10}}});
@@ -332,8 +325,6 @@ START_TEST(under_another_name_a_topic_is_new_to_a_broker_that_missed_its_deletio
     apply(&w, pointer(id, 0));
     const struct metadata_image *before = metadata_image_ref(w.image);
     delete_topic(&w, id);
-    refuses(&w, restore_as(&w, "t", "u"), "craft feature upgrade");
-    upgrade(&w);
     refuses(&w, restore_as(&w, "t", "u v"), "u v");
     refuses(&w, restore_as(&w, "t", "__consumer_offsets"), "internal");
     ck_assert_int_eq(restore_as(&w, "t", "u")->error_code, 0);

@@ -373,8 +373,6 @@ START_TEST(a_log_that_has_diverged_from_the_last_leaders_does_not_win)
         {{2, 98, 90, {{0, 0}, {2, 96}}, 2, false, false}, 3},
         {{1, 200, 90, {{1, 150}}, 1, false, false}, 3}, /* its epochs do not reach back so far */
         {{1, 200, 150, {{1, 150}}, 1, false, false}, 2},
-        {{1, 98, 90, {{0, 0}}, 0, false, false}, 3}, /* an older release reports no epochs */
-        {{1, 200, 90, {{0, 0}}, 0, false, false}, 2},
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct asking a;

@@ -21,7 +21,7 @@
     { \
         {slice_str("metadata.version"), 1, 33}, {slice_str("group.version"), 0, 1}, \
             {slice_str("transaction.version"), 0, 2}, {slice_str("share.version"), 0, 2}, \
-            {slice_str("streams.version"), 0, 1}, {slice_str("craft.remote.version"), 0, 1}, \
+            {slice_str("streams.version"), 0, 1}, {slice_str("craft.remote.version"), 0, 2}, \
             {slice_str("eligible.leader.replicas.version"), 0, 1}, \
             {slice_str("craft.mirror.version"), 0, 1}, \
             {slice_str("craft.defaults.version"), 0, 1}, \

@@ -494,17 +494,6 @@ static void topic_is_replaced(struct world *w, struct broker *b)
     }
 }
 
-/* A controller of 0.3.0 elected nobody in ZooKeeper, and its successor goes on from there. */
-static void old_controller_takes_over(struct world *w, struct broker *b)
-{
-    if (w->seed % 2 == 0 && stage(w) == METADATA_STAGE_FOLLOWING && is_kafka(b) && leads(b) &&
-        w->replaced >= BROKERS - 1 && metadata_kafka_controller(latest(w)) >= 0) {
-        session_ends(w, b);
-        w->is_takeover_ordered = true;
-        append_one(w, metadata_stage_record(METADATA_STAGE_TAKING_OVER));
-    }
-}
-
 static void operator_orders(struct world *w, struct broker *b)
 {
     struct controller *c = idle_controller(w);
@@ -561,7 +550,6 @@ static const struct event {
     EVENT(kafka_reassigns, 16),
     EVENT(quorum_controls, 20),
     EVENT(topic_is_replaced, 1),
-    EVENT(old_controller_takes_over, 2),
     EVENT(operator_orders, 3),
 };
 
