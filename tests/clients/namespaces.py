@@ -27,7 +27,7 @@ RESTART_S = 1
 STOP_S = 900  # Apache Kafka does not stop while it is cut off
 KILL_AFTER_S = 90  # systemd's default for TimeoutStopSec
 CONFIG_ERROR = 2  # as RestartPreventExitStatus in craft's units
-VERBS = "cat", "start", "stop", "enable", "disable", "status"
+VERBS = "cat", "show", "start", "stop", "enable", "disable", "status"
 STATUS_LINES = 30  # of the log
 SYSTEMCTL = """#!/usr/bin/python3 -IS
 import socket, sys
@@ -254,6 +254,8 @@ class Machine:
             return (f"1 This systemctl has the verbs {', '.join(VERBS)}, and on {self} the units "
                     f"{', '.join(self.units)}.\n")
         units = [self.units[name] for name in names]
+        if verb == "show":
+            return f"0 Id={names[0]}.service\n"
         if verb == "status":
             return f"{0 if all(unit.runs() for unit in units) else 3} " + "".join(
                 f"{unit}: {'active' if unit.runs() else 'inactive'}\n" +

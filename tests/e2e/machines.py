@@ -35,6 +35,7 @@ SYSTEMCTL = """#!/bin/bash
 exec 3<>/dev/tcp/127.0.0.1/$UNITS_PORT
 echo "$MACHINE $1 ${@: -1}" >&3
 read -r status <&3
+cat <&3
 exit "$status"
 """
 NEW, OLD = "stopped.tar.xz", "kafka-2.1.1.tar.xz"
@@ -107,6 +108,7 @@ class Machines:
         self.failing: set[tuple[int, str, str]] = set()  # machine, verb, unit
         self.held: dict[tuple[int, str, str], threading.Event] = {}  # they wait for the event
         self.reached: set[tuple[int, str, str]] = set()  # those that are waiting
+        self.outputs: dict[tuple[str, str], str] = {}  # of `show` and `cat`, by verb and unit
         self.faults: list[str] = []
         self.changes = 0  # of units
         self.overrides: dict[str, str] = {}  # of the next start of Apache Kafka
@@ -286,10 +288,12 @@ class Machines:
             self.reached.add((n, verb, unit))
             self.held[n, verb, unit].wait(120)
             self.reached.discard((n, verb, unit))
+        if (verb, unit) in self.outputs:
+            return 0
         if (n, verb, unit) in self.failing or unit not in ("kafka", f"craft-broker@{n}"):
             return 1
         with self.mutex:
-            self.changes += verb != "cat"
+            self.changes += verb not in ("cat", "show")
             if verb == "enable":
                 self.enabled.add((n, unit))
             elif verb == "disable":
@@ -312,7 +316,9 @@ class Machines:
         class Handler(socketserver.StreamRequestHandler):
             def handle(self) -> None:
                 machine, verb, unit = self.rfile.readline().decode().split()
-                self.wfile.write(b"%d\n" % machines.systemctl(int(machine), verb, unit))
+                status = machines.systemctl(int(machine), verb, unit)
+                output = machines.outputs.get((verb, unit), "")
+                self.wfile.write(f"{status}\nId={unit}.service\n{output}".encode())
         units = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler)
         threading.Thread(target=units.serve_forever, args=(0.02,), daemon=True).start()
         return units

@@ -114,6 +114,54 @@ def settings_come_from_the_running_broker() -> None:
         the_guard_stays_until_all_are_back(site)
 
 
+@case
+def what_systemd_would_do_is_checked_in_both_directions() -> None:
+    """tests/systemd/install.py has the real systemd."""
+    with Machines(server(), 20) as site:
+        def plan(words: str = "", status: int = 0) -> str:
+            return site.shell(1, f"craft migrate plan --broker $SERVER {words}").end(status)
+
+        site.prepare()
+        site.outputs = {
+            ("show", "kafka"): "Before=connect.service\nRequiredBy=connect.service\n"
+                               "WantedBy=multi-user.target site.target\nConsistsOf=a@1.service\n",
+            ("cat", "connect.service"): "# /lib/connect.service\nAfter=kafka.service\n"
+                                        "# /etc/more.conf\nRequires=b.service kafka.service\n",
+            ("cat", "site.target"): "# /etc/site.target\nWants=kafka.service\n"}
+        texts = ("`Requires=b.service kafka.service` of /etc/more.conf", "from PartOf=",
+                 "`Wants=kafka.service` of /etc/site.target")
+        refused(site, "run", *texts)
+        said = plan(status=FAILED)
+        assert all(text in said for text in texts) and "multi-user" not in said, said
+        plan("--ignore connect.service --ignore site.target --ignore a@1.service")
+        plan("--kafka-unit other")  # which this machine does not have
+
+        (logs, *_), unit = site.log_dirs(1), "craft-broker@1"
+        for shown, remedy in (
+                ("ProtectSystem=strict", f'ReadWritePaths="{os.path.realpath(logs)}"'),
+                (f"ReadOnlyPaths=-{site.dir}\nReadWritePaths={logs}0", "ReadWritePaths="),
+                (f"InaccessiblePaths={site.dir}\nReadWritePaths={logs}", "`InaccessiblePaths=`"),
+                ("LoadState=masked", "systemctl unmask"),
+                (f'ProtectSystem=strict\nReadWritePaths="/a b" -{site.dir}', None),
+                (f"ReadOnlyPaths={logs[:-1]} {logs}/below", None)):
+            site.outputs = {("show", unit): shown}
+            assert (remedy or "") in plan(status=FAILED if remedy else 0), shown
+            if remedy:
+                refused(site, "run", remedy)
+        site.failing = {(1, "show", "kafka")}
+        refused(site, "run", "`systemctl show` fails")
+        site.failing = set()
+        site.outputs = {("show", "kafka"): "Before=connect.service\nWantedBy=multi-user.target"}
+        site.everywhere("run")
+
+        site.outputs = {("show", unit): "BoundBy=connect.service",
+                        ("show", "kafka"): "LoadState=masked"}
+        refused(site, "rollback", f"would stop with {unit}.service", "systemctl unmask kafka")
+        site.outputs = {}
+        site.everywhere("rollback")
+        site.assert_kafka()
+
+
 def use_sasl(site: Machines, node: str, user: str) -> None:
     site.add_line(node, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,"
                   "CONTROLLER:SASL_PLAINTEXT\nsasl.mechanism.controller.protocol=PLAIN\n"

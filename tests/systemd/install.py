@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The commands of the installation page, unchanged, on four machines with systemd (booted.py), and
-what it says about the units. Each step builds on those before it. Run it by `make test-systemd`.
+what it says about the units; then a migration off ZooKeeper. Each step builds on those before it.
+Run it by `make test-systemd`.
 
 Needs root, Debian's archive and Apache Kafka's jars. The journals are kept in build/test/systemd.
 """
@@ -28,6 +29,7 @@ JOURNALS = f"{ROOT}/build/test/systemd"
 INSTALL = "apt-get install -y --no-install-recommends"
 JAVA = "/usr/bin/java -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '/opt/kafka/libs/*'"
 KAFKA_SETTINGS = "/opt/kafka/config/server.properties"
+ON_ZOOKEEPER = "3.9.1"  # the release of Apache Kafka
 
 
 def blocks(heading: str) -> list[str]:
@@ -40,12 +42,12 @@ def blocks(heading: str) -> list[str]:
 class Site:
     """Empty machines that know each other's names. The first reaches the others by SSH."""
 
-    def __init__(self, cgroup: str, jars: str) -> None:
+    def __init__(self, cgroup: str, jars: str, old_jars: str) -> None:
         network = Network()
         self.machines = [Machine(name, DEBIAN, network, cgroup)
                          for name in ("admin", "node-1", "node-2", "node-3")]
         self.admin, *self.nodes = self.machines
-        self.jars = jars
+        self.jars, self.old_jars = jars, old_jars
         self.variables = blocks("Name the machines")[0]
         self.records = ["hello"]  # of the topic orders
 
@@ -262,8 +264,75 @@ def a_node_of_the_user_kafka_moves_to_craft_and_back(site: Site) -> None:
     assert append("three") == ["one", "two", "three"]
 
 
-def run_steps(cgroup: str, jars: str) -> int:
-    site = Site(cgroup, jars)
+def start_kafka_on_zookeeper(machine: Machine, jars: str) -> None:
+    """In place of the single node, with its logs under /home and a service that requires it."""
+    machine.must("systemctl disable --now kafka craft-broker@2; rm -r /opt/kafka/libs")
+    shutil.copytree(jars, f"{machine.root}/opt/kafka/libs")
+    logs = machine.must("useradd --create-home data; echo ~data/logs")
+    machine.write(KAFKA_SETTINGS, f"broker.id=1\nlog.dirs={logs}\n"
+                  "listeners=PLAINTEXT://localhost:9092\nzookeeper.connect=localhost:2181\n")
+    machine.write("/etc/systemd/system/zookeeper.service",
+                  f"[Service]\nExecStart={JAVA} -Dzookeeper.admin.enableServer=false "
+                  "org.apache.zookeeper.server.ZooKeeperServerMain 2181 /var/lib/zookeeper\n")
+    for name, line in ("connect", "Requires=kafka.service"), ("ordered", ""):
+        machine.write(f"/etc/systemd/system/{name}.service", f"[Unit]\nAfter=kafka.service\n"
+                      f"{line}\n[Service]\nExecStart=/bin/sleep infinity\n")
+    machine.must(f"install -d -o kafka {logs}; systemctl start zookeeper")
+    wait_for(lambda: machine.run(": < /dev/tcp/localhost/2181").returncode == 0, DEADLINE_S,
+             "ZooKeeper listens")
+    machine.must("systemctl enable --now kafka; systemctl start connect ordered")
+
+
+@step
+def a_migration_stops_no_other_service(site: Site) -> None:
+    machine, server = site.admin, f"-b localhost:9092 --timeout {DEADLINE_S}"
+    connect, broker = "/etc/systemd/system/connect.service", f"--broker {KAFKA_SETTINGS}"
+    plan = f"craft migrate plan --rolling {broker}"
+
+    def invocations(*units: str) -> list[str]:
+        assert {machine.show(unit, "ActiveState") for unit in units} == {"active"}, units
+        return [machine.show(unit, "InvocationID") for unit in units]
+
+    def append(record: str) -> list[str]:
+        machine.must(f"echo {record} | craft produce kept {server}")
+        return machine.must(f"craft consume kept --from-beginning --until-end {server}").split()
+
+    start_kafka_on_zookeeper(machine, site.old_jars)
+    wait_for(lambda: machine.run(f"craft topic create kept {server}").returncode == 0, DEADLINE_S,
+             "Apache Kafka serves")
+    assert append("one") == ["one"]
+    before = invocations("connect", "ordered", "kafka")
+    machine.must(f"{plan} --write /etc/craft --controllers localhost --ignore connect.service "
+                 "--ignore craft-broker@1; systemctl start --no-block craft-controller@3001")
+    wait_for(lambda: "no controllers follow" not in
+             machine.run(f"craft migrate replace {broker}").stderr, DEADLINE_S, "a controller")
+    for command in plan, f"craft migrate replace {broker}":
+        run = machine.run(command)
+        said = run.stdout + run.stderr
+        assert run.returncode == 1 and f"`Requires=kafka.service` of {connect}" in said, said
+        assert "ordered" not in said and "multi-user" not in said, said
+        drop_in = re.findall(r"enter the lines `(.*)` and `(.*)`", said)[0]
+    assert invocations("connect", "ordered", "kafka") == before
+
+    machine.write("/etc/systemd/system/craft-broker@1.service.d/override.conf", "\n".join(drop_in))
+    machine.must(f"sed -i s/Requires=kafka.service/Requires=/ {connect}; systemctl daemon-reload\n"
+                 f"{plan}; craft migrate replace {broker}")
+    assert append("two") == ["one", "two"]
+
+    machine.must(f"sed -i s/Requires=/BindsTo=craft-broker@1.service/ {connect}\n"
+                 "systemctl daemon-reload")
+    machine.fails(f"craft migrate revert {broker}", f"craft-broker@1.service` of {connect}")
+    machine.must(f"sed -i /BindsTo/d {connect}\n"
+                 "mv /etc/systemd/system/kafka.service /lib/systemd/system; systemctl mask kafka")
+    machine.fails(f"craft migrate revert {broker}", "systemctl unmask kafka")
+    invocations("craft-broker@1")
+    machine.must(f"systemctl unmask kafka; craft migrate revert {broker}")
+    assert append("three") == ["one", "two", "three"]
+    assert invocations("connect", "ordered") == before[:2]
+
+
+def run_steps(cgroup: str, jars: list[str]) -> int:
+    site = Site(cgroup, *jars)
     try:
         for function in STEPS:
             began = time.monotonic()
@@ -288,15 +357,17 @@ def download(package: str) -> None:
 
 def main() -> int:
     parent = own_cgroup()
-    jars = subprocess.run([KAFKA_TOOL, "--where"], capture_output=True, text=True)
-    why = isolate.why_not() or (jars.stderr if jars.returncode != 0 else None)
+    jars = [subprocess.run([KAFKA_TOOL, "--where"], capture_output=True, text=True,
+                           env=environment)
+            for environment in (None, {**os.environ, "KAFKA_RELEASE": ON_ZOOKEEPER})]
+    why = isolate.why_not() or next((run.stderr for run in jars if run.returncode != 0), None)
     if why is not None or parent is None:
         print(why or "systemd needs a cgroup v2 that can be written")
         return SKIPPED
     (package,) = glob.glob(f"{ROOT}/build/deb/craft_*.deb")
     download(package)
     with new_cgroup(parent) as cgroup:
-        return isolate.run(lambda: run_steps(cgroup, jars.stdout.strip()))
+        return isolate.run(lambda: run_steps(cgroup, [run.stdout.strip() for run in jars]))
 
 
 if __name__ == "__main__":

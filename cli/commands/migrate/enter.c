@@ -3,6 +3,7 @@
 
 #include "cli/commands/migrate/preflight.h"
 #include "cli/commands/migrate/running.h"
+#include "cli/commands/migrate/units.h"
 #include "store/store.h"
 
 static struct migrate_ids running_brokers(struct migration *m)
@@ -56,6 +57,7 @@ enum err enter_check_settings(struct machine *machine)
         TRY(preflight_settings(machine));
         machine->can_start = true;
     }
+    TRY(units_check_change(machine, &machine->craft));
     if (running_adopt(machine->m, &machine->m->brokers[0], machine->remote.file)) {
         running_compare(machine->m, machine->remote.file, NULL);
     } else {

@@ -22,6 +22,16 @@ enum {
 
 /* ---- opening ---- */
 
+const char *machine_kafka_unit(struct cli *cli)
+{
+    return cli_has(cli, "kafka-unit") ? cli_text(cli, "kafka-unit") : "kafka";
+}
+
+const char *machine_craft_unit(struct cli *cli, int32_t id)
+{
+    return arena_printf(&cli->arena, "craft-broker@%" PRId32, id);
+}
+
 static struct service read_service(struct cli *cli, const char *name, const char *unit)
 {
     struct service service = {.name = name,
@@ -71,15 +81,13 @@ static void read_absent(struct machine *machine)
 static void read_options(struct machine *machine)
 {
     struct cli *cli = machine->cli;
-    const char *unit = cli_text(cli, "kafka-unit");
     cli_allow_one(cli, (const char *const[]){"kafka-unit", "stop-kafka", NULL});
     if (!machine->m->is_rolling) {
         read_absent(machine);
     }
     machine->timeout_ms = MS_PER_S * cli_number(cli, "give-up-after", GIVE_UP_S);
-    machine->kafka = read_service(cli, "kafka", unit == NULL ? "kafka" : unit);
-    machine->craft =
-        read_service(cli, "craft", arena_printf(&cli->arena, "craft-broker@%" PRId32, machine->id));
+    machine->kafka = read_service(cli, "kafka", machine_kafka_unit(cli));
+    machine->craft = read_service(cli, "craft", machine_craft_unit(cli, machine->id));
     read_user(machine);
 }
 

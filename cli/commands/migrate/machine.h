@@ -7,8 +7,10 @@
 #include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/service.h"
 
+#define MACHINE_UNIT_OPTION ARGS_TEXT("kafka-unit", "NAME", "Apache Kafka's unit; default: kafka")
+
 #define MACHINE_SERVICE_OPTIONS \
-    REMOTE_CONFIG_OPTION, ARGS_TEXT("kafka-unit", "NAME", "Apache Kafka's unit; default: kafka"), \
+    REMOTE_CONFIG_OPTION, MACHINE_UNIT_OPTION, \
         ARGS_TEXT("stop-kafka", "COMMAND", "with --start-kafka, in place of a unit"), \
         ARGS_TEXT("start-kafka", "COMMAND", "it must return once the broker is launched"), \
         ARGS_TEXT("stop-craft", "COMMAND", "with --start-craft, in place of craft-broker@ID"), \
@@ -55,6 +57,10 @@ struct machine {
 /* After migration_read(). Reads the options, checks the units, and reads the cutover. */
 void machine_open(struct migration *m, struct machine *out);
 void machine_close(struct machine *machine);
+
+/* The names of the two units. */
+const char *machine_kafka_unit(struct cli *cli);
+const char *machine_craft_unit(struct cli *cli, int32_t id);
 
 /* For SIGPIPE and SIGHUP: a terminal that goes away must not leave the cluster stopped. */
 void machine_ignore_signal(int number);

@@ -4,6 +4,7 @@
 #include "cli/commands/migrate/migration.h"
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/refused.h"
+#include "cli/commands/migrate/units.h"
 #include "cli/client/admin/health.h"
 #include "metadata/metadata.h"
 
@@ -194,6 +195,9 @@ static void look(struct cli *cli, bool is_plan)
     mixed_ask(cli, is_plan ? migration_ignored(&(struct migration){.cli = cli}) : MIXED_IGNORE_ALL,
               &m);
     find_idle(&m);
+    if (is_plan && !m.cluster.is_craft_encoding) {
+        (void)units_check_stop(cli, machine_kafka_unit(cli), &m.findings);
+    }
     if (!is_plan && !client_asks_controllers(cli)) {
         m.refused.arena = &cli->arena;
         health_find_refused_clients(observer_survey(observer_new(cli)), &m.refused);

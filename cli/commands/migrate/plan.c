@@ -7,6 +7,7 @@
 #include "cli/commands/migrate/new_settings.h"
 #include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/running.h"
+#include "cli/commands/migrate/units.h"
 #include "metadata/metadata.h"
 #include "metadata/settings/unsupported.h"
 #include "migrate/principals.h"
@@ -185,6 +186,18 @@ static void check_absent(struct migration *m)
     migrate_find_absent(&m->tree, m->image, stops ? MIGRATE_STOP : MIGRATE_NOTE, &m->findings);
 }
 
+/* A machine without Apache Kafka's unit starts its brokers in another way. */
+static void check_units(struct migration *m)
+{
+    struct cli *cli = m->cli;
+    if (m->broker_count > 0 && units_check_stop(cli, machine_kafka_unit(cli), &m->findings)) {
+        for (size_t i = 0; i < m->broker_count; i++) {
+            units_check_start(cli, machine_craft_unit(cli, m->brokers[i].id),
+                              m->brokers[i].log_dirs, &m->findings);
+        }
+    }
+}
+
 static void check_stopped(struct plan *plan)
 {
     struct migration *m = &plan->m;
@@ -206,6 +219,7 @@ static void check_stopped(struct plan *plan)
     }
     migration_check_support(m);
     check_absent(m);
+    check_units(m);
     const char *dir = cli_has(m->cli, "write") ? cli_text(m->cli, "write") : REMOTE_CONFIG_DIR;
     for (size_t i = 0; i < m->broker_count; i++) {
         (void)running_adopt(m, &m->brokers[i], remote_broker_file(m, dir, m->brokers[i].id));
@@ -263,6 +277,7 @@ static const struct args_option options[] = {
                         "that needs"),
     ARGS_TEXT("config", "FILE", "settings of craft, to compare with those of the first --broker"),
     NEW_SETTINGS_OPTIONS,
+    MACHINE_UNIT_OPTION,
     MIGRATION_IGNORE_OPTION,
     MIGRATION_CONTROLLER_OPTION,
     CONTAINER_OPTION,
@@ -276,8 +291,8 @@ const struct cli_verb cli_migrate_plan = {
     .about = "Plans the migration of an Apache Kafka cluster, and lists what blocks it",
     .more = "Nothing is changed in the cluster.\n\n"
             "For a cluster on ZooKeeper, run it on every machine, with --broker for each broker\n"
-            "there: their settings and directories are checked too. --write writes craft's\n"
-            "settings for them and for the controllers.\n\n"
+            "there: their settings, directories and systemd units are checked too. --write writes\n"
+            "craft's settings for them and for the controllers.\n\n"
             "In a KRaft cluster (--bootstrap-server), nodes move one by one while the cluster\n"
             "serves. It shows what each node runs, which is next, and the commands.\n\n"
             "The exit code is 1 while something must be fixed or waited for.",

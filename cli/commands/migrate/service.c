@@ -2,6 +2,8 @@
 #include "cli/commands/migrate/service.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -51,4 +53,33 @@ enum err service_do(struct cli *cli, const struct service *service, enum service
     }
     const char *command = verb == SERVICE_START ? service->start : service->stop;
     return run(cli, (const char *const[]){"/bin/sh", "-c", command, NULL}, false, command);
+}
+
+struct slice service_query(struct cli *cli, const char *verb, const char *unit)
+{
+    int ends[2];
+    pid_t pid;
+    int status = -1;
+    struct buf out = {0};
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return SLICE_NULL;
+    }
+    struct cli_spawn_options options = {
+        .program = "systemctl",
+        .argv = (const char *const[]){"systemctl", verb, unit, NULL},
+        .output = arena_printf(&cli->arena, "/proc/self/fd/%d", ends[1]),
+        .errors = "/dev/null"};
+    int error = cli_spawn(&options, &pid);
+    (void)close(ends[1]);
+    for (ssize_t n;
+         (n = TEMP_FAILURE_RETRY(read(ends[0], buf_room(&out, PIPE_BUF), PIPE_BUF))) > 0;) {
+        out.len += (size_t)n;
+    }
+    (void)close(ends[0]);
+    if (error == 0) {
+        (void)TEMP_FAILURE_RETRY(waitpid(pid, &status, 0));
+    }
+    struct slice text = status == 0 ? arena_dup(&cli->arena, buf_slice(&out)) : SLICE_NULL;
+    buf_fini(&out);
+    return text;
 }

@@ -24,4 +24,7 @@ enum service_verb {
 enum err service_do(struct cli *cli, const struct service *service,
                     enum service_verb verb) MUST_USE;
 
+/* The output of `systemctl VERB UNIT`, in the command's arena. Null: that has failed. */
+struct slice service_query(struct cli *cli, const char *verb, const char *unit);
+
 #endif
