@@ -187,7 +187,7 @@ static void flush(struct repair_attempt *a)
         replica_flush_soon(r, 0);
         wait_for(a, "the segment is not synced yet");
     } else if (store_log_is_journaled_below(r->log, a->options.end)) {
-        broker_journal_checkpoint(r->dir);
+        broker_journal_release(r->dir, r->log);
         wait_for(a, "the segment is still in the journal");
     } else if (r->part.high_watermark < a->options.end && must_be_committed(a)) {
         wait_for(a, "the segment is not committed yet");

@@ -188,7 +188,7 @@ static enum err begin_segment(struct tiered_recall *rc)
         return ERR_NO_SPACE;
     }
     if (store_log_has_journaled_prefix(r->log)) {
-        broker_journal_checkpoint(r->dir);
+        broker_journal_release(r->dir, r->log);
         step_in(rc, POLL_MS);
         return ERR_WOULD_BLOCK;
     }

@@ -97,7 +97,7 @@ enum err replica_compact_range(struct replica *r, struct clean_range *range)
         return ERR_NONE; /* a record must not replace another before its marker is replicated */
     }
     if (store_log_has_journaled_closed_segment(r->log)) {
-        broker_journal_checkpoint(r->dir); /* a later round will take that segment */
+        broker_journal_release(r->dir, r->log); /* a later round will take that segment */
     }
     struct clean_wishes wishes = replica_compact_wishes(r);
     store_log_nowait_begin(r->log);

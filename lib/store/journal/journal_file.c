@@ -121,7 +121,8 @@ bool journal_entry_decode(struct reader *reader, uint32_t version, struct journa
         out->preceding_crc = reader_u32(reader);
     }
     *bytes = reader_bytes(reader, out->length);
-    return !reader->bad && names_partition(out->name) && out->segment_base >= 0 &&
+    bool cancels = version >= 3 && out->segment_base == JOURNAL_CANCELLATION && out->length == 0;
+    return !reader->bad && names_partition(out->name) && (out->segment_base >= 0 || cancels) &&
            (uint64_t)out->position + out->length <= INT32_MAX;
 }
 

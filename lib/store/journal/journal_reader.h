@@ -31,7 +31,8 @@ struct journal_reader {
 enum err journal_reader_open(struct journal_reader *reader, struct store_error *why) MUST_USE;
 void journal_reader_close(struct journal_reader *reader);
 
-/* The entries of all intact live commits, the oldest first, until `each` returns an error. */
+/* The entries of all intact live commits, the oldest first, until `each` returns an error.
+ * Cancellations, and the entries that they cancel, are left out. */
 enum err journal_reader_each(struct journal_reader *reader,
                              enum err (*each)(void *, const struct journal_entry *, struct slice),
                              void *arg, struct store_error *why) MUST_USE;

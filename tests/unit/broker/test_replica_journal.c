@@ -141,12 +141,12 @@ START_TEST(followers_fetch_what_the_leader_is_still_syncing)
 }
 END_TEST
 
-START_TEST(a_truncation_waits_for_the_checkpoint)
+START_TEST(a_truncation_needs_no_checkpoint)
 {
     start_journaled(FIXTURE_OTHER);
     ck_assert(replica_cut(f.r, 1));
     fixture_settle(&f);
-    ck_assert_uint_eq(stats().checkpoints, 1);
+    ck_assert_uint_eq(stats().checkpoints, 0);
     ck_assert_int_eq(store_log_end_offset(f.r->log), 1);
     stop();
 }
@@ -163,7 +163,7 @@ START_TEST(a_moved_log_is_as_durable_as_the_journal_made_the_old_one)
     FIXTURE_UNTIL(&f, f.r->dir == second);
     ck_assert_int_eq(store_log_recovery_point(f.r->log), 2);
     FIXTURE_UNTIL(&f, !exists("/data/t-0"));
-    ck_assert_uint_eq(stats().checkpoints, 1);
+    ck_assert_uint_eq(stats().checkpoints, 0);
     ck_assert_uint_eq(size_of("/second" SEGMENT), size);
     stop();
 }
@@ -300,7 +300,7 @@ UNIT_MAIN("replica_journal", nothing_is_deferred_until_the_migration_is_finalize
           nothing_is_deferred_while_nodes_of_kafka_can_join,
           nothing_is_deferred_beside_an_older_broker,
           a_directory_without_such_topics_has_no_journal, flush_ms_uses_the_journal,
-          followers_fetch_what_the_leader_is_still_syncing, a_truncation_waits_for_the_checkpoint,
+          followers_fetch_what_the_leader_is_still_syncing, a_truncation_needs_no_checkpoint,
           a_moved_log_is_as_durable_as_the_journal_made_the_old_one,
           a_clean_stop_completes_a_deletion_that_waits, a_failed_commit_takes_the_directory_offline,
           a_second_close_leaves_the_directory_clean,

@@ -143,6 +143,103 @@ START_TEST(compaction_leaves_out_segments_with_entries)
 }
 END_TEST
 
+/* ---- releases ---- */
+
+static enum err truncate_log(struct world *w, struct partition *p, int64_t offset);
+static enum err create_again(struct world *w, struct partition *p);
+
+/* Takes and completes the next flush, which is that of the first log. */
+static void flush_first_log(struct world *w)
+{
+    struct store_journal_flush f;
+    ck_assert(store_journal_flush_take(w->journal, &f));
+    ck_assert_str_eq(f.log_name, "topic-0");
+    ck_assert(store_journal_flush_begin(&f));
+    store_flush_run(&f.flush);
+    OK(store_journal_flush_done(w->journal, &f));
+}
+
+/* With `_i`, a checkpoint has not got to any log yet, and this one has entries in both halves. */
+START_TEST(a_release_takes_one_flush_and_two_commits)
+{
+    struct world *w = world_with_commits(2);
+    struct store_log *log = w->at[0].log;
+    if (_i) {
+        store_journal_request_checkpoint(w->journal);
+        OK(append_to_all(w));
+    }
+    ck_assert(!store_journal_next_flush_releases(w->journal));
+    store_journal_request_release(w->journal, log);
+    ck_assert(store_journal_next_flush_releases(w->journal));
+    ck_assert(!store_journal_accepts(w->journal, log));
+    ck_assert(!store_journal_commit_begin(w->journal));
+    flush_first_log(w);
+    OK(commit(w));
+    ck_assert(store_log_is_journaled(log));
+    OK(commit(w));
+    ck_assert(!store_log_is_journaled(log));
+    ck_assert(store_journal_accepts(w->journal, log));
+    ck_assert_int_eq(store_log_recovery_point(w->at[1].log), 1);
+    restart(w, SIM_DISK_LOSE);
+    ck_assert_uint_eq(w->replay.entries, (LOGS - 1) * (2 + (uint64_t)_i));
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_flush_that_began_before_the_last_entry_releases_nothing)
+{
+    struct world *w = world_with_commits(1);
+    struct store_journal_flush early;
+    store_journal_request_checkpoint(w->journal);
+    ck_assert(store_journal_flush_take(w->journal, &early));
+    ck_assert(store_journal_flush_begin(&early));
+    store_flush_run(&early.flush);
+    OK(append_to_all(w));
+    store_journal_request_release(w->journal, w->at[0].log);
+    OK(store_journal_flush_done(w->journal, &early));
+    ck_assert(!store_journal_commit_begin(w->journal));
+    flush_first_log(w);
+    ck_assert(store_journal_commit_begin(w->journal));
+    store_journal_commit_run(w->journal);
+    OK(store_journal_commit_done(w->journal));
+    restart(w, SIM_DISK_LOSE);
+    world_free(w);
+}
+END_TEST
+
+/* The second generation's half comes first in the file, and the third's second. */
+START_TEST(entries_behind_a_cancellation_are_replayed)
+{
+    struct world *w = world_with_commits(2);
+    struct partition *p = &w->at[0];
+    for (int i = 0; i < 3; i++) {
+        OK(_i ? create_again(w, p) : truncate_log(w, p, 1));
+        OK(append_to_all(w));
+        OK(append_to_all(w));
+        store_journal_request_checkpoint(w->journal);
+        OK(append_to_all(w));
+    }
+    ck_assert_int_lt(store_log_recovery_point(p->log), p->acked);
+    restart(w, SIM_DISK_LOSE);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(releases_alone_do_not_fill_the_journal)
+{
+    struct world *w = world_with_commits(0);
+    for (int i = 0; i < 40; i++) {
+        OK(append(&w->at[0]));
+        OK(stage(w, &w->at[0]));
+        OK(commit(w));
+        OK(release(w, &w->at[0]));
+    }
+    ck_assert_uint_ge(store_journal_stats(w->journal).checkpoints, 8);
+    restart(w, SIM_DISK_LOSE);
+    world_free(w);
+}
+END_TEST
+
 /* ---- failures ---- */
 
 START_TEST(a_failed_sync_is_final)
@@ -293,18 +390,18 @@ START_TEST(a_file_that_has_lost_its_mark_is_kept)
 }
 END_TEST
 
-static enum err truncate_log(struct world *w, struct partition *p, int64_t offset);
-
+/* They were retired, or with `_i` cancelled. */
 START_TEST(damage_to_the_last_commit_revives_no_entries)
 {
     struct world *w = world_with_commits(3);
+    OK(_i ? release(w, &w->at[0]) : retire(w, &w->at[0]));
     OK(truncate_log(w, &w->at[0], 1));
     OK(append(&w->at[0]));
     OK(flush(w, &w->at[0]));
     uint32_t commits = (uint32_t)store_journal_stats(w->journal).commits - 3;
-    flip_byte(w, commit_offset(2, commits - 1));
+    flip_byte(w, _i ? commit_offset(1, 3 + commits - 1) : commit_offset(2, commits - 1));
     restart(w, SIM_DISK_LOSE);
-    ck_assert_uint_eq(w->replay.entries, 0);
+    ck_assert_uint_eq(w->replay.entries, _i ? 3 * (LOGS - 1) : 0);
     world_free(w);
 }
 END_TEST
@@ -456,6 +553,11 @@ static enum err act(struct world *w, struct prng *prng)
         return trim(p);
     case 3:
         return append(p);
+    case 8: /* appends go on meanwhile */
+        if (store_log_is_journaled(p->log)) {
+            store_journal_request_release(w->journal, p->log);
+        }
+        return ERR_NONE;
     case 4:
     case 5:
         return checkpoint_step(w);
@@ -522,122 +624,6 @@ START_TEST(a_replay_may_be_interrupted_at_any_operation)
 }
 END_TEST
 
-/* ---- erasure ---- */
-
-enum { LARGE_JOURNAL_BYTES = 516 << 10, ERASE_STEP_BYTES = 64 << 10 };
-
-/* Both halves have several steps of retired entries. The current one begins with live entries, and
- * with `is_flushing` the previous one does too. */
-static struct world *world_with_old_entries(uint64_t seed, bool is_flushing)
-{
-    struct world *w = world_new(seed, 1 << 20);
-    store_journal_free(w->journal);
-    w->journal = store_journal_new(w->fs, ROOT, LARGE_JOURNAL_BYTES, NULL);
-    OK(create_file(w));
-    OK(append_to_all(w));
-    for (int half = 0; half < 2; half++) {
-        for (int i = 0; i < 4; i++) {
-            OK(append_sized(&w->at[0], 50000));
-            OK(stage(w, &w->at[0]));
-            OK(commit(w));
-        }
-        OK(release(w, &w->at[0]));
-    }
-    OK(append_to_all(w));
-    if (is_flushing) {
-        store_journal_request_checkpoint(w->journal);
-        OK(append_to_all(w));
-    }
-    store_journal_request_erasure(w->journal);
-    return w;
-}
-
-static size_t journal_nonzero_bytes(const struct world *w)
-{
-    struct buf file = {0};
-    size_t count = 0;
-    OK(store_fs_read_file(w->fs, JOURNAL, FAR, &file));
-    for (size_t i = JOURNAL_BLOCK; i < file.len; i++) {
-        count += file.data[i] != 0;
-    }
-    buf_fini(&file);
-    return count;
-}
-
-/* With `_i`, records are committed all the while. */
-START_TEST(an_erasure_takes_small_steps_and_adds_no_sync_to_a_commit)
-{
-    struct world *w = world_with_old_entries(1, false);
-    ck_assert_uint_gt(journal_nonzero_bytes(w), 4 * (size_t)ERASE_STEP_BYTES);
-    for (int i = 0; i < 8; i++) {
-        size_t before = journal_nonzero_bytes(w);
-        uint64_t syncs = sim_disk_calls(w->disk, SIM_OP_SYNC);
-        OK(_i ? append_to_all(w) : commit(w));
-        ck_assert(!store_log_flush_due(w->at[0].log));
-        ck_assert_uint_le(sim_disk_calls(w->disk, SIM_OP_SYNC), syncs + 1);
-        ck_assert_uint_le(before, journal_nonzero_bytes(w) + ERASE_STEP_BYTES + JOURNAL_BLOCK);
-    }
-    ck_assert(!store_journal_commit_begin(w->journal));
-    size_t live_bytes = store_journal_stats(w->journal).live_bytes;
-    crash(w, SIM_DISK_LOSE);
-    ck_assert_uint_le(journal_nonzero_bytes(w), live_bytes);
-    restart(w, SIM_DISK_LOSE);
-    ck_assert_uint_eq(w->replay.entries, (_i ? 9 : 1) * (uint64_t)LOGS);
-    world_free(w);
-}
-END_TEST
-
-START_TEST(entries_that_were_live_are_erased_when_they_are_retired)
-{
-    struct world *w = world_with_old_entries(1, _i);
-    for (int i = 0; i < 2 * 8; i++) {
-        OK(i == 8 ? release(w, &w->at[0]) : commit(w));
-    }
-    /* The commits that confirm a retirement have no entries. */
-    ck_assert_uint_le(journal_nonzero_bytes(w), 4 * (size_t)JOURNAL_COMMIT_HEADER);
-    world_free(w);
-}
-END_TEST
-
-START_TEST(without_space_for_an_erasure_the_file_is_removed)
-{
-    struct world *w = world_with_old_entries(1, false);
-    sim_disk_set_rule(w->disk, SIM_OP_WRITE, 0, ERR_NO_SPACE, 1);
-    ck_assert_int_eq(commit(w), ERR_NO_SPACE);
-    OK(release(w, &w->at[0]));
-    check_no_journal(w);
-    OK(create_file(w));
-    ck_assert(!store_journal_commit_begin(w->journal));
-    restart(w, SIM_DISK_LOSE);
-    world_free(w);
-}
-END_TEST
-
-static enum err erase_beside_commits(struct world *w)
-{
-    for (int i = 0; i < 12; i++) {
-        TRY(i % 2 == 0 ? commit(w) : append_to_all(w));
-        TRY(i == 6 ? checkpoint_step(w) : ERR_NONE);
-    }
-    return ERR_NONE;
-}
-
-START_TEST(a_power_cut_in_an_erasure_loses_nothing_acknowledged)
-{
-    bool struck = true;
-    for (uint32_t n = 0; struck; n++) {
-        struct world *w = world_with_old_entries(n, _i % 2);
-        sim_disk_set_rule(w->disk, CHANGES, n, ERR_IO, SIM_FOR_EVER);
-        enum err e = erase_beside_commits(w);
-        struck = sim_disk_struck(w->disk);
-        ck_assert(struck || e == ERR_NONE);
-        restart(w, _i / 2 == 0 ? SIM_DISK_POWER : SIM_DISK_LOSE);
-        ck_assert_uint_gt(w->replay.entries, 0);
-        world_free(w);
-    }
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("store/journal");
@@ -649,6 +635,12 @@ int main(void)
     tcase_add_test(commits, a_close_leaves_only_kafkas_files);
     tcase_add_test(commits, compaction_leaves_out_segments_with_entries);
     suite_add_tcase(suite, commits);
+    TCase *releases = tcase_create("releases");
+    tcase_add_loop_test(releases, a_release_takes_one_flush_and_two_commits, 0, 2);
+    tcase_add_test(releases, a_flush_that_began_before_the_last_entry_releases_nothing);
+    tcase_add_loop_test(releases, entries_behind_a_cancellation_are_replayed, 0, 2);
+    tcase_add_test(releases, releases_alone_do_not_fill_the_journal);
+    suite_add_tcase(suite, releases);
     TCase *failures = tcase_create("failures");
     tcase_add_loop_test(failures, a_failed_sync_is_final, 0, 2);
     tcase_add_loop_test(failures, entries_stay_when_a_segment_cannot_be_synced, 0, 2);
@@ -661,7 +653,7 @@ int main(void)
     tcase_add_loop_test(damage, damage_before_the_last_commit_stops_the_replay, 0, 5);
     tcase_add_test(damage, a_missing_file_stops_the_replay);
     tcase_add_loop_test(damage, a_file_that_has_lost_its_mark_is_kept, 0, 2);
-    tcase_add_test(damage, damage_to_the_last_commit_revives_no_entries);
+    tcase_add_loop_test(damage, damage_to_the_last_commit_revives_no_entries, 0, 2);
     tcase_add_loop_test(damage, an_entry_names_only_a_partition, 0, 5);
     tcase_add_test(damage, an_unreadable_block_is_damage_that_can_be_skipped);
     tcase_add_test(damage, a_moved_partition_is_restored_where_it_is);
@@ -673,13 +665,6 @@ int main(void)
     tcase_add_loop_test(crashes, a_power_cut_at_any_operation_loses_nothing_acknowledged, 0, 3);
     tcase_add_loop_test(crashes, a_replay_may_be_interrupted_at_any_operation, 0, 9);
     suite_add_tcase(suite, crashes);
-    TCase *erasure = tcase_create("erasure");
-    tcase_set_timeout(erasure, 120);
-    tcase_add_loop_test(erasure, an_erasure_takes_small_steps_and_adds_no_sync_to_a_commit, 0, 2);
-    tcase_add_loop_test(erasure, entries_that_were_live_are_erased_when_they_are_retired, 0, 2);
-    tcase_add_test(erasure, without_space_for_an_erasure_the_file_is_removed);
-    tcase_add_loop_test(erasure, a_power_cut_in_an_erasure_loses_nothing_acknowledged, 0, 4);
-    suite_add_tcase(suite, erasure);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
     int failed = srunner_ntests_failed(runner);

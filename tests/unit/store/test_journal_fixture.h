@@ -146,6 +146,18 @@ static inline enum err release(struct world *w, const struct partition *p)
 {
     for (int i = 0; store_log_is_journaled(p->log); i++) {
         ck_assert_int_lt(i, 10);
+        store_journal_request_release(w->journal, p->log);
+        TRY(checkpoint_step(w));
+        TRY(commit(w));
+    }
+    return ERR_NONE;
+}
+
+/* Checkpoints until the log has no entries. */
+static inline enum err retire(struct world *w, const struct partition *p)
+{
+    for (int i = 0; store_log_is_journaled(p->log); i++) {
+        ck_assert_int_lt(i, 10);
         store_journal_request_checkpoint(w->journal);
         TRY(checkpoint_step(w));
         TRY(commit(w));

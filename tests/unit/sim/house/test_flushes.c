@@ -25,7 +25,8 @@ static struct house house;
 static struct {
     struct house_node *node;
     const struct store_fs *fs;
-    bool is_synced; /* flush.messages=1 */
+    const char *topic; /* that produce() writes to */
+    bool is_synced;    /* flush.messages=1 */
     bool has_stopped;
     bool has_halted;
 } t;
@@ -80,6 +81,7 @@ static void start(uint64_t seed, bool is_synced, int partitions)
     memset(&t, 0, sizeof t);
     t.node = &house.nodes[1];
     t.fs = sim_disk_store(t.node->disk);
+    t.topic = "t";
     t.is_synced = is_synced;
     HOUSE_UNTIL(&house, 30, house_all_unfenced(&house));
     house_create_topic(&house, "t", partitions, 1);
@@ -107,7 +109,7 @@ static void produce(int first, int count)
     sim_host_leave();
     batch_put(&bytes, &(struct batch_spec){0, 1, -1, now_ms, 20});
     struct wire_produce_request_topic_data topic = {
-        .name = slice_str("t"),
+        .name = slice_str(t.topic),
         .partition_data = mem_zalloc((size_t)count, sizeof *topic.partition_data),
         .partition_data_count = count};
     for (int i = 0; i < count; i++) {
@@ -368,6 +370,26 @@ START_TEST(a_checkpoint_syncs_its_logs_together)
 }
 END_TEST
 
+START_TEST(a_topic_that_is_created_again_waits_for_no_checkpoint)
+{
+    struct slice name = slice_str("again");
+    struct wire_delete_topics_request request = {
+        .topic_names = &name, .topic_names_count = 1, .timeout_ms = CALL_MS};
+    start_with_records(1, true, FEW);
+    t.topic = "again";
+    for (int i = 0; i < 3; i++) {
+        house_create_topic(&house, t.topic, 1, 1);
+        until_logs(NULL, FEW + 1);
+        produce(0, 1);
+        produce(0, 1);
+        ck_assert_int_eq(count_logs(store_log_is_journaled), FEW + 1);
+        OK(house_call(&house, WIRE_API_DELETE_TOPICS, 5, &request));
+        until_logs(NULL, FEW);
+    }
+    check_and_end(SIM_DISK_LOSE, FEW);
+}
+END_TEST
+
 /* Returns the age of the oldest resume point. The files get their times from the test. */
 static int64_t oldest_resume_point_ms(int64_t now_ms)
 {
@@ -413,6 +435,7 @@ int main(void)
     tcase_add_test(tc, nor_with_logs_that_are_flushed_already);
     tcase_add_test(tc, a_synced_write_overtakes_the_flushes_of_new_logs);
     tcase_add_test(tc, a_checkpoint_syncs_its_logs_together);
+    tcase_add_test(tc, a_topic_that_is_created_again_waits_for_no_checkpoint);
     tcase_add_loop_test(tc, resume_points_of_many_active_logs_are_at_most_a_minute_old, 0, 2);
     return unit_run(suite_create("flushes"), tc);
 }
