@@ -11,6 +11,7 @@ enum { CLEANUP_EVERY = 20, CLEANUP_FIRST = 11, LASTING_EVERY = 20, LASTING_FIRST
 enum { TAKEOVERS_EVERY = 20, TAKEOVERS_FIRST = 13 };
 enum { FOUNDER_EVERY = 20, FOUNDER_FIRST = 6 };
 enum { THROTTLED_EVERY = 9, THROTTLED_FIRST = 1, LATE_JOBS_EVERY = 11, LATE_JOBS_FIRST = 5 };
+enum { ERASURE_EVERY = 3 };
 /* The injected bugs rely on the first 2,000 seeds as they are. */
 enum { EXCHANGE_EVERY = 13, EXCHANGE_FIRST = 2002 };
 
@@ -172,6 +173,16 @@ static void draw_late_additions(struct draw *d, uint64_t seed)
     }
 }
 
+static void draw_journal(struct draw *d, uint64_t seed)
+{
+    if (chance(d, 75)) { /* few segments grow large enough for the default */
+        sim_scenario_set(d->s, "brokers", "craft.journal.defer.bytes=%d", 512 << between(d, 0, 3));
+    }
+    if (seed % ERASURE_EVERY == 0) { /* a run ends before the default time */
+        sim_scenario_at(d->s, 0, "erasure %" PRIu64 "ms", 50 + seed * 997 % 4951);
+    }
+}
+
 static void draw_seed(struct sim_scenario *s, uint64_t seed, bool always_syncs)
 {
     struct draw d = {.s = s};
@@ -234,9 +245,7 @@ static void draw_seed(struct sim_scenario *s, uint64_t seed, bool always_syncs)
     if (is_mixed && seed % TIERED_EVERY == TIERED_FIRST) {
         draw_archive(&d);
     }
-    if (chance(&d, 75)) { /* few segments grow large enough for the default */
-        sim_scenario_set(s, "brokers", "craft.journal.defer.bytes=%d", 512 << between(&d, 0, 3));
-    }
+    draw_journal(&d, seed);
     if (is_mixed) {
         draw_late_additions(&d, seed);
     }

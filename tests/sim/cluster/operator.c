@@ -88,6 +88,7 @@ static void elect_without(struct attendant *a, const struct sim_machine *m)
         struct sim_election election = {
             .type = WIRE_ELECTION_UNCLEAN, .topic = it.topic->name, .partition = it.index};
         count(a, ELECT_UNCLEAN);
+        sim_check_note_forced(m->world->checks, it.topic->id, it.index);
         a->worker.call =
             sim_ask_election(sim_client_any(a->worker.client), election, on_elected, a);
     }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/journal/journal.h"
 #include "store/log/resume.h"
 #include "tests/sim/cluster/aim.h"
 #include "tests/sim/cluster/bucket.h"
@@ -159,10 +160,26 @@ static void work(struct sim_world *world, const struct sim_order *order)
 
 /* A process runs one world at a time. */
 static struct store_resume_limits resume_limits;
+static int64_t erasure_age_ms;
 
-void sim_reset_resume_limits(void)
+void sim_reset_limits(void)
 {
     resume_limits = STORE_RESUME_LIMITS_DEFAULT;
+    erasure_age_ms = STORE_JOURNAL_ERASURE_AGE_MS;
+}
+
+int64_t store_journal_erasure_age_ms(void)
+{
+    return erasure_age_ms;
+}
+
+static void erasure(struct sim_world *world, const struct sim_order *order)
+{
+    (void)world;
+    int64_t age_us;
+    if (sim_parse_time(order->argv[1], &age_us)) {
+        erasure_age_ms = age_us / SIM_MS;
+    }
 }
 
 struct store_resume_limits store_resume_limits(void)
@@ -375,6 +392,7 @@ static const struct sim_order_kind kinds[] = {
     {"slow", 3, 3, slow},
     {"work", 3, 5, work},
     {"resume-points", 3, 3, resume_points},
+    {"erasure", 2, 2, erasure},
     {"clock", 4, 4, clock_order},
     {"disk", 3, 10, sim_order_disk},
     {"exhaust", 2, 2, sim_order_exhaust},
@@ -415,7 +433,7 @@ static enum err check_order(struct sim_world *world, const struct sim_order *ord
                kind->obey == sim_order_link || kind->obey == sim_order_reset ||
                kind->obey == sim_order_stall;
     if (kind->obey != note && kind->obey != sim_order_progress && kind->obey != resume_points &&
-        kind->obey != expect_takeovers && order->argc > 1 &&
+        kind->obey != erasure && kind->obey != expect_takeovers && order->argc > 1 &&
         (!sim_word_may_name(world, order->argv[1]) ||
          (two && !sim_word_may_name(world, order->argv[3])))) {
         buf_printf(why, "line %d: there is no machine %s", order->line, order->argv[1]);

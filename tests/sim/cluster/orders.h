@@ -22,6 +22,7 @@
  *     slow M TIME                       what a turn of its loop takes
  *     work M TIMES [PERCENT TIME]       what a job of its threads takes; some take up to TIME
  *     resume-points BYTES TIME          the least growth and time between two (store/log/resume.h)
+ *     erasure TIME                      journals are erased so long after a commit
  *     clock M jump MS · clock M drift PPM
  *     disk M fail OPS ERROR TIMES [after N] [path TEXT]     OPS: write+sync+…; ERROR: io, full,
  *                                       busy (no descriptor is left)
@@ -118,7 +119,7 @@ void sim_order_files(struct sim_world *world, const struct sim_order *order);
 /* orders_store.c */
 void sim_order_store(struct sim_world *world, const struct sim_order *order);
 
-/* For a new world: undoes the order `resume-points` of the last one. */
-void sim_reset_resume_limits(void);
+/* For a new world: undoes the orders `resume-points` and `erasure` of the last one. */
+void sim_reset_limits(void);
 
 #endif

@@ -82,6 +82,9 @@ static void tick(void *arg)
                                      .designated_leader = leader,
                                      .leader_epoch = holder.state->state.leader_epoch});
     } else if (abandoned >= 0) {
+        const struct metadata_topic *log =
+            metadata_topic_by_name(sim_checks_image(world->checks), slice_str(txn_topic));
+        sim_check_note_forced(world->checks, log->id, abandoned);
         ask(w, (struct sim_election){.type = WIRE_ELECTION_UNCLEAN,
                                      .topic = slice_str(txn_topic),
                                      .partition = abandoned});

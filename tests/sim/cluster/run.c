@@ -265,7 +265,7 @@ static void run(struct sim_world *world)
 
 static enum err format(struct sim_world *world, struct buf *why)
 {
-    sim_reset_resume_limits();
+    sim_reset_limits();
     if (world->scenario->combined && world->scenario->controllers > world->scenario->brokers) {
         buf_printf(why, "combined nodes need as many brokers as controllers");
         return ERR_CONFIG;

@@ -93,7 +93,8 @@ void check_altered_election(struct sim_checks *checks, const struct metadata_par
     }
     int64_t wait_ms =
         sim_scenario_number(world->scenario, "craft.unclean.recovery.wait.ms", DEFAULT_WAIT_MS);
-    if (sim_now_us(world) - p->leaderless_us < wait_ms * SIM_MS ||
+    bool has_waited = sim_now_us(world) - p->leaderless_us >= wait_ms * SIM_MS;
+    if (!(has_waited || check_is_forced(p, d)) ||
         !is_a_replica_away(checks, metadata_replicas(d->after))) {
         return;
     }

@@ -61,6 +61,7 @@ void sim_check_event(struct sim_checks *checks, struct sim_machine *m)
     }
     if (m->broker != NULL) {
         check_partition_event(checks, m);
+        check_note_reports(checks, m);
     }
 }
 

@@ -20,7 +20,8 @@
  * ReplicationQuorumSuperset (a leader waits for all that may lead after it), EpochsWithinLog,
  * EpochsAreTrue, DirectoryIsOfItsTopic. synced.c: SyncedIsOnDisk.
  *
- * election.c (G-ELECTION, G-LONGEST): EligibleStays, UncleanLeaderHasMost.
+ * election.c (G-ELECTION, G-LONGEST): EligibleStays, FormerElrStays, IntactHasAll, RecoveryWaits,
+ * UncleanLeaderHasMost.
  *
  * retention.c (G-RETENTION): LogStartWithinHighWatermark, RetentionKeeps. share_state.c
  * (X-DELETED): PruningKeeps.
@@ -75,6 +76,9 @@ void sim_check_unsynced_loss(struct sim_checks *checks, const struct sim_machine
 
 /* Brokers have just lost unsynced records, which may bring partitions under X-ALL-LOSSY. */
 void sim_check_blackout(struct sim_checks *checks);
+
+/* An operator asks for an unclean election of the partition (X-UNCLEAN). */
+void sim_check_note_forced(struct sim_checks *checks, struct uuid topic_id, int32_t index);
 
 /* An operator has changed the files of a stopped broker. */
 void sim_check_note_altered(struct sim_checks *checks, struct sim_machine *m);

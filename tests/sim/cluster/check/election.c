@@ -140,6 +140,12 @@ static bool resolves_conflict(const struct metadata_partition_diff *d)
            after.loss != METADATA_LOSS_UNCLEAN && d->before->isr_count > 0;
 }
 
+bool check_is_forced(const struct check_partition *p, const struct metadata_partition_diff *d)
+{
+    return p->may_be_forced && d->before->leader < 0 &&
+           metadata_partition_unpack(d->after).crash_epoch == -(d->before->leader_epoch + 1);
+}
+
 struct log_end {
     int32_t epoch;
     int64_t offset;
@@ -165,6 +171,40 @@ static bool find_end(const struct sim_checks *checks, int32_t id,
     return true;
 }
 
+/* The same, or else the epoch and offset that the registered process had before it died or was
+ * paused: the controller may have elected it by them. */
+static bool find_reported_end(const struct sim_checks *checks, const struct check_partition *p,
+                              int32_t id, const struct metadata_partition_diff *d,
+                              struct log_end *out)
+{
+    const struct metadata_broker *broker = metadata_broker(checks->image, id);
+    struct check_report report = p->replicas[sim_machine_of_node(checks->world, id)->index].report;
+    if (find_end(checks, id, d, out)) {
+        return true;
+    }
+    *out = (struct log_end){.epoch = report.epoch, .offset = report.offset};
+    return broker != NULL && broker->epoch == report.broker_epoch;
+}
+
+/* Has no log directory of the broker a directory of the partition, as when a full disk had no
+ * space to create it? */
+static bool has_no_log(const struct sim_machine *m, const struct metadata_partition_diff *d)
+{
+    struct store_dir_text name = store_dir_format(d->topic->name, d->index);
+    struct store_names roots = sim_list_dir(m, "/");
+    struct arena arena = {0};
+    bool found = false;
+    sim_disk_observe(m->disk, true);
+    for (size_t i = 0; i < roots.count && !found; i++) {
+        found = store_fs_exists(sim_disk_store(m->disk),
+                                arena_printf(&arena, "/%s/%s", roots.at[i], name.text));
+    }
+    sim_disk_observe(m->disk, false);
+    arena_fini(&arena);
+    store_names_fini(&roots);
+    return !found;
+}
+
 /* Does the log lack a record below the leader's high watermark? */
 static bool lacks_committed(struct log_end own, struct log_end leader)
 {
@@ -177,7 +217,8 @@ static bool lacks_committed(struct log_end own, struct log_end leader)
 }
 
 /* G-ELECTION: no replica stays eligible if a conflict is resolved for a log outside the ISR. After
- * a comparison, only a live one that lacks committed records of the winner does not. */
+ * a comparison, only a live one that lacks committed records of the winner does not, or one that
+ * has no log at all. */
 static bool may_be_dropped(struct sim_checks *checks, const struct metadata_image *before,
                            const struct metadata_partition_diff *d, int32_t id)
 {
@@ -193,9 +234,10 @@ static bool may_be_dropped(struct sim_checks *checks, const struct metadata_imag
     if (find_end(checks, id, d, &own) && find_end(checks, d->after->leader, d, &leader)) {
         return lacks_committed(own, leader);
     }
-    /* One of the two has stopped since its report, so its log cannot be read here. */
+    /* One of the two has no log, or has stopped since its report, so that it cannot be read. */
     const struct check_partition *p = check_partition_find(checks, d->topic->id, d->index);
-    return p->standing != CHECK_KEPT || check_is_lossy(p, sim_machine_of_node(checks->world, id));
+    const struct sim_machine *m = sim_machine_of_node(checks->world, id);
+    return p->standing != CHECK_KEPT || check_is_lossy(p, m) || has_no_log(m, d);
 }
 
 /* While the ISR is too small to acknowledge anything, no replica that has everything is forgotten
@@ -211,9 +253,8 @@ static void check_eligible(struct sim_checks *checks, const struct metadata_imag
     if (d->after->isr_count > 0 && has_new_min_isr(checks, before, d->topic)) {
         return; /* KIP-966 clears the ELR then */
     }
-    if (d->before->leader < 0 &&
-        metadata_partition_unpack(d->after).crash_epoch == -(d->before->leader_epoch + 1)) {
-        return; /* X-UNCLEAN: in this election an operator gives the other logs up */
+    if (check_is_forced(check_partition_find(checks, d->topic->id, d->index), d)) {
+        return;
     }
     /* A former ELR stays in the metadata when a lower minimum lets the ISR commit without it. */
     bool could_commit = d->before->isr_count >= min_i64(min_isr, d->before->replica_count);
@@ -396,11 +437,12 @@ static bool has_holder_died_unnoticed(const struct sim_checks *checks,
 /* G-ELECTION: has the new leader won a comparison with a replica that had every committed record?
  */
 static bool has_as_much_as_a_holder(const struct sim_checks *checks,
+                                    const struct check_partition *p,
                                     const struct metadata_partition_diff *d)
 {
     struct log_end leader;
     struct log_end trusted;
-    if (!find_end(checks, d->after->leader, d, &leader)) {
+    if (!find_reported_end(checks, p, d->after->leader, d, &leader)) {
         return false;
     }
     if (!find_trusted(checks, d, 0, &trusted)) {
@@ -423,8 +465,8 @@ static void check_intact(struct sim_checks *checks, struct check_partition *p,
                         count_holders(checks, p, d->before, false) == 0;
     bool is_known = !p->may_have_lost && p->standing != CHECK_ABANDONED &&
                     !sim_machine_of_node(checks->world, id)->unsound &&
-                    find_end(checks, id, d, &end);
-    if (!(is_holder(d->before, id) || has_as_much_as_a_holder(checks, d)) ||
+                    find_reported_end(checks, p, id, d, &end);
+    if (!(is_holder(d->before, id) || has_as_much_as_a_holder(checks, p, d)) ||
         (is_known && end.offset < p->log.end)) {
         sim_fail(checks->world,
                  "IntactHasAll: a cleanly elected replica may lack committed records",
@@ -437,13 +479,14 @@ static void check_new_leader(struct sim_checks *checks, struct check_partition *
 {
     int32_t id = d->after->leader;
     p->may_have_lost |= unclean || !has_elr(checks);
+    p->is_leaderless = id < 0;
     if (id < 0 && d->before->leader >= 0) {
         p->leaderless_us = sim_now_us(checks->world);
     }
     if (id < 0 || check_is_candidate(d->before, id)) {
         return;
     }
-    if (unclean && !allows_unclean(checks, d->topic)) {
+    if (unclean && !allows_unclean(checks, d->topic) && !check_is_forced(p, d)) {
         check_waited(checks, p, d);
     } else if (!unclean && d->before->leader < 0) {
         check_intact(checks, p, d);
@@ -460,6 +503,26 @@ static bool awaits_damaged_leader(const struct check_partition *p,
 }
 
 /* ---- events ---- */
+
+void check_note_reports(struct sim_checks *checks, const struct sim_machine *m)
+{
+    for (int i = 0; i < checks->partition_count; i++) {
+        struct check_partition *p = checks->partitions[i];
+        struct broker_server_partition view;
+        if (p->is_leaderless &&
+            broker_server_partition_find(m->broker, p->topic_id, p->index, &view) &&
+            view.log != NULL) {
+            p->replicas[m->index].report =
+                (struct check_report){broker_server_epoch(m->broker),
+                                      store_log_latest_epoch(view.log), view.state->log_end_offset};
+        }
+    }
+}
+
+void sim_check_note_forced(struct sim_checks *checks, struct uuid topic_id, int32_t index)
+{
+    check_partition_find(checks, topic_id, index)->may_be_forced = true;
+}
 
 void check_election(struct sim_checks *checks, const struct metadata_image *before,
                     const struct metadata_partition_diff *d)

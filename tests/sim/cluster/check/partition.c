@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "store/journal/journal.h"
+#include "store/segment/damage.h"
 #include "tests/sim/cluster/check/state.h"
 
 /* ---- what is known of a partition ---- */
@@ -85,11 +86,11 @@ static enum err add_committed(struct reading *r, const struct store_batch *batch
     struct check_batch b = check_batch_of(batch);
     b.seen_us = sim_now_us(r->checks->world);
     struct wire_batch whole;
-    if (p->compacted || p->share_state != NULL || b.max_timestamp < 0 || r->is_damaged) {
+    if (p->compacts || p->share_state != NULL || b.max_timestamp < 0 || r->is_damaged) {
         TRY(check_read_batch(batch, &r->bytes, &whole));
         TRY(p->model == NULL ? ERR_NONE : check_model_add(r->checks->world, p->model, &whole));
-        TRY(p->compacted && p->model == NULL ? check_keys_add(r->checks->world, p, &whole)
-                                             : ERR_NONE);
+        TRY(p->compacts && p->model == NULL ? check_keys_add(r->checks->world, p, &whole)
+                                            : ERR_NONE);
         TRY(p->share_state == NULL
                 ? ERR_NONE
                 : check_share_state_add(r->checks->world, p->share_state, &whole));
@@ -198,6 +199,9 @@ void check_partition_event(struct sim_checks *checks, struct sim_machine *m)
             view.log == NULL) {
             continue;
         }
+        /* X-COMPACTED: a repair rolls the damaged segment, so that even a small log is compacted.
+         */
+        p->compacted |= p->compacts && store_log_damage(view.log, 0).count > 0;
         check_note_size(p, view.log);
         check_note_kept(m, p, view.log);
         /* The store's own claim: if it is false, records are missing without an excuse. */

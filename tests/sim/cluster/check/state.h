@@ -69,6 +69,13 @@ struct check_leader {
 /* A broker has a role from when the metadata give it, until it has given it up itself. */
 enum check_role { CHECK_REPLICA, CHECK_LEADER, CHECK_ROLES };
 
+/* A log while its partition had no leader: what its broker has reported, if it was asked. */
+struct check_report {
+    int64_t broker_epoch; /* 0: there is none */
+    int32_t epoch;
+    int64_t offset;
+};
+
 /* What was last seen of a replica. */
 struct check_replica {
     uint32_t life;     /* of the process that had it open */
@@ -97,6 +104,7 @@ struct check_replica {
     bool altered;                       /* by an operator, and not whole since */
     int64_t kept_batches;               /* of the partition's `log`: see altered.c */
     int64_t followed_us;                /* when it was last seen not to lead */
+    struct check_report report;
 };
 
 /* Records below the offset may be gone since then. */
@@ -130,7 +138,9 @@ struct check_partition {
     enum check_standing standing;
     const struct sim_machine *last_leader; /* NULL: it never had one */
     int64_t leaderless_us;                 /* when it last lost its leader */
-    bool may_have_lost;                    /* in an election, so that `log` may be too long */
+    bool is_leaderless;
+    bool may_be_forced;         /* an operator has asked for an unclean election */
+    bool may_have_lost;         /* in an election, so that `log` may be too long */
     int64_t elected_with;       /* the log end of the winner of the last unclean election */
     struct check_log log;       /* it lacks batches that were deleted before a check saw them */
     struct check_log_end *ends; /* since it was given up, when `log` stopped growing */
@@ -459,6 +469,13 @@ bool check_is_lossy(const struct check_partition *p, const struct sim_machine *m
 /* In each sweep: is a blackout over, and has a partition that was given up stopped losing records?
  */
 void check_note_recovery(const struct sim_checks *checks, struct check_partition *p);
+
+/* X-UNCLEAN: is the change an operator's election, which waits for no replica and gives the other
+ * logs up? */
+bool check_is_forced(const struct check_partition *p, const struct metadata_partition_diff *d);
+
+/* After each event of a broker. */
+void check_note_reports(struct sim_checks *checks, const struct sim_machine *m);
 
 /* Is a replica live that had every committed record before the change, and is not lossy? */
 bool check_has_whole_holder(const struct sim_checks *checks, const struct check_partition *p,

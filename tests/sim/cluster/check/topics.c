@@ -133,7 +133,8 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
 {
     struct sim_world *world = checks->world;
     bool compacts = slice_eq_str(check_topic_setting(checks, topic, "cleanup.policy"), "compact");
-    /* Those of coordinators are too small to be compacted unless their segments roll by time. */
+    /* Those of coordinators are too small to be compacted unless their segments roll by time, or
+     * for a repair (partition.c). */
     bool rolls = rolls_by_time(world->scenario);
     bool has_default_limit = sim_scenario_number(world->scenario, "log.retention.ms", -1) >= 0 ||
                              sim_scenario_number(world->scenario, "log.retention.bytes", -1) >= 0;
@@ -145,7 +146,7 @@ void check_topic_learn(struct sim_checks *checks, const struct metadata_topic *t
         p->has_settings = true;
         p->may_journal |= !p->flushes && may_journal(checks, topic);
         p->compacts |= compacts;
-        p->compacted = p->compacts && (rolls || !sim_is_internal(topic));
+        p->compacted |= p->compacts && (rolls || !sim_is_internal(topic));
         if (compacts && !sim_is_internal(topic) && p->model == NULL) {
             p->model = check_model_new(world);
         }
