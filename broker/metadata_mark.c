@@ -4,6 +4,7 @@
 #include "base/crc32c.h"
 #include "base/mem.h"
 #include "broker/replica/logdir/dirs.h"
+#include "store/fs/unwritten.h"
 
 /* The fields of struct node_mark, and a CRC of the cluster id and these. */
 enum { EPOCH_AT = 8, TIMESTAMP_AT = 12, CRC_AT = 20, FILE_BYTES = 24 };
@@ -93,7 +94,8 @@ static enum err write_file(const struct broker_dir *dir, struct target *target, 
     const struct store_fs *fs = dir->broker->fs;
     int fd;
     TRY(store_fs_open(fs, target->path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, &fd));
-    enum err e = store_fs_pwrite(fs, fd, bytes, 0);
+    enum err e = target->name_is_synced ? ERR_NONE : store_fs_repair_unwritten(fs, fd, NULL);
+    e = e == ERR_NONE ? store_fs_pwrite(fs, fd, bytes, 0) : e;
     e = e == ERR_NONE ? store_fs_sync(fs, fd) : e;
     store_fs_close(fs, fd);
     if (e == ERR_NONE && !target->name_is_synced) {

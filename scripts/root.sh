@@ -5,6 +5,7 @@
 #                                       cross build, and the files of the container image
 #   scripts/root.sh server              this machine's release with systemd: `make test-systemd`
 #   scripts/root.sh guest               that release with a kernel and Docker: `make test-engine`
+#   scripts/root.sh linux               that release with Linux 6.12: `make test-writeback`
 #   scripts/root.sh samba               Samba, only unpacked: `make test-active-directory`
 #   scripts/root.sh debian13            Debian 13, installed, for `make test-debian13`
 #   scripts/root.sh debian13 COMMAND…   runs in it, in this tree, with build/debian13 as build
@@ -82,7 +83,7 @@ amd64 | arm64)
     index_packages
     make_links_relative
     ;;
-server | guest)
+server | guest | linux)
     packages=$(scripts/deps.sh --list "$name")
     is_current && exit
     bootstrap "$release" --variant=apt
@@ -100,7 +101,7 @@ debian13)
     printf '127.0.0.1 localhost %s\n' "$(hostname)" > "$root/etc/hosts"
     ;;
 *)
-    sed -n '2,13s/^# \{0,1\}//p' "$0" >&2
+    sed -n '2,14s/^# \{0,1\}//p' "$0" >&2
     exit 2
     ;;
 esac

@@ -232,6 +232,8 @@ PLATFORMS = [
            small=on_image(55, "scripts/kubernetes.sh tests/image/chart.py the_usual_values")),
     target("test-engine", "The image runs in Docker, in Compose and on a kubelet.", "all",
            needs="root micromamba", emulated=True, rebuilds=True),
+    target("test-writeback", "A failed writeback on the ext4 of Linux 6.12 loses no record.", "all",
+           needs="root", emulated=True),
     target("test-debian13", "craft builds without a warning on Debian 13, and serves real clients "
            "there.", "", needs="root", env=AS_IN_CI, rebuilds=True,
            small=Small(95, "make test-debian13 'ON_DEBIAN13=unit/net/test_tls e2e/test_kcat'")),

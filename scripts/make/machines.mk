@@ -42,4 +42,9 @@ test-newest: ## make cluster and make test as an ordinary user, with the newest 
 	@scripts/deps.sh quick
 	@tests/newest.sh
 
-.PHONY: test-arm64 test-debian13 test-newest
+test-writeback: all ## failed writeback on the ext4 of Debian's Linux 6.12, in an emulated machine (needs root and x86-64)
+	@scripts/deps.sh engine
+	@scripts/root.sh linux
+	@CRAFT_BIN=$(O)/bin tests/image/guest.py writeback
+
+.PHONY: test-writeback test-arm64 test-debian13 test-newest

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 if "craft.guest" not in Path("/proc/cmdline").read_text().split():
-    raise SystemExit("this test starts and changes container engines: run it with guest.py")
+    raise SystemExit("this test changes the machine that it runs on: run it with guest.py")
 
 DEADLINE_S = 600
 

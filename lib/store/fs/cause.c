@@ -47,7 +47,9 @@ static const char *hint_of(enum err e)
 {
     return e == ERR_NO_SPACE ? "; free space on this disk"
            : e == ERR_BUSY   ? "; raise the limit of open files (ulimit -n)"
-                             : "";
+           : e == ERR_IO && errno == EBUSY
+               ? "; stop the programs that use these files, or mount the disk again"
+               : "";
 }
 
 struct store_error store_failure(const char *what, enum err e)

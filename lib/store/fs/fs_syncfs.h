@@ -6,4 +6,7 @@
 
 enum err posix_sync_all(void *state, int fd, uint64_t bytes_max) MUST_USE;
 
+/* Is the running kernel at least this release, such as "5.17"? */
+bool posix_is_linux_since(const char *release);
+
 #endif

@@ -5,12 +5,14 @@
  * is a damaged range. */
 #include "store/segment/again.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
 #include "base/mem.h"
 #include "store/segment/batch_header.h"
 #include "store/fs/files_private.h"
+#include "store/fs/unwritten.h"
 
 enum { CHUNK_BYTES = 256 << 10 };
 
@@ -107,10 +109,26 @@ void rewrites_add(struct buf *list, struct store_rewrite *rewrite, uint32_t from
     buf_put(list, &piece, sizeof piece);
 }
 
+/* Recovery has repaired the unwritten blocks, so a new one shows a writeback that has failed since,
+ * perhaps while the file was closed. */
+static enum err check_written(struct store_rewrite *rewrite)
+{
+    pthread_mutex_lock(&rewrite->lock);
+    const struct rewrite_range *left = &rewrite->left;
+    bool is_written = store_fs_find_unwritten(store_file_fs(left->file), store_file_fd(left->file),
+                                              left->from, left->to) == left->to;
+    pthread_mutex_unlock(&rewrite->lock);
+    if (!is_written) {
+        err_set_errno(EIO);
+        return ERR_IO;
+    }
+    return ERR_NONE;
+}
+
 static enum err rewrite_piece(const struct piece *piece, struct buf *chunk)
 {
     struct store_rewrite *rewrite = piece->rewrite;
-    enum err e = ERR_NONE;
+    enum err e = check_written(rewrite);
     for (bool more = true; more && e == ERR_NONE;) {
         pthread_mutex_lock(&rewrite->lock);
         struct rewrite_range range = rewrite->left;

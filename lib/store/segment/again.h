@@ -3,7 +3,8 @@
  * After a failed sync or writeback, Linux keeps the unwritten pages in its cache and marks them
  * clean. The next process reads them and syncs the file without an error, although the disk does
  * not have them. Nothing tells it of the failure, so after every unclean stop the bytes above the
- * recovery point are written again, as part of the first flush. */
+ * recovery point are written again, as part of the first flush. On ext4 that works only after
+ * recovery has repaired their blocks (unwritten.h). */
 #ifndef STORE_AGAIN_H
 #define STORE_AGAIN_H
 

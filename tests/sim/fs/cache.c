@@ -76,9 +76,9 @@ static void evict_file(const void *arg, struct sim_inode *file, const char *path
 {
     const struct eviction *eviction = arg;
     if (file->opens == 0) {
-        (void)sim_file_evict(file);
+        (void)sim_file_evict(file, 0, UINT64_MAX);
         file->error_unseen = file->error_unseen && sim_file_has_dirty_page(file);
-    } else if (eviction->changed != NULL && sim_file_evict(file)) {
+    } else if (eviction->changed != NULL && sim_file_evict(file, 0, UINT64_MAX)) {
         eviction->changed(eviction->arg, path);
     }
 }
@@ -86,4 +86,9 @@ static void evict_file(const void *arg, struct sim_inode *file, const char *path
 void sim_disk_evict(struct sim_disk *disk, void (*changed)(void *arg, const char *path), void *arg)
 {
     each_file(disk->root, "", evict_file, &(struct eviction){changed, arg});
+}
+
+void sim_disk_keep_pages(struct sim_disk *disk, bool keeps)
+{
+    disk->keeps_pages = keeps;
 }

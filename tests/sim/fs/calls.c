@@ -607,6 +607,23 @@ static enum err call_allocate(void *state, int fd, uint64_t from, uint64_t to)
     return ERR_NONE;
 }
 
+static uint64_t call_unwritten(void *state, int fd, uint64_t from, uint64_t to)
+{
+    SIM_DISK_LOCK(state);
+    const struct sim_inode *file = fd_find(((struct sim_disk *)state)->fs, fd)->inode;
+    return file == NULL ? to : sim_file_find_unwritten(file, from, to);
+}
+
+static void call_evict(void *state, int fd, uint64_t from, uint64_t bytes)
+{
+    SIM_DISK_LOCK(state);
+    struct sim_disk *disk = state;
+    struct sim_inode *file = fd_find(disk->fs, fd)->inode;
+    if (file != NULL && !disk->halted && !disk->keeps_pages) {
+        (void)sim_file_evict(file, from, from + bytes);
+    }
+}
+
 const struct store_fs_ops sim_disk_ops = {
     .open = call_open,
     .close = call_close,
@@ -633,4 +650,6 @@ const struct store_fs_ops sim_disk_ops = {
     .watch_check = call_watch_check,
     .unwatch = call_unwatch,
     .sync_all = call_sync_all,
+    .unwritten = call_unwritten,
+    .evict = call_evict,
 };

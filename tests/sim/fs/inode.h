@@ -20,7 +20,8 @@ struct sim_page {
     uint8_t *live; /* NULL: zeroes */
     uint8_t *old;  /* NULL: zeroes, or clean */
     uint8_t state;
-    bool bad; /* cannot be read */
+    bool bad;       /* cannot be read */
+    bool unwritten; /* its first writeback has failed; none reaches the disk while it is cached */
 };
 
 /* A bit that has rotted, and was not overwritten since. */
@@ -98,8 +99,11 @@ bool sim_file_has_dirty_page(const struct sim_inode *file);
 bool sim_file_has_dropped_page(const struct sim_inode *file);
 void sim_file_fail_write_back(struct sim_inode *file);
 
-/* False: the cache had no page that the disk lacks. */
-bool sim_file_evict(struct sim_inode *file);
+/* The first byte in [from, to) of a page that is `unwritten`, or `to`. */
+uint64_t sim_file_find_unwritten(const struct sim_inode *file, uint64_t from, uint64_t to);
+
+/* The pages that begin in [from, to). False: the cache had none that the disk lacks. */
+bool sim_file_evict(struct sim_inode *file, uint64_t from, uint64_t to);
 
 /* What a power cut leaves; `keep` of 100 pages had been written. */
 void sim_file_crash(struct sim_inode *file, struct prng *p, uint32_t keep);

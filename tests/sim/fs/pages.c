@@ -64,6 +64,26 @@ static void page_settle(struct sim_page *page)
     mem_free(page->old);
     page->old = NULL;
     page->state = SIM_PAGE_CLEAN;
+    page->unwritten = false;
+}
+
+/* A writeback that reports success. */
+static void page_write_back(struct sim_page *page)
+{
+    if (page->unwritten) {
+        page->state = SIM_PAGE_DROPPED;
+    } else {
+        page_settle(page);
+    }
+}
+
+/* A writeback that fails. */
+static void page_drop(struct sim_inode *file, uint32_t index)
+{
+    struct sim_page *page = &file->pages[index];
+    bool is_new = page->old == NULL || (uint64_t)index * SIM_PAGE >= file->synced_size;
+    page->state = SIM_PAGE_DROPPED;
+    page->unwritten |= is_new && page->live != NULL;
 }
 
 /* What is in memory is what the disk has. */
@@ -74,6 +94,7 @@ static void page_revert(struct sim_inode *file, struct sim_page *page)
     file->disk->used_pages += page->live != NULL ? 1 : 0;
     page->old = NULL;
     page->state = SIM_PAGE_CLEAN;
+    page->unwritten = false;
 }
 
 static void page_tear(struct sim_inode *file, struct sim_page *page, struct prng *p)
@@ -245,6 +266,7 @@ static void cut_pages(struct sim_inode *file, uint64_t size)
             page_soil(file, i);
             if (from == 0) {
                 live_free(file, page);
+                page->unwritten = false;
             } else {
                 memset(page->live + from, 0, SIM_PAGE - from);
             }
@@ -273,7 +295,7 @@ void sim_file_sync(struct sim_inode *file)
     for (uint32_t i = 0; i < file->touched_count; i++) {
         struct sim_page *page = &file->pages[file->touched[i]];
         if (page->state == SIM_PAGE_DIRTY) {
-            page_settle(page);
+            page_write_back(page);
         }
     }
     file->synced_size = file->size;
@@ -293,14 +315,14 @@ void sim_file_drop(struct sim_inode *file, struct prng *p)
             continue;
         }
         if (luck == 0) {
-            page_settle(page);
+            page_write_back(page);
             continue;
         }
         sim_fault(file->disk, SIM_FAULT_DROPPED_PAGE);
         if (luck == 1 && !stays_cached) {
             page_revert(file, page);
         } else {
-            page->state = SIM_PAGE_DROPPED;
+            page_drop(file, file->touched[i]);
         }
     }
     file->synced_size = file->size;
@@ -339,7 +361,7 @@ void sim_file_write_back(struct sim_inode *file, struct prng *p)
         uint32_t index = file->touched[i];
         struct sim_page *page = &file->pages[index];
         if (page->state == SIM_PAGE_DIRTY && prng_chance(p, 1, 2)) {
-            page_settle(page);
+            page_write_back(page);
             uint64_t end = ((uint64_t)index + 1) * SIM_PAGE;
             end = end < file->size ? end : file->size;
             file->synced_size = file->synced_size < end ? end : file->synced_size;
@@ -372,16 +394,29 @@ void sim_file_fail_write_back(struct sim_inode *file)
 {
     commit_cut(file);
     for (uint32_t i = 0; i < file->touched_count; i++) {
-        file->pages[file->touched[i]].state = SIM_PAGE_DROPPED;
+        page_drop(file, file->touched[i]);
     }
 }
 
-bool sim_file_evict(struct sim_inode *file)
+uint64_t sim_file_find_unwritten(const struct sim_inode *file, uint64_t from, uint64_t to)
+{
+    uint64_t first = to;
+    for (uint32_t i = 0; i < file->touched_count; i++) {
+        uint64_t at = (uint64_t)file->touched[i] * SIM_PAGE;
+        if (file->pages[file->touched[i]].unwritten && at + SIM_PAGE > from) {
+            first = min_size(first, max_size(at, from));
+        }
+    }
+    return first;
+}
+
+bool sim_file_evict(struct sim_inode *file, uint64_t from, uint64_t to)
 {
     bool changed = false;
     for (uint32_t i = 0; i < file->touched_count; i++) {
         struct sim_page *page = &file->pages[file->touched[i]];
-        if (page->state == SIM_PAGE_DROPPED) {
+        uint64_t at = (uint64_t)file->touched[i] * SIM_PAGE;
+        if (page->state == SIM_PAGE_DROPPED && at >= from && at < to) {
             sim_fault(file->disk, SIM_FAULT_EVICTED_PAGE);
             page_revert(file, page);
             changed = true;
@@ -421,9 +456,10 @@ static void crash_page(struct sim_inode *file, struct sim_page *page, struct prn
     if (page->state == SIM_PAGE_CLEAN) {
         return;
     }
-    if (page->state == SIM_PAGE_DIRTY && prng_chance(p, keep, 100)) {
+    bool may_arrive = page->state == SIM_PAGE_DIRTY && !page->unwritten;
+    if (may_arrive && prng_chance(p, keep, 100)) {
         page_settle(page);
-    } else if (page->state == SIM_PAGE_DIRTY && keep > 0 && prng_chance(p, 1, 2)) {
+    } else if (may_arrive && keep > 0 && prng_chance(p, 1, 2)) {
         sim_fault(file->disk, SIM_FAULT_TORN_PAGE);
         page_tear(file, page, p);
     } else {

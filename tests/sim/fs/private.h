@@ -59,6 +59,7 @@ struct sim_disk {
     bool shows_damage;
     bool observed;
     bool bypasses_cache;
+    bool keeps_pages;
     bool halts; /* `halt_after` counts */
     bool halted;
     void (*on_halted)(void *arg);

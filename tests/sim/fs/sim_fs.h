@@ -26,7 +26,8 @@
  * later sync writes them, and a power cut shows what is on the disk. So does background writeback
  * that fails. Its error is reported once to each descriptor that was open, by its next sync. A
  * descriptor that is opened later gets it only if no sync has collected it and the inode was not
- * evicted.
+ * evicted. If it was the page's first writeback, writing it again does not help either until it has
+ * left the cache, as on ext4 (store/fs/unwritten.h).
  *
  * Everything random comes from the disk's seed. Nothing here depends on addresses, so that a
  * simulation replays. One thread at a time, except on a standalone disk; no globals. */
@@ -245,6 +246,9 @@ bool sim_disk_any_dropped(const struct sim_disk *disk,
  * or watched are spared if `changed` is NULL; else it is told of each that now reads differently.
  */
 void sim_disk_evict(struct sim_disk *disk, void (*changed)(void *arg, const char *path), void *arg);
+
+/* A process cannot evict pages, as if another had mapped them. */
+void sim_disk_keep_pages(struct sim_disk *disk, bool keeps);
 
 /* ---- crashes ---- */
 
