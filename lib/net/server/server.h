@@ -4,8 +4,8 @@
  * of the listeners, whatever the connection: what decides needs no lock. The sockets may live on
  * other loops (net_server_options.loops), which read, decrypt, decode, encrypt and send.
  *
- * The requests of a connection are handled side by side (at most `in_flight_max`), their responses
- * leave in the order in which the requests came. */
+ * The requests of a connection are handled side by side: at most `in_flight_max`, but more small
+ * ones of Produce. Their responses leave in the order in which the requests came. */
 #ifndef NET_SERVER_SERVER_H
 #define NET_SERVER_SERVER_H
 

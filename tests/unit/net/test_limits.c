@@ -34,6 +34,51 @@ START_TEST(in_flight_limit_holds_and_lets_go)
 }
 END_TEST
 
+/* Returns how many of the requests are read while none gets a response. */
+static int open_requests(size_t pool_bytes, int produces, size_t bytes, int heartbeats)
+{
+    struct fix f;
+    struct net_budget *budget = net_budget_new(pool_bytes);
+    struct net_server_options so = {.budget = budget};
+    fix_init(&f, &so, NULL);
+    f.park_produce = true;
+    int fd = fix_connect(&f);
+    struct buf out = {0};
+    for (int i = 0; i < produces; i++) {
+        fix_put_produce(&out, i, -1, bytes);
+    }
+    for (int i = 0; i < heartbeats; i++) {
+        fix_put_heartbeat(&out, produces + i);
+    }
+    fix_send(&f, fd, buf_slice(&out));
+    FIX_UNTIL(&f, f.parked_count >= 8);
+    for (int seen = 0; seen < f.parked_count; fix_settle(&f)) {
+        seen = f.parked_count;
+    }
+    int count = f.parked_count;
+    for (int i = 0; i < produces + heartbeats; i++) {
+        FIX_UNTIL(&f, f.parked_count > i);
+        i < produces ? fix_produce_reply(f.parked[i]) : fix_reply_parked(&f, i);
+        ck_assert_int_eq(fix_recv_id(&f, fd), i);
+    }
+    FIX_UNTIL(&f, net_budget_used(budget) == 0);
+    buf_fini(&out);
+    os_close(fd);
+    fix_fini(&f);
+    net_budget_free(budget);
+    return count;
+}
+
+START_TEST(many_small_produce_requests_are_open_while_the_pool_has_room)
+{
+    ck_assert_int_eq(open_requests(64 << 20, 1030, 10, 0), 1024);
+    ck_assert_int_eq(open_requests(64 << 20, 105, 10300, 0), 102); /* 1 MiB */
+    ck_assert_int_eq(open_requests(64 << 20, 20, 10, 20), 21);
+    ck_assert_int_eq(open_requests(64 << 20, 1, 10, 20), 8);
+    ck_assert_int_le(open_requests(256 << 10, 1030, 10, 0), 8 + 64);
+}
+END_TEST
+
 START_TEST(thousands_of_pipelined_requests)
 {
     struct fix f;
@@ -199,6 +244,7 @@ int main(void)
     TCase *tc = tcase_create("limits");
     tcase_set_timeout(tc, 60);
     tcase_add_test(tc, in_flight_limit_holds_and_lets_go);
+    tcase_add_test(tc, many_small_produce_requests_are_open_while_the_pool_has_room);
     tcase_add_test(tc, thousands_of_pipelined_requests);
     tcase_add_test(tc, parked_body_can_be_dropped);
     tcase_add_test(tc, arrays_that_take_too_much_memory_are_refused);
