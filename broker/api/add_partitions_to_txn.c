@@ -89,7 +89,7 @@ static void add(struct added *added, struct txn_request *request)
     request->partitions_count = added->count;
     if (all_can_be_added(added)) {
         added->adding->waiting++;
-        broker_txns_submit(txns, txn_shard_add, request);
+        broker_txns_add(txns, request);
     } else {
         added->fill(added);
     }

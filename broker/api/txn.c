@@ -94,7 +94,7 @@ void broker_api_add_offsets_to_txn(void *arg, struct net_request *req)
                                  .partitions = &partition,
                                  .partitions_count = 1};
     broker_client_commits_offsets(broker, req->conn, true);
-    broker_txns_submit(broker->txns, txn_shard_add, &wanted);
+    broker_txns_add(broker->txns, &wanted);
 }
 
 /* ---- EndTxn ---- */

@@ -29,10 +29,19 @@ struct txn_token {
 typedef void txn_shard_call(struct txn_shard *shard, const struct txn_request *request,
                             struct txn_time now, struct txn_effects *out);
 
-/* Gives the request to the id's shard: txn_shard_init, _add or _end. request->token is a struct
+/* Gives the request to the id's shard: txn_shard_init or _end. request->token is a struct
  * txn_token; it is told the answer now or later, NOT_COORDINATOR if the shard is not here. */
 void broker_txns_submit(struct broker_txns *txns, txn_shard_call *call,
                         const struct txn_request *request);
+
+/* The same for txn_shard_add. A producer begins its next transaction before the markers of its
+ * last one are written, and would sleep for long after CONCURRENT_TRANSACTIONS. So brokers try
+ * again for it: the coordinator in the first protocol, and the partition's leader in the second.
+ * The names in the request must live until the reply. */
+void broker_txns_add(struct broker_txns *txns, const struct txn_request *request);
+
+/* The pause before the next of those tries, `age_ms` after the first. 0: the client is told. */
+int64_t broker_txns_retry_ms(int64_t age_ms);
 
 /* The shard of an id, for questions that change nothing; NULL: not here. */
 struct txn_shard *broker_txns_shard(struct broker_txns *txns, struct slice transactional_id);

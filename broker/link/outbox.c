@@ -114,8 +114,14 @@ void outbox_queue(struct outbox *outbox, struct outbox_item *item, int32_t broke
 void outbox_retry(struct outbox *outbox, struct outbox_item *item)
 {
     int64_t age_ms = net_now_ms(outbox->broker->loop) - item->added_ms;
+    outbox_retry_in(outbox, item,
+                    min_i64(BACKOFF_MIN_MS + age_ms / 4, outbox->type->backoff_max_ms));
+}
+
+void outbox_retry_in(struct outbox *outbox, struct outbox_item *item, int64_t ms)
+{
     move_item(outbox, item, &outbox->backing_off);
-    net_timer_set(&item->timer, min_i64(BACKOFF_MIN_MS + age_ms / 4, outbox->type->backoff_max_ms));
+    net_timer_set(&item->timer, ms);
 }
 
 void outbox_retry_now(struct outbox *outbox)

@@ -70,8 +70,9 @@ void outbox_add(struct outbox *outbox, struct outbox_item *item);
 /* Makes an item idle, in any state. A request that carries it may still take effect. */
 void outbox_remove(struct outbox_item *item);
 
-/* Makes an item back off, in any state. */
+/* Makes an item back off, in any state: by the retry rule, or for so long. */
 void outbox_retry(struct outbox *outbox, struct outbox_item *item);
+void outbox_retry_in(struct outbox *outbox, struct outbox_item *item, int64_t ms);
 
 /* Ends all backoffs in the next loop iteration. */
 void outbox_retry_now(struct outbox *outbox);

@@ -30,6 +30,13 @@ static enum err check(const struct txn_shard *shard, const struct txn_request *r
     return t->data.producer_epoch != rq->producer_epoch ? ERR_PRODUCER_FENCED : ERR_NONE;
 }
 
+bool txn_shard_add_is_early(const struct txn_shard *shard, const struct txn_request *rq)
+{
+    const struct txn *t = txn_shard_error(shard) == ERR_NONE ? txn_find(shard, rq->id) : NULL;
+    return t != NULL && txn_is_busy(t) && t->data.producer_id == rq->producer_id &&
+           t->data.producer_epoch == rq->producer_epoch;
+}
+
 static void add(struct step *s, struct txn *t, const struct txn_request *rq)
 {
     struct txn_change *c = txn_change_new(s, t, TXN_STATE_ONGOING);

@@ -175,6 +175,10 @@ void txn_shard_init(struct txn_shard *shard, const struct txn_request *request, 
 void txn_shard_add(struct txn_shard *shard, const struct txn_request *request, struct txn_time now,
                    struct txn_effects *out);
 
+/* Would txn_shard_add() refuse it only because a change is under way, such as the end of the
+ * producer's last transaction? Never for a producer that is fenced. */
+bool txn_shard_add_is_early(const struct txn_shard *shard, const struct txn_request *request);
+
 /* EndTxn. The answer comes when it is decided, before the markers are written.
  * Errors: as above, INVALID_TXN_STATE. */
 void txn_shard_end(struct txn_shard *shard, const struct txn_request *request, struct txn_time now,
