@@ -125,6 +125,60 @@ def check_probes(scene: Scene, all_requests: list[tuple[str, Probe, int]]) -> No
             scene.restore()
 
 
+def with_unknown_partitions(value: Any, field: str = "") -> Any:
+    """Adds two partitions that do not exist to each list of partitions."""
+    if isinstance(value, dict):
+        return {name: with_unknown_partitions(one, name) for name, one in value.items()}
+    if not isinstance(value, list) or not value:
+        return value
+    if not field.startswith("Partition"):
+        return [with_unknown_partitions(one) for one in value]
+    if isinstance(value[0], int):
+        return [*value, 7, 8]
+    return value + [{**value[0], "Index": i, "Partition": i, "PartitionIndex": i} for i in (7, 8)]
+
+
+def topic_lists(value: Any) -> Iterator[list[tuple[Any, ...]]]:
+    """The names and ids in each list whose entries have partitions."""
+    if isinstance(value, list) and value and isinstance(value[0], dict) and any(
+            name.startswith(("Partition", "ResultsByPartition")) and isinstance(one, list)
+            for name, one in value[0].items()):
+        yield [tuple(one.get(key) for key in ("Name", "Topic", "TopicName", "TopicId"))
+               for one in value]
+    elif isinstance(value, (list, dict)):
+        for one in value.values() if isinstance(value, dict) else value:
+            yield from topic_lists(one)
+
+
+@case
+def a_response_names_each_topic_once() -> None:
+    """franz-go discards a response that repeats a topic, and Sarama keeps only the last entry."""
+    with Guarded("once", ["nobody"], SETTINGS) as node:
+        scene = Scene(node)
+        absent = replace(scene.names, topic="absent", topic_id=SOME_ID)
+        seen, repeating = set(), set()
+        for path, probe, version in requests(node):
+            for user, names in ("admin", scene.names), ("admin", absent), ("nobody", scene.names):
+                body = with_unknown_partitions(plain := probe.body(names))
+                if path != "broker" or body == plain:
+                    continue
+                for topics in topic_lists(node.broker(user).call(probe.api, version, **body)):
+                    seen.add(probe.api)
+                    if len(topics) != len(set(topics)):
+                        repeating.add((probe.api, version))
+        assert not repeating, sorted(repeating)
+        assert {"OffsetCommit", "TxnOffsetCommit", "OffsetDelete", "Produce"} <= seen, seen
+        print(sorted(seen))
+        group = node.broker("admin").call("OffsetCommit", 8, GroupId="g", Topics=[
+            {"Name": name, "Partitions": [{"PartitionIndex": i} for i in (7, 0, 8)]}
+            for name in ("absent", Names.topic)])
+        unknown = Error.UNKNOWN_TOPIC_OR_PARTITION
+        assert {topic["Name"]: {p["PartitionIndex"]: p["ErrorCode"] for p in topic["Partitions"]}
+                for topic in group["Topics"]} == {
+            "absent": {0: unknown, 7: unknown, 8: unknown},
+            Names.topic: {0: 0, 7: unknown, 8: unknown}}, group
+
+
 @case
 def deleting_a_topic_by_name_needs_describe_too() -> None:
     with Guarded("delete", ["alice", "bob"]) as node:
