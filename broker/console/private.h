@@ -105,6 +105,9 @@ void console_end_looks(struct broker_console *console);
 /* Ends health_queries; their HTTP requests are gone already. */
 void console_cancel_health(struct broker_console *console);
 
+/* Does console_request() send that API to brokers, as this node? */
+bool console_sends_to_brokers(int16_t api);
+
 /* Cancels pending Kafka requests; their HTTP requests are gone already. */
 void console_cancel_requests(struct broker_console *console);
 

@@ -119,6 +119,16 @@ static const struct console_api apis[] = {
     {WIRE_API_PRODUCE, 9, false, produced, "TOPIC"},
 };
 
+bool console_sends_to_brokers(int16_t api)
+{
+    for (size_t i = 0; i < ARRAY_LEN(apis); i++) {
+        if (apis[i].key == api && !apis[i].to_controller) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static const struct console_api *find_api(const char *name, const json_t *version)
 {
     for (size_t i = 0; name != NULL && i < ARRAY_LEN(apis); i++) {

@@ -37,7 +37,7 @@ struct viewer {
     struct acl_client client;
 };
 
-/* False: he must log in, and has been told. */
+/* Returns false if the request is refused; the response says why. */
 bool viewer_of(struct viewers *viewers, struct net_http_request *req, struct viewer *out);
 
 /* Can nobody read on the way what is asked and answered? By TLS, and on this machine. */

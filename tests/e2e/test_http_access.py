@@ -14,8 +14,10 @@ import registry
 from batches import batch
 from console_client import Browser, craft, with_pages
 from guarded import Guarded, Session, password_of
-from lib import BIN, DIR, case, main, scrape, wait_for
+from lib import BIN, DIR, Error, case, main, scrape, wait_for
+from probes import Names, Scene
 from queues import Queue
+from relay import ByteRelay
 
 OK, BAD_REQUEST, UNAUTHORIZED, FORBIDDEN, UNAVAILABLE = 200, 400, 401, 403, 503
 TOPIC, BROKER = 2, 4
@@ -224,6 +226,43 @@ def the_console_has_the_permissions_of_its_user_and_audits_changes() -> None:
         assert [admin.request("Produce", produce("secret"), **headers) for headers in forged] == \
             [FORBIDDEN, BAD_REQUEST]
         assert node.end_offset("secret") == 1
+
+
+@case
+def a_streams_group_shows_only_topics_that_its_user_may_describe() -> None:
+    with with_pages("streams") as node:
+        Scene(node)
+        node.allow("alice", ("DESCRIBE", "GROUP", Names.streams))
+        alice, body = logged_in(node, "alice"), {"groupIds": [Names.streams]}
+        assert alice.error_of("StreamsGroupDescribe", body) == "TOPIC_AUTHORIZATION_FAILED"
+        assert Names.topic not in alice.text
+        direct = node.broker("alice").call("StreamsGroupDescribe", 1, GroupIds=[Names.streams])
+        assert direct["Groups"][0]["ErrorCode"] == Error.TOPIC_AUTHORIZATION_FAILED, direct
+        node.allow("alice", ("DESCRIBE", "TOPIC", Names.topic))
+        assert alice.error_of("StreamsGroupDescribe", body) == "" and Names.topic in alice.text
+
+
+@case
+def a_broker_that_is_cut_off_from_the_quorum_serves_only_super_users() -> None:
+    """It cannot know what has been revoked, and the other brokers would take its word."""
+    quick = {"broker_session_timeout_ms": 3000, "broker_heartbeat_interval_ms": 500}
+    with with_pages("informed", **quick) as informed:
+        relay = ByteRelay(informed.controller_port)
+        cut = with_pages("cut-off", process_roles="broker", node_id=2,
+                         controller_quorum_voters=f"1@{relay.address}", **quick)
+        cut.settings["listeners"] = cut.settings["listeners"].rsplit(",", 1)[0]
+        with cut:
+            admin, alice = logged_in(cut, "admin"), logged_in(cut, "alice")
+            assert alice.is_in()
+            relay.flows.clear()
+            try:
+                wait_for(lambda: not alice.is_in(), 60, "the refusal")
+                assert alice.request("Produce", produce("secret")) == UNAVAILABLE
+                assert "cannot reach the controllers" in alice.text, alice.text
+                assert admin.is_in() and logged_in(informed, "alice").is_in()
+            finally:
+                relay.flows.set()
+            wait_for(alice.is_in, 60, "the console serves again")
 
 
 def values(browser: Browser, query: str) -> list[dict[str, Any]]:
