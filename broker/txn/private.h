@@ -21,7 +21,7 @@ struct txn_data {
     bool v2;                /* the transaction is one of the second protocol */
     int16_t producer_epoch; /* −1: nothing is in the log yet */
     int16_t last_epoch;     /* what a client may name that did not hear of its new one; −1: none.
-                               Not in the log */
+                               In the log since transaction.version 1 */
     bool may_be_behind;     /* a partition may know a newer epoch. Not in the log */
     bool is_behind;         /* Prepare*: a partition has refused its marker. Not in the log */
     int32_t timeout_ms;

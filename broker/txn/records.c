@@ -72,6 +72,7 @@ struct shard_record txn_record_encode(struct slice id, const struct txn_data *da
     if (level >= 1) {
         value.previous_producer_id = data->previous_id;
         value.next_producer_id = data->next_id;
+        value.last_producer_epoch = data->last_epoch;
         value.client_transaction_version = data->v2 ? CLIENT_V2 : 0;
     }
     return (struct shard_record){
@@ -121,7 +122,7 @@ enum err txn_record_value(struct slice bytes, struct arena *arena, struct txn_da
                                  dead ? TXN_STATE_EMPTY : (enum txn_state)value.transaction_status,
                              .v2 = value.client_transaction_version >= CLIENT_V2,
                              .producer_epoch = value.producer_epoch,
-                             .last_epoch = -1,
+                             .last_epoch = value.last_producer_epoch,
                              .retired_id = -1,
                              .timeout_ms = value.transaction_timeout_ms,
                              .producer_id = value.producer_id,

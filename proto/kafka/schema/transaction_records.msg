@@ -18,3 +18,4 @@ message TransactionLogValue 0-1 flexible 1+
     TransactionLastUpdateTimestampMs int64
     TransactionStartTimestampMs int64
     ClientTransactionVersion int16 1+ tag 2
+    LastProducerEpoch int16 1+ tag 4 default -1

@@ -52,9 +52,14 @@ START_TEST(a_producer_that_names_itself_goes_on)
     ck_assert_int_eq(txf_init(f, (struct txf_who){100, 0}).producer_epoch, 1);
     /* The answer was lost, it asks again. */
     ck_assert_int_eq(txf_init(f, (struct txf_who){100, 0}).producer_epoch, 1);
+    txf_failover(f); /* KAFKA-20357 */
+    ck_assert_int_eq(txf_init(f, (struct txf_who){100, 0}).producer_epoch, 1);
     ck_assert_int_eq(txf_init(f, (struct txf_who){100, 5}).error, ERR_PRODUCER_FENCED);
     ck_assert_int_eq(txf_init(f, (struct txf_who){99, 1}).error, ERR_PRODUCER_FENCED);
     txf_init_new(f);
+    ck_assert_int_eq(txf_init(f, (struct txf_who){100, 1}).error, ERR_PRODUCER_FENCED);
+    txf_failover(f);
+    ck_assert_int_eq(txf_init(f, (struct txf_who){100, 0}).error, ERR_PRODUCER_FENCED);
     ck_assert_int_eq(txf_init(f, (struct txf_who){100, 1}).error, ERR_PRODUCER_FENCED);
     txf_free(f);
 }
@@ -505,6 +510,7 @@ START_TEST(a_transaction_without_end_is_aborted)
     ck_assert_int_eq(txf_end(f, old, true, true).error, ERR_PRODUCER_FENCED);
     ck_assert_int_eq(txf_end(f, old, false, false).error, ERR_PRODUCER_FENCED);
     ck_assert_int_eq(txf_end(f, old, false, true).producer_epoch, 1);
+    txf_failover(f);
     ck_assert_int_eq(txf_init(f, old).producer_epoch, 1);
     txf_free(f);
 }
