@@ -126,6 +126,45 @@ START_TEST(greeting_that_fails)
 }
 END_TEST
 
+static bool blames_tls(struct fix *f, struct seen *seen, int listen_fd)
+{
+    int count = seen->count;
+    int fd = -1;
+    struct address peer;
+    uint8_t head[12];
+    find(seen->client, seen, "x", 5000);
+    FIX_UNTIL(f, (fd = os_accept(listen_fd, &peer)) >= 0);
+    ck_assert(fix_recv(f, fd, head, sizeof head));
+    os_close(fd);
+    FIX_UNTIL(f, seen->count == count + 1);
+    return strstr(net_client_explain(seen->client, "").text, "TLS") != NULL;
+}
+
+START_TEST(tls_is_suspected_only_at_an_address_that_has_never_responded)
+{
+    struct fix f;
+    fix_init(&f, NULL, NULL);
+    struct seen seen = {0};
+    struct net_client *client = new_client(&f, &seen, true);
+    int port = net_listener_port(f.listener);
+    find(client, &seen, "x", 5000);
+    FIX_UNTIL(&f, seen.count == 1);
+    ck_assert_int_eq(seen.error, ERR_NONE);
+    net_client_disconnect(client);
+    net_listener_free(f.listener);
+    f.listener = NULL;
+    struct address at = fix_loopback(port);
+    int listen_fd = os_listen(&at, 5);
+    ck_assert(!blames_tls(&f, &seen, listen_fd));
+    os_close(listen_fd);
+    listen_fd = bad_peer(client);
+    ck_assert(blames_tls(&f, &seen, listen_fd));
+    os_close(listen_fd);
+    net_client_free(client);
+    fix_fini(&f);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("client_bad_peer");
@@ -134,6 +173,7 @@ int main(void)
     tcase_add_loop_test(tc, bad_answers_fail_the_call_and_close, 0, ARRAY_LEN(answers));
     tcase_add_test(tc, answer_nobody_asked_for);
     tcase_add_test(tc, greeting_that_fails);
+    tcase_add_test(tc, tls_is_suspected_only_at_an_address_that_has_never_responded);
     suite_add_tcase(suite, tc);
     return fix_run(suite);
 }
