@@ -317,15 +317,15 @@ START_TEST(the_sync_of_a_directory_hangs)
 }
 END_TEST
 
-START_TEST(a_probe_hangs_only_if_a_failover_waits_for_it)
+/* Otherwise its broker would be fenced, and lose partitions that need no sync. */
+START_TEST(a_stalled_probe_is_no_hang)
 {
     start(FIXTURE_ME, NULL, false);
     gate.holds = SIM_OP_SYNC_DIR;
     disk_watchdog_begin_probe(&f.broker);
     until_held();
-    ck_assert(!after_s(LONG_S).is_stalled);
     ck_assert_int_eq(disk_watchdog_probe(&f.broker, 0), DISK_PROBE_STALLED);
-    expect_hang("probe");
+    ck_assert(!after_s(LONG_S).is_stalled);
     release_and_stop();
 }
 END_TEST
@@ -519,7 +519,7 @@ int main(void)
     tcase_add_loop_test(tc, a_sync_hangs, 0, 4);
     tcase_add_test(tc, the_sync_of_a_directory_hangs);
     tcase_add_test(tc, a_sync_still_hangs_when_its_replica_has_left_the_isr);
-    tcase_add_test(tc, a_probe_hangs_only_if_a_failover_waits_for_it);
+    tcase_add_test(tc, a_stalled_probe_is_no_hang);
     tcase_add_test(tc, a_roll_hangs);
     tcase_add_loop_test(tc, a_truncation_or_what_it_waits_for_hangs, 0, 2);
     tcase_add_loop_test(tc, opening_hangs_only_if_others_could_serve, 1, 3);

@@ -89,6 +89,21 @@ static uint32_t distinguishable(const struct sim_progress *s, uint32_t isr)
     return (isr & misaddressed & s->reach.running) != 0 ? isr & ~unreached : isr;
 }
 
+/* No broker reaches the leader, and the syncs of its only follower in the ISR hang. */
+static bool lacks_successor(const struct sim_progress *s, const struct metadata_partition *p)
+{
+    const struct sim_machine *leader = sim_machine_of_node(s->world, p->leader);
+    struct metadata_ids isr = metadata_isr(p);
+    if (leader == NULL || isr.count != 2) {
+        return false;
+    }
+    const struct sim_machine *follower =
+        sim_machine_of_node(s->world, isr.items[isr.items[0] == p->leader]);
+    uint32_t others = s->reach.brokers & s->reach.running & ~sim_set_of(leader);
+    return follower->syncs_hang && (others & sim_set_of(follower)) != 0 &&
+           sim_reach_cut_from(&s->reach, leader) == others;
+}
+
 static void set_deadline(struct sim_progress *s, const struct metadata_topic *topic, int32_t index)
 {
     struct sim_world *world = s->world;
@@ -103,6 +118,10 @@ static void set_deadline(struct sim_progress *s, const struct metadata_topic *to
     p->core = sim_reach_core(&s->reach, distinguishable(s, isr), min_isr_of(world, topic));
     p->elected = 0;
     p->deadline_us = p->core != 0 ? sim_now_us(world) + s->within_us : INT64_MAX;
+    if (lacks_successor(s, metadata_partition(topic, index))) { /* X-NO-SUCCESSOR */
+        int64_t lag_ms = settings_long(world->machines[0].settings, "replica.lag.time.max.ms");
+        p->deadline_us = max_i64(p->deadline_us, sim_now_us(world) + lag_ms * 3 / 2 * SIM_MS);
+    }
     if (!sim_reach_is_majority(&s->reach, s->reach.running) && s->impaired == 0 &&
         !s->brokers_were_split) {
         p->deadline_us = sim_now_us(world); /* G-NO-QUORUM */
