@@ -125,10 +125,11 @@ static struct clean_producer *active_producers(const struct producers *ps, size_
 
 int64_t replica_join_period_ms(const struct replica *r)
 {
-    return clean_period_ms((struct clean_policy){
-        .only_compacts = r->config.compact && !r->config.delete,
-        .segment_ms = replica_log_setting(r, "segment.ms"),
-        .retention_ms = r->config.delete ? replica_log_setting(r, "retention.ms") : -1});
+    return clean_period_ms(
+        (struct clean_policy){.compacts = r->config.compact,
+                              .deletes = r->config.delete,
+                              .segment_ms = replica_log_setting(r, "segment.ms"),
+                              .retention_ms = replica_log_setting(r, "retention.ms")});
 }
 
 void replica_compact_options(struct replica *r, struct store_clean_options *options)
