@@ -4,6 +4,7 @@
 #include "broker/delays.h"
 #include "broker/health/private.h"
 #include "broker/replica/logdir/dirs.h"
+#include "broker/replica/logdir/watchdog.h"
 #include "broker/replica/replicas.h"
 #include "daemon/front/front.h"
 #include "daemon/migration.h"
@@ -100,6 +101,17 @@ static void add_delays(struct conditions *c)
     }
 }
 
+static void add_sync_times(struct conditions *c)
+{
+    for (size_t i = 0; i < c->broker->dirs->count; i++) {
+        const struct broker_dir *dir = c->broker->dirs->items[i];
+        int64_t sync_ms = disk_watchdog_sync_ms(dir);
+        if (sync_ms >= 0) {
+            add(c, WIRE_CONDITION_SYNC_TIME, sync_ms, slice_str(dir->path));
+        }
+    }
+}
+
 static void add_losses(struct conditions *c)
 {
     int64_t count = 0;
@@ -135,7 +147,8 @@ void describe_conditions(const struct broker *broker, struct arena *arena,
     if (daemon_migration_condition(broker->image, &migration)) {
         add(&c, (enum wire_condition_kind)migration.kind, 0, migration.detail);
     }
-    add_mirrors(&c); /* last, since a peer passes on only the first few */
+    add_mirrors(&c); /* these come last, since a peer passes on only the first few */
+    add_sync_times(&c);
     response->conditions = c.items;
     response->conditions_count = (int32_t)c.count;
 }

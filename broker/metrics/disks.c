@@ -12,7 +12,7 @@ static const struct metric sums[] = {
                       "Log directories that have failed."},
 };
 
-enum { TOTAL, FREE, FULL, LOGS, LOADING };
+enum { TOTAL, FREE, FULL, LOGS, LOADING, SYNC };
 
 static const struct metric metrics[] = {
     [TOTAL] = {"craft_log_directory_total_bytes", METRIC_GAUGE,
@@ -24,6 +24,9 @@ static const struct metric metrics[] = {
     [LOGS] = {"craft_log_directory_logs", METRIC_GAUGE, "Replicas in the log directory."},
     [LOADING] = {"craft_log_directory_loading_logs", METRIC_GAUGE,
                  "Logs that the broker has still to open or recover after its start."},
+    [SYNC] = {"craft_log_directory_sync_seconds", METRIC_GAUGE,
+              "Median time of the log directory's last five syncs, without large ones in the "
+              "background. 0: under a millisecond, or there was none."},
 };
 
 enum { JOURNAL_FILE, JOURNAL_LIVE, COMMITS, ENTRIES, WRITTEN, CHECKPOINTS };
@@ -104,6 +107,7 @@ void broker_metrics_disks(struct broker_metrics *m, struct metrics_page *page)
             row[FULL] = broker_dir_is_full(dir);
             row[LOGS] = (double)dir->logs;
             row[LOADING] = (double)disk_watchdog_backlog(dir, dir->load_queue).count;
+            row[SYNC] = (double)max_i64(disk_watchdog_sync_ms(dir), 0) / 1000;
         }
     }
     add_stalls(m->broker, page);

@@ -11,6 +11,8 @@ enum {
     FOLLOWER_SLOW_MS = 2000, /* every write with acks=all waits for as long */
     /* Beside a slow follower, a second one that lags this much points at their leader. */
     SECOND_FOLLOWER_SLOW_MS = 500,
+    /* A write waits for up to three syncs of a follower. More is not due to its disk. */
+    SYNCS_IN_A_DELAY_MAX = 4,
 };
 
 static struct health_node *find_node(const struct health_blame *blame, int32_t id)
@@ -103,6 +105,19 @@ static bool judge_probe(const struct wire_probed_link *probe, int64_t lag_max_ms
     return link->state == LINK_CUT || link->delay_ms > 0;
 }
 
+/* Writes wait so long for the node. Do its syncs explain that? */
+static void judge_syncs(const struct health_facts *facts, struct health_node *node,
+                        int64_t delay_ms)
+{
+    struct health_conditions own = health_conditions_of(facts, node->id);
+    for (const struct wire_condition *c = own.items; c != NULL && c < own.items + own.count; c++) {
+        if (c->kind == WIRE_CONDITION_SYNC_TIME && c->value >= delay_ms / SYNCS_IN_A_DELAY_MAX &&
+            (node->slow_syncs == NULL || c->value > node->slow_syncs->value)) {
+            node->slow_syncs = c;
+        }
+    }
+}
+
 /* A probe that has waited among a node's handshakes says nothing about the network. */
 static bool is_delayed_by_storm(const struct health_facts *facts,
                                 const struct wire_probed_link *probe)
@@ -143,6 +158,9 @@ static void add_probes(struct health_blame *blame, const struct health_facts *fa
             blame->refusals[blame->refusal_count++] = (struct health_refusal){from, to, probe};
         } else if (judge_probe(probe, lag_max_ms, &link)) {
             add_link(blame, link, arena);
+            if (link.state == LINK_LAGS || link.state == LINK_DELAYS_ACKS) {
+                judge_syncs(facts, to, link.delay_ms);
+            }
         }
     }
 }
@@ -269,8 +287,13 @@ static bool blame_slow_brokers(struct health_blame *blame, const struct health_f
     for (size_t i = 0; i < facts->broker_count; i++) {
         struct health_node *node = find_node(blame, facts->brokers[i].id);
         struct health_conditions own = health_conditions_of(facts, node->id);
+        const struct wire_condition *appends =
+            health_find_condition(own, WIRE_CONDITION_SLOW_APPENDS, NULL);
+        if (appends != NULL) {
+            judge_syncs(facts, node, appends->value);
+        }
         if (node->fault == FAULT_NONE &&
-            (health_find_condition(own, WIRE_CONDITION_SLOW_APPENDS, NULL) != NULL ||
+            (appends != NULL || node->slow_syncs != NULL ||
              health_find_condition(own, WIRE_CONDITION_SLOW_LOOP, NULL) != NULL)) {
             node->fault = FAULT_SLOW;
             has_blamed = true;

@@ -169,13 +169,6 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
                     "producers wait: check its disks, or set quotas; a larger "
                     "queued.max.request.bytes helps only with bursts");
         break;
-    case WIRE_CONDITION_SLOW_APPENDS:
-        health_warn(health_add(e->report, HEALTH_DISK, target,
-                               "a slow disk: writes to %.*s take %" PRId64 " ms",
-                               SLICE_ARG(c->detail), c->value),
-                    "slow_disk", id,
-                    "acknowledgements wait for it: check that disk's load and the kernel's log");
-        break;
     case WIRE_CONDITION_SLOW_LOOP:
         health_warn(health_add(e->report, HEALTH_BROKER, target,
                                "it is slow: its main loop often runs %" PRId64 " ms late",
@@ -196,6 +189,31 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
     default:
         check_access(e, target, c);
         break;
+    }
+}
+
+/* Slow syncs make its own writes slow too, and are the better explanation. */
+static void check_disk_speed(const struct evaluation *e, const struct health_node *node)
+{
+    static const char advice[] =
+        "acknowledgements wait for it: check that disk's load and the kernel's log";
+    const char *name = health_node_name(e, node->id);
+    const struct wire_condition *syncs = node->slow_syncs;
+    struct health_conditions own = health_conditions_of(e->facts, node->id);
+    if (syncs != NULL) {
+        const char *target = arena_printf(e->arena, "%s, %.*s", name, SLICE_ARG(syncs->detail));
+        health_warn(health_add(e->report, HEALTH_DISK, target,
+                               "a slow disk: a sync takes %" PRId64 " ms", syncs->value),
+                    "slow_disk", node->id, advice);
+        health_name_problem(e->report, "slow_syncs");
+    }
+    for (int32_t i = 0; syncs == NULL && i < own.count; i++) {
+        if (own.items[i].kind == WIRE_CONDITION_SLOW_APPENDS) {
+            health_warn(health_add(e->report, HEALTH_DISK, name,
+                                   "a slow disk: writes to %.*s take %" PRId64 " ms",
+                                   SLICE_ARG(own.items[i].detail), own.items[i].value),
+                        "slow_disk", node->id, advice);
+        }
     }
 }
 
@@ -223,6 +241,7 @@ void health_check_conditions(const struct evaluation *e)
         for (int32_t k = 0; k < conditions.count; k++) {
             check_condition(e, id, &conditions.items[k]);
         }
+        check_disk_speed(e, e->blame.nodes[i]);
         check_copy(e, id);
     }
 }

@@ -45,6 +45,7 @@ struct health_node {
     bool is_alive; /* somebody has had a response */
     enum health_fault fault;
     const char *peers; /* CUT and SLOW: "2, 3"; NULL if another finding names the cause */
+    const struct wire_condition *slow_syncs; /* NULL, or a sync time that delays writes */
     /* By whether the target is a controller: a new connection of it, or to it, has worked. */
     bool is_accepted[2];
     bool accepts[2];

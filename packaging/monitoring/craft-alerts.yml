@@ -347,6 +347,17 @@ groups:
         annotations:
           summary: "the source of the stopped mirror {{ $labels.target }} has records that were never copied"
           action: "move its producers and save those records; craft doctor says how to go on after a real move or failover, and after a trial"
+      - alert: CraftDiskSlow
+        expr: >-
+          label_join(craft_log_directory_sync_seconds * ignoring (directory, id, target) group_left (target) craft:broker_target:info,
+          "target", ", ", "target", "directory")
+          and on (cluster, target) craft_health_finding{problem="slow_syncs"}
+          or on (cluster, target) max by (cluster, target) (craft_health_finding{problem="slow_syncs"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.target }}: writes wait for its syncs{{ if $labels.directory }}, which take {{ $value | humanizeDuration }}{{ end }}"
+          action: "check that disk's load and the kernel's log; if it cannot be repaired soon, stop the broker: craft may-stop says whether that is safe"
       - alert: CraftDiskHangs
         expr: max by (cluster, target) (craft_health_finding{problem="disk_hangs"}) > 0
         for: 30s

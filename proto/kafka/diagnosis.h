@@ -42,6 +42,7 @@ enum wire_condition_kind {
     WIRE_CONDITION_HANDSHAKES = 26,    /* Value: the TLS handshakes that wait */
     WIRE_CONDITION_LOW_MEMORY = 27,    /* Detail: its memory limit, and what its pool needs */
     WIRE_CONDITION_COPY = 30,          /* Detail: the addresses of a controller and of its copy */
+    WIRE_CONDITION_SYNC_TIME = 33,     /* no fault. Detail: a log directory; Value: milliseconds */
 };
 
 /* Failovers.Kind: why the controller has acted against a broker. */

@@ -209,11 +209,13 @@ def alerts_name_the_instance_at_fault_and_fire_without_it() -> None:
     """Broker 1 exports findings about broker 2, which is scraped, and broker 3, which is not."""
     series = [f'{name}instance="b{id}", job="craft"}}' for id in (1, 2) for name in (
         f'kafka_broker_info{{id="{id}", ', 'craft_log_directory_free_bytes{directory="/a", ',
-        'craft_log_directory_free_bytes{directory="/b", ')]
+        'craft_log_directory_free_bytes{directory="/b", ',
+        'craft_log_directory_sync_seconds{directory="/a", ')]
     tests = []
     for alert, problem, path in (("CraftStoreFailing", "store_failing", ""),
                                  ("CraftLogDirectoryFailed", "directory_failed", ", /a"),
-                                 ("CraftDiskAlmostFull", "low_space", ", /a")):
+                                 ("CraftDiskAlmostFull", "low_space", ", /a"),
+                                 ("CraftDiskSlow", "slow_syncs", ", /a")):
         series += [f'craft_health_finding{{instance="b1", job="craft", problem="{problem}", '
                    f'node="{id}", target="broker {id}{path}"}}' for id in (2, 3)]
         tests.append({"expr": f'sum by (instance, target) (ALERTS{{alertname="{alert}"}})',
@@ -578,6 +580,23 @@ def a_follower_keeps_pausing(cluster: Watched, watch: Prometheus) -> None:
             watch.wait_for(f"kafka_server_replicamanager_isrshrinks_total == {pauses}")
             cluster.resume("broker-2")
             cluster.wait_until_whole()
+
+
+@scenario("CraftDiskSlow", brokers=2)
+def the_syncs_of_a_follower_are_slow(cluster: Watched, watch: Prometheus) -> None:
+    cluster.run("kafka-topics", "--create", "--topic", "t", "--replica-assignment", "1:2",
+                "--config", "flush.messages=1")
+    queue = Queue(cluster.dial, "t")
+
+    def write_and_look() -> str | None:
+        queue.produce(1)
+        return watch.firing().get("CraftDiskSlow")
+
+    queue.produce(1)
+    with watch.raises("CraftDiskSlow"):
+        cluster.inject("broker-2", "sync_delay_ms", 600)
+        summary = wait_for(write_and_look, TIMEOUT_S, "the alert")
+    assert re.fullmatch(r"broker 2, /\S+/broker-2: .* syncs, which take 6\d\dms", summary), summary
 
 
 @scenario("CraftDiskHangs CraftMetadataDiskSlow", controllers=0, brokers=3, combined=3)

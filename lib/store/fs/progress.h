@@ -4,9 +4,10 @@
 #define STORE_PROGRESS_H
 
 #include <stdatomic.h>
+#include <stdint.h>
 
 /* Calls work(arg). `steps` grows by one at its start, and whenever a call of fs.h that reads or
- * changes the disk returns to it. */
-void store_run_counted(atomic_uint *steps, void (*work)(void *arg), void *arg);
+ * changes the disk returns to it. Returns the milliseconds of its longest sync of a file, or -1. */
+int64_t store_run_counted(atomic_uint *steps, void (*work)(void *arg), void *arg);
 
 #endif

@@ -149,6 +149,50 @@ START_TEST(slow_appends_are_named)
 }
 END_TEST
 
+/* Several writers, so that a write also waits for the sync that is under way. */
+static struct verdict survey_with_syncs_of(int32_t id, int64_t ms)
+{
+    begin(NULL);
+    set_config(METADATA_CONFIG_TOPIC, "t", "flush.messages", "1");
+    sim_disk_set_sync_time(broker(id)->disk, ms * 1000);
+    record_bytes = 100;
+    for (int i = 0; i < 8; i++) {
+        start_writing(true);
+        house_run_for(&w, 1570 * 1000);
+    }
+    struct verdict verdict = survey_while(let_time_pass);
+    ck_assert(!has_words(&verdict.findings, "between"));
+    ck_assert(!has_words(&verdict.findings, "writes to"));
+    ck_assert(is_whole());
+    return verdict;
+}
+
+START_TEST(slow_syncs_of_a_follower_are_named_and_not_its_link)
+{
+    expect_in(survey_with_syncs_of(3, 280), "3",
+              "broker 3, /data: a slow disk: a sync takes 280 ms");
+    is_writing = false;
+    run_s(10);
+    expect("", NULL);
+    end();
+}
+END_TEST
+
+START_TEST(slow_syncs_of_a_leader_are_named)
+{
+    expect_in(survey_with_syncs_of(1, 800), "1",
+              "broker 1, /data: a slow disk: a sync takes 800 ms");
+    end();
+}
+END_TEST
+
+START_TEST(the_syncs_of_a_spinning_disk_are_no_finding)
+{
+    expect_in(survey_with_syncs_of(3, 30), "", NULL);
+    end();
+}
+END_TEST
+
 static void let_broker_3_run_a_little(void)
 {
     sim_host_pause(broker(3)->host);
@@ -174,6 +218,8 @@ END_TEST
 START_TEST(slow_acknowledgements_are_named)
 {
     begin(NULL);
+    set_config(METADATA_CONFIG_TOPIC, "t", "flush.messages", "1");
+    sim_disk_set_sync_time(broker(3)->disk, 30 * 1000); /* which explains little of it */
     sim_net_link(w.net, broker(1)->host, broker(3)->host)->bytes_per_second = RECORD_BYTES;
     for (int i = 0; i < 4; i++) {
         start_writing(false);
@@ -220,4 +266,6 @@ UNIT_MAIN("diagnosis", crash_loops_and_a_lost_quorum_do_not_look_like_a_copied_c
           a_changed_password_is_found_before_and_during_the_roll,
           a_connection_limit_is_named_through_an_old_connection, a_lack_of_descriptors_is_named,
           a_throttle_that_keeps_a_follower_out_is_named, slow_appends_are_named,
+          slow_syncs_of_a_follower_are_named_and_not_its_link, slow_syncs_of_a_leader_are_named,
+          the_syncs_of_a_spinning_disk_are_no_finding,
           a_broker_without_cpu_time_is_named_but_not_for_one_pause, slow_acknowledgements_are_named)
