@@ -244,18 +244,20 @@ START_TEST(producers_that_time_out_work_off_their_backlog)
             commit(&l);
         }
     } while (work_off(&l));
-    ck_assert_int_eq(total(&l).why, ERR_REQUEST_TIMED_OUT);
+    ck_assert_int_gt(total(&l).unheard, 0);
+    ck_assert_int_eq(total(&l).refused, 0);
     ck_assert_int_ge(total(&l).succeeded * 10, written(&l) * 8);
     ck_assert_int_gt(l.committer.succeeded, 0);
     ck_assert_int_eq(l.committer.refused + l.committer.unheard, 0);
 
-    /* The overload is forgotten: a late write succeeds again. */
+    /* The overload is forgotten: a client may leave again while its write waits. */
     run_ms(&l.w, TIMEOUT_MS);
-    struct client before = total(&l);
-    stall(&l, 25000);
+    int64_t before = written(&l);
+    stall(&l, 5000);
+    l.waits_ms = 1000;
     produce(&l, 1);
-    HOUSE_UNTIL(&l.w, 30, total(&l).in_flight == 0);
-    ck_assert_int_eq(total(&l).succeeded, before.succeeded + 3);
+    run_ms(&l.w, 10000);
+    ck_assert_int_eq(written(&l), before + 3);
     load_fini(&l);
 }
 END_TEST
@@ -282,16 +284,22 @@ START_TEST(a_stall_fails_no_write_whose_client_waits)
 }
 END_TEST
 
-/* librdkafka waits twice as long as its requests say. */
-START_TEST(a_long_queue_fails_no_write_while_all_clients_wait)
+/* librdkafka waits twice as long as its requests say. Producer 0 is killed while its writes wait.
+ */
+START_TEST(a_long_queue_fails_no_write_whose_client_waits)
 {
     struct load l;
     load_init(&l);
     set_write_ms(&l, 800);
     l.waits_ms = 2 * TIMEOUT_MS;
-    l.records = 7;
-    while (work_off(&l)) {
+    l.records = 14;
+    for (int round = 0; work_off(&l); round++) {
         ck_assert_int_eq(total(&l).refused + total(&l).unheard, 0);
+        if (round == 100) {
+            client_fini(&l.producers[0]);
+            client_init(&l.producers[0], &l.w);
+            l.producers[0].succeeded = l.records;
+        }
     }
     load_fini(&l);
 }
@@ -557,23 +565,37 @@ START_TEST(waiting_requests_outlast_the_controller_and_end_with_the_broker)
 }
 END_TEST
 
-START_TEST(the_request_of_a_client_that_has_left_is_not_forwarded)
+/* The controller is at hand, returns within the broker's timeout, or returns after it. */
+START_TEST(a_request_outlives_its_client_until_it_expires)
 {
+    static const int64_t outages_ms[] = {0, 5000, TIMEOUT_MS + 1000};
     struct house w;
-    struct client admins[3];
+    struct client admins[20];
     start_house(&w, 1, NULL);
-    house_node_crash(&w.nodes[0], SIM_CRASH_KILL);
-    start_admins(admins, ARRAY_LEN(admins), &w, 1);
-    run_ms(&w, 500);
-    client_fini(&admins[0]);
-    client_fini(&admins[1]);
-    run_ms(&w, 500);
-    sim_host_boot(w.nodes[0].host);
-    house_node_start(&w.nodes[0], false);
-    HOUSE_UNTIL(&w, 30, admins[2].succeeded == 1);
-    run_ms(&w, 1000);
-    ck_assert_int_eq(topic_count(&w), 1);
-    client_fini(&admins[2]);
+    if (outages_ms[_i] > 0) {
+        house_node_crash(&w.nodes[0], SIM_CRASH_KILL);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(admins); i++) {
+        client_init(&admins[i], &w);
+        ask_for_topics(&admins[i], 0, 0);
+        HOUSE_UNTIL(&w, 1, admins[i].succeeded == 1);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(admins); i++) {
+        char name[32];
+        snprintf(name, sizeof name, "admin-%zu", i);
+        create_topic(&admins[i], name, 1);
+    }
+    house_run_for(&w, 1); /* the requests are written */
+    for (size_t i = 0; i < ARRAY_LEN(admins); i++) {
+        client_fini(&admins[i]);
+    }
+    if (outages_ms[_i] > 0) {
+        run_ms(&w, outages_ms[_i]);
+        sim_host_boot(w.nodes[0].host);
+        house_node_start(&w.nodes[0], false);
+    }
+    run_ms(&w, 10000);
+    ck_assert_int_eq(topic_count(&w), outages_ms[_i] < TIMEOUT_MS ? ARRAY_LEN(admins) : 0);
     house_fini(&w);
 }
 END_TEST
@@ -615,13 +637,12 @@ int main(void)
 {
     const TTest *const tests[] = {producers_that_time_out_work_off_their_backlog,
                                   a_stall_fails_no_write_whose_client_waits,
-                                  a_long_queue_fails_no_write_while_all_clients_wait,
+                                  a_long_queue_fails_no_write_whose_client_waits,
                                   idempotent_and_unacknowledged_writes_are_never_dropped,
                                   no_request_runs_twice_because_others_expire,
                                   calls_that_wait_for_a_frozen_broker_delay_no_other_client,
                                   the_requests_of_one_client_keep_their_order,
                                   busy_admins_do_not_keep_the_broker_from_a_new_controller,
-                                  the_request_of_a_client_that_has_left_is_not_forwarded,
                                   the_topics_of_one_metadata_request_are_created_together,
                                   wide_topics_are_created_in_smaller_calls};
     TCase *tc = tcase_create("overload");
@@ -629,5 +650,6 @@ int main(void)
     unit_add(tc, tests, ARRAY_LEN(tests), 0);
     tcase_add_loop_test(tc, requests_share_the_connections_that_the_controller_accepts, 0, 2);
     tcase_add_loop_test(tc, waiting_requests_outlast_the_controller_and_end_with_the_broker, 0, 2);
+    tcase_add_loop_test(tc, a_request_outlives_its_client_until_it_expires, 0, 3);
     return unit_run(suite_create("overload"), tc);
 }
