@@ -213,7 +213,7 @@ static void target_journal(struct slice content)
     log_bench_close(&b);
     e = store_meta_write(b.fs, "/data", &meta, NULL);
     ASSERT(e == ERR_NONE);
-    e = journal_file_create(b.fs, "/data", 0, &header, &fd);
+    e = journal_file_create(b.fs, "/data", (struct journal_size){0}, &header, &fd);
     ASSERT(e == ERR_NONE);
     put_commits(&b, fd, &header, &input);
     store_fs_close(b.fs, fd);

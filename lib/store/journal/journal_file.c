@@ -14,26 +14,28 @@
 enum {
     MAGIC_BYTES = sizeof MAGIC - 1,
     HEADER_CRC_AT = 32,
+    HEADER_COPY_AT = 512,
     COMMIT_CRC_AT = JOURNAL_COMMIT_HEADER - 4,
     FILE_BYTES_MIN = 64 << 10,
     HALF_BYTES_MAX = 1 << 30,
     DISK_SHARE = 16,
-    ZEROES_BYTES = 256 << 10,
+    FREE_SHARE_OF_GROWTH = 4,
 };
 
 /* ---- the format ---- */
 
 static void header_encode(const struct journal_header *header, struct buf *out)
 {
+    size_t begin = out->len;
     buf_put_str(out, MAGIC);
     buf_put_u32(out, header->version);
     buf_put_u32(out, header->half_bytes);
     buf_put_u64(out, header->id.hi);
     buf_put_u64(out, header->id.lo);
-    buf_put_u32(out, crc32c(0, out->data, HEADER_CRC_AT));
+    buf_put_u32(out, crc32c(0, out->data + begin, HEADER_CRC_AT));
 }
 
-enum err journal_header_decode(struct slice block, struct journal_header *out)
+static enum err header_decode(struct slice block, struct journal_header *out)
 {
     struct reader reader = reader_of(block);
     struct slice magic = reader_bytes(&reader, MAGIC_BYTES);
@@ -51,6 +53,13 @@ enum err journal_header_decode(struct slice block, struct journal_header *out)
     bool is_sane = out->half_bytes > 0 && out->half_bytes <= HALF_BYTES_MAX &&
                    out->half_bytes % JOURNAL_BLOCK == 0;
     return is_sane ? ERR_NONE : ERR_CORRUPT;
+}
+
+enum err journal_header_decode(const uint8_t block[JOURNAL_BLOCK], struct journal_header *out)
+{
+    enum err e = header_decode(slice_of(block, HEADER_COPY_AT), out);
+    return e == ERR_CORRUPT ? header_decode(slice_of(block + HEADER_COPY_AT, HEADER_COPY_AT), out)
+                            : e;
 }
 
 void journal_commit_encode(const struct journal_header *header, const struct journal_commit *commit,
@@ -196,59 +205,71 @@ enum err journal_file_remove(const struct store_fs *fs, const char *root)
     return e;
 }
 
-/* ---- creation ---- */
+/* ---- creation and growth ---- */
 
-static enum err choose_size(const struct store_fs *fs, const char *root, uint64_t bytes,
-                            struct journal_header *header)
+static enum err choose_size(const struct store_fs *fs, const char *root, struct journal_size size,
+                            uint32_t *half_bytes)
 {
     struct store_space space;
     TRY(store_fs_space(fs, root, &space));
-    bool is_known = space.total_bytes > 0; /* not on ramfs and much of FUSE */
-    bytes = is_known ? min_size(bytes, space.total_bytes / DISK_SHARE) : bytes;
+    if (space.total_bytes == 0) { /* not known on ramfs and much of FUSE */
+        space = (struct store_space){UINT64_MAX, UINT64_MAX};
+    }
+    uint64_t bytes = min_size(size.grown_bytes, space.free_bytes / FREE_SHARE_OF_GROWTH);
+    bytes = min_size(max_size(bytes, size.bytes), space.total_bytes / DISK_SHARE);
     bytes = max_size(bytes, FILE_BYTES_MIN);
-    header->half_bytes =
+    *half_bytes =
         (uint32_t)min_size((bytes / JOURNAL_BLOCK - 1) / 2 * JOURNAL_BLOCK, HALF_BYTES_MAX);
-    if (is_known && space.free_bytes < 2 * bytes) {
+    if (space.free_bytes < 2 * bytes) {
         errno = ENOSPC;
         return ERR_NO_SPACE;
     }
     return ERR_NONE;
 }
 
-static enum err prewrite(const struct store_fs *fs, int fd, const struct journal_header *header)
+enum err journal_file_write_header(const struct store_fs *fs, const struct journal_header *header,
+                                   int fd)
 {
-    struct buf first = {0};
-    uint8_t *zeroes = mem_zalloc(ZEROES_BYTES, 1);
-    uint64_t size = journal_file_bytes(header);
-    enum err e = ERR_NONE;
-    for (uint64_t at = 0; at < size && e == ERR_NONE; at += ZEROES_BYTES) {
-        struct slice part = slice_of(zeroes, min_size(ZEROES_BYTES, size - at));
-        e = store_fs_pwrite_bulk(fs, fd, (struct store_bulk){&part, 1, STORE_RESERVE_NONE}, at);
+    struct buf bytes = {0};
+    header_encode(header, &bytes);
+    size_t padding = HEADER_COPY_AT - bytes.len;
+    memset(buf_extend(&bytes, padding), 0, padding);
+    header_encode(header, &bytes);
+    struct slice part = buf_slice(&bytes);
+    enum err e = store_fs_pwrite_bulk(fs, fd, (struct store_bulk){&part, 1, STORE_RESERVE_NONE}, 0);
+    buf_fini(&bytes);
+    return e;
+}
+
+/* The journal works without it, so a failure is no error. */
+void journal_file_extend(const struct store_fs *fs, const char *root, struct journal_size size,
+                         struct journal_header *header, int fd)
+{
+    struct journal_header grown = *header;
+    if (choose_size(fs, root, size, &grown.half_bytes) == ERR_NONE &&
+        grown.half_bytes / 2 >= header->half_bytes &&
+        store_fs_truncate(fs, fd, journal_file_bytes(&grown)) == ERR_NONE) {
+        *header = grown;
     }
-    header_encode(header, &first);
-    if (e == ERR_NONE) {
-        e = store_fs_pwrite(fs, fd, buf_slice(&first), 0);
-    }
-    buf_fini(&first);
-    mem_free(zeroes);
-    return e == ERR_NONE ? store_fs_sync(fs, fd) : e;
 }
 
 /* The mark comes last: a file without it is not replayed. */
 static enum err fill_and_mark(const struct store_fs *fs, const char *root, int fd,
                               const struct journal_header *header)
 {
-    TRY(prewrite(fs, fd, header));
+    TRY(journal_file_write_header(fs, header, fd));
+    TRY(store_fs_truncate(fs, fd, journal_file_bytes(header)));
+    TRY(store_fs_sync(fs, fd));
     TRY(store_fs_sync_dir(fs, root));
     return set_mark(fs, root, true);
 }
 
-enum err journal_file_create(const struct store_fs *fs, const char *root, uint64_t bytes,
+enum err journal_file_create(const struct store_fs *fs, const char *root, struct journal_size size,
                              struct journal_header *header, int *fd)
 {
     header->id = uuid_random();
     header->version = JOURNAL_VERSION;
-    TRY(choose_size(fs, root, bytes, header));
+    TRY(choose_size(fs, root, size, &header->half_bytes));
     TRY(journal_file_remove(fs, root)); /* what a failed attempt has left */
     char *path = journal_file_path(root);
     enum err e = store_fs_open(fs, path, STORE_OPEN_WRITE | STORE_OPEN_CREATE, fd);

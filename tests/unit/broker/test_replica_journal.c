@@ -4,6 +4,7 @@
 #include "broker/replica/log/journal.h"
 #include "broker/replica/move/move.h"
 #include "metadata/record/format.h"
+#include "metadata/settings/lines.h"
 #include "metadata/way_back.h"
 #include "tests/unit/broker/test_replica_fixture.h"
 #include "tests/unit/unit.h"
@@ -45,10 +46,15 @@ static void append(void)
 }
 
 /* Not registered, so nothing is sent to a controller. */
-static void start(int32_t leader, const char *setting)
+static void start_sized(int32_t leader, const char *setting, const char *journal_bytes)
 {
     fixture_make(&f, leader, setting);
-    set("craft.journal.bytes=262144");
+    struct settings *none = settings_new();
+    settings_copy_value(f.settings, none, "craft.journal.bytes");
+    settings_free(none);
+    if (journal_bytes != NULL) {
+        set(journal_bytes);
+    }
     set("craft.journal.defer.bytes=256");
     f.broker.epoch = -1;
     f.broker.assign = broker_assign_new(&f.broker);
@@ -59,6 +65,11 @@ static void start(int32_t leader, const char *setting)
     fixture_begin(&f, 0);
     append();
     fixture_settle(&f);
+}
+
+static void start(int32_t leader, const char *setting)
+{
+    start_sized(leader, setting, "craft.journal.bytes=262144");
 }
 
 /* The second of two records is durable only in the journal. */
@@ -120,6 +131,42 @@ START_TEST(flush_ms_uses_the_journal)
     FIXTURE_UNTIL(&f, store_log_durable_offset(f.r->log) == 2);
     ck_assert_uint_eq(stats().entries, 1);
     stop();
+}
+END_TEST
+
+static void append_beside_logs(size_t logs)
+{
+    f.r->dir->logs = logs;
+    for (int i = 0; i < 8; i++) {
+        append();
+        fixture_settle(&f);
+        FIXTURE_UNTIL(&f, stats().file_bytes > 0);
+    }
+    f.r->dir->logs = 1;
+}
+
+static void check_size(const char *journal_bytes, const size_t logs[4], const uint64_t mib[4])
+{
+    start_sized(FIXTURE_ME, "log.flush.interval.messages=1", journal_bytes);
+    sim_disk_set_size(f.disk, (uint64_t)100 << 30);
+    for (int i = 0; i < 4; i++) {
+        append_beside_logs(logs[i]);
+        FIXTURE_UNTIL(&f, stats().file_bytes >= (mib[i] << 20) - 4096);
+        ck_assert_uint_eq(size_of(JOURNAL), (mib[i] << 20) - 4096);
+    }
+    stop();
+}
+
+START_TEST(the_journal_grows_with_the_logs_up_to_its_bound)
+{
+    check_size(NULL, (size_t[]){512, 513, 100000, 1}, (uint64_t[]){128, 256, 1024, 1024});
+}
+END_TEST
+
+START_TEST(a_size_that_is_set_stays)
+{
+    check_size("craft.journal.bytes=134217728", (size_t[]){512, 513, 100000, 1},
+               (uint64_t[]){128, 128, 128, 128});
 }
 END_TEST
 
@@ -300,6 +347,7 @@ UNIT_MAIN("replica_journal", nothing_is_deferred_until_the_migration_is_finalize
           nothing_is_deferred_while_nodes_of_kafka_can_join,
           nothing_is_deferred_beside_an_older_broker,
           a_directory_without_such_topics_has_no_journal, flush_ms_uses_the_journal,
+          the_journal_grows_with_the_logs_up_to_its_bound, a_size_that_is_set_stays,
           followers_fetch_what_the_leader_is_still_syncing, a_truncation_needs_no_checkpoint,
           a_moved_log_is_as_durable_as_the_journal_made_the_old_one,
           a_clean_stop_completes_a_deletion_that_waits, a_failed_commit_takes_the_directory_offline,

@@ -341,6 +341,7 @@ START_TEST(damage_before_the_last_commit_stops_the_replay)
     store_journal_request_checkpoint(w->journal);
     OK(append_to_all(w));
     OK(append_to_all(w));
+    flip_byte(w, 512 + 10); /* the header's copy */
     flip_byte(w, places[_i]);
     crash(w, SIM_DISK_LOSE);
     uint64_t writes = sim_disk_calls(w->disk, SIM_OP_WRITE);
@@ -644,7 +645,7 @@ int main(void)
     TCase *failures = tcase_create("failures");
     tcase_add_loop_test(failures, a_failed_sync_is_final, 0, 2);
     tcase_add_loop_test(failures, entries_stay_when_a_segment_cannot_be_synced, 0, 2);
-    tcase_add_loop_test(failures, without_space_for_the_file_logs_are_flushed, 0, 3);
+    tcase_add_loop_test(failures, without_space_for_the_file_logs_are_flushed, 0, 2);
     tcase_add_test(failures, without_space_for_a_commit_the_file_is_removed);
     tcase_add_test(failures, a_replay_without_space_can_be_repeated);
     suite_add_tcase(suite, failures);

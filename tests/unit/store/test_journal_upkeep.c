@@ -135,6 +135,147 @@ START_TEST(a_power_cut_in_an_erasure_loses_nothing_acknowledged)
 }
 END_TEST
 
+/* ---- creation and growth ---- */
+
+enum { GROWN_BYTES = 4 * JOURNAL_BYTES + JOURNAL_BLOCK };
+
+static uint64_t file_bytes(const struct world *w)
+{
+    return store_journal_stats(w->journal).file_bytes;
+}
+
+START_TEST(a_creation_writes_only_the_header)
+{
+    struct world *w = world_new(1, 1 << 20);
+    struct store_space before;
+    struct store_space after;
+    store_journal_free(w->journal);
+    w->journal = store_journal_new(w->fs, ROOT, LARGE_JOURNAL_BYTES, NULL);
+    store_journal_request_growth(w->journal, 16 * LARGE_JOURNAL_BYTES);
+    OK(store_fs_space(w->fs, ROOT, &before));
+    OK(create_file(w));
+    OK(store_fs_space(w->fs, ROOT, &after));
+    ck_assert_uint_gt(file_bytes(w), 15 * LARGE_JOURNAL_BYTES);
+    ck_assert_uint_le(before.free_bytes - after.free_bytes, 4 * JOURNAL_BLOCK);
+    restart(w, SIM_DISK_LOSE);
+    world_free(w);
+}
+END_TEST
+
+/* It is requested in either half, with the other one retired or not. */
+static struct world *world_that_grows(int variant)
+{
+    struct world *w = world_with_commits(2);
+    for (int i = 0; i < variant; i++) {
+        OK(i % 2 == 0 ? ERR_NONE : checkpoint_step(w));
+        if (i % 2 == 0) {
+            store_journal_request_checkpoint(w->journal);
+        }
+        OK(append_to_all(w));
+        OK(append_to_all(w));
+    }
+    store_journal_request_growth(w->journal, GROWN_BYTES);
+    return w;
+}
+
+START_TEST(growth_holds_up_no_commit_and_adds_no_sync_to_one)
+{
+    struct world *w = world_that_grows(_i);
+    for (int i = 0; file_bytes(w) < GROWN_BYTES; i++) {
+        ck_assert_int_lt(i, 7);
+        uint64_t syncs = sim_disk_calls(w->disk, SIM_OP_SYNC);
+        OK(append(&w->at[0]));
+        OK(store_journal_stage(w->journal, w->at[0].log, TOPIC_ID));
+        OK(commit(w));
+        ck_assert(!store_log_flush_due(w->at[0].log));
+        ck_assert_uint_eq(sim_disk_calls(w->disk, SIM_OP_SYNC), syncs + 1);
+        OK(checkpoint_step(w));
+    }
+    for (int i = 0; i < GROWN_BYTES / JOURNAL_BLOCK * 3 / 4; i++) { /* no checkpoint ends */
+        OK(append(&w->at[0]));
+        OK(store_journal_stage(w->journal, w->at[0].log, TOPIC_ID));
+        OK(commit(w));
+    }
+    restart(w, SIM_DISK_LOSE);
+    world_free(w);
+}
+END_TEST
+
+/* Each half is full before the other is retired. */
+START_TEST(a_journal_that_is_always_full_grows)
+{
+    struct world *w = world_that_grows(_i);
+    for (int i = 0; file_bytes(w) < GROWN_BYTES; i++) {
+        ck_assert_int_lt(i, 3 * JOURNAL_BYTES / JOURNAL_BLOCK);
+        OK(append_to_all(w));
+    }
+    restart(w, SIM_DISK_LOSE);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(what_was_the_second_half_is_erased_after_growth)
+{
+    struct world *w = world_with_commits(3);
+    if (_i) {
+        store_journal_request_erasure(w->journal);
+    }
+    store_journal_request_growth(w->journal, GROWN_BYTES);
+    for (int i = 0; i < 12; i++) {
+        OK(commit(w));
+        OK(checkpoint_step(w));
+        if (i == 6 && !_i) {
+            store_journal_request_erasure(w->journal);
+        }
+    }
+    ck_assert_uint_eq(file_bytes(w), GROWN_BYTES);
+    ck_assert_uint_le(journal_nonzero_bytes(w), 2 * (size_t)JOURNAL_COMMIT_HEADER);
+    world_free(w);
+}
+END_TEST
+
+START_TEST(a_journal_that_cannot_grow_goes_on)
+{
+    struct world *w = world_with_commits(2);
+    store_journal_request_growth(w->journal, _i ? GROWN_BYTES : JOURNAL_BYTES * 3 / 2);
+    sim_disk_set_rule(w->disk, SIM_OP_TRUNCATE, 0, ERR_NO_SPACE, (uint32_t)_i);
+    for (int i = 0; i < 40; i++) {
+        OK(append_to_all(w));
+    }
+    ck_assert_uint_eq(file_bytes(w), JOURNAL_BYTES);
+    restart(w, SIM_DISK_LOSE);
+    world_free(w);
+}
+END_TEST
+
+static enum err grow_beside_commits(struct world *w)
+{
+    for (int i = 0; i < 10; i++) {
+        if (i == 7) {
+            store_journal_request_checkpoint(w->journal);
+        }
+        TRY(append_to_all(w));
+        TRY(checkpoint_step(w));
+    }
+    ck_assert_uint_eq(file_bytes(w), GROWN_BYTES);
+    return ERR_NONE;
+}
+
+START_TEST(a_power_cut_during_growth_loses_nothing_acknowledged)
+{
+    bool struck = true;
+    for (uint32_t n = 0; struck; n++) {
+        struct world *w = world_that_grows(_i / 2);
+        sim_disk_set_rule(w->disk, CHANGES, n, ERR_IO, SIM_FOR_EVER);
+        enum err e = grow_beside_commits(w);
+        struck = sim_disk_struck(w->disk);
+        ck_assert(struck || e == ERR_NONE);
+        restart(w, _i % 2 ? SIM_DISK_POWER : SIM_DISK_LOSE);
+        world_free(w);
+    }
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("upkeep");
@@ -144,5 +285,11 @@ int main(void)
     tcase_add_test(tc, cancelled_entries_are_erased);
     tcase_add_test(tc, without_space_for_an_erasure_the_file_is_removed);
     tcase_add_loop_test(tc, a_power_cut_in_an_erasure_loses_nothing_acknowledged, 0, 4);
+    tcase_add_test(tc, a_creation_writes_only_the_header);
+    tcase_add_loop_test(tc, growth_holds_up_no_commit_and_adds_no_sync_to_one, 0, 4);
+    tcase_add_loop_test(tc, a_journal_that_is_always_full_grows, 0, 4);
+    tcase_add_loop_test(tc, what_was_the_second_half_is_erased_after_growth, 0, 2);
+    tcase_add_loop_test(tc, a_journal_that_cannot_grow_goes_on, 0, 2);
+    tcase_add_loop_test(tc, a_power_cut_during_growth_loses_nothing_acknowledged, 0, 8);
     return unit_run(suite_create("store/journal_upkeep"), tc);
 }
