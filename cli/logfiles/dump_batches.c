@@ -1,6 +1,10 @@
 /* Batches of segments and snapshots; see dump.h. */
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "base/hint.h"
+#include "base/mem.h"
+#include "base/text.h"
 #include "cli/logfiles/dump.h"
 #include "cli/logfiles/segment.h"
 #include "proto/kafka/legacy.h"
@@ -86,6 +90,9 @@ static void dump_end(struct dump *dump, const struct segment *segment, enum segm
     case SEGMENT_AHEAD:
         break;
     case SEGMENT_CUT:
+        if (dump->may_lack_end) {
+            break;
+        }
         dump_error(dump, position,
                    "the file ends inside of a batch, after %" PRIu64 " of %zu bytes",
                    segment->end - segment->position, segment->size);
@@ -139,9 +146,58 @@ static void dump_segment(struct dump *dump, bool skips_damage)
     segment_close(&segment);
 }
 
+/* ---- segments beside a journal ---- */
+
+struct last_segment {
+    const char *name;
+    bool is_last;
+};
+
+static void note_later(void *arg, const char *name)
+{
+    struct last_segment *last = arg;
+    last->is_last &= !text_ends(slice_str(name), ".log") || strcmp(name, last->name) <= 0;
+}
+
+/* The log directory of a segment, if that has a journal; else NULL. Sets `may_lack_end`. */
+static const char *find_journal(struct dump *dump, struct arena *arena)
+{
+    char *path = dump->is_metadata ? NULL : realpath(dump->path, NULL);
+    char *slash = path == NULL ? NULL : strrchr(path, '/');
+    const char *root = NULL;
+    if (slash != NULL && slash > path) {
+        struct last_segment last = {slash + 1, true};
+        struct store_meta meta;
+        *slash = '\0';
+        root = arena_printf(arena, "%.*s", (int)(strrchr(path, '/') - path), path);
+        bool is_marked =
+            store_meta_read(dump->fs, root, &meta, NULL) == ERR_NONE && meta.has_journal;
+        store_meta_fini(&meta);
+        root = is_marked ? root : NULL;
+        dump->may_lack_end = is_marked &&
+                             store_fs_list(dump->fs, path, note_later, &last) == ERR_NONE &&
+                             last.is_last;
+    }
+    mem_free(path);
+    return root;
+}
+
+/* A power cut may have taken bytes of a closed segment too. */
 void dump_batches(struct dump *dump)
 {
+    struct arena arena = {0};
+    const char *root = find_journal(dump, &arena);
+    int64_t errors_before = dump->error_count;
     dump_segment(dump, false);
+    if (root != NULL && (dump->may_lack_end || dump->error_count > errors_before)) {
+        dump_flush(dump);
+        cli_say(dump->cli,
+                "%s may lack records that are only in the journal. A clean stop of the broker "
+                "writes them; after a crash, run: %s",
+                dump->path, hint_text(&arena, HINT("log replay", .names = {slice_str(root)})));
+    }
+    dump->may_lack_end = false;
+    arena_fini(&arena);
 }
 
 void dump_set_aside(struct dump *dump)

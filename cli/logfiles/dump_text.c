@@ -122,6 +122,9 @@ void dump_properties(struct dump *dump)
         struct slice rest = buf_slice(&bytes);
         struct slice line;
         while (text_item(&rest, '\n', &line)) {
+            if (text_begins(line, "version=journal ")) { /* a mark, beside the real version */
+                line = slice_str("journal=in use");
+            }
             size_t at = 0;
             while (at < line.len && line.data[at] != '=' && line.data[at] != ':') {
                 at++;

@@ -142,6 +142,37 @@ def a_clean_stop_or_the_command_leaves_no_journal(cluster: Cluster) -> None:
 
 
 @case
+def a_dump_says_that_the_journal_may_have_more(cluster: Cluster) -> None:
+    topic = restarted_with_topic(cluster, "dump")
+    cluster.kill("broker-1")
+    path = log_dir(cluster, "broker-1")
+    segment = f"{path}/{topic}-0/{0:020}.log"
+
+    def dump(*paths: str) -> tuple[int, str, str]:
+        run = subprocess.run([BIN + "/craft", "log", "dump", "--format", "json", *paths],
+                             capture_output=True, text=True)
+        return run.returncode, run.stdout, run.stderr
+    advice = f"craft log replay {os.path.realpath(path)}"
+    os.truncate(segment, os.path.getsize(segment) - 3)  # as after a deferred write
+    status, out, err = dump(os.path.dirname(segment))
+    assert status == 0 and "first" in out and "second" not in out and err.count(advice) == 1, err
+    meta = json.loads(dump(path + "/meta.properties")[1])
+    assert (meta["version"], meta["journal"]) == ("1", "in use"), meta
+    assert advice not in dump(path + "/__cluster_metadata-0")[2]
+
+    later = shutil.copy(segment, f"{path}/{topic}-0/{9:020}.log")
+    status, _, err = dump(segment)
+    assert status == 1 and "ends inside of a batch" in err and advice in err, err
+    os.remove(later)
+
+    cluster.craft_json("log", "replay", path)
+    status, out, err = dump(segment)
+    assert (status, err) == (0, "") and "second" in out, err
+    cluster.start("broker-1")
+    cluster.wait_until_whole()
+
+
+@case
 def a_missing_partition_keeps_the_journal(cluster: Cluster) -> None:
     topic = restarted_with_topic(cluster, "missing")
     cluster.kill("broker-1")
