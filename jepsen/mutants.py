@@ -46,13 +46,13 @@ MISTAKES = {
     "partition_plants/16-cuts-too-little": "quick-elections",
     "cluster_plants/08-replies-before-commit": "controllers-alone",
     "cluster_plants/18-acknowledges-before-the-flush":
-        "--workload append --nemesis power --durable",
+        "--workload append --nemesis power",
     "cluster_plants/80-journal-commit-is-not-synced":
-        "--workload append --nemesis power --durable",
+        "--workload append --nemesis power",
     "cluster_plants/82-journal-is-recycled-without-syncs":
-        "--workload append --nemesis power --durable --set craft.journal.bytes=65536",
+        "--workload append --nemesis power --set craft.journal.bytes=65536",
     "cluster_plants/160-lost-segment-end-taken-for-compaction":
-        "--workload compact --nemesis power-roll --file-system xfs --rate 40",
+        "--workload compact --nemesis power-roll --unsynced --file-system xfs --rate 40",
     "cluster_plants/19-old-leader-keeps-acknowledging": APPEND,
     "cluster_plants/20-consumers-read-to-the-log-end":
         "--workload append --nemesis partition,pause",

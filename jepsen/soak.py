@@ -40,13 +40,13 @@ def draw(seed: int) -> list[str]:
     rounds = -(-len(FAMILIES) // FAMILIES_AT_ONCE)
     order = Random(seed // rounds).sample(list(FAMILIES), len(FAMILIES))
     rng = Random(seed)
-    profile, durable = rng.choice(("jepsen", "storm", "brief")), rng.random() < 0.3
+    profile, unsynced = rng.choice(("jepsen", "storm", "brief")), rng.random() < 0.3
     families, workload = order[seed % rounds::rounds], ROTATION[seed % len(ROTATION)]
     if OF_RECORDS & set(families) and workload not in RECORDS:
         workload = rng.choice(sorted(RECORDS))
     has_xfs = rng.random() < 0.5 and os.geteuid() == 0 and bool(shutil.which("mkfs.xfs"))
     return ["--seed", str(seed), "--workload", workload, "--draw", "--nemesis", ",".join(families),
-            "--profile", profile, *["--durable"] * durable, *["--file-system", "xfs"] * has_xfs]
+            "--profile", profile, *["--unsynced"] * unsynced, *["--file-system", "xfs"] * has_xfs]
 
 
 def test(seed: int, arguments: argparse.Namespace) -> Entry:

@@ -67,6 +67,7 @@ class Options:
     kinds: list[str] = field(default_factory=list)  # of `lasting` or `blackout`; none: all
     command: str = ""  # that repeats it
     named_settings: list[str] = field(default_factory=list)  # by --set
+    has_safe_defaults: bool = False  # craft.defaults.version=1
 
 
 def machines(options: Options) -> list[tuple[str, int, bool]]:
@@ -113,6 +114,7 @@ def build(options: Options, network: Network, file_systems: Sequence[str] = ()) 
     if "tiered" in options.features:
         object_store.create(nodes)
     driver = options.driver(nodes, network, options.bins, options.settings)
+    driver.has_safe_defaults = options.has_safe_defaults
     needs_features = WORKLOADS[options.load.workload].needs_features or "tiered" in options.features
     if "membership" in options.nemesis and not needs_features:
         driver.first_release = OLD_RELEASE  # features are raised

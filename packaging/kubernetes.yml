@@ -61,7 +61,6 @@ data:
     controller.listener.names=CONTROLLER
     craft.http.listener=http://:9404
     default.replication.factor=3
-    min.insync.replicas=2
   admin.properties: |
     security.protocol=PLAINTEXT
   start.sh: |
@@ -96,7 +95,6 @@ data:
     controller.listener.names=CONTROLLER
     craft.http.listener=http://:9404
     default.replication.factor=3
-    min.insync.replicas=2
   admin.properties: |
     security.protocol=PLAINTEXT
   start.sh: |

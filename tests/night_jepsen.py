@@ -29,7 +29,7 @@ from features import ALL, GROUPS, RECORDS, TRANSACTIONS
 TIERED = "--with=tiered"  # only in namespaces, so not with a proxy
 # The workloads on which a switch has an effect. Those of eos always subscribe.
 SWITCHES = {"--subscribe": GROUPS - {"eos"}, "--no-idempotent": RECORDS - TRANSACTIONS,
-            "--crash-clients": ALL, "--durable": ALL, TIERED: RECORDS}
+            "--crash-clients": ALL, "--unsynced": ALL, TIERED: RECORDS}
 PROFILES = ("jepsen", "storm", "brief")
 PROXY_EVERY = 7
 TIME_LIMIT_S = 300  # every family of faults has its turn

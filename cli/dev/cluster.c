@@ -149,6 +149,7 @@ static enum err set_all(struct node *n, int port, struct buf *why)
         {"offsets.topic.replication.factor", arena_printf(&arena, "%d", replicas)},
         {"transaction.state.log.replication.factor", arena_printf(&arena, "%d", replicas)},
         {"transaction.state.log.min.isr", replicas > 1 ? "2" : "1"},
+        {"log.flush.interval.messages", "9223372036854775807"}, /* tests need no journal */
         {"group.initial.rebalance.delay.ms", "0"},
         {"craft.disk.reserve.bytes", "1048576"},
         {"remote.log.storage.system.enable", "true"},

@@ -2,12 +2,21 @@
 #include "controller/decide/begin.h"
 
 #include "controller/decide/elr.h"
-#include "metadata/record/format.h"
+#include "metadata/defaults.h"
 
 static void add_level(struct decision *out, struct slice name, int16_t level)
 {
     decision_add(out, METADATA_RECORD_FEATURE_LEVEL)->feature_level =
         (struct metadata_feature_level){name, level};
+}
+
+/* Apache Kafka's nodes would stop at a feature that they do not know. */
+static void add_for(bool is_kafka, const struct metadata_record *record, struct decision *out)
+{
+    if (!is_kafka || record->type != METADATA_RECORD_FEATURE_LEVEL ||
+        !slice_eq_str(record->feature_level.name, METADATA_DEFAULTS_FEATURE)) {
+        *decision_add(out, record->type) = *record;
+    }
 }
 
 /* Returns whether there is a level among them. */
@@ -45,12 +54,9 @@ static bool add_levels_of_kafka(const struct decide_input *in, struct decision *
     struct buf why = {0};
     metadata_first_levels_init(&levels, in->supported);
     enum err e = metadata_first_levels_release(&levels, slice_str("3.9"), &why);
-    if (e == ERR_NONE) {
-        e = metadata_first_levels_feature(&levels, slice_str(METADATA_ENCODING_FEATURE "=0"), &why);
-    }
     size_t count = e == ERR_NONE ? metadata_first_levels_records(&levels, records) : 0;
     for (size_t i = 0; i < count; i++) {
-        *decision_add(out, records[i].type) = records[i];
+        add_for(true, &records[i], out);
     }
     buf_fini(&why);
     return e == ERR_NONE;
@@ -80,7 +86,7 @@ void decide_begin(const struct decide_input *in, const struct decide_beginning *
         add_highest(in, out);
     }
     for (int i = 0; i < from->count; i++) {
-        *decision_add(out, records[i].type) = records[i];
+        add_for(from->is_kafka, &records[i], out);
     }
     decide_elr_begin(in, out);
     decision_atomic_end(out);

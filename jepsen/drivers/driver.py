@@ -137,6 +137,7 @@ class Driver(ABC):
     start_deadline_s = 30  # until all of it serves
     recovery_deadline_s = 60  # likewise when the last fault is over
     has_our_metadata = False  # can `craft metadata` read what is on its disks?
+    has_safe_defaults = False  # it needs no settings for three replicas and a minimum ISR of 2
     first_release = ""  # whose levels of features it begins with; none: the newest
     access: tuple[str, ...] = ()  # added to each `craft` command: --command-config FILE
     controller_access: tuple[str, ...] = ()  # in its place, for commands that ask controllers
@@ -224,11 +225,12 @@ class Driver(ABC):
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.bootstrap.servers": self.bootstrap_controllers,
             "log.dirs": ",".join(node.log_dirs),
-            "default.replication.factor": replicas,
+            **({} if self.has_safe_defaults and replicas == "3" else {
+                "default.replication.factor": replicas,
+                "min.insync.replicas": "2" if int(replicas) > 1 else "1"}),
             "offsets.topic.replication.factor": replicas,
             "transaction.state.log.replication.factor": replicas,
             "transaction.state.log.min.isr": "2" if int(replicas) > 1 else "1",
-            "min.insync.replicas": "2" if int(replicas) > 1 else "1",
             **({} if replicas == "3" else {
                 "share.coordinator.state.topic.replication.factor": replicas,
                 "share.coordinator.state.topic.min.isr": replicas}),

@@ -1,8 +1,8 @@
 """Machines that lose their power: cable, server and disk at once. What was not synced is gone.
 
-Controllers sync what they promise, so any of them may go. A broker's records are in memory on each
-member of the ISR, as in Apache Kafka. So without --durable a broker goes alone: when no other fault
-is on, and the next one comes when all replicas are in sync again (X-ALL-LOSSY).
+Nodes sync what they promise, so any number of them may go at once. With --unsynced, and in Apache
+Kafka, records are only in the memory of the ISR's members. Then a broker goes alone: when no other
+fault is on, and the next one comes when all replicas are in sync again (X-ALL-LOSSY).
 """
 import time
 from collections.abc import Callable

@@ -88,7 +88,8 @@ const struct setting settings_server_rows[] = {
 #include "metadata/settings/server_craft.inc"
     KNOWN("create.topic.policy.class.name", CLASS, NULL, NULL, READ_ONLY, NULL),
     ACTS("default.replication.factor", INT, "1", NULL, READ_ONLY, NULL,
-         "Replicas of a new topic. Set it on all nodes: the controller's value counts for "
+         "Replicas of a new topic. Not set, with craft.defaults.version=1: one on each broker, at "
+         "most 3. Set it on all nodes: the controller's value counts for "
          "CreateTopics, and a broker's overrides it only for auto-created topics."),
     ACTS("delegation.token.expiry.check.interval.ms", LONG, "3600000", "1..", READ_ONLY, NULL,
          "How often expired delegation tokens are removed."),
@@ -292,7 +293,8 @@ const struct setting settings_server_rows[] = {
     ACTS("log.dirs", STRING, NULL, NULL, READ_ONLY, "log.dir",
          "Comma-separated directories of partition logs, usually one per disk."),
     ACTS("log.flush.interval.messages", LONG, "9223372036854775807", "1..", CLUSTER_WIDE, NULL,
-         "A log is synced after this many records."),
+         "A log is synced after this many records. Not set, with craft.defaults.version=1: 1, so "
+         "a record is synced before it is acknowledged."),
     ACTS("log.flush.interval.ms", LONG, NULL, NULL, CLUSTER_WIDE, "log.flush.scheduler.interval.ms",
          "A log is synced after this time; if not set, log.flush.scheduler.interval.ms."),
     LATER("log.flush.offset.checkpoint.interval.ms", INT, "60000", "0..", READ_ONLY, NULL,
@@ -394,7 +396,8 @@ const struct setting settings_server_rows[] = {
     KNOWN("metrics.recording.level", STRING, "INFO", NULL, READ_ONLY, NULL),
     KNOWN("metrics.sample.window.ms", LONG, "30000", "1..", READ_ONLY, NULL),
     ACTS("min.insync.replicas", INT, "1", "1..", CLUSTER_WIDE, NULL,
-         "An acks=all write is refused unless this many replicas are in sync."),
+         "An acks=all write is refused unless this many replicas are in sync. Not set, with "
+         "craft.defaults.version=1: 2 for three or more replicas, otherwise 1."),
     ACTS("node.id", INT, "-1", NULL, READ_ONLY, "broker.id",
          "Id of this server in the cluster; controllers and brokers share one number space."),
     ACTS("num.io.threads", INT, "8", "1..", CLUSTER_WIDE, NULL,
@@ -425,8 +428,8 @@ const struct setting settings_server_rows[] = {
     KNOWN("offsets.topic.compression.codec", INT, "0", NULL, READ_ONLY, NULL),
     ACTS("offsets.topic.num.partitions", INT, "50", "1..", READ_ONLY, NULL,
          "Partitions of the offsets topic; not to be changed later."),
-    ACTS("offsets.topic.replication.factor", SHORT, "3", "1..", READ_ONLY, NULL,
-         "Replicas of the offsets topic."),
+    ACTS("offsets.topic.replication.factor", SHORT, "3", "-1|1..", READ_ONLY, NULL,
+         "Replicas of the offsets topic. -1: default.replication.factor."),
     ACTS("offsets.topic.segment.bytes", INT, "104857600", "1..", READ_ONLY, NULL,
          "Segment size of the offsets topic."),
     KNOWN("password.encoder.cipher.algorithm", STRING, "AES/CBC/PKCS5Padding", NULL, READ_ONLY,
@@ -615,7 +618,7 @@ const struct setting settings_server_rows[] = {
          "Partitions of the share state topic; not to be changed later."),
     ACTS_INTERNAL("share.coordinator.state.topic.prune.interval.ms", INT, "300000", "1..",
                   READ_ONLY, NULL, "How often records that snapshots have replaced are deleted."),
-    ACTS("share.coordinator.state.topic.replication.factor", SHORT, "3", "1..", READ_ONLY,
+    ACTS("share.coordinator.state.topic.replication.factor", SHORT, "3", "-1|1..", READ_ONLY,
          "offsets.topic.replication.factor",
          "Replicas of the share state topic; if not set, those of the offsets topic."),
     ACTS("share.coordinator.state.topic.segment.bytes", INT, "104857600", "1..", READ_ONLY, NULL,
@@ -699,8 +702,8 @@ const struct setting settings_server_rows[] = {
          "min.insync.replicas of the transaction topic."),
     ACTS("transaction.state.log.num.partitions", INT, "50", "1..", READ_ONLY, NULL,
          "Partitions of the transaction topic; not to be changed later."),
-    ACTS("transaction.state.log.replication.factor", SHORT, "3", "1..", READ_ONLY, NULL,
-         "Replicas of the transaction topic."),
+    ACTS("transaction.state.log.replication.factor", SHORT, "3", "-1|1..", READ_ONLY, NULL,
+         "Replicas of the transaction topic. -1: default.replication.factor."),
     ACTS("transaction.state.log.segment.bytes", INT, "104857600", "1..", READ_ONLY, NULL,
          "Segment size of the transaction topic."),
     KNOWN("transaction.two.phase.commit.enable", BOOLEAN, "false", NULL, READ_ONLY, NULL),

@@ -80,7 +80,7 @@
     ACTS_INTERNAL("craft.jaas.text", PASSWORD, NULL, NULL, READ_ONLY, NULL,
                   "Set by the node: what the JAAS file held at start."),
     ACTS("craft.journal.bytes", LONG, "134217728", "0..2147483648", READ_ONLY, NULL,
-         "Size of the journal of a log directory that has topics with flush.messages or flush.ms; "
+         "Size of the journal of a log directory that has synced topics; "
          "at most a sixteenth of its disk and at least 64 KiB. Unless it is set, it doubles "
          "until each log has 256 KiB, up to 1 GiB. 0: each log is synced by itself."),
     ACTS("craft.journal.defer.bytes", INT, "65536", "0..1048576", READ_ONLY, NULL,

@@ -67,8 +67,8 @@ brokers: # as for the controllers
 
 # Of all nodes. Those of a role take precedence.
 settings:
+  # For a cluster that was formatted before 0.10.0, until `craft feature upgrade --latest`.
   default.replication.factor: 3
-  min.insync.replicas: 2
 
 # Hooks move the replicas off the brokers that an upgrade or rollback removes.
 drain: true

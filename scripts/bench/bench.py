@@ -88,7 +88,8 @@ class Craft(Cluster):
         return done.stdout
 
     def overrides(self):
-        settings = SETTINGS | self.settings
+        # As in Apache Kafka, only the topics that ask for it are synced.
+        settings = {"log.flush.interval.messages": 2**63 - 1} | SETTINGS | self.settings
         return [x for kv in settings.items() for x in ("--override", "%s=%s" % kv)]
 
     def fresh(self):

@@ -32,8 +32,8 @@ POWER_CUTS = jepsen/run --workload append,compact --nemesis power-roll,power --f
     --profile brief --rate 40 --set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500
 ONE_CUT := --seed 0 --time-limit 12
 jepsen-power: jepsen-ready ## power cuts on ext4 and XFS: of one broker, then of all (needs root; 5 min)
-	@$(POWER_CUTS) $(JEPSEN_POWER) $(call if_small,--workload compact --nemesis power-roll $(ONE_CUT))
-	@$(POWER_CUTS) --durable --set craft.journal.defer.bytes=1024 $(JEPSEN_POWER) \
+	@$(POWER_CUTS) --unsynced $(JEPSEN_POWER) $(call if_small,--workload compact --nemesis power-roll $(ONE_CUT))
+	@$(POWER_CUTS) --set craft.journal.defer.bytes=1024 $(JEPSEN_POWER) \
 	    $(call if_small,--workload append --nemesis power $(ONE_CUT))
 JEPSEN_LASTING ?= $(call if_small,--nemesis kill --kinds leader)
 jepsen-lasting: jepsen-ready ## progress and craft doctor under each lasting fault (needs root; 1 hour)

@@ -208,8 +208,8 @@ def the_first_process_of_a_container_stops_on_an_early_sigterm() -> None:
     first = ["unshare", "--user", "--map-root-user", "--pid", "--fork", "--kill-child"]
     if subprocess.run([*first, "true"], capture_output=True).returncode != 0:
         raise Skip("no PID namespace can be made")
-    # With a quorum and a replication factor it prints no note before it formats.
-    node = Container(PROCESS_ROLES="broker,controller", NODE_ID="1", DEFAULT_REPLICATION_FACTOR="1")
+    # With a quorum it prints no note before it formats.
+    node = Container(PROCESS_ROLES="broker,controller", NODE_ID="1")
     controller = node.env["KAFKA_LISTENERS"].split("CONTROLLER://")[1]
     node.env |= {"KAFKA_CONTROLLER_QUORUM_VOTERS": f"1@{controller}",
                  "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER"}

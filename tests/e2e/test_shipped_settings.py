@@ -80,13 +80,12 @@ def auto_creation_takes_each_default_from_the_broker_if_it_sets_one() -> None:
     controller = {**shipped("controller-1"), "default.replication.factor": "2",
                   "num.partitions": "2"}
     with site("factor") as nodes:
-        port = start(nodes, controller, shipped("broker-1"))
+        port = start(nodes, controller, {**shipped("broker-1"), "default.replication.factor": "3"})
         assert replicas(port, "automatic", True) == [3, 3]
         assert replicas(port, "explicit", False) == [2, 2]
         [line] = wait_for(lambda: differing_defaults(nodes), 30, "the warning")
         assert "setting=default.replication.factor controller=2 broker=3" in line, line
     broker = {**shipped("broker-1"), "num.partitions": "3"}
-    del broker["default.replication.factor"]
     with site("partitions") as nodes:
         assert replicas(start(nodes, controller, broker), "automatic", True) == [2, 2, 2]
 

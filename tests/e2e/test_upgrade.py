@@ -163,7 +163,7 @@ def a_cluster_begins_at_the_levels_it_was_formatted_with(cluster):
     wait_for(lambda: levels() == {"metadata.version": 21, "group.version": 0,
                                   "transaction.version": 0, ELR: 0, "kraft.version": 1,
                                   SHARE: 0, STREAMS: 0, ENCODING: 1, REMOTE: 0, MIRROR: 0,
-                                  DEFAULTS: 0}, 20,
+                                  DEFAULTS: 1}, 20,
              "the levels of 3.9")
     status, _, err = cluster.craft("feature", "upgrade", "--latest",
                                    "--bootstrap-controller", alone.address)

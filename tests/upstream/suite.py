@@ -39,7 +39,7 @@ class Suite:
         self.build = self.adapter.dir.name + digest(
             [BIN / "craft-broker", BIN / "craft-controller"])
         self.expected = Expected(
-            (HERE / "expected_failures.txt").read_text() if server == "craft" else "")
+            (HERE / "expected_failures.txt").read_text() if server != "kafka" else "")
         self.interrupted = threading.Event()
 
     def results(self, method: str) -> list[Result]:
@@ -116,8 +116,9 @@ def main() -> None:
                         help="only every Nth method, from the Kth on")
     parser.add_argument("--keep", action="store_true", help="accept results of earlier builds")
     parser.add_argument("--report", action="store_true", help="run nothing")
-    parser.add_argument("--server", choices=("craft", "kafka"), default="craft",
-                        help="kafka: a control run against Apache Kafka itself")
+    parser.add_argument("--server", choices=("craft", "craft-defaults", "kafka"), default="craft",
+                        help="craft-defaults: with craft's defaults in place of Kafka's; "
+                        "kafka: a control run against Apache Kafka itself")
     options = parser.parse_args()
     if not shutil.which("javac") or subprocess.call([*isolated(Path(os.devnull)), "true"]):
         print("SKIPPED  Kafka's tests need a JDK and network namespaces")

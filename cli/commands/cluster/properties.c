@@ -80,8 +80,10 @@ void local_write_properties(struct local *l, const struct local_node *node)
     buf_printf(&text, "controller.quorum.bootstrap.servers=%s\n", local_addresses(l, true));
     buf_put_str(&text, "controller.listener.names=CONTROLLER\n");
     put_dirs(l, node, &text);
-    buf_printf(&text, "default.replication.factor=%d\ncraft.disk.reserve.bytes=4194304\n",
-               replicas);
+    buf_put_str(&text, "craft.disk.reserve.bytes=4194304\n");
+    if (replicas < REPLICAS_MAX) { /* by default as many brokers are expected as there are voters */
+        buf_printf(&text, "default.replication.factor=%d\n", replicas);
+    }
     if (!node->is_controller) {
         buf_printf(&text,
                    "offsets.topic.replication.factor=%d\n"

@@ -5,7 +5,9 @@
 #include "base/grow.h"
 #include "base/text.h"
 #include "health/survey/private.h"
+#include "metadata/defaults.h"
 #include "metadata/settings/rows.h"
+#include "metadata/settings/settings.h"
 
 enum { VISITS_MAX = 4096 }; /* each is a connection, and the servers name them */
 
@@ -81,6 +83,17 @@ static int32_t min_isr_of(const struct wire_describe_configs_response_results *r
     return is_known && value > 0 && value <= INT32_MAX ? (int32_t)value : 0;
 }
 
+/* A default is described for the whole topic, but follows the replicas of each partition. */
+static bool has_default_min_isr(const struct wire_describe_configs_response_results *result)
+{
+    bool is_default = false;
+    for (int32_t i = 0; result != NULL && i < result->configs_count; i++) {
+        is_default |= slice_eq_str(result->configs[i].name, "min.insync.replicas") &&
+                      result->configs[i].config_source == SETTINGS_SOURCE_DEFAULT;
+    }
+    return is_default;
+}
+
 /* Leaves out the replicas that a reassignment is still copying, and notes its target. */
 static void omit_adding(struct health_partition *p,
                         const struct wire_list_partition_reassignments_response_topics *moves,
@@ -130,6 +143,7 @@ static void add_partitions(struct survey_run *run)
         const struct wire_metadata_response_topics *topic = &run->metadata->topics[i];
         struct slice name = slice_is_null(topic->name) ? slice_str("") : topic->name;
         int32_t min_isr = min_isr_of(map_get(&settings, name));
+        bool follows_replicas = min_isr > 1 && has_default_min_isr(map_get(&settings, name));
         struct slice unclean =
             setting_of(map_get(&settings, name), "unclean.leader.election.enable");
         for (int32_t k = 0; k < topic->partitions_count; k++) {
@@ -145,6 +159,10 @@ static void add_partitions(struct survey_run *run)
                     unclean.len == 4 && strncasecmp((const char *)unclean.data, "true", 4) == 0};
             if (partition.isr.count < partition.replicas.count && map_get(&moves, name) != NULL) {
                 omit_adding(&partition, map_get(&moves, name), &run->arena);
+            }
+            if (follows_replicas) {
+                partition.min_isr =
+                    metadata_min_isr(METADATA_MIN_ISR_UNSET, partition.replicas.count);
             }
             facts->partitions = GROW(&run->arena, facts->partitions, facts->partition_count);
             facts->partitions[facts->partition_count++] = partition;

@@ -13,7 +13,9 @@ enum { FOUNDER_EVERY = 20, FOUNDER_FIRST = 6 };
 enum { THROTTLED_EVERY = 9, THROTTLED_FIRST = 1, LATE_JOBS_EVERY = 11, LATE_JOBS_FIRST = 5 };
 enum { ERASURE_EVERY = 3 };
 /* The injected bugs rely on the first 2,000 seeds as they are. */
-enum { EXCHANGE_EVERY = 13, EXCHANGE_FIRST = 2002 };
+enum { EXCHANGE_EVERY = 13, EXCHANGE_FIRST = 2002, MOSTLY_SYNCED_FIRST = 2001 };
+/* Clusters that have been upgraded, but lack the feature level of the defaults. */
+enum { OLD_DEFAULTS_EVERY = 17 };
 
 static void draw_settings(struct draw *d)
 {
@@ -198,7 +200,7 @@ static void draw_seed(struct sim_scenario *s, uint64_t seed, bool always_syncs)
     }
     s->may_lose = true;
     d.end_ms = WARM_UP_MS + some(&d, 5, 60) * S_MS;
-    d.flushed = chance(&d, 35) || always_syncs;
+    d.flushed = chance(&d, seed < MOSTLY_SYNCED_FIRST ? 35 : 65) || always_syncs;
     draw_cluster(&d);
     if (seed % SIM_AIMED_EVERY == AIMED_FIRST) {
         draw_aimed(&d, seed / SIM_AIMED_EVERY);
@@ -255,9 +257,13 @@ static void draw_seed(struct sim_scenario *s, uint64_t seed, bool always_syncs)
 void sim_draw(struct sim_scenario *s, uint64_t seed)
 {
     draw_seed(s, seed, false);
+    if (seed % OLD_DEFAULTS_EVERY != 0) {
+        sim_scenario_take_defaults(s);
+    }
 }
 
 void sim_draw_synced(struct sim_scenario *s, uint64_t seed)
 {
     draw_seed(s, seed, true);
+    sim_scenario_take_defaults(s);
 }

@@ -1,13 +1,16 @@
 /* A load: the level of a feature is raised, as an operator does it (KIP-584): again and again,
- * until the answer is that it is done. It may have been done before. */
+ * until the answer is that it is done. It may have been done before. With `flips-until`, it
+ * is lowered and raised in turn until that time. */
 #include "base/mem.h"
 #include "tests/sim/cluster/load.h"
 
-enum { VERSION = 1, TIMEOUT_MS = 5000, UPGRADE = 1 };
+enum { VERSION = 1, TIMEOUT_MS = 5000, UPGRADE = 1, SAFE_DOWNGRADE = 2 };
 
 struct raiser {
     struct sim_worker worker;
     bool *done; /* of all processes */
+    bool lowers;
+    bool flips; /* the request in flight is not the last */
 };
 
 static void rest(struct raiser *x)
@@ -21,7 +24,7 @@ static void on_raised(void *arg, enum err e, const void *response, struct net_re
     struct raiser *x = arg;
     const struct wire_update_features_response *r = response;
     x->worker.call = NULL;
-    *x->done = e == ERR_NONE && r->error_code == 0 && r->results_count == 1 &&
+    *x->done = !x->flips && e == ERR_NONE && r->error_code == 0 && r->results_count == 1 &&
                r->results[0].error_code == 0;
     if (*x->done) {
         sim_tally(x->worker.client->world->report, "load features raised", 1);
@@ -42,7 +45,10 @@ static void tick(void *arg)
     wire_init(&wire_msg_update_features_request_feature_updates, &update);
     update.feature = slice_str(sim_load_str(load, "name", ""));
     update.max_version_level = (int16_t)sim_load_int(load, "level", 1);
-    update.upgrade_type = UPGRADE;
+    x->flips = sim_now_us(x->worker.client->world) < sim_load_int(load, "flips-until", 0) * 1000;
+    x->lowers = x->flips && !x->lowers;
+    update.max_version_level = x->lowers ? 0 : update.max_version_level;
+    update.upgrade_type = x->lowers ? SAFE_DOWNGRADE : UPGRADE;
     wire_init(&wire_msg_update_features_request, &request);
     request.feature_updates = &update;
     request.feature_updates_count = 1;
@@ -75,7 +81,7 @@ static void check(const struct sim_load *load, const struct metadata_image *imag
     }
 }
 
-static const char *const options[] = {"name", "level", "every", NULL};
+static const char *const options[] = {"name", "level", "every", "flips-until", NULL};
 
 const struct sim_load_kind sim_load_feature = {
     .name = "feature",

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "daemon/daemon.h"
+#include "metadata/defaults.h"
 #include "store/fs/disk_reserve.h"
 #include "tests/sim/cluster/bucket.h"
 #include "tests/sim/cluster/check/check.h"
@@ -53,8 +54,10 @@ static void put_defaults(const struct sim_machine *m, struct buf *out)
     buf_printf(out, "craft.disk.reserve.bytes=524288\ncraft.journal.bytes=262144\n");
     buf_printf(out, "default.replication.factor=%d\noffsets.topic.replication.factor=%d\n",
                replicas, replicas);
-    buf_printf(out, "min.insync.replicas=%d\noffsets.topic.num.partitions=4\n",
-               replicas < 2 ? replicas : 2);
+    if (sim_scenario_defaults(s) < 0) {
+        buf_printf(out, "min.insync.replicas=%d\n", replicas < 2 ? replicas : 2);
+    }
+    buf_printf(out, "offsets.topic.num.partitions=4\n");
     buf_printf(out, "transaction.state.log.replication.factor=%d\n", replicas);
     buf_printf(out, "transaction.state.log.min.isr=%d\n", replicas < 2 ? replicas : 2);
     buf_printf(out, "transaction.state.log.num.partitions=4\n"
@@ -96,6 +99,14 @@ static enum err read_settings(struct sim_machine *m, struct buf *why)
         if (is_meant(m, s->settings[i].who)) {
             e = settings_set_pair(m->settings, s->settings[i].pair, why);
         }
+    }
+    if (e == ERR_NONE && sim_scenario_defaults(s) < 0) {
+        const char *others = settings_str(m->settings, "craft.features.max");
+        e = settings_set_pair(
+            m->settings,
+            arena_printf(&m->world->arena, "craft.features.max=%s=0%s%s", METADATA_DEFAULTS_FEATURE,
+                         slice_str(others).len > 0 ? "," : "", others == NULL ? "" : others),
+            why);
     }
     buf_fini(&text);
     return e;

@@ -270,12 +270,15 @@ static enum err format(struct sim_world *world, struct buf *why)
         buf_printf(why, "combined nodes need as many brokers as controllers");
         return ERR_CONFIG;
     }
+    static const char flush[] = "log.flush.interval.messages";
     world->flushed = true;
     for (int i = 0; i < world->count; i++) {
         struct sim_machine *m = &world->machines[i];
         TRY(sim_machine_format(m, why));
         world->flushed &=
-            m->kind != SIM_BROKER || settings_long(m->settings, "log.flush.interval.messages") == 1;
+            m->kind != SIM_BROKER ||
+            (settings_is_set(m->settings, flush) ? settings_long(m->settings, flush) == 1
+                                                 : sim_scenario_defaults(world->scenario) == 1);
     }
     return sim_orders_check(world, why);
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "metadata/defaults.h"
 
 enum { LINE_MAX_LEN = 1024, DEFAULT_CONVERGE_S = 60 };
 
@@ -150,6 +151,52 @@ void sim_scenario_set(struct sim_scenario *s, const char *who, const char *fmt, 
     vsnprintf(pair, sizeof pair, fmt, args);
     va_end(args);
     add_setting(s, who, pair);
+}
+
+int sim_scenario_defaults(const struct sim_scenario *s)
+{
+    static const char prefix[] = METADATA_DEFAULTS_FEATURE "=";
+    for (int i = 0; i < s->feature_count; i++) {
+        if (strstr(s->features[i], prefix) == s->features[i]) {
+            return s->features[i][sizeof prefix - 1] - '0';
+        }
+    }
+    return -1;
+}
+
+/* Before the others, which override it. */
+static void set_first(struct sim_scenario *s, const char *who, const char *pair)
+{
+    add_setting(s, who, pair);
+    struct sim_setting added = s->settings[s->setting_count - 1];
+    memmove(s->settings + 1, s->settings, (size_t)(s->setting_count - 1) * sizeof added);
+    s->settings[0] = added;
+}
+
+void sim_scenario_take_defaults(struct sim_scenario *s)
+{
+    int kept = 0;
+    for (int i = 0; i < s->setting_count; i++) {
+        struct sim_setting line = s->settings[i];
+        if (strcmp(line.who, "brokers") == 0 &&
+            strcmp(line.pair, "log.flush.interval.messages=1") == 0) {
+            mem_free(line.who);
+            mem_free(line.pair);
+        } else {
+            s->settings[kept++] = line;
+        }
+    }
+    bool syncs = kept < s->setting_count;
+    s->setting_count = kept;
+    if (!syncs) {
+        set_first(s, "brokers", "log.flush.interval.messages=9223372036854775807");
+    }
+    /* The faults are drawn for a minimum of 2. The first broker's file must not decide it. */
+    if (s->brokers < 3 || sim_scenario_number(s, "default.replication.factor", 3) < 3 ||
+        sim_scenario_number(s, "min.insync.replicas", 0) > 0) {
+        set_first(s, "all", "min.insync.replicas=2");
+    }
+    s->features[s->feature_count++] = mem_strdup(METADATA_DEFAULTS_FEATURE "=1");
 }
 
 int64_t sim_scenario_number(const struct sim_scenario *s, const char *name, int64_t otherwise)

@@ -6,6 +6,9 @@
  *                                   are all controllers, for good (controller.quorum.voters)
  *     feature group.version=0       a level that the cluster begins with (craft format --feature)
  *     brokers 3                     broker-1 …, node ids from 1
+ *     feature craft.defaults.version=1                the product's defaults; with =0 they can be
+ *                                   raised. Without that line the nodes are as of a release before
+ *                                   them, and their files set a minimum ISR of 2
  *     combined                      controller-N is broker-N, in one process
  *     may-lose                      partitions may be given up by an exception of the guarantees;
  *                                   without this line that fails the run
@@ -73,6 +76,13 @@ void sim_scenario_set(struct sim_scenario *s, const char *who, const char *fmt, 
 
 /* The value of the last line `set … NAME=NUMBER`. */
 int64_t sim_scenario_number(const struct sim_scenario *s, const char *name, int64_t otherwise);
+
+/* The level of the line `feature craft.defaults.version=…`; -1: there is none. */
+int sim_scenario_defaults(const struct sim_scenario *s);
+
+/* Gives a drawn scenario the product's defaults. Its topics stay as they were drawn: if brokers did
+ * not sync every append, a setting now says so. */
+void sim_scenario_take_defaults(struct sim_scenario *s);
 
 /* Adds `at AT …` behind the other orders of the same time. */
 void sim_scenario_at(struct sim_scenario *s, int64_t at_us, const char *fmt, ...) PRINTF_LIKE(3, 4);

@@ -2,6 +2,8 @@
  * leader's high watermark has passed it: it is acknowledged then, and consumers may read it. */
 #include "tests/sim/elections/state.h"
 
+#include "metadata/defaults.h"
+
 const char *check_violation_text(enum violation violation)
 {
     static const char *const texts[VIOLATIONS] = {
@@ -63,6 +65,12 @@ static bool has_reported(const struct control *k, int broker)
     return k->reports[broker] == REPORT_ANSWERED && (k->fenced & BIT(broker)) == 0;
 }
 
+static int min_isr_in(const struct move *m, const struct control *k)
+{
+    return metadata_min_isr(m->config->min_isr,
+                            (size_t)__builtin_popcount(k->replicas & ~k->adding));
+}
+
 /* Returns whether fewer replicas are lossy than the guarantees tolerate. This does not depend on
  * the controller's lists, so that a mistake in them excuses nothing. */
 static bool is_tolerated(const struct move *m, const struct control *before)
@@ -71,7 +79,7 @@ static bool is_tolerated(const struct move *m, const struct control *before)
     for (int b = 0; b < BROKERS; b++) {
         lossy += (before->replicas & BIT(b)) != 0 && m->s->replicas[b].lossy;
     }
-    return lossy < (m->config->has_elr ? m->config->min_isr : 1);
+    return lossy < (m->config->has_elr ? min_isr_in(m, before) : 1);
 }
 
 static void check_recorded(struct move *m)
@@ -293,7 +301,8 @@ void check_divergence(struct move *m, int follower, const struct log *leader,
     }
     int forced = has(s->stall.brokers, follower) ? s->stall.forced : s->forced;
     bool is_known = d->offset < r->high_watermark;
-    bool can_commit = __builtin_popcount(view_of(s, follower)->isr) >= m->config->min_isr;
+    bool can_commit =
+        __builtin_popcount(view_of(s, follower)->isr) >= min_isr_in(m, view_of(s, follower));
     if (d->action == DIVERGENCE_TRUNCATE) {
         violate(m, VIOLATION_DESTROYED);
     } else if (log_last_epoch(&r->log) < forced &&

@@ -8,6 +8,7 @@
 #include "controller/decide/leaders.h"
 #include "controller/decide/reassign.h"
 #include "controller/decide/unclean.h"
+#include "metadata/defaults.h"
 #include "proto/kafka/elect_leaders.h"
 #include "proto/kafka/wire.h"
 #include "tests/sim/elections/state.h"
@@ -548,7 +549,7 @@ struct controller *controller_new(int min_isr, bool has_elr)
         (struct metadata_topic_record){slice_str(TOPIC), TOPIC_ID};
     decision_add(&c->out, METADATA_RECORD_CONFIG)->config = (struct metadata_config_record){
         METADATA_CONFIG_TOPIC, slice_str(TOPIC), slice_str("min.insync.replicas"),
-        decide_text(&c->arena, "%d", min_isr)};
+        min_isr == METADATA_MIN_ISR_UNSET ? SLICE_NULL : decide_text(&c->arena, "%d", min_isr)};
     commit(c);
     c->base = c->image;
     return c;

@@ -41,7 +41,7 @@ struct config {
     const char *name;
     const char *replicas; /* ids, as "123" */
     const char *target;   /* of one reassignment, which may be cancelled; NULL: there is none */
-    int min_isr;
+    int min_isr;          /* the setting, or METADATA_MIN_ISR_UNSET */
     bool has_elr;
     int writes;
     int losses;     /* starts that find records missing */

@@ -220,11 +220,11 @@ START_TEST(variables_override_the_mounted_file)
 }
 END_TEST
 
-START_TEST(a_cluster_without_a_replication_factor_gets_a_note)
+START_TEST(a_cluster_needs_no_replication_factor)
 {
     plan(LIST("KAFKA_PROCESS_ROLES=controller"), NONE);
-    ck_assert_uint_eq(t.plan.note_count, 1);
-    ck_assert_ptr_nonnull(strstr(t.plan.notes[0], "new topics get one replica"));
+    ck_assert_uint_eq(t.plan.note_count, 0);
+    IS("default.replication.factor", NULL);
 }
 END_TEST
 
@@ -290,7 +290,9 @@ START_TEST(formatting_follows_each_image)
          NONE);
     ck_assert_str_eq(t.plan.format_args[0], "--no-initial-controllers");
     IS("log.dirs", "/bitnami/kafka/data");
-    IS("offsets.topic.replication.factor", "1");
+    IS("offsets.topic.replication.factor", "-1");
+    IS("transaction.state.log.replication.factor", "-1");
+    IS("transaction.state.log.min.isr", NULL);
 }
 END_TEST
 
@@ -489,7 +491,7 @@ UNIT_MAIN("run plan", an_unread_file_that_places_the_node_stops_it,
           a_listener_on_every_address_advertises_the_host,
           underscores_stand_for_periods_underscores_and_hyphens,
           variables_override_the_mounted_file, only_a_misspelled_variable_and_jmx_get_a_note,
-          a_cluster_without_a_replication_factor_gets_a_note,
+          a_cluster_needs_no_replication_factor,
           values_have_the_escapes_of_properties_and_survive_the_file, secrets_are_files,
           formatting_follows_each_image, bitnami_requires_client_certificates_by_default,
           bitnami_users_get_only_their_listeners)

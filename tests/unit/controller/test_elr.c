@@ -6,6 +6,7 @@
 #include "controller/decide/elr.h"
 #include "controller/decide/leaders.h"
 #include "controller/decide/reassign.h"
+#include "metadata/defaults.h"
 
 enum { SET = 0, DELETE = 1 };
 
@@ -317,10 +318,9 @@ static struct slice cluster_number(const struct world *w)
                                slice_str("min.insync.replicas"));
 }
 
-static int switch_to(struct world *w, int16_t level)
+static int set_level(struct world *w, const char *feature, int16_t level)
 {
-    struct wire_update_features_request_feature_updates one = {.feature =
-                                                                   slice_str(METADATA_ELR_FEATURE),
+    struct wire_update_features_request_feature_updates one = {.feature = slice_str(feature),
                                                                .max_version_level = level,
                                                                .upgrade_type = level > 0 ? 1 : 2};
     struct wire_update_features_request request = {.feature_updates = &one,
@@ -331,6 +331,11 @@ static int switch_to(struct world *w, int16_t level)
     decide_update_features(&in, &w->quorum, &request, out);
     world_apply(w);
     return ((struct wire_update_features_response *)out->response)->error_code;
+}
+
+static int switch_to(struct world *w, int16_t level)
+{
+    return set_level(w, METADATA_ELR_FEATURE, level);
 }
 
 START_TEST(switching_on_makes_one_number_of_many)
@@ -576,6 +581,42 @@ static int move(struct world *w, const char *topic, const char *to)
     return response->responses[0].partitions[0].error_code;
 }
 
+START_TEST(the_default_minimum_follows_the_replicas_and_the_level)
+{
+    struct world w;
+    set_up(&w);
+    struct uuid t = world_topic(&w, "t", "1,2,3");
+    struct uuid two = world_topic(&w, "two", "1,2");
+    world_fence(&w, 3);
+    world_fence(&w, 2);
+    ck_assert_str_eq(world_show(&w, t, 0), "1/0/2 isr=1 elr=2 last=");
+    ck_assert_str_eq(world_show(&w, two, 0), "1/0/1 isr=1");
+    ck_assert_int_eq(set_level(&w, METADATA_DEFAULTS_FEATURE, 0), 0);
+    ck_assert_uint_eq(partition_of(w.image, t, 0)->elr_count, 0); /* broker 1 commits alone */
+    ck_assert(slice_is_null(metadata_config_get(w.image, METADATA_CONFIG_BROKER, slice_str(""),
+                                                slice_str("min.insync.replicas"))));
+    world_fini(&w);
+}
+END_TEST
+
+/* Broker 1 commits alone until the move ends, so 2 is not eligible when it leaves the ISR. */
+START_TEST(adding_replicas_do_not_raise_the_minimum)
+{
+    for (int16_t level = 0; level <= 1; level++) {
+        struct world w;
+        set_up(&w);
+        ck_assert_int_eq(set_level(&w, METADATA_DEFAULTS_FEATURE, level), 0);
+        ck_assert_int_eq(alter(&w, METADATA_CONFIG_BROKER, "", SET, "2"), 0);
+        struct uuid t = world_topic(&w, "t", "1");
+        ck_assert_int_eq(move(&w, "t", "1,2,3"), 0);
+        ck_assert_int_eq(world_alter_isr(&w, t, 0, "1,2"), 0);
+        world_fence(&w, 2);
+        ck_assert_uint_eq(partition_of(w.image, t, 0)->elr_count, level == 0 ? 1 : 0);
+        world_fini(&w);
+    }
+}
+END_TEST
+
 /* A partition whose brokers are dead can be given others, which wait with it. */
 START_TEST(a_partition_without_an_isr_moves)
 {
@@ -771,7 +812,9 @@ UNIT_MAIN("elr", who_has_everything_is_waited_for, with_nobody_eligible_the_last
           another_number_ends_eligibility, without_an_isr_they_stay_eligible,
           the_number_is_that_of_the_cluster, switching_on_makes_one_number_of_many,
           the_minimum_of_the_bootstrap_snapshot_wins_over_the_file,
-          a_partition_of_before_survives_a_crash, switching_off, a_partition_without_an_isr_moves,
+          a_partition_of_before_survives_a_crash, switching_off,
+          the_default_minimum_follows_the_replicas_and_the_level,
+          adding_replicas_do_not_raise_the_minimum, a_partition_without_an_isr_moves,
           who_has_everything_is_not_let_go, a_leader_is_not_given_up_for_a_dead_replica,
           a_last_leader_without_its_disk_does_not_lead,
           a_replica_in_an_offline_directory_does_not_join_the_isr,

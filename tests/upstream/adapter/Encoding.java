@@ -11,11 +11,13 @@ import org.apache.kafka.common.metadata.FeatureLevelRecord;
 import org.apache.kafka.common.metadata.NoOpRecord;
 import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
+import org.apache.kafka.common.protocol.ObjectSerializationCache;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.SimpleRecord;
 import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.common.utils.internals.ByteBufferOutputStream;
 import org.apache.kafka.metadata.MetadataRecordSerde;
+import org.apache.kafka.server.common.ApiMessageAndVersion;
 import org.apache.kafka.server.common.MetadataVersion;
 
 /** Lets a cluster that Kafka formatted use craft's metadata encoding. recode.c converts records. */
@@ -32,8 +34,10 @@ class Encoding {
         }
         var converted = new ByteBufferOutputStream(0);
         var snapshot = MemoryRecords.readableRecords(ByteBuffer.wrap(Files.readAllBytes(file)));
+        int added = 0;
         for (var batch : snapshot.batches()) {
             if (batch.isControlBatch()) {
+                batch.setLastOffset(batch.lastOffset() + added);
                 batch.writeTo(converted);
                 continue;
             }
@@ -45,10 +49,25 @@ class Encoding {
                 }
                 records.add(new SimpleRecord(record.timestamp(), null, recode(record.value())));
             }
-            converted.write(MemoryRecords.withRecords(batch.baseOffset(), Compression.NONE,
+            long baseOffset = batch.baseOffset() + added;
+            if (Worker.HAS_CRAFTS_DEFAULTS && added == 0) {
+                records.add(new SimpleRecord(batch.maxTimestamp(), null, recode(defaultsLevel())));
+                added++;
+            }
+            converted.write(MemoryRecords.withRecords(baseOffset, Compression.NONE,
                 batch.partitionLeaderEpoch(), records.toArray(SimpleRecord[]::new)).buffer());
         }
         Files.write(file, Utils.toArray(converted.buffer().flip()));
+    }
+
+    /** Kafka's formatter does not know the feature, so its clusters have Kafka's defaults. */
+    private static ByteBuffer defaultsLevel() {
+        var level = new ApiMessageAndVersion(new FeatureLevelRecord()
+            .setName("craft.defaults.version").setFeatureLevel((short) 1), (short) 0);
+        var sizes = new ObjectSerializationCache();
+        var value = ByteBuffer.allocate(MetadataRecordSerde.INSTANCE.recordSize(level, sizes));
+        MetadataRecordSerde.INSTANCE.write(level, sizes, new ByteBufferAccessor(value));
+        return value.flip();
     }
 
     /** Reads a record value in either encoding. */

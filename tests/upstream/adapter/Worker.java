@@ -22,7 +22,9 @@ import org.junit.platform.launcher.core.LauncherFactory;
 
 /** For each input line "CLASS#METHOD DIRECTORY", runs that method and prints a line of JSON. */
 public class Worker {
-    public static final boolean IS_CRAFT = "craft".equals(System.getProperty("adapter.server"));
+    private static final String SERVER = System.getProperty("adapter.server", "");
+    public static final boolean IS_CRAFT = SERVER.startsWith("craft");
+    static final boolean HAS_CRAFTS_DEFAULTS = SERVER.equals("craft-defaults");
     static final Path BIN = Path.of(System.getProperty("adapter.bin"));
     private static final int THREADS_MAX = 60; // failed tests leak clients, which reconnect forever
     private static final Map<String, String> JUNIT = Map.of(

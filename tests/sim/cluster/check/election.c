@@ -1,6 +1,8 @@
 /* Invariants of elections, and the partitions that may lose records. */
 #include "tests/sim/cluster/check/state.h"
 
+#include "metadata/defaults.h"
+
 /* ---- who may lead next ---- */
 
 /* A replica on a new disk is lossy until it has joined the ISR. */
@@ -125,7 +127,8 @@ static bool has_new_min_isr(const struct sim_checks *checks, const struct metada
 {
     struct slice name = slice_str("min.insync.replicas");
     struct slice all = slice_str("");
-    return !slice_eq(
+    return metadata_has_safe_defaults(before) != metadata_has_safe_defaults(checks->image) ||
+           !slice_eq(
                metadata_config_get(before, METADATA_CONFIG_TOPIC, topic->name, name),
                metadata_config_get(checks->image, METADATA_CONFIG_TOPIC, topic->name, name)) ||
            !slice_eq(metadata_config_get(before, METADATA_CONFIG_BROKER, all, name),
@@ -246,8 +249,11 @@ static void check_eligible(struct sim_checks *checks, const struct metadata_imag
                            const struct metadata_partition_diff *d)
 {
     struct metadata_ids replicas = metadata_replicas(d->after);
-    int64_t min_isr = check_topic_number(checks, d->topic, "min.insync.replicas", 1);
-    if (!has_elr(checks) || d->after->isr_count >= min_i64(min_isr, (int64_t)replicas.count)) {
+    bool is_safe = metadata_has_safe_defaults(checks->image);
+    int64_t counted = (int64_t)replicas.count - (is_safe ? d->after->adding_count : 0);
+    int64_t min_isr = check_topic_number(checks, d->topic, "min.insync.replicas",
+                                         is_safe && counted >= 3 ? 2 : 1);
+    if (!has_elr(checks) || d->after->isr_count >= min_i64(min_isr, counted)) {
         return;
     }
     if (d->after->isr_count > 0 && has_new_min_isr(checks, before, d->topic)) {

@@ -2,6 +2,7 @@
 #include "tests/sim/cluster/check/progress.h"
 
 #include "base/grow.h"
+#include "metadata/defaults.h"
 #include "tests/sim/cluster/check/reach.h"
 #include "tests/sim/cluster/check/state.h"
 
@@ -72,7 +73,10 @@ static int min_isr_of(struct sim_world *world, const struct metadata_topic *topi
     struct slice own = metadata_config_get(world->checks->image, METADATA_CONFIG_TOPIC, topic->name,
                                            slice_str(name));
     ASSERT(own.len <= 1);
-    return own.len == 1 ? own.data[0] - '0' : settings_int(world->machines[0].settings, name);
+    bool needs_two = metadata_has_safe_defaults(world->checks->image) &&
+                     metadata_partition(topic, 0)->replica_count >= 3;
+    return own.len == 1 ? own.data[0] - '0'
+                        : settings_int_or(world->machines[0].settings, name, needs_two ? 2 : 1);
 }
 
 /* Beside a member with a wrong address, one that no broker reaches looks the same. */

@@ -67,11 +67,12 @@ static void learn_tiering(const struct sim_checks *checks, const struct metadata
 static bool may_journal(const struct sim_checks *checks, const struct metadata_topic *topic)
 {
     const struct sim_scenario *s = checks->world->scenario;
+    int64_t messages = sim_scenario_number(s, "log.flush.interval.messages",
+                                           sim_scenario_defaults(s) < 0 ? INT64_MAX : 1);
     return !checks->world->flushed &&
            (check_topic_number(checks, topic, "flush.ms", -1) >= 0 ||
             check_topic_number(checks, topic, "flush.messages", -1) > 0 ||
-            sim_scenario_number(s, "log.flush.interval.ms", -1) >= 0 ||
-            sim_scenario_number(s, "log.flush.interval.messages", -1) > 0);
+            sim_scenario_number(s, "log.flush.interval.ms", -1) >= 0 || messages < INT64_MAX);
 }
 
 /* By a setting, or because a clock jumps by more than the default. */
