@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "metadata/defaults.h"
+#include "metadata/features/ranges.h"
 #include "metadata/metadata.h"
 #include "metadata/record/format.h"
 #include "metadata/settings/rows.h"
@@ -43,8 +44,21 @@ bool metadata_awaits_finalize(const struct metadata_image *image)
     return stage != METADATA_STAGE_NONE && stage != METADATA_STAGE_FINALIZED;
 }
 
+static bool could_have_defaults(const struct metadata_image *image)
+{
+    struct metadata_iter it = metadata_brokers(image);
+    bool could = !metadata_has_safe_defaults(image);
+    for (const struct metadata_broker *b; could && (b = metadata_broker_next(&it)) != NULL;) {
+        could = metadata_ranges_contain(b->features, slice_str(METADATA_DEFAULTS_FEATURE), 1);
+    }
+    return could;
+}
+
 const char *metadata_feature_kept_back(const struct metadata_image *image)
 {
+    if (could_have_defaults(image)) {
+        return METADATA_DEFAULTS_FEATURE;
+    }
     static const char *const names[] = {METADATA_ELR_FEATURE, METADATA_TRANSACTION_FEATURE};
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         if (metadata_feature_level(image, slice_str(names[i])) <

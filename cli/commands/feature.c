@@ -95,11 +95,8 @@ static void take_latest(struct cli *cli, struct update *out)
     for (int32_t i = 0; i < response->supported_features_count; i++) {
         const struct wire_api_versions_response_supported_features *feature =
             &response->supported_features[i];
-        bool is_for_good = slice_eq_str(feature->name, METADATA_KRAFT_FEATURE) ||
-                           slice_eq_str(feature->name, METADATA_ENCODING_FEATURE) ||
-                           slice_eq_str(feature->name, METADATA_MIRROR_FEATURE) ||
-                           slice_eq_str(feature->name, METADATA_REMOTE_FEATURE);
-        if (is_for_good || features_finalized(response, feature->name) >= feature->max_version) {
+        if (features_is_irreversible(feature->name) ||
+            features_finalized(response, feature->name) >= feature->max_version) {
             continue;
         }
         is_latest = false;

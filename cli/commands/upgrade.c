@@ -1,8 +1,11 @@
 /* craft upgrade plan: in which order the nodes of a running cluster are restarted. */
 #include "base/version.h"
 #include "cli/client/cluster.h"
+#include "cli/client/admin/features.h"
 #include "cli/client/admin/health.h"
 #include "cli/client/admin/quorum.h"
+#include "health/outlook.h"
+#include "metadata/defaults.h"
 
 static void add_step(struct cli *cli, const char *what, int32_t node, const char *then)
 {
@@ -85,6 +88,19 @@ static void check_node(struct cli *cli, const struct health_facts *facts, int32_
     }
 }
 
+static void announce_defaults(struct cli *cli, const struct health_facts *facts)
+{
+    struct health_report outlook = {.arena = &cli->arena};
+    client_restart_clock(cli);
+    if (features_finalized(features_ask(cli, CLIENT_ANY), slice_str(METADATA_DEFAULTS_FEATURE)) ==
+        0) {
+        health_outlook(&(struct health_site){.facts = facts}, &outlook);
+    }
+    for (size_t i = 0; i < outlook.count; i++) {
+        cli_say(cli, "the last step: %s: %s", outlook.items[i].target, outlook.items[i].text);
+    }
+}
+
 /* Each step waits until no partition is under-replicated, so none may be at the start. */
 static void check_cluster(struct cli *cli, const struct quorum *quorum)
 {
@@ -98,6 +114,7 @@ static void check_cluster(struct cli *cli, const struct quorum *quorum)
                          health_advice_line(f, &cli->arena));
         }
     }
+    announce_defaults(cli, facts);
     struct buf upgraded = {0};
     for (int i = 0; i < quorum->voter_count; i++) {
         check_node(cli, facts, quorum->voters[i].id, &upgraded);
@@ -143,7 +160,8 @@ const struct cli_verb cli_upgrade_plan = {
     .about = "Prints the restart order for a rolling upgrade",
     .more =
         "Installing a package restarts no node. The exit code is 1 while partitions are\n"
-        "under-replicated or a node has to wait for another. Run craft may-stop before each step.",
+        "under-replicated or a node has to wait for another. Run craft may-stop before each step.\n"
+        "If the last step brings new defaults, it says what they change in this cluster.",
     .examples = "craft upgrade plan {B}",
     .columns = columns,
     .ask = plan,

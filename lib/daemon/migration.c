@@ -1,6 +1,7 @@
 /* The format of the copy, and what nodes report; see migration.h. */
 #include "daemon/migration.h"
 
+#include "metadata/defaults.h"
 #include "metadata/metadata.h"
 #include "metadata/record/format.h"
 #include "proto/kafka/diagnosis.h"
@@ -48,8 +49,11 @@ bool daemon_migration_condition(const struct metadata_image *image, struct wire_
     }
     const char *feature = metadata_feature_kept_back(image);
     *out = (struct wire_condition){WIRE_CONDITION_KEPT_BACK, 0, slice_str(feature)};
-    /* Only a cluster that came from KRaft has a record of its encoding. */
+    /* Only a cluster that came from KRaft has a record of its encoding. Any other is
+     * reminded only of the defaults, since it may lack the other features on purpose. */
     return feature != NULL &&
            (metadata_migration_stage(image) == METADATA_STAGE_FINALIZED ||
-            metadata_feature_level(image, slice_str(METADATA_ENCODING_FEATURE)) > 0);
+            metadata_feature_level(image, slice_str(METADATA_ENCODING_FEATURE)) > 0 ||
+            (strcmp(feature, METADATA_DEFAULTS_FEATURE) == 0 &&
+             !metadata_can_return_to_kafka(image)));
 }

@@ -169,6 +169,18 @@ static void check_condition(const struct evaluation *e, int32_t id, const struct
                     "producers wait: check its disks, or set quotas; a larger "
                     "queued.max.request.bytes helps only with bursts");
         break;
+    case WIRE_CONDITION_TMPFS:
+        if (!e->facts->by_node) { /* a test cluster may be there, so it raises no alert */
+            health_warn(health_add(e->report, HEALTH_DISK, target, "%.*s is on tmpfs",
+                                   SLICE_ARG(c->detail)),
+                        "directory_in_memory", HEALTH_NOBODY,
+                        "a sync does nothing there, and a reboot takes all its records");
+            health_advise(e->report,
+                          "once this passes, stop the node, copy the directory to a disk, and "
+                          "name the copy in the node's file",
+                          HINT("may-stop", .names = {slice_str(health_number(e, id))}));
+        }
+        break;
     case WIRE_CONDITION_SLOW_LOOP:
         health_warn(health_add(e->report, HEALTH_BROKER, target,
                                "it is slow: its main loop often runs %" PRId64 " ms late",

@@ -70,6 +70,7 @@ struct health_partition {
     struct metadata_ids replicas;
     struct metadata_ids isr;
     int32_t min_isr;            /* 0: not known */
+    int8_t min_isr_source;      /* enum settings_source */
     bool allows_unclean;        /* unclean.leader.election.enable */
     struct metadata_ids target; /* the replicas after a reassignment; empty if none is running */
 };

@@ -70,11 +70,11 @@ static void check_features(const struct evaluation *e)
                                      WIRE_CONDITION_KEPT_BACK, NULL);
     }
     if (kept != NULL && !e->facts->by_node) {
-        health_warn(health_add(e->report, HEALTH_CONTROLLER, "features",
-                               "the migration is finalized, but %.*s was not raised",
+        health_warn(health_add(e->report, HEALTH_CONTROLLER, "features", "%.*s was not raised",
                                SLICE_ARG(kept->detail)),
                     "features_kept_back", HEALTH_NOBODY,
-                    "elections or transactions have weaker guarantees than in a new cluster");
+                    "the cluster can lose records that a new one would keep");
+        health_advise(e->report, "see what will change", HINT("upgrade plan"));
         health_advise(e->report, "once all nodes run this release, raise the features",
                       HINT("feature upgrade --latest"));
     }

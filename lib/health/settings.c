@@ -2,6 +2,8 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "base/text.h"
+#include "health/outlook.h"
 #include "health/private.h"
 #include "metadata/settings/unsupported.h"
 
@@ -33,6 +35,43 @@ static bool is_own(struct slice name)
 }
 
 #define ENTRY struct wire_describe_configs_response_results_configs
+
+struct health_setting health_setting_of(const struct health_broker *broker, const char *name)
+{
+    struct health_setting found = {SLICE_NULL, SETTINGS_SOURCE_DEFAULT, SLICE_NULL};
+    for (int32_t i = 0; broker->settings != NULL && i < broker->settings->configs_count; i++) {
+        const ENTRY *entry = &broker->settings->configs[i];
+        if (slice_eq_str(entry->name, name)) {
+            found = (struct health_setting){entry->value, entry->config_source, SLICE_NULL};
+            for (int32_t k = 0; k < entry->synonyms_count; k++) {
+                if (entry->synonyms[k].source == SETTINGS_SOURCE_STATIC) {
+                    found.in_file = entry->synonyms[k].value;
+                }
+            }
+        }
+    }
+    return found;
+}
+
+/* A stored value hides the file's, and the controller stores the first value that it sees. */
+static void check_minimum(const struct evaluation *e, const struct health_broker *broker)
+{
+    struct health_setting minimum = health_setting_of(broker, HEALTH_MIN_ISR);
+    int64_t wanted = text_digits(minimum.in_file, INT32_MAX);
+    if (wanted <= text_digits(minimum.value, INT32_MAX)) {
+        return;
+    }
+    health_warn(health_add(e->report, HEALTH_SETTINGS, health_node_name(e, broker->id),
+                           "its file has " HEALTH_MIN_ISR "=%" PRId64 ", but %.*s is in effect",
+                           wanted, SLICE_ARG(minimum.value)),
+                "min_isr_overridden", HEALTH_NOBODY, "a value that the cluster stores comes first");
+    struct slice line = slice_str(arena_printf(e->arena, HEALTH_MIN_ISR "=%" PRId64, wanted));
+    health_advise(
+        e->report, "store the file's value",
+        minimum.source == SETTINGS_SOURCE_CLUSTER
+            ? HINT("config set defaults", .names = {line})
+            : HINT("config set broker", .names = {slice_str(health_number(e, broker->id)), line}));
+}
 
 /* Apache Kafka and craft have other defaults, and one may show no value where the other shows that
  * of a fallback. A migration also changes how a broker finds the controller and its ACLs. */
@@ -147,6 +186,7 @@ void health_check_settings(const struct evaluation *e)
         if (broker->settings == NULL || broker->is_fenced) {
             continue;
         }
+        check_minimum(e, broker);
         if (own_kind->broker != NULL) {
             compare(e, own_kind, broker);
             continue;

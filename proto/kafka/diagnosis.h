@@ -37,11 +37,12 @@ enum wire_condition_kind {
     WIRE_CONDITION_LOST_RECORDS = 14,  /* Value: the partitions that it has led without them */
     WIRE_CONDITION_POOL_FULL = 17,     /* Value: for how many seconds requests have lacked memory */
     WIRE_CONDITION_WAY_BACK = 20,      /* no fault: the cluster can go back to ZooKeeper */
-    WIRE_CONDITION_KEPT_BACK = 21,     /* Detail: a feature to raise after a finalized migration */
+    WIRE_CONDITION_KEPT_BACK = 21,     /* Detail: a feature that the cluster should raise */
     WIRE_CONDITION_MIGRATION = 22,     /* Value: the problems of a rolling migration */
     WIRE_CONDITION_HANDSHAKES = 26,    /* Value: the TLS handshakes that wait */
     WIRE_CONDITION_LOW_MEMORY = 27,    /* Detail: its memory limit, and what its pool needs */
     WIRE_CONDITION_COPY = 30,          /* Detail: the addresses of a controller and of its copy */
+    WIRE_CONDITION_TMPFS = 32,         /* Detail: a directory of its logs that is in memory */
     WIRE_CONDITION_SYNC_TIME = 33,     /* no fault. Detail: a log directory; Value: milliseconds */
 };
 

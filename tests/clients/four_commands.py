@@ -104,7 +104,7 @@ def finalize(site: Site) -> None:
     """Then there is no way back, and ZooKeeper is not needed."""
     site.machines[1].shell(line("craft migrate finalize"))
     assert "finalized" in site.machines[0].shell(line("craft migrate rollback"), status=1)
-    site.craft("feature", "upgrade", "--latest")
+    assert "highest level already" in site.craft("feature", "upgrade", "--latest")
     for machine in site.ensemble:
         machine.units["zookeeper"].stop()
     assert not site.runs_kafka()

@@ -323,7 +323,7 @@ def go_all_the_way(journey: Journey, has_faults: bool) -> None:
         journey.move("the second takeover", "replace", last)
     site.migrate(last, "finalize")
     assert "finalized" in site.refusal("revert")
-    site.craft("feature", "upgrade", "--latest")
+    assert "highest level already" in site.craft("feature", "upgrade", "--latest")
     for machine in site.ensemble:
         machine.units["zookeeper"].stop()
     journey.step("a restart without ZooKeeper", partial(kill, site.broker(last)), "faults")

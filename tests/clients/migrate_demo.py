@@ -58,7 +58,7 @@ See where the migration stands. Repeat this until it says that a broker is safe 
 Replace a canary, and take it back to Apache Kafka if you like:
 {on(order[0], "craft migrate replace")}{on(order[0], "craft migrate revert", manual)}
 Replace all brokers, and end the way back:
-{on(order, "craft migrate replace")}{on("1", "craft migrate finalize")}{on("1", "craft feature")}
+{on(order, "craft migrate replace")}{on("1", "craft migrate finalize")}
 Other commands work too: `craft topic list`, or `systemctl status UNIT` for the end of a log.
 Ctrl-C interrupts a command. `help` prints this again.
 `exit`, or Ctrl-D or Ctrl-C at the prompt, counts the records and stops everything.

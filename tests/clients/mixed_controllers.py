@@ -196,7 +196,6 @@ def removed_under_kafka(_: str) -> None:
         cluster.replace(node, OURS)
     assert "stays registered" in cluster.craft("quorum", "unregister", str(gone.id))
     cluster.craft("migrate", "finalize", "--yes")
-    cluster.craft("feature", "upgrade", "--latest")
     print(cluster.craft("feature", "describe"), flush=True)
     assert "unregistered" in cluster.craft("quorum", "unregister", str(gone.id))  # needs the latest
     assert "kept" in cluster.craft("topic", "list")

@@ -106,8 +106,8 @@ def finalized(site: RollingSite) -> None:
 
 
 def everywhere(site: RollingSite) -> None:
-    if site.release >= (2, 8):  # so that elections with and without eligible replicas are tried
-        site.craft("feature", "upgrade", "--latest")
+    if site.release < (2, 8):  # so that elections with and without eligible replicas are tried
+        site.craft("feature", "downgrade", "eligible.leader.replicas.version=0")
     run_playbook(site, site.machines)
 
 

@@ -4,6 +4,8 @@
 Every kind of finding has a call of advice.follow() in some test, or a reason in this file."""
 import json
 import re
+import shutil
+import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -314,6 +316,39 @@ def a_dead_broker_is_replaced_also_after_its_unregistration(cluster: Cluster) ->
         follow(through_1, "broker_down", is_intact)
         [partition] = cluster.metadata(topic).partitions.values()
         assert sorted(partition.isrs) == sorted(partition.replicas) == [1, 2, 3]
+
+
+@case
+def what_is_left_unsafe_is_visible(_: Cluster) -> None:
+    cluster = Cluster("unsafe", controllers=1, brokers=3)
+    cluster.start()
+    at(cluster, "feature", "downgrade", "craft.defaults.version=0")
+    wide, is_intact = filled(cluster, "1:2:3")
+    others = [filled(cluster, "1:2")[0], filled(cluster, "1:2:3", "min.insync.replicas=1")[0]]
+    sole, _is_intact = filled(cluster, "2")
+    said = at(cluster, "upgrade", "plan")[1]
+    assert f"in these topics (1): {wide}" in said and f"one replica (1): {sole}" in said, said
+    assert "twice" in said and len(re.findall(r"broker \d: logs: \d; a sync takes", said)) == 3, said
+    for topic in *others, sole:
+        delete(cluster, topic)
+    follow(cluster.bootstrap, "features_kept_back", is_intact)
+    assert "the last step" not in at(cluster, "upgrade", "plan")[1]
+
+    at(cluster, "config", "set", "defaults", "min.insync.replicas=1")
+    cluster.stop("broker-1")
+    cluster.start("broker-1", overrides=["min.insync.replicas=2"])
+    follow(cluster.bootstrap, "min_isr_overridden", is_intact, target="broker 1")
+
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as memory:
+        def move(source: str, target: str) -> None:
+            cluster.stop("broker-3")
+            shutil.copytree(source, target, dirs_exist_ok=True)
+            cluster.start("broker-3", overrides=[f"log.dirs={target}"])
+            cluster.wait_until_whole()
+        move(f"{cluster.dir}/broker-3", memory)
+        follow(cluster.bootstrap, "directory_in_memory", is_intact, target="broker 3",
+               then=lambda: move(memory, f"{cluster.dir}/disk"))
+    cluster.stop()
 
 
 require_free_space()

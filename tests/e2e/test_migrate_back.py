@@ -171,9 +171,13 @@ def there_is_no_way_back_after_finalize() -> None:
         site.migrate(THIRD, "rollback", "--cancel")
         site.start(THIRD)
         guard = site.znode("/controller")
-        site.migrate(FIRST, "finalize")
+        site.stop(SECOND, THIRD)  # no majority is left
+        said = site.migrate(FIRST, "finalize", status=FAILED)
+        assert "craft feature upgrade --latest --bootstrap-controller" in said, said
         assert ": finalized" in site.migrate(1, "status")
-        site.admin("feature", "upgrade", "--latest")
+        site.start(SECOND, THIRD)
+        wait_for(lambda: site.admin("quorum", "status"), 60, "a leader")
+        assert "The features are raised" in site.migrate(FIRST, "finalize")
         site.wait_for_log(SECOND, "transaction.version")
         site.stop(1, 2, *CONTROLLERS)
         everybody = [word for node in CONTROLLERS for word in ("--controller", site.settings(node))]

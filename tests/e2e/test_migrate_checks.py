@@ -13,7 +13,7 @@ import threading
 
 from cli_lib import FAILED, USAGE, craft
 from lib import BIN, DIR, Error, case, end_nodes, enter_own_network, main, wait_for
-from machines import Machines
+from machines import NEW, Machines
 from migration import AUTHORIZER
 from released.builds import bin_of
 from released.cases import case_with_last_release
@@ -160,6 +160,21 @@ def what_systemd_would_do_is_checked_in_both_directions() -> None:
         site.outputs = {}
         site.everywhere("rollback")
         site.assert_kafka()
+
+
+@case
+def the_plan_names_the_defaults_that_concern_the_site() -> None:
+    with Machines(server(), 21, stored=NEW) as site:
+        def changes() -> dict[str, str]:
+            said = site.shell(1, "craft migrate plan --broker $SERVER --format json").end()
+            return {row["target"]: row["text"] for row in json.loads(said)["atFinalize"]}
+
+        names = {"min.insync.replicas", "default.replication.factor", "offsets.retention.minutes",
+                 "log.flush.interval.messages", "group.share.delivery.count.limit"}
+        assert names <= set(found := changes()), found
+        assert "__consumer_offsets" in found["min.insync.replicas"], found
+        restart_kafka(site, dict.fromkeys(names, "2"))
+        assert not names & set(found := changes()), found
 
 
 def use_sasl(site: Machines, node: str, user: str) -> None:

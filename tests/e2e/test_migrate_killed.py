@@ -63,10 +63,10 @@ def data_of(tree: Tree) -> dict[str, bytes]:
 class Saved:
     """Directories as they are, to begin with again and again."""
 
-    def __init__(self, moved: Moved, *names: str) -> None:
-        self.places = {os.path.join(moved.dir, name): os.path.join(moved.dir, "saved", name)
+    def __init__(self, moved: Moved, *names: str, under: str = "saved") -> None:
+        self.places = {os.path.join(moved.dir, name): os.path.join(moved.dir, under, name)
                        for name in names}
-        shutil.rmtree(os.path.join(moved.dir, "saved"), ignore_errors=True)
+        shutil.rmtree(os.path.join(moved.dir, under), ignore_errors=True)
         for place, copy in self.places.items():
             shutil.copytree(place, copy)
 
@@ -155,8 +155,12 @@ def a_kill_at_every_step() -> None:
         moved.cluster.start()
         moved.cluster.wait_until_whole()
         change(moved)
+        moved.cluster.stop()
+        unraised = Saved(moved, *moved.cluster.nodes, under="unraised")
+        moved.cluster.start()
         kill_finalize(moved, server)
         moved.cluster.stop()
+        unraised.put_back()
         kill_rollback(moved, server)
 
 

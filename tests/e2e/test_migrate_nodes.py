@@ -12,7 +12,7 @@ from typing import Any
 
 from advice import findings, follow
 from batches import at_offset, record_counts
-from cli_lib import FAILED, at, craft
+from cli_lib import FAILED, at, craft, json_at
 from lib import (DIR, Cluster, case, create_topic, enter_own_network, main, produce_all, read_all,
                  unique, wait_for)
 from ports import free_port
@@ -49,6 +49,11 @@ def plan(cluster: Cluster, status: int = 0) -> Any:
     return json.loads(at(cluster, "migrate", "plan", "--format", "json", status=status)[0])
 
 
+def minimum(cluster: Cluster) -> str:
+    [row] = json_at(cluster, "config", "get", "topic", "kept", "min.insync.replicas")
+    return str(row["value"])
+
+
 @case
 def the_last_step_is_asked_for() -> None:
     cluster = of_kafka("last")
@@ -73,19 +78,44 @@ def the_last_step_is_asked_for() -> None:
     assert "would end the way back" in at(cluster, "feature", "upgrade", "metadata.version=22",
                                           "--dry-run")[1]
     assert "features_kept_back" not in [row["kind"] for row in findings(cluster.bootstrap)]
-    assert "no way back" in at(cluster, "migrate", "finalize", text="yes\n")[0]
-    assert plan(cluster)["encoding"] == "craft"
-    assert plan(cluster)["metadataVersion"] == "4.1-IV0"
+    dry = at(cluster, "migrate", "finalize", "--dry-run")[0]
+    announced = plan(cluster)["atFinalize"]
+    assert all(row["target"] in dry for row in announced) and "topics (1): kept" in dry, dry
+    assert "topics (1): kept" in str(announced) and "is removed" not in dry, announced
+    assert plan(cluster)["encoding"] == "kafka"
+    said = at(cluster, "migrate", "finalize", text="yes\n")[0]
+    assert "no way back" in said and "topics (1): kept" in said, said
+    wait_for(lambda: plan(cluster)["encoding"] == "craft" and minimum(cluster) == "2", 30, "2")
+    assert "highest level already" in at(cluster, "feature", "upgrade", "--latest")[0]
     assert "already" in at(cluster, "migrate", "finalize")[1]
     cluster.stop()
     cluster.start()
     cluster.wait_until_whole()
     produce_all(cluster, "kept", [{"value": b"after"}])
+    assert "Next: nothing" in at(cluster, "migrate", "status")[0]
+    at(cluster, "feature", "downgrade", "transaction.version=0")
     wait_for(lambda: "feature upgrade --latest" in plan(cluster)["next"], 30, "the next step")
     assert "this cluster is craft's" in plan(cluster)["next"]
     follow(cluster.bootstrap, "features_kept_back",
            lambda: sum(map(len, read_all(cluster, "kept").values())) == 2)
-    assert "Next: nothing" in at(cluster, "migrate", "status")[0]
+
+
+@case
+def the_minimum_that_kafka_stores_by_itself_is_removed() -> None:
+    cluster = of_kafka("stored")
+    create_topic(cluster, "kept", 1, 3)
+    at(cluster, "feature", "upgrade", "metadata.version=27", "eligible.leader.replicas.version=1")
+    at(cluster, "config", "set", "defaults", "min.insync.replicas=1")  # as Apache Kafka 4.1 does
+    cluster.settle()
+    for words in ["plan"], ["finalize", "--dry-run"], ["finalize", "--yes"]:
+        assert minimum(cluster) == "1"
+        said = at(cluster, "migrate", *words)[0]
+        assert "is removed" in said and "topics (1): kept" in said, said
+    wait_for(lambda: minimum(cluster) == "2", 30, "the default")
+    at(cluster, "config", "set", "defaults", "min.insync.replicas=1")
+    at(cluster, "migrate", "finalize", "--yes")
+    cluster.settle()
+    assert minimum(cluster) == "1", "a value that someone has set since then stays"
 
 
 def bump_epoch(node: Node) -> int:

@@ -215,7 +215,6 @@ def check_first_writes(scene: Scene) -> None:
     """The broker dies right after them. The store has the old records by then."""
     broker = scene.broker
     craft("migrate", "finalize", *scene.words)
-    craft("feature", "upgrade", "--latest", "--bootstrap-controller", scene.controller.address)
     craft("config", "set", "topic", "tiered", "remote.storage.enable=true", "-b", broker.address)
     await_upload(scene, 3)
     assert scene.produce("solo") == scene.produce("tiered") == 0

@@ -174,8 +174,11 @@ def the_lines_of_the_manual() -> None:
         assert versions(site) == {"version=0"}
 
         typed(site, "run")
-        site.shell(2, line_of("finalize")).end()
-        assert "Next: craft feature upgrade --latest" in site.shell(1, line_of("status")).end()
+        assert "reach the disk twice" in site.shell(2, line_of("finalize") + " --dry-run").end()
+        assert "craft migrate finalize" in site.shell(1, line_of("status")).end()
+        for n in 2, 1:
+            assert "The features are raised" in site.shell(n, line_of("finalize")).end()
+        assert "Next: nothing" in site.shell(1, line_of("status")).end()
         assert "finalized" in site.shell(1, line_of("rollback")).end(FAILED)
         attempt = site.znode("/controller")["craftMigration"]
         assert (Error.INVALID_REQUEST, FINALIZED) in [

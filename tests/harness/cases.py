@@ -54,13 +54,16 @@ def run_case(function: Case, cluster: Cluster | None, heal: bool = False) -> str
 
 def require_free_space() -> None:
     """For tests that expect no health finding. A nearly full disk is one, so there the program
-    runs again with a tmpfs on its directory. The nodes' logs then end with the test."""
+    runs again with a tmpfs on its directory, behind an overlay because a tmpfs is one too. The
+    nodes' logs then end with the test."""
     os.makedirs(DIR, exist_ok=True)
     disk = shutil.disk_usage(DIR)
     if EXTERNAL or disk.free > disk.total // 4:
         return
     on_tmpfs = ["unshare", "--map-root-user", "--mount",
-                "sh", "-c", 'mount -t tmpfs none "$0" && exec "$@"', DIR]
+                "sh", "-c", """mount -t tmpfs none "$0" && (cd "$0" && mkdir low up work &&
+                    mount -t overlay -o lowerdir=low,upperdir=up,workdir=work none "$0") &&
+                    exec "$@" """, DIR]
     if subprocess.run([*on_tmpfs, "true"], capture_output=True).returncode == 0:
         os.execvp(on_tmpfs[0], [*on_tmpfs, sys.executable, *sys.argv])
 

@@ -2,18 +2,27 @@
 #include "cli/client/admin/features.h"
 
 #include "base/version.h"
+#include "metadata/metadata.h"
 #include "metadata/record/format.h"
 #include "metadata/way_back.h"
 
 enum { API_VERSIONS_VERSION = 4, UPDATE_VERSION = 2 };
 
-const struct wire_api_versions_response *features_ask(struct cli *cli, int32_t node)
+static enum err ask_versions(struct cli *cli, int32_t node, const void **response)
 {
     struct wire_api_versions_request request;
     wire_init(&wire_msg_api_versions_request, &request);
     request.client_software_name = slice_str("craft");
     request.client_software_version = slice_str(CRAFT_VERSION);
-    return ask_cluster(cli, NULL, CLIENT_CALL(node, API_VERSIONS, API_VERSIONS_VERSION, &request));
+    return ask_try(cli, NULL, CLIENT_CALL(node, API_VERSIONS, API_VERSIONS_VERSION, &request),
+                   response);
+}
+
+const struct wire_api_versions_response *features_ask(struct cli *cli, int32_t node)
+{
+    const void *response;
+    ask_need(cli, NULL, ask_versions(cli, node, &response));
+    return response;
 }
 
 int16_t features_finalized(const struct wire_api_versions_response *response, struct slice feature)
@@ -31,6 +40,35 @@ enum err features_update(struct cli *cli, const struct wire_update_features_requ
     const void *answer;
     return ask_try(cli, "features",
                    CLIENT_CALL(ASK_ACTIVE, UPDATE_FEATURES, UPDATE_VERSION, request), &answer);
+}
+
+bool features_is_irreversible(struct slice feature)
+{
+    return slice_eq_str(feature, METADATA_KRAFT_FEATURE) ||
+           slice_eq_str(feature, METADATA_ENCODING_FEATURE) ||
+           slice_eq_str(feature, METADATA_MIRROR_FEATURE) ||
+           slice_eq_str(feature, METADATA_REMOTE_FEATURE);
+}
+
+enum err features_raise_all(struct cli *cli)
+{
+    struct wire_update_features_request request;
+    const void *body;
+    TRY(ask_versions(cli, CLIENT_ANY, &body));
+    const struct wire_api_versions_response *response = body;
+    wire_init(&wire_msg_update_features_request, &request);
+    request.feature_updates = wire_new_array(&wire_msg_update_features_request_feature_updates,
+                                             &cli->arena, response->supported_features_count);
+    for (int32_t i = 0; i < response->supported_features_count; i++) {
+        if (!features_is_irreversible(response->supported_features[i].name)) {
+            request.feature_updates[request.feature_updates_count++] =
+                (struct wire_update_features_request_feature_updates){
+                    .feature = response->supported_features[i].name,
+                    .max_version_level = response->supported_features[i].max_version,
+                    .upgrade_type = FEATURES_UPGRADE};
+        }
+    }
+    return features_update(cli, &request);
 }
 
 bool features_has_condition(struct cli *cli, enum wire_condition_kind kind)

@@ -19,6 +19,13 @@ bool features_has_condition(struct cli *cli, enum wire_condition_kind kind);
 /* Could raising the feature end the way back to Apache Kafka, in a migration before `finalize`? */
 bool features_ends_way_back(struct cli *cli, struct slice feature, int16_t level);
 
+/* `craft feature upgrade --latest` leaves it alone. */
+bool features_is_irreversible(struct slice feature);
+
+/* Raises all other features to the highest level that some node supports. It can be repeated.
+ * Errors: of ask_try(). */
+enum err features_raise_all(struct cli *cli) MUST_USE;
+
 /* features_update() with a warning if it ends that way back. The command ends after an error. */
 void features_change(struct cli *cli, const struct wire_update_features_request *request);
 

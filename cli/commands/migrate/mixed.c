@@ -6,6 +6,8 @@
 #include "cli/client/admin/health.h"
 #include "base/grow.h"
 #include "cli/client/admin/quorum.h"
+#include "health/outlook.h"
+#include "metadata/defaults.h"
 #include "metadata/record/format.h"
 #include "metadata/metadata.h"
 
@@ -150,6 +152,8 @@ static void ask_features(struct mixed *m)
         migrate_mixed_feature(feature->name, feature->max_version_level, m->servers, &m->findings);
     }
     m->metadata_version = features_finalized(response, slice_str(METADATA_VERSION_FEATURE));
+    m->has_elr = features_finalized(response, slice_str(METADATA_ELR_FEATURE)) > 0;
+    m->has_defaults = features_finalized(response, slice_str(METADATA_DEFAULTS_FEATURE)) > 0;
     m->cluster.is_craft_encoding =
         features_finalized(response, slice_str(METADATA_ENCODING_FEATURE)) > 0;
 }
@@ -236,6 +240,17 @@ void mixed_ask(struct cli *cli, const char *ignored, struct mixed *out)
             health_may_stop(observer_survey(observer_new(cli)), next.node->id, &cli->arena);
         out->cluster.obstacle =
             stop.verdict == HEALTH_STOP_NOT_NOW ? observer_explain(cli, stop) : NULL;
+    }
+}
+
+void mixed_foresee(struct mixed *m)
+{
+    if (m->cluster.has_brokers && !m->has_defaults) {
+        struct health_site site = {.facts = observer_survey(observer_new(m->cli)),
+                                   .removes_leftover = m->has_elr};
+        m->outlook.arena = &m->cli->arena;
+        m->removes_minimum = m->has_elr && health_minimum_is_leftover(site.facts);
+        health_outlook(&site, &m->outlook);
     }
 }
 

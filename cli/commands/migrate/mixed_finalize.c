@@ -1,9 +1,11 @@
 /* craft migrate finalize for a cluster without ZooKeeper: its metadata are written as craft does,
- * which Apache Kafka cannot read. */
+ * which Apache Kafka cannot read, and its features are raised. */
 #include <stdio.h>
 
+#include "cli/client/admin/configs.h"
 #include "cli/client/admin/features.h"
 #include "cli/commands/migrate/mixed.h"
+#include "health/outlook.h"
 #include "metadata/record/format.h"
 #include "metadata/metadata.h"
 
@@ -67,21 +69,47 @@ static void raise_encoding(const struct mixed *m)
     ask_need(m->cli, "features", features_update(m->cli, &request));
 }
 
+/* A step that fails is named, since the way back has ended. */
+static void raise_features(const struct mixed *m)
+{
+    struct cli *cli = m->cli;
+    struct configs_key minimum = {METADATA_CONFIG_BROKER, "", HEALTH_MIN_ISR};
+    enum err e = features_raise_all(cli);
+    if (e != ERR_NONE) {
+        ask_complain(cli, "features", e);
+        cli_fail(cli, MIXED_NOT_RAISED "%s", m->servers);
+    }
+    puts("The features are raised.");
+    if (m->removes_minimum &&
+        (e = configs_change(cli, minimum, METADATA_CONFIG_DELETE, SLICE_NULL)) != ERR_NONE) {
+        ask_complain(cli, HEALTH_MIN_ISR, e);
+        cli_fail(cli, "to remove it, run: craft config unset defaults " HEALTH_MIN_ISR " %s",
+                 m->servers);
+    }
+}
+
 void mixed_finalize(struct cli *cli)
 {
     struct mixed m;
+    struct buf out = {0};
     mixed_ask(cli, MIXED_IGNORE_ALL, &m);
-    if (m.cluster.is_craft_encoding) {
+    if (m.has_defaults) {
         cli_say(cli, "this cluster is craft's already");
         mixed_end(&m);
         return;
     }
+    mixed_foresee(&m);
+    health_outlook_print(&m.outlook, &out);
+    cli_print(cli, &out);
     need_all(&m);
-    need_yes(cli);
-    client_restart_clock(cli);
-    raise_encoding(&m);
-    printf("There is no way back any more.\nFor the guarantees of a new cluster: craft feature "
-           "upgrade --latest %s\n",
-           m.servers);
+    if (cli_has(cli, "dry-run")) {
+        puts("Nothing was changed.");
+    } else {
+        need_yes(cli);
+        client_restart_clock(cli);
+        raise_encoding(&m);
+        puts("There is no way back any more.");
+        raise_features(&m);
+    }
     mixed_end(&m);
 }

@@ -6,6 +6,7 @@
 #include "cli/commands/migrate/refused.h"
 #include "cli/commands/migrate/units.h"
 #include "cli/client/admin/health.h"
+#include "health/outlook.h"
 #include "metadata/metadata.h"
 
 static const char *const makers[] = {
@@ -134,6 +135,7 @@ static void print_page(const struct mixed *m, const struct migrate_next *next, b
                               out);
         (void)migration_print(&m->findings, MIGRATE_LOSS, "Will not be migrated", out);
         (void)migration_print(&m->findings, MIGRATE_NOTE, "Good to know", out);
+        health_outlook_print(&m->outlook, out);
     }
     buf_printf(out, "\nNext: %s\n", next_text(m, next, commands));
     for (size_t i = 0; i < json_array_size(commands); i++) {
@@ -144,35 +146,25 @@ static void print_page(const struct mixed *m, const struct migrate_next *next, b
 
 /* ---- for programs ---- */
 
-static json_t *refused_json(const struct mixed *m)
-{
-    json_t *all = json_array();
-    for (size_t i = 0; i < m->refused.count; i++) {
-        const struct health_finding *f = &m->refused.items[i];
-        json_array_append_new(all, json_pack("{s:s, s:o}", "target", f->target, "text",
-                                             table_json_text(slice_str(f->text))));
-    }
-    return all;
-}
-
 static void print_json(const struct mixed *m, const struct migrate_next *next, struct buf *out)
 {
     struct table table;
     json_t *commands = json_array();
     fill(m, &table);
     const char *text = next_text(m, next, commands);
-    table_print_json(json_pack("{s:o, s:s?, s:s, s:I, s:I, s:I, s:o, s:o, s:b, s:s, s:o, s:o, s:o}",
-                               "cluster", table_json_text(m->cluster_id), "metadataVersion",
-                               metadata_level_name(m->metadata_version), "encoding",
-                               m->cluster.is_craft_encoding ? "craft" : "kafka", "partitions",
-                               (json_int_t)m->partitions, "underReplicated",
-                               (json_int_t)m->cluster.under_replicated, "withoutLeader",
-                               (json_int_t)m->cluster.without_leader, "nodes", table_json(&table),
-                               "findings", migration_findings_json(&m->findings), "isSafe",
-                               is_safe(m, next), "next", text, "node",
-                               next->node == NULL ? json_null() : json_integer(next->node->id),
-                               "commands", commands, "refusedClients", refused_json(m)),
-                     out);
+    table_print_json(
+        json_pack("{s:o, s:s?, s:s, s:I, s:I, s:I, s:o, s:o, s:b, s:s, s:o, s:o, s:o, s:o}",
+                  "cluster", table_json_text(m->cluster_id), "metadataVersion",
+                  metadata_level_name(m->metadata_version), "encoding",
+                  m->cluster.is_craft_encoding ? "craft" : "kafka", "partitions",
+                  (json_int_t)m->partitions, "underReplicated",
+                  (json_int_t)m->cluster.under_replicated, "withoutLeader",
+                  (json_int_t)m->cluster.without_leader, "nodes", table_json(&table), "findings",
+                  migration_findings_json(&m->findings), "isSafe", is_safe(m, next), "next", text,
+                  "node", next->node == NULL ? json_null() : json_integer(next->node->id),
+                  "commands", commands, "refusedClients", migration_report_json(&m->refused),
+                  "atFinalize", migration_report_json(&m->outlook)),
+        out);
     table_fini(&table);
 }
 
@@ -197,6 +189,7 @@ static void look(struct cli *cli, bool is_plan)
     find_idle(&m);
     if (is_plan && !m.cluster.is_craft_encoding) {
         (void)units_check_stop(cli, machine_kafka_unit(cli), &m.findings);
+        mixed_foresee(&m);
     }
     if (!is_plan && !client_asks_controllers(cli)) {
         m.refused.arena = &cli->arena;

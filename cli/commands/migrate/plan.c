@@ -5,9 +5,11 @@
 #include "cli/commands/migrate/controllers.h"
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/new_settings.h"
+#include "cli/commands/migrate/refused.h"
 #include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/running.h"
 #include "cli/commands/migrate/units.h"
+#include "health/outlook.h"
 #include "metadata/metadata.h"
 #include "metadata/settings/unsupported.h"
 #include "migrate/principals.h"
@@ -27,6 +29,7 @@ struct plan {
     struct migration m;
     bool has_served; /* with craft */
     struct new_settings written;
+    struct health_report outlook;
 };
 
 static size_t count_settings(const struct metadata_image *image, int8_t type)
@@ -144,6 +147,7 @@ static void print_page(struct plan *plan, struct buf *out)
                           out);
     (void)migration_print(&m->findings, MIGRATE_LOSS, "Will not be migrated", out);
     (void)migration_print(&m->findings, MIGRATE_NOTE, "Good to know", out);
+    health_outlook_print(&plan->outlook, out);
     for (size_t i = 0; i < plan->written.count; i++) {
         buf_printf(out, "%s  %s\n", i == 0 ? "\nWritten\n" : "", plan->written.files[i]);
     }
@@ -166,6 +170,7 @@ static void print_json(struct plan *plan, struct buf *out)
     }
     json_object_set_new(root, "moves", counts);
     json_object_set_new(root, "findings", migration_findings_json(&m->findings));
+    json_object_set_new(root, "atFinalize", migration_report_json(&plan->outlook));
     for (size_t i = 0; i < plan->written.count; i++) {
         json_array_append_new(written, table_json_text(slice_str(plan->written.files[i])));
     }
@@ -233,6 +238,11 @@ static void check_stopped(struct plan *plan)
     if (m->is_rolling) {
         rolling_check(m);
     }
+    if (m->source_count > 0) {
+        const struct migrate_broker *broker = m->sources[m->source_count - 1];
+        struct settings_view view = {broker->settings, m->image, broker->id};
+        health_outlook(&(struct health_site){.view = &view}, &plan->outlook);
+    }
     plan->written = new_settings_make(m);
     migrate_find(
         &m->findings, MIGRATE_NOTE, slice_str("tools that connect to ZooKeeper"),
@@ -242,7 +252,7 @@ static void check_stopped(struct plan *plan)
 
 static void run_plan(struct cli *cli)
 {
-    struct plan plan = {.has_served = false};
+    struct plan plan = {.outlook.arena = &cli->arena};
     struct migration *m = &plan.m;
     struct buf out = {0};
     new_settings_check_options(cli);

@@ -22,3 +22,14 @@ void refused_query(struct remote *remote, const struct metadata_image *image, st
         buf_printf(out, "\nThe way back is refused\n  %s\n", survey.held);
     }
 }
+
+json_t *migration_report_json(const struct health_report *report)
+{
+    json_t *all = json_array();
+    for (size_t i = 0; i < report->count; i++) {
+        const struct health_finding *f = &report->items[i];
+        json_array_append_new(all, json_pack("{s:s, s:o}", "target", f->target, "text",
+                                             table_json_text(slice_str(f->text))));
+    }
+    return all;
+}

@@ -13,4 +13,7 @@ void refused_print(const struct health_report *report, struct buf *out);
  * shows held records (survey.h), which get a section too. */
 void refused_query(struct remote *remote, const struct metadata_image *image, struct buf *out);
 
+/* The target and the text of each finding of any report; json_decref() it. */
+json_t *migration_report_json(const struct health_report *report);
+
 #endif

@@ -84,6 +84,10 @@ void remote_need_current_zookeeper(struct remote *remote);
 /* The same with a remote of its own, if this machine has settings for one. */
 void remote_check_zookeeper(struct migration *m);
 
+/* Appends the options with which another command reaches the controllers. They name all of them,
+ * since any may be the one that is down. */
+void remote_put_connection(const struct remote *remote, struct buf *out);
+
 /* Raises kraft.version to 1, so that a controller that loses its disk can be replaced. It may be at
  * 1 already. That needs all voters; after a failure cli->why has lines that say what to do. */
 enum err remote_make_voters_dynamic(struct remote *remote) MUST_USE;

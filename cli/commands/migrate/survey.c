@@ -4,6 +4,7 @@
 #include "base/grow.h"
 #include "cli/client/admin/health.h"
 #include "cli/commands/migrate/running.h"
+#include "health/outlook.h"
 
 const char *migration_held_records(const struct health_facts *facts, struct arena *arena)
 {
@@ -59,6 +60,7 @@ static void observe(struct cli *cli, const struct observer_target *target,
         out->failure = "no broker responds; run craft doctor";
     }
     health_find_refused_clients(facts, &out->refused);
+    health_outlook(&(struct health_site){.facts = facts}, &out->outlook);
     out->held = migration_held_records(facts, &cli->arena);
     observer_close(observer);
 }
@@ -67,7 +69,7 @@ struct migration_survey migration_survey(struct remote *remote, const struct met
 {
     struct migration *m = remote->m;
     struct arena *arena = &m->cli->arena;
-    struct migration_survey out = {.refused.arena = arena};
+    struct migration_survey out = {.refused.arena = arena, .outlook.arena = arena};
     struct migrate_broker of_craft = {.settings = remote->settings, .id = -1};
     struct settings *settings =
         running_credentials(m, m->source_count > 0 ? m->sources[m->source_count - 1] : &of_craft);

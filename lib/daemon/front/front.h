@@ -39,6 +39,7 @@ struct daemon_front {
     struct net_budget *client_pool;
     struct net_budget *node_pool;
     char low_memory[96]; /* why the memory limit is too low for the pool, or empty */
+    char tmpfs_dir[256]; /* a log directory that is in memory, or empty */
     struct net_api apis[WIRE_API_SLOTS];
 };
 
@@ -60,9 +61,9 @@ enum err daemon_front_listen(struct daemon_front *front, const struct settings *
                              struct metadata_listener *listeners, int count,
                              struct buf *why) MUST_USE;
 
-enum { DAEMON_FRONT_CONDITIONS_MAX = 7 };
+enum { DAEMON_FRONT_CONDITIONS_MAX = 8 };
 
-/* Lists what is wrong with its handshakes, security files, services and memory limit
+/* Lists what is wrong with its handshakes, security files, services, memory limit and directories
  * (proto/kafka/diagnosis.h), and returns the count. The details are borrowed until the loop turns.
  */
 int daemon_front_conditions(const struct daemon_front *front,

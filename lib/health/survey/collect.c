@@ -64,34 +64,18 @@ static void add_unlisted(struct survey_run *run, struct metadata_ids replicas)
     }
 }
 
-/* Returns "" if the setting is not known. */
-static struct slice setting_of(const struct wire_describe_configs_response_results *result,
-                               const char *name)
+#define ENTRY struct wire_describe_configs_response_results_configs
+
+/* Its value is "" if the setting is not known. */
+static ENTRY setting_of(const struct wire_describe_configs_response_results *result,
+                        const char *name)
 {
     for (int32_t i = 0; result != NULL && i < result->configs_count; i++) {
         if (slice_eq_str(result->configs[i].name, name) && result->configs[i].value.len > 0) {
-            return result->configs[i].value;
+            return result->configs[i];
         }
     }
-    return slice_str("");
-}
-
-static int32_t min_isr_of(const struct wire_describe_configs_response_results *result)
-{
-    int64_t value;
-    bool is_known = text_signed(setting_of(result, "min.insync.replicas"), &value);
-    return is_known && value > 0 && value <= INT32_MAX ? (int32_t)value : 0;
-}
-
-/* A default is described for the whole topic, but follows the replicas of each partition. */
-static bool has_default_min_isr(const struct wire_describe_configs_response_results *result)
-{
-    bool is_default = false;
-    for (int32_t i = 0; result != NULL && i < result->configs_count; i++) {
-        is_default |= slice_eq_str(result->configs[i].name, "min.insync.replicas") &&
-                      result->configs[i].config_source == SETTINGS_SOURCE_DEFAULT;
-    }
-    return is_default;
+    return (ENTRY){.value = slice_str("")};
 }
 
 /* Leaves out the replicas that a reassignment is still copying, and notes its target. */
@@ -142,10 +126,9 @@ static void add_partitions(struct survey_run *run)
     for (int32_t i = 0; i < run->metadata->topics_count; i++) {
         const struct wire_metadata_response_topics *topic = &run->metadata->topics[i];
         struct slice name = slice_is_null(topic->name) ? slice_str("") : topic->name;
-        int32_t min_isr = min_isr_of(map_get(&settings, name));
-        bool follows_replicas = min_isr > 1 && has_default_min_isr(map_get(&settings, name));
+        ENTRY min_isr = setting_of(map_get(&settings, name), "min.insync.replicas");
         struct slice unclean =
-            setting_of(map_get(&settings, name), "unclean.leader.election.enable");
+            setting_of(map_get(&settings, name), "unclean.leader.election.enable").value;
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             const struct wire_metadata_response_topics_partitions *p = &topic->partitions[k];
             struct health_partition partition = {
@@ -154,13 +137,15 @@ static void add_partitions(struct survey_run *run)
                 .leader = p->leader_id,
                 .replicas = {p->replica_nodes, (size_t)p->replica_nodes_count},
                 .isr = {p->isr_nodes, (size_t)p->isr_nodes_count},
-                .min_isr = min_isr,
+                .min_isr = (int32_t)max_i64(text_digits(min_isr.value, INT32_MAX), 0),
+                .min_isr_source = min_isr.config_source,
                 .allows_unclean =
                     unclean.len == 4 && strncasecmp((const char *)unclean.data, "true", 4) == 0};
             if (partition.isr.count < partition.replicas.count && map_get(&moves, name) != NULL) {
                 omit_adding(&partition, map_get(&moves, name), &run->arena);
             }
-            if (follows_replicas) {
+            /* A default is described for the whole topic, but follows each partition. */
+            if (partition.min_isr > 1 && min_isr.config_source == SETTINGS_SOURCE_DEFAULT) {
                 partition.min_isr =
                     metadata_min_isr(METADATA_MIN_ISR_UNSET, partition.replicas.count);
             }

@@ -168,6 +168,7 @@ static bool fill_settings(struct visit *visit, void *body)
     request->resources->resource_name =
         slice_str(arena_printf(arena_of(visit), "%" PRId32, visit->seen.id));
     request->resources->configuration_keys_count = -1;
+    request->include_synonyms = !visit->survey->options.by_node;
     return !is_bootstrap(visit);
 }
 

@@ -32,24 +32,29 @@ static void need_nothing_left_in_zookeeper(struct remote *remote,
     metadata_image_unref(quorum.image);
 }
 
-struct remote *rolling_finalize(struct migration *m)
+void rolling_finalize(struct remote *remote)
 {
-    struct remote *remote = rolling_remote(m);
+    struct migration *m = remote->m;
     const struct wire_migrate_response *p = rolling_need(remote, DAEMON_MIGRATE_PROGRESS);
     if (p->stage == METADATA_STAGE_FINALIZED) {
         cli_say(m->cli, "this migration is finalized already");
-        return remote;
+        return;
     }
-    if (p->stage == METADATA_STAGE_TAKEN_OVER && p->next_broker_id < 0 &&
-        !cli_has(m->cli, "discard-zookeeper-changes")) {
+    bool is_ready = p->stage == METADATA_STAGE_TAKEN_OVER && p->next_broker_id < 0;
+    if (is_ready && !cli_has(m->cli, "discard-zookeeper-changes")) {
         need_nothing_left_in_zookeeper(remote, p);
+    }
+    if (cli_has(m->cli, "dry-run")) {
+        if (!is_ready) {
+            cli_fail(m->cli, "it cannot be finalized yet: see `craft migrate status`");
+        }
+        return;
     }
     /* A repetition after a lost response is refused. */
     if (rolling_order(remote, DAEMON_MIGRATE_FINALIZE, &p) != ERR_NONE &&
         p->stage != METADATA_STAGE_FINALIZED) {
         cli_fail_why(m->cli);
     }
-    return remote;
 }
 
 static void run_take_over(struct cli *cli)

@@ -63,7 +63,7 @@ void rolling_need_records_on_leaders(struct machine *machine, const struct metad
 /* ---- parts of other commands ---- */
 
 void rolling_status(struct migration *m);
-struct remote *rolling_finalize(struct migration *m); /* returns the controllers */
+void rolling_finalize(struct remote *remote); /* with --dry-run it only checks */
 
 /* Prints what tools have changed in ZooKeeper since the takeover. */
 void rolling_print_drift(struct remote *remote);

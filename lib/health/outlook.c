@@ -1,0 +1,207 @@
+/* See outlook.h. */
+#include "health/outlook.h"
+
+#include "health/private.h"
+#include "metadata/defaults.h"
+#include "metadata/settings/settings.h"
+
+#define FLUSH "log.flush.interval.messages"
+
+enum {
+    NAMES_MAX = 20,
+    /* A spinning disk that syncs so many logs has stalled writes for seconds. */
+    SLOW_SYNC_MS = 10,
+    MANY_LOGS = 1000,
+};
+
+/* On at least one broker. */
+static bool is_unset(const struct health_site *site, const char *name, struct arena *arena)
+{
+    if (site->view != NULL) {
+        return settings_chain(site->view, SETTINGS_SERVER, SLICE_NULL, name, arena).links->source ==
+               SETTINGS_SOURCE_DEFAULT;
+    }
+    bool is_found = false;
+    for (size_t i = 0; i < site->facts->broker_count; i++) {
+        const struct health_broker *broker = &site->facts->brokers[i];
+        is_found |= broker->settings != NULL &&
+                    health_setting_of(broker, name).source == SETTINGS_SOURCE_DEFAULT;
+    }
+    return is_found;
+}
+
+/* The defaults that differ from Kafka's, beside the minimum. */
+static const struct {
+    const char *setting;
+    bool (*concerns)(const struct health_site *site, const char *setting, struct arena *arena);
+    const char *text;
+} changes[] = {
+    {"default.replication.factor", is_unset,
+     "new topics get a replica on each broker, and at most three"},
+    {FLUSH, is_unset,
+     "records, offset commits and transactions are synced before they are acknowledged. Small "
+     "writes reach the disk twice"},
+    {"offsets.retention.minutes", is_unset,
+     "a group's offset no longer expires after seven days, but stays while it is within its log, "
+     "for at most a year"},
+    {"group.share.delivery.count.limit", is_unset,
+     "a share group without a dead-letter topic no longer drops a record after five deliveries, "
+     "but retries it with a backoff"},
+};
+
+/* ---- topics ---- */
+
+bool health_minimum_is_leftover(const struct health_facts *facts)
+{
+    bool is_stored = false;
+    bool is_in_file = false;
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        struct health_setting minimum = health_setting_of(&facts->brokers[i], HEALTH_MIN_ISR);
+        is_stored |= minimum.source == SETTINGS_SOURCE_CLUSTER && slice_eq_str(minimum.value, "1");
+        is_in_file |= !slice_is_null(minimum.in_file);
+    }
+    return is_stored && !is_in_file;
+}
+
+struct topics {
+    size_t count;
+    struct slice last;
+    struct buf names;
+};
+
+struct tally {
+    bool loses_stored; /* the cluster-wide minimum */
+    struct topics rising;
+    struct topics sole;
+};
+
+/* The partitions of a topic must be adjacent. */
+static void count_partition(struct tally *tally, struct slice topic, size_t replicas,
+                            enum settings_source source)
+{
+    bool is_default = source == SETTINGS_SOURCE_DEFAULT ||
+                      (source == SETTINGS_SOURCE_CLUSTER && tally->loses_stored);
+    bool rises = is_default && metadata_min_isr(METADATA_MIN_ISR_UNSET, replicas) > 1;
+    struct topics *list = rises ? &tally->rising : replicas == 1 ? &tally->sole : NULL;
+    if (list != NULL && !slice_eq(list->last, topic)) {
+        list->last = topic;
+        if (list->count++ < NAMES_MAX) {
+            buf_printf(&list->names, "%s%.*s", list->count > 1 ? ", " : "", SLICE_ARG(topic));
+        }
+    }
+}
+
+static void count_image(struct tally *tally, const struct settings_view *view, struct arena *arena)
+{
+    struct metadata_iter it = metadata_topics(view->image);
+    for (const struct metadata_topic *topic; (topic = metadata_topic_next(&it)) != NULL;) {
+        enum settings_source source =
+            settings_topic_effective(view, topic->name, HEALTH_MIN_ISR, arena).source;
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            count_partition(tally, topic->name, metadata_partition(topic, i)->replica_count,
+                            source);
+        }
+    }
+}
+
+static void add_topics(struct health_report *report, const char *target, const char *text,
+                       struct topics *list)
+{
+    if (list->count > 0) {
+        health_add(report, HEALTH_REPLICAS, target, "%s (%zu): %.*s%s", text, list->count,
+                   SLICE_ARG(buf_slice(&list->names)), list->count > NAMES_MAX ? ", …" : "");
+    }
+    buf_fini(&list->names);
+}
+
+static void describe_topics(const struct health_site *site, struct health_report *report)
+{
+    const struct health_facts *facts = site->facts;
+    bool is_leftover = facts != NULL && health_minimum_is_leftover(facts);
+    struct tally tally = {.loses_stored = is_leftover && site->removes_leftover};
+    if (facts == NULL) {
+        count_image(&tally, site->view, report->arena);
+    } else if (facts->source == NULL || health_hidden_partitions(facts) != NULL) {
+        health_add(report, HEALTH_REPLICAS, "topics", "not all could be read; see craft doctor");
+    }
+    for (size_t i = 0; facts != NULL && i < facts->partition_count; i++) {
+        const struct health_partition *p = &facts->partitions[i];
+        count_partition(&tally, p->topic, p->replicas.count, p->min_isr_source);
+    }
+    if (tally.loses_stored) {
+        health_add(report, HEALTH_REPLICAS, HEALTH_MIN_ISR,
+                   "the cluster-wide value 1, which Apache Kafka stores by itself, is removed");
+    } else if (is_leftover) {
+        health_add(report, HEALTH_REPLICAS, HEALTH_MIN_ISR,
+                   "the cluster-wide value 1 stays. For the default, run afterwards: %s",
+                   hint_text(report->arena,
+                             HINT("config unset defaults", .names = {slice_str(HEALTH_MIN_ISR)})));
+    }
+    add_topics(report, HEALTH_MIN_ISR,
+               "it rises to 2, so acks=all needs two replicas in sync, in these topics",
+               &tally.rising);
+    add_topics(report, "replicas", "these topics keep their one replica", &tally.sole);
+}
+
+/* ---- syncs ---- */
+
+/* Of its slowest log directory; -1: it has not measured one. */
+static int64_t sync_ms_of(const struct health_facts *facts, int32_t id)
+{
+    struct health_conditions conditions = health_conditions_of(facts, id);
+    int64_t ms = -1;
+    for (int32_t i = 0; i < conditions.count; i++) {
+        if (conditions.items[i].kind == WIRE_CONDITION_SYNC_TIME) {
+            ms = max_i64(ms, conditions.items[i].value);
+        }
+    }
+    return ms;
+}
+
+static void describe_syncs(const struct health_facts *facts, struct health_report *report)
+{
+    bool would_stall = false;
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        int32_t id = facts->brokers[i].id;
+        int64_t ms = sync_ms_of(facts, id);
+        size_t logs = 0;
+        for (size_t k = 0; k < facts->partition_count; k++) {
+            logs += metadata_ids_contain(facts->partitions[k].replicas, id);
+        }
+        would_stall |= ms >= SLOW_SYNC_MS && logs >= MANY_LOGS;
+        health_add(report, HEALTH_DISK, arena_printf(report->arena, "broker %" PRId32, id),
+                   "logs: %zu; a sync %s", logs,
+                   ms < 0 ? "was not measured, which needs a recent release"
+                          : arena_printf(report->arena, "takes %" PRId64 " ms", ms));
+    }
+    if (would_stall) {
+        struct hint command =
+            HINT("config set defaults", .names = {slice_str(FLUSH "=9223372036854775807")});
+        health_add(report, HEALTH_DISK, FLUSH,
+                   "slow syncs of so many logs can stall writes. To stay unsynced, so that a power "
+                   "cut can lose records, run first: %s",
+                   hint_text(report->arena, command));
+    }
+}
+
+void health_outlook(const struct health_site *site, struct health_report *report)
+{
+    describe_topics(site, report);
+    for (size_t i = 0; i < ARRAY_LEN(changes); i++) {
+        if (changes[i].concerns(site, changes[i].setting, report->arena)) {
+            health_add(report, HEALTH_SETTINGS, changes[i].setting, "%s", changes[i].text);
+        }
+    }
+    if (site->facts != NULL && is_unset(site, FLUSH, report->arena)) {
+        describe_syncs(site->facts, report);
+    }
+}
+
+void health_outlook_print(const struct health_report *report, struct buf *out)
+{
+    for (size_t i = 0; i < report->count; i++) {
+        buf_printf(out, "%s  %s\n      %s\n",
+                   i == 0 ? "\nWhat changes when the features are raised\n" : "",
+                   report->items[i].target, report->items[i].text);
+    }
+}
