@@ -13,6 +13,8 @@ struct queue_headers_query {
     struct store_read_query piece;
     int64_t last_offset; /* the list ends with the batch that has it */
     bool with_aborted;
+    bool verifies; /* these two as in struct replica_read */
+    bool is_at_end;
 };
 
 struct queue_headers {

@@ -231,6 +231,7 @@ static enum err read_source(struct queue_letter_job *job, struct replica *r)
                   .end_offset = end,
                   .max_bytes = BATCH_BYTES,
                   .min_one = true},
+        .verifies = true,
         .ready = on_looked_up,
         .arg = job,
         .lookup = job->lookup};

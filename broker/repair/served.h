@@ -1,9 +1,10 @@
 /* Finds damage through readers that cannot get past it.
  *
- * Fetches send segments unchecked, and no protocol reports a corrupt batch; but its reader fetches
- * the same offset again and again. Then the bytes of that one response are checked, from the page
- * cache in which they were just served. Only if they are bad is their segment verified. So a
- * healthy reader that repeats itself causes no read from the device. */
+ * Followers get segments unchecked, as do consumers from memory, and no protocol reports a corrupt
+ * batch; but its reader fetches the same offset again and again. Then the bytes of that one
+ * response are checked, from the page cache in which they were just served. Only if they are bad is
+ * their segment verified. So a healthy reader that repeats itself causes no read from the device.
+ */
 #ifndef BROKER_REPAIR_SERVED_H
 #define BROKER_REPAIR_SERVED_H
 

@@ -88,10 +88,12 @@ ssize_t page_cache_read(int fd, void *to, size_t len, int64_t pos)
     return -1;
 }
 
-static bool has_absent_page(int fd, int64_t pos, size_t len)
+/* `also`: another residence that counts as absent. */
+static bool has_absent_page(int fd, int64_t pos, size_t len, enum residence also)
 {
     for (size_t at = 0; at < len; at += MAPPED_BYTES_MAX) {
-        if (residence_of(fd, pos + (int64_t)at, len - at) == ABSENT) {
+        enum residence found = residence_of(fd, pos + (int64_t)at, len - at);
+        if (found == ABSENT || found == also) {
             return true;
         }
     }
@@ -103,13 +105,19 @@ bool page_cache_has(int fd, int64_t pos, size_t len)
     uint8_t byte;
     ssize_t n = read_nowait(fd, &byte, 1, pos);
     if (flag_is_refused(n)) {
-        return !has_absent_page(fd, pos, len);
+        return !has_absent_page(fd, pos, len, ABSENT);
     }
     for (size_t end = 0; n > 0 && end < len;) {
         end = min_size(end + SAMPLE_INTERVAL_BYTES, len);
         n = read_nowait(fd, &byte, 1, pos + (int64_t)end - 1);
     }
     return n > 0 || errno != EAGAIN; /* the read itself reports any other error */
+}
+
+bool page_cache_has_all(int fd, int64_t pos, size_t len)
+{
+    return is_filtered_by_systemd() ? page_cache_has(fd, pos, len)
+                                    : !has_absent_page(fd, pos, len, UNKNOWN);
 }
 
 const char *page_cache_method(int fd)

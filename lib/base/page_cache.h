@@ -20,6 +20,9 @@ ssize_t page_cache_read(int fd, void *to, size_t len, int64_t pos);
  * every 256 KiB. */
 bool page_cache_has(int fd, int64_t pos, size_t len);
 
+/* The same for every page of the range, where mincore() may be called. That starts no read. */
+bool page_cache_has_all(int fd, int64_t pos, size_t len);
+
 /* How these functions work on the file system of `fd`, as a phrase for the log. The file's first
  * byte is read, with waiting. */
 const char *page_cache_method(int fd);

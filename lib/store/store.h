@@ -14,6 +14,7 @@
  *
  * segment/: one segment: its batches, indexes and seal
  *   segment/damage.h        finding damaged ranges, and serving what lies around them
+ *   segment/trust.h         which bytes are checked before a consumer gets them
  *   segment/ahead.h         room that a log of many syncs writes before it is needed
  *   segment/batch_header.h  what a scan of a log reports
  *

@@ -10,6 +10,7 @@ import struct
 
 from advice import follow
 from lib import Cluster, Error, case, main, metric, new_topic, produce_all, read_all, wait_for
+from queues import Queue, offsets_in
 from wire import Connection
 
 RECORDS = 40
@@ -113,8 +114,9 @@ def only_a_stuck_connection_has_its_response_checked_and_only_damage_its_segment
         assert counts() == [checked, verified]
         wait_for(lambda: fetch_on(consumers[0], topic, 38) and counts()[0] > checked, 30, "a check")
         assert counts() == [checked + 2 * size, verified]
-        damage(segment(cluster, leader, topic), 21)
-        wait_for(lambda: len(fetch_on(consumers[0], topic, 20)[1]) == size, 30, "the damage")
+        damage(segment(cluster, leader, topic), 3)  # in memory, which a large read trusts
+        assert len(fetch_on(consumers[0], topic, 2)[1]) == len(good) - 2 * size
+        wait_for(lambda: len(fetch_on(consumers[0], topic, 2)[1]) == size, 30, "the damage")
         assert counts()[1] >= verified + len(good)
     assert cluster.craft("topic", "delete", topic, "--bootstrap-server", cluster.bootstrap)[0] == 0
 
@@ -128,6 +130,89 @@ def a_stuck_reader_makes_the_leader_hand_over_and_repair(cluster: Cluster) -> No
     wait_for(lambda: segment(cluster, leader, topic).read_bytes() == good, 30, "the repair")
     assert metric(cluster.node(leader), "craft_log_damaged_segments_total") > 0
     assert [m.value() for m in read_all(cluster, topic)[0]] == VALUES
+
+
+def evict(path: pathlib.Path) -> None:
+    with path.open("rb") as file:
+        os.fdatasync(file.fileno())
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def large_topic(cluster: Cluster, replicas: int) -> tuple[str, str, list[bytes]]:
+    """Of several fetches: its name, its leader and its values."""
+    topic = new_topic(cluster, "large", replicas=replicas, min_insync_replicas=1)
+    values = [value * 100 for value in VALUES]
+    produce_all(cluster, topic, [{"value": value} for value in values], **{"batch.num.messages": 1})
+    return topic, cluster.leader_of(topic, 0), values
+
+
+@case
+def librdkafka_gets_no_damaged_record_from_the_disk(cluster: Cluster) -> None:
+    """It checks no CRC. The kernel has read the later batches ahead when they are fetched."""
+    for offset in 0, 12, RECORDS - 1:
+        topic, leader, values = large_topic(cluster, 2)
+        path = segment(cluster, leader, topic)
+        good = path.read_bytes()
+        damage(path, offset)
+        evict(path)
+        assert [m.value() for m in read_all(cluster, topic)[0]] == values
+        wait_for(lambda: path.read_bytes() == good, 30, "the repair")
+
+
+@case
+def cached_bytes_are_checked_once_they_have_come_from_the_disk(cluster: Cluster) -> None:
+    def batches_from(offset: int) -> float:
+        return len(fetch(cluster, leader, topic, offset)[1]) / (path.stat().st_size // RECORDS)
+
+    topic, leader, _ = large_topic(cluster, 1)
+    path = segment(cluster, leader, topic)
+    damage(path, 35)
+    evict(path)
+    assert batches_from(0) > 10
+    path.read_bytes()  # as the kernel may have done for that fetch
+    assert batches_from(30) == 5
+    # What was verified and has stayed in memory is not read again.
+    damage(path, 5)
+    assert batches_from(0) > 10
+    evict(path)
+    assert batches_from(0) == 5
+    # A new process knows nothing of what is cached.
+    cluster.stop(leader)
+    path.read_bytes()
+    cluster.start(leader)
+    assert wait_for(lambda: batches_from(3), 30, "a leader") == 2
+    assert cluster.craft("topic", "delete", topic, "--bootstrap-server", cluster.bootstrap)[0] == 0
+
+
+@case
+def a_reader_at_the_log_end_has_nothing_checked(cluster: Cluster) -> None:
+    """Damage in memory shows which of two readers has."""
+    topic = new_topic(cluster, "followed", replicas=1)
+    leader = cluster.leader_of(topic, 0)
+    with Connection("127.0.0.1", cluster.port(leader)) as connection:
+        assert fetch_on(connection, topic, 0) == (0, b"")
+        produce_all(cluster, topic, [{"value": value} for value in VALUES[:2]],
+                    **{"batch.num.messages": 1})
+        path = segment(cluster, leader, topic)
+        with path.open("r+b") as file:
+            file.seek(-100, os.SEEK_END)
+            file.write(b"damage")
+        assert fetch_on(connection, topic, 0) == (0, path.read_bytes())
+    assert len(fetch(cluster, leader, topic, 0)[1]) == path.stat().st_size // 2
+    assert cluster.craft("topic", "delete", topic, "--bootstrap-server", cluster.bootstrap)[0] == 0
+
+
+@case
+def a_queue_delivers_no_damaged_record(cluster: Cluster) -> None:
+    topic, leader, _ = large_topic(cluster, 1)
+    damage(segment(cluster, leader, topic), 3)
+    evict(segment(cluster, leader, topic))
+    queue = Queue(lambda node: Connection("127.0.0.1", cluster.port(f"broker-{node}")), topic)
+    with queue.member() as member:
+        assert member.take() == [(0, 2, 1)]
+        assert offsets_in(member.last["Responses"][0]["Partitions"][0]) == [0, 1, 2]
+        assert member.fetch()["ErrorCode"] == Error.CORRUPT_MESSAGE
+    assert cluster.craft("topic", "delete", topic, "--bootstrap-server", cluster.bootstrap)[0] == 0
 
 
 @case

@@ -155,6 +155,7 @@ void append_note(struct store_log *log, struct slice part)
             epochs_assign(&log->epochs, batch.leader_epoch, batch.base_offset);
         }
         seg->size += batch.size;
+        seg->trust.appended += batch.size;
         log->size += batch.size;
         log->end = batch.last_offset + 1;
     }

@@ -27,6 +27,7 @@ static struct segment copy_segment(const struct segment *seg)
     return (struct segment){.base = seg->base,
                             .size = seg->size,
                             .file_size = seg->file_size,
+                            .trust = {seg->trust.appended, seg->trust.from, seg->trust.to, 0},
                             .offsets = index_copy(&seg->offsets),
                             .times = index_copy(&seg->times),
                             .first_timestamp = seg->first_timestamp,
@@ -169,6 +170,9 @@ bool store_log_view_done(struct store_log *log, struct store_view *view)
         struct segment *seg = &log->segments[first + i];
         struct segment *from = &copy->segments[i];
         seg->offsets.hint = from->offsets.hint;
+        if (from->trust.missed > 0) {
+            trust_note_miss(&seg->trust, from->trust.missed - 1);
+        }
         if (seg->first_timestamp == TIMESTAMP_UNKNOWN) {
             seg->first_timestamp = from->first_timestamp;
         }

@@ -63,6 +63,7 @@ struct store_span {
     uint32_t position;
     uint32_t length; /* 0: there is nothing */
     uint32_t first_size;
+    uint32_t verified_to; /* the position up to which a check has found all intact; 0: none */
     bool has_epoch;
 };
 
@@ -74,6 +75,15 @@ enum err store_log_find_span(struct store_log *log, const struct store_read_quer
  * nothing; it opens files that the view has just had open. */
 enum err store_log_read_span(struct store_log *log, const struct store_span *span,
                              const struct store_read_query *query, struct store_read *out) MUST_USE;
+
+/* ---- for readers that may check no CRC (store/segment/trust.h) ---- */
+
+/* Shortens a span so that it ends before damage. ERR_CORRUPT: its first batch is damaged. */
+enum err store_log_verify_span(struct store_log *log, struct store_span *span) MUST_USE;
+
+/* store_log_read() of such a span. `is_at_end`: the reader had all there was a moment ago. */
+enum err store_log_read_verified(struct store_log *log, const struct store_read_query *query,
+                                 bool is_at_end, struct store_read *out) MUST_USE;
 
 /* ---- aborted transactions: a thread brings them into the page cache ---- */
 

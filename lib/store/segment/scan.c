@@ -41,7 +41,10 @@ static enum err check_batch(struct window *w, const struct store_batch *batch, b
     uint32_t crc = batch->magic == WIRE_BATCH_MAGIC ? 0 : (uint32_t)crc32(0, NULL, 0);
     while (position < end) {
         struct slice part;
-        TRY(view(w, position, end - position, &part));
+        /* What the window has is used up first, so that no byte is read twice. */
+        bool is_in_window = position >= w->at && position < w->at + w->len;
+        uint32_t part_end = is_in_window ? (uint32_t)min_size(end, w->at + w->len) : end;
+        TRY(view(w, position, part_end - position, &part));
         crc = batch->magic == WIRE_BATCH_MAGIC ? crc32c(crc, part.data, part.len)
                                                : (uint32_t)crc32(crc, part.data, (uInt)part.len);
         position += (uint32_t)part.len;
@@ -60,6 +63,50 @@ enum err batch_verify(const struct store_batch *batch, bool nowait)
     enum err e = check_batch(&w, batch, &good);
     mem_free(w.bytes);
     return e == ERR_NONE && !good ? ERR_CORRUPT : e;
+}
+
+/* The CRC does not cover a base offset. One that is too high looks like a gap, until the next batch
+ * overlaps; so the header behind the piece is read too. */
+static enum err verify_batches(struct window *w, struct piece_scan *piece)
+{
+    uint32_t position = piece->from;
+    uint32_t certain_end = position; /* before the last batch if that follows a gap */
+    while (position < w->file_end) {
+        struct slice head;
+        struct store_batch batch;
+        TRY(view(w, position, WIRE_BATCH_HEADER, &head));
+        bool good = store_batch_parse(head, &batch) == ERR_NONE;
+        if (good && batch.base_offset < piece->next_offset) {
+            piece->end = certain_end;
+            return ERR_NONE;
+        }
+        if (good && batch.size > piece->end - position) {
+            break; /* readers ignore a part of a batch */
+        }
+        batch.position = position;
+        TRY(good ? check_batch(w, &batch, &good) : ERR_NONE);
+        if (!good) {
+            piece->end = position;
+            return ERR_NONE;
+        }
+        certain_end = batch.base_offset > piece->next_offset ? position : position + batch.size;
+        position += batch.size;
+        piece->next_offset = batch.last_offset + 1;
+    }
+    piece->whole_end = position;
+    return ERR_NONE;
+}
+
+enum err piece_verify(struct piece_scan *piece)
+{
+    uint32_t file_end = (uint32_t)min_size(piece->file_end, (size_t)piece->end + WIRE_BATCH_HEADER);
+    struct window w = {.file = piece->file,
+                       .bytes = mem_alloc(min_size(WINDOW_BYTES, file_end - piece->from)),
+                       .file_end = file_end,
+                       .nowait = piece->nowait};
+    enum err e = verify_batches(&w, piece);
+    mem_free(w.bytes);
+    return e;
 }
 
 /* Finds out whether a good batch begins at `position`; `*reason` says why not. */

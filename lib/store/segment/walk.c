@@ -6,6 +6,7 @@ static void start(struct walk *walk, struct store_file *file, uint32_t position,
                   bool nowait)
 {
     walk->damaged = NULL;
+    walk->trust = NULL;
     walk->nowait = nowait;
     walk->file = file;
     walk->position = position;
@@ -34,12 +35,13 @@ void walk_pinned(struct walk *walk, struct store_file *file, uint32_t position, 
     start(walk, file, position, end, false);
 }
 
-enum err walk_segment(struct walk *walk, struct store_log *log, const struct segment *seg,
+enum err walk_segment(struct walk *walk, struct store_log *log, struct segment *seg,
                       uint32_t position)
 {
     log->missed = seg->base;
     TRY(begin(walk, seg->file, position, seg->size, log->nowait));
     walk->damaged = seg->damage_count > 0 ? seg : NULL;
+    walk->trust = log->nowait || log->is_view ? &seg->trust : NULL;
     return ERR_NONE;
 }
 
@@ -58,8 +60,14 @@ static enum err fill(struct walk *walk)
     }
     walk->chunk_at = walk->position;
     walk->chunk_len = (uint32_t)min_size(walk->want, walk->end - walk->position);
-    return store_file_read(walk->file, store_room(walk->chunk, walk->chunk_len), walk->chunk_at,
-                           walk->nowait);
+    struct store_room into = store_room(walk->chunk, walk->chunk_len);
+    enum err e =
+        store_file_read(walk->file, into, walk->chunk_at, walk->nowait || walk->trust != NULL);
+    if (e != ERR_WOULD_BLOCK || walk->trust == NULL) {
+        return e;
+    }
+    trust_note_miss(walk->trust, walk->chunk_at);
+    return walk->nowait ? e : store_file_pread(walk->file, into, walk->chunk_at);
 }
 
 /* With `in_piece` the last batch may be incomplete, and is not returned. */

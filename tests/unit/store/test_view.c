@@ -164,6 +164,54 @@ START_TEST(only_appends_leave_a_view_current)
 }
 END_TEST
 
+#define FIRST_LOG LOG_BENCH_DIR "/00000000000000000000.log"
+
+static void flip_bit(struct log_bench *b, uint64_t position)
+{
+    int fd = -1;
+    uint8_t byte = 0;
+    size_t got = 0;
+    ASSERT(store_fs_open(b->fs, FIRST_LOG, STORE_OPEN_WRITE, &fd) == ERR_NONE);
+    ASSERT(store_fs_pread(b->fs, fd, store_room(&byte, 1), position, &got) == ERR_NONE);
+    byte ^= 0x10;
+    ASSERT(b->fs->ops->pwritev(b->fs->state, fd, &(struct slice){&byte, 1}, 1, position) ==
+           ERR_NONE);
+    store_fs_close(b->fs, fd);
+}
+
+static struct store_span span_of(struct log_bench *b, int64_t offset, uint32_t max_bytes)
+{
+    struct finding f = {.query = {offset, END, max_bytes, true}};
+    find(&f, b->log);
+    return f.result == ERR_NONE && store_log_verify_span(b->log, &f.span) == ERR_NONE
+               ? f.span
+               : (struct store_span){0};
+}
+
+/* Readers take the whole batches of a span, by their lengths. */
+START_TEST(a_verified_span_has_no_damaged_batch)
+{
+    enum { BATCH = 5, LENGTH_AT = 8, MAGIC_AT = 16 };
+    struct log_bench b;
+    start(&b);
+    struct store_span good = span_of(&b, BATCH * RECORDS, 1);
+    uint32_t end = good.position + good.length;
+    for (uint32_t at = 0; at < good.length; at++) {
+        if (at >= LENGTH_AT && at < MAGIC_AT) {
+            continue; /* a wrong length is a part of a batch, and no reader depends on the epoch */
+        }
+        flip_bit(&b, good.position + at);
+        ck_assert_uint_eq(span_of(&b, 0, end).length, good.position);
+        ck_assert_uint_eq(span_of(&b, 0, 2 * end).length, good.position);
+        flip_bit(&b, good.position + at);
+        ck_assert_uint_eq(span_of(&b, 0, end + 1).length, end + 1);
+    }
+    flip_bit(&b, end - 1);
+    ck_assert_uint_eq(span_of(&b, BATCH * RECORDS, 2 * end).length, 0);
+    log_bench_fini(&b);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("view");
@@ -172,5 +220,6 @@ int main(void)
     tcase_add_test(tc, a_view_finds_what_the_log_finds);
     tcase_add_test(tc, a_missing_index_is_rebuilt_by_the_view_and_written_by_the_log);
     tcase_add_test(tc, only_appends_leave_a_view_current);
+    tcase_add_test(tc, a_verified_span_has_no_damaged_batch);
     return unit_run(suite_create("view"), tc);
 }
