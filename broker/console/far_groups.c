@@ -124,6 +124,7 @@ static void on_groups(void *arg, enum err e, const void *response, struct net_re
     for (int32_t i = 0; i < request.groups_count; i++) {
         request.groups[i].group_id = groups->groups[i].group_id;
         request.groups[i].topics_count = -1; /* all */
+        request.groups[i].omit_overdue = true;
     }
     call(b, WIRE_API_OFFSET_FETCH, OFFSET_FETCH_VERSION, &request, on_offsets);
     arena_fini(&arena);
@@ -133,6 +134,7 @@ static void ask(struct far_broker *b)
 {
     struct wire_list_groups_request request;
     wire_init(&wire_msg_list_groups_request, &request);
+    request.omit_overdue = true;
     b->asked_ms = net_now_ms(b->far->broker->loop);
     call(b, WIRE_API_LIST_GROUPS, LIST_GROUPS_VERSION, &request, on_groups);
 }

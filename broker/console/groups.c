@@ -146,7 +146,8 @@ static void put_group(void *arg, const struct group_view *view)
 
 static void put_near(struct telling *t, const struct broker_groups *groups)
 {
-    struct group_visitor visitor = {.group = put_group, .offset = put_offset, .arg = t};
+    struct group_visitor visitor = {
+        .group = put_group, .offset = put_offset, .arg = t, .omits_overdue = true};
     size_t at = 0;
     for (struct group_shard *shard; (shard = broker_groups_next(groups, &at)) != NULL;) {
         if (group_shard_is_active(shard)) {

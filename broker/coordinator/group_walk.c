@@ -16,7 +16,8 @@ void group_walk_init(struct group_walk *walk, const struct broker_groups *groups
     size_t at = 0;
     for (const struct group_shard *shard; (shard = broker_groups_next(groups, &at)) != NULL;) {
         if (group_shard_is_active(shard)) {
-            group_shard_visit(shard, &(struct group_visitor){.group = add_id, .arg = walk});
+            group_shard_visit(shard, &(struct group_visitor){
+                                         .group = add_id, .arg = walk, .omits_overdue = true});
         }
     }
 }
@@ -29,7 +30,9 @@ bool group_walk_next(struct group_walk *walk, const struct group_visitor *visito
     struct slice id = walk->ids[walk->next++];
     const struct group_shard *shard = broker_groups_shard(walk->groups, id);
     if (shard != NULL && group_shard_is_active(shard)) {
-        group_shard_visit_one(shard, id, visitor);
+        struct group_visitor current = *visitor;
+        current.omits_overdue = true;
+        group_shard_visit_one(shard, id, &current);
     }
     return true;
 }

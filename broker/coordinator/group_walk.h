@@ -1,6 +1,6 @@
 /* A visit of this broker's groups that is spread over iterations of the main loop, as they may have
  * millions of offsets. Each group that exists from the beginning of the walk to its turn is visited
- * once, as it is then. */
+ * once, as it is then. Walks are about lag, so they omit what is overdue. */
 #ifndef BROKER_COORDINATOR_GROUP_WALK_H
 #define BROKER_COORDINATOR_GROUP_WALK_H
 

@@ -34,6 +34,7 @@ struct broker_log_ends {
     struct map partitions; /* struct watched */
     struct net_timer timer;
     uint64_t look;
+    bool of_all_groups;
     struct group_walk walk; /* of that look */
     size_t slice_offsets;
     int64_t walk_lag;
@@ -196,6 +197,8 @@ static void note_own_end(const struct broker_log_ends *ends, struct watched *wat
     const struct replica *r = broker_replica(ends->broker, watched->topic_id, index_of(watched));
     if (r != NULL && r->part.role == PARTITION_ROLE_LEADER) {
         log_end_note(&watched->end, r->part.high_watermark, net_now_ms(ends->broker->loop));
+        log_marks_note_log(&watched->end.marks, r->part.state.leader_epoch,
+                           r->part.log_start_offset);
         watched->valid_until_ms = net_now_ms(ends->broker->loop) + VALID_MS;
     }
 }
@@ -315,7 +318,9 @@ static void look(void *arg)
 {
     struct broker_log_ends *ends = arg;
     net_loop_set_cause(ends->broker->loop, "task", "group lag");
-    if (ends->broker->image != NULL && !watch_some(ends)) {
+    if (!ends->of_all_groups) {
+        ends->look++;
+    } else if (ends->broker->image != NULL && !watch_some(ends)) {
         net_timer_set(&ends->timer, 0);
         return;
     }
@@ -325,10 +330,11 @@ static void look(void *arg)
 
 /* ---- life ---- */
 
-struct broker_log_ends *broker_log_ends_new(struct broker *broker)
+struct broker_log_ends *broker_log_ends_new(struct broker *broker, bool of_all_groups)
 {
     struct broker_log_ends *ends = MEM_NEW(struct broker_log_ends);
     ends->broker = broker;
+    ends->of_all_groups = of_all_groups;
     ends->peers = broker_peers_new(broker, "lag");
     ends->outbox = outbox_new(broker, ends->peers, &list_offsets, ends);
     net_timer_init(&ends->timer, broker->loop, look, ends);

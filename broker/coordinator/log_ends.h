@@ -3,7 +3,7 @@
  * Every few seconds the leaders are queried for the ends of the logs, and for the timestamps of the
  * records at the committed offsets. Where there is none (the leader is Apache Kafka or an earlier
  * release, or the record cannot be read), the history of the log's end gives a lower bound.
- * Runs only while somebody wants to know (craft.http.listener). */
+ * Runs only while somebody wants to know: craft.http.listener, or the expiry of offsets. */
 #ifndef BROKER_LOG_ENDS_H
 #define BROKER_LOG_ENDS_H
 
@@ -66,7 +66,8 @@ double log_end_age_s(const struct log_end *end, int64_t offset, int64_t now_ms);
 
 /* ---- all logs (log_ends.c) ---- */
 
-struct broker_log_ends *broker_log_ends_new(struct broker *broker);
+/* Without `of_all_groups` it queries only what broker_log_ends_watch() names. */
+struct broker_log_ends *broker_log_ends_new(struct broker *broker, bool of_all_groups);
 
 /* NULL is allowed. */
 void broker_log_ends_free(struct broker_log_ends *ends);

@@ -104,6 +104,9 @@ enum err group_shard_list(const struct group_shard *shard,
     *groups = ARENA_ARRAY(arena, shard->groups.count, struct wire_list_groups_response_groups);
     size_t at = 0;
     for (const struct group *g; (g = map_next(&shard->groups, &at)) != NULL;) {
+        if (request->omit_overdue && group_is_overdue(g)) {
+            continue;
+        }
         const char *state = group_listed_state(g);
         const char *type = group_type_of(g)->name;
         if (!passes(request->types_filter, request->types_filter_count, type) ||

@@ -21,7 +21,7 @@ static inline bool group_offset_is_visible(const struct group_offset *o, bool to
     return o->committed && !o->was_orphan && !topic_is_gone;
 }
 
-/* Writes the tombstones of all orphans. */
-void group_orphans_remove(struct step *s);
+/* Writes the tombstones of the group's orphans. */
+void group_orphans_remove(struct tombstones *t, const struct group *g);
 
 #endif

@@ -18,7 +18,7 @@ struct broker_metrics *broker_metrics_new(struct broker *broker,
     m->node.door = broker->door;
     m->node.node = broker->node;
     m->node.started_s = started_s;
-    m->log_ends = broker_log_ends_new(broker);
+    m->log_ends = broker_log_ends_new(broker, true);
     return m;
 }
 

@@ -161,7 +161,7 @@ static void list_groups(struct sync *s)
             r->shards = GROW(&s->req->arena, r->shards, r->shards_count);
             r->shards[r->shards_count++] = i;
             group_shard_visit(s->shard,
-                              &(struct group_visitor){see_group, see_offset, s, see_share});
+                              &(struct group_visitor){see_group, see_offset, s, see_share, false});
             end_group(s);
         }
     }

@@ -424,7 +424,8 @@ const struct setting settings_server_rows[] = {
     ACTS("offsets.retention.check.interval.ms", LONG, "600000", "1..", READ_ONLY, NULL,
          "How often expired offsets are removed."),
     ACTS("offsets.retention.minutes", INT, "10080", "1..", READ_ONLY, NULL,
-         "Offsets of an empty group expire after this time."),
+         "Offsets of an empty group expire after this time. Unset, those that are within their log "
+         "stay for a year."),
     KNOWN("offsets.topic.compression.codec", INT, "0", NULL, READ_ONLY, NULL),
     ACTS("offsets.topic.num.partitions", INT, "50", "1..", READ_ONLY, NULL,
          "Partitions of the offsets topic; not to be changed later."),

@@ -108,6 +108,7 @@ static enum err fetch_offsets(struct cli *cli, const struct batch *batch)
     for (int32_t i = 0; i < batch->count; i++) {
         request.groups[i].group_id = batch->names[i];
         request.groups[i].topics_count = -1; /* all */
+        request.groups[i].omit_overdue = true;
     }
     const void *body = NULL;
     TRY(client_call_once(

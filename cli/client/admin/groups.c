@@ -293,7 +293,8 @@ enum err group_list(struct cli *cli, struct group_list *list)
     struct wire_list_groups_request request = {.states_filter = (struct slice *)list->states,
                                                .states_filter_count = list->state_count,
                                                .types_filter = (struct slice *)list->types,
-                                               .types_filter_count = list->type_count};
+                                               .types_filter_count = list->type_count,
+                                               .omit_overdue = list->omits_overdue};
     list->items = ARENA_ARRAY(&cli->arena, 1, struct group_listing);
     list->failed_broker = -1;
     TRY(cluster_refresh(cli, &SLICE_NULL, 0));

@@ -87,6 +87,7 @@ struct group_list {
     int32_t state_count;
     const struct slice *types;
     int32_t type_count;
+    bool omits_overdue;          /* groups that Apache Kafka would have expired */
     struct group_listing *items; /* the answer, by name */
     int32_t count;
     int32_t failed_broker; /* −1, or one that could not be asked */

@@ -99,7 +99,7 @@ static void look_at_brokers(struct cli *cli, json_t *look, struct log_dir_sizes 
 
 static void look_at_groups(struct cli *cli, json_t *look)
 {
-    struct group_list list = {0};
+    struct group_list list = {.omits_overdue = true};
     struct group_lags lags = {0};
     add(look, "unlisted", group_list(cli, &list) != ERR_NONE);
     group_lags_of(cli, &list, &lags);

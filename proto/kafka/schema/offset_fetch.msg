@@ -13,6 +13,8 @@ request 0-10 flexible 6+
             Name string 8-9 ignorable
             TopicId uuid 10+ ignorable
             PartitionIndexes []int32
+        # craft's own, if Topics is null: no offset that Apache Kafka would have expired.
+        OmitOverdue bool tag 350 ignorable
     RequireStable bool 7+
 
 response 0-10 flexible 6+
