@@ -135,6 +135,8 @@ static void fill_queues(struct broker_queues *queues, struct arena *arena,
                 .acquired = q.census.acquired,
                 .backing_off = q.census.backing_off,
                 .archiving = q.census.archiving,
+                .retried = q.census.retried,
+                .is_full = q.census.is_full,
                 .oldest_age_ms = q.oldest_age_ms,
                 .dead_letter_failure =
                     q.letter_failure == QUEUE_LETTER_OK

@@ -3,16 +3,20 @@
 
 #include "broker/metrics/private.h"
 
-enum { LAG, OLDEST, ACQUIRED, BACKING_OFF, LETTERS_WAITING, CONSUMERS, DELIVERIES };
+enum { LAG, OLDEST, ACQUIRED, BACKING_OFF, RETRIED, LETTERS_WAITING, CONSUMERS, DELIVERIES };
 
 #define SHARE(what) "craft_share_" what
 static const struct metric partitions[] = {
     [LAG] = {SHARE("lag"), METRIC_GAUGE, "Records that the group has not finished."},
     [OLDEST] = {SHARE("oldest_record_age_seconds"), METRIC_GAUGE,
-                "Age of the first record that waits for a consumer or is held by one."},
+                "Age of the first record that waits for a consumer or is held by one, and is not "
+                "retried."},
     [ACQUIRED] = {SHARE("records_acquired"), METRIC_GAUGE, "Records that consumers hold."},
     [BACKING_OFF] = {SHARE("records_backing_off"), METRIC_GAUGE,
                      "Records that wait for the end of their redelivery back-off."},
+    [RETRIED] =
+        {SHARE("records_retried"), METRIC_GAUGE,
+         "Records that have failed five times and are kept, as the group has no delivery limit."},
     [LETTERS_WAITING] = {SHARE("dead_letters_waiting"), METRIC_GAUGE,
                          "Records whose dead letters are not written yet."},
     [CONSUMERS] = {SHARE("consumers"), METRIC_GAUGE, "Share sessions that use the partition."},
@@ -59,6 +63,7 @@ static void add_partitions(struct broker_queues *queues, struct metrics_page *pa
         row[LAG] = (double)report.census.lag;
         row[ACQUIRED] = (double)report.census.acquired;
         row[BACKING_OFF] = (double)report.census.backing_off;
+        row[RETRIED] = (double)report.census.retried;
         row[LETTERS_WAITING] = (double)report.census.archiving;
         row[CONSUMERS] = report.sessions;
         row[DELIVERIES] = (double)report.deliveries;

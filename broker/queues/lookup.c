@@ -2,6 +2,7 @@
 #include "broker/queues/private.h"
 #include "broker/replica/log/start.h"
 #include "broker/replica/log/txn.h"
+#include "metadata/defaults.h"
 #include "metadata/features/supported.h"
 #include "metadata/settings/group.h"
 #include "metadata/settings/rows.h"
@@ -53,7 +54,7 @@ void queue_partition_configure(struct queue_partition *p)
     struct settings_view view = broker_settings_view(broker);
     struct slice group = p->key.group;
     struct arena arena = {0};
-    p->window.rules = (struct share_rules){
+    struct share_rules rules = {
         .lock_ms = settings_group_int(&view, group, "share.record.lock.duration.ms"),
         .delivery_limit = settings_group_int(&view, group, "share.delivery.count.limit"),
         .locks_max = settings_group_int(&view, group, "share.partition.max.record.locks"),
@@ -61,6 +62,11 @@ void queue_partition_configure(struct queue_partition *p)
         .backoff_max_ms = settings_group_int(&view, group, "craft.share.redelivery.backoff.max.ms"),
         .may_renew = settings_group_bool(&view, group, "share.renew.acknowledge.enable"),
         .dead_letters = queue_letter_topic(p, &arena) != NULL};
+    rules.retries =
+        metadata_has_safe_defaults(broker->image) && !rules.dead_letters &&
+        settings_group_effective(&view, group, "share.delivery.count.limit", &arena).source ==
+            SETTINGS_SOURCE_DEFAULT;
+    share_window_configure(&p->window, &rules);
     const char *isolation = settings_group_str(&view, group, "share.isolation.level", &arena);
     p->read_committed = settings_list_has(slice_str(isolation), "read_committed");
     arena_fini(&arena);

@@ -80,11 +80,13 @@ static bool plan_read(struct queue_partition *p, struct replica *r, struct share
     demand->end_offset = queue_partition_end(p, r);
     demand->now_ms = queue_now_ms(p);
     demand->bytes_max = (uint32_t)min_i64(demand->bytes_max, QUEUE_READ_BYTES_MAX);
-    *out = (struct queue_headers_query){.piece = {.end_offset = demand->end_offset,
-                                                  .max_bytes = demand->bytes_max,
-                                                  .min_one = true},
-                                        .with_aborted = p->read_committed};
-    return share_window_plan(&p->window, demand, &out->piece.offset, &out->last_offset);
+    *out =
+        (struct queue_headers_query){.piece = {.end_offset = demand->end_offset, .min_one = true},
+                                     .with_aborted = p->read_committed};
+    bool has_any = share_window_plan(&p->window, demand, &out->piece.offset, &out->last_offset);
+    /* A retried record may lie anywhere on the disk: no more than its batch is read and checked. */
+    out->piece.max_bytes = out->piece.offset == out->last_offset ? 0 : demand->bytes_max;
+    return has_any;
 }
 
 /* `*out` has the batches that the demand may take, or is NULL; the caller frees it. */

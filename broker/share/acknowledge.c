@@ -10,7 +10,7 @@ static void give_up(struct share_window *w, struct share_run *run)
 /* What is AVAILABLE below the start of the log is archived by share_window_retain(). */
 static void release(struct share_window *w, struct share_run *run)
 {
-    if (run->delivery_count >= w->rules.delivery_limit) {
+    if (run->delivery_count >= w->rules.delivery_limit && !w->rules.retries) {
         give_up(w, run);
     } else {
         share_runs_change(w, run, SHARE_AVAILABLE);

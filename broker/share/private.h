@@ -20,6 +20,13 @@ static inline bool share_run_is(const struct share_run *run, enum share_delivery
     return run->state == (int8_t)state && run->write == SHARE_WRITE_NONE;
 }
 
+/* It has failed as often as the limit says. */
+static inline bool share_run_is_retried(const struct share_window *w, const struct share_run *run)
+{
+    return w->rules.retries && (run->state == SHARE_AVAILABLE || run->state == SHARE_ACQUIRED) &&
+           run->delivery_count - (run->state == SHARE_ACQUIRED) >= w->rules.delivery_limit;
+}
+
 /* The index of the run that has the offset; 0 below the start, `count` from the end on. */
 size_t share_runs_find(const struct share_window *w, int64_t offset);
 
@@ -37,7 +44,7 @@ void share_runs_change(struct share_window *w, struct share_run *run,
 /* Archives what is AVAILABLE from `first` to `last`, which may lie behind the end. */
 void share_runs_discard(struct share_window *w, int64_t first, int64_t last);
 
-/* After every change: joins equal neighbours, moves the start, and counts `unfinished`. */
+/* After every change: joins equal neighbours, moves the start, and counts. */
 void share_runs_tidy(struct share_window *w);
 
 #endif

@@ -1,14 +1,21 @@
 /* Loading a window from its stored state, and storing its transitions. */
 #include "broker/share/private.h"
 
+enum { RETRY_MS = 1000 }; /* the first back-off of a retried record */
+
+static int64_t doubled(int64_t ms, int times)
+{
+    return times < 0 ? 0 : ms << min_i64(times, 31);
+}
+
 /* When records may be delivered again after so many deliveries. */
 static int64_t backoff_end_ms(const struct share_rules *rules, int16_t deliveries, int64_t now_ms)
 {
-    if (rules->backoff_ms <= 0 || deliveries <= 0) {
-        return 0;
+    int64_t delay_ms = doubled(rules->backoff_ms, deliveries - 1);
+    if (rules->retries) {
+        delay_ms = max_i64(delay_ms, doubled(RETRY_MS, deliveries - rules->delivery_limit));
     }
-    int64_t delay_ms = (int64_t)rules->backoff_ms << min_i64(deliveries - 1, 31);
-    return now_ms + min_i64(delay_ms, rules->backoff_max_ms);
+    return delay_ms == 0 ? 0 : now_ms + min_i64(delay_ms, rules->backoff_max_ms);
 }
 
 /* ---- loading ---- */
@@ -88,9 +95,17 @@ bool share_window_matches(const struct share_window *w, const struct share_state
 
 /* ---- writing ---- */
 
-static void add_range(struct buf *ranges, const struct share_run *run)
+/* What the write makes of a run. Behind a retried record, finished ones pile up for as long as the
+ * log has it. They get the state and the count that override all others, and so form one range. */
+static struct share_range outcome_of(const struct share_window *w, const struct share_run *run)
 {
-    struct share_range range = {run->first, run->last, run->next, run->delivery_count};
+    return w->joins_finished && share_is_final(run->next)
+               ? (struct share_range){run->first, run->last, SHARE_ARCHIVED, INT16_MAX}
+               : (struct share_range){run->first, run->last, run->next, run->delivery_count};
+}
+
+static void add_range(struct buf *ranges, struct share_range range)
+{
     if (ranges->len > 0) {
         struct share_range *before = (void *)(ranges->data + ranges->len - sizeof range);
         if (before->last + 1 == range.first && before->state == range.state &&
@@ -108,6 +123,7 @@ void share_window_write_begin(struct share_window *w, struct buf *ranges, struct
     ASSERT(!w->writing);
     w->queued = false;
     w->writing = true;
+    w->joins_finished = w->retried > 0;
     buf_reset(ranges);
     int64_t start = w->start;
     int64_t complete = 0;
@@ -122,7 +138,7 @@ void share_window_write_begin(struct share_window *w, struct buf *ranges, struct
         }
         complete += is_final ? share_run_length(run) : 0;
         if (changes) {
-            add_range(ranges, run);
+            add_range(ranges, outcome_of(w, run));
         }
     }
     w->saved_max = max_i64(w->saved_max, start);
@@ -135,13 +151,14 @@ void share_window_write_begin(struct share_window *w, struct buf *ranges, struct
 static void commit(const struct share_window *w, struct share_run *run, int64_t now_ms)
 {
     bool comes_again = run->next == SHARE_AVAILABLE;
+    struct share_range outcome = outcome_of(w, run);
     *run = (struct share_run){
         .first = run->first,
         .last = run->last,
         .due_ms = comes_again ? backoff_end_ms(&w->rules, run->delivery_count, now_ms) : 0,
         .size = comes_again ? run->size : 0,
-        .delivery_count = run->delivery_count,
-        .state = run->next,
+        .delivery_count = outcome.delivery_count,
+        .state = outcome.state,
         .rejected = run->next == SHARE_ARCHIVING && run->rejected};
 }
 

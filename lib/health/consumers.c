@@ -53,47 +53,114 @@ static void check_group(const struct evaluation *e, const struct health_group *g
     }
 }
 
-/* One finding for each share group that is not in `reported`, and is added to it. */
-static void check_queues(const struct evaluation *e, bool of_dead_letters, struct map *reported)
+/* ---- share groups ---- */
+
+/* The sum or the worst of a group's partitions. */
+struct queue {
+    struct slice id;
+    struct slice dead_letter_failure;
+    int64_t oldest_age_ms;
+    int64_t retried;
+    bool is_full;
+};
+
+static void add_queues(const struct evaluation *e,
+                       const struct wire_describe_broker_stats_response *stats, struct map *queues)
 {
-    for (size_t i = 0; i < e->facts->broker_count; i++) {
-        const struct wire_describe_broker_stats_response *stats = e->facts->brokers[i].stats;
-        for (int32_t k = 0; stats != NULL && k < stats->queues_count; k++) {
-            struct wire_describe_broker_stats_response_queues *q = &stats->queues[k];
-            bool applies = of_dead_letters ? !slice_is_null(q->dead_letter_failure)
-                                           : q->oldest_age_ms >= HEALTH_GROUP_LAG_MS;
-            if (!applies || map_put(reported, q->group_id, q) != NULL) {
-                continue;
-            }
-            const char *id = arena_str(e->arena, q->group_id);
-            if (of_dead_letters) {
-                health_fail(health_add(e->report, HEALTH_GROUP, id,
-                                       "it cannot write its dead letters: %.*s",
-                                       SLICE_ARG(q->dead_letter_failure)),
-                            "dead_letters", HEALTH_NOBODY,
-                            "they are kept and retried, and the queue stalls behind them. The "
-                            "leader's log has the details");
-                health_name_problem(e->report, "dead_letters");
-            } else {
-                health_warn(health_add(e->report, HEALTH_GROUP, id,
-                                       "it has a record waiting for %" PRId64 " min",
-                                       q->oldest_age_ms / 60000),
-                            "queue_lags", HEALTH_NOBODY, "start or add consumers");
-                health_advise(e->report,
-                              "or, if it is unused, delete the group with its progress; this "
-                              "warning then ends within a minute",
-                              HINT("group delete", .names = {q->group_id}));
-                health_name_problem(e->report, "queue_lags");
-            }
+    for (int32_t i = 0; stats != NULL && i < stats->queues_count; i++) {
+        const struct wire_describe_broker_stats_response_queues *from = &stats->queues[i];
+        struct queue *q = map_get(queues, from->group_id);
+        if (q == NULL) {
+            q = ARENA_NEW(e->arena, struct queue);
+            q->id = from->group_id;
+            map_put(queues, q->id, q);
         }
+        if (!slice_is_null(from->dead_letter_failure)) {
+            q->dead_letter_failure = from->dead_letter_failure;
+        }
+        q->oldest_age_ms = max_i64(q->oldest_age_ms, from->oldest_age_ms);
+        q->retried += from->retried;
+        q->is_full |= from->is_full;
     }
+}
+
+static void advise_ways_out(const struct evaluation *e, const struct queue *q)
+{
+    health_advise(e->report, "to set them aside, create a dead-letter topic",
+                  HINT("topic create", .names = {slice_str("dlq.NAME")},
+                       .options = {"--config", "errors.deadletterqueue.group.enable=true"}));
+    health_advise(e->report, "and give it to the group",
+                  HINT("config set group",
+                       .names = {q->id, slice_str("errors.deadletterqueue.topic.name=dlq.NAME"),
+                                 slice_str("errors.deadletterqueue.copy.record.enable=true")}));
+    health_advise(
+        e->report, "or set a delivery limit, which loses them",
+        HINT("config set group", .names = {q->id, slice_str("share.delivery.count.limit=5")}));
+}
+
+static void report_retries(const struct evaluation *e, const struct queue *q)
+{
+    struct health_finding *f =
+        health_add(e->report, HEALTH_GROUP, arena_str(e->arena, q->id),
+                   "it retries %" PRId64 " record%s that failed five times or more", q->retried,
+                   q->retried == 1 ? "" : "s");
+    if (q->is_full) {
+        health_fail(f, "queue_full", HEALTH_NOBODY,
+                    "a partition has no room for more, so its new records are not delivered, and "
+                    "retention may delete them: have the consumers accept or reject these");
+        advise_ways_out(e, q);
+        health_name_problem(e->report, "queue_full");
+    } else {
+        health_warn(f, "queue_retries", HEALTH_NOBODY,
+                    "they are delivered until a consumer accepts or rejects them");
+        advise_ways_out(e, q);
+    }
+}
+
+/* True: there is a finding. */
+static bool check_queue(const struct evaluation *e, const struct queue *q)
+{
+    const char *id = arena_str(e->arena, q->id);
+    bool lags = q->oldest_age_ms >= HEALTH_GROUP_LAG_MS && !q->is_full;
+    if (!slice_is_null(q->dead_letter_failure)) {
+        health_fail(health_add(e->report, HEALTH_GROUP, id,
+                               "it cannot write its dead letters: %.*s",
+                               SLICE_ARG(q->dead_letter_failure)),
+                    "dead_letters", HEALTH_NOBODY,
+                    "they are kept and retried, and the queue stalls behind them. The "
+                    "leader's log has the details");
+        health_name_problem(e->report, "dead_letters");
+        return true;
+    }
+    if (q->retried > 0) {
+        report_retries(e, q);
+    }
+    if (lags) {
+        health_warn(health_add(e->report, HEALTH_GROUP, id,
+                               "it has a record waiting for %" PRId64 " min",
+                               q->oldest_age_ms / 60000),
+                    "queue_lags", HEALTH_NOBODY, "start or add consumers");
+        health_advise(e->report,
+                      "or, if it is unused, delete the group with its progress; this "
+                      "warning then ends within a minute",
+                      HINT("group delete", .names = {q->id}));
+        health_name_problem(e->report, "queue_lags");
+    }
+    return lags || q->retried > 0;
 }
 
 void health_check_groups(const struct evaluation *e)
 {
     struct map reported = {0};
-    check_queues(e, true, &reported);
-    check_queues(e, false, &reported);
+    for (size_t i = 0; i < e->facts->broker_count; i++) {
+        add_queues(e, e->facts->brokers[i].stats, &reported);
+    }
+    size_t at = 0;
+    for (const struct queue *q; (q = map_next(&reported, &at)) != NULL;) {
+        if (!check_queue(e, q)) {
+            map_remove(&reported, q->id);
+        }
+    }
     for (size_t i = 0; i < e->facts->group_count; i++) {
         if (map_get(&reported, e->facts->groups[i].id) == NULL) {
             check_group(e, &e->facts->groups[i]);

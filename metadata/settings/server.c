@@ -163,7 +163,7 @@ const struct setting settings_server_rows[] = {
     KNOWN("group.share.assignor.offload.enable", BOOLEAN, "true", NULL, CLUSTER_WIDE, NULL),
     KNOWN("group.share.assignors", LIST, "simple", NULL, READ_ONLY, NULL),
     ACTS("group.share.delivery.count.limit", INT, "5", "2..10", READ_ONLY, NULL,
-         "A record is archived after this many deliveries."),
+         "A record is archived after this many deliveries. Unset, only with a dead-letter topic."),
     KNOWN_INTERNAL("group.share.enable", BOOLEAN, "false", NULL, READ_ONLY, NULL),
     ACTS("group.share.heartbeat.interval.ms", INT, "5000", "1..", READ_ONLY, NULL,
          "Heartbeat interval of a share group's members."),

@@ -129,7 +129,7 @@ const struct setting settings_group_rows[] = {
     ACTS("share.auto.offset.reset", STRING, "latest", "@reset", DYNAMIC, NULL,
          "Where a share group begins in a partition that is new to it."),
     ACTS("share.delivery.count.limit", INT, "5", "2..", DYNAMIC, "group.share.delivery.count.limit",
-         "A record is archived after this many deliveries."),
+         "A record is archived after this many deliveries. Unset, only with a dead-letter topic."),
     ACTS("share.heartbeat.interval.ms", INT, "5000", "1..", DYNAMIC,
          "group.share.heartbeat.interval.ms", "Heartbeat interval of a share group's members."),
     ACTS("share.isolation.level", STRING, "read_uncommitted", "read_committed|read_uncommitted",

@@ -165,6 +165,13 @@ groups:
         annotations:
           summary: 'a record has waited minutes for the share group {{ printf "%q" $labels.target }}'
           action: 'check that its members are running, or add more: craft group describe {{ if match "^[A-Za-z0-9_][A-Za-z0-9._-]*$" $labels.target }}{{ $labels.target }}{{ else }}GROUP{{ end }}'
+      - alert: CraftQueueFull
+        expr: max by (cluster, target) (craft_health_finding{problem="queue_full"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'the share group {{ printf "%q" $labels.target }} retries so many failing records that it gets no new ones'
+          action: 'fix its consumers, or give it a dead-letter topic or a delivery limit: craft doctor'
       - alert: CraftDeadLettersWait
         expr: >-
           label_replace(sum by (cluster, group, topic) (craft_share_dead_letters_waiting) > 0, "target", "$1", "group", "(.*)")

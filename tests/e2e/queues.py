@@ -71,6 +71,11 @@ class Queue:
         self.ask_coordinator("DeleteShareGroupState", 0)
         self.initialize(epoch, start)
 
+    def store_failures(self, records: int) -> None:
+        """As if the first records had been released five times. No member has fetched yet."""
+        self.ask_coordinator("WriteShareGroupState", 0, StateEpoch=1, StateBatches=[
+            {"LastOffset": records - 1, "DeliveryCount": 5}])
+
     def stored_start(self) -> int:
         return int(self.ask_coordinator("ReadShareGroupStateSummary", 1)["StartOffset"])
 

@@ -662,6 +662,17 @@ def clients_misbehave(cluster: Watched, watch: Prometheus) -> None:
             produce_all(cluster, topic, [{"value": b"x"}], **{"enable.idempotence": True})
 
 
+@scenario("CraftQueueFull")
+def a_queue_fills_with_failing_records(cluster: Watched, watch: Prometheus) -> None:
+    cluster.run("kafka-features", "upgrade", "--feature", "craft.defaults.version=1")
+    queue = Queue(cluster.dial, new_topic(cluster, "jobs", replicas=1))
+    for _ in range(20):
+        queue.produce(1000, value=b"x")
+    queue.store_failures(20000)
+    with queue.member() as member, watch.raises("CraftQueueFull"):
+        member.take()
+
+
 @scenario("CraftClockOff CraftClockUnconfirmed CraftTransactionHangs", brokers=2)
 def an_hour_passes_without_a_coordinator(cluster: Watched, watch: Prometheus) -> None:
     for topic, id in ("t", "1"), ("__transaction_state", "2"):

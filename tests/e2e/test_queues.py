@@ -4,11 +4,12 @@ import re
 import time
 from contextlib import ExitStack
 
+from advice import await_finding, follow
 from batches import AT_ATTRIBUTES, GZIP, batch, seal
 from cli_lib import at
 from confluent_kafka import Message
 from guarded import Guarded, Session
-from lib import Cluster, Error, case, main, metric, read_all, scrape, unique, wait_for
+from lib import IS_FULL, Cluster, Error, case, main, metric, read_all, scrape, unique, wait_for
 from queues import (ACCEPT, GAP, PATIENCE_S, REJECT, RELEASE, RENEW, TOPIC, Member, Queue, acquired,
                     offsets_in)
 from txn import producer_of, write
@@ -451,6 +452,98 @@ def a_new_leader_goes_on(cluster: Cluster) -> None:
     cluster.start("broker-3")
     queue.wait_for_start(4)
     assert {header(m, "offset") for m in letters_in(cluster, target)} == {"0"}
+
+
+# ---- retries ----
+def set_level(cluster: Cluster, level: int) -> None:
+    at(cluster, "feature", "upgrade" if level else "downgrade", f"craft.defaults.version={level}")
+    cluster.settle()
+
+
+def release_five_times(queue: Queue, member: Member) -> None:
+    queue.produce(1)
+    for count in range(1, 6):
+        assert member.take() == [(0, 0, count)]
+        assert member.acknowledge((0, 0, RELEASE)) == 0
+
+
+@case
+def a_record_is_retried_only_without_a_limit_and_without_dead_letters(cluster: Cluster) -> None:
+    letters = topic_on(cluster, unique("dlq.limit"), [1], **ENABLED)
+    for level, settings in ((0, {}), (1, {"share_delivery_count_limit": 5}),
+                            (1, {"errors_deadletterqueue_topic_name": letters})):
+        set_level(cluster, level)
+        queue = queue_on(cluster, [1], 0, **settings)
+        with queue.member() as ann:
+            release_five_times(queue, ann)
+            queue.wait_for_start(1)
+    queue = queue_on(cluster, [1])
+    with queue.member() as ann:
+        release_five_times(queue, ann)
+        assert gauge(cluster, queue, "records_retried") == 1
+        assert ann.take(MaxWaitMs=LONG_MS) == [(0, 0, 6)]
+        assert ann.acknowledge((0, 0, REJECT)) == 0
+        queue.wait_for_start(1)
+
+
+@case
+def scattered_failures_do_not_stop_a_queue(cluster: Cluster) -> None:
+    failing = 5000 if IS_FULL else 300
+    set_level(cluster, 1)
+    queue = queue_on(cluster, [1, 2], share_partition_max_record_locks=2000 if IS_FULL else 100)
+    for _ in range(failing // 25):
+        queue.produce(100)
+    counts: dict[int, int] = {}
+    with queue.member() as ann:
+        acks: list[tuple[int, int, int]] = []
+        while len(counts) < 4 * failing or min(counts[at] for at in range(0, 4 * failing, 4)) < 5:
+            got = {at: count for first, last, count in acquired(ann.fetch(acks))
+                   for at in range(first, last + 1)}
+            assert all(at % 4 == 0 or at not in counts for at in got), got
+            counts |= got
+            acks = [(at, at, ACCEPT if at % 4 else RELEASE) for at in got]
+        ann.fetch(acks, MaxRecords=0)
+    queue.call(1, "AlterPartitionReassignments", 0, TimeoutMs=60000, Topics=[
+        {"Name": queue.topic, "Partitions": [{"Replicas": [2]}]}])
+    wait_for(lambda: queue.leader() == 2, PATIENCE_S, "a new leader")
+    queue.produce(1)
+    with queue.member() as bob:
+        wait_for(lambda: (4 * failing, 4 * failing, 1) in bob.take(), PATIENCE_S, "the new record")
+        assert gauge(cluster, queue, "records_retried") == failing
+        finding = await_finding(cluster.bootstrap, "queue_retries", queue.group)
+        assert finding["result"] == "doubtful" and f"retries {failing} records" in finding["finding"]
+    at(cluster, "topic", "delete", queue.topic)
+
+
+@case
+def the_advice_for_retried_records_sets_them_aside(cluster: Cluster) -> None:
+    set_level(cluster, 1)
+    queue, name = queue_on(cluster, [1]), unique("aside")
+    with queue.member() as ann:
+        release_five_times(queue, ann)
+
+        def fail_again() -> None:
+            assert ann.take() == [(0, 0, 6)] and ann.acknowledge((0, 0, RELEASE)) == 0
+            queue.wait_for_start(1)
+        follow(cluster.bootstrap, "queue_retries", target=queue.group, steps=2, values={"NAME": name},
+               then=lambda: (cluster.settle(), fail_again()),
+               is_intact=lambda: [letter.value() for letters in read_all(
+                   cluster, f"dlq.{name}").values() for letter in letters] == [b"value 0"])
+
+
+@case
+def a_queue_that_is_full_of_retried_records_fails_the_doctor(cluster: Cluster) -> None:
+    set_level(cluster, 1)
+    queue = queue_on(cluster, [1])
+    for _ in range(21):
+        queue.produce(1000, value=b"x")
+    queue.store_failures(20000)
+    with queue.member() as ann:
+        assert ann.take() == [(0, 0, 6)] and ann.take() == [(1, 1, 6)]
+        assert await_finding(cluster.bootstrap, "queue_full", queue.group)["result"] == "FAILED"
+        follow(cluster.bootstrap, "queue_full", lambda: queue.stored_start() == 0,
+               target=queue.group, steps=2, values={"NAME": unique("aside")})
+    at(cluster, "topic", "delete", queue.topic)
 
 
 main(needs_nodes=True, controllers=1, overrides=[

@@ -30,6 +30,8 @@ response 0 flexible 0+
         Archiving int64
         OldestAgeMs int64                    # 0: no record waits; -1: not known yet
         DeadLetterFailure string nullable    # why the last dead letter was not written
+        Retried int64 tag 0                  # records past the delivery limit that are kept
+        IsFull bool tag 1                    # of those, so that no new record is delivered
     # Tiered storage. The lag is that of the partitions led here.
     StoreName string nullable default null tag 0        # null: this broker has no object store
     StoreFailingSinceMs int64 default -1 tag 1          # -1: the last request has succeeded

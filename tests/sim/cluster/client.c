@@ -223,7 +223,7 @@ bool sim_client_group_is_set(const struct sim_client *c, const char *group)
 {
     return !slice_is_null(metadata_config_get(sim_checks_image(c->world->checks),
                                               METADATA_CONFIG_GROUP, slice_str(group),
-                                              slice_str("share.delivery.count.limit")));
+                                              slice_str("share.auto.offset.reset")));
 }
 
 bool sim_client_leader(struct sim_client *c, const char *topic, int32_t partition,

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "jepsen/queue/consumer/consumer.h"
 #include "proto/kafka/share_state.h"
+#include "metadata/defaults.h"
 #include "tests/sim/cluster/check/ledger.h"
 #include "tests/sim/cluster/load.h"
 
@@ -201,11 +202,19 @@ void sim_queue_acquired(void *machine, const struct share_key *key, const struct
 
 /* ---- the group's settings ---- */
 
+/* With limit=0 the group sets none. Where it then has none, X-SHARE-UNSEEN excuses no record. */
+enum { LIMIT_UNSET = 0, DEFAULT_LIMIT = 5 };
+
 static struct queue_rules rules_of(const struct sim_load *load)
 {
     int64_t backoff_us = sim_load_int(load, "backoff", 0) * SIM_MS;
+    int64_t limit = sim_load_int(load, "limit", DEFAULT_LIMIT);
+    bool retries = sim_load_str(load, "letters", NULL) == NULL &&
+                   metadata_has_safe_defaults(sim_checks_image(world_of(load)->checks));
     return (struct queue_rules){
-        .delivery_limit = sim_load_int(load, "limit", 5),
+        .delivery_limit = limit != LIMIT_UNSET ? limit
+                          : retries            ? INT32_MAX
+                                               : DEFAULT_LIMIT,
         .backoff_us = backoff_us,
         .backoff_max_us = backoff_us * BACKOFF_MAX_FACTOR,
         .drift_ppm = sim_drift_ppm(world_of(load), sim_clocks_of(world_of(load), SIM_BROKER)),
@@ -220,8 +229,6 @@ static const char *const *settings_of(const struct sim_load *load, struct arena 
 {
     struct queue_rules rules = rules_of(load);
     const char *const pairs[] = {
-        "share.delivery.count.limit",
-        arena_printf(arena, "%" PRId64, rules.delivery_limit),
         "share.auto.offset.reset",
         rules.latest ? "latest" : "earliest",
         "share.isolation.level",
@@ -234,6 +241,9 @@ static const char *const *settings_of(const struct sim_load *load, struct arena 
         sim_load_str(load, "letters", ""),
         "errors.deadletterqueue.copy.record.enable",
         rules.copies ? "true" : "false",
+        sim_load_int(load, "limit", DEFAULT_LIMIT) == LIMIT_UNSET ? NULL
+                                                                  : "share.delivery.count.limit",
+        arena_printf(arena, "%" PRId64, rules.delivery_limit),
         NULL,
     };
     return memcpy(arena_alloc(arena, sizeof pairs), pairs, sizeof pairs);

@@ -1,6 +1,7 @@
 /* The window of a share partition, case by case. Numbers such as KAFKA-19476 name a regression of
  * Apache Kafka. */
 #include "broker/share/window.h"
+#include "broker/share_state/ranges.h"
 #include "tests/unit/unit.h"
 
 enum { ANN = 1, BOB = 2, LOCK_MS = 30000, BATCH_BYTES = 100, BATCHES_MAX = 600 };
@@ -421,7 +422,7 @@ START_TEST(the_backoff_doubles_up_to_its_cap_while_other_records_flow)
 {
     static const int64_t delays[] = {100, 200, 400, 500, 500};
     begin(1, 1);
-    f.w.rules = (struct share_rules){LOCK_MS, 10, 100, 100, 500, true, false};
+    f.w.rules = (struct share_rules){LOCK_MS, 10, 100, 100, 500, true, false, false};
     GETS(ANN, 1, "0-0x1");
     for (size_t i = 0; i < ARRAY_LEN(delays); i++) {
         settle(ANN, 0, 0, SHARE_ACK_RELEASE);
@@ -568,6 +569,109 @@ START_TEST(a_state_that_others_have_replaced_does_not_match)
 }
 END_TEST
 
+/* ---- retries ---- */
+
+static void begin_with_retries(size_t batches, int64_t records)
+{
+    begin(batches, records);
+    f.w.rules.retries = true;
+    f.w.rules.backoff_max_ms = 60000;
+}
+
+START_TEST(a_retried_record_backs_off_from_its_fifth_delivery_until_it_is_rejected)
+{
+    static const int64_t delays_s[] = {0, 0, 0, 0, 1, 2, 4, 8, 16, 32, 60, 60};
+    begin_with_retries(1, 1);
+    for (size_t i = 0; i < ARRAY_LEN(delays_s); i++) {
+        fetch(ANN, 10);
+        ck_assert_int_eq(f.w.runs->delivery_count, i + 1);
+        if (i % 2 == 0) {
+            share_window_release(&f.w, ANN); /* as after a lost fetch */
+            store();
+        } else {
+            settle(ANN, 0, 0, SHARE_ACK_RELEASE);
+        }
+        ck_assert_int_eq(f.w.retried, i >= 4);
+        ck_assert_int_eq(f.w.runs->due_ms, delays_s[i] == 0 ? 0 : f.now + 1000 * delays_s[i]);
+        f.now += 1000 * delays_s[i];
+    }
+    GETS(ANN, 10, "0-0x13");
+    settle(ANN, 0, 0, SHARE_ACK_REJECT);
+    ck_assert_int_eq(f.w.start, 1);
+}
+END_TEST
+
+START_TEST(retried_records_take_turns_with_each_other_and_with_new_ones)
+{
+    begin_with_retries(3, 10);
+    f.w.rules.backoff_max_ms = 1;
+    load(0, (struct share_range[]){{0, 1, SHARE_AVAILABLE, 5}, {2, 9, SHARE_ACKNOWLEDGED, 1}}, 2);
+    static const char *const turns[] = {"0-0x6", "10-19x1", "1-1x6", "20-29x1", "0-0x7", "1-1x7"};
+    for (size_t i = 0; i < ARRAY_LEN(turns); i++) {
+        f.now += 10;
+        GETS(ANN, 10, turns[i]);
+        if (f.acquired.records == 1) {
+            settle(ANN, turns[i][0] - '0', turns[i][0] - '0', SHARE_ACK_RELEASE);
+        }
+    }
+}
+END_TEST
+
+/* Every fourth record fails. The others finish in different ways, as beside transaction markers. */
+static void consume_scattered(struct share_ranges *stored)
+{
+    static const int8_t types[] = {SHARE_ACK_RELEASE, SHARE_ACK_ACCEPT, SHARE_ACK_GAP,
+                                   SHARE_ACK_ACCEPT};
+    for (fetch(ANN, 500); f.acquired.records > 0; fetch(ANN, 500)) {
+        struct buf acks = {0};
+        for (size_t i = 0; i < f.w.count; i++) {
+            const struct share_run *run = &f.w.runs[i];
+            for (int64_t at = run->first; run->state == SHARE_ACQUIRED && at <= run->last; at++) {
+                buf_put(&acks, &(struct share_ack){at, at, &types[at % 4], 1},
+                        sizeof(struct share_ack));
+            }
+        }
+        ASSERT(ack_all(ANN, (const void *)acks.data, acks.len / sizeof(struct share_ack)) ==
+               ERR_NONE);
+        buf_fini(&acks);
+        share_window_write_begin(&f.w, &f.ranges, &f.written);
+        share_ranges_merge(stored, f.written.ranges, f.written.ranges_count, 0);
+        share_window_write_end(&f.w, true, f.now);
+    }
+}
+
+START_TEST(five_thousand_scattered_records_do_not_stop_the_queue)
+{
+    struct share_ranges stored = {0};
+    begin_with_retries(200, 100);
+    f.w.rules.locks_max = 2000;
+    consume_scattered(&stored);
+    ck_assert_int_eq(f.w.end, f.end);
+    ck_assert_int_eq(f.w.retried, 5000);
+    ck_assert_int_eq(f.w.unfinished, 5000);
+    ck_assert_uint_lt(stored.count, 10500);
+    load(0, stored.items, stored.count);
+    ck_assert_int_eq(f.w.retried, 5000);
+    append(1, 100);
+    GETS(BOB, 500, "20000-20099x1");
+    share_ranges_fini(&stored);
+}
+END_TEST
+
+START_TEST(retried_records_stop_the_queue_at_their_bound)
+{
+    begin_with_retries(1, SHARE_RETRY_PLACES);
+    append(1, 10);
+    load(0, &(struct share_range){0, SHARE_RETRY_PLACES - 1, SHARE_AVAILABLE, 5}, 1);
+    GETS(ANN, 10, "");
+    ck_assert(share_window_census(&f.w, f.end, f.now).is_full);
+    f.now += 1000;
+    GETS(ANN, 10, "0-0x6");
+    settle(ANN, 0, 0, SHARE_ACK_ACCEPT);
+    GETS(ANN, 10, "20000-20009x1");
+}
+END_TEST
+
 UNIT_MAIN("share window", a_state_that_others_have_replaced_does_not_match,
           malformed_acknowledgements_change_nothing, only_the_holder_of_a_lock_acknowledges,
           batches_are_taken_whole_unless_records_are_limited,
@@ -585,4 +689,8 @@ UNIT_MAIN("share window", a_state_that_others_have_replaced_does_not_match,
           neighbours_keep_their_own_backoffs_across_a_reload, a_huge_batch_is_acquired_in_parts,
           a_record_stays_archiving_until_its_letter_is_written,
           stored_ranges_need_not_match_batches,
-          a_chosen_start_is_stored_before_anything_is_delivered)
+          a_chosen_start_is_stored_before_anything_is_delivered,
+          a_retried_record_backs_off_from_its_fifth_delivery_until_it_is_rejected,
+          retried_records_take_turns_with_each_other_and_with_new_ones,
+          five_thousand_scattered_records_do_not_stop_the_queue,
+          retried_records_stop_the_queue_at_their_bound)
