@@ -260,7 +260,7 @@ def stored_settings_with_a_prefix_are_described() -> None:
                 entry = admin.describe_configs(BROKER, resource, [limit])[0][limit]
                 assert (entry["value"], entry["config_source"]) == ("50", SOURCE_CLUSTER), entry
             assert auth not in admin.describe_configs(BROKER, "")[0]
-            more: Changes = {password: "hunter2", "config.providers.x.param.y": "hunter2"}
+            more: Changes = {password: "hunter2"}
             change(admin, 1, more | {limit: "60"})
             wait_for(lambda: limit in stored(admin, 1), 30, "it is stored")
             assert stored(admin, 1) == dict.fromkeys(more) | {auth: "required", limit: "60"}
@@ -289,23 +289,12 @@ def a_default_is_tried_by_every_broker() -> None:
         _, ports = combined(at, {OVERRIDES: "127.0.0.1:100"})
         second = {"NODES": free_port(), "CLIENT": free_port()}
         add_node(at, 2, "broker", ports["CONTROLLER"], second).wait_for_line("unfenced")
-        with open(at.dir + "/secret", "w") as file:
-            file.write("hunter2")
-        provider = "config.providers.dir.class"
-        with at.connect(second["NODES"]) as two:
-            change(two, "", {"config.providers": "dir", provider: DIRS})
-            secret: Changes = {"ssl.key.password": f"${{dir:{at.dir}:secret}}"}
-            wait_for(lambda: alter(two, 2, secret)[0] == 0, 30, "it has the provider")
-            wait_for(lambda: stored(two, 2), 30, "it is stored")
-        bad: list[Changes] = [{"max.connections.per.ip": "0"}, {"config.providers": None},
-                              {provider: None}]
+        bad: Changes = {"max.connections.per.ip": "0"}
         for port in ports["NODES"], ports["CONTROLLER"]:
             with at.connect(port) as admin:
-                wait_for(lambda: alter(admin, "", bad[0], True)[0] != 0, 30, "it asks broker 2")
-                for changes in bad:
-                    error, why = alter(admin, "", changes)
-                    assert error == Error.INVALID_REQUEST and "Broker 2: " in why, \
-                        (changes, error, why)
+                wait_for(lambda: alter(admin, "", bad, True)[0] != 0, 30, "it asks broker 2")
+                error, why = alter(admin, "", bad)
+                assert error == Error.INVALID_REQUEST and "Broker 2: " in why, (error, why)
                 change(admin, "", {"max.connections.per.ip": "1000"})
 
 

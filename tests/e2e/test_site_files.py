@@ -435,15 +435,20 @@ def an_admin_clients_placeholder_is_resolved_and_never_shown() -> None:
     site.env["HIDDEN"] = "hunter2"
     site.env["EXTRA_ARGS"] = site.env.pop("KAFKA_OPTS")
     site.format()
+    change: dict[str, str | None] = {jaas: users + ' user_new="${e:HIDDEN}";'}
+    provider = {"config.providers": "e",
+                "config.providers.e.class": f"{PROVIDERS}.EnvVarConfigProvider"}
     with site.running(), site.admin() as admin:
-        change: dict[str, str | None] = {jaas: users + ' user_new="${e:HIDDEN}";'}
         assert alter(admin, BROKER, "1", change)[0] != 0, "there is no such provider yet"
-        assert alter(admin, BROKER, "1", {
-            "config.providers": "e", **change,
-            "config.providers.e.class": f"{PROVIDERS}.EnvVarConfigProvider"}) == (0, "")
+        there, missing = (alter(admin, BROKER, "1", {**provider, jaas: f"{users} a=${{e:{name}}};"})
+                          for name in ("HIDDEN", "MISSING"))
+        assert there == missing and "Only a node's file" in there[1], (there, missing)
+    with open(site.config, "a", encoding="utf-8") as file:
+        file.writelines(f"{name}={value}\n" for name, value in provider.items())
+    with site.running(), site.admin() as admin:
+        assert alter(admin, BROKER, "1", change) == (0, "")
         wait_for(lambda: site.admits("new", "hunter2"), 60, "the new user")
         assert not site.admits("new", "${e:HIDDEN}")
-        assert alter(admin, BROKER, "1", {"config.providers": None})[0] != 0, "it is in use"
         assert alter(admin, BROKER, "1", {"ssl.keystore.type": "${e:HIDDEN}"}) == (0, "")
         assert "${e:HIDDEN}" in described(admin, BROKER, "1")
         assert "hunter2" not in described(admin, BROKER, "1")

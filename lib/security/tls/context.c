@@ -173,9 +173,13 @@ static enum err set_trusted(SSL_CTX *ctx, const struct tls_settings *settings, s
         return ERR_CONFIG;
     }
     if (path == NULL && text == NULL) {
-        /* The system's list is long: only for those who look at certificates. */
-        if (SSL_CTX_get_verify_mode(ctx) != SSL_VERIFY_NONE) {
+        if (settings->side == TLS_CLIENT) {
             tls_system_cas_trust(ctx);
+        } else if (SSL_CTX_get_verify_mode(ctx) != SSL_VERIFY_NONE) {
+            buf_put_str(why, "ssl.truststore.location is not set: a listener with ssl.client.auth "
+                             "needs the CAs of its clients, or it would admit those of every "
+                             "public CA");
+            return ERR_CONFIG;
         }
         return ERR_NONE;
     }
