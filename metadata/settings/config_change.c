@@ -2,7 +2,39 @@
 #include "metadata/settings/config_change.h"
 
 #include "base/buf.h"
+#include "base/text.h"
+#include "metadata/settings/lines.h"
 #include "metadata/settings/rows.h"
+
+const char *metadata_config_providers_refusal(const struct metadata_image *image,
+                                              struct slice broker,
+                                              const struct metadata_config_change *changes,
+                                              size_t count)
+{
+    const struct metadata_config_resource *all =
+        metadata_config_resource(image, METADATA_CONFIG_BROKER, broker);
+    size_t stored = 0;
+    size_t deleted = 0;
+    bool is_changed = false;
+    for (size_t i = 0; all != NULL && i < all->count; i++) {
+        stored += text_has(all->entries[i].name, SETTINGS_PROVIDERS);
+    }
+    for (const struct metadata_config_change *c = changes; c < changes + count; c++) {
+        if (!text_has(c->name, SETTINGS_PROVIDERS)) {
+            continue;
+        }
+        struct slice now = metadata_config_get(image, METADATA_CONFIG_BROKER, broker, c->name);
+        if (c->op == METADATA_CONFIG_DELETE) {
+            deleted += !slice_is_null(now);
+        } else {
+            is_changed |= c->op != METADATA_CONFIG_SET || !slice_eq(c->value, now);
+        }
+    }
+    return is_changed || (deleted > 0 && deleted < stored)
+               ? "Only a node's file defines config providers. Stored " SETTINGS_PROVIDERS
+                 " settings can only be deleted, all in one request."
+               : NULL;
+}
 
 struct slice metadata_config_list_start(const struct metadata_image *image, struct slice broker,
                                         struct slice name)

@@ -23,6 +23,14 @@ struct metadata_config_change {
     struct slice value;
 };
 
+/* A config provider reads the node's files, so only the node's own file may define one. Returns why
+ * these changes of a broker's settings ("": of all brokers) are refused, or NULL. The provider
+ * settings that it has stored may stay as they are, or be deleted all together. */
+const char *metadata_config_providers_refusal(const struct metadata_image *image,
+                                              struct slice broker,
+                                              const struct metadata_config_change *changes,
+                                              size_t count);
+
 /* What APPEND and SUBTRACT begin with for a setting of brokers: the stored value, else that of all
  * brokers, else the default. As in Kafka, a node's file does not count. */
 struct slice metadata_config_list_start(const struct metadata_image *image, struct slice broker,

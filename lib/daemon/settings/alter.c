@@ -543,7 +543,11 @@ static bool try_settings(struct daemon_alter *alter, struct resource *r)
     if (!alter->is_incremental) {
         add_deletions(alter, image, r);
     }
-    if (route.who == DAEMON_ALTER_HERE) {
+    /* Before the trial, whose result would tell what such a provider has read. */
+    const char *refusal = metadata_config_providers_refusal(image, r->name, r->changes, r->count);
+    if (refusal != NULL) {
+        answer(alter, r, ERR_INVALID_REQUEST, slice_str(refusal));
+    } else if (route.who == DAEMON_ALTER_HERE) {
         try_here(alter, image, r);
     }
     if (r->is_answered || alter->is_relayed || !is_worth_a_relay(r)) {

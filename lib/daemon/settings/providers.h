@@ -49,11 +49,12 @@ enum err providers_resolve(struct settings_lines *lines, const struct providers_
 
 /* Replaces the placeholders in the dynamic values of `s`, a result of settings_in_effect(given, …).
  *
- * The providers are those of the node's file, and those that admin clients have defined under other
- * aliases. The latter are refused if the file limits one of its own by param.…, because they would
- * bypass the limit. Here every placeholder must have a provider: otherwise deleting the provider
- * would turn the placeholder into the password. A setting that cannot be resolved gets the value
- * that it has in `before`, the others are resolved all the same, and the result is ERR_CONFIG.
+ * The providers are those of the node's file, and those that an earlier release or Apache Kafka has
+ * stored under other aliases. The latter are refused if the file limits one of its own by param.…,
+ * because they would bypass the limit. Here every placeholder must have a provider: otherwise
+ * deleting the provider would turn the placeholder into the password. A setting that cannot be
+ * resolved gets the value that it has in `before`, the others are resolved all the same, and the
+ * result is ERR_CONFIG.
  *
  * `why` is for the node's log: it tells which files and variables exist. */
 enum err providers_resolve_dynamic(struct settings *s, const struct settings *given,

@@ -150,7 +150,39 @@ START_TEST(variables_of_clients_stay_as_they_are)
     ck_assert_int_eq(ONE(METADATA_CONFIG_BROKER, "1", "advertised.listeners", SET, "A://${e:X}:1"),
                      ERR_INVALID_CONFIG);
     ck_assert_int_eq(ONE(METADATA_CONFIG_BROKER, "", "config.providers.v.class", SET, "x.Vault"),
-                     ERR_INVALID_CONFIG);
+                     ERR_INVALID_REQUEST);
+    world_fini(&w);
+}
+END_TEST
+
+START_TEST(a_stored_config_provider_can_only_stay_or_go_whole)
+{
+    enum { BROKER = METADATA_CONFIG_BROKER };
+    static const char class[] = "org.apache.kafka.common.config.provider.FileConfigProvider";
+    struct change all[] = {{BROKER, "", "config.providers", SET, "f"},
+                           {BROKER, "", "config.providers.f.class", SET, class},
+                           {BROKER, "", "config.providers.f.param.allowed.paths", SET, "/a"}};
+    struct world w;
+    world_init(&w, 1);
+    ck_assert_int_eq(alter(&w, all, ARRAY_LEN(all), false), ERR_INVALID_REQUEST);
+    for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+        decision_add(world_begin(&w), METADATA_RECORD_CONFIG)->config =
+            (struct metadata_config_record){BROKER, slice_str(""), slice_str(all[i].name),
+                                            slice_str(all[i].value)};
+        world_apply(&w);
+    }
+    ck_assert_int_eq(alter(&w, all, ARRAY_LEN(all), false), 0);
+    ck_assert_int_eq(ONE(BROKER, "", "message.max.bytes", SET, "2000000"), 0);
+    ck_assert_int_eq(ONE(BROKER, "", all[0].name, METADATA_CONFIG_APPEND, "g"),
+                     ERR_INVALID_REQUEST);
+    ck_assert_int_eq(ONE(BROKER, "", all[2].name, SET, "/"), ERR_INVALID_REQUEST);
+    ck_assert_int_eq(ONE(BROKER, "", all[2].name, METADATA_CONFIG_DELETE, NULL),
+                     ERR_INVALID_REQUEST);
+    for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+        all[i].op = METADATA_CONFIG_DELETE;
+    }
+    ck_assert_int_eq(alter(&w, all, ARRAY_LEN(all), false), 0);
+    ck_assert(slice_is_null(VALUE(BROKER, "", all[1].name)));
     world_fini(&w);
 }
 END_TEST
@@ -316,4 +348,5 @@ UNIT_MAIN("configs", no_request_says_where_servers_fetch_from,
           takes_settings_of_one_controller, refuses_times_of_groups_that_the_servers_do_not_allow,
           refuses_values, refuses_lags_of_compaction_that_contradict, sets_and_deletes,
           a_certificate_that_is_set_again_is_recorded_again, lists,
-          a_value_that_stays_is_not_checked, legacy_form_replaces_everything)
+          a_value_that_stays_is_not_checked, legacy_form_replaces_everything,
+          a_stored_config_provider_can_only_stay_or_go_whole)
