@@ -88,6 +88,31 @@ def a_controller_that_waits_for_a_migration_responds_to_all_probes() -> None:
 
 
 @case
+def a_static_voter_on_an_empty_volume_waits_for_a_leader() -> None:
+    base = free_port_base(BROKER, BROKER)
+    first, second, third = nodes = [Peer(base, i) for i in CONTROLLERS]
+    for node in nodes:
+        node.command = node.command[:2]
+    for started in [first, second], [third]:  # neither waits for a voter that has never run
+        for node in started:
+            node.launch()
+        for node in started:
+            node.wait_until_ready()
+    first.kill()
+    third.lose_volume()
+    second.kill()
+    second.launch()  # so that it does not lead
+    wait_for(lambda: second.probe("serving") == 200, DEADLINE_S, "the second voter serves")
+    third.launch()
+    third.wait_for_line("waiting for a leader")
+    assert not os.path.exists(third.path)
+    first.launch()
+    third.wait_until_ready()
+    for node in nodes:
+        node.stop()
+
+
+@case
 def an_empty_volume_rejoins_and_founds_no_second_quorum() -> None:
     base = free_port_base(BROKER, BROKER)
     *controllers, broker = nodes = [Peer(base, i) for i in (*CONTROLLERS, BROKER)]

@@ -11,6 +11,7 @@
 #include "cli/commands/run/health.h"
 #include "cli/commands/run/quorum.h"
 #include "cli/commands/run/rolling.h"
+#include "cli/commands/run/voters.h"
 #include "cli/frame/programs.h"
 #include "daemon/daemon.h"
 #include "daemon/format/format_state.h"
@@ -310,6 +311,9 @@ static void run(struct cli *cli)
     if (plan.is_rolling && !run_rolling_is_controller(&plan)) {
         prepare_rolling_broker(cli, &plan, settings);
     } else if (!plan.is_rolling && !is_migrating(cli, settings) && !plan.skips_format) {
+        if (!cli_has(cli, "peers")) {
+            run_voters_await(cli, settings);
+        }
         format(cli, &plan, settings);
     }
     start(cli, &plan, settings);
