@@ -132,17 +132,11 @@ static void isolate(struct rehearsal *r)
     struct cli *cli = r->m.cli;
     migrate_zookeeper_close(r->m.zookeeper);
     r->m.zookeeper = NULL;
-    if (cli_has(cli, "host-network") || sandbox_leave_network(cli)) {
-        return;
-    }
-    if (daemon_settings_are_secured(r->m.brokers[0].settings)) {
+    if (!cli_has(cli, "host-network") && !sandbox_leave_network(cli)) {
         cli_fail(cli, "this user may not create a network namespace, so other users of this "
                       "machine could read the sample from the scratch cluster. Run it as root, or "
                       "accept that with --host-network");
     }
-    migrate_find(&r->findings, MIGRATE_NOTE, slice_str("the scratch cluster"),
-                 "this user may not create a network namespace, so it has listened on this "
-                 "machine's " SCRATCH_HOST);
 }
 
 /* The tree is read again after the sample, so that no log has a later leader epoch. */
