@@ -79,6 +79,17 @@ static void convert_listeners(struct converting *c)
     }
 }
 
+/* `craft format` wants these to be set, when a disk of the broker is replaced. */
+static void write_defaults(struct converting *c)
+{
+    if (settings_lines_get(&c->lines, "listeners") == NULL) {
+        convert_set(&c->lines, "listeners", plain_listener(c, "", "9092"));
+    }
+    if (old_value(c, "log.dirs") == NULL && old_value(c, "log.dir") == NULL) {
+        convert_set(&c->lines, "log.dirs", settings_str(c->broker->settings, "log.dir"));
+    }
+}
+
 static void convert_timestamps(struct converting *c)
 {
     const char *difference = old_value(c, TIMESTAMP_DIFFERENCE);
@@ -284,6 +295,7 @@ struct settings_lines migrate_convert_broker(const struct migrate_conversion *co
         }
     }
     convert_listeners(&c);
+    write_defaults(&c);
     convert_timestamps(&c);
     if (old_value(&c, "delegation.token.master.key") != NULL) {
         replace(&c, "delegation.token.master.key", "delegation.token.secret.key",

@@ -679,8 +679,9 @@ const struct setting settings_server_rows[] = {
     ACTS("ssl.truststore.certificates", PASSWORD, NULL, NULL, PER_BROKER, NULL,
          "Trusted certificates in PEM, instead of a file."),
     ACTS("ssl.truststore.location", STRING, NULL, NULL, PER_BROKER, NULL,
-         "File with the certificates that are trusted: PEM, PKCS12 or JKS; not set: those of the "
-         "system. A changed file is read again."),
+         "File with the certificates that are trusted: PEM, PKCS12 or JKS. ssl.client.auth needs "
+         "it; outgoing connections otherwise trust those of the system. A changed file is read "
+         "again."),
     ACTS("ssl.truststore.password", PASSWORD, NULL, NULL, PER_BROKER, NULL,
          "Password of the truststore; without it its integrity is not checked."),
     ACTS("ssl.truststore.type", STRING, "JKS", NULL, PER_BROKER, NULL,

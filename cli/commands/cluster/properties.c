@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "cli/commands/cluster/local.h"
+#include "cli/commands/secure/dir.h"
 #include "store/store.h"
 
 enum { REPLICAS_MAX = 3, BETWEEN_BROKERS_PORT = 2000 };
@@ -37,7 +38,8 @@ static void put_broker(const struct local *l, const struct local_node *node, str
     }
 }
 
-/* What `craft secure init` made for all nodes. */
+/* What `craft secure init` made for all nodes. Only local callers reach their metrics, so they need
+ * no token. */
 static void put_secure(const struct local *l, struct buf *out)
 {
     struct slice text;
@@ -45,7 +47,9 @@ static void put_secure(const struct local *l, struct buf *out)
     if (cli_read_file(l->cli, path, &text) != ERR_NONE) {
         cli_fail(l->cli, "%s: %s", path, strerror(errno));
     }
-    buf_put_slice(out, text);
+    const uint8_t *token =
+        memmem(text.data, text.len, SECURE_TOKEN_LINE, strlen(SECURE_TOKEN_LINE));
+    buf_put(out, text.data, token == NULL ? text.len : (size_t)(token - text.data));
 }
 
 /* An override may name another store. */
