@@ -79,6 +79,13 @@ static void on_facts(struct health_waiter *waiter, const struct health_facts *fa
     map_fini(&by_labels);
 }
 
+/* Whether the target may be a group or a topic. No topic has a space, unlike "all topics". */
+static bool has_named_target(const struct health_finding *finding)
+{
+    return finding->check == HEALTH_GROUP ||
+           (finding->check == HEALTH_REPLICAS && strchr(finding->target, ' ') == NULL);
+}
+
 static void add_rows(const struct metrics_findings *f, struct metrics_page *page)
 {
     struct metrics_sheet *sheet = metrics_sheet(page, totals, ARRAY_LEN(totals));
@@ -93,6 +100,9 @@ static void add_rows(const struct metrics_findings *f, struct metrics_page *page
         metrics_label(sheet, "severity", slice_str(severities[row->first->severity]));
         metrics_label(sheet, "problem", slice_str(problem_of(row->first)));
         metrics_label(sheet, "target", slice_str(row->first->target));
+        if (has_named_target(row->first)) {
+            metrics_mark_named(sheet);
+        }
         if (row->node == HEALTH_NOBODY) {
             metrics_label(sheet, "node", slice_str(""));
         } else {

@@ -23,6 +23,7 @@ enum {
 struct row_head {
     size_t labels_at;
     size_t labels_len;
+    bool is_named;
 };
 
 struct metrics_sheet {
@@ -35,7 +36,8 @@ struct metrics_sheet {
     struct buf rows;
     struct buf text; /* of histograms */
     struct metrics_later later;
-    bool has_all; /* nothing comes later */
+    bool has_all;  /* nothing comes later */
+    bool is_named; /* the next row */
 };
 
 static size_t row_size(const struct metrics_sheet *sheet)
@@ -66,6 +68,11 @@ struct metrics_sheet *metrics_sheet(struct metrics_page *page, const struct metr
     return sheet;
 }
 
+void metrics_mark_named(struct metrics_sheet *sheet)
+{
+    sheet->is_named = true;
+}
+
 static void begin_label(struct metrics_sheet *sheet, const char *name)
 {
     if (sheet->labels.len > sheet->labels_at) {
@@ -85,6 +92,10 @@ static bool is_byte_escape(struct slice s)
  * backslash that begins such a text, which keeps different values different. */
 void metrics_label(struct metrics_sheet *sheet, const char *name, struct slice value)
 {
+    static const char *const naming[] = {"topic", "consumergroup", "group", "client_id", "path"};
+    for (size_t i = 0; i < ARRAY_LEN(naming) && !sheet->is_named; i++) {
+        sheet->is_named = strcmp(name, naming[i]) == 0;
+    }
     begin_label(sheet, name);
     struct buf *out = &sheet->labels;
     size_t plain = 0;
@@ -144,7 +155,9 @@ double *metrics_row(struct metrics_sheet *sheet)
     uint8_t *at = buf_extend(&sheet->rows, row_size(sheet));
     struct row_head *head = (struct row_head *)at;
     double *values = (double *)(head + 1);
-    *head = (struct row_head){sheet->labels_at, sheet->labels.len - sheet->labels_at};
+    *head =
+        (struct row_head){sheet->labels_at, sheet->labels.len - sheet->labels_at, sheet->is_named};
+    sheet->is_named = false;
     sheet->labels_at = sheet->labels.len;
     for (size_t i = 0; i < sheet->metric_count; i++) {
         values[i] = NAN;
@@ -182,6 +195,7 @@ static void put_bucket(struct metrics_sheet *sheet, struct slice labels, const c
 void metrics_histogram(struct metrics_sheet *sheet, const struct histogram *h)
 {
     ASSERT(sheet->metrics[0].type == METRIC_HISTOGRAM);
+    ASSERT(!sheet->is_named); /* its text could not be withheld */
     size_t len = sheet->labels.len - sheet->labels_at;
     struct slice labels =
         len == 0 ? slice_of("", 0) : slice_of(sheet->labels.data + sheet->labels_at, len);
@@ -256,7 +270,7 @@ static bool write_metric(struct metrics_page *page, struct buf *out)
         const struct row_head *head =
             (const struct row_head *)(sheet->rows.data + page->row * size);
         double value = ((const double *)(head + 1))[page->metric];
-        if (metric->name == NULL || isnan(value)) {
+        if (metric->name == NULL || isnan(value) || (head->is_named && page->withholds_names)) {
             continue;
         }
         if (!page->begun) {

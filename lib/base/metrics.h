@@ -42,6 +42,7 @@ struct metrics_page {
     size_t metric; /* of that sheet */
     size_t row;
     bool begun;
+    bool withholds_names; /* set it first: rows that name a topic, group or client are left out */
 };
 
 /* The table is borrowed for the life of the page, which has the sheet. */
@@ -51,6 +52,9 @@ struct metrics_sheet *metrics_sheet(struct metrics_page *page, const struct metr
 /* A label of the next row. */
 void metrics_label(struct metrics_sheet *sheet, const char *name, struct slice value);
 void metrics_label_int(struct metrics_sheet *sheet, const char *name, int64_t value);
+
+/* The next row names a topic, group or client in a label that is not called so. */
+void metrics_mark_named(struct metrics_sheet *sheet);
 
 /* Its values, one for each metric of the table, until the next call. */
 double *metrics_row(struct metrics_sheet *sheet);

@@ -99,5 +99,12 @@ external:
 # Names of the console besides those of the brokers' Service, such as that of an Ingress.
 consoleHosts: []
 
+# A Secret whose key `token` /metrics requires. With saslSecret and without this, a scrape lacks the
+# series that name topics and groups.
+metricsSecret: ""
+
+# Only the cluster's own pods reach the controllers' listener. Their HTTP port stays open.
+networkPolicy: true
+
 # A PodMonitor for the Prometheus Operator. Pods always have the prometheus.io annotations.
 podMonitor: false

@@ -40,6 +40,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not responding"
           action: "check its log: journalctl -u craft-broker@N or craft-controller@N"
+      - alert: CraftMetricsWithheld
+        expr: craft_metrics_withheld > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} withholds the series of topics and groups, so their alerts cannot fire"
+          action: "set craft.http.metrics.token on the node, and give it to Prometheus"
       - alert: CraftNodeRestarting
         expr: changes(process_start_time_seconds{job="craft"}[15m]) >= 3
         labels: {severity: critical}

@@ -6,9 +6,10 @@ rule_files:
   - craft-alerts.yml
 scrape_configs:
   - job_name: craft
-    # With craft.http.listener=https://:9404:
+    # For nodes that `craft secure init` has set up, with craft.http.listener=https://:9404:
     # scheme: https
     # tls_config: {ca_file: /etc/craft/secure/ca.pem}
+    # authorization: {credentials_file: /etc/craft/secure/metrics.token}
     static_configs:
       # One entry for each cluster. The alerts and the dashboard tell them apart by this label.
       - labels: {cluster: main}

@@ -16,12 +16,14 @@ class Browser:
         self.port = node.http_port
         self.context = context
         self.cookie = ""
+        self.source = "127.0.0.1"  # a node takes any other address for another machine's
 
     def send(self, path: str, body: str | None = None, **headers: str) -> int:
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
+        source = self.source, 0
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, 60, source)
         if self.context:
             connection = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=60,
-                                                     context=self.context)
+                                                     source_address=source, context=self.context)
         try:
             connection.request("GET" if body is None else "POST", path, body, {
                 "Content-Type": "application/json", "Cookie": self.cookie, **headers})

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Who gets in at craft.http.listener: the console admits nobody whom the listeners would refuse,
 its users have the permissions of clients, and /metrics can be closed."""
+import contextlib
 import json
 import os
 import shutil
@@ -8,6 +9,7 @@ import ssl
 import struct
 import subprocess
 import time
+from pathlib import Path
 from typing import Any
 
 import registry
@@ -128,6 +130,49 @@ def a_token_closes_the_metrics_and_nothing_else() -> None:
             said = node.refuses()
             assert "craft.http.metrics.token must" in said, said
             assert "two words" not in said
+
+
+@case
+def a_stranger_gets_the_metrics_without_names() -> None:
+    ours, other = authority("ours"), authority("other")
+
+    def series(source: str, issuer: str | None = None, **headers: str) -> list[str]:
+        context = ssl.create_default_context(cafile=f"{ours}/ca.pem")
+        if issuer:
+            context.load_cert_chain(f"{issuer}/admin.pem")
+        scraper = Browser(node, context)
+        scraper.source = source
+        assert scraper.send("/metrics", **headers) == OK
+        return [line for line in scraper.text.splitlines() if not line.startswith("#")]
+
+    def is_whole(lines: list[str]) -> bool:
+        assert any(line.startswith("kafka_brokers ") for line in lines)
+        has_names = any("hidden" in line for line in lines)
+        assert f"craft_metrics_withheld {int(not has_names)}" in lines
+        return has_names
+    node = with_pages("names", "https", ssl_keystore_location=f"{ours}/broker.pem",
+                      listener_name_https_ssl_client_auth="requested")
+    node.format()
+    assert "ssl.truststore.location is not set" in node.refuses()
+    node.settings["ssl.truststore.location"] = f"{ours}/ca.pem"
+    with node:
+        node.create_topic("hidden")
+        craft(node, "produce", "hidden", typed="one\n")
+        craft(node, "consume", "hidden", "--group", "hidden-group", "--from-beginning",
+              "--until-end")
+        wait_for(lambda: any("hidden-group" in line for line in series("127.0.0.1")), 60, "its lag")
+        assert is_whole(series("127.0.0.1")) and is_whole(series("127.0.0.2", ours))
+        assert not is_whole(series("127.0.0.2"))
+        with contextlib.suppress(OSError):  # a certificate of another CA fails the handshake
+            assert not is_whole(series("127.0.0.2", other))
+        settings = Path(ours, "broker.properties").read_text()
+        token = Path(ours, "metrics.token").read_text().strip()
+        assert f"craft.http.metrics.token={token}\n" in settings
+        node.restart({"craft.http.metrics.token": token})
+        wait_for(lambda: is_whole(series("127.0.0.2", Authorization=f"Bearer {token}")), 60, "all")
+        for path in Path(node.path).rglob("*"):
+            with contextlib.suppress(FileNotFoundError):
+                assert path.stat().st_mode & 0o007 == 0, f"other users have access to {path}"
 
 
 def configure(kind: int, name: str) -> Any:

@@ -35,8 +35,10 @@ static void by_certificate(struct secure_dir *dir, const char *name)
                "ssl.certificate.location=%s\n"
                "ssl.key.location=%s\n",
                secure_path(dir, "ca", ".pem"), pem, pem);
-    secure_write_settings(dir, secure_path(dir, name, ".properties"), &java, FOR_JAVA);
-    secure_write_settings(dir, secure_path(dir, name, ".conf"), &librdkafka, FOR_LIBRDKAFKA);
+    secure_write_settings(dir, secure_path(dir, name, ".properties"), SECURE_PUBLIC, &java,
+                          FOR_JAVA);
+    secure_write_settings(dir, secure_path(dir, name, ".conf"), SECURE_PUBLIC, &librdkafka,
+                          FOR_LIBRDKAFKA);
 }
 
 /* ---- by password ---- */
@@ -48,8 +50,8 @@ static void make_controllers_client(struct secure_dir *dir)
     secure_issue(dir, SECURE_ADMIN, NULL, "key and certificate of the administrator");
     buf_put_str(&java, "security.protocol=SSL\n");
     secure_put_stores(dir, SECURE_ADMIN, &java);
-    secure_write_settings(dir, secure_path(dir, SECURE_ADMIN, "-controllers.properties"), &java,
-                          "for --command-config with --bootstrap-controller");
+    secure_write_settings(dir, secure_path(dir, SECURE_ADMIN, "-controllers.properties"),
+                          SECURE_PUBLIC, &java, "for --command-config with --bootstrap-controller");
 }
 
 static void by_password(struct secure_dir *dir, const char *name)

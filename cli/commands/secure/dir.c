@@ -130,14 +130,14 @@ void secure_replace(struct secure_dir *dir, const char *given, struct buf *text)
     secret_buf_fini(text);
 }
 
-void secure_write_settings(struct secure_dir *dir, const char *path, struct buf *text,
-                           const char *what)
+void secure_write_settings(struct secure_dir *dir, const char *path, enum secure_mode mode,
+                           struct buf *text, const char *what)
 {
     if (secure_exists(path)) {
         buf_fini(text);
         tell(dir, path, "left as it is");
     } else {
-        secure_write(dir, path, SECURE_PUBLIC, text, what);
+        secure_write(dir, path, mode, text, what);
     }
 }
 

@@ -59,8 +59,8 @@ void secure_write(struct secure_dir *dir, const char *path, enum secure_mode mod
 void secure_replace(struct secure_dir *dir, const char *given, struct buf *text);
 
 /* As secure_write(); one that is there may have been edited, and stays. */
-void secure_write_settings(struct secure_dir *dir, const char *path, struct buf *text,
-                           const char *what);
+void secure_write_settings(struct secure_dir *dir, const char *path, enum secure_mode mode,
+                           struct buf *text, const char *what);
 
 /* Appends where a key, its certificate and the authority's are, for Kafka's programs. */
 void secure_put_stores(const struct secure_dir *dir, const char *name, struct buf *out);
@@ -68,6 +68,9 @@ void secure_put_stores(const struct secure_dir *dir, const char *name, struct bu
 /* The name in the certificates of all nodes, and the first client's: both may do everything. */
 #define SECURE_NODE "node"
 #define SECURE_ADMIN "admin"
+
+/* How the last line of a node's settings begins, if the directory has a token. */
+#define SECURE_TOKEN_LINE "craft.http.metrics.token="
 
 /* Everything that a client needs, by dir->passwords. */
 void secure_make_client(struct secure_dir *dir, const char *name);

@@ -3,6 +3,8 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "base/text.h"
+#include "base/uuid.h"
 #include "cli/commands/secure/dir.h"
 #include "cli/frame/node_user.h"
 #include "security/tls/issue.h"
@@ -29,6 +31,14 @@ static void make_authority(struct secure_dir *dir)
                  "key of the certificate authority: keep it apart");
     secure_write(dir, certificate, SECURE_PUBLIC, &public,
                  "certificate authority: nodes and clients trust it");
+}
+
+static void make_token(struct secure_dir *dir)
+{
+    struct buf text = {0};
+    buf_printf(&text, "%s\n", uuid_text(uuid_random()).text);
+    secure_write(dir, secure_path(dir, "metrics", ".token"), SECURE_SECRET, &text,
+                 "token of /metrics: for Prometheus");
 }
 
 /* ---- nodes ---- */
@@ -62,8 +72,14 @@ static void make_node(struct secure_dir *dir, const char *name, const char *host
     share(dir, dir->path, secure_path(dir, "ca", ".pem"));
     put_listeners(dir, &text);
     secure_put_stores(dir, name, &text);
-    secure_write_settings(dir, secure_path(dir, name, ".properties"), &text,
-                          "settings to add to the node's");
+    const char *token = secure_path(dir, "metrics", ".token");
+    if (secure_exists(token)) {
+        buf_printf(&text, SECURE_TOKEN_LINE "%.*s\n",
+                   SLICE_ARG(text_strip(secure_read(dir, token), TEXT_SPACE)));
+    }
+    const char *settings = secure_path(dir, name, ".properties");
+    secure_write_settings(dir, settings, SECURE_SECRET, &text, "settings to add to the node's");
+    share(dir, dir->path, settings);
 }
 
 /* ---- the command ---- */
@@ -158,6 +174,7 @@ static void run(struct cli *cli)
     take_all(&dir, is_new, false);
     if (is_new) {
         make_authority(&dir);
+        make_token(&dir);
     } else {
         secure_read_authority(&dir);
     }

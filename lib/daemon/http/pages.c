@@ -8,6 +8,7 @@
 #include "daemon/http/quorum_report.h"
 #include "daemon/front/secure.h"
 #include "metadata/settings/addresses.h"
+#include "net/http/http_request.h"
 #include "net/http/http_status.h"
 #include "security/sasl/secret.h"
 
@@ -127,12 +128,27 @@ static enum err read_token(struct daemon_pages *pages, struct buf *why)
     if (len == 0 || token[len + strspn(token + len, " \t\r\n")] != '\0') {
         buf_printf(why,
                    "%s must be one word of ASCII characters, and not empty; remove the setting to "
-                   "serve /metrics to everybody",
+                   "serve /metrics without a token",
                    name);
         return ERR_CONFIG;
     }
     pages->token = slice_dup_str(slice_of(token, len));
     return ERR_NONE;
+}
+
+static const struct metric withheld[] = {
+    {"craft_metrics_withheld", METRIC_GAUGE,
+     "1 if this scrape lacks the series that name topics, groups or clients."},
+};
+
+/* ACLs hide names from strangers, so the metrics do too. A token that is set has been checked. */
+static bool may_see_names(const struct daemon_pages *pages, const struct net_http_request *req)
+{
+    struct buf principal = {0};
+    bool may = !pages->may_stop.has_authorizer || pages->token != NULL ||
+               net_http_is_from_loopback(req) || net_http_principal(req, &principal);
+    buf_fini(&principal);
+    return may;
 }
 
 static void say_metrics(void *arg, struct net_http_request *req)
@@ -150,6 +166,9 @@ static void say_metrics(void *arg, struct net_http_request *req)
     struct scrape *scrape = MEM_NEW(struct scrape);
     scrape->pages = pages;
     pages->scrapes++;
+    scrape->page.withholds_names = !may_see_names(pages, req);
+    metrics_row(metrics_sheet(&scrape->page, withheld, ARRAY_LEN(withheld)))[0] =
+        scrape->page.withholds_names;
     if (pages->options.source.gather != NULL) {
         pages->options.source.gather(pages->options.source.arg, &scrape->page);
     }

@@ -108,6 +108,10 @@ spec:
             - name: PEERS
               valueFrom: {configMapKeyRef: {name: {{ $.Release.Name }}, key: peers}}
             {{- end }}
+            {{- with $v.metricsSecret }}
+            - name: KAFKA_CRAFT_HTTP_METRICS_TOKEN
+              valueFrom: {secretKeyRef: {name: {{ quote . }}, key: token}}
+            {{- end }}
             {{- range $own.env }}
             - {{ toJson . }}
             {{- end }}

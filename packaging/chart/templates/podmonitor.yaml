@@ -11,6 +11,9 @@ spec:
       relabelings: # as the shipped alerts expect
         - {targetLabel: job, replacement: craft}
         - {targetLabel: cluster, replacement: "{{ .Release.Namespace }}/{{ .Release.Name }}"}
+      {{- with .Values.metricsSecret }}
+      authorization: {credentials: {name: {{ quote . }}, key: token}}
+      {{- end }}
       {{- with .Values.tlsSecret }}
       tlsConfig:
         ca: {secret: {name: {{ $.Values.caSecret | default . | quote }}, key: ca.crt}}
