@@ -19,7 +19,7 @@ limits while a row is prepared. Rows, for --only:
   saturated     small batches to 3,000 partitions at full speed with two consumers, for three
                 checkpoints; then as long to an unsynced topic
   truncation-10000, crash-10000
-                with 10,002 logs
+                with 9,999 logs; one request creates at most 10,000
 
 These have 3,000 logs, and fail if a write of this build fails or an ISR shrinks:
 
@@ -68,7 +68,7 @@ from size import IS_SMALL, sized
 from wire import Connection
 
 JARS = os.path.expanduser("~/.cache/craft-kafka/4.4.0/jars")
-THOUSAND, THREE_THOUSAND, TEN_THOUSAND = sized((30, 60, 90), (1002, 3000, 10_002))
+THOUSAND, THREE_THOUSAND, TEN_THOUSAND = sized((30, 60, 90), (1002, 3000, 9999))
 MINUTE_S = sized(1, 60)
 VERIFIED_RECORDS = 600_000
 ONE_RECORD = "--connections", 1, "--in-flight", 1, "--batches", 1, "--total", 1
