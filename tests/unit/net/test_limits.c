@@ -56,6 +56,7 @@ static int open_requests(size_t pool_bytes, int produces, size_t bytes, int hear
         seen = f.parked_count;
     }
     int count = f.parked_count;
+    ck_assert_int_lt(net_budget_used(budget), pool_bytes);
     for (int i = 0; i < produces + heartbeats; i++) {
         FIX_UNTIL(&f, f.parked_count > i);
         i < produces ? fix_produce_reply(f.parked[i]) : fix_reply_parked(&f, i);
@@ -69,13 +70,14 @@ static int open_requests(size_t pool_bytes, int produces, size_t bytes, int hear
     return count;
 }
 
-START_TEST(many_small_produce_requests_are_open_while_the_pool_has_room)
+START_TEST(many_small_produce_requests_are_open_while_half_of_the_pool_is_free)
 {
     ck_assert_int_eq(open_requests(64 << 20, 1030, 10, 0), 1024);
     ck_assert_int_eq(open_requests(64 << 20, 105, 10300, 0), 102); /* 1 MiB */
     ck_assert_int_eq(open_requests(64 << 20, 20, 10, 20), 21);
     ck_assert_int_eq(open_requests(64 << 20, 1, 10, 20), 8);
-    ck_assert_int_le(open_requests(256 << 10, 1030, 10, 0), 8 + 64);
+    ck_assert_int_le(open_requests(256 << 10, 1030, 10, 0), 8 + 32);
+    ck_assert_int_le(open_requests(1 << 20, 300, 3000, 0), 8 + 44); /* charged four times */
 }
 END_TEST
 
@@ -244,7 +246,7 @@ int main(void)
     TCase *tc = tcase_create("limits");
     tcase_set_timeout(tc, 60);
     tcase_add_test(tc, in_flight_limit_holds_and_lets_go);
-    tcase_add_test(tc, many_small_produce_requests_are_open_while_the_pool_has_room);
+    tcase_add_test(tc, many_small_produce_requests_are_open_while_half_of_the_pool_is_free);
     tcase_add_test(tc, thousands_of_pipelined_requests);
     tcase_add_test(tc, parked_body_can_be_dropped);
     tcase_add_test(tc, arrays_that_take_too_much_memory_are_refused);

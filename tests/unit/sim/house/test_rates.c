@@ -12,6 +12,8 @@ static const struct row rows[] = {
     {"producers, full pipelines", PRODUCE, MANY, .bytes = RATE / 2, .depth = PIPELINE},
     {"producers, full pipelines that wait", PRODUCE, MANY, .bytes = RATE / 2, .depth = PIPELINE,
      .is_distant = true},
+    {"producers, many small requests that wait", PRODUCE, MANY, .bytes = RATE / 30,
+     .depth = 20 * PIPELINE, .is_distant = true},
     {"producers, too many large requests", PRODUCE, MANY, .bytes = 10 * RATE, .depth = PIPELINE},
     {"producers after idle time", PRODUCE, MANY, .bytes = RATE / 2, .depth = PIPELINE,
      .past = AFTER_IDLE},
