@@ -15,7 +15,7 @@ them.
   produce1k    1 KiB values, 1,000,000 messages
   flood100     100 B values by plain Produce requests of 1 MB, 4 in flight to each broker, acks=all,
                RF 3, for 3 s: how fast the servers take them from a client that costs nothing
-  flood1k      the same with 1 KiB
+  flood1k      the same with 1 KiB; flood1k-sync: and with flush.messages=1
   idempotent   produce100 with enable.idempotence
   keyed        3,000,000 messages of 100 B with 10,000 keys over 100 partitions
   unkeyed      the same without keys: librdkafka fills one partition after the other (KIP-480)

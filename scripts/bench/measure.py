@@ -280,12 +280,12 @@ def pumped(cluster, mode, topics, *sizes):
     }
 
 
-def flood(size):
+def flood(size, config=None):
     """Each broker leads a topic, which gets the same batch of 1 MB again and again."""
     def run(cluster):
         admin = cluster.admin()
         brokers = set(admin.list_topics(timeout=10).brokers)
-        wishes = [NewTopic(f"bench-{time.time_ns()}-{n}", 1,
+        wishes = [NewTopic(f"bench-{time.time_ns()}-{n}", 1, config=config or {},
                            replica_assignment=[[n, *(brokers - {n})]]) for n in brokers]
         made = admin.create_topics(wishes)
         for topic, future in made.items():
@@ -515,6 +515,7 @@ LOADS = {
     "produce1k": produce(1024, 1_000_000, 200_000),
     "flood100": flood(100),
     "flood1k": flood(1024),
+    "flood1k-sync": flood(1024, {"flush.messages": "1"}),
     "idempotent": produce(100, 6_000_000, 1_000_000, "enable.idempotence=true"),
     **{name: produce(100, 3_000_000, 500_000, *own, partitions=100) for name, own in KEYED.items()},
     "txn100": transactions,

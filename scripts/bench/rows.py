@@ -11,12 +11,19 @@ class Row(NamedTuple):
     load: str = ""  # none: a heading
     figure: str = ""
     relative_to: str = ""  # another load; the row shows the quotient of the two figures
-    to_baseline: bool = False  # the row shows craft's figure divided by the baseline's
+    against: str = ""  # another cluster; the row shows craft's figure divided by that one's
     shows_saturated: bool = False  # the figure also holds for a system that fell behind
 
 
 def with_baseline(row: Row) -> list[Row]:
-    return [row, row._replace(label="– relative to the baseline", to_baseline=True)]
+    return [row, row._replace(label="– relative to the baseline", against="baseline")]
+
+
+def synced(load: str, unit: str) -> list[Row]:
+    row = Row(f"with `flush.messages=1`, {unit}", load + "-sync", unit)
+    return [row, row._replace(label="– relative to no flush", relative_to=load),
+            row._replace(label="– relative to Apache Kafka with no flush", relative_to=load,
+                         against="kafka")]
 
 
 def percentiles(label: str, load: str) -> list[Row]:
@@ -73,7 +80,7 @@ ROWS = [
     Row("– server CPU per record, µs", "site-full", "cpu_us"),
     Row("– main loops' CPU per record, µs", "site-full", "main_loop_us"),
     Row("Small batches"),
-    Row("records/s", "fleet", "records/s"),
+    *with_baseline(Row("records/s", "fleet", "records/s")),
     *with_baseline(Row("– server CPU per record, µs", "fleet", "cpu_us")),
     Row("– main loops' CPU per record, µs", "fleet", "main_loop_us"),
     Row("– main loops' share of broker CPU, %", "fleet", "main_loop_%"),
@@ -81,8 +88,7 @@ ROWS = [
     Row("– server CPU per record, µs", "fleet-3000", "cpu_us"),
     *with_baseline(Row("– main loops' CPU per record, µs", "fleet-3000", "main_loop_us")),
     Row("– relative to 300 partitions", "fleet-3000", "main_loop_us", "fleet"),
-    Row("with `flush.messages=1`, records/s", "fleet-sync", "records/s"),
-    Row("– relative to no flush", "fleet-sync", "records/s", "fleet"),
+    *synced("fleet", "records/s"),
     Row("– server CPU per record, µs", "fleet-sync", "cpu_us"),
     Row("Produce latency"),
     Row("one record at a time: p50, ms", "single", "p50_ms"),
@@ -118,6 +124,7 @@ ROWS = [
     Row("Large batches"),
     *with_baseline(Row("produce, records of 1 KiB, MB/s", "flood1k", "MB/s")),
     *with_baseline(Row("– server CPU per GB, s", "flood1k", "cpu_s/GB")),
+    *synced("flood1k", "MB/s"),
     *throughput("produce, records of 100 B", "flood100"),
     *throughput("fetch", "drain100"),
     *throughput("with TLS: produce, records of 1 KiB", "tls-flood1k"),
@@ -164,8 +171,8 @@ def value_of(results: Results, row: Row, cluster: str) -> float | None:
         return median(values) if values else None
 
     value, base = of(row.load), of(row.relative_to) if row.relative_to else 1
-    if row.to_baseline:
-        base = of(row.load, "baseline") if cluster == "craft" else None
+    if row.against:
+        base = of(row.relative_to or row.load, row.against) if cluster == "craft" else None
     return value / base if value is not None and base else None
 
 
@@ -173,16 +180,15 @@ def range_of(results: Results, row: Row, cluster: str) -> str:
     """The lowest and the highest of several runs, to follow their median. Quotients have none."""
     runs = results.get(row.load, {}).get(cluster, [])
     values = [figures[row.figure] for figures in runs if row.figure in figures]
-    if len(values) < 2 or row.relative_to or row.to_baseline:
+    if len(values) < 2 or row.relative_to or row.against:
         return ""
     return f" ({digits(min(values))} to {digits(max(values))})"
 
 
 def flaw_of(results: Results, row: Row, cluster: str) -> str:
     """Why a figure must not be compared, if there is a reason."""
-    runs = [figures for load in (row.load, row.relative_to)
-            for name in ([cluster, "baseline"] if row.to_baseline else [cluster])
-            for figures in results.get(load, {}).get(name, [])]
+    sources = (row.load, cluster), (row.relative_to or row.load, row.against or cluster)
+    runs = [figures for load, name in sources for figures in results.get(load, {}).get(name, [])]
     flaws = ("cold",) if row.shows_saturated else ("saturated", "cold")
     return next((flaw for flaw in flaws if any(run.get(flaw) for run in runs)), "")
 

@@ -9,6 +9,9 @@ Each system is three controllers and three brokers on this machine. Both are up 
 and take turns. Medians and ranges are printed as they come, and the table in Markdown at the end,
 also after ^C. A part that fails is reported and the others go on; the exit status is then 1.
 
+Only the parts named *-sync sync before each acknowledgement, on both systems. That is craft's
+default, and the other parts have Apache Kafka's.
+
 Apache Kafka runs each load until it is steady (warmup.py). In place of a figure the table says
 "cold" if --warm was too short for that, and "saturated" if a system fell behind a fixed rate.
 
@@ -41,6 +44,7 @@ Parts, for --only:
   queue       a share group of 50 consumers accepts a backlog in 3 partitions: records of 100 B in
               batches of 100, 500 to a fetch; queue-one: one record of 1 KiB to a batch and a fetch
   flood1k     batches of 1 MB with records of 1 KiB; flood100: of 100 B; drain100: fetches of 10 MiB
+  flood1k-sync  flood1k with flush.messages=1
   restart     kill -9 of a broker after fleet at a fixed rate: from its start until it is in sync
   controller  kill -9 of the active controller; leader: of a partition's leader (see bench.py)
   one-broker  idle, fleet, flood1k and perf-tools on new clusters of one broker and one controller;
@@ -363,6 +367,7 @@ class Bench(Report):
             "queue": lambda: (workers.BATCHED, many),
             "queue-one": lambda: (workers.SINGLE, few),
             "flood1k": lambda: flood("flood1k"),
+            "flood1k-sync": lambda: flood("flood1k-sync"),
             "flood100": lambda: flood("flood100"),
             "drain100": lambda: (plain("drain100"), few),
         }
