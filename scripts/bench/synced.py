@@ -34,9 +34,9 @@ And:
   queue         50 share consumers read three partitions; then with an unsynced state topic
   idempotent    the row librdkafka with enable.idempotence; then one record to each of 1,002 logs
 
-To save memory, the devices drop the records of the large loads. With --verify they keep every byte,
-those loads end after 600 MB, and only this build runs. After each row the file systems are mounted
-again. All replicas must then have the same bytes, and a consumer checks every record.
+To save memory, pump's values are zeroes. With --verify they are random, the large loads end after
+600 MB, and only this build runs. After each row the file systems are mounted again. All replicas
+must then have the same bytes, and a consumer checks every record.
 """
 import argparse
 import contextlib
@@ -56,7 +56,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 
 import measure
 import workers
-from fleet import Figures, java_client, pump_consume, pump_fleet
+from fleet import Figures, java_client, pump_consume
 from stalls_cluster import DEADLINE_S, Topic, poll
 from synced_cluster import (CLOUD, SPINNING, SYNCED, UNLIMITED, UNSYNCED, WAIT_S, Model,
                             ModelCluster)
@@ -162,7 +162,6 @@ def truncation(cluster: ModelCluster, logs: int) -> Figures:
 
 def crash(cluster: ModelCluster, logs: int, kib: int = 0) -> Figures:
     topic, victim = synced("logs", logs), cluster.nodes[2]
-    cluster.forget(brokers=2)
     cluster.prepare(topic)
     for _ in range(kib // 64):
         cluster.write_to_each(topic, records=64)
@@ -178,7 +177,6 @@ def crash(cluster: ModelCluster, logs: int, kib: int = 0) -> Figures:
 
 def p99(cluster: ModelCluster) -> Figures:
     topic = synced("stream", 6)
-    cluster.forget()
     cluster.prepare(topic)
     cluster.limit(CLOUD)
     with cluster.writing(topic, "--connections", 4, "--in-flight", 5, "--batches", 1,
@@ -229,7 +227,6 @@ def saturated(cluster: ModelCluster) -> Figures:
         cluster.limit(UNLIMITED)
         return done
 
-    cluster.forget()
     ours = saturate(synced("synced", THREE_THOUSAND), partial(wait_for_checkpoints, cluster))
     plain = saturate(Topic("unsynced", THREE_THOUSAND, config=UNSYNCED),
                      partial(time.sleep, ours["seconds"]))
@@ -269,12 +266,10 @@ def create(cluster: ModelCluster) -> Figures:
 
 def weak_acks(cluster: ModelCluster, *option: object) -> Figures:
     def flood() -> None:
-        done = pump_fleet(cluster, topic.name, MINUTE_S, *option, *bounded(cluster))
-        cluster.count(topic, done["records"])
+        cluster.write(topic, *option, *bounded(cluster), seconds=MINUTE_S)
         cluster.write_to_each(topic)  # with acks=all, so the followers have caught up
 
     topic = synced("flooded", THREE_THOUSAND)
-    cluster.forget()
     cluster.prepare(topic)
     return beside_writes(cluster, flood)
 

@@ -18,6 +18,7 @@ from stalls_cluster import DEADLINE_S, SlowCluster, Topic, poll
 import isolate
 from lib import scrape
 from size import sized
+from wire import Connection
 
 MODEL_DISK = os.path.join(os.path.dirname(measure.PUMP), "model_disk")
 DISK_BYTES = 32 << 30
@@ -44,7 +45,7 @@ SPINNING = Model(8000, 250, 150, has_one_head=True)
 
 
 class Disk:
-    """It begins without limits, and keeps every byte."""
+    """It begins without limits."""
 
     def __init__(self, path: str, undo: contextlib.ExitStack) -> None:
         self.path, self.undo, self.device = path, undo, ""
@@ -76,16 +77,13 @@ class Disk:
     def set(self, model: Model) -> None:
         os.pwrite(self.model.fileno(), struct.pack("4q", *model), 0)
 
-    def forget(self) -> None:
-        os.pwrite(self.model.fileno(), struct.pack("q", 1), 32)
-
     def counters(self) -> tuple[int, ...]:
         """The operations and the bytes that it has written."""
-        return struct.unpack("2q", os.pread(self.model.fileno(), 16, 40))
+        return struct.unpack("2q", os.pread(self.model.fileno(), 16, 32))
 
 
 class ModelCluster(SlowCluster):
-    """The controller's files are in memory. With `verifies` the devices keep every byte."""
+    """The controller's files are in memory."""
 
     def __init__(self, programs: str, name: str, settings: dict[str, object],
                  verifies: bool) -> None:
@@ -96,6 +94,7 @@ class ModelCluster(SlowCluster):
         self.settings = {"craft.http.listener": "127.0.0.1:0", "craft.metrics.partitions": "false",
                          "log.flush.interval.messages": 1,
                          **sized({"craft.journal.bytes": 1 << 20}, {}), **settings}
+        self.values = [] if verifies else ["--zeroes"]  # which take little of a device's memory
         self.disks: list[Disk] = []
         self.undo = contextlib.ExitStack()
         self.acknowledged: Counter[tuple[str, int]] = Counter()  # by topic and its partitions
@@ -137,11 +136,6 @@ class ModelCluster(SlowCluster):
             isolate.must("sync", "--file-system", disk.path)
             disk.set(model)
 
-    def forget(self, brokers: int = 3) -> None:
-        """For loads of gigabytes, which are read only from the page cache."""
-        for disk in self.disks[:0 if self.verifies else brokers]:
-            disk.forget()
-
     def checkpoints(self) -> float:
         """Of the broker that has completed the fewest."""
         return min(s.value("craft_journal_checkpoints_total") or 0 for s in self.scrapes())
@@ -167,8 +161,8 @@ class ModelCluster(SlowCluster):
     def count(self, topic: Topic, records: float) -> None:
         self.acknowledged[topic.name, topic.partitions] += int(records)
 
-    def write(self, topic: Topic, *options: object) -> Figures:
-        done = pump_fleet(self, topic.name, WAIT_S, *options)
+    def write(self, topic: Topic, *options: object, seconds: float = WAIT_S) -> Figures:
+        done = pump_fleet(self, topic.name, seconds, *self.values, *options)
         self.count(topic, done["records"])
         return done
 
@@ -189,10 +183,20 @@ class ModelCluster(SlowCluster):
         first error of a write."""
         figures: Figures = {}
         with Client(measure.PUMP, "fleet", self.address, topic.name, WAIT_S * 1000,
-                    "--until-input", *options) as producer:
+                    "--until-input", *self.values, *options) as producer:
             yield figures
             figures |= producer.request("stop", DEADLINE_S)
         self.count(topic, figures["records"])
+
+    def stored_records(self, topic: Topic) -> int:
+        wanted = [{"PartitionIndex": p, "Timestamp": -1} for p in range(topic.partitions)]
+        total = 0
+        for n in self.numbers:
+            with Connection("127.0.0.1", self.port_base + n) as broker:
+                [found] = broker.call("ListOffsets", 1, ReplicaId=-1,
+                                      Topics=[{"Name": topic.name, "Partitions": wanted}])["Topics"]
+            total += sum(p["Offset"] for p in found["Partitions"] if not p["ErrorCode"])
+        return total
 
     def verify(self) -> Figures:
         """After a remount all replicas have the same bytes, and a consumer gets every record."""
@@ -215,7 +219,10 @@ class ModelCluster(SlowCluster):
         for node in self.nodes:
             self.launch(node)
         poll(self.whole, "all replicas in sync")
-        for topic, records in written:
+        verified = 0
+        for topic, acknowledged in written:
             with pump_consume(self, topic.name, "--rate", 10**9, "--verify", 1) as consumer:
+                records = max(acknowledged, self.stored_records(topic))  # also those of acks=0
                 assert consumer.request(records)["records"] >= records
-        return {"verified_records": sum(self.acknowledged.values())}
+            verified += records
+        return {"verified_records": verified}

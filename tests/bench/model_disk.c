@@ -6,11 +6,14 @@
  * FILE is an empty file to mount on. MODEL is a file with a `struct model`, which the caller may
  * change at any time. Prints "ready" when it is mounted, and serves until it is killed.
  *
+ * It keeps every byte, compressed, so that gigabytes of records that are mostly zeroes fit.
+ *
  * The disk has no volatile cache, so a flush costs nothing. Neither does a read. A write that
  * continues one that is under way shares its operation, up to OPERATION_BYTES. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
+#include <lz4.h>
 #include <poll.h>
 #include <sched.h>
 #include <stdbool.h>
@@ -31,7 +34,6 @@ enum {
     BLOCK_BYTES = 4096,
     OPERATION_BYTES = 256 << 10,
     REQUEST_BYTES_MAX = 1 << 20,
-    FORGOTTEN_BYTES_MIN = 16 << 10,
     PENDING_MAX = 1024,
     NS_PER_S = 1000000000,
     BURST_NS = NS_PER_S / 20,       /* unused capacity that may be made up for */
@@ -44,7 +46,6 @@ struct model {
     int64_t operations_per_s;
     int64_t mb_per_s;
     int64_t has_one_head; /* a spinning disk: seeks and transfers take turns, without bursts */
-    int64_t forgets;      /* large writes of pump's records are dropped, to save memory */
     int64_t operations;   /* so far */
     int64_t bytes;
 };
@@ -55,12 +56,16 @@ struct pending {
     uint32_t size;
 };
 
+struct block {
+    int size;
+    char packed[];
+};
+
 struct disk {
     volatile struct model *model;
     int fuse;
     uint64_t size;
-    uint8_t *bytes;
-    bool *is_used;                       /* by block; zeroes in an unused one take no memory */
+    struct block **blocks;               /* NULL: it was never written */
     struct pending pending[PENDING_MAX]; /* writes; a ring, in the order of their times */
     size_t begun;
     size_t ended;
@@ -128,31 +133,54 @@ static int64_t schedule(struct disk *d, uint64_t offset, uint32_t size)
     return d->last_due_ns;
 }
 
-static void store(struct disk *d, uint64_t offset, const uint8_t *data, size_t size)
+static void store(struct disk *d, uint64_t offset, const char *data, size_t size)
 {
-    static const uint8_t zeroes[BLOCK_BYTES];
-    static const char key[] = "some-key";
-    if (d->model->forgets && size >= FORGOTTEN_BYTES_MIN &&
-        memmem(data, BLOCK_BYTES / 2, key, strlen(key)) != NULL) {
+    char packed[LZ4_COMPRESSBOUND(BLOCK_BYTES)];
+    for (size_t at = 0; at < size; at += BLOCK_BYTES) {
+        struct block **block = &d->blocks[(offset + at) / BLOCK_BYTES];
+        int bytes = LZ4_compress_default(data + at, packed, BLOCK_BYTES, sizeof packed);
+        *block = realloc(*block, sizeof **block + (size_t)bytes);
+        must(*block != NULL, "realloc");
+        (*block)->size = bytes;
+        memcpy((*block)->packed, packed, (size_t)bytes);
+    }
+}
+
+static void load(const struct disk *d, uint64_t offset, char *data, size_t size)
+{
+    memset(data, 0, size);
+    for (size_t at = 0; at < size; at += BLOCK_BYTES) {
+        const struct block *block = d->blocks[(offset + at) / BLOCK_BYTES];
+        must(block == NULL || LZ4_decompress_safe(block->packed, data + at, block->size,
+                                                  BLOCK_BYTES) == BLOCK_BYTES,
+             "decompress");
+    }
+}
+
+static bool is_whole_blocks(const struct disk *d, uint64_t offset, uint32_t size)
+{
+    return offset % BLOCK_BYTES == 0 && size % BLOCK_BYTES == 0 && size <= REQUEST_BYTES_MAX &&
+           offset + size <= d->size;
+}
+
+static void serve_read(const struct disk *d, uint64_t unique, const struct fuse_read_in *in)
+{
+    static char data[REQUEST_BYTES_MAX];
+    if (!is_whole_blocks(d, in->offset, in->size)) {
+        reply(d, unique, EINVAL, NULL, 0);
         return;
     }
-    for (size_t at = 0; at < size; at += BLOCK_BYTES) {
-        bool *is_used = &d->is_used[(offset + at) / BLOCK_BYTES];
-        *is_used = *is_used || memcmp(data + at, zeroes, BLOCK_BYTES) != 0;
-        if (*is_used) {
-            memcpy(d->bytes + offset + at, data + at, BLOCK_BYTES);
-        }
-    }
+    load(d, in->offset, data, in->size);
+    reply(d, unique, 0, data, in->size);
 }
 
 static void begin_write(struct disk *d, uint64_t unique, const struct fuse_write_in *in)
 {
-    if (in->offset % BLOCK_BYTES != 0 || in->size % BLOCK_BYTES != 0 ||
-        in->offset + in->size > d->size) {
+    if (!is_whole_blocks(d, in->offset, in->size)) {
         reply(d, unique, EINVAL, NULL, 0);
         return;
     }
-    store(d, in->offset, (const uint8_t *)(in + 1), in->size);
+    store(d, in->offset, (const char *)(in + 1), in->size);
     d->pending[d->begun++ % PENDING_MAX] =
         (struct pending){schedule(d, in->offset, in->size), unique, in->size};
 }
@@ -201,12 +229,9 @@ static void serve(struct disk *d, const struct fuse_in_header *request)
         reply(d, request->unique, 0, &out, sizeof out);
         break;
     }
-    case FUSE_READ: {
-        const struct fuse_read_in *in = body;
-        bool is_inside = in->offset + in->size <= d->size;
-        reply(d, request->unique, 0, d->bytes + in->offset, is_inside ? in->size : 0);
+    case FUSE_READ:
+        serve_read(d, request->unique, body);
         break;
-    }
     case FUSE_WRITE:
         begin_write(d, request->unique, body);
         break;
@@ -254,8 +279,7 @@ int main(int argc, char **argv)
     }
     d.size = strtoull(argv[3], NULL, 10);
     d.model = map(sizeof *d.model, MAP_SHARED, open(argv[2], O_RDWR));
-    d.bytes = map(d.size, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1);
-    d.is_used = map(d.size / BLOCK_BYTES, MAP_PRIVATE | MAP_ANONYMOUS, -1);
+    d.blocks = map(d.size / BLOCK_BYTES * sizeof(void *), MAP_PRIVATE | MAP_ANONYMOUS, -1);
     mount_on(&d, argv[1]);
     /* A disk does not wait for a core. */
     prctl(PR_SET_TIMERSLACK, 1000);

@@ -12,6 +12,7 @@
  *     --acks 1            only the leader acknowledges
  *     --idempotent        each connection is a new idempotent producer
  *     --no-acks           acks=0, as fast as the sockets take the requests
+ *     --zeroes            in the values, instead of random bytes
  *     --until-input       prints "ready", and ends when the standard input has a line. With --rate,
  *                         requests that were due by then are still sent and measured
  *
@@ -57,6 +58,7 @@ struct fleet {
     bool until_input;
     bool is_idempotent;
     bool has_no_acks;
+    bool has_zeroes;
 
     struct topic topic;
     struct producer *producers;
@@ -268,10 +270,11 @@ static void read_options(struct fleet *f, int argc, char **argv)
                                             {"until-input", no_argument, NULL, 0},
                                             {"idempotent", no_argument, NULL, 0},
                                             {"no-acks", no_argument, NULL, 0},
+                                            {"zeroes", no_argument, NULL, 0},
                                             {NULL, 0, NULL, 0}};
     size_t *values[] = {&f->connections,  &f->in_flight, &f->batches, &f->records,
                         &f->record_bytes, &f->rate,      &f->total,   &f->acks};
-    bool *flags[] = {&f->until_input, &f->is_idempotent, &f->has_no_acks};
+    bool *flags[] = {&f->until_input, &f->is_idempotent, &f->has_no_acks, &f->has_zeroes};
     int which = 0;
     int got = 0;
     while ((got = getopt_long(argc, argv, "", options, &which)) == 0) {
@@ -303,7 +306,7 @@ void pump_fleet(int argc, char **argv)
                                   (int32_t)f.batches);
     prng_init(&f.prng, 1);
     f.value = arena_alloc(&arena, f.record_bytes);
-    for (size_t i = 0; i < f.record_bytes; i++) {
+    for (size_t i = 0; !f.has_zeroes && i < f.record_bytes; i++) {
         f.value[i] = (uint8_t)prng_next(&f.prng);
     }
     int epoll = epoll_create1(EPOLL_CLOEXEC);
