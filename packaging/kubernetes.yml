@@ -1,6 +1,21 @@
 # Generated from packaging/chart by `make manifest`; see docs/operators/kubernetes.md.
 # Three controllers and three brokers. Everybody who reaches the ports may do everything.
 ---
+# Whoever reaches the listener of a controller without security can change the metadata.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: craft-controller
+spec:
+  podSelector: {matchLabels: {app: craft-controller}}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 9093}]
+      from:
+        - podSelector:
+            matchExpressions: [{key: app, operator: In, values: [craft-controller, craft-broker]}]
+    - ports: [{port: 9404}]
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -151,7 +166,7 @@ spec:
       labels:
         app: craft-controller
       annotations:
-        checksum/settings: b7327b6f09b837215f2fa0070839bb7619613133bfb83e3b58a53d424f2e2727
+        checksum/settings: df3f97eebda80e37a9293f459b9c9d5aeca29b8efa1d747e765bb413469507ae
         prometheus.io/port: "9404"
         prometheus.io/scheme: http
         prometheus.io/scrape: "true"
@@ -237,7 +252,7 @@ spec:
       labels:
         app: craft-broker
       annotations:
-        checksum/settings: 482b226247479e907b827b65a92622dfa3d4379d57a2ce55b6027050f98d9654
+        checksum/settings: 87717624d03be687e65063c1a5ceedcfc1f8f47be2a5a54b65357800da11beb7
         prometheus.io/port: "9404"
         prometheus.io/scheme: http
         prometheus.io/scrape: "true"

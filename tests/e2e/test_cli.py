@@ -224,6 +224,19 @@ def format_refuses_and_writes_nothing(cluster):
 
 
 @case
+def format_refuses_a_new_node_without_listeners_or_a_directory(cluster):
+    for name, line in (("listeners", "listeners=PLAINTEXT://localhost:9092"),
+                       ("log.dirs", "log.dirs=/var/lib/craft/node-1")):
+        path, log_dir = settings("implicit", "broker", 1, **{name: None})
+        assert line in format_node(path, status=FAILED)[1] and not os.path.exists(log_dir)
+    path, _ = settings("formatted", "broker", 1, listeners=None)
+    format_node(path, CLUSTER_ID, "--override", "listeners=PLAINTEXT://127.0.0.1:1")
+    assert "already formatted" in format_node(path)[0]
+    path, log_dir = static_settings("metadata-only", 3001, **{"log.dirs": None})
+    format_node(path, CLUSTER_ID, "--override", f"metadata.log.dir={log_dir}")
+
+
+@case
 def format_refuses_a_quorum_without_a_beginning(cluster):
     path, log_dir = settings("quorum", "controller", 3001)
     err = format_node(path, status=FAILED)[1]

@@ -222,8 +222,9 @@ def the_scratch_cluster_has_a_network_of_its_own() -> None:
                     "sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN\n"
                     "listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common."
                     'security.plain.PlainLoginModule required username="a" password="secret";\n')
-    run = stored.in_namespaces("echo 0 > /proc/sys/user/max_net_namespaces")
-    assert run.returncode == FAILED and "--host-network" in run.stderr, run
+    for site in stored, Stored("no-security"):
+        run = site.in_namespaces("echo 0 > /proc/sys/user/max_net_namespaces")
+        assert run.returncode == FAILED and "--host-network" in run.stderr, run
     with under_way(stored) as (process, controller):
         with open(f"/proc/{controller}/net/dev", encoding="utf-8") as file:
             assert "lo:" in file.read()

@@ -11,8 +11,10 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from functools import wraps
+from http.client import HTTPConnection
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import Any
 
@@ -565,6 +567,29 @@ def a_broker_keeps_crashing(cluster: Watched, watch: Prometheus) -> None:
     restart(2)  # as in an upgrade and its rollback
     with watch.raises("CraftNodeRestarting"):
         restart(3)
+
+
+@scenario("CraftMetricsWithheld", lambda: [
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found=true"])
+def a_secured_broker_is_scraped_from_another_machine(cluster: Watched, watch: Prometheus) -> None:
+    class Relay(BaseHTTPRequestHandler):
+        source = "127.0.0.1"
+
+        def do_GET(self) -> None:
+            port = http_port(cluster.node("broker-1"))
+            with closing(HTTPConnection("127.0.0.1", port, TIMEOUT_S, (self.source, 0))) as node:
+                node.request("GET", self.path)
+                self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + node.getresponse().read())
+    with HTTPServer(("127.0.0.1", 0), Relay) as relay, ExitStack() as stack:
+        threading.Thread(target=relay.serve_forever).start()
+        stack.callback(relay.shutdown)
+        far = Prometheus([relay.server_port])
+        stack.callback(far.end)
+        far.wait_for("craft_metrics_withheld")
+        with far.raises("CraftMetricsWithheld"):
+            Relay.source = "127.0.0.2"
+        watch.seen = far.seen
 
 
 @scenario("CraftIsrFlapping", lambda: ["replica.lag.time.max.ms=2000"], brokers=2)

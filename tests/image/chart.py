@@ -420,7 +420,8 @@ def the_usual_values_reach_the_pods(world: World) -> None:
                 "extraVolumeMounts": [{"name": "keytab", "mountPath": "/mnt/secrets/keytab"}]}
         path = folder_of({"v": json.dumps({
             "brokers": role, "labels": {"team": "events"}, "podSecurityContext": {"runAsUser": 7},
-            "serviceAccount": {"create": True, "annotations": {"role": "arn"}}})})
+            "serviceAccount": {"create": True, "annotations": {"role": "arn"}},
+            "metricsSecret": "metrics"})})
         made = {(each["kind"], each["metadata"]["name"]): each for each in json.loads(site.shell(
             f"helm template {CHART} --values {path}/v | "
             "kubectl apply --dry-run=server --warnings-as-errors -o json -f -"))["items"]}
@@ -437,6 +438,16 @@ def the_usual_values_reach_the_pods(world: World) -> None:
         assert [container["env"][-1:], container["envFrom"], container["volumeMounts"][-1:]] == [
             role["env"], role["envFrom"], role["extraVolumeMounts"]]
         assert not re.search("required|craft:next|keytab", json.dumps(other))
+        for each in pod, other:
+            assert {"name": "KAFKA_CRAFT_HTTP_METRICS_TOKEN", "valueFrom": {"secretKeyRef": {
+                "name": "metrics", "key": "token"}}} in each["spec"]["containers"][0]["env"]
+        policy = made["NetworkPolicy", "craft-controller"]["spec"]
+        assert policy["podSelector"] == {"matchLabels": {"app": other["metadata"]["labels"]["app"]}}
+        own, http = policy["ingress"]
+        assert own["from"][0]["podSelector"]["matchExpressions"][0]["values"] == [
+            each["metadata"]["labels"]["app"] for each in (other, pod)]
+        assert http == {"ports": [{"port": 9404, "protocol": "TCP"}]}
+        assert "NetworkPolicy" not in site.shell(f"helm template {CHART} --set networkPolicy=false")
 
         old = f"helm template {CHART} --kube-version 1.32.0 --set racksFromZones=true"
         site.shell(old, refused="needs Kubernetes 1.33")
