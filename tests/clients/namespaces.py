@@ -12,7 +12,6 @@ from __future__ import annotations
 import contextlib
 import os
 import signal
-import socket
 import subprocess
 import sys
 import threading
@@ -22,6 +21,8 @@ from typing import Any
 
 from lib import BIN, JVM_TERMINATED, KILLED, REFUSALS, SKIPPED, Node, wait_for
 
+from harness.systemctl import Call, Systemctl  # isort: skip
+
 NETWORK = "10.26.0"
 RESTART_S = 1
 STOP_S = 900  # Apache Kafka does not stop while it is cut off
@@ -29,15 +30,6 @@ KILL_AFTER_S = 90  # systemd's default for TimeoutStopSec
 CONFIG_ERROR = 2  # as RestartPreventExitStatus in craft's units
 VERBS = "cat", "show", "start", "stop", "enable", "disable", "status"
 STATUS_LINES = 30  # of the log
-SYSTEMCTL = """#!/usr/bin/python3 -IS
-import socket, sys
-manager = socket.socket(socket.AF_UNIX)
-manager.connect("/var/lib/manager")
-manager.sendall(" ".join(sys.argv[1:]).encode() + b"\\n")
-status, _, text = manager.makefile("rb").read().partition(b" ")
-(sys.stderr if status == b"1" else sys.stdout).buffer.write(text)
-sys.exit(int(status))
-"""
 FURNISH = """
     ip link set lo up
     cp /etc/passwd /etc/group /etc/hosts "$1/etc"  # only root could write to the originals
@@ -180,11 +172,9 @@ class Machine:
         ip(f"link add name {self.name} type veth peer name eth0 netns {self.holder.pid}",
            f"link set {self.name} master switch up")
         ip(f"address add {self.address}/24 dev eth0", "link set eth0 up", prefix=self.enter)
-        self.write("/var/lib/bin/systemctl", SYSTEMCTL, 0o755)
-        self.manager = socket.create_server(self.path("/var/lib/manager"), family=socket.AF_UNIX)
+        self.manager = Systemctl(self.path("/var/lib/bin"), self.respond)
         self.is_on = True
-        for job in self.accept, self.restart:
-            threading.Thread(target=job, daemon=True).start()
+        threading.Thread(target=self.restart, daemon=True).start()
 
     def __str__(self) -> str:
         return self.name
@@ -236,40 +226,22 @@ class Machine:
         self.shell("nft delete table ip cut")
 
     # ---- the service manager ----
-    def accept(self) -> None:
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=self.serve, args=(self.manager.accept()[0],),
-                                 daemon=True).start()
-
-    def serve(self, connection: socket.socket) -> None:
-        with contextlib.suppress(OSError), connection, connection.makefile() as lines:
-            words = lines.readline().split()
-            verb, *names = [word for word in words if not word.startswith("--")] or [""]
-            connection.sendall(self.respond(verb, names, "--now" in words).encode())
-
-    def respond(self, verb: str, names: list[str], now: bool) -> str:
-        """Returns the exit status of `systemctl`, a blank and its output."""
-        if verb not in VERBS or not names or not set(names) <= set(self.units):
-            return (f"1 This systemctl has the verbs {', '.join(VERBS)}, and on {self} the units "
-                    f"{', '.join(self.units)}.\n")
-        units = [self.units[name] for name in names]
-        if verb == "show":
-            return f"0 Id={names[0]}.service\n"
-        if verb == "status":
-            return f"{0 if all(unit.runs() for unit in units) else 3} " + "".join(
+    def respond(self, call: Call) -> tuple[int, str]:
+        if call.verb not in VERBS or not call.units or not set(call.units) <= set(self.units):
+            return 1, (f"This systemctl has the verbs {', '.join(VERBS)}, and on {self} the units "
+                       f"{', '.join(self.units)}.\n")
+        units = [self.units[name] for name in call.units]
+        if call.verb == "show":
+            return 0, f"Id={call.units[0]}.service\n"
+        if call.verb == "status":
+            return 0 if all(unit.runs() for unit in units) else 3, "".join(
                 f"{unit}: {'active' if unit.runs() else 'inactive'}\n" +
                 "".join(unit.log().splitlines(keepends=True)[-STATUS_LINES:]) for unit in units)
         for unit in units:
-            self.systemctl(verb, unit, now)
-        return "0 "
-
-    def systemctl(self, verb: str, unit: Unit, now: bool) -> None:
-        unit.is_enabled = {"enable": True, "disable": False}.get(verb, unit.is_enabled)
-        if verb == "start" or (verb == "enable" and now):
-            unit.start()
-        if verb == "stop" or (verb == "disable" and now):
-            unit.stop()
+            unit.is_enabled = {"enable": True, "disable": False}.get(call.verb, unit.is_enabled)
+            if call.action() in ("start", "stop"):
+                getattr(unit, call.action())()
+        return 0, ""
 
     def restart(self) -> None:
         while self.is_on:

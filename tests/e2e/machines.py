@@ -1,9 +1,9 @@
 """The machines of a stored cluster, for `craft migrate run`, with stand-ins for systemd and for
 Apache Kafka.
 
-`systemctl` is a script that sends its arguments to this process, which starts and stops craft's
-nodes. Apache Kafka is what the command can see of it: the lock on its log directories, its
-ephemeral znodes, and its response to DescribeConfigs. It reads its dynamic settings when it starts.
+This process serves `systemctl`, and starts and stops craft's nodes. Apache Kafka is what the
+command can see of it: the lock on its log directories, its ephemeral znodes, and its response to
+DescribeConfigs. It reads its dynamic settings when it starts.
 """
 from __future__ import annotations
 
@@ -30,14 +30,9 @@ from old_site import properties, write
 from wire import APIS, encode_struct
 from zookeeper import ZooKeeper, load, unpack
 
+from harness.systemctl import Call, Systemctl  # isort: skip
+
 KILLER = os.path.join(os.path.dirname(BIN), "tests/e2e/killer.so")
-SYSTEMCTL = """#!/bin/bash
-exec 3<>/dev/tcp/127.0.0.1/$UNITS_PORT
-echo "$MACHINE $1 ${@: -1}" >&3
-read -r status <&3
-cat <&3
-exit "$status"
-"""
 NEW, OLD = "stopped.tar.xz", "kafka-2.1.1.tar.xz"
 BROKER_SOURCE, CLUSTER_SOURCE, STATIC_SOURCE = 2, 3, 4
 HIDDEN = ("super.users", "allow.everyone.if.no.acl.found", "authorizer.zookeeper.url")
@@ -131,8 +126,7 @@ class Machines:
                   f"log.cleaner.enable=false\nlisteners=PLAINTEXT://{self.address(n)}\n{lines}")
             self.enabled.add((n, "kafka"))
             self.start_kafka(n)
-        os.chmod(write(f"{self.dir}/bin/systemctl", SYSTEMCTL), 0o755)
-        self.units = self.serve_units()
+        self.units = Systemctl(f"{self.dir}/bin", self.serve_call)
 
     def __enter__(self) -> Machines:
         return self
@@ -142,8 +136,7 @@ class Machines:
             command.kill()
         for event in self.held.values():
             event.set()
-        self.units.shutdown()
-        self.units.server_close()
+        self.units.close()
         for kafka in self.servers.values():
             kafka.close()
         with self.stack:
@@ -310,25 +303,16 @@ class Machines:
             self.stop(unit)
         return 0
 
-    def serve_units(self) -> socketserver.ThreadingTCPServer:
-        machines = self
-
-        class Handler(socketserver.StreamRequestHandler):
-            def handle(self) -> None:
-                machine, verb, unit = self.rfile.readline().decode().split()
-                status = machines.systemctl(int(machine), verb, unit)
-                output = machines.outputs.get((verb, unit), "")
-                self.wfile.write(f"{status}\nId={unit}.service\n{output}".encode())
-        units = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler)
-        threading.Thread(target=units.serve_forever, args=(0.02,), daemon=True).start()
-        return units
+    def serve_call(self, call: Call) -> tuple[int, str]:
+        [unit] = call.units
+        return (self.systemctl(int(call.machine), call.verb, unit),
+                f"Id={unit}.service\n{self.outputs.get((call.verb, unit), '')}")
 
     # ---- commands ----
     def shell(self, n: int, line: str) -> Command:
         """On the machine of that broker, where SERVER names its old settings."""
         environment = {**os.environ, "PATH": f"{self.dir}/bin:{self.bin}:{os.environ['PATH']}",
-                       "SERVER": self.server(n), "MACHINE": str(n),
-                       "UNITS_PORT": str(self.units.server_address[1])}
+                       "SERVER": self.server(n), "MACHINE": str(n)}
         log = f"{self.dir}/command-{len(self.commands)}-on-{n}.txt"
         self.commands.append(Command(line, self.dir, environment, log))
         return self.commands[-1]

@@ -15,16 +15,16 @@ import os
 import re
 import shutil
 import socket
-import socketserver
 import subprocess
 import sys
-import threading
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, NoReturn
 
 from lib import BIN, ROOT, Node, Skip, case, check_output, fresh_dir, main, scope, wait_for
 from manual.pages import Block, blocks_in, missing_lines
+
+from harness.systemctl import Call, Systemctl  # isort: skip
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
 import isolate
@@ -38,7 +38,6 @@ OTHER_IDS = {"3001": "11", "3002": "1", "3003": "2", "1": "4", "2": "5", "3": "6
 MACHINES = Path("/run/machines")
 STORE = MACHINES / "store"  # a directory that all machines share
 FUNCTIONS = "/run/admin.sh"  # in place of the installed file
-UNITS_ADDRESS = "10.0.255.254", 7000  # on the bridge
 RECORDS = ["hello", *map(str, range(1, 1001))]  # of the topic orders
 DEADLINE_S = 90
 SSH_LOG = MACHINES / "ssh.log"  # the machines that a block has tried to reach
@@ -56,15 +55,8 @@ exec nsenter --net="/run/netns/$MACHINE" unshare --mount bash -c '
     for dir in /etc/craft /var/lib/craft /mnt; do mount --rbind "..$dir" $dir || exit 255; done
     exec bash -c "$0"' "$*"
 """
-SYSTEMCTL = f"""#!/bin/bash
-exec 3<>/dev/tcp/{UNITS_ADDRESS[0]}/{UNITS_ADDRESS[1]}
-echo "$MACHINE $*" >&3
-read -r <&3
-"""
 ENVIRONMENT = {"PATH": "/run/stand-ins:/run/bin:/usr/sbin:/usr/bin:/sbin:/bin",
                **{name: value for name, value in os.environ.items() if "SAN_OPTIONS" in name}}
-VERBS = {"start": ["start"], "enable --now": ["start"], "stop": ["stop"],
-         "disable --now": ["stop"], "restart": ["stop", "start"]}
 NO_SITE = isolate.why_not()
 CLAIMED: set[Block] = set()
 
@@ -132,18 +124,19 @@ class Site:
         self.used: set[Block] = set()
         self.wrong_samples: list[str] = []
 
-    def systemctl(self, machine: str, *words: str) -> bool:
-        role, id = words[-1].removeprefix("craft-").split("@")
+    def systemctl(self, call: Call) -> tuple[int, str]:
+        machine, [name] = call.machine, call.units
+        role, id = name.removeprefix("craft-").split("@")
         known = self.units.get(int(id))
         if known is None or not known.machine.exists():
             self.units[int(id)] = Unit(self.dir, machine, role, int(id))
         unit = self.units[int(id)]
-        assert (unit.machine.name, unit.roles) == (machine, role), (machine, words)
-        if words[0] == "is-active":
-            return unit.runs()
-        for action in VERBS[" ".join(words[:-1])]:
+        assert (unit.machine.name, unit.roles) == (machine, role), call
+        if call.verb == "is-active":
+            return int(not unit.runs()), ""
+        for action in ("stop", "start") if call.verb == "restart" else (call.action(),):
             getattr(unit, action)()
-        return True
+        return 0, ""
 
     # ---- the test's own commands ----
     def shell(self, text: str, typed: str = "") -> tuple[int, str]:
@@ -293,24 +286,6 @@ def edited(block: Block, edits: Edits | None) -> str:
     return text
 
 
-class Systemd(socketserver.TCPServer):
-    """Serves the stand-in for systemctl, which fails unless it gets a line back."""
-
-    allow_reuse_address = True
-
-    def __init__(self, site: Site) -> None:
-        class Handler(socketserver.StreamRequestHandler):
-            def handle(self) -> None:
-                if site.systemctl(*self.rfile.readline().decode().split()):
-                    self.wfile.write(b"\n")
-        super().__init__(UNITS_ADDRESS, Handler)
-        threading.Thread(target=self.serve_forever, args=(0.1,), daemon=True).start()
-
-    def __exit__(self, *_: object) -> None:
-        self.shutdown()
-        self.server_close()
-
-
 def procedure(*places: str, installs: bool = False,
               **settings: str) -> Callable[[Callable[[Site], None]], object]:
     """A case on a new cluster. It must use every block of those places (PAGE or PAGE#HEADING), and
@@ -328,7 +303,7 @@ def procedure(*places: str, installs: bool = False,
             must("mount", "--mkdir", "-t", "tmpfs", "machines", str(MACHINES))
             try:
                 must("install", "-d", "-o", "craft", str(STORE))
-                with Systemd(site), scope():
+                with Systemctl("/run/stand-ins", site.systemctl), scope():
                     if not installs:
                         site.install(settings)
                         site.fill()
@@ -353,8 +328,7 @@ def furnish() -> None:
     must("sh", "-c", "id craft || useradd --system --user-group --no-log-init craft")
     must("mount", "--mkdir", "--bind", BIN, "/run/bin")  # the user craft may not reach BIN
     shutil.copy(f"{ROOT}/packaging/admin.sh", FUNCTIONS)
-    for name, script in ("ssh", SSH), ("systemctl", SYSTEMCTL):
-        must("install", "-D", "/dev/stdin", f"/run/stand-ins/{name}", text=script)
+    must("install", "-D", "/dev/stdin", "/run/stand-ins/ssh", text=SSH)
     network = Network()
     must("ip", "netns", "attach", "admin", str(os.getpid()))
     hosts = "".join(f"{network.add(name)} {name}.example.org\n"
