@@ -494,6 +494,17 @@ static void topic_is_replaced(struct world *w, struct broker *b)
     }
 }
 
+/* A leader of Apache Kafka has lost its session, still runs, and has no successor yet. */
+static void takeover_overtakes_an_election(struct world *w, struct broker *b)
+{
+    if (w->seed % 2 == 0 && stage(w) == METADATA_STAGE_FOLLOWING && is_kafka(b) && leads(b) &&
+        w->replaced >= BROKERS - 1 && metadata_kafka_controller(latest(w)) >= 0) {
+        session_ends(w, b);
+        w->is_takeover_ordered = true;
+        append_one(w, metadata_stage_record(METADATA_STAGE_TAKING_OVER));
+    }
+}
+
 static void operator_orders(struct world *w, struct broker *b)
 {
     struct controller *c = idle_controller(w);
@@ -550,6 +561,7 @@ static const struct event {
     EVENT(kafka_reassigns, 16),
     EVENT(quorum_controls, 20),
     EVENT(topic_is_replaced, 1),
+    EVENT(takeover_overtakes_an_election, 2),
     EVENT(operator_orders, 3),
 };
 
