@@ -255,7 +255,7 @@ def beside_writes(cluster: ModelCluster, job: Callable[[], object]) -> Figures:
     topic = synced("steady", 6)
     cluster.prepare(topic)
     cluster.limit(CLOUD)
-    with cluster.writing(topic, "--connections", 2, "--batches", 1, "--rate", 200) as done:
+    with cluster.writing(topic, "--in-flight", 64, "--batches", 1, "--rate", 200) as done:
         seconds = timed(job)
     return steadiness(cluster, done) | {"seconds": seconds}
 

@@ -164,12 +164,11 @@ static void stall(struct load *l, int64_t ms)
     run_ms(&l->w, BACKOFF_MS);
 }
 
-static void load_init(struct load *l)
+static void load_init_with(struct load *l, const char *settings)
 {
     *l = (struct load){.waits_ms = TIMEOUT_MS, .states_ms = TIMEOUT_MS, .acks = 1};
-    house_init_with(
-        &l->w, &(struct house_options){
-                   .seed = 1, .controllers = 1, .brokers = 1, .settings = "num.io.threads=1\n"});
+    house_init_with(&l->w, &(struct house_options){
+                               .seed = 1, .controllers = 1, .brokers = 1, .settings = settings});
     HOUSE_UNTIL(&l->w, 30, house_all_unfenced(&l->w));
     house_create_topic(&l->w, "t", PRODUCERS, 1);
     house_create_topic(&l->w, "__consumer_offsets", 1, 1);
@@ -179,6 +178,11 @@ static void load_init(struct load *l)
     }
     client_init(&l->committer, &l->w);
     build_batch(l, -1, -1);
+}
+
+static void load_init(struct load *l)
+{
+    load_init_with(l, "num.io.threads=1\n");
 }
 
 static void load_fini(struct load *l)
@@ -320,6 +324,27 @@ START_TEST(idempotent_and_unacknowledged_writes_are_never_dropped)
     run_ms(&l.w, 45000);
     ck_assert_int_eq(l.producers[1].unheard + l.producers[2].unheard, 2);
     ck_assert_int_eq(written(&l), 4);
+    load_fini(&l);
+}
+END_TEST
+
+/* The sync outlasts the requests' timeout, which must not close their connection. */
+START_TEST(unacknowledged_writes_go_at_the_pace_of_the_syncs)
+{
+    enum { RECORDS = 30, OPEN_MAX = 8 + 1 }; /* a frame that has begun is read too */
+    struct load l;
+    load_init_with(&l, "log.flush.interval.messages=1\n");
+    sim_disk_set_sync_time(broker_of(&l.w, 1)->disk, (TIMEOUT_MS + 5000) * 1000);
+    l.acks = 0;
+    l.waits_ms = 10 * TIMEOUT_MS;
+    for (int i = 0; i < RECORDS; i++) {
+        produce(&l, 0);
+    }
+    run_ms(&l.w, 1000);
+    ck_assert_int_le(written(&l), OPEN_MAX);
+    sim_disk_set_sync_time(broker_of(&l.w, 1)->disk, 1000);
+    HOUSE_UNTIL(&l.w, 200, written(&l) == RECORDS);
+    ck_assert_int_eq(total(&l).unheard, 0);
     load_fini(&l);
 }
 END_TEST
@@ -639,6 +664,7 @@ int main(void)
                                   a_stall_fails_no_write_whose_client_waits,
                                   a_long_queue_fails_no_write_whose_client_waits,
                                   idempotent_and_unacknowledged_writes_are_never_dropped,
+                                  unacknowledged_writes_go_at_the_pace_of_the_syncs,
                                   no_request_runs_twice_because_others_expire,
                                   calls_that_wait_for_a_frozen_broker_delay_no_other_client,
                                   the_requests_of_one_client_keep_their_order,
