@@ -5,7 +5,8 @@
  * - A live eligible replica is not removed while the ISR is below the minimum.
  * - Neither a new target nor a cancellation may leave a partition without an in-sync replica,
  *   unless the topic allows unclean elections, or remove the leader when no remaining replica can
- *   take over immediately. */
+ *   take over immediately. Nor may it drop an in-sync replica if fewer than the minimum would then
+ *   have all records, with the same exception. */
 #include "controller/decide/reassign.h"
 
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 #include "controller/decide/assignment.h"
 #include "controller/decide/elect.h"
 #include "controller/decide/names.h"
+#include "metadata/defaults.h"
 #include "metadata/moves.h"
 #include "metadata/settings/topic_rules.h"
 
@@ -70,8 +72,8 @@ static bool is_moving(const struct metadata_partition *p)
 
 /* ---- one partition ---- */
 
-/* Replicas that leave at once delete their logs, so one that has everything must stay. Without an
- * ISR only the next election shows which that is. */
+/* Replicas that leave at once delete their logs, so enough that have everything must stay. Without
+ * an ISR only the next election shows which those are. */
 static enum err leave_out(const struct decide_input *in, struct decide_change *change,
                           struct slice *why)
 {
@@ -79,17 +81,27 @@ static enum err leave_out(const struct decide_input *in, struct decide_change *c
     change->isr = common(in->arena, change->isr, change->replicas);
     size_t complete =
         change->isr.count + common(in->arena, metadata_elr(p), change->replicas).count;
-    if (p->isr_count > 0 ? complete > 0
-                         : decide_ids_within(metadata_replicas(p), change->replicas)) {
+    bool keeps_one =
+        p->isr_count > 0 ? complete > 0 : decide_ids_within(metadata_replicas(p), change->replicas);
+    if (keeps_one && change->isr.count == p->isr_count) {
         return ERR_NONE;
     }
-    if (!decide_unclean_enabled(in, change->topic->name)) {
-        *why = decide_text(in->arena, "None of the replicas that would be left is in sync, and "
-                                      "unclean.leader.election.enable is not set for this topic.");
-        return ERR_INVALID_REPLICA_ASSIGNMENT;
+    if (decide_unclean_enabled(in, change->topic->name)) {
+        change->election = keeps_one ? change->election : DECIDE_ELECT_UNCLEAN;
+        return ERR_NONE;
     }
-    change->election = DECIDE_ELECT_UNCLEAN;
-    return ERR_NONE;
+    struct settings_view view = {in->settings, in->image, -1};
+    int32_t setting = metadata_min_isr_setting(&view, change->topic->name);
+    if (keeps_one && (int64_t)complete >= metadata_min_isr_of(in->image, setting, p)) {
+        return ERR_NONE;
+    }
+    *why =
+        slice_str(keeps_one ? "Fewer than min.insync.replicas of the replicas that would be left "
+                              "are in sync. Wait for them, or choose a target that keeps the "
+                              "added replicas that are in sync."
+                            : "None of the replicas that would be left is in sync, and "
+                              "unclean.leader.election.enable is not set for this topic.");
+    return ERR_INVALID_REPLICA_ASSIGNMENT;
 }
 
 /* Adds the record of a change that leave_out() prepared. A leader is given up for another one only:

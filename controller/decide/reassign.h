@@ -19,8 +19,8 @@
  * Errors: top level POLICY_VIOLATION (more than DECIDE_RECORDS_MAX partitions); per partition
  * UNKNOWN_TOPIC_OR_PARTITION, INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR (not the
  * present number, and the request does not allow that), NO_REASSIGNMENT_IN_PROGRESS (a
- * cancellation), INVALID_REQUEST (named twice). A cancellation that would leave only replicas that
- * are not in sync is refused unless the topic allows unclean elections. */
+ * cancellation), INVALID_REQUEST (named twice). Dropping added replicas is refused if too few
+ * in-sync ones would be left, unless the topic allows unclean elections. */
 void decide_alter_reassignments(const struct decide_input *in,
                                 const struct wire_alter_partition_reassignments_request *request,
                                 struct decision *out);

@@ -290,6 +290,7 @@ START_TEST(cancelling_takes_the_lead_from_an_added_replica)
 {
     struct world w;
     set_up(&w, "1,2,3");
+    world_config(&w, "t", "min.insync.replicas", "1");
     ck_assert_int_eq(move(&w, "4,5"), 0);
     ck_assert_int_eq(world_alter_isr(&w, topic_id, 0, "1,2,4"), 0);
     world_fence(&w, 1);
@@ -319,6 +320,42 @@ START_TEST(what_would_lose_records_is_refused)
     ck_assert_int_eq(move(&w, "1,6"), ERR_INVALID_REPLICA_ASSIGNMENT);
     ck_assert_str_eq(show(&w), "4/1/3 isr=4 replicas=4,5,1 adding=4,5 removing=1");
     world_fini(&w);
+}
+END_TEST
+
+/* 4 has the second copy of 1, 2, 3 → 4, 5, 3. */
+static void an_added_one_has_the_second_copy(struct world *w, const char *min_isr)
+{
+    set_up(w, "1,2,3");
+    world_config(w, "t", "min.insync.replicas", min_isr);
+    ck_assert_int_eq(move(w, "4,5,3"), 0);
+    ck_assert_int_eq(world_alter_isr(w, topic_id, 0, "1,4"), 0);
+}
+
+START_TEST(a_copy_that_the_minimum_needs_is_not_dropped)
+{
+    struct world w;
+    an_added_one_has_the_second_copy(&w, "2");
+    ck_assert_int_eq(cancel(&w), ERR_INVALID_REPLICA_ASSIGNMENT);
+    ck_assert_int_eq(move(&w, "5,6,3"), ERR_INVALID_REPLICA_ASSIGNMENT);
+    ck_assert_int_eq(move(&w, "1,4,3"), 0);
+    ck_assert_str_eq(show(&w), "1/1/3 isr=1,4 replicas=1,4,3");
+    world_fini(&w);
+}
+END_TEST
+
+START_TEST(any_other_may_be_dropped)
+{
+    static const char *const isrs[] = {"1,4", "1,4", "1,2,4", "1"};
+    for (size_t i = 0; i < ARRAY_LEN(isrs); i++) {
+        struct world w;
+        an_added_one_has_the_second_copy(&w, i == 0 ? "1" : "2");
+        world_config(&w, "t", "unclean.leader.election.enable", i == 1 ? "true" : "false");
+        ck_assert_int_eq(world_alter_isr(&w, topic_id, 0, isrs[i]), 0);
+        ck_assert_int_eq(cancel(&w), 0);
+        ck_assert_ptr_null(strstr(show(&w), "recovering"));
+        world_fini(&w);
+    }
 }
 END_TEST
 
@@ -480,6 +517,7 @@ UNIT_MAIN("reassign", refusals, a_partition_named_twice_is_not_moved,
           a_new_replica_beside_a_dead_one_is_enough_to_grow, fewer_replicas_must_all_be_in_sync,
           a_leader_that_stays_gets_a_new_epoch, cancelling_restores_what_was,
           cancelling_takes_the_lead_from_an_added_replica, what_would_lose_records_is_refused,
+          a_copy_that_the_minimum_needs_is_not_dropped, any_other_may_be_dropped,
           unless_the_topic_allows_it, an_unclean_election_of_the_target_ends_the_move,
           a_new_target_replaces_the_old_one, a_fenced_target_is_waited_for,
           the_last_one_that_lagged_dies_and_the_move_ends, a_broker_that_shuts_down_leads_no_target,
