@@ -174,6 +174,7 @@ static void convert_line(struct converting *c, const struct settings_line *line)
     const char *reason = reason_to_stop(line);
     struct slice about = convert_about(c, line->name);
     bool is_ignored = settings_is_ignored(options->ignored, slice_str(line->name));
+    migrate_find_stricter(options->findings, slice_str(line->name), slice_str(line->value), false);
     if (row == NULL && reason == NULL && !is_for_same_zookeeper(c, line->name) &&
         migrate_find_unknown_access(options->findings, about, line->name, options->ignored)) {
         return;

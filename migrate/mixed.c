@@ -1,13 +1,17 @@
 /* The order of a move node by node, and what craft has of Apache Kafka's; see mixed.h. */
 #include "migrate/mixed.h"
 
+#include "base/text.h"
 #include "metadata/features/levels.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
 #include "metadata/features/supported.h"
 #include "migrate/tree/support.h"
+#include "proto/kafka/messages.h"
 
 #define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+#define RESULT struct wire_describe_configs_response_results
+#define CONFIG struct wire_describe_configs_response_results_configs
 
 /* ---- the order ---- */
 
@@ -140,31 +144,6 @@ static bool find_special(struct slice name, struct slice value, struct migrate_f
     return false;
 }
 
-static bool is_told(const struct migrate_findings *findings, struct slice name)
-{
-    for (size_t i = 0; i < findings->count; i++) {
-        if (slice_eq(findings->items[i].about, name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool is_idle(const struct buf *idle, struct slice name)
-{
-    struct slice rest = buf_slice(idle);
-    while (rest.len > 0) {
-        const uint8_t *comma = memchr(rest.data, ',', rest.len);
-        size_t len = comma == NULL ? rest.len : (size_t)(comma - rest.data);
-        if (slice_eq(slice_of(rest.data, len), name)) {
-            return true;
-        }
-        size_t used = min_size(len + strlen(", "), rest.len);
-        rest = slice_of(rest.data + used, rest.len - used);
-    }
-    return false;
-}
-
 /* craft registers a name that is spelled alike throughout as it is; Kafka's nodes want capitals. */
 static bool has_small_listener(struct slice name, struct slice value)
 {
@@ -210,12 +189,50 @@ static bool find_unknown_access(struct slice name, const char *ignored,
            migrate_find_unknown_access(findings, name, arena_str(&findings->arena, name), ignored);
 }
 
-void migrate_mixed_setting(struct slice name, struct slice value, const char *ignored,
-                           struct buf *idle, struct migrate_findings *findings)
+static void check_setting(struct slice name, struct slice value, const char *ignored,
+                          struct buf *idle, struct migrate_findings *findings)
 {
     bool is_hidden = slice_is_null(value) && settings_find(SETTINGS_SERVER, name) != NULL;
-    if (!is_hidden && !is_told(findings, name) && !is_idle(idle, name) &&
+    bool is_idle = settings_list_has(buf_slice(idle), arena_str(&findings->arena, name));
+    if (!is_hidden && !migrate_is_found(findings, name) && !is_idle &&
         !find_special(name, value, findings) && !find_unknown_access(name, ignored, findings)) {
         find_usual(name, slice_is_null(value) ? slice_str("") : value, idle, findings);
+    }
+}
+
+/* Without a listener's prefix `auth` is for all listeners, and any of them may be meant. */
+static bool lacks_truststore(const RESULT *result, const CONFIG *auth, struct arena *arena)
+{
+    static const char name[] = "ssl.client.auth";
+    if (!text_ends(auth->name, name) || slice_is_null(auth->value) ||
+        text_eq_any_case(auth->value, slice_str("none"))) {
+        return false;
+    }
+    const char *own = arena_printf(arena, "%.*sssl.truststore.",
+                                   (int)(auth->name.len - strlen(name)), auth->name.data);
+    bool lacks = true;
+    for (const CONFIG *c = result->configs; c < result->configs + result->configs_count; c++) {
+        lacks &= c->config_source == SETTINGS_SOURCE_DEFAULT ||
+                 !(text_has(c->name, own) || text_begins(c->name, "ssl.truststore.")) ||
+                 !(text_ends(c->name, ".location") || text_ends(c->name, ".certificates"));
+    }
+    return lacks;
+}
+
+void migrate_mixed_settings(const RESULT *result, const char *ignored, struct buf *idle,
+                            struct migrate_findings *findings)
+{
+    for (const CONFIG *c = result->configs; c < result->configs + result->configs_count; c++) {
+        if (c->config_source == SETTINGS_SOURCE_DEFAULT) {
+            continue;
+        }
+        if (lacks_truststore(result, c, &findings->arena) && !migrate_is_found(findings, c->name)) {
+            migrate_find(findings, MIGRATE_CHANGE, c->name,
+                         "craft does not start if a listener verifies clients without a "
+                         "truststore. Set ssl.truststore.location to the CAs of its clients");
+        }
+        check_setting(c->name, c->value, ignored, idle, findings);
+        migrate_find_stricter(findings, c->name, c->value,
+                              c->config_source != SETTINGS_SOURCE_STATIC);
     }
 }

@@ -6,6 +6,8 @@
 #include "base/buf.h"
 #include "migrate/tree/findings.h"
 
+struct wire_describe_configs_response_results;
+
 enum migrate_maker {
     MIGRATE_SOMEBODY, /* the node could not be asked */
     MIGRATE_APACHE,
@@ -58,10 +60,11 @@ size_t migrate_mixed_count(const struct migrate_mixed *cluster, enum migrate_mak
 void migrate_mixed_feature(struct slice name, int16_t level, const char *servers,
                            struct migrate_findings *findings);
 
-/* A setting that nodes of Apache Kafka were given; the first one of a name counts. `value` null: a
- * password, which is not told. Names without effect in craft are added to `idle`, with commas.
- * `ignored` is for migrate_find_unknown_access(). */
-void migrate_mixed_setting(struct slice name, struct slice value, const char *ignored,
-                           struct buf *idle, struct migrate_findings *findings);
+/* The settings that a node of Apache Kafka was given; the first one of a name counts. Names without
+ * effect in craft are added to `idle`, with commas. `ignored` is for migrate_find_unknown_access().
+ */
+void migrate_mixed_settings(const struct wire_describe_configs_response_results *result,
+                            const char *ignored, struct buf *idle,
+                            struct migrate_findings *findings);
 
 #endif

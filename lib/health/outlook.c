@@ -23,9 +23,8 @@ static bool is_unset(const struct health_site *site, const char *name, struct ar
     }
     bool is_found = false;
     for (size_t i = 0; i < site->facts->broker_count; i++) {
-        const struct health_broker *broker = &site->facts->brokers[i];
-        is_found |= broker->settings != NULL &&
-                    health_setting_of(broker, name).source == SETTINGS_SOURCE_DEFAULT;
+        const struct wire_describe_configs_response_results *all = site->facts->brokers[i].settings;
+        is_found |= all != NULL && health_setting_of(all, name).source == SETTINGS_SOURCE_DEFAULT;
     }
     return is_found;
 }
@@ -33,18 +32,18 @@ static bool is_unset(const struct health_site *site, const char *name, struct ar
 /* The defaults that differ from Kafka's, beside the minimum. */
 static const struct {
     const char *setting;
-    bool (*concerns)(const struct health_site *site, const char *setting, struct arena *arena);
+    bool is_of_queues;
     const char *text;
 } changes[] = {
-    {"default.replication.factor", is_unset,
+    {"default.replication.factor", false,
      "new topics get a replica on each broker, and at most three"},
-    {FLUSH, is_unset,
+    {FLUSH, false,
      "records, offset commits and transactions are synced before they are acknowledged. Small "
      "writes reach the disk twice"},
-    {"offsets.retention.minutes", is_unset,
+    {"offsets.retention.minutes", false,
      "a group's offset no longer expires after seven days, but stays while it is within its log, "
      "for at most a year"},
-    {"group.share.delivery.count.limit", is_unset,
+    {"group.share.delivery.count.limit", true,
      "a share group without a dead-letter topic no longer drops a record after five deliveries, "
      "but retries it with a backoff"},
 };
@@ -56,7 +55,8 @@ bool health_minimum_is_leftover(const struct health_facts *facts)
     bool is_stored = false;
     bool is_in_file = false;
     for (size_t i = 0; i < facts->broker_count; i++) {
-        struct health_setting minimum = health_setting_of(&facts->brokers[i], HEALTH_MIN_ISR);
+        struct health_setting minimum =
+            health_setting_of(facts->brokers[i].settings, HEALTH_MIN_ISR);
         is_stored |= minimum.source == SETTINGS_SOURCE_CLUSTER && slice_eq_str(minimum.value, "1");
         is_in_file |= !slice_is_null(minimum.in_file);
     }
@@ -171,7 +171,7 @@ static void describe_syncs(const struct health_facts *facts, struct health_repor
         would_stall |= ms >= SLOW_SYNC_MS && logs >= MANY_LOGS;
         health_add(report, HEALTH_DISK, arena_printf(report->arena, "broker %" PRId32, id),
                    "logs: %zu; a sync %s", logs,
-                   ms < 0 ? "was not measured, which needs a recent release"
+                   ms < 0 ? "was not measured: it runs an older release, or is idle since its start"
                           : arena_printf(report->arena, "takes %" PRId64 " ms", ms));
     }
     if (would_stall) {
@@ -186,9 +186,14 @@ static void describe_syncs(const struct health_facts *facts, struct health_repor
 
 void health_outlook(const struct health_site *site, struct health_report *report)
 {
+    bool has_queues = false;
+    for (size_t i = 0; site->facts != NULL && i < site->facts->partition_count; i++) {
+        has_queues |= slice_eq_str(site->facts->partitions[i].topic, "__share_group_state");
+    }
     describe_topics(site, report);
     for (size_t i = 0; i < ARRAY_LEN(changes); i++) {
-        if (changes[i].concerns(site, changes[i].setting, report->arena)) {
+        if ((has_queues || !changes[i].is_of_queues) &&
+            is_unset(site, changes[i].setting, report->arena)) {
             health_add(report, HEALTH_SETTINGS, changes[i].setting, "%s", changes[i].text);
         }
     }

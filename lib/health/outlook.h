@@ -9,6 +9,16 @@ struct settings_view;
 
 #define HEALTH_MIN_ISR "min.insync.replicas"
 
+struct health_setting {
+    struct slice value;   /* in effect; null: not known */
+    int8_t source;        /* enum settings_source; the default if it is not known */
+    struct slice in_file; /* null: it is not there, or a node has made the survey */
+};
+
+/* One setting of a broker or a topic. `all` may be NULL. */
+struct health_setting health_setting_of(const struct wire_describe_configs_response_results *all,
+                                        const char *name);
+
 /* Either a survey, or the metadata with one broker's settings. */
 struct health_site {
     const struct health_facts *facts;

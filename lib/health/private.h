@@ -29,16 +29,6 @@ const struct wire_condition *health_find_condition(struct health_conditions cond
 /* It is at a connection limit, or has no descriptors. */
 bool health_takes_no_connections(const struct health_facts *facts, int32_t id);
 
-/* ---- a broker's settings (settings.c) ---- */
-
-struct health_setting {
-    struct slice value;   /* in effect; null: not known */
-    int8_t source;        /* enum settings_source; the default if it is not known */
-    struct slice in_file; /* null: it is not there, or a node has made the survey */
-};
-
-struct health_setting health_setting_of(const struct health_broker *broker, const char *name);
-
 /* ---- who is at fault (blame.c) ---- */
 
 enum health_fault {

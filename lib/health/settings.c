@@ -36,11 +36,12 @@ static bool is_own(struct slice name)
 
 #define ENTRY struct wire_describe_configs_response_results_configs
 
-struct health_setting health_setting_of(const struct health_broker *broker, const char *name)
+struct health_setting health_setting_of(const struct wire_describe_configs_response_results *all,
+                                        const char *name)
 {
     struct health_setting found = {SLICE_NULL, SETTINGS_SOURCE_DEFAULT, SLICE_NULL};
-    for (int32_t i = 0; broker->settings != NULL && i < broker->settings->configs_count; i++) {
-        const ENTRY *entry = &broker->settings->configs[i];
+    for (int32_t i = 0; all != NULL && i < all->configs_count; i++) {
+        const ENTRY *entry = &all->configs[i];
         if (slice_eq_str(entry->name, name)) {
             found = (struct health_setting){entry->value, entry->config_source, SLICE_NULL};
             for (int32_t k = 0; k < entry->synonyms_count; k++) {
@@ -56,7 +57,7 @@ struct health_setting health_setting_of(const struct health_broker *broker, cons
 /* A stored value hides the file's, and the controller stores the first value that it sees. */
 static void check_minimum(const struct evaluation *e, const struct health_broker *broker)
 {
-    struct health_setting minimum = health_setting_of(broker, HEALTH_MIN_ISR);
+    struct health_setting minimum = health_setting_of(broker->settings, HEALTH_MIN_ISR);
     int64_t wanted = text_digits(minimum.in_file, INT32_MAX);
     if (wanted <= text_digits(minimum.value, INT32_MAX)) {
         return;

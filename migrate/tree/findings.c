@@ -35,6 +35,16 @@ void migrate_find(struct migrate_findings *findings, enum migrate_severity sever
     findings->stops += severity == MIGRATE_STOP;
 }
 
+bool migrate_is_found(const struct migrate_findings *findings, struct slice about)
+{
+    for (size_t i = 0; i < findings->count; i++) {
+        if (slice_eq(findings->items[i].about, about)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void migrate_findings_add_stops(struct migrate_findings *findings,
                                 const struct migrate_findings *from)
 {

@@ -30,6 +30,8 @@ void migrate_findings_fini(struct migrate_findings *findings);
 void migrate_find(struct migrate_findings *findings, enum migrate_severity severity,
                   struct slice about, const char *fmt, ...) PRINTF_LIKE(4, 5);
 
+bool migrate_is_found(const struct migrate_findings *findings, struct slice about);
+
 void migrate_findings_add_stops(struct migrate_findings *findings,
                                 const struct migrate_findings *from);
 

@@ -117,6 +117,34 @@ bool migrate_find_unknown_access(struct migrate_findings *findings, struct slice
     return true;
 }
 
+void migrate_find_stricter(struct migrate_findings *findings, struct slice name, struct slice value,
+                           bool is_stored)
+{
+    static const struct {
+        const char *settings;
+        bool only_if_stored;
+        const char *about;
+        const char *text;
+    } rows[] = {
+        {"log.dirs,log.dir", false, "file modes",
+         "other users cannot read the files that craft creates in the log directories. Put one "
+         "that must, such as that of a backup, into the nodes' group"},
+        {"authorizer.class.name", false, "/metrics",
+         "a remote caller gets the series that name topics, groups or users only with "
+         "craft.http.metrics.token or a certificate"},
+        {SETTINGS_PROVIDERS, true, "config providers",
+         "the stored ones keep working, but cannot be changed. Define new ones in the node's file"},
+    };
+    const char *setting = arena_str(&findings->arena, name);
+    bool is_empty = value.len == 0 && !slice_is_null(value); /* null: Kafka hides it */
+    for (size_t i = 0; i < ARRAY_LEN(rows) && !is_empty; i++) {
+        if (matches_any(rows[i].settings, setting) && (is_stored || !rows[i].only_if_stored) &&
+            !migrate_is_found(findings, slice_str(rows[i].about))) {
+            migrate_find(findings, MIGRATE_NOTE, slice_str(rows[i].about), "%s", rows[i].text);
+        }
+    }
+}
+
 void migrate_check_vendor(enum wire_vendor vendor, struct slice about, const char *ignored,
                           struct migrate_findings *findings)
 {
@@ -257,6 +285,7 @@ static void check_setting(struct survey *s, const struct dynamic_setting *settin
     if (migrate_is_tiered(setting->name, setting->value)) {
         return;
     }
+    migrate_find_stricter(s->findings, name, value, true);
     const struct migrate_time_limits *limits =
         migrate_time_limits(setting->scope == SETTINGS_TOPIC);
     if (slice_eq_str(name, limits->difference)) {

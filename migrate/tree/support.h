@@ -20,6 +20,11 @@ void migrate_find_unsupported(struct migrate_findings *findings, struct slice ab
 bool migrate_find_unknown_access(struct migrate_findings *findings, struct slice about,
                                  const char *name, const char *ignored);
 
+/* Notes, once for all nodes, what craft restricts at a site that has this broker setting.
+ * `is_stored`: it is a dynamic one. */
+void migrate_find_stricter(struct migrate_findings *findings, struct slice name, struct slice value,
+                           bool is_stored);
+
 /* Reports a node with another vendor's private APIs in the same way, by this name. */
 #define MIGRATE_PRIVATE_APIS "private-apis"
 void migrate_check_vendor(enum wire_vendor vendor, struct slice about, const char *ignored,

@@ -12,7 +12,7 @@ import signal
 import threading
 
 from cli_lib import FAILED, USAGE, craft
-from lib import BIN, DIR, Error, case, end_nodes, enter_own_network, main, wait_for
+from lib import BIN, DIR, ROOT, Error, case, end_nodes, enter_own_network, main, wait_for
 from machines import NEW, Machines
 from migration import AUTHORIZER
 from released.builds import bin_of
@@ -170,11 +170,32 @@ def the_plan_names_the_defaults_that_concern_the_site() -> None:
             return {row["target"]: row["text"] for row in json.loads(said)["atFinalize"]}
 
         names = {"min.insync.replicas", "default.replication.factor", "offsets.retention.minutes",
-                 "log.flush.interval.messages", "group.share.delivery.count.limit"}
-        assert names <= set(found := changes()), found
+                 "log.flush.interval.messages"}
+        assert names == set(found := changes()) - {"replicas"}, found
         assert "__consumer_offsets" in found["min.insync.replicas"], found
         restart_kafka(site, dict.fromkeys(names, "2"))
         assert not names & set(found := changes()), found
+
+
+@case
+def the_plan_names_the_restrictions_that_concern_the_site() -> None:
+    with Machines(server(), 22, stored=NEW) as site:
+        def plan(lines: str, status: int = 0) -> str:
+            return site.shell(1, f"printf '{lines}' | cat $SERVER - > $SERVER.new\n"
+                              "craft migrate plan --broker $SERVER.new").end(status)
+
+        names = "file modes", "/metrics", "config providers"
+        assert [name in plan("") for name in names] == [True, False, False]
+        site.client.set(f"{site.root}/config/brokers/<default>", json.dumps(
+            {"version": 1, "config": {"config.providers": "env", "config.providers.env.class":
+                                      "org.apache.kafka.common.config.provider."
+                                      "EnvVarConfigProvider"}}).encode())
+        said = plan(SECURED)
+        assert [said.count(f"  {name}\n") for name in names] == [1, 1, 1], said
+        said = plan("listener.security.protocol.map=PLAINTEXT:SSL\nssl.client.auth=required\n"
+                    f"ssl.keystore.location={ROOT}/tests/unit/security/stores/node.jks\n"
+                    "ssl.keystore.password=secret1\nssl.key.password=keypass1\n", FAILED)
+        assert "ssl.truststore.location is not set" in said, said
 
 
 def use_sasl(site: Machines, node: str, user: str) -> None:

@@ -12,7 +12,6 @@
 #include "metadata/metadata.h"
 
 #define RESULT struct wire_describe_configs_response_results
-#define CONFIG struct wire_describe_configs_response_results_configs
 
 bool mixed_is_asked(const struct cli *cli)
 {
@@ -133,11 +132,8 @@ static void ask_node(struct mixed *m, struct migrate_node *node)
     node->maker = vendor == WIRE_VENDOR_CRAFT ? MIGRATE_CRAFT : MIGRATE_APACHE;
     migrate_check_vendor(vendor, slice_str(arena_printf(&m->cli->arena, "node %" PRId32, node->id)),
                          m->ignored, &m->findings);
-    for (int32_t i = 0; i < result->configs_count && node->maker == MIGRATE_APACHE; i++) {
-        const CONFIG *config = &result->configs[i];
-        if (config->config_source != SETTINGS_SOURCE_DEFAULT) {
-            migrate_mixed_setting(config->name, config->value, m->ignored, &m->idle, &m->findings);
-        }
+    if (node->maker == MIGRATE_APACHE) {
+        migrate_mixed_settings(result, m->ignored, &m->idle, &m->findings);
     }
 }
 

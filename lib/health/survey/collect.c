@@ -1,9 +1,9 @@
 /* The list of visits, and the facts that they add up to. */
 #include <stdlib.h>
-#include <strings.h>
 
 #include "base/grow.h"
 #include "base/text.h"
+#include "health/outlook.h"
 #include "health/survey/private.h"
 #include "metadata/defaults.h"
 #include "metadata/settings/rows.h"
@@ -64,20 +64,6 @@ static void add_unlisted(struct survey_run *run, struct metadata_ids replicas)
     }
 }
 
-#define ENTRY struct wire_describe_configs_response_results_configs
-
-/* Its value is "" if the setting is not known. */
-static ENTRY setting_of(const struct wire_describe_configs_response_results *result,
-                        const char *name)
-{
-    for (int32_t i = 0; result != NULL && i < result->configs_count; i++) {
-        if (slice_eq_str(result->configs[i].name, name) && result->configs[i].value.len > 0) {
-            return result->configs[i];
-        }
-    }
-    return (ENTRY){.value = slice_str("")};
-}
-
 /* Leaves out the replicas that a reassignment is still copying, and notes its target. */
 static void omit_adding(struct health_partition *p,
                         const struct wire_list_partition_reassignments_response_topics *moves,
@@ -126,9 +112,9 @@ static void add_partitions(struct survey_run *run)
     for (int32_t i = 0; i < run->metadata->topics_count; i++) {
         const struct wire_metadata_response_topics *topic = &run->metadata->topics[i];
         struct slice name = slice_is_null(topic->name) ? slice_str("") : topic->name;
-        ENTRY min_isr = setting_of(map_get(&settings, name), "min.insync.replicas");
+        struct health_setting min_isr = health_setting_of(map_get(&settings, name), HEALTH_MIN_ISR);
         struct slice unclean =
-            setting_of(map_get(&settings, name), "unclean.leader.election.enable").value;
+            health_setting_of(map_get(&settings, name), "unclean.leader.election.enable").value;
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             const struct wire_metadata_response_topics_partitions *p = &topic->partitions[k];
             struct health_partition partition = {
@@ -138,14 +124,13 @@ static void add_partitions(struct survey_run *run)
                 .replicas = {p->replica_nodes, (size_t)p->replica_nodes_count},
                 .isr = {p->isr_nodes, (size_t)p->isr_nodes_count},
                 .min_isr = (int32_t)max_i64(text_digits(min_isr.value, INT32_MAX), 0),
-                .min_isr_source = min_isr.config_source,
-                .allows_unclean =
-                    unclean.len == 4 && strncasecmp((const char *)unclean.data, "true", 4) == 0};
+                .min_isr_source = min_isr.source,
+                .allows_unclean = text_eq_any_case(unclean, slice_str("true"))};
             if (partition.isr.count < partition.replicas.count && map_get(&moves, name) != NULL) {
                 omit_adding(&partition, map_get(&moves, name), &run->arena);
             }
             /* A default is described for the whole topic, but follows each partition. */
-            if (partition.min_isr > 1 && min_isr.config_source == SETTINGS_SOURCE_DEFAULT) {
+            if (partition.min_isr > 1 && min_isr.source == SETTINGS_SOURCE_DEFAULT) {
                 partition.min_isr =
                     metadata_min_isr(METADATA_MIN_ISR_UNSET, partition.replicas.count);
             }

@@ -74,5 +74,16 @@ START_TEST(opting_out_takes_slow_syncs_and_many_logs)
 }
 END_TEST
 
-UNIT_MAIN("outlook", only_a_minimum_that_no_file_has_is_a_leftover,
-          opting_out_takes_slow_syncs_and_many_logs)
+START_TEST(the_delivery_limit_concerns_only_a_site_with_queues)
+{
+    begin("group.share.delivery.count.limit", "5", SETTINGS_SOURCE_DEFAULT);
+    ck_assert(!says(false, "five deliveries"));
+    s.partition.topic = slice_str("__share_group_state");
+    ck_assert(says(false, "five deliveries"));
+    entry.config_source = SETTINGS_SOURCE_STATIC;
+    ck_assert(!says(false, "five deliveries"));
+}
+END_TEST
+
+UNIT_MAIN("outlook", the_delivery_limit_concerns_only_a_site_with_queues,
+          only_a_minimum_that_no_file_has_is_a_leftover, opting_out_takes_slow_syncs_and_many_logs)

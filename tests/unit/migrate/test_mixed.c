@@ -1,7 +1,9 @@
 /* A cluster whose nodes are Apache Kafka's and craft's: who is next, and what is in the way. */
 #include "tests/unit/unit.h"
 
+#include "metadata/settings/settings.h"
 #include "migrate/mixed.h"
+#include "proto/kafka/messages.h"
 
 enum { NODES_MAX = 6 };
 
@@ -124,7 +126,8 @@ static const struct {
     {"max.decompressed.message.bytes", "1000", NOTHING},
     {"listeners", "A://host:1,b://host:2", MIGRATE_CHANGE},
     {"listeners", "A://host:1,B://host:2", NOTHING},
-    {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer", NOTHING},
+    {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+     MIGRATE_NOTE},
     {"authorizer.class.name", "com.example.Ranger", MIGRATE_STOP},
     {"remote.log.storage.system.enable", "false", NOTHING},
     {"remote.log.storage.system.enable", "true", MIGRATE_STOP},
@@ -132,15 +135,62 @@ static const struct {
     {"process.roles", "broker,controller", NOTHING},
 };
 
+#define RESULT struct wire_describe_configs_response_results
+#define CONFIG struct wire_describe_configs_response_results_configs
+
+static CONFIG in_file(const char *name, const char *value)
+{
+    return (CONFIG){.name = slice_str(name),
+                    .value = slice_str(value),
+                    .config_source = SETTINGS_SOURCE_STATIC};
+}
+
+static bool is_named(const char *about, CONFIG first, CONFIG second)
+{
+    struct migrate_findings findings = {.items = NULL};
+    struct buf idle = {0};
+    migrate_mixed_settings(&(RESULT){.configs = (CONFIG[]){first, second}, .configs_count = 2},
+                           NULL, &idle, &findings);
+    bool is_found = migrate_is_found(&findings, slice_str(about));
+    buf_fini(&idle);
+    migrate_findings_fini(&findings);
+    return is_found;
+}
+
+START_TEST(what_craft_restricts_is_named_where_it_matters)
+{
+    const char *all = "ssl.client.auth";
+    const char *own = "listener.name.a.ssl.client.auth";
+    CONFIG other = in_file("ssl.truststore.type", "PEM");
+    CONFIG store = in_file("listener.name.a.ssl.truststore.location", "/ca.pem");
+    ck_assert(is_named(all, in_file(all, "required"), other));
+    ck_assert(!is_named(all, in_file(all, "none"), other));
+    ck_assert(!is_named(all, in_file(all, "required"), store));
+    ck_assert(!is_named(own, in_file(own, "requested"), store));
+    ck_assert(
+        !is_named(own, in_file(own, "required"), in_file("ssl.truststore.certificates", NULL)));
+    store.name = slice_str("listener.name.b.ssl.truststore.location");
+    ck_assert(is_named(own, in_file(own, "requested"), store));
+
+    CONFIG providers = in_file("config.providers", NULL);
+    ck_assert(!is_named("config providers", providers, other));
+    providers.config_source = SETTINGS_SOURCE_CLUSTER;
+    ck_assert(is_named("config providers", providers, other));
+    ck_assert(is_named("file modes", in_file("log.dirs", "/data"), other));
+    ck_assert(!is_named("/metrics", in_file("authorizer.class.name", ""), other));
+}
+END_TEST
+
 START_TEST(settings_one_by_one)
 {
     struct migrate_findings findings = {.items = NULL};
     struct buf idle = {0};
+    CONFIG config = in_file(settings[_i].name, settings[_i].value);
     for (int node = 0; node < 3; node++) { /* all have it, and it is told once */
-        migrate_mixed_setting(slice_str(settings[_i].name), slice_str(settings[_i].value), NULL,
-                              &idle, &findings);
+        migrate_mixed_settings(&(RESULT){.configs = &config, .configs_count = 1}, NULL, &idle,
+                               &findings);
     }
-    ck_assert_uint_le(findings.count, 1);
+    ck_assert_uint_le(findings.count - migrate_is_found(&findings, slice_str("/metrics")), 1);
     ck_assert(idle.len == 0 || slice_eq_str(buf_slice(&idle), settings[_i].name));
     int found = findings.count > 0 ? (int)findings.items[0].severity
                 : idle.len > 0     ? IDLE
@@ -157,5 +207,6 @@ int main(void)
     tcase_add_loop_test(tc, one_after_the_other, 0, ARRAY_LEN(steps));
     tcase_add_loop_test(tc, features_that_craft_has, 0, ARRAY_LEN(features));
     tcase_add_loop_test(tc, settings_one_by_one, 0, ARRAY_LEN(settings));
+    tcase_add_test(tc, what_craft_restricts_is_named_where_it_matters);
     return unit_run(suite_create("mixed"), tc);
 }
