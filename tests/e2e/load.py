@@ -238,3 +238,27 @@ class Load:
         assert not made_up, f"the group read what is not in the log: {made_up[:5]}"
         print(f"    {len(acked)} records acknowledged and read back; the group read "
               f"{self.reader.again} again", flush=True)
+
+
+@contextmanager
+def without_a_failed_write(cluster: Cluster, topic: str) -> Iterator[None]:
+    """Writes all the while, and does not retry."""
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "retries": 0, "linger.ms": 0})
+    results: list[KafkaError | None] = []
+    stopping = threading.Event()
+
+    def run() -> None:
+        while not stopping.is_set():
+            producer.produce(topic, b"x", on_delivery=lambda error, _: results.append(error))
+            producer.flush(60)
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        wait_for(lambda: results, 60, "the first write")
+        yield
+        before = len(results)
+        wait_for(lambda: len(results) > before + 1, 60, "a further write")
+    finally:
+        stopping.set()
+        thread.join()
+    assert not any(results), next(filter(None, results))

@@ -4,15 +4,13 @@ level that brings these defaults."""
 import glob
 import os
 import shutil
-import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 from confluent_kafka import KafkaError, Producer
 
 from cli_lib import at, craft, json_at
 from lib import BIN, Cluster, Error, case, main, produce_all, read_all, unique, wait_for
+from load import without_a_failed_write
 from moves import raw
 
 SYNCS = os.path.join(os.path.dirname(os.path.realpath(BIN)), "tests/e2e/syncs.so")
@@ -74,29 +72,6 @@ def attempt(cluster: Cluster, topic: str) -> int:
     producer.produce(topic, b"x", on_delivery=lambda error, _: errors.append(error))
     producer.flush(60)
     return int(errors[0].code()) if errors[0] else 0
-
-
-@contextmanager
-def without_a_failed_write(cluster: Cluster, topic: str) -> Iterator[None]:
-    producer = Producer({"bootstrap.servers": cluster.bootstrap, "retries": 0, "linger.ms": 0})
-    results: list[KafkaError | None] = []
-    stopping = threading.Event()
-
-    def run() -> None:
-        while not stopping.is_set():
-            producer.produce(topic, b"x", on_delivery=lambda error, _: results.append(error))
-            producer.flush(60)
-    thread = threading.Thread(target=run)
-    thread.start()
-    try:
-        wait_for(lambda: results, 60, "the first write")
-        yield
-        before = len(results)
-        wait_for(lambda: len(results) > before + 1, 60, "a further write")
-    finally:
-        stopping.set()
-        thread.join()
-    assert not any(results), next(filter(None, results))
 
 
 def start_without_the_others(cluster: Cluster, *nodes: str) -> None:

@@ -6,12 +6,15 @@ import subprocess
 from functools import partial
 from pathlib import Path
 
-from lib import BIN, Cluster, enter_own_network, main
-from load import Load
+from cli_lib import FAILED, at, json_at
+from lib import BIN, Cluster, create_topic, enter_own_network, main, wait_for
+from load import Load, without_a_failed_write
 from released import contents, expected
 from released.builds import bin_of
 from released.cases import case_with_last_release
 from released.clusters import compare, stored
+
+DEFAULTS = "craft.defaults.version"
 
 
 def lease_warning(cluster: Cluster) -> str:
@@ -59,6 +62,37 @@ def upgrade_node_by_node_and_back(commit: str) -> None:
     found = contents.observe(cluster)
     wanted = expected(commit)["clean"]
     compare({what: found.get(what) for what in wanted}, wanted)
+
+
+@case_with_last_release
+def only_the_last_step_brings_the_defaults_to_a_cluster_of(commit: str) -> None:
+    cluster = Cluster("defaults", controllers=1)
+    cluster.options[cluster.options.index("--bin") + 1] = bin_of(commit)
+    cluster.start()
+    wide, sole = create_topic(cluster, "wide", 3, 3), create_topic(cluster, "sole", 1, 1)
+
+    def in_effect() -> list[str]:
+        cluster.settle()
+        return [row["value"] for row in json_at(cluster, "config", "get", "topic", wide,
+                                                "flush.messages", "min.insync.replicas")]
+
+    for node in cluster.nodes:
+        said = at(cluster, "upgrade", "plan")[1]
+        assert "in these topics (1): wide" in said and "one replica (1): sole" in said, said
+        at(cluster, "feature", "upgrade", f"{DEFAULTS}=1", status=FAILED)
+        restart_from(cluster, node, BIN)
+    assert in_effect() == [str(2**63 - 1), "1"]
+    with without_a_failed_write(cluster, wide), without_a_failed_write(cluster, sole):
+        wait_for(lambda: at(cluster, "upgrade", "plan")[1].count("a sync takes") == 3, 60,
+                 "each broker's sync time")
+        at(cluster, "feature", "upgrade", "--latest")
+        assert in_effect() == ["1", "2"]
+    with without_a_failed_write(cluster, wide):
+        at(cluster, "feature", "downgrade", f"{DEFAULTS}=0")
+        assert in_effect() == [str(2**63 - 1), "1"]
+    with Load(cluster) as load:
+        for node in cluster.nodes[::-1]:
+            load.fault(f"{node} goes back", partial(restart_from, cluster, node, bin_of(commit)))
 
 
 @case_with_last_release
