@@ -84,16 +84,20 @@ enum { RETRY_MS = 60 * 1000 };
 static void reset(struct daemon_snapshots *snapshots)
 {
     snapshots->failed = NULL;
-    snapshots->lowered = false;
+    snapshots->lowered = NULL;
     snapshots->bytes = 0;
     snapshots->since_ms = net_now_ms(snapshots->loop);
 }
 
-static void note_level(struct daemon_snapshots *snapshots, const struct metadata_image *image)
+static void note_levels(struct daemon_snapshots *snapshots, const struct metadata_image *image)
 {
-    int16_t level = metadata_feature_level(image, slice_str(METADATA_VERSION_FEATURE));
-    snapshots->lowered |= level < snapshots->level;
-    snapshots->level = level;
+    struct metadata_supported all;
+    metadata_supported_init(&all);
+    for (size_t i = 0; i < all.count; i++) {
+        int16_t level = metadata_feature_level(image, slice_str(all.rows[i].name));
+        snapshots->lowered = level < snapshots->levels[i] ? all.rows[i].name : snapshots->lowered;
+        snapshots->levels[i] = level;
+    }
 }
 
 static const char *why_now(const struct daemon_snapshots *snapshots, const struct node *node,
@@ -108,8 +112,8 @@ static const char *why_now(const struct daemon_snapshots *snapshots, const struc
     if (node_scrub_wants_snapshot(node, end_offset)) {
         return "damage";
     }
-    if (snapshots->lowered) {
-        return METADATA_VERSION_FEATURE;
+    if (snapshots->lowered != NULL) {
+        return snapshots->lowered;
     }
     if (snapshots->bytes >= snapshots->bytes_max) {
         return "metadata.log.max.record.bytes.between.snapshots";
@@ -164,7 +168,7 @@ void daemon_snapshots_committed(struct daemon_snapshots *snapshots, struct node 
                                 const struct node_batch *batch, const struct metadata_image *image)
 {
     snapshots->bytes += batch->bytes;
-    note_level(snapshots, image);
+    note_levels(snapshots, image);
     if (snapshots->disabled || metadata_image_in_transaction(image)) {
         return;
     }

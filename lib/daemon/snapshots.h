@@ -4,7 +4,7 @@
  * After every committed batch the owner says so. When
  * metadata.log.max.record.bytes.between.snapshots of records have been committed since the last
  * snapshot, or it is older than metadata.log.max.snapshot.interval.ms and anything was committed
- * since, or metadata.version was lowered (an older release that is started next must not have to
+ * since, or a feature level was lowered (an older release that is started next must not have to
  * read what was before), the newest committed image is handed to the node, which writes it on a
  * worker thread; the image is immutable and shared by reference, so that requests go on meanwhile.
  * Not while a metadata transaction is open, not while the one before is being written, and never
@@ -16,6 +16,7 @@
 #ifndef DAEMON_SNAPSHOTS_H
 #define DAEMON_SNAPSHOTS_H
 
+#include "metadata/features/supported.h"
 #include "metadata/image/image.h"
 
 struct log;
@@ -30,14 +31,14 @@ struct daemon_snapshots {
     struct net_loop *loop;
     const struct log *log;
     int64_t bytes_max;
-    int64_t interval_ms; /* 0: only by size */
-    int64_t bytes;       /* of records committed since the last one was begun */
-    int64_t since_ms;    /* when that was; net_now_ms() */
-    int16_t level;       /* of metadata.version in the last image; 0: none yet */
-    bool lowered;        /* and it was higher before, and no snapshot has been begun since */
-    const char *begun;   /* why the last one was begun */
-    const char *failed;  /* why the last one was begun, if it could not be written; else NULL */
-    int64_t retry_ms;    /* when it is tried again */
+    int64_t interval_ms;                    /* 0: only by size */
+    int64_t bytes;                          /* of records committed since the last one was begun */
+    int64_t since_ms;                       /* when that was; net_now_ms() */
+    int16_t levels[METADATA_SUPPORTED_MAX]; /* in the last image, by the table of features */
+    const char *lowered;                    /* a feature, since the last one was begun; or NULL */
+    const char *begun;                      /* why the last one was begun */
+    const char *failed; /* why the last one was begun, if it could not be written; else NULL */
+    int64_t retry_ms;   /* when it is tried again */
     bool disabled;
 };
 

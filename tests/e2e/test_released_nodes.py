@@ -90,6 +90,8 @@ def only_the_last_step_brings_the_defaults_to_a_cluster_of(commit: str) -> None:
     with without_a_failed_write(cluster, wide):
         at(cluster, "feature", "downgrade", f"{DEFAULTS}=0")
         assert in_effect() == [str(2**63 - 1), "1"]
+    wait_for(lambda: all(any(Path(cluster.dir, node).glob("*/*[1-9]*-*.checkpoint"))
+                         for node in cluster.nodes), 60, "snapshots for the older release")
     with Load(cluster) as load:
         for node in cluster.nodes[::-1]:
             load.fault(f"{node} goes back", partial(restart_from, cluster, node, bin_of(commit)))
