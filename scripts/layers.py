@@ -60,7 +60,7 @@ ROOMS = {
     "lib/security/security": 0,  # what all share
     "lib/security/refusal": 0,
     "lib/security/tls": 1, "lib/security/sasl": 1,
-    "lib/security/acl": 1, "lib/security/quota": 1,
+    "lib/security/acl": 1,
     "broker/throttle": 0, "broker/outbox_item": 0, "broker/fetch_progress": 0,
     "broker/delays": 0,
     "broker/broker": 1,  # what all share

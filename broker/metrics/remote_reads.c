@@ -74,7 +74,7 @@ static double throttle_ms(struct broker *broker)
 {
     struct broker_throttle *throttle = &tiered_reads(broker)->throttle;
     return broker_throttle_exceeded(throttle, net_now_ms(broker->loop))
-               ? -1000.0 * (double)throttle->allowance / (double)throttle->rate
+               ? (double)token_bucket_wait_ms(&throttle->bucket, 0)
                : 0;
 }
 

@@ -76,5 +76,5 @@ int64_t tiered_copy_throttle_ms(const struct broker *broker)
         !broker_throttle_exceeded(throttle, net_now_ms(broker->loop))) {
         return 0;
     }
-    return -1000 * throttle->allowance / throttle->rate;
+    return token_bucket_wait_ms(&throttle->bucket, 0);
 }

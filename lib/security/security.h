@@ -1,4 +1,4 @@
-/* Who may do what, and how much of it.
+/* Who may do what.
  *
  * The rooms know neither sockets nor requests; brokers, controllers and `craft` use them alike, at
  * their listeners, at their front door (daemon/front/door.h) and as clients:
@@ -7,7 +7,6 @@
  *          certificate gives its owner
  * sasl/    mechanisms by which a client proves its name
  * acl/     may this principal do that to this resource
- * quota/   how much, and how long to wait for more
  * passphrase.h  encryption of backups
  *
  * A principal is text, "User:alice"; who has not proved a name is SECURITY_ANONYMOUS. Which of TLS

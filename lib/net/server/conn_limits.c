@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 
-enum { ONE = 1000, NEVER_MS = 1000, LOOKUP_POLL_MS = 10 };
+enum { NEVER_MS = 1000, LOOKUP_POLL_MS = 10 };
 
 /* A number of connections of one address. */
 struct ip_count {
@@ -165,26 +165,21 @@ int64_t conn_limits_delay_ms(struct conn_limits *conn_limits, int64_t now_ms)
         return LOOKUP_POLL_MS;
     }
     if (rate == 0) {
-        conn_limits->credit = 0;
+        conn_limits->accepts = (struct token_bucket){0};
         return 0;
     }
     if (rate < 0) {
         return NEVER_MS; /* then it looks again: the limit may change */
     }
     /* A quiet second may be made up for. */
-    int64_t most = rate * ONE;
-    int64_t passed_ms = min_i64(now_ms - conn_limits->credit_ms, 1000);
-    conn_limits->credit = min_i64(conn_limits->credit + passed_ms * rate, most);
-    conn_limits->credit_ms = now_ms;
-    if (conn_limits->credit < ONE) {
-        return (ONE - conn_limits->credit + rate - 1) / rate;
-    }
-    return 0;
+    token_bucket_take(&conn_limits->accepts, (struct token_limit){(double)rate, .burst_s = 1},
+                      now_ms, 0);
+    return token_bucket_wait_ms(&conn_limits->accepts, 1);
 }
 
 void conn_limits_accepted(struct conn_limits *conn_limits)
 {
-    conn_limits->credit -= ONE;
+    conn_limits->accepts.tokens--;
 }
 
 /* ---- numbers ---- */

@@ -6,6 +6,7 @@
 #define NET_SERVER_CONN_LIMITS_H
 
 #include "base/map.h"
+#include "base/token_bucket.h"
 #include "net/address.h"
 #include "net/server/server.h"
 
@@ -20,8 +21,7 @@ struct conn_limits {
     struct map per_ip;    /* ip_count: what it has */
     int open;
     int64_t opened; /* ever */
-    int64_t credit; /* thousandths of connections that may be accepted now */
-    int64_t credit_ms;
+    struct token_bucket accepts;
 };
 
 /* Frees; also what is still counted. */

@@ -208,6 +208,9 @@ START_TEST(addresses_have_a_rate_of_connections)
         ck_assert_int_eq(connect_ms(&g, "::1"), 0);
     }
     set_quota_of(&g, one, key, 0);
+    for (int i = 0; i < AT_ONCE; i++) {
+        ck_assert_int_eq(connect_ms(&g, "::1"), 0);
+    }
     ck_assert_int_gt(connect_ms(&g, "::1"), 0);
     /* Others are not counted for it, and it ends at once. */
     struct net_request produce = request_of(&g, WIRE_API_PRODUCE, 9);
