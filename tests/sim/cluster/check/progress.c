@@ -123,7 +123,9 @@ static void set_deadline(struct sim_progress *s, const struct metadata_topic *to
     p->elected = 0;
     p->deadline_us = p->core != 0 ? sim_now_us(world) + s->within_us : INT64_MAX;
     if (lacks_successor(s, metadata_partition(topic, index))) { /* X-NO-SUCCESSOR */
-        int64_t lag_ms = settings_long(world->machines[0].settings, "replica.lag.time.max.ms");
+        const struct sim_machine *leader =
+            sim_machine_of_node(world, metadata_partition(topic, index)->leader);
+        int64_t lag_ms = settings_long(leader->settings, "replica.lag.time.max.ms");
         p->deadline_us = max_i64(p->deadline_us, sim_now_us(world) + lag_ms * 3 / 2 * SIM_MS);
     }
     if (!sim_reach_is_majority(&s->reach, s->reach.running) && s->impaired == 0 &&
