@@ -168,7 +168,6 @@ def a_response_names_each_topic_once() -> None:
                         repeating.add((probe.api, version))
         assert not repeating, sorted(repeating)
         assert {"OffsetCommit", "TxnOffsetCommit", "OffsetDelete", "Produce"} <= seen, seen
-        print(sorted(seen))
         group = node.broker("admin").call("OffsetCommit", 8, GroupId="g", Topics=[
             {"Name": name, "Partitions": [{"PartitionIndex": i} for i in (7, 0, 8)]}
             for name in ("absent", Names.topic)])

@@ -18,7 +18,7 @@ bool dir_overload_drops(struct broker_dir *dir, const struct dir_waiter *waiter)
         return is_overloaded;
     }
     if (!is_overloaded) {
-        log_warn(dir->broker->log, "disk", "producers time out, so late writes are refused",
+        log_warn(dir->broker->log, "disk", "producers time out, so their writes are dropped",
                  "dir=%s waited_ms=%" PRId64 " client=%s", dir->path, waited_ms,
                  net_conn_peer(waiter->conn));
     }
