@@ -138,8 +138,10 @@ START_TEST(a_fetch_is_no_larger_than_what_may_come_at_once)
     struct net_request fetch = request_of(&g, WIRE_API_FETCH, 12);
     ck_assert_int_eq(daemon_throttle_fetch_bytes(&g.throttle, g.image, &fetch, 1 << 20), 1 << 20);
     set_quota(&g, "consumer_byte_rate", 100);
-    ck_assert_int_eq(daemon_throttle_fetch_bytes(&g.throttle, g.image, &fetch, 1 << 20), 1000);
+    ck_assert_int_eq(daemon_throttle_fetch_bytes(&g.throttle, g.image, &fetch, 1 << 20), 1010);
     ck_assert_int_eq(daemon_throttle_fetch_bytes(&g.throttle, g.image, &fetch, 10), 10);
+    daemon_throttle_count(&g.throttle, g.image, &fetch, METADATA_QUOTA_FETCH, 5000);
+    ck_assert_int_eq(daemon_throttle_fetch_bytes(&g.throttle, g.image, &fetch, 1 << 20), 10);
     gate_fini(&g);
 }
 END_TEST

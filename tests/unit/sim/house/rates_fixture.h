@@ -72,6 +72,7 @@ struct row {
     int depth;      /* of each connection's pipeline; default 1 */
     enum past past;
     bool waits;      /* the fetches wait at the log end, where a batch arrives every 30 s */
+    bool replays;    /* each fetch asks for a whole backlog */
     bool reconnects; /* for each request, and at once */
     bool is_one_way; /* a Produce gets no response */
     bool is_distant; /* a Produce waits 100 ms for its follower */

@@ -33,6 +33,8 @@ static const struct row rows[] = {
     {"consumer after a peak", FETCH, 1, .bytes = RATE / 2, .past = AFTER_PEAK},
     {"consumer within its quota", FETCH, 1, .bytes = RATE / 2, .percent = 90},
     {"consumer, long window", FETCH, 1, .bytes = 99 * RATE, .sample_s = 10, .seconds = 900},
+    {"consumer that replays", FETCH, 1, .bytes = RATE / 20, .replays = true},
+    {"consumers that replay", FETCH, FEW, .bytes = RATE / 20, .replays = true},
     {"one share consumer", SHARE_FETCH, 1, .bytes = RATE / 2},
     {"share consumers", SHARE_FETCH, MANY, .bytes = RATE / 2},
     {"share consumers after idle time", SHARE_FETCH, MANY, .bytes = RATE / 2, .past = AFTER_IDLE},
@@ -104,7 +106,10 @@ static void note_response(struct worker *worker, const void *response)
         const struct wire_fetch_response *r = response;
         size_t bytes = r->responses[0].partitions[0].records.len;
         ck_assert_int_eq(r->responses[0].partitions[0].error_code, 0);
-        worker->done += (int64_t)bytes;
+        /* A consumer has no use for a part of a batch. Others of its client wait for its debt. */
+        size_t part = row->replays ? bytes % (size_t)batch_bytes(1) : 0;
+        ck_assert(!row->replays || r->throttle_time_ms <= 200);
+        worker->done += (int64_t)(bytes - part);
         worker->offset += row->waits && bytes > 0;
         delays += r->throttle_time_ms > 0;
     } else if (row->limit == MUTATIONS) {
@@ -150,13 +155,13 @@ static void send_produce(struct worker *worker)
     produce_by(send_request, "t", row->is_one_way ? 0 : -1, row->bytes);
 }
 
-/* It gets one batch. With a backlog that is always the first. */
+/* It gets one batch, unless it replays. A backlog is always read from its beginning. */
 static void send_fetch(struct worker *worker)
 {
     struct wire_fetch_request_topics_partitions partition;
     wire_init(&wire_msg_fetch_request_topics_partitions, &partition);
     partition.fetch_offset = worker->offset;
-    partition.partition_max_bytes = 1;
+    partition.partition_max_bytes = row->replays ? INT32_MAX : 1;
     struct wire_fetch_request request;
     wire_init(wire_request(WIRE_API_FETCH), &request);
     request.max_wait_ms = 60 * 1000;
@@ -346,7 +351,11 @@ static void measure_clients(void)
     if (row->past == AFTER_PEAK) {
         exceed_quota();
     }
-    if (row->limit == FETCH && !row->waits) {
+    if (row->replays) {
+        for (int k = 0; k < 2 * BURST_S * RATE / (int)row->bytes; k++) {
+            produce("t", 1, row->bytes);
+        }
+    } else if (row->limit == FETCH && !row->waits) {
         produce("t", 1, row->bytes);
         first_offset = replica_at(1, "t")->part.log_end_offset - 1;
     } else if (row->limit == SHARE_FETCH) {
