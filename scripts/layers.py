@@ -79,7 +79,7 @@ ROOF = 9
 # Headers of an upper layer that are included for their types: a segment is a part of its log's
 # structure. scripts/circles.py checks that no call goes that way.
 TYPES_FROM_ABOVE = {"lib/store/segment": {"lib/store/log/log.h", "lib/store/log/log_private.h",
-                                          "lib/store/log/resume_private.h"}}
+                                          "lib/store/log/resume_private.h", "lib/store/log/view.h"}}
 
 # Headers that may be included from outside of their folder or room. A name means: that header, and
 # those that its text mentions by name; and those named behind it. "*": all of them but private.h.
@@ -105,7 +105,7 @@ PUBLIC = {
     "lib/store/dir": ["checkpoint.h", "checkpoint_merge.h", "dir.h", "epochs.h", "meta.h",
                       "snapshot.h", "snapshot_private.h"],
     "lib/store/segment": ["again.h", "ahead.h", "batch_header.h", "damage.h", "disk_reader.h",
-                          "index.h", "roll_marker.h", "seal.h", "shortened.h"],
+                          "index.h", "roll_marker.h", "seal.h", "shortened.h", "trust.h"],
     "lib/store/log": ["aside.h", "bulk_sync.h", "log.h", "log_private.h", "placeholders.h",
                       "prefix.h", "resume.h", "resume_private.h", "served.h", "trash.h",
                       "txn_index.h", "unopened.h", "view.h"],
