@@ -81,7 +81,7 @@ regressions. They are from two shared cores, and from one run unless they have a
   remote-readers  a peak of 247 MiB
   commits         a peak of 146 MiB
   overload        a write's p99 in the minute after it is 79 ms
-  timeouts        93.3 % of the written bytes are acknowledged, and the backlog ends after 204 s
+  timeouts        92.3 % of the written bytes are acknowledged, and the backlog ends after 210 s
   one-stall       0 of 80 writes fail
   admins          0 of 40 get a false TOPIC_ALREADY_EXISTS; the longest CreateTopics takes 1.25 s
 
