@@ -46,7 +46,7 @@ def commit(cluster: Cluster, group: str, topic: str, offset: int, days_ago: int)
 
 
 def groups(cluster: Cluster) -> set[str]:
-    return {row["group"] for row in json_at(cluster, "group", "list")}
+    return {row["groupId"] for row in json_at(cluster, "group", "list")}
 
 
 def await_check(cluster: Cluster) -> None:
@@ -104,7 +104,7 @@ def an_overdue_offset_has_no_lag_until_its_group_returns() -> None:
         assert [(row["target"], row["finding"]) for row in found] == [("mixed", "0 records behind")]
         for name in cluster.brokers:  # each shows the other's groups too
             wait_for(lambda: [(row["id"], [offset[0] for offset in row["offsets"]]) for row in
-                              json.loads(http_get(cluster.node(name), "/api/groups")[1])["groups"]]
+                              json.loads(http_get(cluster.node(name), "/console/groups")[1])["groups"]]
                      == [("mixed", [other])], 30, f"the console of {name}")
 
     cluster, topic = started("lag", brokers=2)
