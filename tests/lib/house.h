@@ -22,6 +22,7 @@
 
 #define HOUSE_CLUSTER_ID "bootbootbootbootbootbA"
 #define HOUSE_STORE "/store"
+#define HOUSE_UNSYNCED "log.flush.interval.messages=9223372036854775807\n"
 #define HOUSE_SECOND_CLUSTER_ID "nextnextnextnextnextnA"
 
 enum {

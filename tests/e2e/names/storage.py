@@ -17,7 +17,8 @@ FILES = {
     "three": COMMON + COMBINED + DYNAMIC + "log.dirs={dir}/a,{dir}/b,{dir}/one\n",
     "two": COMMON + COMBINED + DYNAMIC + "log.dirs={dir}/a,{dir}/b\n",
     "static": COMMON + COMBINED + "controller.quorum.voters=1@localhost:9093\nlog.dirs={dir}/s\n",
-    "broker": COMMON + DYNAMIC + "process.roles=broker\nlog.dirs={dir}/k\n",
+    "broker": COMMON + DYNAMIC + "process.roles=broker\nlog.dirs={dir}/k\n"
+                                 "listeners=PLAINTEXT://localhost:9092\n",
 }
 MASK = [(r"(?<=directory\.id=)[\w-]{22}|^\w[\w-]{21}$", "ID")]
 

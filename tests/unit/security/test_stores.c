@@ -394,6 +394,13 @@ START_TEST(missing_stores_are_no_obstacle)
             if (side == TLS_SERVER && (i & 1) == 0) {
                 continue; /* has no certificate: it does not start */
             }
+            if (side == TLS_SERVER && (i & 6) == 4) {
+                expect_refused(
+                    given, TLS_SERVER,
+                    "ssl.truststore.location is not set: a listener with ssl.client.auth needs the "
+                    "CAs of its clients, or it would admit those of every public CA");
+                continue;
+            }
             struct tls *tls = expect_good(given, (enum tls_side)side);
             struct tls_from from = {setting, &given, (enum tls_side)side,
                                     i >> ARRAY_LEN(stores) == 1};

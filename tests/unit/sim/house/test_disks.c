@@ -16,6 +16,15 @@ struct prober {
 
 enum { PROBE_EVERY_MS = 5, SILENCE_US_MAX = 200 * 1000, MANY = 450 };
 
+/* Only a topic with its own flush.messages is synced. */
+static void start_unsynced(struct house *w, uint64_t seed, int controllers, int brokers)
+{
+    house_init_with(w, &(struct house_options){.seed = seed,
+                                               .controllers = controllers,
+                                               .brokers = brokers,
+                                               .settings = HOUSE_UNSYNCED});
+}
+
 static void on_probed(void *arg, enum err e, const void *response, struct net_response *raw)
 {
     (void)response;
@@ -188,7 +197,7 @@ START_TEST(a_disk_that_hangs_silences_nobody)
 {
     struct house w;
     struct prober prober;
-    house_init(&w, 22, 3, 3);
+    start_unsynced(&w, 22, 3, 3);
     HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
     create_many(&w);
     sim_disk_set_sync_time(broker_of(&w, 3)->disk, 9 * HOUSE_SECOND_US);
@@ -270,7 +279,7 @@ static void start_wide(struct house *w, int brokers)
     for (int i = 0; i < WIDE; i++) {
         all[i] = (struct wire_create_topics_request_topics_assignments){i, replicas, 1};
     }
-    house_init(w, 24, 1, brokers);
+    start_unsynced(w, 24, 1, brokers);
     HOUSE_UNTIL(w, 30, house_all_unfenced(w));
     house_create(w, &(struct wire_create_topics_request_topics){.name = slice_str("wide"),
                                                                 .num_partitions = -1,
@@ -533,7 +542,7 @@ START_TEST(a_cluster_goes_on_while_a_disk_hangs)
     struct prober prober;
     static struct stream led;
     static struct stream synced;
-    house_init(&w, 23, 3, 3);
+    start_unsynced(&w, 23, 3, 3);
     HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
     stream_start(&led, &w, "led", (int32_t[]){3, 1, 2}, false);
     stream_start(&synced, &w, "synced", (int32_t[]){1, 2, 3}, true);
@@ -602,7 +611,7 @@ START_TEST(checkpoints_and_flushes_begin_by_age)
     struct house w;
     static struct stream plain;
     static struct stream synced;
-    house_init(&w, 24, 1, 3);
+    start_unsynced(&w, 24, 1, 3);
     HOUSE_UNTIL(&w, 30, house_all_unfenced(&w));
     stream_start(&plain, &w, "plain", (int32_t[]){1, 2, 3}, false);
     stream_start(&synced, &w, "synced", (int32_t[]){1, 2, 3}, true);

@@ -74,10 +74,11 @@ static void start(uint64_t seed, bool is_synced, int partitions)
     const char *synced = partitions == MANY
                              ? "log.flush.interval.messages=1\ncraft.journal.bytes=8388608\n"
                              : "log.flush.interval.messages=1\ncraft.journal.bytes=262144\n";
-    house_init_with(&house, &(struct house_options){.seed = seed,
-                                                    .controllers = 1,
-                                                    .brokers = 1,
-                                                    .settings = is_synced ? synced : NULL});
+    house_init_with(&house,
+                    &(struct house_options){.seed = seed,
+                                            .controllers = 1,
+                                            .brokers = 1,
+                                            .settings = is_synced ? synced : HOUSE_UNSYNCED});
     memset(&t, 0, sizeof t);
     t.node = &house.nodes[1];
     t.fs = sim_disk_store(t.node->disk);

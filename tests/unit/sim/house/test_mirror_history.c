@@ -559,8 +559,10 @@ static void a_topic_is_denied_and_then_deleted(void)
 static void the_standby_is_full(void)
 {
     int64_t end = end_of(standby, OUT_0, 1);
-    set_free_space(standby, 0);
-    run_load(30, false);
+    for (int i = 0; i < 10; i++) {
+        set_free_space(standby, 0); /* again, since a journal gives its space back */
+        run_load(3, false);
+    }
     EXPECT(end_of(standby, OUT_0, 1) < end_of(active, OUT_0, 1) - 2, "the standby is not full");
     delete_records(active, OUT_0, end);
     waive(standby, OUT_0, 0, end);

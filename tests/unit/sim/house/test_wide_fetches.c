@@ -215,7 +215,9 @@ static void start(int16_t brokers, bool has_session)
 {
     struct house *w = &t.house;
     memset(&t, 0, sizeof t);
-    house_init(w, SEED, 1, brokers);
+    house_init_with(
+        w, &(struct house_options){
+               .seed = SEED, .controllers = 1, .brokers = brokers, .settings = HOUSE_UNSYNCED});
     t.leader = &w->nodes[1];
     HOUSE_UNTIL(w, 30, house_all_unfenced(w));
     house_create_topic(w, "t", PARTITIONS, brokers);
