@@ -649,7 +649,8 @@ START_TEST(five_thousand_scattered_records_do_not_stop_the_queue)
     ck_assert_int_eq(f.w.end, f.end);
     ck_assert_int_eq(f.w.retried, 5000);
     ck_assert_int_eq(f.w.unfinished, 5000);
-    ck_assert_uint_lt(stored.count, 10500);
+    /* Only what has finished before the first retry is not joined, and the locks bound that. */
+    ck_assert_uint_le(stored.count, 2 * 5000 + (size_t)f.w.rules.locks_max);
     load(0, stored.items, stored.count);
     ck_assert_int_eq(f.w.retried, 5000);
     append(1, 100);

@@ -141,9 +141,11 @@ static void on_line(void *arg, enum log_level level, const char *line)
     t.log.write(arg, level, line);
 }
 
-static void start(int32_t partitions, int64_t start_offset)
+static void start_with(const char *settings, int32_t partitions, int64_t start_offset)
 {
-    house_init(&t.house, 31, 1, 2);
+    house_init_with(
+        &t.house,
+        &(struct house_options){.seed = 31, .controllers = 1, .brokers = 2, .settings = settings});
     t.leader = &t.house.nodes[1];
     t.other = &t.house.nodes[2];
     t.partitions = partitions;
@@ -161,6 +163,11 @@ static void start(int32_t partitions, int64_t start_offset)
     create("t", partitions, 1, NULL);
     t.topic_id = metadata_topic_by_name(broker_server_image(t.leader->broker), slice_str("t"))->id;
     initialize(start_offset);
+}
+
+static void start(int32_t partitions, int64_t start_offset)
+{
+    start_with(NULL, partitions, start_offset);
 }
 
 static void end(void)
@@ -461,7 +468,7 @@ static void finish_all(void)
 START_TEST(an_idle_share_partition_is_small)
 {
     enum { PARTITIONS = 100 };
-    start(PARTITIONS, 0);
+    start_with(HOUSE_UNSYNCED, PARTITIONS, 0); /* the simulated journals would count too */
     produce(RECORDS);
     finish_all();
     size_t before = heap_after_a_rest();
