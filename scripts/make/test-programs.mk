@@ -18,7 +18,7 @@ endef
 short = $(patsubst lib/%,%,$(patsubst tests/%,%,$(1)))
 $(foreach f,$(FOLDERS) house sim/house,$(eval $(call unit_rules,$(f),$(call short,$(f)))))
 $(O)/tests/unit/sim/house/test_wide_fetches: private ALL_LDFLAGS += \
-    -Wl,--wrap=broker_replica_find,--wrap=store_log_find_span,--wrap=store_log_read
+    -Wl,--wrap=broker_replica_find,--wrap=store_log_find_span,--wrap=store_log_read_verified
 
 # Some of net's run on the simulated system, too: on_sim_*.
 ON_SIM_SOURCES := tests/unit/sim/net/on_sim.c

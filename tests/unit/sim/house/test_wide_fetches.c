@@ -45,14 +45,14 @@ __typeof__(broker_replica_find) real_find __asm__("__real_broker_replica_find");
 __typeof__(broker_replica_find) counted_find __asm__("__wrap_broker_replica_find");
 __typeof__(store_log_find_span) real_lookup __asm__("__real_store_log_find_span");
 __typeof__(store_log_find_span) counted_lookup __asm__("__wrap_store_log_find_span");
-__typeof__(store_log_read) real_read __asm__("__real_store_log_read");
-__typeof__(store_log_read) counted_read __asm__("__wrap_store_log_read");
+__typeof__(store_log_read_verified) real_read __asm__("__real_store_log_read_verified");
+__typeof__(store_log_read_verified) counted_read __asm__("__wrap_store_log_read_verified");
 
-enum err counted_read(struct store_log *log, const struct store_read_query *query,
+enum err counted_read(struct store_log *log, const struct store_read_query *query, bool is_at_end,
                       struct store_read *out)
 {
     t.old_reads += query->offset < store_log_end_offset(log) - 1;
-    return real_read(log, query, out);
+    return real_read(log, query, is_at_end, out);
 }
 
 enum err counted_find(struct broker *broker, struct slice topic, int32_t index,
@@ -332,6 +332,7 @@ START_TEST(lookups_end_when_the_response_is_full)
     start(1, true);
     produce_backlog(1);
     restart_cold();
+    sim_disk_set_speed(t.leader->disk, 1, 1); /* or it would have cached some reads, by chance */
     t.partition_bytes = t.batch_bytes;
     t.request.max_bytes = RESPONSE_BATCHES * t.batch_bytes + 10 * _i;
     fetch();
