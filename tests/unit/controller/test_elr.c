@@ -285,11 +285,27 @@ START_TEST(without_an_isr_they_stay_eligible)
 }
 END_TEST
 
+static int set_level(struct world *w, const char *feature, int16_t level)
+{
+    struct wire_update_features_request_feature_updates one = {.feature = slice_str(feature),
+                                                               .max_version_level = level,
+                                                               .upgrade_type = level > 0 ? 1 : 2};
+    struct wire_update_features_request request = {.feature_updates = &one,
+                                                   .feature_updates_count = 1};
+    struct decision *out = world_begin(w);
+    struct decide_input in = world_input(w);
+    in.api_version = 2;
+    decide_update_features(&in, &w->quorum, &request, out);
+    world_apply(w);
+    return ((struct wire_update_features_response *)out->response)->error_code;
+}
+
 /* KAFKA-18062: all nodes mean the same number. */
 START_TEST(the_number_is_that_of_the_cluster)
 {
     struct world w;
     set_up(&w);
+    ck_assert_int_eq(set_level(&w, METADATA_DEFAULTS_FEATURE, 0), 0);
     ck_assert_int_eq(alter(&w, METADATA_CONFIG_BROKER, "1", SET, "2"), ERR_INVALID_CONFIG);
     ck_assert_int_eq(alter(&w, METADATA_CONFIG_BROKER, "1", DELETE, NULL), 0);
     ck_assert_int_eq(alter(&w, METADATA_CONFIG_BROKER, "", SET, "2"), 0);
@@ -316,21 +332,6 @@ static struct slice cluster_number(const struct world *w)
 {
     return metadata_config_get(w->image, METADATA_CONFIG_BROKER, slice_str(""),
                                slice_str("min.insync.replicas"));
-}
-
-static int set_level(struct world *w, const char *feature, int16_t level)
-{
-    struct wire_update_features_request_feature_updates one = {.feature = slice_str(feature),
-                                                               .max_version_level = level,
-                                                               .upgrade_type = level > 0 ? 1 : 2};
-    struct wire_update_features_request request = {.feature_updates = &one,
-                                                   .feature_updates_count = 1};
-    struct decision *out = world_begin(w);
-    struct decide_input in = world_input(w);
-    in.api_version = 2;
-    decide_update_features(&in, &w->quorum, &request, out);
-    world_apply(w);
-    return ((struct wire_update_features_response *)out->response)->error_code;
 }
 
 static int switch_to(struct world *w, int16_t level)
@@ -534,6 +535,7 @@ START_TEST(a_last_leader_without_its_disk_does_not_lead)
 {
     struct world w;
     set_up(&w);
+    ck_assert_int_eq(alter(&w, METADATA_CONFIG_BROKER, "", SET, "1"), 0);
     struct uuid t = world_topic(&w, "t", "1,2,3");
     struct uuid u = world_topic(&w, "u", "1");
     ck_assert_int_eq(world_alter_isr(&w, t, 0, "1"), 0);
@@ -669,6 +671,7 @@ START_TEST(a_leader_is_not_given_up_for_a_dead_replica)
     world_fence(&w, 2);
     world_fence(&w, 1);
     ck_assert_str_eq(world_show(&w, t, 0), "3/1/4 isr=3 elr=1 last=");
+    world_config(&w, "t", "unclean.leader.election.enable", "true"); /* one copy may be left */
     ck_assert_int_eq(move(&w, "t", "1,2"), ERR_INVALID_REPLICA_ASSIGNMENT);
     ck_assert_str_eq(world_show(&w, t, 0), "3/1/4 isr=3 elr=1 last=");
     /* It can take over at once when it is there. */

@@ -1,6 +1,7 @@
 /* The first election of a partition after `craft migrate run`. */
 #include "tests/unit/controller/world.h"
 
+#include "metadata/defaults.h"
 #include "metadata/way_back.h"
 
 static const struct uuid topic = {7, 7};
@@ -32,6 +33,8 @@ static void copied(struct world *w)
          .feature_level = {.name = slice_str(METADATA_SHARE_FEATURE)}},
         {.type = METADATA_RECORD_FEATURE_LEVEL,
          .feature_level = {.name = slice_str(METADATA_STREAMS_FEATURE)}},
+        {.type = METADATA_RECORD_FEATURE_LEVEL,
+         .feature_level = {.name = slice_str(METADATA_DEFAULTS_FEATURE)}},
         {.type = METADATA_RECORD_TOPIC, .topic = {.name = slice_str("t"), .topic_id = topic}},
         {.type = METADATA_RECORD_PARTITION,
          .partition = {.topic_id = topic,

@@ -4,6 +4,7 @@
 
 #include "controller/decide/configs.h"
 #include "controller/decide/remote.h"
+#include "metadata/defaults.h"
 #include "metadata/way_back.h"
 
 #define POINTER struct wire_commit_remote_request_partitions
@@ -144,6 +145,7 @@ START_TEST(only_an_operator_ends_the_way_back_to_zookeeper)
     set_level(&w, METADATA_TRANSACTION_FEATURE, 0);
     set_level(&w, METADATA_SHARE_FEATURE, 0);
     set_level(&w, METADATA_STREAMS_FEATURE, 0);
+    set_level(&w, METADATA_DEFAULTS_FEATURE, 0);
     ck_assert(metadata_way_back_is_open(w.image));
     ck_assert_ptr_nonnull(strstr(enable(&w), "ZooKeeper"));
     ck_assert_int_eq(update_feature(&w, METADATA_REMOTE_FEATURE, 1, 1), 0);

@@ -73,7 +73,9 @@ START_TEST(a_new_topic_obeys_them)
     create(placed("__mine", 2, 3), RULE "name.pattern");
     create(placed("app.x", 3, 3), RULE "max.partitions=2");
     create(placed("app.x", 2, 2), RULE "min.replication.factor=3");
-    create(placed("app.x", -1, -1), RULE "min.replication.factor"); /* as by auto-creation */
+    create(placed("app.x", -1, -1), NULL); /* as by auto-creation */
+    world_set(&w, "default.replication.factor=1");
+    create(placed("app.x", -1, -1), RULE "min.replication.factor");
     create(placed("app.x", 2, 3), NULL);
     create(placed("__consumer_offsets", 50, 1), NULL);
     int32_t ids[] = {1, 2, 3};
