@@ -72,9 +72,10 @@ int64_t system_wall_ms(void)
     return sim_host_wall_ms(sim_here());
 }
 
+/* The store times its syncs, also those of a test that changes files between the events. */
 int64_t system_now_ms(void)
 {
-    return sim_host_now_us(sim_here()) / 1000;
+    return sim_host_current() == NULL ? 0 : sim_host_now_us(sim_here()) / 1000;
 }
 
 /* Computing takes no simulated time. */
