@@ -233,7 +233,7 @@ static void on_caught_up(void *arg)
     broker_assign_hold(broker->assign, broker_dirs_are_migrating(broker, image));
     wait_for(broker, "its disks, to take over the metadata");
     broker_observer_save_marks(container_of(broker, struct broker_server, broker)->observer);
-    broker_synced_logs_validate(broker, broker_publisher_previous_epoch(broker->publisher));
+    broker_synced_logs_confirm(broker, image, broker_publisher_previous_epoch(broker->publisher));
     broker_publisher_open(broker->publisher, on_published, broker);
 }
 
@@ -367,6 +367,7 @@ static struct broker_server_partition view_of(struct replica *r)
                                             .state = &r->part,
                                             .producers = &r->producers,
                                             .is_holding = r->conflict != NULL,
+                                            .is_intact = replica_is_intact(r),
                                             .log = replica_is_online(r) ? r->log : NULL};
 }
 

@@ -88,6 +88,7 @@ struct broker_server_partition {
     const struct producers *producers; /* broker/partition/producer.h */
     struct store_log *log;             /* NULL: offline */
     bool is_holding;                   /* broker/replica/log/conflict.h */
+    bool is_intact;                    /* broker/replica/logdir/synced.h */
 };
 
 /* One after the other; start with *at = 0, false ends. */

@@ -99,11 +99,11 @@ PUBLIC = {
                  "log/placeholders.h fs/progress.h fs/fs_memory.h log/resume.h log/served.h "
                  "log/trash.h log/unopened.h dir/checkpoint_merge.h dir/epochs.h "
                  "journal/journal_checkpoint.h log/bulk_sync.h fs/writeback.h fs/unwritten.h "
-                 "cleaning/empty_batches.h",
+                 "cleaning/empty_batches.h dir/synced_logs.h",
     "lib/store/fs": ["cause.h", "deferred.h", "disk_reserve.h", "files.h", "files_private.h",
                      "fs.h", "fs_memory.h", "progress.h", "unwritten.h", "writeback.h"],
     "lib/store/dir": ["checkpoint.h", "checkpoint_merge.h", "dir.h", "epochs.h", "meta.h",
-                      "snapshot.h", "snapshot_private.h"],
+                      "snapshot.h", "snapshot_private.h", "synced_logs.h"],
     "lib/store/segment": ["again.h", "ahead.h", "batch_header.h", "damage.h", "disk_reader.h",
                           "index.h", "roll_marker.h", "seal.h", "shortened.h", "trust.h"],
     "lib/store/log": ["aside.h", "bulk_sync.h", "log.h", "log_private.h", "placeholders.h",

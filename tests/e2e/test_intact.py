@@ -1,12 +1,15 @@
 """After a crash a replica is elected cleanly if, and only if, its disk shows that it is intact."""
+import json
 import os
 import re
 import shutil
 from pathlib import Path
 
 from batches import batch
-from lib import Cluster, case, create_topic, main, produce_all, read_all, wait_for
+from lib import BIN, Cluster, case, create_topic, main, produce_all, read_all, wait_for
 from own_nodes import must
+from released.builds import bin_of
+from released.cases import case_with_last_release
 from synced_logs import wait_until_listed
 
 RECORDS = [{"value": b"x"}] * 10
@@ -85,6 +88,84 @@ def the_setting_alone_is_no_evidence() -> None:
     cluster.start("broker-1")
     cluster.wait_until_whole()
     assert "intact" in unclean(cluster)
+
+
+def run_from(cluster: Cluster, programs: str) -> None:
+    cluster.options[cluster.options.index("--bin") + 1] = programs
+
+
+def kill(cluster: Cluster, *nodes: str) -> None:
+    def are_fenced() -> bool:
+        listing = cluster.craft("broker", "list", "--format", "json", "--bootstrap-controller",
+                                cluster.address("controller-1"))[1]
+        return all(broker["fenced"] for broker in json.loads(listing))
+    for node in nodes:
+        cluster.kill(node)
+    wait_for(are_fenced, 30, "the brokers to be fenced")
+
+
+def start_and_crash_again(cluster: Cluster) -> None:
+    """Each broker starts alone, and is killed while the election waits for the other."""
+    run_from(cluster, BIN)
+    for node in cluster.brokers:
+        cluster.start(node)
+        wait_for(cluster.unfenced, 30, "it to be unfenced")
+        assert cluster.metadata("t").partitions[0].leader == -1
+        kill(cluster, node)
+
+
+def start_all(cluster: Cluster, programs: str) -> None:
+    run_from(cluster, programs)
+    cluster.start()
+    cluster.wait_until_whole()
+
+
+def read_files(cluster: Cluster, name: str) -> dict[Path, bytes]:
+    paths = [Path(cluster.dir, node, name) for node in cluster.brokers]
+    return {path: path.read_bytes() for path in paths}
+
+
+@case_with_last_release
+def a_list_survives_a_second_crash_but_no_unsynced_process_of(commit: str) -> None:
+    def lists() -> dict[Path, bytes]:
+        return read_files(cluster, ".synced-logs")
+
+    def set_while_down(value: int) -> None:
+        must("craft", "config", "set", "topic", "t", f"flush.messages={value}",
+             "--bootstrap-controller", cluster.address("controller-1"))
+
+    cluster = Cluster("between", controllers=1, brokers=2,
+                      overrides=["craft.journal.bytes=0", "offsets.topic.num.partitions=1",
+                                 "replica.high.watermark.checkpoint.interval.ms=600000"],
+                      controller=["craft.unclean.recovery.wait.ms=600000"])
+    start_all(cluster, bin_of(commit))
+    create_topic(cluster, "t", 1, 2, flush_messages=1, min_insync_replicas=2)
+    produce_all(cluster, "t", RECORDS)
+    wait_until_listed(cluster, 1)
+    for programs in bin_of(commit), BIN:  # each release reads the other's file
+        kill(cluster, *cluster.brokers)
+        start_and_crash_again(cluster)
+        before = lists()
+        start_all(cluster, programs)
+        assert len(read_all(cluster, "t")[0]) == len(RECORDS) and "t" not in unclean(cluster)
+        wait_for(lambda: all(lists()[path][:8] != before[path][:8] for path in before), 30,
+                 "the new epoch's lists")
+        wait_until_listed(cluster, 1)
+
+    kill(cluster, *cluster.brokers)
+    set_while_down(1000)
+    stale = lists()
+    start_all(cluster, bin_of(commit))
+    synced = read_files(cluster, f"t-0/{0:020}.log")
+    produce_all(cluster, "t", RECORDS)
+    kill(cluster, *cluster.brokers)
+    for path, content in synced.items():  # as after a power cut
+        path.write_bytes(content)
+    set_while_down(1)
+    assert lists() == stale and "t" not in unclean(cluster)
+    start_and_crash_again(cluster)
+    start_all(cluster, BIN)
+    assert len(read_all(cluster, "t")[0]) == len(RECORDS) and "t" in unclean(cluster)
 
 
 main(own_clusters=True)

@@ -146,5 +146,27 @@ def strays_and_damaged_snapshots_are_shown_and_deleted(cluster: Cluster) -> None
     delete_all(cluster)
 
 
+@case
+def a_stray_is_deleted_only_if_it_has_no_records(cluster: Cluster) -> None:
+    cluster.stop("broker-1")
+    first = Path(cluster.dir, "broker-1").resolve()
+    files = {"empty": {FIRST: b"", "partition.metadata": b"version: 0"},
+             "later": {FIRST: b"", f"{7:020}.log": b"1"},
+             "swap": {FIRST: b"", FIRST + ".swap": b"12"},
+             "aside": {FIRST: b"", FIRST + ".truncated": b"123"}}
+    strays = {name: first / f"{name}-0.{'0' * 32}-stray" for name in files}
+    for name, stray in strays.items():
+        stray.mkdir()
+        for file, content in files[name].items():
+            (stray / file).write_bytes(content)
+    cluster.start("broker-1")
+    cluster.wait_until_whole()
+    assert listed(cluster) == sorted(
+        [("stray", strays["later"], 1), ("stray", strays["swap"], 2), ("stray", strays["aside"], 0),
+         ("truncated", strays["aside"] / (FIRST + ".truncated"), 3)])
+    assert not strays["empty"].exists()
+    delete_all(cluster)
+
+
 main(needs_nodes=True, controllers=1, brokers=2, log_dirs=2,
      overrides=["craft.http.listener=127.0.0.1:0"])

@@ -8,7 +8,8 @@
 
 /* Fills an empty list from the directories in `roots`, which ends with NULL. A directory that
  * cannot be read is skipped. ERR_BUSY: the list is incomplete, because descriptors ran out or
- * `is_stopped` was set. */
+ * `is_stopped` was set. A stray is deleted instead if it has no set-aside file and all its segments
+ * have 0 bytes. */
 enum err aside_files_scan(const struct store_fs *fs, const char *const *roots,
                           const atomic_bool *is_stopped, struct aside_list *out) MUST_USE;
 

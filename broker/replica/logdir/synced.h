@@ -5,11 +5,17 @@
  * flush.messages=1 in effect until the file has been replaced.
  *
  * At the next start a listed log is *intact* if
- * - the file has the broker's previous epoch, so that no other process has had the log since,
+ * - the file has the broker's previous epoch: the process of that registration wrote or confirmed
+ *   it, and no other has had the log since,
  * - the journal was replayed completely (an incomplete replay removes the file),
  * - the log is in the directory that the metadata name,
  * - its recovery dropped nothing but an append that was never synced,
  * - it reaches every offset that this file or a checkpoint has for it, and has no known damage.
+ *
+ * A process confirms a valid file before it opens a log: it writes it again with its own epoch. A
+ * second crash then leaves the logs intact too. That file is *unchecked*, and stays until all its
+ * logs are open. Whoever would destroy the evidence against one of them, by creating or truncating
+ * it, first removes the file. Later files have an intact log with the end that it had when opened.
  *
  * Tiered logs are not listed: a recall does not wait for a replica that has lost its eligibility.
  * All calls are made on the main loop. */
@@ -24,14 +30,20 @@ void broker_synced_logs_start(struct broker *broker);
 /* After the work queue of the replicas was freed. */
 void broker_synced_logs_free(struct broker *broker);
 
-/* Before any log is opened: the epoch of the broker's registration before this one; -1: unknown. */
-void broker_synced_logs_validate(struct broker *broker, int64_t previous_epoch);
+/* Before any log is opened, with the epoch of the registration before this one; -1: unknown. */
+void broker_synced_logs_confirm(struct broker *broker, const struct metadata_image *image,
+                                int64_t previous_epoch);
+
+/* A thread may have removed a file (store/dir/synced_logs.h). */
+void broker_synced_logs_rewrite(struct broker *broker);
 
 /* False if no replica is intact, or will be when it is open. */
 bool broker_may_have_intact_logs(const struct broker *broker);
 
-/* An existing log was opened, and the checkpoints were copied into the replica. */
-void replica_synced_opened(const struct replica *r, const struct store_log *log);
+/* The offset that the log must reach, if an unchecked file lists it; otherwise -1. */
+int64_t replica_synced_unchecked_end(const struct replica *r);
+
+void replica_synced_opened(const struct replica *r, const struct store_log *log, bool is_new);
 
 /* The replica's state, settings or directory may have changed. */
 void replica_synced_changed(const struct replica *r);

@@ -11,7 +11,7 @@ enum { CLEANUP_EVERY = 20, CLEANUP_FIRST = 11, LASTING_EVERY = 20, LASTING_FIRST
 enum { TAKEOVERS_EVERY = 20, TAKEOVERS_FIRST = 13 };
 enum { FOUNDER_EVERY = 20, FOUNDER_FIRST = 6 };
 enum { THROTTLED_EVERY = 9, THROTTLED_FIRST = 1, LATE_JOBS_EVERY = 11, LATE_JOBS_FIRST = 5 };
-enum { ERASURE_EVERY = 3 };
+enum { ERASURE_EVERY = 3, SECOND_CRASH_EVERY = 4, SECOND_CRASH_FIRST = 2001 };
 /* The injected bugs rely on the first 2,000 seeds as they are. */
 enum { EXCHANGE_EVERY = 13, EXCHANGE_FIRST = 2002, MOSTLY_SYNCED_FIRST = 2001 };
 /* Clusters that have been upgraded, but lack the feature level of the defaults. */
@@ -161,6 +161,16 @@ static void draw_exchange(struct draw *d)
     AT(d, some(d, 500, 5000), "exchange %s end", list);
 }
 
+/* All brokers lose their power, and again while they start or wait for their elections. */
+static void draw_second_crash(struct draw *d)
+{
+    d->now_ms = between(d, WARM_UP_MS, d->end_ms);
+    for (int64_t cuts = between(d, 2, 3); cuts > 0 && d->now_ms < d->end_ms; cuts--) {
+        AT(d, 0, "blackout");
+        d->now_ms += some(d, 200, 5000);
+    }
+}
+
 /* Last, so that the seed's other draws do not depend on them. */
 static void draw_late_additions(struct draw *d, uint64_t seed)
 {
@@ -172,6 +182,9 @@ static void draw_late_additions(struct draw *d, uint64_t seed)
     }
     if (seed >= EXCHANGE_FIRST && seed % EXCHANGE_EVERY == 0) {
         draw_exchange(d);
+    }
+    if (seed >= SECOND_CRASH_FIRST && seed % SECOND_CRASH_EVERY == 1 && d->flushed) {
+        draw_second_crash(d);
     }
 }
 

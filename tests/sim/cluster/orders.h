@@ -46,6 +46,8 @@
  *                                       other orders about files it must be down
  *     files M restore [visible|over]    the image replaces all files, or all but the dot files, or
  *                                       is copied over them
+ *     files M restore-list              only its lists of synced logs, as if the processes since
+ *                                       had been of a program that keeps none
  *     files M remove GLOB [SPARED]      patterns of the shell, relative to each log directory
  *     files M remove-segments oldest|middle|active [seals]     in each partition
  *     files M format                    the directories are emptied and formatted

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
+#include "store/dir/meta.h"
 #include "tests/sim/cluster/check/check.h"
 #include "tests/sim/cluster/orders.h"
 
@@ -182,6 +183,18 @@ static enum err restore_image(struct act *a)
     return ERR_NONE;
 }
 
+/* It is no change that would excuse the replicas. */
+static enum err restore_list(struct act *a)
+{
+    const struct sim_image *image = a->m->image;
+    for (int i = 0; image != NULL && i < image->count; i++) {
+        if (matches(&image->at[i], STORE_SYNCED_LOGS_FILE)) {
+            TRY(restore_file(a->fs, &image->at[i]));
+        }
+    }
+    return image == NULL ? ERR_NOT_FOUND : ERR_NONE;
+}
+
 /* ---- the order ---- */
 
 static enum err carry_out(struct act *a, const char *what)
@@ -191,6 +204,7 @@ static enum err carry_out(struct act *a, const char *what)
         enum err (*run)(struct act *a);
     } kinds[] = {{"save", save_image},
                  {"restore", restore_image},
+                 {"restore-list", restore_list},
                  {"remove", remove_files},
                  {"remove-segments", remove_segments}};
     TRY(list_dir(a, ""));

@@ -88,7 +88,7 @@ static enum mark find_disk(struct state *s, int broker, enum disk disk)
     }
     if (disk > DISK_STALE_CHECKPOINT) {
         r->lossy = true;
-        r->listed = false;
+        r->listed = r->intact = false;
         s->losses++;
         s->swapped |= disk >= DISK_NEW;
     }
@@ -107,7 +107,7 @@ static void start(struct move *m, struct step step)
     struct replica *r = &s->replicas[step.broker];
     enum mark mark = find_disk(s, step.broker, step.detail);
     r->unconfirmed = has(s->control.replicas, step.broker);
-    r->intact = r->listed;
+    r->intact |= r->listed;
     r->listed = false;
     note_restart(&s->leadership, step.broker);
     note_restart(&s->stall.leadership, step.broker);
@@ -265,7 +265,7 @@ static void forget_irrelevant(const struct config *config, struct state *s)
     for (int b = 0; b < BROKERS; b++) {
         struct replica *r = &s->replicas[b];
         if (!runs(s, b) && has(k->fenced, b)) {
-            r->unconfirmed = r->intact = false;
+            r->unconfirmed = false;
             k->reports[b] = REPORT_UNASKED;
         }
         if (!runs(s, b) && config->kills && !needs_mark && !has(k->isr | k->elr, b)) {

@@ -204,6 +204,7 @@ void check_partition_event(struct sim_checks *checks, struct sim_machine *m)
         p->compacted |= p->compacts && store_log_damage(view.log, 0).count > 0;
         check_note_size(p, view.log);
         check_note_kept(m, p, view.log);
+        check_uncut(m, &p->replicas[m->index], &view);
         /* The store's own claim: if it is false, records are missing without an excuse. */
         p->replicas[m->index].is_journaled =
             store_log_is_journaled(view.log) &&

@@ -89,10 +89,12 @@ struct check_replica {
     uint32_t lossy_life;     /* of the last process that may have lost unsynced records of it */
     bool is_journaled;       /* the journal has every record that its segments have not synced */
     int64_t checked_to;
-    int64_t synced_to; /* its recovery point, when check_synced() last read up to it */
-    bool left;         /* it was no replica for a while: its log may be another one */
-    bool had_gap;      /* its log has begun above a pointer's end since it was last shortened */
-    bool established;  /* it has been a candidate since it was last assigned */
+    int64_t synced_to;    /* its recovery point, when check_synced() last read up to it */
+    int64_t intact_end;   /* it must reach this offset to count as intact */
+    uint32_t intact_life; /* of the last process that check_uncut() has seen */
+    bool left;            /* it was no replica for a while: its log may be another one */
+    bool had_gap;         /* its log has begun above a pointer's end since it was last shortened */
+    bool established;     /* it has been a candidate since it was last assigned */
     int64_t high_watermark; /* as the leader of leader_epoch */
     int32_t leader_epoch;
     struct check_held {
@@ -320,6 +322,10 @@ void check_give_up(struct sim_checks *checks, struct check_partition *p,
 
 void check_synced(struct sim_machine *m, struct check_replica *replica,
                   const struct broker_server_partition *view);
+
+/* After each event of a broker, for an open log. */
+void check_uncut(struct sim_machine *m, struct check_replica *replica,
+                 const struct broker_server_partition *view);
 
 /* ---- retention.c ---- */
 

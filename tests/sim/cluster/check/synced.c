@@ -45,3 +45,34 @@ void check_synced(struct sim_machine *m, struct check_replica *replica,
                  view->index, max_i64(s.lost, from), s.to);
     }
 }
+
+/* By the broker's own metadata. */
+static bool may_be_elected(const struct sim_machine *m, const struct broker_server_partition *view)
+{
+    const struct metadata_topic *topic =
+        metadata_topic_by_id(broker_server_image(m->broker), view->topic_id);
+    return topic != NULL && check_is_candidate(metadata_partition(topic, view->index), m->node_id);
+}
+
+/* IntactIsUncut (G-ELECTION): a log that counts as intact has done so at every start since it could
+ * last be elected, and has not been shortened since the first of them. */
+void check_uncut(struct sim_machine *m, struct check_replica *replica,
+                 const struct broker_server_partition *view)
+{
+    int64_t end = view->state->log_end_offset;
+    bool is_opened = replica->intact_life != m->life;
+    replica->intact_life = m->life;
+    if (!is_opened && replica->intact_end == 0) {
+        return;
+    }
+    if (may_be_elected(m, view)) {
+        replica->intact_end = 0;
+    } else if (!view->is_intact) {
+        replica->intact_end = is_opened ? INT64_MAX : replica->intact_end;
+    } else if (end >= replica->intact_end) {
+        replica->intact_end = replica->intact_end == 0 ? end : replica->intact_end;
+    } else if (replica->intact_end == INT64_MAX || !(m->unsound || replica->altered)) {
+        sim_fail(m->world, "IntactIsUncut: a log that has lost records counts as intact",
+                 "%s %s-%d ends at %" PRId64, m->name, view->topic, view->index, end);
+    }
+}
