@@ -29,7 +29,7 @@ from harness.base import (BIN, DIR, EXTERNAL, KAFKA_TOOL, ROOT, SCRIPT, SKIPPED,
 from harness.cases import CASES, Skip, case, main, require_free_space, run_case
 from harness.clients import (admin, committed_offsets, create_topic, new_topic, produce_all,
                              read_all, unique)
-from harness.cluster import NOTHING_IS_OLD, Cluster, External
+from harness.cluster import NEVER, NOTHING_IS_OLD, UNSYNCED, Cluster, External
 from harness.errors import Error
 from harness.metrics import Samples, http_get, http_port, metric, scrape
 from harness.node import (JVM_TERMINATED, KILLED, REFUSALS, Node, check_end, check_output,

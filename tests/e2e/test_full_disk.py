@@ -21,8 +21,8 @@ from confluent_kafka import Consumer
 
 from advice import follow
 from batches import batch
-from lib import (BIN, DIR, ROOT, SKIPPED, Error, Node, case, free_port_base, http_get, main, metric,
-                 settings_of, wait_for)
+from lib import (BIN, DIR, NEVER, ROOT, SKIPPED, Error, Node, case, free_port_base, http_get, main,
+                 metric, settings_of, wait_for)
 from wire import Connection
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
@@ -606,7 +606,8 @@ def early_writeback(kind: str) -> None:
         node = site.node(1, "broker,controller", log_dirs=disk.path + "/data",
                          metadata_log_dir=site.dir + "/metadata")
         node.wait_until_ready()
-        node.craft("topic", "create", "t", "--config", f"segment.bytes={34 << 20}")
+        node.craft("topic", "create", "t", "--config", f"segment.bytes={34 << 20}",
+                   "--config", f"flush.messages={NEVER}")
         wait_for(lambda: node.produce("t") == Error.NONE, PATIENCE_S, "a write")
         usual = os.getpriority(os.PRIO_PROCESS, node.pid)
         wait_for(lambda: node.yields_in("craft-sync"), PATIENCE_S, "the first flush")

@@ -49,7 +49,8 @@ def grow_quorum(at: Site, *format_words: str) -> list[Node]:
 
 
 def create_topic(broker: Node, name: str) -> None:
-    must("craft", "topic", "create", name, "-b", broker.address, "--timeout", "60")
+    must("craft", "topic", "create", name, "--replication-factor", "1", "-b", broker.address,
+         "--timeout", "60")
     wait_for(lambda: os.path.isdir(f"{broker.path}/{name}-0"), 30, f"the partition of {name}")
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from advice import follow
 from batches import batch
-from lib import Cluster, Error, case, main, unique, wait_for
+from lib import UNSYNCED, Cluster, Error, case, main, unique, wait_for
 from own_nodes import must, tool
 from txn import read_to_end
 
@@ -22,7 +22,7 @@ def start(name: str, log_replicas: str, brokers: int = 1) -> Cluster:
     """Broker 1 leads everything, unless `log_replicas` says otherwise."""
     cluster = Cluster(name, controllers=1, brokers=brokers, overrides=[
         "transaction.abort.timed.out.transaction.cleanup.interval.ms=200",
-        "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=300"])
+        "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=300", UNSYNCED])
     cluster.start()
     create(cluster, TXN_LOG, log_replicas)
     create(cluster, "__consumer_offsets")

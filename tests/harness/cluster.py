@@ -24,6 +24,8 @@ from wire import Connection
 
 # Records of tests have any timestamp; retention would delete them 30 s after the start.
 NOTHING_IS_OLD = "log.initial.task.delay.ms=3600000"
+NEVER = 2**63 - 1
+UNSYNCED = f"log.flush.interval.messages={NEVER}"  # as in Apache Kafka
 
 
 class Member(Node):
