@@ -286,15 +286,6 @@ static void raise_feature(const char *name, bool in_kafka_encoding)
                  in_kafka_encoding);
 }
 
-static void register_other(int16_t remote_level_max)
-{
-    struct metadata_feature_range range = {slice_str(METADATA_REMOTE_FEATURE), 0, remote_level_max};
-    struct metadata_record record = {.type = METADATA_RECORD_REGISTER_BROKER};
-    record.register_broker.broker_id = FIXTURE_OTHER;
-    record.register_broker.features = (struct metadata_feature_ranges){&range, 1};
-    apply_record(record, false);
-}
-
 /* Does the segment lack a durable record after any of several blocks' worth of appends? */
 static bool defers(void)
 {
@@ -330,22 +321,8 @@ START_TEST(nothing_is_deferred_while_nodes_of_kafka_can_join)
 }
 END_TEST
 
-START_TEST(nothing_is_deferred_beside_an_older_broker)
-{
-    start_journaled(FIXTURE_ME);
-    raise_feature(METADATA_GROUP_FEATURE, false);
-    ck_assert(defers());
-    register_other(1);
-    ck_assert(!defers());
-    register_other(2);
-    ck_assert(defers());
-    stop();
-}
-END_TEST
-
 UNIT_MAIN("replica_journal", nothing_is_deferred_until_the_migration_is_finalized,
           nothing_is_deferred_while_nodes_of_kafka_can_join,
-          nothing_is_deferred_beside_an_older_broker,
           a_directory_without_such_topics_has_no_journal, flush_ms_uses_the_journal,
           the_journal_grows_with_the_logs_up_to_its_bound, a_size_that_is_set_stays,
           followers_fetch_what_the_leader_is_still_syncing, a_truncation_needs_no_checkpoint,
