@@ -559,6 +559,9 @@ static enum err act(struct world *w, struct prng *prng)
             store_journal_request_release(w->journal, p->log);
         }
         return ERR_NONE;
+    case 9:
+        store_journal_request_growth(w->journal, 3 * store_journal_stats(w->journal).file_bytes);
+        return ERR_NONE;
     case 4:
     case 5:
         return checkpoint_step(w);
@@ -584,8 +587,10 @@ static enum err run_life(struct world *w, uint64_t seed)
     return store_journal_close(w->journal);
 }
 
+/* After a kill, the cache still has the pages that a failed sync has dropped. */
 START_TEST(a_power_cut_at_any_operation_loses_nothing_acknowledged)
 {
+    static const enum sim_disk_crash kinds[] = {SIM_DISK_KILL, SIM_DISK_LOSE, SIM_DISK_POWER};
     uint64_t replayed = 0;
     bool struck = true;
     for (uint32_t n = 0; struck; n++) {
@@ -594,9 +599,12 @@ START_TEST(a_power_cut_at_any_operation_loses_nothing_acknowledged)
         enum err e = run_life(w, (uint64_t)_i);
         struck = sim_disk_struck(w->disk);
         ck_assert(struck || e == ERR_NONE);
-        restart(w, (n + (uint32_t)_i) % 2 == 0 ? SIM_DISK_POWER : SIM_DISK_LOSE);
+        restart(w, kinds[(n + (uint32_t)_i) % 3]);
         replayed += w->replay.entries;
         check_no_journal(w);
+        OK(create_file(w));
+        OK(append_to_all(w));
+        restart(w, SIM_DISK_LOSE);
         world_free(w);
     }
     ck_assert_uint_gt(replayed, 1000);

@@ -40,6 +40,7 @@ struct partition {
     int64_t start;               /* records below it may be gone */
     int64_t acked;               /* records below it must survive */
     int64_t recovery_point;      /* as a checkpoint file would have it */
+    struct store_restored restored;
     bool is_changing; /* truncated at `acked`; a crash may undo that until the next ack */
 };
 
@@ -62,16 +63,25 @@ static inline enum err open_log(struct world *w, struct partition *p)
                                         .dir = p->dir,
                                         .config = STORE_LOG_CONFIG_DEFAULT,
                                         .recovery_point = p->recovery_point,
+                                        .restored = p->restored,
                                         .gapless = true};
+    p->restored.bytes = 0;
     options.config.segment_bytes = w->segment_bytes;
     options.config.index_bytes_max = 4096;
     options.config.flush_messages = 1;
     return store_log_open(&options, &p->log, &w->why);
 }
 
+static inline void note_restored(void *arg, const char *name, struct store_restored end)
+{
+    ((struct world *)arg)->at[strtol(name + strlen("topic-"), NULL, 10)].restored = end;
+}
+
 static inline enum err start(struct world *w)
 {
     w->replay.checked = false;
+    w->replay.restored = note_restored;
+    w->replay.arg = w;
     TRY(store_journal_replay(w->fs, ROOT, &w->replay, &w->why));
     w->journal = store_journal_new(w->fs, ROOT, JOURNAL_BYTES, NULL);
     for (int i = 0; i < LOGS; i++) {
