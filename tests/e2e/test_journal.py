@@ -115,6 +115,17 @@ def a_topic_that_is_created_again_gets_no_old_records(cluster: Cluster) -> None:
 
 
 @case
+def a_replay_is_followed_by_a_new_journal_before_any_write(cluster: Cluster) -> None:
+    restarted_with_topic(cluster, "renewed")
+    cluster.kill("broker-1")
+    before = len(cluster.log_text("broker-1"))
+    cluster.start("broker-1")
+    wait_for(lambda: re.search(r"(?s)journal: replayed.*journal: created",
+                               cluster.log_text("broker-1")[before:]), 30, "a new journal")
+    cluster.wait_until_whole()
+
+
+@case
 def a_clean_stop_or_the_command_leaves_no_journal(cluster: Cluster) -> None:
     topic = restarted_with_topic(cluster, "command")
     sizes = segment_sizes(cluster)
