@@ -11,7 +11,8 @@ limits while a row is prepared. Rows, for --only:
   spinning      the same on devices of 8 ms and 250 IOPS
   truncation    a partition's leader changes while it has records that its followers lack, beside
                 1,002 logs that take 1,000 records a second: until the next acknowledgement
-  crash         kill -9 of a broker with 1,002 logs: from its start until it is in sync
+  crash         kill -9 of a broker with 1,002 logs, which get records while it is down: from its
+                start until it is in sync
   crash-1mib    the same with 1 MiB in each log
   p99           20 MB/s to six partitions, for three checkpoints
   transactions  each writes to six partitions and commits an offset; librdkafka, and Java if
@@ -169,6 +170,8 @@ def crash(cluster: ModelCluster, logs: int, kib: int = 0) -> Figures:
     cluster.write_to_each(topic)
     victim.kill()
     poll(lambda: cluster.under_replicated(1, 2) >= logs, "the fencing of broker 3")
+    for _ in range(2):  # each of the two leaders has half of the logs
+        cluster.write_to_each(topic)
     operations, began = cluster.disks[2].counters()[0], time.monotonic()
     victim.launch()
     return {"in_sync_s": cluster.seconds_until_in_sync(began),
