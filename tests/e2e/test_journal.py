@@ -13,6 +13,8 @@ from confluent_kafka import Consumer, TopicPartition
 
 from lib import (BIN, Cluster, admin, case, committed_offsets, create_topic, main,
                  produce_all, read_all, wait_for)
+from released.builds import bin_of
+from released.cases import case_with_last_release
 from txn import producer_of, read_to_end, write
 
 BLOCK = 4096
@@ -217,6 +219,23 @@ def damage_takes_the_directory_offline(cluster: Cluster) -> None:
     cluster.start("broker-1")
     cluster.wait_until_whole()
     assert all(values[-2:] == ["third", "fourth"] for values in values_of(cluster, topic))
+
+
+@case_with_last_release
+def going_back_after_a_kill_needs_a_replay(cluster: Cluster, commit: str) -> None:
+    def replay_of_last_release() -> "subprocess.CompletedProcess[str]":
+        return subprocess.run([bin_of(commit) + "/craft", "log", "replay", path],
+                              capture_output=True, text=True)
+    journaled_topic(cluster, "downgraded")
+    cluster.kill("broker-1")
+    path = log_dir(cluster, "broker-1")
+    run = replay_of_last_release()
+    assert run.returncode == 1 and "written by a later release" in run.stderr, run
+    assert has_journal(cluster, "broker-1")
+    cluster.craft_json("log", "replay", path)
+    assert replay_of_last_release().returncode == 0
+    cluster.start("broker-1")
+    cluster.wait_until_whole()
 
 
 main(needs_nodes=True, controllers=1,
