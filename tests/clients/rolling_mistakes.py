@@ -94,7 +94,7 @@ def with_kafka_lost(site: RollingSite, canary: Machine) -> None:
         for machine in first, second:
             expect(machine, "replace", "runs craft")
         client.delete(path)
-    first.shell("rm -r /var/lib/kafka*/__craft_strays-0/gone-0.*")
+    first.shell("rm -rf /var/lib/kafka*/__craft_strays-0/gone-0.*")
 
 
 def after_the_takeover(site: Any, machine: Machine) -> None:

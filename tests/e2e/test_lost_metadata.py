@@ -2,9 +2,11 @@
 import glob
 import os
 import shutil
+import subprocess
 from pathlib import Path
 
-from lib import case, main, wait_for
+from batches import batch
+from lib import BIN, case, main, wait_for
 from own_nodes import Node, Site, listeners, must, site
 from ports import free_port
 from wire import Connection
@@ -51,6 +53,12 @@ def create_topic(broker: Node) -> None:
     must("kafka-topics", "--create", "--topic", "kept", "--replica-assignment", str(broker.id),
          "--bootstrap-server", address(broker))
     wait_for(lambda: mark_end(broker) > before and partitions(broker), 30, "the partition")
+
+
+def write_record(broker: Node) -> None:
+    """A stray without records would be deleted."""
+    subprocess.run([f"{BIN}/craft", "produce", "kept", "-b", address(broker)], input=b"record\n",
+                   check=True, timeout=90)
 
 
 def partitions(broker: Node) -> dict[str, bytes]:
@@ -106,6 +114,7 @@ def set_back(at: Site) -> list[Node]:
 def a_longer_log_of_the_same_epoch_is_refused_until_the_loss_is_accepted() -> None:
     with site("same-epoch") as at:
         controller, broker = set_back(at)
+        Path(broker.path, "kept-0", f"{0:020}.log").write_bytes(batch([0]))
         start_and_grow(controller, broker, {})
         refuses_every_start(broker)
         for name in LOG, ".metadata-mark":
@@ -178,6 +187,7 @@ def a_running_broker_deletes_only_by_a_snapshot_that_continues_its_log() -> None
         with site(suffix) as at:
             controller, broker = add_nodes(at, "controller", "broker")
             create_topic(broker)
+            write_record(broker)
             broker.pause()
             controller.kill()  # so that no waiting fetch gets the deletion
             controller.start()
