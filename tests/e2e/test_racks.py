@@ -162,6 +162,22 @@ def an_open_transaction_is_hidden_at_a_follower(cluster: Cluster) -> None:
 
 
 @case
+def a_follower_learns_the_high_watermark_of_a_partition_that_joins_its_session(
+        cluster: Cluster) -> None:
+    """A partition leaves the session while the follower syncs its records."""
+    topic = new_topic(cluster, "joins")
+    leader = cluster.leader_of(topic, 0)
+    write(cluster, topic, 0, 10)
+    fields = {"ReplicaId": other_than(cluster, number_of(leader)), "MinBytes": 1}
+    with cluster.connect(cluster.port(leader)) as connection:
+        session = connection.call("Fetch", 11, **fields, SessionEpoch=0)["SessionId"]
+        response = connection.call(
+            "Fetch", 11, **fields, SessionId=session, SessionEpoch=1, MaxWaitMs=3600000,
+            Topics=[{"Topic": topic, "Partitions": [{"FetchOffset": 10}]}])
+    assert response["Responses"][0]["Partitions"][0]["HighWatermark"] == 10, response
+
+
+@case
 def a_follower_that_dies_is_nobodys_choice(cluster: Cluster) -> None:
     """librdkafka 2.0 itself stays with one that has died until it is back."""
     topic = new_topic(cluster, "gone")
