@@ -51,7 +51,7 @@ class Roll:
     def check(self) -> None:
         topic = f"topic-{next(self.topics)}"
         must("craft", "topic", "create", topic, "--bootstrap-server", f"127.0.0.1:{self.port}",
-             "--timeout", "60")
+             "--replication-factor", "1", "--timeout", "60")
         for node in self.controllers:
             wait_for(lambda: topic in tool("craft", "metadata", "show", "--log-dir",
                                            node.path).stdout, 60, f"{node.id} has {topic}")

@@ -6,7 +6,7 @@ import shutil
 import struct
 from typing import Any, Callable
 
-from lib import Cluster, case, main, new_topic, produce_all, read_all, unique, wait_for
+from lib import NEVER, Cluster, case, main, new_topic, produce_all, read_all, unique, wait_for
 from own_nodes import must, tool
 
 FEATURE = "eligible.leader.replicas.version"
@@ -80,7 +80,7 @@ def keep_batches(path: str, count: int) -> None:
 @case
 def after_a_power_cut_the_longest_log_leads(cluster: Cluster) -> None:
     """The broker that starts last is the last leader. Only broker 1 has synced everything."""
-    topic = new_topic(cluster, "power", partitions=3, min_insync_replicas=2)
+    topic = new_topic(cluster, "power", partitions=3, min_insync_replicas=2, flush_messages=NEVER)
     produce_all(cluster, topic, [{"value": b"%d" % i, "partition": i % 3} for i in range(30)],
                 **{"batch.num.messages": 1})
     cluster.kill()

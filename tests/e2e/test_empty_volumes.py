@@ -102,7 +102,7 @@ def a_static_voter_on_an_empty_volume_waits_for_a_leader() -> None:
     third.lose_volume()
     second.kill()
     second.launch()  # so that it does not lead
-    wait_for(lambda: second.probe("serving") == 200, DEADLINE_S, "the second voter serves")
+    wait_for(lambda: second.probe("live") == 200, DEADLINE_S, "the second voter runs")
     third.launch()
     third.wait_for_line("waiting for a leader")
     assert not os.path.exists(third.path)

@@ -16,7 +16,7 @@ import registry
 from batches import batch
 from console_client import Browser, craft, with_pages
 from guarded import Guarded, Session, password_of
-from lib import BIN, DIR, Error, case, main, scrape, wait_for
+from lib import BIN, DIR, Error, case, fresh_dir, main, scrape, wait_for
 from probes import Names, Scene
 from queues import Queue
 from relay import ByteRelay
@@ -152,6 +152,7 @@ def a_stranger_gets_the_metrics_without_names() -> None:
         return has_names
     node = with_pages("names", "https", ssl_keystore_location=f"{ours}/broker.pem",
                       listener_name_https_ssl_client_auth="requested")
+    fresh_dir("names")
     node.format()
     assert "ssl.truststore.location is not set" in node.refuses()
     node.settings["ssl.truststore.location"] = f"{ours}/ca.pem"
@@ -159,7 +160,7 @@ def a_stranger_gets_the_metrics_without_names() -> None:
         node.create_topic("hidden")
         craft(node, "produce", "hidden", typed="one\n")
         craft(node, "consume", "hidden", "--group", "hidden-group", "--from-beginning",
-              "--until-end")
+              "--max-messages", "1")
         wait_for(lambda: any("hidden-group" in line for line in series("127.0.0.1")), 60, "its lag")
         assert is_whole(series("127.0.0.1")) and is_whole(series("127.0.0.2", ours))
         assert not is_whole(series("127.0.0.2"))

@@ -57,7 +57,7 @@ def the_mode_of_an_older_directory_is_inferred_or_asked_for() -> None:
     passwords = new_directory(is_recorded=False)
     certificates = new_directory("--certificates", is_recorded=False)
     for path in passwords.iterdir():
-        if path.suffix not in (".pem", ".key"):
+        if path.suffix not in (".pem", ".key", ".token"):
             assert adds_passwords(with_only(passwords, path.name)), path
     assert not adds_passwords(with_only(certificates, "admin.conf"))
     assert not adds_passwords(with_only(certificates, "admin.properties"))

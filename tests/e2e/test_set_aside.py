@@ -9,8 +9,8 @@ from confluent_kafka.admin import NewTopic
 
 from advice import follow
 from cli_lib import FAILED, USAGE, at, craft, json_at
-from lib import (Cluster, admin, case, http_get, main, produce_all, read_all, scrape, unique,
-                 wait_for)
+from lib import (NEVER, Cluster, admin, case, http_get, main, produce_all, read_all, scrape,
+                 unique, wait_for)
 from wire import Connection
 
 ON_1 = "--broker", "1"
@@ -19,7 +19,9 @@ FIRST = f"{0:020}.log"
 
 def topic_on_broker_1(cluster: Cluster, records: int) -> tuple[str, Path]:
     topic, client = unique("aside"), admin(cluster)
-    client.create_topics([NewTopic(topic, 1, replica_assignment=[[1]])])[topic].result(30)
+    unsynced = {"flush.messages": str(NEVER)}  # or the journal would repair the segment
+    new = NewTopic(topic, 1, replica_assignment=[[1]], config=unsynced)
+    client.create_topics([new])[topic].result(30)
     produce_all(cluster, topic, [{"value": b"%100d" % i} for i in range(records)],
                 **{"batch.num.messages": 1})
     [directory] = Path(cluster.dir).resolve().glob(f"broker-1*/{topic}-0")

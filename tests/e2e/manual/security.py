@@ -45,11 +45,11 @@ def certificates_are_renewed_and_the_ca_is_replaced(site: Site) -> None:
     site.run("cp $SECURE/admin.pem old.pem\n"
              "sed s,$SECURE/admin.pem,old.pem, $SECURE/admin-controllers.properties > old")
     with_old_key = "craft ready --bootstrap-controller $QUORUM --command-config old --timeout 3"
-    paste_until_logged(trust_both, "truststore reloaded.*trusted=2")
+    paste_until_logged(trust_both, r"changed=\S*truststore .*trusted=2")
     site.refuses(finish, "renew")
     replace_certificates(switch)
     site.run(with_old_key)
-    paste_until_logged(finish, "truststore reloaded.*trusted=1")
+    paste_until_logged(finish, r"changed=\S*truststore .*trusted=1")
     site.run(with_old_key, status=1)
     site.run("craft doctor; craft ready $VIA_CONTROLLERS")
     assert site.processes() == processes
