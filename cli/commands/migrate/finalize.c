@@ -81,6 +81,9 @@ static void announce(struct migration *m, struct remote *remote)
     struct migration_survey survey = {.failure = "the controllers cannot be queried"};
     struct buf out = {0};
     if (remote != NULL && remote_fetch(remote, &quorum) == ERR_NONE) {
+        if (m->image == NULL) { /* ZooKeeper was not read, and the survey needs stored settings */
+            m->image = metadata_image_ref(quorum.image);
+        }
         survey = metadata_has_safe_defaults(quorum.image) ? (struct migration_survey){0}
                                                           : migration_survey(remote, quorum.image);
         metadata_image_unref(quorum.image);
