@@ -80,11 +80,12 @@ def the_last_step_is_asked_for() -> None:
     assert "features_kept_back" not in [row["kind"] for row in findings(cluster.bootstrap)]
     dry = at(cluster, "migrate", "finalize", "--dry-run")[0]
     announced = plan(cluster)["atFinalize"]
-    assert all(row["target"] in dry for row in announced) and "topics (1): kept" in dry, dry
-    assert "topics (1): kept" in str(announced) and "is removed" not in dry, announced
+    rising = "topics (2): __consumer_offsets, kept"
+    assert all(row["target"] in dry for row in announced) and rising in dry, dry
+    assert rising in str(announced) and "is removed" not in dry, announced
     assert plan(cluster)["encoding"] == "kafka"
     said = at(cluster, "migrate", "finalize", text="yes\n")[0]
-    assert "no way back" in said and "topics (1): kept" in said, said
+    assert "no way back" in said and rising in said, said
     wait_for(lambda: plan(cluster)["encoding"] == "craft" and minimum(cluster) == "2", 30, "2")
     assert "highest level already" in at(cluster, "feature", "upgrade", "--latest")[0]
     assert "already" in at(cluster, "migrate", "finalize")[1]

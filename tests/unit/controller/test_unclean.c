@@ -329,6 +329,7 @@ static void cut_power(struct asking *a)
 {
     set_up_with(a, true);
     world_config(&a->w, "t", "unclean.leader.election.enable", "false");
+    world_config(&a->w, "t", "min.insync.replicas", "1");
     for (int32_t id = 1; id <= 3; id++) {
         world_fence(&a->w, id);
     }
