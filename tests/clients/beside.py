@@ -27,7 +27,7 @@ class Running:
         self.path = os.path.join(DIR, name + ".log")
         with open(self.path, "w", encoding="utf-8") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log,
-                                            stdin=subprocess.DEVNULL, cwd=DIR,
+                                            stdin=subprocess.PIPE, cwd=DIR,
                                             env={**os.environ, **env})
 
     def __enter__(self) -> "Running":

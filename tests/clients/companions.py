@@ -4,6 +4,7 @@ the tested versions.
 
     tests/clients/companions.py                    all
     tests/clients/companions.py faust connect      some
+    tests/clients/companions.py --one-node wordcount connect mirrormaker
     tests/clients/companions.py --list             their names
 
 Those here move the words of one place to another, and all must arrive; services.py has those that
@@ -29,6 +30,17 @@ RELEASE = "4.4.0"
 MIRROR_JARS = {"KAFKA_RELEASE": "4.1.0", "KAFKA_ARTIFACT": "connect-mirror"}
 
 Companion = Callable[[Cluster, str], None]
+ONE_NODE = "--one-node" in sys.argv
+REPLICAS = 1 if ONE_NODE else 3
+
+
+def new_cluster(name: str, controllers: int) -> Cluster:
+    return Cluster(name, 0, 1, combined=1) if ONE_NODE else Cluster(name, controllers)
+
+
+def factors(*names: str) -> dict[str, object]:
+    """For one node, as in the sample files of Apache Kafka."""
+    return {f"{name}replication.factor": 1 for name in names if ONE_NODE}
 
 
 # ---- Python ----
@@ -52,6 +64,24 @@ def python(package: str, script: str, *pins: str) -> Companion:
     return shout
 
 
+# ---- Kafka Streams ----
+
+def wordcount(cluster: Cluster, name: str) -> None:
+    """Exactly once, and with the cluster's defaults for its internal topics."""
+    command = java(RELEASE, "WordCount")
+    command[1:1] = [*SMALL_JVM, f"-Djava.io.tmpdir={cluster.dir}"]
+    for topic in "in", "out":
+        create_topic(cluster, f"{name}-{topic}", 1, REPLICAS)
+    produce_all(cluster, f"{name}-in", ({"value": word} for word in WORDS))
+    command += [f"bootstrap.servers={cluster.bootstrap}", f"application.id={name}"]
+    with Running(name, command) as running:
+        running.wait_for(lambda: len(read_all(cluster, f"{name}-out").get(0, [])) >= COUNT,
+                         "all counts")
+    changelog = f"{name}-counts-changelog"
+    assert len(cluster.metadata(changelog).partitions[0].replicas) == REPLICAS
+    assert topic_setting(cluster, changelog, "min.insync.replicas") == str(min(REPLICAS, 2))
+
+
 # ---- Kafka Connect ----
 
 def connect(cluster: Cluster, name: str) -> None:
@@ -60,14 +90,15 @@ def connect(cluster: Cluster, name: str) -> None:
     command = java(RELEASE, "Lines")[:-1]
     jars = os.path.dirname(command[-1].split(":")[1])
     command[1:1] = [*SMALL_JVM, f"-Dlog4j2.configurationFile={jars}/../log4j2.properties"]
-    topic = new_topic(cluster, "lines")
+    topic = new_topic(cluster, "lines", 1, REPLICAS)
     url = f"http://127.0.0.1:{free_port()}"
     text = "org.apache.kafka.connect.storage.StringConverter"
     settings = write_file("connect.properties", {
         "bootstrap.servers": cluster.bootstrap, "group.id": "connect", "listeners": url,
         "key.converter": text, "value.converter": text, "offset.flush.interval.ms": 1000,
         "config.storage.topic": "connect-configs", "offset.storage.topic": "connect-offsets",
-        "status.storage.topic": "connect-status"})
+        "status.storage.topic": "connect-status",
+        **factors("config.storage.", "offset.storage.", "status.storage.")})
     source, sink = os.path.join(DIR, "source.txt"), os.path.join(DIR, "sink.txt")
     with open(source, "w", encoding="utf-8") as file:
         file.writelines(word + "\n" for word in WORDS)
@@ -96,9 +127,9 @@ def connect(cluster: Cluster, name: str) -> None:
 def mirror(far: Cluster, near: Cluster, name: str, tool: str) -> None:
     """The copy has records of its own first, so that an offset that is only copied is wrong."""
     retention, own = "123456789", ["own"] * 7
-    topic = new_topic(far, "orders", retention_ms=retention)
-    wide = new_topic(far, "orders-wide", 3)  # MirrorMaker makes the copy of this one
-    copy, group = create_topic(near, "far." + topic), unique("billing")
+    topic = new_topic(far, "orders", 1, REPLICAS, retention_ms=retention)
+    wide = new_topic(far, "orders-wide", 3, REPLICAS)  # MirrorMaker makes the copy of this one
+    copy, group = create_topic(near, "far." + topic, 1, REPLICAS), unique("billing")
     for cluster, target, words in (near, copy, own), (far, topic, WORDS), (far, wide, WORDS):
         produce_all(cluster, target, ({"value": word} for word in words))
     commit(far, group, topic, COUNT)
@@ -106,6 +137,8 @@ def mirror(far: Cluster, near: Cluster, name: str, tool: str) -> None:
         "clusters": "far, near", "far.bootstrap.servers": far.bootstrap,
         "near.bootstrap.servers": near.bootstrap, "far->near.enabled": "true",
         "far->near.topics": "orders.*", "far->near.sync.group.offsets.enabled": "true",
+        **factors("", "config.storage.", "offset.storage.", "status.storage.", "checkpoints.topic.",
+                  "heartbeats.topic.", "offset-syncs.topic."),
         # Sooner and more exactly than by default.
         "offset.lag.max": 0, "offset.flush.interval.ms": 1000,
         **{f"{job}.interval.seconds": 1
@@ -130,7 +163,7 @@ def mirrormaker(far: Cluster, name: str) -> None:
     need("java")
     tool = os.path.join(ROOT, "scripts/kafka-tool.sh")
     fetch([tool, "--fetch"], ROOT, **MIRROR_JARS)
-    near = Cluster("near", controllers=1)
+    near = new_cluster("near", controllers=1)
     try:
         near.start()
         mirror(far, near, name, tool)
@@ -142,6 +175,7 @@ COMPANIONS: dict[str, Companion] = {
     "faust": python("faust-streaming==0.15.3", "shout_faust.py", "aiokafka==0.14.0"),
     "quixstreams": python("quixstreams==3.28.1", "shout_quix.py"),
     "bytewax": python("bytewax[kafka]==0.21.1", "shout_bytewax.py"),
+    "wordcount": wordcount,
     "connect": connect,
     "mirrormaker": mirrormaker,
     "karapace": karapace,
@@ -167,12 +201,12 @@ def main() -> None:
     if "--list" in sys.argv:
         print("\n".join(COMPANIONS))
         return
-    names = sys.argv[1:] or list(COMPANIONS)
+    names = [word for word in sys.argv[1:] if word != "--one-node"] or list(COMPANIONS)
     unknown = [name for name in names if name not in COMPANIONS]
     if unknown:
         sys.exit(f"no such companion: {', '.join(unknown)} (there are {', '.join(COMPANIONS)})")
     os.makedirs(OUT, exist_ok=True)
-    cluster = Cluster("companions")
+    cluster = new_cluster("companions", controllers=3)
     cluster.start()
     ends = [run_companion(cluster, name) for name in names]
     cluster.end()
