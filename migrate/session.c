@@ -76,9 +76,7 @@ static void end_job(void *arg)
 
 static void report_failure(struct migrate_session *s)
 {
-    int64_t now_ms = net_now_ms(s->options.loop);
-    if (now_ms >= s->quiet_until_ms) {
-        s->quiet_until_ms = now_ms + LOG_INTERVAL_MS;
+    if (log_is_due(&s->quiet_until_ms, net_now_ms(s->options.loop), LOG_INTERVAL_MS)) {
         log_warn(s->options.log, "zookeeper", "not connected", "reason=\"%.*s\"",
                  SLICE_ARG(buf_slice(&s->why)));
     }

@@ -15,13 +15,13 @@ void heartbeat_stats_note(struct heartbeat_stats *stats, const struct broker *br
                      "failures=%" PRId64 " since_success_ms=%" PRId64, stats->streak, gap_ms);
         }
         stats->streak = 0;
+        stats->next_warning_ms = 0;
         stats->accepted_ms = now_ms;
         return;
     }
     stats->failures++;
     stats->streak++;
-    if (stats->streak == 1 || now_ms - stats->logged_ms >= LOG_INTERVAL_MS) {
-        stats->logged_ms = now_ms;
+    if (log_is_due(&stats->next_warning_ms, now_ms, LOG_INTERVAL_MS)) {
         log_warn(broker->log, "lifecycle", "heartbeat failed",
                  "error=%s failures=%" PRId64 " since_success_ms=%" PRId64 " %s", err_name(e),
                  stats->streak, gap_ms, broker_channel_explain(broker->channel, e).text);

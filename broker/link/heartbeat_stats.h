@@ -9,7 +9,7 @@ struct heartbeat_stats {
     int64_t failures;    /* since the start */
     int64_t streak;      /* failures since the last success */
     int64_t accepted_ms; /* of that success, by net_now_ms(); at first the start of the process */
-    int64_t logged_ms;
+    int64_t next_warning_ms;
 };
 
 /* A heartbeat has ended with `e`. */

@@ -39,8 +39,8 @@ static void maybe_warn(struct evictor *evictor, int64_t now_ms)
     const struct producer_limit *limit = &evictor->limit;
     int64_t evicted = limit->evictions - evictor->evictions_logged;
     int64_t refused = limit->refusals - evictor->refusals_logged;
-    if (now_ms < evictor->next_warning_ms ||
-        (evicted + refused == 0 && limit->entries <= limit->entries_max)) {
+    if ((evicted + refused == 0 && limit->entries <= limit->entries_max) ||
+        !log_is_due(&evictor->next_warning_ms, now_ms, WARNING_INTERVAL_MS)) {
         return;
     }
     log_warn(evictor->broker->log, "producers", "too many producer ids",
@@ -50,7 +50,6 @@ static void maybe_warn(struct evictor *evictor, int64_t now_ms)
              (int64_t)limit->entries, (int64_t)limit->entries_max, evicted, refused);
     evictor->evictions_logged += evicted;
     evictor->refusals_logged += refused;
-    evictor->next_warning_ms = now_ms + WARNING_INTERVAL_MS;
 }
 
 static void check(void *arg)

@@ -198,8 +198,7 @@ static void report(struct cache_entry *entry, const char *why)
         cache->stats.damaged++;
         broker_tiered_suspect(cache->broker, &entry->request.object);
     }
-    if (now_ms(cache) >= cache->log_after_ms) {
-        cache->log_after_ms = now_ms(cache) + LOG_INTERVAL_MS;
+    if (log_is_due(&cache->log_after_ms, now_ms(cache), LOG_INTERVAL_MS)) {
         log_warn(cache->broker->log, "tiered", "download failed",
                  "key=%s error=%s reason=\"%s\" failures_so_far=%" PRId64, key.text,
                  err_name(entry->error), why, cache->stats.failures);

@@ -66,10 +66,7 @@ int64_t tiered_recall_lag(const struct replica *r)
 
 static bool is_time_to_report(struct tiered_recall *rc)
 {
-    int64_t now_ms = net_now_ms(rc->tiered->broker->loop);
-    bool is_time = now_ms >= rc->report_ms;
-    rc->report_ms = is_time ? now_ms + REPORT_MS : rc->report_ms;
-    return is_time;
+    return log_is_due(&rc->report_ms, net_now_ms(rc->tiered->broker->loop), REPORT_MS);
 }
 
 /* ---- taking turns ---- */

@@ -57,6 +57,13 @@ void log_line(const struct log *log, enum log_level level, const char *module, c
     log->write(log->arg, level, line);
 }
 
+bool log_is_due(int64_t *next_ms, int64_t now_ms, int64_t interval_ms)
+{
+    bool is_due = now_ms >= *next_ms;
+    *next_ms = is_due ? now_ms + interval_ms : *next_ms;
+    return is_due;
+}
+
 void log_to_stderr(void *arg, enum log_level level, const char *line)
 {
     (void)arg;

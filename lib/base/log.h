@@ -41,6 +41,10 @@ static inline bool log_wants(const struct log *log, enum log_level level)
 #define log_warn(log, ...) LOG_AT(log, LOG_WARN, __VA_ARGS__)
 #define log_error(log, ...) LOG_AT(log, LOG_ERROR, __VA_ARGS__)
 
+/* Limits a line that would repeat to one in `interval_ms`. True: log it now. `*next_ms` belongs to
+ * that line, and starts as 0. */
+bool log_is_due(int64_t *next_ms, int64_t now_ms, int64_t interval_ms);
+
 /* A sink for `struct log.write` that prepends the UTC time and writes to stderr in one call. */
 void log_to_stderr(void *arg, enum log_level level, const char *line);
 

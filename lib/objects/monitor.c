@@ -62,8 +62,7 @@ struct objects_health objects_monitor_health(const struct objects_monitor *m)
 static void count_error(struct objects_monitor *m, const char *why)
 {
     m->errors++;
-    if (net_now_ms(m->loop) >= m->next_warning_ms) {
-        m->next_warning_ms = net_now_ms(m->loop) + WARNING_INTERVAL_MS;
+    if (log_is_due(&m->next_warning_ms, net_now_ms(m->loop), WARNING_INTERVAL_MS)) {
         m->has_warned = oldest_of_requests(m) != NULL;
         log_warn(m->log, "objects", "request failed", "store=\"%s\" reason=\"%s\"", m->name, why);
     }

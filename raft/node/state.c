@@ -96,11 +96,9 @@ bool node_is_short(struct node *node, enum err e)
     if (e != ERR_BUSY) {
         return false;
     }
-    int64_t now_ms = net_now_ms(node->options.loop);
-    if (now_ms >= node->say_short_ms) {
+    if (log_is_due(&node->say_short_ms, net_now_ms(node->options.loop), SAY_AGAIN_MS)) {
         log_warn(node->options.log, "raft", "waits for a file descriptor", "node=%d",
                  node->options.node_id);
-        node->say_short_ms = now_ms + SAY_AGAIN_MS;
     }
     net_timer_set(&node->again, AGAIN_MS);
     return true;

@@ -71,8 +71,8 @@ static void evict(struct login_ldap *ldap, int64_t now_ms)
 
 static void log_unavailable(struct login_ldap *ldap, struct slice cause)
 {
-    if (net_now_ms(ldap->loop) >= ldap->quiet_until_ms && !ldap->is_closing) {
-        ldap->quiet_until_ms = net_now_ms(ldap->loop) + LOG_INTERVAL_MS;
+    if (!ldap->is_closing &&
+        log_is_due(&ldap->quiet_until_ms, net_now_ms(ldap->loop), LOG_INTERVAL_MS)) {
         log_warn(ldap->log, "login", "LDAP is unavailable", "reason=\"%.*s\"", SLICE_ARG(cause));
     }
 }
