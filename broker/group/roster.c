@@ -71,7 +71,7 @@ void group_roster_add(struct group_roster *roster, struct group_roster_member *m
 }
 
 void group_roster_remove(struct group_roster *roster, struct group_roster_member *m,
-                         struct group_timers *timers)
+                         struct heap *timers)
 {
     group_timer_cancel(timers, &m->session);
     map_remove(&roster->members, m->id);

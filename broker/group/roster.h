@@ -42,7 +42,7 @@ void group_roster_fini(struct group_roster *roster);
 void group_roster_add(struct group_roster *roster, struct group_roster_member *m);
 /* Also ends its session. */
 void group_roster_remove(struct group_roster *roster, struct group_roster_member *m,
-                         struct group_timers *timers);
+                         struct heap *timers);
 /* Of a member that is in the roster; null: it is dynamic. */
 void group_roster_set_instance(struct group_roster *roster, struct group_roster_member *m,
                                struct slice instance_id);

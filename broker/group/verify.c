@@ -103,7 +103,6 @@ size_t group_classic_verify(const struct group *g)
 
 void group_shard_verify(const struct group_shard *shard)
 {
-    group_timers_verify(&shard->timers);
     if (shard->phase != GROUP_SHARD_ACTIVE) {
         return;
     }

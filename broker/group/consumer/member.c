@@ -158,7 +158,7 @@ bool consumer_member_set_regex(struct consumer_member *m, struct slice regex)
 void consumer_member_remove(struct consumer_member *m)
 {
     struct consumer_group *cg = m->group;
-    struct group_timers *timers = &cg->group->shard->timers;
+    struct heap *timers = &cg->group->shard->timers;
     group_timer_cancel(timers, &m->rebalance);
     consumer_member_set_partitions(m, (struct group_set){0}, (struct group_set){0});
     consumer_member_set_topics(m, NULL, 0);

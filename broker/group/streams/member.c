@@ -33,7 +33,7 @@ static void free_tags(struct streams_member *m)
 
 void streams_member_remove(struct streams_member *m)
 {
-    struct group_timers *timers = &m->group->group->shard->timers;
+    struct heap *timers = &m->group->group->shard->timers;
     group_timer_cancel(timers, &m->revocation);
     group_roster_remove(&m->group->roster, &m->base, timers);
     group_roster_member_fini(&m->base);
