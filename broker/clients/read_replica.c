@@ -19,8 +19,7 @@ void broker_read_replica_init(struct broker *broker)
 static bool is_near(const struct broker *broker, int32_t id, const struct broker_reader *reader)
 {
     const struct metadata_broker *known = metadata_broker(broker->image, id);
-    return known != NULL && metadata_broker_is_active(known) &&
-           slice_eq(known->rack, reader->rack) &&
+    return metadata_broker_is_active(known) && slice_eq(known->rack, reader->rack) &&
            broker_endpoint(broker, id, reader->listener) != NULL;
 }
 

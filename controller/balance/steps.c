@@ -25,8 +25,8 @@ static bool can_receive(const struct decide_input *in, struct metadata_ids broke
     struct metadata_ids drained = decide_drained(in->settings, in->image, in->arena);
     for (size_t i = 0; i < brokers.count; i++) {
         const struct metadata_broker *broker = metadata_broker(in->image, brokers.items[i]);
-        if (broker == NULL || !metadata_broker_is_active(broker) ||
-            !metadata_broker_has_room(broker) || metadata_ids_contain(drained, broker->id)) {
+        if (!metadata_broker_is_active(broker) || !metadata_broker_has_room(broker) ||
+            metadata_ids_contain(drained, broker->id)) {
             return false;
         }
     }

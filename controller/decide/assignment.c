@@ -88,7 +88,7 @@ static size_t first_isr(const struct decide_input *in, struct metadata_ids repli
     size_t count = 0;
     for (size_t i = 0; i < replicas.count; i++) {
         const struct metadata_broker *broker = metadata_broker(in->image, replicas.items[i]);
-        if (broker != NULL && metadata_broker_is_active(broker) &&
+        if (metadata_broker_is_active(broker) &&
             (full || !decide_is_full(in, broker->id, METADATA_DIR_UNASSIGNED))) {
             isr[count++] = broker->id;
         }

@@ -63,7 +63,7 @@ static bool all_eligible(const struct decide_input *in, const struct new_isr *is
 {
     for (size_t i = 0; i < isr->ids.count; i++) {
         const struct metadata_broker *broker = metadata_broker(in->image, isr->ids.items[i]);
-        if (broker == NULL || !metadata_broker_is_active(broker)) {
+        if (!metadata_broker_is_active(broker)) {
             return false;
         }
         if (isr->epochs[i] != -1 && isr->epochs[i] != broker->epoch) {

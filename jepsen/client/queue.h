@@ -65,7 +65,8 @@ struct outcome queue_step_run(struct process *process, int *at);
 /* Does them in a transaction. `end`: the clients must be replaced. */
 struct outcome queue_run_transaction(struct process *process, bool *end);
 
-/* When the faults are over: writes to this thread's share of the keys below `end` (G-WRITABLE). */
+/* When the faults are over: waits until all threads have called it, and then writes to this
+ * thread's share of the keys below `end` (G-WRITABLE). */
 void queue_write_last(struct process *process, int end);
 
 /* Then reads all keys from the beginning until everything that anybody saw has come. */

@@ -77,10 +77,10 @@ const struct metadata_controller *metadata_controller(const struct metadata_imag
                                                       int32_t id);
 size_t metadata_broker_count(const struct metadata_image *image);
 
-/* Registered, unfenced and not shutting down. */
+/* Registered (not NULL), unfenced and not shutting down. */
 static inline bool metadata_broker_is_active(const struct metadata_broker *broker)
 {
-    return !broker->fenced && !broker->in_controlled_shutdown;
+    return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown;
 }
 
 /* Has it a directory that takes new replicas? */

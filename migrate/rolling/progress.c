@@ -8,8 +8,7 @@
 static bool has_active_member(const struct metadata_image *image, struct metadata_ids ids)
 {
     for (size_t i = 0; i < ids.count; i++) {
-        const struct metadata_broker *broker = metadata_broker(image, ids.items[i]);
-        if (broker != NULL && metadata_broker_is_active(broker)) {
+        if (metadata_broker_is_active(metadata_broker(image, ids.items[i]))) {
             return true;
         }
     }

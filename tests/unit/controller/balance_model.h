@@ -60,8 +60,7 @@ static inline const char *replicas(struct model *m, int32_t index)
 
 static inline bool serves(const struct model *m, int32_t id)
 {
-    const struct metadata_broker *broker = metadata_broker(m->w.image, id);
-    return broker != NULL && metadata_broker_is_active(broker);
+    return metadata_broker_is_active(metadata_broker(m->w.image, id));
 }
 
 static inline int32_t count_on(const struct model *m, int32_t id)

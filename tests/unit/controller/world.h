@@ -116,11 +116,10 @@ static inline void check_partition(const struct metadata_image *image,
     if (p->leader != METADATA_NO_LEADER) {
         ck_assert_msg(metadata_ids_contain(isr, p->leader), "leader in ISR");
         const struct metadata_broker *leader = metadata_broker(image, p->leader);
-        ck_assert_msg(leader != NULL && metadata_broker_is_active(leader), "leader is active");
+        ck_assert_msg(metadata_broker_is_active(leader), "leader is active");
         for (size_t i = 0; i < isr.count; i++) {
             const struct metadata_broker *member = metadata_broker(image, isr.items[i]);
-            ck_assert_msg(member != NULL && metadata_broker_is_active(member),
-                          "members of a led ISR are active");
+            ck_assert_msg(metadata_broker_is_active(member), "members of a led ISR are active");
         }
     } else {
         ck_assert_msg(isr.count <= 1, "only the last member is left in an ISR without a leader");

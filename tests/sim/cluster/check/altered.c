@@ -76,7 +76,7 @@ void check_note_if_whole(const struct sim_checks *checks, const struct sim_machi
 static bool is_a_replica_away(const struct sim_checks *checks, struct metadata_ids replicas)
 {
     for (size_t i = 0; i < replicas.count; i++) {
-        if (!check_is_active(checks->image, replicas.items[i])) {
+        if (!metadata_broker_is_active(metadata_broker(checks->image, replicas.items[i]))) {
             return true;
         }
     }

@@ -33,7 +33,7 @@ const struct metadata_image *sim_checks_image(const struct sim_checks *checks)
 bool sim_checks_brokers_are_active(const struct sim_checks *checks)
 {
     for (int32_t id = 1; id <= checks->world->scenario->brokers; id++) {
-        if (!check_is_active(checks->image, id)) {
+        if (!metadata_broker_is_active(metadata_broker(checks->image, id))) {
             return false;
         }
     }

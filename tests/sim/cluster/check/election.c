@@ -163,7 +163,7 @@ static bool find_end(const struct sim_checks *checks, int32_t id,
     struct broker_server_partition view;
     const struct sim_machine *m = sim_machine_of_node(checks->world, id);
     const struct metadata_broker *broker = metadata_broker(checks->image, id);
-    if (m->broker == NULL || m->paused || broker == NULL || !metadata_broker_is_active(broker) ||
+    if (m->broker == NULL || m->paused || !metadata_broker_is_active(broker) ||
         broker->epoch != broker_server_epoch(m->broker) ||
         !broker_server_partition_find(m->broker, d->topic->id, d->index, &view) ||
         view.log == NULL || store_log_is_offline(view.log)) {
@@ -231,7 +231,8 @@ static bool may_be_dropped(struct sim_checks *checks, const struct metadata_imag
         return !metadata_ids_contain(metadata_isr(d->before), d->after->leader);
     }
     if (d->before->leader >= 0 || d->after->leader < 0 ||
-        !(check_is_active(before, id) || check_is_active(checks->image, id))) {
+        !(metadata_broker_is_active(metadata_broker(before, id)) ||
+          metadata_broker_is_active(metadata_broker(checks->image, id)))) {
         return false;
     }
     if (find_end(checks, id, d, &own) && find_end(checks, d->after->leader, d, &leader)) {
@@ -432,7 +433,7 @@ static bool has_holder_died_unnoticed(const struct sim_checks *checks,
         int32_t id = replicas.items[i];
         const struct metadata_broker *broker = metadata_broker(checks->image, id);
         const struct sim_machine *m = sim_machine_of_node(checks->world, id);
-        if (is_holder(state, id) && broker != NULL && metadata_broker_is_active(broker) &&
+        if (is_holder(state, id) && metadata_broker_is_active(broker) &&
             (m->broker == NULL || broker_server_epoch(m->broker) != broker->epoch)) {
             return true;
         }

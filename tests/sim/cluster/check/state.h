@@ -304,12 +304,6 @@ size_t check_candidate_count(const struct metadata_partition *state);
 int32_t check_candidate(const struct metadata_partition *state, size_t i);
 bool check_is_candidate(const struct metadata_partition *state, int32_t id);
 
-static inline bool check_is_active(const struct metadata_image *image, int32_t id)
-{
-    const struct metadata_broker *broker = metadata_broker(image, id);
-    return broker != NULL && metadata_broker_is_active(broker);
-}
-
 /* One of the candidates whose log ends before `to`; NULL: there is none. */
 const struct sim_machine *check_who_lacks(const struct sim_checks *checks,
                                           const struct check_partition *p, int64_t to);
