@@ -25,11 +25,7 @@ struct broker_delays *broker_delays_new(void)
 
 void broker_delays_free(struct broker_delays *delays)
 {
-    size_t at = 0;
-    for (struct history *history; (history = map_next(&delays->by_cause, &at)) != NULL;) {
-        mem_free(history);
-    }
-    map_fini(&delays->by_cause);
+    map_free_values(&delays->by_cause);
     mem_free(delays);
 }
 

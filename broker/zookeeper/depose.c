@@ -224,12 +224,8 @@ void broker_zookeeper_depose_kafka(struct broker_zookeeper *z)
 
 void broker_zookeeper_drop_deposals(struct broker_zookeeper *z)
 {
-    size_t at = 0;
     if (z->deposing_peers != NULL) {
         broker_peers_free(z->deposing_peers);
     }
-    for (struct deposal *d; (d = map_next(&z->deposals, &at)) != NULL;) {
-        mem_free(d);
-    }
-    map_fini(&z->deposals);
+    map_free_values(&z->deposals);
 }

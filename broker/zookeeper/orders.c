@@ -264,9 +264,5 @@ bool broker_zookeeper_is_behind(struct broker_zookeeper *z)
 
 void broker_zookeeper_drop_orders(struct broker_zookeeper *z)
 {
-    size_t at = 0;
-    for (struct kept_order *kept; (kept = map_next(&z->orders, &at)) != NULL;) {
-        mem_free(kept);
-    }
-    map_fini(&z->orders);
+    map_free_values(&z->orders);
 }

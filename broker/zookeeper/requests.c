@@ -239,11 +239,7 @@ void broker_zookeeper_end_deletions(struct broker_zookeeper *z)
 
 void broker_zookeeper_drop_deletions(struct broker_zookeeper *z)
 {
-    size_t at = 0;
-    for (struct uuid *id; (id = map_next(&z->deleted, &at)) != NULL;) {
-        mem_free(id);
-    }
-    map_fini(&z->deleted);
+    map_free_values(&z->deleted);
     while (!list_empty(&z->deletions)) {
         drop(LIST_ENTRY(z->deletions.next, struct deletion, node));
     }

@@ -68,19 +68,10 @@ bool decide_is_damaged(const struct decide_input *in, int32_t broker_id, struct 
            bsearch(&key, broker->replicas, broker->count, sizeof key, compare_replicas) != NULL;
 }
 
-static void free_brokers(struct map *brokers)
-{
-    size_t at = 0;
-    for (void *broker; (broker = map_next(brokers, &at)) != NULL;) {
-        mem_free(broker);
-    }
-    map_fini(brokers);
-}
-
 void decide_full_clear(struct decide_full *full)
 {
-    free_brokers(&full->by_broker);
-    free_brokers(&full->damaged);
+    map_free_values(&full->by_broker);
+    map_free_values(&full->damaged);
     *full = (struct decide_full){0};
 }
 

@@ -21,11 +21,7 @@ struct hold {
 
 void decide_holds_clear(struct decide_holds *holds)
 {
-    size_t at = 0;
-    for (struct hold *hold; (hold = map_next(&holds->by_id, &at)) != NULL;) {
-        mem_free(hold);
-    }
-    map_fini(&holds->by_id);
+    map_free_values(&holds->by_id);
     holds->by_id = (struct map){0};
 }
 

@@ -76,16 +76,11 @@ void decide_unclean_clear(struct decide_unclean *u)
 {
     size_t at = 0;
     struct partition *p;
-    struct heard *heard;
     while ((p = map_next(&u->partitions, &at)) != NULL) {
         drop(u, p);
     }
-    at = 0;
-    while ((heard = map_next(&u->brokers, &at)) != NULL) {
-        mem_free(heard);
-    }
     map_fini(&u->partitions);
-    map_fini(&u->brokers);
+    map_free_values(&u->brokers);
     *u = (struct decide_unclean){.wait_ms = u->wait_ms, .fenced_wait_ms = u->fenced_wait_ms};
 }
 

@@ -123,9 +123,5 @@ int64_t controller_clocks_expiry_now_ms(const struct controller_clocks *clocks,
 
 void controller_clocks_clear(struct controller_clocks *clocks)
 {
-    size_t at = 0;
-    for (struct clock_report *report; (report = map_next(&clocks->reports, &at)) != NULL;) {
-        mem_free(report);
-    }
-    map_fini(&clocks->reports);
+    map_free_values(&clocks->reports);
 }

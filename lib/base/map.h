@@ -25,6 +25,9 @@ struct map {
 /* Frees the table, not the values. */
 void map_fini(struct map *m);
 
+/* Frees the table, and each value with mem_free(). */
+void map_free_values(struct map *m);
+
 /* The value, or NULL. */
 void *map_get(const struct map *m, struct slice key);
 

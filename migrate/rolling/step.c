@@ -134,10 +134,6 @@ void bridge_note(struct map *notes, struct slice key, const struct migrate_findi
 
 void bridge_clear(struct map *of_heap_values)
 {
-    size_t at = 0;
-    for (void *value; (value = map_next(of_heap_values, &at)) != NULL;) {
-        mem_free(value);
-    }
-    map_fini(of_heap_values);
+    map_free_values(of_heap_values);
     *of_heap_values = (struct map){0};
 }

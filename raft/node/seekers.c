@@ -15,11 +15,7 @@ struct seeker {
 
 void node_seekers_clear(struct node_seekers *seekers)
 {
-    size_t at = 0;
-    for (struct seeker *seeker; (seeker = map_next(&seekers->by_id, &at)) != NULL;) {
-        mem_free(seeker);
-    }
-    map_fini(&seekers->by_id);
+    map_free_values(&seekers->by_id);
     *seekers = (struct node_seekers){0};
 }
 

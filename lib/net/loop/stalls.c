@@ -144,10 +144,6 @@ void stall_watch_free(struct stall_watch *watch)
     if (watch == NULL) {
         return;
     }
-    size_t at = 0;
-    for (struct cause *cause; (cause = map_next(&watch->causes, &at)) != NULL;) {
-        mem_free(cause);
-    }
-    map_fini(&watch->causes);
+    map_free_values(&watch->causes);
     mem_free(watch);
 }

@@ -62,11 +62,6 @@ const struct metadata_token *token_index_find(struct token_index *index,
 
 void token_index_fini(struct token_index *index)
 {
-    size_t at = 0;
-    for (void *entry = map_next(&index->by_hash, &at); entry != NULL;
-         entry = map_next(&index->by_hash, &at)) {
-        mem_free(entry);
-    }
-    map_fini(&index->by_hash);
+    map_free_values(&index->by_hash);
     pmap_fini(&index->tokens);
 }

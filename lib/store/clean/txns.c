@@ -25,11 +25,7 @@ void clean_txns_init(struct clean_txns *txns, struct store_aborted_txn *take, si
 
 void clean_txns_fini(struct clean_txns *txns)
 {
-    size_t at = 0;
-    for (void *id = map_next(&txns->seen, &at); id != NULL; id = map_next(&txns->seen, &at)) {
-        mem_free(id);
-    }
-    map_fini(&txns->seen);
+    map_free_values(&txns->seen);
     mem_free(txns->aborted);
     txns->aborted = NULL;
 }

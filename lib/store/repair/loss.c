@@ -66,11 +66,7 @@ void loss_free(struct loss *loss)
     if (loss == NULL) {
         return;
     }
-    size_t at = 0;
-    for (struct open_txn *txn; (txn = map_next(&loss->open, &at)) != NULL;) {
-        mem_free(txn);
-    }
-    map_fini(&loss->open);
+    map_free_values(&loss->open);
     store_view_free(loss->view);
     epochs_fini(&loss->epochs);
     buf_fini(&loss->sums);
