@@ -38,10 +38,7 @@ struct walk {
 
 static void add(struct queries *list, struct query query)
 {
-    if (list->count == list->capacity) {
-        list->capacity = 2 * list->capacity + 64;
-        list->items = mem_realloc(list->items, list->capacity * sizeof *list->items);
-    }
+    MEM_GROW(list->items, list->count, list->capacity);
     list->items[list->count++] = query;
 }
 

@@ -41,10 +41,7 @@ struct raft_progress *raft_progress_find(const struct raft_progress_table *table
 
 static struct raft_progress *insert(struct raft_progress_table *table, struct raft_key key)
 {
-    if (table->count == table->cap) {
-        table->cap = table->cap == 0 ? 8 : table->cap * 2;
-        table->items = mem_realloc(table->items, (size_t)table->cap * sizeof *table->items);
-    }
+    MEM_GROW(table->items, table->count, table->cap);
     int at = lower_bound(table, key.id);
     struct raft_progress *entry = &table->items[at];
     memmove(entry + 1, entry, (size_t)(table->count - at) * sizeof *entry);

@@ -64,10 +64,7 @@ void raft_on_read(struct raft *raft, uint64_t token)
         raft_answer_read(raft, token, ERR_NOT_CONTROLLER, -1);
         return;
     }
-    if (lead->read_count == lead->read_cap) {
-        lead->read_cap = lead->read_cap == 0 ? 8 : 2 * lead->read_cap;
-        lead->reads = mem_realloc(lead->reads, (size_t)lead->read_cap * sizeof *lead->reads);
-    }
+    MEM_GROW(lead->reads, lead->read_count, lead->read_cap);
     lead->reads[lead->read_count++] =
         (struct raft_read){.token = token, .number = ++lead->last_read, .log_end = raft->log_end};
     for (int i = 0; i < lead->replicas.count; i++) {

@@ -27,10 +27,7 @@ void raft_trail_assign(struct raft_trail *trail, int32_t epoch, int64_t start)
         ASSERT(start == trail->base.offset);
         ASSERT(epoch >= trail->base.epoch);
     }
-    if (trail->count == trail->cap) {
-        trail->cap = trail->cap == 0 ? 16 : trail->cap * 2;
-        trail->starts = mem_realloc(trail->starts, (size_t)trail->cap * sizeof *trail->starts);
-    }
+    MEM_GROW(trail->starts, trail->count, trail->cap);
     trail->starts[trail->count++] = (struct raft_epoch_start){epoch, start};
 }
 

@@ -35,22 +35,11 @@ void raft_break(struct raft *raft, const char *why)
               raft->options.self.id, raft->hard.epoch, why);
 }
 
-/* Doubles a full vector. */
-static void *room(void *items, int count, int *cap, size_t size)
-{
-    if (count < *cap) {
-        return items;
-    }
-    *cap = *cap == 0 ? 8 : *cap * 2;
-    return mem_realloc(items, (size_t)*cap * size);
-}
-
 void raft_send(struct raft *raft, int32_t to, const struct raft_request *request)
 {
     struct raft_update *update = raft->update;
     ASSERT(to != raft->options.self.id);
-    update->messages = room(update->messages, update->message_count, &update->message_cap,
-                            sizeof *update->messages);
+    MEM_GROW(update->messages, update->message_count, update->message_cap);
     update->messages[update->message_count++] = (struct raft_message){
         .to = to,
         .id = raft_peers_sent(&raft->peers, to, request->rpc, raft->now_ms),
@@ -62,8 +51,7 @@ struct raft_response *raft_answer(struct raft *raft, uint64_t token, enum raft_r
                                   enum err error)
 {
     struct raft_update *update = raft->update;
-    update->answers =
-        room(update->answers, update->answer_count, &update->answer_cap, sizeof *update->answers);
+    MEM_GROW(update->answers, update->answer_count, update->answer_cap);
     struct raft_answer *answer = &update->answers[update->answer_count++];
     *answer = (struct raft_answer){
         .token = token,
@@ -83,7 +71,6 @@ struct raft_response *raft_answer(struct raft *raft, uint64_t token, enum raft_r
 void raft_answer_read(struct raft *raft, uint64_t token, enum err error, int64_t offset)
 {
     struct raft_update *update = raft->update;
-    update->reads =
-        room(update->reads, update->read_count, &update->read_cap, sizeof *update->reads);
+    MEM_GROW(update->reads, update->read_count, update->read_cap);
     update->reads[update->read_count++] = (struct raft_read_answer){token, error, offset};
 }

@@ -37,11 +37,7 @@ void raft_voters_add(struct raft_voters *voters, int64_t offset, const struct ra
     ASSERT(voters->count == 0 || voters->history[voters->count - 1].offset < offset);
     /* `set` may point into the history that grows here. */
     struct raft_voters_at entry = {offset, *set};
-    if (voters->count == voters->cap) {
-        voters->cap = voters->cap == 0 ? 4 : voters->cap * 2;
-        voters->history =
-            mem_realloc(voters->history, (size_t)voters->cap * sizeof *voters->history);
-    }
+    MEM_GROW(voters->history, voters->count, voters->cap);
     voters->history[voters->count++] = entry;
 }
 

@@ -55,10 +55,7 @@ static bool is_replaced(struct reading *reading, struct slice key, uint64_t at)
 
 static void keep(struct state_records *out, const struct state_record *record)
 {
-    if (out->count == out->room) {
-        out->room = max_size(ROOM_MIN, out->room * 2);
-        out->list = mem_realloc(out->list, out->room * sizeof *out->list);
-    }
+    MEM_GROW(out->list, out->count, out->room);
     struct state_record *kept = &out->list[out->count++];
     *kept = *record;
     kept->batch.bytes = SLICE_NULL;

@@ -22,11 +22,7 @@ void group_append_free(struct group_pending_append *p)
 
 void group_append_record(struct group_pending_append *p, struct shard_record record)
 {
-    if (p->effect.records_count == p->records_cap) {
-        p->records_cap = max_size(4, p->records_cap * 2);
-        p->effect.records =
-            mem_realloc(p->effect.records, p->records_cap * sizeof(struct shard_record));
-    }
+    MEM_GROW(p->effect.records, p->effect.records_count, p->records_cap);
     p->effect.records[p->effect.records_count++] = record;
 }
 

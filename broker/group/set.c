@@ -18,10 +18,7 @@ int group_partition_cmp(const void *a, const void *b)
 
 void group_set_add(struct group_set *set, struct uuid topic, int32_t index)
 {
-    if (set->count == set->cap) {
-        set->cap = max_size(8, set->cap * 2);
-        set->at = mem_realloc(set->at, set->cap * sizeof *set->at);
-    }
+    MEM_GROW(set->at, set->count, set->cap);
     set->at[set->count++] = (struct group_partition){topic, index};
 }
 

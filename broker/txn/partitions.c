@@ -66,10 +66,7 @@ bool txn_partitions_add(struct txn_partitions *set, const struct txn_partition *
     if (found) {
         return false;
     }
-    if (set->count == set->room) {
-        set->room = set->room == 0 ? 4 : 2 * set->room;
-        set->at = mem_realloc(set->at, set->room * sizeof *set->at);
-    }
+    MEM_GROW(set->at, set->count, set->room);
     memmove(&set->at[place + 1], &set->at[place], (set->count - place) * sizeof *set->at);
     set->at[place] = (struct txn_partition){own(p->topic), p->index};
     set->count++;

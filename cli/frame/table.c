@@ -63,10 +63,7 @@ static bool fits(enum table_kind kind, const json_t *cell)
 static void take_cell(struct table *t, json_t *cell)
 {
     ASSERT(fits(t->columns[t->count % t->column_count].kind, cell));
-    if (t->count == t->capacity) {
-        t->capacity = t->capacity == 0 ? 64 : t->capacity * 2;
-        t->cells = mem_realloc(t->cells, t->capacity * sizeof *t->cells);
-    }
+    MEM_GROW(t->cells, t->count, t->capacity);
     t->cells[t->count++] = cell;
 }
 

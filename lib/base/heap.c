@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 
-enum { HEAP_CAP_MIN = 64, HEAP_CHILDREN = 4 };
+enum { HEAP_CHILDREN = 4 };
 
 void heap_fini(struct heap *heap)
 {
@@ -65,10 +65,7 @@ static void sift_down(struct heap *heap, size_t i, struct heap_slot slot)
 void heap_add(struct heap *heap, struct heap_item *item)
 {
     ASSERT(item->at == 0);
-    if (heap->len == heap->cap) {
-        heap->cap = max_size(HEAP_CAP_MIN, heap->cap * 2);
-        heap->slots = mem_realloc(heap->slots, heap->cap * sizeof *heap->slots);
-    }
+    MEM_GROW(heap->slots, heap->len, heap->cap);
     item->order = heap->order++;
     sift_up(heap, heap->len++, (struct heap_slot){item->key, item->order, item});
 }

@@ -17,6 +17,15 @@ void *mem_zalloc(size_t count, size_t size);
 /* Like realloc(); `ptr` may be NULL. */
 void *mem_realloc(void *ptr, size_t size);
 
+/* Makes room for one more in an array that has `count` items and room for `cap`. */
+#define MEM_GROW(items, count, cap) \
+    do { \
+        if ((count) == (cap)) { \
+            (cap) = (cap) == 0 ? 4 : 2 * (cap); \
+            (items) = mem_realloc(items, (size_t)(cap) * sizeof(__typeof__(*(items)))); \
+        } \
+    } while (0)
+
 /* A NUL-terminated copy of `text`; NULL for NULL. */
 char *mem_strdup(const char *text);
 

@@ -31,10 +31,7 @@ void migrate_step_fini(struct migrate_step *step)
 
 void step_add(struct migrate_step *step, struct metadata_record record)
 {
-    if (step->count == step->capacity) {
-        step->capacity = 2 * step->capacity + 8;
-        step->records = mem_realloc(step->records, step->capacity * sizeof record);
-    }
+    MEM_GROW(step->records, step->count, step->capacity);
     step->records[step->count++] = record;
 }
 

@@ -16,10 +16,7 @@ void migrate_calls_fini(struct migrate_calls *calls)
 
 void migrate_calls_add(struct migrate_calls *calls, enum migrate_call_kind kind, struct slice path)
 {
-    if (calls->count == calls->capacity) {
-        calls->capacity = 2 * calls->capacity + 4;
-        calls->items = mem_realloc(calls->items, calls->capacity * sizeof *calls->items);
-    }
+    MEM_GROW(calls->items, calls->count, calls->capacity);
     calls->items[calls->count++] = (struct migrate_call){
         .kind = kind, .path = arena_dup(&calls->arena, path), .first_op = calls->op_count};
 }
@@ -29,10 +26,7 @@ void migrate_calls_add_op(struct migrate_calls *calls, struct migrate_op op)
     ASSERT(calls->count > 0);
     struct migrate_call *multi = &calls->items[calls->count - 1];
     ASSERT(multi->kind == MIGRATE_CALL_MULTI);
-    if (calls->op_count == calls->op_capacity) {
-        calls->op_capacity = 2 * calls->op_capacity + 4;
-        calls->ops = mem_realloc(calls->ops, calls->op_capacity * sizeof *calls->ops);
-    }
+    MEM_GROW(calls->ops, calls->op_count, calls->op_capacity);
     op.path = arena_dup(&calls->arena, op.path);
     op.data = arena_dup(&calls->arena, op.data);
     calls->ops[calls->op_count++] = op;

@@ -13,10 +13,7 @@ void migrate_changes_fini(struct migrate_changes *changes)
 void migrate_changes_add(struct migrate_changes *changes, enum migrate_change_kind kind,
                          struct slice path, struct slice data)
 {
-    if (changes->count == changes->capacity) {
-        changes->capacity = 2 * changes->capacity + 64;
-        changes->items = mem_realloc(changes->items, changes->capacity * sizeof changes->items[0]);
-    }
+    MEM_GROW(changes->items, changes->count, changes->capacity);
     changes->items[changes->count++] = (struct migrate_change){
         kind, arena_dup(&changes->arena, path), arena_dup(&changes->arena, data)};
 }

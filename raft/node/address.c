@@ -30,11 +30,7 @@ bool node_address_learn(struct node_addresses *addresses, int32_t id, struct sli
         return false;
     }
     if (address == NULL) {
-        if (addresses->count == addresses->cap) {
-            addresses->cap = addresses->cap == 0 ? 8 : addresses->cap * 2;
-            addresses->items =
-                mem_realloc(addresses->items, (size_t)addresses->cap * sizeof *addresses->items);
-        }
+        MEM_GROW(addresses->items, addresses->count, addresses->cap);
         address = &addresses->items[addresses->count++];
     }
     *address = (struct node_address){.id = id, .port = (uint16_t)port};

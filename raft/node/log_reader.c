@@ -57,10 +57,7 @@ static void see_file(void *arg, const char *name)
     if (end != name + SEGMENT_DIGITS || strcmp(end, ".log") != 0 || base < 0) {
         return;
     }
-    if (reader->count == reader->cap) {
-        reader->cap = reader->cap == 0 ? 16 : 2 * reader->cap;
-        reader->segments = mem_realloc(reader->segments, reader->cap * sizeof *reader->segments);
-    }
+    MEM_GROW(reader->segments, reader->count, reader->cap);
     reader->segments[reader->count++] = base;
 }
 

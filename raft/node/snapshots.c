@@ -53,11 +53,7 @@ void node_snapshots_unlink(struct node *node, const char *path)
 
 void node_snapshots_insert(struct node_snapshots *snapshots, const struct node_kept *kept)
 {
-    if (snapshots->count == snapshots->cap) {
-        snapshots->cap = snapshots->cap == 0 ? 8 : snapshots->cap * 2;
-        snapshots->kept =
-            mem_realloc(snapshots->kept, (size_t)snapshots->cap * sizeof *snapshots->kept);
-    }
+    MEM_GROW(snapshots->kept, snapshots->count, snapshots->cap);
     int at = snapshots->count++;
     for (; at > 0 && snapshots->kept[at - 1].place.offset > kept->place.offset; at--) {
         snapshots->kept[at] = snapshots->kept[at - 1];

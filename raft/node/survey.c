@@ -51,10 +51,7 @@ static void add_name(void *arg, const char *name)
     if (base < 0) {
         return;
     }
-    if (names->count == names->cap) {
-        names->cap = names->cap == 0 ? 8 : names->cap * 2;
-        names->bases = mem_realloc(names->bases, (size_t)names->cap * sizeof *names->bases);
-    }
+    MEM_GROW(names->bases, names->count, names->cap);
     names->bases[names->count++] = base;
 }
 

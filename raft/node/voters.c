@@ -29,10 +29,7 @@ void node_voters_truncate(struct node_voters *voters, int64_t end)
 void node_voters_put(struct node_voters *voters, int64_t offset, struct slice value)
 {
     node_voters_truncate(voters, offset);
-    if (voters->count == voters->cap) {
-        voters->cap = voters->cap == 0 ? 4 : voters->cap * 2;
-        voters->items = mem_realloc(voters->items, (size_t)voters->cap * sizeof *voters->items);
-    }
+    MEM_GROW(voters->items, voters->count, voters->cap);
     struct node_voters_at *entry = &voters->items[voters->count++];
     *entry = (struct node_voters_at){offset, mem_alloc(value.len), value.len};
     memcpy(entry->value, value.data, value.len);

@@ -19,10 +19,7 @@ static int compare(const void *a, const void *b)
 
 void streams_tasks_add(struct streams_tasks *set, struct streams_task task)
 {
-    if (set->count == set->cap) {
-        set->cap = max_size(8, set->cap * 2);
-        set->at = mem_realloc(set->at, set->cap * sizeof *set->at);
-    }
+    MEM_GROW(set->at, set->count, set->cap);
     set->at[set->count++] = task;
 }
 

@@ -4,16 +4,12 @@
 #include "base/mem.h"
 
 enum {
-    TASKS_MIN = 16,
     TASKS_KEPT = 1024 /* a list that once was longer gives its memory back */
 };
 
 void task_list_add(struct task_list *list, struct task task)
 {
-    if (list->len == list->cap) {
-        list->cap = max_size(TASKS_MIN, list->cap * 2);
-        list->tasks = mem_realloc(list->tasks, list->cap * sizeof(struct task));
-    }
+    MEM_GROW(list->tasks, list->len, list->cap);
     list->tasks[list->len++] = task;
 }
 
