@@ -141,11 +141,6 @@ static size_t read_count(struct reader *r)
     return r->bad || count < 0 ? 0 : (size_t)count;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 struct zookeeper_names zookeeper_read_names(struct reader *r, struct arena *arena)
 {
     size_t count = read_count(r);
@@ -159,7 +154,7 @@ struct zookeeper_names zookeeper_read_names(struct reader *r, struct arena *aren
             names.items[names.count++] = arena_dup(arena, name);
         }
     }
-    qsort(names.items, names.count, sizeof *names.items, compare_names);
+    qsort(names.items, names.count, sizeof *names.items, order_slices);
     return names;
 }
 

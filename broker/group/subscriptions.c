@@ -55,17 +55,12 @@ static void name_unref(struct group_subscribed *all, struct slice name)
     }
 }
 
-static int by_bytes(const void *a, const void *b)
-{
-    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static struct group_name_list *list_ref(struct group_subscribed *all, const struct slice *names,
                                         size_t count)
 {
     struct slice *sorted = mem_zalloc(count, sizeof *sorted);
     memcpy(sorted, names, count * sizeof *sorted);
-    qsort(sorted, count, sizeof *sorted, by_bytes);
+    qsort(sorted, count, sizeof *sorted, order_slices);
     struct buf key = {0};
     size_t kept = 0;
     for (size_t i = 0; i < count; i++) {

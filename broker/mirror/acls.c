@@ -29,11 +29,6 @@ static bool is_mirrored(const struct plan *plan, const struct metadata_topic *to
                    plan->survey->mirror->id);
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static void list_topics(struct plan *plan)
 {
     plan->topics =
@@ -51,7 +46,7 @@ static void list_topics(struct plan *plan)
             plan->topics[plan->topic_count++] = t->name;
         }
     }
-    qsort(plan->topics, plan->topic_count, sizeof *plan->topics, compare_names);
+    qsort(plan->topics, plan->topic_count, sizeof *plan->topics, order_slices);
 }
 
 static bool is_wildcard(const struct wire_mirror_acl *acl)

@@ -40,16 +40,11 @@ struct part *parts_find(struct parts *parts, struct slice topic, int32_t partiti
     return NULL;
 }
 
-int parts_compare_names(const void *a, const void *b)
-{
-    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 int parts_compare(const void *a, const void *b)
 {
     const struct part *x = a;
     const struct part *y = b;
-    int order = parts_compare_names(a, b);
+    int order = order_slices(a, b);
     return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 

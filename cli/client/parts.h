@@ -39,9 +39,6 @@ struct part *parts_find(struct parts *parts, struct slice topic, int32_t partiti
 void parts_sort(struct parts *parts);
 int parts_compare(const void *a, const void *b);
 
-/* For qsort() of anything that begins with a name, a struct slice. */
-int parts_compare_names(const void *a, const void *b);
-
 /* One that stands there before, too; NULL: none does. */
 const struct part *parts_twice(const struct parts *parts);
 

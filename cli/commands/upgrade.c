@@ -33,11 +33,6 @@ static void add_controllers(struct cli *cli, const struct quorum *quorum)
     add_controller(cli, quorum->leader_id); /* one election, not several */
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-    return *(const int32_t *)a < *(const int32_t *)b ? -1 : 1;
-}
-
 /* Those that are nothing else. */
 static void add_brokers(struct cli *cli, const struct quorum *quorum)
 {
@@ -46,7 +41,7 @@ static void add_brokers(struct cli *cli, const struct quorum *quorum)
     for (int32_t i = 0; i < count; i++) {
         ids[i] = cli->metadata->brokers[i].node_id;
     }
-    qsort(ids, (size_t)count, sizeof *ids, compare_ids);
+    qsort(ids, (size_t)count, sizeof *ids, order_i32);
     for (int32_t i = 0; i < count; i++) {
         if (quorum_voter(quorum, ids[i]) == NULL) {
             add_step(cli, "restart broker", ids[i], "wait until no partition is under-replicated");

@@ -42,7 +42,7 @@ static void describe(struct cli *cli)
     for (size_t i = 0; i < count; i++) {
         rows[i] = answer->supported_features[i];
     }
-    qsort(rows, count, sizeof *rows, parts_compare_names);
+    qsort(rows, count, sizeof *rows, order_slices);
     for (size_t i = 0; i < count; i++) {
         int16_t level = features_finalized(answer, rows[i].name);
         printf("Feature: %-40s  SupportedMinVersion: %-15s  SupportedMaxVersion: %-15s  "
@@ -165,7 +165,7 @@ static void change(struct cli *cli)
                     : cli_has(cli, "unsafe")              ? FEATURES_UNSAFE_DOWNGRADE
                                                           : FEATURES_SAFE_DOWNGRADE;
     read_changes(cli, changes);
-    qsort(changes->items, (size_t)changes->count, sizeof(UPDATE), parts_compare_names);
+    qsort(changes->items, (size_t)changes->count, sizeof(UPDATE), order_slices);
     struct wire_update_features_request request;
     wire_init(&wire_msg_update_features_request, &request);
     request.feature_updates = changes->items;

@@ -70,7 +70,7 @@ static void print_members(struct cli *cli, const struct group *group)
     if (group->member_count == 0) {
         return;
     }
-    qsort(group->members, (size_t)group->member_count, sizeof *group->members, parts_compare_names);
+    qsort(group->members, (size_t)group->member_count, sizeof *group->members, order_slices);
     tool_table(cli, columns);
     for (const struct group_member *m = group->members; m < group->members + group->member_count;
          m++) {

@@ -141,17 +141,10 @@ struct metadata_pattern *tool_pattern(struct slice text)
     return pattern;
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-    const int32_t *x = a;
-    const int32_t *y = b;
-    return (*x > *y) - (*x < *y);
-}
-
 int32_t tool_unique(int32_t *ids, int32_t count)
 {
     int32_t kept = 0;
-    qsort(ids, (size_t)count, sizeof *ids, compare_ids);
+    qsort(ids, (size_t)count, sizeof *ids, order_i32);
     for (int32_t i = 0; i < count; i++) {
         if (kept == 0 || ids[i] != ids[kept - 1]) {
             ids[kept++] = ids[i];

@@ -29,17 +29,9 @@ bool failover_is_heard(const struct failover_session *session, int64_t now_ms, i
            now_ms - max_i64(session->heartbeat_ms, session->fetch_ms) < session_ms / 2;
 }
 
-/* Also of sessions, which begin with the id. */
-static int compare_ids(const void *a, const void *b)
-{
-    int32_t left = *(const int32_t *)a;
-    int32_t right = *(const int32_t *)b;
-    return (left > right) - (left < right);
-}
-
 const struct failover_session *failover_session_of(const struct failover_view *view, int32_t id)
 {
-    return bsearch(&id, view->sessions, view->session_count, sizeof *view->sessions, compare_ids);
+    return bsearch(&id, view->sessions, view->session_count, sizeof *view->sessions, order_i32);
 }
 
 struct failover_team failover_team_of(const struct decide_input *in,
@@ -60,7 +52,7 @@ struct failover_team failover_team_of(const struct decide_input *in,
 
 bool failover_team_has(const struct failover_team *team, int32_t id)
 {
-    return bsearch(&id, team->ids, team->count, sizeof id, compare_ids) != NULL;
+    return bsearch(&id, team->ids, team->count, sizeof id, order_i32) != NULL;
 }
 
 size_t failover_needed(struct failover_team *team, const struct metadata_topic *topic,

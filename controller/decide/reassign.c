@@ -27,13 +27,6 @@
 
 static const struct metadata_ids nobody = {NULL, 0};
 
-static int by_id(const void *a, const void *b)
-{
-    int32_t x = *(const int32_t *)a;
-    int32_t y = *(const int32_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* `ids` without `without`, ascending, as Kafka writes adding and removing replicas. */
 static struct metadata_ids difference(struct arena *arena, struct metadata_ids ids,
                                       struct metadata_ids without)
@@ -44,7 +37,7 @@ static struct metadata_ids difference(struct arena *arena, struct metadata_ids i
     }
     int32_t *items = ARENA_ARRAY(arena, rest.count, int32_t);
     memcpy(items, rest.items, rest.count * sizeof items[0]);
-    qsort(items, rest.count, sizeof items[0], by_id);
+    qsort(items, rest.count, sizeof items[0], order_i32);
     return (struct metadata_ids){items, rest.count};
 }
 

@@ -58,17 +58,10 @@ static void add_witness(struct witnesses *w, const struct controller_clocks *clo
     }
 }
 
-static int compare_times(const void *a, const void *b)
-{
-    const int64_t *x = a;
-    const int64_t *y = b;
-    return (*x > *y) - (*x < *y);
-}
-
 /* Of two middle values it takes the nearer one: the node itself breaks the tie. */
 static int64_t median_ms(struct witnesses *w, int64_t own_ms)
 {
-    qsort(w->times_ms, w->count, sizeof *w->times_ms, compare_times);
+    qsort(w->times_ms, w->count, sizeof *w->times_ms, order_i64);
     int64_t low_ms = w->times_ms[(w->count - 1) / 2];
     int64_t high_ms = w->times_ms[w->count / 2];
     return own_ms <= low_ms + (high_ms - low_ms) / 2 ? low_ms : high_ms;

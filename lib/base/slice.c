@@ -16,6 +16,11 @@ int slice_cmp(struct slice a, struct slice b)
     return (a.data != NULL) - (b.data != NULL);
 }
 
+int order_slices(const void *a, const void *b)
+{
+    return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
+}
+
 char *slice_dup_str(struct slice s)
 {
     if (s.data == NULL) {

@@ -53,6 +53,9 @@ static inline bool slice_eq_str(struct slice a, const char *text)
 /* Byte-wise order, shorter first on a tie; <0, 0, >0. Null sorts first. */
 int slice_cmp(struct slice a, struct slice b);
 
+/* The same for qsort() and bsearch(), of slices or of structures that begin with one. */
+int order_slices(const void *a, const void *b);
+
 /* A NUL-terminated heap copy (mem_free()); NULL for null. */
 char *slice_dup_str(struct slice s);
 

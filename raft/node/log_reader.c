@@ -61,13 +61,6 @@ static void see_file(void *arg, const char *name)
     reader->segments[reader->count++] = base;
 }
 
-static int compare_offsets(const void *a, const void *b)
-{
-    int64_t x = *(const int64_t *)a;
-    int64_t y = *(const int64_t *)b;
-    return x < y ? -1 : x > y;
-}
-
 enum err node_log_reader_open(const struct store_fs *fs, const char *dir,
                               struct node_log_reader **out, struct store_error *why)
 {
@@ -83,7 +76,7 @@ enum err node_log_reader_open(const struct store_fs *fs, const char *dir,
         return e;
     }
     if (reader->count > 1) {
-        qsort(reader->segments, reader->count, sizeof *reader->segments, compare_offsets);
+        qsort(reader->segments, reader->count, sizeof *reader->segments, order_i64);
     }
     node_log_reader_seek(reader, 0);
     *out = reader;

@@ -31,13 +31,6 @@ static int64_t base_of(const char *name)
     return strcmp(end, ".log") == 0 ? base : -1;
 }
 
-static int ascending(const void *a, const void *b)
-{
-    int64_t one = *(const int64_t *)a;
-    int64_t other = *(const int64_t *)b;
-    return one < other ? -1 : one > other;
-}
-
 struct names {
     int64_t *bases;
     int count;
@@ -159,7 +152,7 @@ enum err node_survey_log(const struct store_fs *fs, const char *log_dir,
         e = ERR_NOT_FOUND;
     }
     if (e == ERR_NONE) {
-        qsort(names.bases, (size_t)names.count, sizeof *names.bases, ascending);
+        qsort(names.bases, (size_t)names.count, sizeof *names.bases, order_i64);
         out->start_offset = out->end_offset = names.bases[0];
     }
     for (int i = 0; i < names.count && e == ERR_NONE && !survey.damaged; i++) {

@@ -307,7 +307,7 @@ enum err group_list(struct cli *cli, struct group_list *list)
             take(list, all[i].response, all[i].call.node, &cli->arena);
         }
     }
-    qsort(list->items, (size_t)list->count, sizeof *list->items, parts_compare_names);
+    qsort(list->items, (size_t)list->count, sizeof *list->items, order_slices);
     return failed;
 }
 

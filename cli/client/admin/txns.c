@@ -66,7 +66,7 @@ enum err txns_list(struct cli *cli, const struct txn_filter *filter, struct txn_
             take(out, all[i].response, all[i].call.node, &cli->arena);
         }
     }
-    qsort(out->items, (size_t)out->count, sizeof *out->items, parts_compare_names);
+    qsort(out->items, (size_t)out->count, sizeof *out->items, order_slices);
     return failed;
 }
 

@@ -43,7 +43,7 @@ void mirror_report_field(struct mirror_report *report, const char *title, const 
 json_t *mirror_texts(struct slice *texts, int32_t count)
 {
     if (count > 0) {
-        qsort(texts, (size_t)count, sizeof *texts, parts_compare_names);
+        qsort(texts, (size_t)count, sizeof *texts, order_slices);
     }
     json_t *array = json_array();
     for (int32_t i = 0; i < count; i++) {

@@ -267,7 +267,7 @@ static void describe_one(struct cli *cli, struct slice name)
     const struct wire_describe_configs_response_results *result = configs_tool_ask(cli, name);
     if (result->configs_count > 0) {
         qsort(result->configs, (size_t)result->configs_count, sizeof *result->configs,
-              parts_compare_names);
+              order_slices);
     }
     for (int32_t i = 0; i < result->configs_count; i++) {
         if (all || kind->type == METADATA_CONFIG_BROKER_LOGGER ||

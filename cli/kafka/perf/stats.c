@@ -53,16 +53,9 @@ void perf_stats_put_window(struct perf_stats *stats, int64_t now_ms, struct buf 
     stats->window = (struct perf_sums){.start_ms = now_ms};
 }
 
-static int compare_samples(const void *a, const void *b)
-{
-    const int64_t *x = a;
-    const int64_t *y = b;
-    return (*x > *y) - (*x < *y);
-}
-
 int64_t perf_stats_percentile(struct perf_stats *stats, size_t permille)
 {
-    qsort(stats->samples, stats->sample_count, sizeof *stats->samples, compare_samples);
+    qsort(stats->samples, stats->sample_count, sizeof *stats->samples, order_i64);
     return stats->samples[stats->sample_count * permille / 1000];
 }
 

@@ -76,7 +76,7 @@ static void print_bootstrap(const struct metadata_first_levels *levels)
         count += rows[count].level > 0 && releases_have(row->name) &&
                  strcmp(row->name, METADATA_KRAFT_FEATURE) != 0;
     }
-    qsort(rows, count, sizeof *rows, parts_compare_names);
+    qsort(rows, count, sizeof *rows, order_slices);
 #define RECORD "ApiMessageAndVersion(FeatureLevelRecord(name='%.*s', featureLevel=%d) at version 0)"
     printf("Bootstrap metadata: BootstrapMetadata(records=[" RECORD,
            SLICE_ARG(slice_str(METADATA_VERSION_FEATURE)), version);
