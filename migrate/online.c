@@ -15,16 +15,6 @@ enum { BRIDGE_FETCH_VERSION = 17 };
 
 /* ---- the cluster ---- */
 
-static bool is_told(const struct migrate_findings *findings, struct slice about)
-{
-    for (size_t i = 0; i < findings->count; i++) {
-        if (slice_eq(findings->items[i].about, about)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The controllers wait for them for ever. */
 static void find_absent(const struct migrate_tree *tree, const struct metadata_partition *p,
                         struct migrate_findings *findings)
@@ -33,7 +23,8 @@ static void find_absent(const struct migrate_tree *tree, const struct metadata_p
     for (size_t i = 0; i < replicas.count; i++) {
         char path[32];
         snprintf(path, sizeof path, "/brokers/ids/%" PRId32, replicas.items[i]);
-        if (migrate_tree_at(tree, path) == NULL && !is_told(findings, slice_str(path))) {
+        if (migrate_tree_at(tree, path) == NULL &&
+            !migrate_is_found(findings, slice_str(path))) {
             migrate_find(
                 findings, MIGRATE_STOP, slice_str(path),
                 "the broker has replicas, but does not run: start it, or move its replicas "

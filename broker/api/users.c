@@ -42,16 +42,6 @@ void broker_api_delegation_token(void *arg, struct net_request *req)
 
 /* ---- DescribeDelegationToken ---- */
 
-static bool is_of(const struct metadata_token *token, struct slice who)
-{
-    for (size_t i = 0; i < token->record.renewers.count; i++) {
-        if (slice_eq(token->record.renewers.items[i], who)) {
-            return true;
-        }
-    }
-    return slice_eq(token->record.owner, who) || slice_eq(token->record.requester, who);
-}
-
 /* The principals that the request names, as keys. */
 static struct map read_owners(struct net_request *req)
 {
@@ -91,7 +81,7 @@ static bool may_describe(const struct broker *broker, const struct net_request *
                                  token->record.token_id};
     struct acl_question by_owner = {METADATA_OPERATION_DESCRIBE_TOKENS, METADATA_RESOURCE_USER,
                                     token->record.owner};
-    if (is_of(token, client) &&
+    if (metadata_token_belongs_to(token, client) &&
         (slice_eq(token->record.owner, client) ||
          slice_eq(token->record.owner, token->record.requester) ||
          broker_permits_as(broker, req, token->record.requester, &create, false))) {

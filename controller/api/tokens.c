@@ -130,16 +130,6 @@ void controller_decide_create_token(struct rpc *rpc, const struct decide_input *
 
 /* ---- one that is there ---- */
 
-static bool may_change(const struct metadata_token *token, struct slice who)
-{
-    for (size_t i = 0; i < token->record.renewers.count; i++) {
-        if (slice_eq(token->record.renewers.items[i], who)) {
-            return true;
-        }
-    }
-    return slice_eq(token->record.owner, who) || slice_eq(token->record.requester, who);
-}
-
 static enum err find_to_change(const struct token_request *r, const struct decide_input *in,
                                struct slice proof, const struct metadata_token **out)
 {
@@ -148,7 +138,8 @@ static enum err find_to_change(const struct token_request *r, const struct decid
     if (*out == NULL) {
         return ERR_DELEGATION_TOKEN_NOT_FOUND;
     }
-    return may_change(*out, r->requester) ? ERR_NONE : ERR_DELEGATION_TOKEN_OWNER_MISMATCH;
+    return metadata_token_belongs_to(*out, r->requester) ? ERR_NONE
+                                                         : ERR_DELEGATION_TOKEN_OWNER_MISMATCH;
 }
 
 static void add_with_expiry(const struct metadata_token *token, int64_t expires_ms,

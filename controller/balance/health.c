@@ -266,7 +266,7 @@ void balance_explain_idle(const struct balance_survey *s, struct balance_partiti
     if (lost.topic != NULL) {
         const char *why =
             lost.state->leader == METADATA_NO_LEADER ? "it has no leader to copy from"
-            : balance_is_moving(lost.state)
+            : metadata_is_reassigning(lost.state)
                 ? "an operator's reassignment of it is running"
                 : "no other broker that serves is in a suitable rack and reports the space";
         balance_set_status(status, BALANCE_CANNOT_REPAIR,

@@ -100,11 +100,6 @@ static inline int balance_disk_percent(const struct balance_disk *disk)
     return (int)((double)disk->used_bytes * 100 / (double)disk->total_bytes);
 }
 
-static inline bool balance_is_moving(const struct metadata_partition *p)
-{
-    return p->adding_count > 0 || p->removing_count > 0;
-}
-
 /* ---- health.c ---- */
 
 bool balance_has_lost_replica(const struct balance_survey *s, const struct metadata_partition *p);

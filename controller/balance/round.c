@@ -217,7 +217,7 @@ static bool maybe_begin(struct round *r, const struct balance_move *move)
     const struct metadata_topic *topic = metadata_topic_by_id(r->in->image, move->topic_id);
     struct balance_partition p = {topic, move->index,
                                   topic == NULL ? NULL : metadata_partition(topic, move->index)};
-    if (p.state == NULL || balance_is_moving(p.state) ||
+    if (p.state == NULL || metadata_is_reassigning(p.state) ||
         !metadata_ids_equal(metadata_replicas(p.state), move->origin) ||
         !is_needed(r, p.state, move) || !reserve_space(r, p, move)) {
         return false;

@@ -41,7 +41,7 @@ static void begin(const struct decide_input *in, const struct balance_step *step
     const struct metadata_partition *p =
         topic == NULL ? NULL : metadata_partition(topic, step->index);
     struct metadata_ids adding = decide_ids_without(in->arena, step->target, step->origin);
-    if (p == NULL || p->leader == METADATA_NO_LEADER || balance_is_moving(p) ||
+    if (p == NULL || p->leader == METADATA_NO_LEADER || metadata_is_reassigning(p) ||
         !metadata_ids_equal(metadata_replicas(p), step->origin) || !can_receive(in, adding) ||
         !balance_is_enabled(in->settings, in->image)) {
         return;
@@ -126,7 +126,7 @@ static void finish(const struct decide_input *in, const struct balance_step *ste
         return;
     }
     const struct metadata_partition *p = move.partition;
-    if (p != NULL && p->leader != METADATA_NO_LEADER && !balance_is_moving(p) &&
+    if (p != NULL && p->leader != METADATA_NO_LEADER && !metadata_is_reassigning(p) &&
         metadata_ids_equal(metadata_replicas(p), metadata_list_ids(&move.target))) {
         struct decide_change change = decide_change_begin(move.topic, move.index, p);
         change.election = DECIDE_ELECT_PREFERRED;

@@ -122,9 +122,6 @@ void decide_elect_leaderless(const struct decide_input *in, int32_t joining, siz
 struct metadata_ids decide_ids_without(struct arena *arena, struct metadata_ids ids,
                                        struct metadata_ids without);
 
-/* Every member of `part` is in `whole`. */
-bool decide_ids_within(struct metadata_ids part, struct metadata_ids whole);
-
 /* The directory a new replica on that broker gets: its only one, or unassigned (KIP-858). */
 struct uuid decide_new_directory(const struct metadata_image *image, int32_t broker_id);
 

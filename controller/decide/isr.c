@@ -49,7 +49,7 @@ static bool is_possible(const struct metadata_partition *p, struct metadata_ids 
             return false;
         }
     }
-    if (!decide_ids_within(isr, metadata_replicas(p)) || !metadata_ids_contain(isr, p->leader)) {
+    if (!metadata_ids_within(isr, metadata_replicas(p)) || !metadata_ids_contain(isr, p->leader)) {
         return false;
     }
     if (recovery != METADATA_RECOVERED && recovery != METADATA_RECOVERING) {

@@ -58,11 +58,6 @@ static struct metadata_ids common(struct arena *arena, struct metadata_ids ids,
     return decide_ids_without(arena, ids, decide_ids_without(arena, ids, with));
 }
 
-static bool is_moving(const struct metadata_partition *p)
-{
-    return p->adding_count > 0 || p->removing_count > 0;
-}
-
 /* ---- one partition ---- */
 
 /* Replicas that leave at once delete their logs, so enough that have everything must stay. Without
@@ -74,8 +69,8 @@ static enum err leave_out(const struct decide_input *in, struct decide_change *c
     change->isr = common(in->arena, change->isr, change->replicas);
     size_t complete =
         change->isr.count + common(in->arena, metadata_elr(p), change->replicas).count;
-    bool keeps_one =
-        p->isr_count > 0 ? complete > 0 : decide_ids_within(metadata_replicas(p), change->replicas);
+    bool keeps_one = p->isr_count > 0 ? complete > 0
+                                      : metadata_ids_within(metadata_replicas(p), change->replicas);
     if (keeps_one && change->isr.count == p->isr_count) {
         return ERR_NONE;
     }
@@ -122,7 +117,7 @@ static enum err build(const struct decide_input *in, const struct decide_change 
 static enum err cancel(const struct decide_input *in, struct decide_change *change,
                        struct decision *out, struct slice *why)
 {
-    if (!is_moving(change->partition)) {
+    if (!metadata_is_reassigning(change->partition)) {
         return ERR_NO_REASSIGNMENT_IN_PROGRESS;
     }
     change->replicas = decide_ids_without(in->arena, change->replicas, change->adding);
@@ -349,7 +344,7 @@ static void list_named(const struct decide_input *in,
         for (int32_t i = 0; i < wanted->partition_indexes_count; i++) {
             int32_t index = wanted->partition_indexes[i];
             const struct metadata_partition *p = metadata_partition(topic, index);
-            if (p != NULL && is_moving(p)) {
+            if (p != NULL && metadata_is_reassigning(p)) {
                 tell(in->arena, index, p, &result->partitions[result->partitions_count++]);
             }
         }

@@ -64,18 +64,13 @@ static int64_t newest_version(const struct metadata_image *image)
     return max_i64(lease_of(image, ROLE_BROKER, 0).version, lease_of(image, ROLE_VOTER, 0).version);
 }
 
-/* Settings of brokers may be written back to ZooKeeper. `craft migrate` has its own reservation. */
-static bool is_migrating(const struct metadata_image *image)
-{
-    enum metadata_stage stage = metadata_migration_stage(image);
-    return stage != METADATA_STAGE_NONE && stage != METADATA_STAGE_FINALIZED;
-}
-
 void decide_describe_stop_leases(const struct metadata_image *image, int64_t now_ms,
                                  struct arena *arena,
                                  struct wire_describe_brokers_response *response)
 {
-    response->stop_lease_version = is_migrating(image) ? -1 : newest_version(image);
+    /* Settings of brokers may be written back to ZooKeeper. `craft migrate` has its own
+     * reservation. */
+    response->stop_lease_version = metadata_awaits_finalize(image) ? -1 : newest_version(image);
     response->stop_leases =
         wire_new_array(&wire_msg_describe_brokers_response_stop_leases, arena, ROLES);
     for (enum role role = ROLE_BROKER; role < ROLES; role++) {
@@ -97,7 +92,7 @@ void decide_reserve_stop(const struct decide_input *in,
     struct wire_reserve_stop_response *response =
         wire_new(&wire_msg_reserve_stop_response, in->arena);
     out->response = response;
-    if (is_migrating(in->image)) {
+    if (metadata_awaits_finalize(in->image)) {
         response->error_code = ERR_POLICY_VIOLATION;
         response->error_message = slice_str("The migration from ZooKeeper is not finalized.");
         return;

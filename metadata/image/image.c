@@ -227,7 +227,11 @@ const struct metadata_config_resource *metadata_config_resource(const struct met
 struct slice metadata_config_get(const struct metadata_image *image, int8_t type,
                                  struct slice resource, struct slice name)
 {
-    const struct metadata_config_resource *r = metadata_config_resource(image, type, resource);
+    return metadata_config_value(metadata_config_resource(image, type, resource), name);
+}
+
+struct slice metadata_config_value(const struct metadata_config_resource *r, struct slice name)
+{
     size_t low = 0;
     size_t high = r == NULL ? 0 : r->count;
     while (low < high) {

@@ -154,6 +154,14 @@ struct uuid metadata_directory_of(const struct metadata_image *image,
                                   const struct metadata_partition *p, int32_t broker_id);
 
 bool metadata_ids_contain(struct metadata_ids ids, int32_t id);
+
+/* Every member of `part` is in `whole`. */
+bool metadata_ids_within(struct metadata_ids part, struct metadata_ids whole);
+
+static inline bool metadata_is_reassigning(const struct metadata_partition *p)
+{
+    return p->adding_count > 0 || p->removing_count > 0;
+}
 bool metadata_ids_equal(struct metadata_ids a, struct metadata_ids b);
 
 size_t metadata_topic_count(const struct metadata_image *image);
@@ -231,6 +239,9 @@ const struct metadata_config_resource *metadata_config_resource(const struct met
 /* The value, or the null slice. */
 struct slice metadata_config_get(const struct metadata_image *image, int8_t type,
                                  struct slice resource, struct slice name);
+
+/* The same of a resource, which may be NULL. */
+struct slice metadata_config_value(const struct metadata_config_resource *r, struct slice name);
 
 struct metadata_iter metadata_configs(const struct metadata_image *image); /* by type, name */
 const struct metadata_config_resource *metadata_config_next(struct metadata_iter *it);

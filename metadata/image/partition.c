@@ -158,6 +158,16 @@ bool metadata_ids_contain(struct metadata_ids ids, int32_t id)
     return false;
 }
 
+bool metadata_ids_within(struct metadata_ids part, struct metadata_ids whole)
+{
+    for (size_t i = 0; i < part.count; i++) {
+        if (!metadata_ids_contain(whole, part.items[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool metadata_ids_equal(struct metadata_ids a, struct metadata_ids b)
 {
     return a.count == b.count &&

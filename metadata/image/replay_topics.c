@@ -102,16 +102,6 @@ static bool ids_valid(struct metadata_ids ids)
     return ids.count <= METADATA_REPLICAS_MAX;
 }
 
-static bool ids_within(struct metadata_ids ids, struct metadata_ids all)
-{
-    for (size_t i = 0; i < ids.count; i++) {
-        if (!metadata_ids_contain(all, ids.items[i])) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static bool tail_valid(const struct metadata_partition_record *s)
 {
     for (const struct metadata_field *f = metadata_partition_tail; f->name != NULL; f++) {
@@ -131,11 +121,12 @@ static enum err check_state(struct metadata_delta *d, const struct place *at,
         return fail_at(d, at, "its replicas are none, too many, negative or doubled");
     }
     if (!metadata_ids_equal(s->isr, s->replicas) &&
-        (!ids_valid(s->isr) || !ids_within(s->isr, s->replicas))) {
+        (!ids_valid(s->isr) || !metadata_ids_within(s->isr, s->replicas))) {
         return fail_at(d, at, "its ISR is not a subset of its replicas");
     }
-    if (!ids_valid(s->adding_replicas) || !ids_within(s->adding_replicas, s->replicas) ||
-        !ids_valid(s->removing_replicas) || !ids_within(s->removing_replicas, s->replicas)) {
+    if (!ids_valid(s->adding_replicas) || !metadata_ids_within(s->adding_replicas, s->replicas) ||
+        !ids_valid(s->removing_replicas) ||
+        !metadata_ids_within(s->removing_replicas, s->replicas)) {
         return fail_at(d, at, "its adding or removing replicas are not a subset of its replicas");
     }
     if (!ids_valid(s->elr) || !ids_valid(s->last_known_elr) || !tail_valid(s)) {

@@ -80,18 +80,13 @@ static bool is_not_preferred(const struct metadata_partition *p)
     return p->leader != METADATA_NO_LEADER && p->leader != metadata_replicas(p).items[0];
 }
 
-static bool is_reassigning(const struct metadata_partition *p)
-{
-    return p->adding_count > 0 || p->removing_count > 0;
-}
-
 static const struct {
     int64_t id;
     bool (*holds)(const struct metadata_partition *p);
 } conditions[] = {
     {METADATA_SET_NO_LEADER, has_no_leader},
     {METADATA_SET_NOT_PREFERRED, is_not_preferred},
-    {METADATA_SET_REASSIGNING, is_reassigning},
+    {METADATA_SET_REASSIGNING, metadata_is_reassigning},
 };
 
 void metadata_sets_update(struct metadata_delta *d, uint64_t member,

@@ -43,6 +43,16 @@ const struct metadata_token *metadata_token_next(struct metadata_iter *it)
     return next(it);
 }
 
+bool metadata_token_belongs_to(const struct metadata_token *token, struct slice who)
+{
+    for (size_t i = 0; i < token->record.renewers.count; i++) {
+        if (slice_eq(token->record.renewers.items[i], who)) {
+            return true;
+        }
+    }
+    return slice_eq(token->record.owner, who) || slice_eq(token->record.requester, who);
+}
+
 size_t metadata_token_count(const struct metadata_image *image)
 {
     return image->tokens.count;

@@ -35,6 +35,9 @@ struct metadata_iter metadata_tokens(const struct metadata_image *image); /* by 
 const struct metadata_token *metadata_token_next(struct metadata_iter *it);
 size_t metadata_token_count(const struct metadata_image *image);
 
+/* Is that principal its owner, its requester or one of its renewers? */
+bool metadata_token_belongs_to(const struct metadata_token *token, struct slice who);
+
 /* For an index of tokens. Calls visit(arg, before, after) for each struct metadata_token in which
  * the image differs from `seen`, with NULL where one has none, and makes `seen` the image's tokens.
  * The cost follows the differences. `seen` is zero at first; pmap_fini() it in the end. */

@@ -14,16 +14,6 @@ static json_t *with_config(json_t *take_config)
     return json_pack("{s:i, s:o}", "version", 1, "config", take_config);
 }
 
-static struct slice value_of(const struct metadata_config_resource *resource, struct slice name)
-{
-    for (size_t i = 0; resource != NULL && i < resource->count; i++) {
-        if (slice_eq(resource->entries[i].name, name)) {
-            return resource->entries[i].value;
-        }
-    }
-    return SLICE_NULL;
-}
-
 /* A release is at least as new as its protocol version. Tiered storage never goes back. */
 static bool was_added_by(const char *protocol_version, const char *name)
 {
@@ -70,10 +60,10 @@ static void name_newer_settings(struct writing *w, const char *path, json_t *con
 static void split_time_difference(json_t *config, const struct metadata_config_resource *after,
                                   const struct migrate_time_limits *names)
 {
-    struct slice values[] = {value_of(after, slice_str(names->bounds[0])),
-                             value_of(after, slice_str(names->bounds[1]))};
+    struct slice values[] = {metadata_config_value(after, slice_str(names->bounds[0])),
+                             metadata_config_value(after, slice_str(names->bounds[1]))};
     if ((!slice_is_null(values[0]) && !slice_is_null(values[1])) ||
-        !slice_is_null(value_of(after, slice_str(names->difference))) ||
+        !slice_is_null(metadata_config_value(after, slice_str(names->difference))) ||
         json_object_del(config, names->difference) != 0) {
         return;
     }
@@ -90,14 +80,14 @@ static void change_settings(struct writing *w, const char *path, json_t *config,
 {
     for (size_t i = 0; sides[0] != NULL && i < sides[0]->count; i++) {
         struct slice name = sides[0]->entries[i].name;
-        if (slice_is_null(value_of(sides[1], name))) {
+        if (slice_is_null(metadata_config_value(sides[1], name))) {
             json_object_del(config, arena_str(&w->arena, name));
         }
     }
     for (size_t i = 0; sides[1] != NULL && i < sides[1]->count; i++) {
         const struct metadata_config_entry *entry = &sides[1]->entries[i];
         const char *name = arena_str(&w->arena, entry->name);
-        if (slice_eq(entry->value, value_of(sides[0], entry->name))) {
+        if (slice_eq(entry->value, metadata_config_value(sides[0], entry->name))) {
             continue;
         }
         if (sides[1]->key.type == METADATA_CONFIG_BROKER &&

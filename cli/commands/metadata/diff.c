@@ -128,25 +128,15 @@ static void see_partition(void *arg, const struct metadata_partition_diff *diff)
          diff->after == NULL ? NULL : partition_record(d, d->after, diff));
 }
 
-/* The value of a key, or null. */
-static struct slice value_of(const struct metadata_config_resource *resource, struct slice name)
-{
-    for (size_t i = 0; resource != NULL && i < resource->count; i++) {
-        if (slice_eq(resource->entries[i].name, name)) {
-            return resource->entries[i].value;
-        }
-    }
-    return SLICE_NULL;
-}
-
 static void tell_config(struct diff *d, const struct metadata_config_resource *before,
                         const struct metadata_config_resource *after, struct slice name)
 {
     struct metadata_config_key key = (before != NULL ? before : after)->key;
-    struct metadata_record a = {.type = METADATA_RECORD_CONFIG,
-                                .config = {key.type, key.name, name, value_of(before, name)}};
+    struct metadata_record a = {
+        .type = METADATA_RECORD_CONFIG,
+        .config = {key.type, key.name, name, metadata_config_value(before, name)}};
     struct metadata_record b = a;
-    b.config.value = value_of(after, name);
+    b.config.value = metadata_config_value(after, name);
     if (slice_eq(a.config.value, b.config.value)) {
         return;
     }
@@ -167,7 +157,7 @@ static void see_config(void *arg, const struct metadata_config_resource *before,
         tell_config(arg, before, after, before->entries[i].name);
     }
     for (size_t i = 0; after != NULL && i < after->count; i++) {
-        if (slice_is_null(value_of(before, after->entries[i].name))) {
+        if (slice_is_null(metadata_config_value(before, after->entries[i].name))) {
             tell_config(arg, before, after, after->entries[i].name);
         }
     }

@@ -96,7 +96,7 @@ static bool is_origin(struct world *w, struct metadata_ids replicas, struct meta
                       struct metadata_ids adding)
 {
     struct metadata_ids origin = decide_ids_without(&w->arena, now, adding);
-    return origin.count == replicas.count && decide_ids_within(origin, replicas);
+    return origin.count == replicas.count && metadata_ids_within(origin, replicas);
 }
 
 /* Some brokers in random order; how many. */
