@@ -64,11 +64,6 @@ void buf_put_varint(struct buf *b, int32_t v)
     buf_put_base128(b, ((uint32_t)v << 1) ^ (uint32_t)(v >> 31));
 }
 
-void buf_put_varlong(struct buf *b, int64_t v)
-{
-    buf_put_base128(b, ((uint64_t)v << 1) ^ (uint64_t)(v >> 63));
-}
-
 void buf_printf(struct buf *b, const char *fmt, ...)
 {
     va_list args;

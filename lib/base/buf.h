@@ -99,7 +99,6 @@ static inline void buf_put_uvarint(struct buf *b, uint32_t v)
 }
 
 void buf_put_varint(struct buf *b, int32_t v);
-void buf_put_varlong(struct buf *b, int64_t v);
 
 /* Appends formatted text without a NUL. */
 void buf_printf(struct buf *b, const char *fmt, ...) PRINTF_LIKE(2, 3);

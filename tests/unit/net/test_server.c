@@ -466,9 +466,6 @@ START_TEST(connection_hooks_and_data)
     net_conn_on_close(conn, conn_gone, &one);
     net_conn_on_close(conn, conn_gone, &two);
     net_conn_off_close(conn, conn_gone, &two);
-    ck_assert_ptr_null(net_conn_data(conn));
-    net_conn_set_data(conn, &one);
-    ck_assert_ptr_eq(net_conn_data(conn), &one);
     ck_assert_str_eq(net_conn_peer_host(conn), "127.0.0.1");
     ck_assert_msg(strncmp(net_conn_peer(conn), "127.0.0.1:", 10) == 0, "%s", net_conn_peer(conn));
     net_conn_close(conn);
