@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/text.h"
 #include "daemon/settings/jvm_options.h"
 #include "daemon/settings/providers.h"
 #include "metadata/settings/file.h"
@@ -28,9 +29,8 @@ struct reading_file {
 
 static bool is_named(struct slice key, const char *name)
 {
-    size_t len = strlen(name);
-    return name[len - 1] == '.' ? key.len > len && memcmp(key.data, name, len) == 0
-                                : slice_eq_str(key, name);
+    return text_ends(slice_str(name), ".") ? text_behind(key, name).len > 0
+                                           : slice_eq_str(key, name);
 }
 
 static void find(const struct reading_file *r, enum migrate_severity severity, struct slice key,

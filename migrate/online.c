@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
 #include "metadata/metadata.h"
 #include "migrate/tree/doc.h"
 
@@ -35,10 +36,9 @@ static void find_absent(const struct migrate_tree *tree, const struct metadata_p
 
 static void find_without_id(const struct migrate_tree *tree, struct migrate_findings *findings)
 {
-    static const char field[] = "\"topic_id\"";
     const struct migrate_znode *topics = migrate_tree_at(tree, "/brokers/topics");
     for (const struct migrate_znode *t = migrate_first(topics); t != NULL; t = t->next) {
-        if (memmem(t->data.data, t->data.len, field, strlen(field)) == NULL) {
+        if (!text_has(t->data, "\"topic_id\"")) {
             migrate_find(findings, MIGRATE_STOP, t->path,
                          "the topic has no id, which ends Apache Kafka's migration. A broker that "
                          "becomes the controller with inter.broker.protocol.version=" BRIDGE

@@ -1,6 +1,7 @@
 /* See principals.h. */
 #include "migrate/principals.h"
 
+#include "base/text.h"
 #include "metadata/settings/rows.h"
 #include "migrate/tree/support.h"
 #include "security/acl/groups.h"
@@ -22,13 +23,13 @@ static bool has_setting(const struct migrate_broker *broker, const char *name)
 
 static bool is_group(struct slice principal)
 {
-    return !slice_is_null(acl_principal_name(principal, ACL_GROUP_PREFIX));
+    return !slice_is_null(text_behind(principal, ACL_GROUP_PREFIX));
 }
 
 /* A name with '=' is taken for the subject of a certificate. */
 static bool is_misspelled_user(struct slice principal)
 {
-    struct slice name = acl_principal_name(principal, ACL_USER_PREFIX);
+    struct slice name = text_behind(principal, ACL_USER_PREFIX);
     return name.len > 0 && !sasl_ldap_is_name(name) && memchr(name.data, '=', name.len) == NULL &&
            !slice_eq_str(principal, METADATA_ACL_EVERYBODY) &&
            !slice_eq_str(principal, SECURITY_ANONYMOUS);

@@ -5,6 +5,7 @@
 #include <jansson.h>
 
 #include "base/system.h"
+#include "base/text.h"
 #include "metadata/metadata.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
@@ -182,7 +183,7 @@ static bool uses(const struct wire_describe_configs_response_results_configs *en
     struct slice used;
     return find_value(entry, source, &used) &&
            (slice_is_null(used) || slice_eq(settings_trim(used), settings_trim(stored)) ||
-            memmem(stored.data, stored.len, "${", 2) != NULL);
+            text_has(stored, "${"));
 }
 
 void migrate_check_stored(const struct migrate_broker *broker,

@@ -1,5 +1,6 @@
 /* DescribeAcls: from the newest image. */
 #include "base/grow.h"
+#include "base/text.h"
 #include "broker/api/api.h"
 #include "security/acl/groups.h"
 #include "security/acl/guard.h"
@@ -33,7 +34,7 @@ void broker_api_describe_acls(void *arg, struct net_request *req)
 {
     struct broker *broker = arg;
     const struct wire_describe_acls_request *request = req->body;
-    struct slice member = acl_principal_name(request->principal_filter, ACL_GROUPS_OF_PREFIX);
+    struct slice member = text_behind(request->principal_filter, ACL_GROUPS_OF_PREFIX);
     struct wire_describe_acls_response response;
     wire_init(wire_response(WIRE_API_DESCRIBE_ACLS), &response);
     if (broker->guard->authorizer == NULL) {

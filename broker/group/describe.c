@@ -1,4 +1,5 @@
 /* DescribeGroups and ListGroups. */
+#include "base/text.h"
 #include "broker/group/type.h"
 
 enum { DESCRIBE_V_NOT_FOUND = 6 }; /* KIP-1043 */
@@ -71,14 +72,7 @@ void group_shard_describe(const struct group_shard *shard, struct slice group_id
 /* Case-insensitive, spaces around the filter ignored, as Kafka does. */
 static bool names(struct slice filter, const char *name)
 {
-    while (filter.len > 0 && filter.data[0] == ' ') {
-        filter = slice_of(filter.data + 1, filter.len - 1);
-    }
-    while (filter.len > 0 && filter.data[filter.len - 1] == ' ') {
-        filter.len--;
-    }
-    return filter.len == strlen(name) &&
-           strncasecmp((const char *)filter.data, name, filter.len) == 0;
+    return text_eq_any_case(text_strip(filter, " "), slice_str(name));
 }
 
 /* No filter lets everything pass. */

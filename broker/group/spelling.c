@@ -6,8 +6,7 @@
 
 bool group_id_has_two_spellings(struct slice id)
 {
-    return id.len > 0 && (!text_is_utf8(id) || memmem(id.data, id.len, TEXT_REPLACEMENT,
-                                                      strlen(TEXT_REPLACEMENT)) != NULL);
+    return !text_is_utf8(id) || text_has(id, TEXT_REPLACEMENT);
 }
 
 static struct slice replaced(struct slice id, struct buf *scratch)

@@ -1,6 +1,7 @@
 /* See security.h. */
 #include "broker/mirroring/security.h"
 
+#include "base/text.h"
 #include "metadata/settings/addresses.h"
 #include "metadata/settings/lines.h"
 #include "net/client/tokens.h"
@@ -47,8 +48,7 @@ static enum err check_no_files(const struct sasl_login_from *from, struct buf *w
 {
     bool has_file = from->endpoint != NULL && strncmp(from->endpoint, "http", strlen("http")) != 0;
     for (size_t i = 0; i < from->entry->count; i++) {
-        struct slice name = from->entry->options[i].name;
-        has_file |= memmem(name.data, name.len, ".location", strlen(".location")) != NULL;
+        has_file |= text_has(from->entry->options[i].name, ".location");
     }
     return has_file ? REFUSE(why, "a mirror's SASL settings must not name a file") : ERR_NONE;
 }

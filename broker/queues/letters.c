@@ -9,6 +9,7 @@
  * A letter goes, uncompressed, to the partition with its record's number, modulo the topic's count.
  * A failed write is retried every second. If the topic refuses a letter's timestamp because the
  * clocks of two brokers differ, letters are written without one. */
+#include "base/text.h"
 #include "broker/clock.h"
 #include "broker/share/letters.h"
 
@@ -279,9 +280,7 @@ static enum queue_letter_failure check_topic(struct broker *broker, struct slice
 {
     struct settings_view view = broker_settings_view(broker);
     const char *prefix = settings_str(broker->settings, "errors.deadletterqueue.topic.name.prefix");
-    size_t len = prefix == NULL ? 0 : strlen(prefix);
-    if (broker_topic_is_internal(name) ||
-        (len > 0 && (name.len < len || memcmp(name.data, prefix, len) != 0))) {
+    if (broker_topic_is_internal(name) || (prefix != NULL && !text_begins(name, prefix))) {
         return QUEUE_LETTER_TOPIC_PREFIX;
     }
     if (metadata_topic_by_name(broker->image, name) != NULL) {

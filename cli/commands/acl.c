@@ -336,7 +336,7 @@ static struct acl_groups *query_groups(struct cli *cli, struct metadata_acl_filt
 {
     bool has_groups = false;
     for (int32_t i = 0; i < all->count; i++) {
-        has_groups |= !slice_is_null(acl_principal_name(all->items[i].principal, ACL_GROUP_PREFIX));
+        has_groups |= !slice_is_null(text_behind(all->items[i].principal, ACL_GROUP_PREFIX));
     }
     if (!has_groups) {
         return NULL;

@@ -35,13 +35,11 @@ struct lines {
 /* False: there is none, or the last one has no end. */
 static bool next_line(struct lines *lines, struct slice *out)
 {
-    const uint8_t *end =
-        lines->rest.len == 0 ? NULL : memchr(lines->rest.data, '\n', lines->rest.len);
-    if (end == NULL) {
+    struct slice rest;
+    if (!text_split(lines->rest, '\n', out, &rest)) {
         return false;
     }
-    *out = slice_of(lines->rest.data, (size_t)(end - lines->rest.data));
-    lines->rest = slice_of(end + 1, lines->rest.len - out->len - 1);
+    lines->rest = rest;
     lines->number++;
     return true;
 }
@@ -49,16 +47,11 @@ static bool next_line(struct lines *lines, struct slice *out)
 /* "name=" and then everything up to the next space, which is taken, or the end. */
 static bool take_value(struct slice *line, const char *name, struct slice *out)
 {
-    size_t len = strlen(name);
-    if (line->len < len || memcmp(line->data, name, len) != 0) {
+    struct slice rest = text_behind(*line, name);
+    if (!text_item(&rest, ' ', out)) {
         return false;
     }
-    struct slice rest = slice_of(line->data + len, line->len - len);
-    const uint8_t *space = rest.len == 0 ? NULL : memchr(rest.data, ' ', rest.len);
-    size_t used = space == NULL ? rest.len : (size_t)(space - rest.data);
-    *out = slice_of(rest.data, used);
-    *line =
-        space == NULL ? slice_of(rest.data + used, 0) : slice_of(space + 1, rest.len - used - 1);
+    *line = slice_is_null(rest) ? slice_of(out->data + out->len, 0) : rest;
     return true;
 }
 
@@ -93,12 +86,8 @@ static bool take_cluster_id(struct slice *line, struct slice *out)
 
 static bool read_head(struct slice line, struct head *out)
 {
-    size_t len = strlen(HEAD);
-    if (line.len < len || memcmp(line.data, HEAD, len) != 0) {
-        return false;
-    }
-    struct slice rest = slice_of(line.data + len, line.len - len);
-    return take_cluster_id(&rest, &out->cluster_id) &&
+    struct slice rest = text_behind(line, HEAD);
+    return !slice_is_null(rest) && take_cluster_id(&rest, &out->cluster_id) &&
            take_number(&rest, "offset=", INT64_MAX - 1, &out->offset) &&
            take_number(&rest, "epoch=", INT32_MAX, &out->epoch) &&
            take_number(&rest, "timestampMs=", INT64_MAX, &out->timestamp_ms) && rest.len == 0;

@@ -1,8 +1,6 @@
 /* See client_settings.h. */
 #include "cli/kafka/client_settings.h"
 
-#include <strings.h>
-
 #include "base/text.h"
 
 enum { DELIVERY_TIMEOUT_MS = CLIENT_RECORDS_TIMEOUT_S * 1000 };
@@ -53,10 +51,9 @@ static void check_assignor(const struct properties *p)
 {
     struct slice protocol = properties_get(p, "group.protocol", "classic");
     struct slice list = properties_get(p, "partition.assignment.strategy", "");
-    cli_require(p->cli,
-                protocol.len == 7 && strncasecmp((const char *)protocol.data, "classic", 7) == 0,
+    cli_require(p->cli, text_eq_any_case(protocol, slice_str("classic")),
                 "group.protocol=%.*s is not supported, only classic", SLICE_ARG(protocol));
-    cli_require(p->cli, list.len == 0 || memmem(list.data, list.len, "RangeAssignor", 13) != NULL,
+    cli_require(p->cli, list.len == 0 || text_has(list, "RangeAssignor"),
                 "partition.assignment.strategy=%.*s is not supported, only "
                 "org.apache.kafka.clients.consumer.RangeAssignor",
                 SLICE_ARG(list));

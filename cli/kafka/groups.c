@@ -1,7 +1,7 @@
 /* kafka-groups: lists the groups of all types. */
 #include <stdio.h>
-#include <strings.h>
 
+#include "base/text.h"
 #include "cli/client/admin/groups.h"
 #include "cli/kafka/tool.h"
 
@@ -14,8 +14,7 @@ static const char *const types[] = {"Classic", "Consumer", "Share", "Streams"};
 static const char *type_of(struct slice name)
 {
     for (size_t i = 0; i < ARRAY_LEN(types); i++) {
-        if (name.len == strlen(types[i]) &&
-            strncasecmp((const char *)name.data, types[i], name.len) == 0) {
+        if (text_eq_any_case(name, slice_str(types[i]))) {
             return types[i];
         }
     }

@@ -1,4 +1,5 @@
 /* The image: its life, and looking things up in it. */
+#include "base/text.h"
 #include "metadata/image/private.h"
 
 #include "base/mem.h"
@@ -152,10 +153,7 @@ const struct metadata_endpoint *metadata_endpoint_find(struct metadata_endpoints
                                                        struct slice listener)
 {
     for (size_t i = 0; i < endpoints.count; i++) {
-        struct slice name = endpoints.items[i].name;
-        if (name.len == listener.len &&
-            (name.len == 0 ||
-             strncasecmp((const char *)name.data, (const char *)listener.data, name.len) == 0)) {
+        if (text_eq_any_case(endpoints.items[i].name, listener)) {
             return &endpoints.items[i];
         }
     }

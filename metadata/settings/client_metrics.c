@@ -30,13 +30,12 @@ static const char *const selectors[CLIENT_SELECTORS] = {
 /* The selector of "selector=regex", or CLIENT_SELECTORS. Kafka allows no second equals sign. */
 static int split_item(struct slice item, struct slice *regex)
 {
-    const uint8_t *sign = memchr(item.data, '=', item.len);
-    if (sign == NULL || sign != memrchr(item.data, '=', item.len)) {
+    struct slice name;
+    if (!text_split(item, '=', &name, regex) || text_has(*regex, "=")) {
         return CLIENT_SELECTORS;
     }
-    size_t len = (size_t)(sign - item.data);
-    struct slice name = settings_trim(slice_of(item.data, len));
-    *regex = settings_trim(slice_of(sign + 1, item.len - len - 1));
+    name = settings_trim(name);
+    *regex = settings_trim(*regex);
     int at = 0;
     while (at < CLIENT_SELECTORS && slice_cmp(name, slice_str(selectors[at])) != 0) {
         at++;

@@ -54,11 +54,7 @@ static bool read_hex(struct scanner *s, uint32_t *unit)
 {
     *unit = 0;
     for (int i = 0; i < 4; i++) {
-        int c = s->p < s->end ? *s->p : 0;
-        int digit = c >= '0' && c <= '9'   ? c - '0'
-                    : c >= 'a' && c <= 'f' ? c - 'a' + 10
-                    : c >= 'A' && c <= 'F' ? c - 'A' + 10
-                                           : -1;
+        int digit = s->p < s->end ? text_hex_digit(*s->p) : -1;
         if (digit < 0) {
             return false;
         }

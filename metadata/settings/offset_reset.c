@@ -68,13 +68,11 @@ static bool parse_duration(struct slice text, int64_t *ms)
 
 bool settings_parse_offset_reset(struct slice text, struct settings_offset_reset *out)
 {
-    static const char prefix[] = "by_duration:";
-    const size_t prefix_len = sizeof prefix - 1;
+    struct slice duration = text_behind(text, "by_duration:");
     *out = (struct settings_offset_reset){.kind = SETTINGS_RESET_LATEST};
-    if (text.len >= prefix_len && memcmp(text.data, prefix, prefix_len) == 0) {
+    if (!slice_is_null(duration)) {
         out->kind = SETTINGS_RESET_BY_DURATION;
-        return parse_duration(slice_of(text.data + prefix_len, text.len - prefix_len),
-                              &out->duration_ms);
+        return parse_duration(duration, &out->duration_ms);
     }
     if (slice_eq_str(text, "earliest")) {
         out->kind = SETTINGS_RESET_EARLIEST;

@@ -1,6 +1,7 @@
 /* One spelling for each listener name in a node's settings; see settings_spell_listeners(). */
 #include <ctype.h>
 
+#include "base/text.h"
 #include "metadata/settings/lines.h"
 #include "metadata/settings/rows.h"
 
@@ -27,8 +28,7 @@ static struct slice find_spelling(const struct settings *s, struct slice name, b
     for (size_t i = 0; i < ARRAY_LEN(naming); i++) {
         struct slice rest = slice_str(settings_str(s, naming[i]));
         for (struct slice each; next_name(&rest, &each);) {
-            if (each.len == name.len && (!differs || !slice_eq(each, name)) &&
-                strncasecmp((const char *)each.data, (const char *)name.data, name.len) == 0) {
+            if (text_eq_any_case(each, name) && (!differs || !slice_eq(each, name))) {
                 return each;
             }
         }

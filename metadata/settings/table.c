@@ -1,4 +1,5 @@
 /* Looking settings up in the tables, and judging values that come from clients. */
+#include "base/text.h"
 #include "metadata/settings/rows.h"
 
 #include "base/spelling.h"
@@ -46,29 +47,19 @@ const struct setting *settings_find(enum settings_scope scope, struct slice name
     return NULL;
 }
 
-static bool has_prefix(struct slice name, const char *prefix)
-{
-    return name.len > strlen(prefix) && memcmp(name.data, prefix, strlen(prefix)) == 0;
-}
-
 const struct setting *settings_find_prefixed(enum settings_scope scope, struct slice name)
 {
-    static const char listener[] = "listener.name.";
     const struct setting *row = settings_find(scope, name);
     if (row != NULL || scope != SETTINGS_SERVER) {
         return row;
     }
-    if (has_prefix(name, "config.providers.")) {
+    if (text_behind(name, "config.providers.").len > 0) {
         return settings_find(scope, slice_str("config.providers"));
     }
-    size_t at = sizeof listener - 1;
-    for (int parts = 0; parts < 2 && row == NULL && has_prefix(name, listener); parts++) {
-        const uint8_t *dot = memchr(name.data + at, '.', name.len - at);
-        if (dot == NULL) {
-            return NULL;
-        }
-        at = (size_t)(dot - name.data) + 1;
-        row = settings_find(scope, slice_of(name.data + at, name.len - at));
+    struct slice rest = text_behind(name, "listener.name.");
+    struct slice part;
+    for (int parts = 0; parts < 2 && row == NULL && text_split(rest, '.', &part, &rest); parts++) {
+        row = settings_find(scope, rest);
     }
     return row;
 }

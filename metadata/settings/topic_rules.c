@@ -72,9 +72,10 @@ static const char *check_configs(struct slice rule, const struct topic_change *c
 {
     struct slice item;
     while (settings_next_item(&rule, &item)) {
-        size_t at = (size_t)((const uint8_t *)memchr(item.data, '=', item.len) - item.data);
-        struct slice name = settings_trim(slice_of(item.data, at));
-        struct slice range = slice_of(item.data + at + 1, item.len - at - 1);
+        struct slice name;
+        struct slice range;
+        (void)text_split(item, '=', &name, &range);
+        name = settings_trim(name);
         for (size_t i = 0; i < change->config_count; i++) {
             const struct metadata_config_record *config = &change->configs[i].config;
             if (slice_eq(config->name, name) && !slice_is_null(config->value) &&

@@ -112,8 +112,7 @@ static bool list_has(const char *list, struct slice wanted)
 {
     struct slice item;
     for (struct slice rest = slice_str(list); settings_next_item(&rest, &item);) {
-        if (item.len == wanted.len &&
-            strncasecmp((const char *)item.data, (const char *)wanted.data, item.len) == 0) {
+        if (text_eq_any_case(item, wanted)) {
             return true;
         }
     }

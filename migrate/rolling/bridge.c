@@ -1,5 +1,6 @@
 /* The order of the steps: read, claim, then what the stage needs; see bridge.h. */
 #include "base/mem.h"
+#include "base/text.h"
 #include "migrate/rolling/private.h"
 
 enum { CONFLICTS_MAX = 20, PROBLEMS_MAX = 20 };
@@ -7,9 +8,9 @@ enum { CONFLICTS_MAX = 20, PROBLEMS_MAX = 20 };
 static void on_changed(void *arg, struct slice path)
 {
     struct migrate_bridge *b = arg;
-    struct slice rest = bridge_behind(path, "/brokers/topics/");
-    rest = slice_is_null(rest) ? bridge_behind(path, "/config/topics/") : rest;
-    rest = slice_is_null(rest) ? bridge_behind(path, "/admin/delete_topics/") : rest;
+    struct slice rest = text_behind(path, "/brokers/topics/");
+    rest = slice_is_null(rest) ? text_behind(path, "/config/topics/") : rest;
+    rest = slice_is_null(rest) ? text_behind(path, "/admin/delete_topics/") : rest;
     b->must_review = true;
     if (slice_is_null(rest)) {
         b->changed_parts |= bridge_parts_at(path);

@@ -1,5 +1,6 @@
 /* Settings of brokers, users, quotas, ACLs, tokens and producer ids, from ZooKeeper into the log.
  * They change seldom, so each kind is read as a whole and compared. */
+#include "base/text.h"
 #include "migrate/rolling/private.h"
 
 struct comparing {
@@ -142,7 +143,7 @@ unsigned bridge_parts_at(struct slice path)
 {
     for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
         for (const char *const *prefix = parts[i].prefixes; *prefix != NULL; prefix++) {
-            if (!slice_is_null(bridge_behind(path, *prefix))) {
+            if (!slice_is_null(text_behind(path, *prefix))) {
                 return 1U << i;
             }
         }

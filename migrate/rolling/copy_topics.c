@@ -3,6 +3,7 @@
  * Leader epochs are those of Kafka. Partition epochs are the log's own and rise with each change,
  * because an assignment can change while the version of the state znode stays. */
 #include "base/mem.h"
+#include "base/text.h"
 #include "metadata/record/body.h"
 #include "migrate/rolling/private.h"
 #include "migrate/tree/check.h"
@@ -140,7 +141,7 @@ static void bind_id(const struct copying *c, const struct migrate_znode *znode, 
     bool is_derived = uuid_eq(id, migrate_derived_topic_id(znode));
     if (!migrate_topic_id_is_of(c->step->image, id, znode)) {
         step_add(c->step, migrate_topic_binding(id, znode, &c->step->arena));
-    } else if (memmem(znode->data.data, znode->data.len, own.text, strlen(own.text)) != NULL) {
+    } else if (text_has(znode->data, own.text)) {
         return;
     } else if (!is_derived && !metadata_has_private_topic_ids(c->step->image)) {
         migrate_find(c->settings->findings, MIGRATE_STOP, znode->path,

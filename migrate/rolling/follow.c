@@ -1,5 +1,6 @@
 /* The stages FOLLOWING, HANDED_BACK and TAKING_OVER; see bridge.h. */
 #include "base/mem.h"
+#include "base/text.h"
 #include "migrate/rolling/private.h"
 #include "migrate/tree/back.h"
 
@@ -149,7 +150,7 @@ static void fence_leaders(const struct migrate_bridge *b, struct migrate_step *s
             }
             const struct migrate_znode *state =
                 reading_state_znode(&b->mirror.tree, it.topic->name, it.index);
-            if (slice_is_null(bridge_behind(state->data, done))) { /* cheaper than parsing it */
+            if (slice_is_null(text_behind(state->data, done))) { /* cheaper than parsing it */
                 fence_leader(b, step, state);
             }
             if (step->calls.op_count >= BRIDGE_STEP_PARTITIONS) {

@@ -43,15 +43,6 @@ struct migrate_bridge {
     struct map ignored; /* changes since the takeover, which a hand back would undo or apply */
 };
 
-/* The rest of the path; null: it does not begin so. */
-static inline struct slice bridge_behind(struct slice path, const char *prefix)
-{
-    size_t len = strlen(prefix);
-    return path.len >= len && memcmp(path.data, prefix, len) == 0
-               ? slice_of(path.data + len, path.len - len)
-               : SLICE_NULL;
-}
-
 /* The first component of a relative path. */
 static inline struct slice bridge_first_name(struct slice path)
 {

@@ -1,5 +1,6 @@
 /* What the quorum writes to ZooKeeper while it follows: the same as a broker of Apache Kafka 2.1.
  */
+#include "base/text.h"
 #include "migrate/rolling/private.h"
 #include "migrate/tree/back.h"
 #include "migrate/tree/writing.h"
@@ -157,10 +158,10 @@ static void notify_acl(struct migrate_step *step, struct slice resource, bool is
 
 static void notify_change(struct migrate_step *step, const struct migrate_change *change)
 {
-    struct slice entity = bridge_behind(change->path, "/config/");
-    struct slice literal = bridge_behind(change->path, "/kafka-acl/");
-    struct slice prefixed = bridge_behind(change->path, "/kafka-acl-extended/prefixed/");
-    struct slice token = bridge_behind(change->path, "/delegation_token/tokens/");
+    struct slice entity = text_behind(change->path, "/config/");
+    struct slice literal = text_behind(change->path, "/kafka-acl/");
+    struct slice prefixed = text_behind(change->path, "/kafka-acl-extended/prefixed/");
+    struct slice token = text_behind(change->path, "/delegation_token/tokens/");
     if (change->kind != MIGRATE_REMOVE && slice_is_null(change->data)) {
         return; /* a parent */
     }
@@ -180,7 +181,7 @@ static void drop_states(struct migrate_changes *changes)
 {
     size_t kept = 0;
     for (size_t i = 0; i < changes->count; i++) {
-        struct slice rest = bridge_behind(changes->items[i].path, "/brokers/topics/");
+        struct slice rest = text_behind(changes->items[i].path, "/brokers/topics/");
         if (slice_is_null(rest) || bridge_first_name(rest).len == rest.len) {
             changes->items[kept++] = changes->items[i];
         }

@@ -1,4 +1,5 @@
 /* /config/topics and /config/brokers: settings that were changed while the cluster ran. */
+#include "base/text.h"
 #include "migrate/tree/reading.h"
 
 #include "metadata/record/redact.h"
@@ -13,8 +14,7 @@ struct source {
 /* Encrypted passwords are lists of key:value. */
 static bool is_encrypted(struct slice value)
 {
-    static const char mark[] = "encryptedPassword:";
-    return memmem(value.data, value.len, mark, sizeof mark - 1) != NULL;
+    return text_has(value, "encryptedPassword:");
 }
 
 static bool decrypt(struct reading *r, const struct source *from, const char *name,

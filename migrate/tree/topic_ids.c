@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
 #include "migrate/tree/reading.h"
 
 struct uuid migrate_derived_topic_id(const struct migrate_znode *topic)
@@ -12,18 +13,12 @@ struct uuid migrate_derived_topic_id(const struct migrate_znode *topic)
     return reading_id(slice_of(seed, min_size((size_t)len, sizeof seed - 1)));
 }
 
-static bool has_text(const struct migrate_znode *znode, const char *text)
-{
-    return znode->data.len > 0 &&
-           memmem(znode->data.data, znode->data.len, text, strlen(text)) != NULL;
-}
-
 enum migrate_id_verdict migrate_topic_id_verdict(struct uuid id, const struct migrate_znode *topic)
 {
-    if (has_text(topic, uuid_text(id).text) || uuid_eq(id, migrate_derived_topic_id(topic))) {
+    if (text_has(topic->data, uuid_text(id).text) || uuid_eq(id, migrate_derived_topic_id(topic))) {
         return MIGRATE_ID_CURRENT;
     }
-    return migrate_has_topic_id(topic) || has_text(topic, MIGRATE_OWN_ID_FIELD)
+    return migrate_has_topic_id(topic) || text_has(topic->data, MIGRATE_OWN_ID_FIELD)
                ? MIGRATE_ID_OTHER
                : MIGRATE_ID_UNKNOWN;
 }

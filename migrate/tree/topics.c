@@ -1,4 +1,5 @@
 /* /brokers/topics: topics, their partitions, and who has them. */
+#include "base/text.h"
 #include "migrate/tree/reading.h"
 #include "migrate/tree/topic_ids.h"
 
@@ -82,9 +83,7 @@ const struct migrate_znode *reading_state_znode(const struct migrate_tree *tree,
 
 bool migrate_has_topic_id(const struct migrate_znode *topic)
 {
-    static const char field[] = "\"topic_id\"";
-    return topic->data.len > 0 &&
-           memmem(topic->data.data, topic->data.len, field, sizeof field - 1) != NULL;
+    return text_has(topic->data, "\"topic_id\"");
 }
 
 /* Releases before 2.8 gave topics no ids; nor does a controller with an older protocol version. */

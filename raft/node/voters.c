@@ -1,6 +1,7 @@
 /* The KRaftVoters records of the log, as they stand there. The core knows who is a voter; the
  * record also has the listeners and the versions of each, which the next record must repeat. */
 #include "base/mem.h"
+#include "base/text.h"
 #include "raft/node/change.h"
 #include "raft/node/private.h"
 
@@ -85,8 +86,7 @@ static bool endpoint_fits(const struct wire_voters_record_voters_endpoints *endp
 
 bool node_is_listener(struct slice name, const char *listener_name)
 {
-    return listener_name != NULL && name.len == strlen(listener_name) &&
-           (name.len == 0 || strncasecmp((const char *)name.data, listener_name, name.len) == 0);
+    return listener_name != NULL && text_eq_any_case(name, slice_str(listener_name));
 }
 
 const struct wire_voters_record_voters_endpoints *

@@ -1,6 +1,8 @@
 /* Lines of input as records; see lines.h. */
 #include "cli/client/producer/lines.h"
 
+#include "base/text.h"
+
 void lines_fini(struct lines *lines)
 {
     buf_fini(&lines->bytes);
@@ -66,16 +68,13 @@ bool lines_split(const struct lines_format *format, struct slice line, struct sl
         *value = or_null(format, line);
         return true;
     }
-    struct slice separator = format->key_separator;
-    const uint8_t *at =
-        line.len == 0 ? NULL : memmem(line.data, line.len, separator.data, separator.len);
-    if (at == NULL) {
+    struct slice before;
+    struct slice after;
+    if (!text_split_at(line, format->key_separator, &before, &after)) {
         return false;
     }
-    size_t len = (size_t)(at - line.data);
-    size_t rest = len + separator.len;
-    *key = or_null(format, slice_of(line.data, len));
-    *value = or_null(format, slice_of(line.data + rest, line.len - rest));
+    *key = or_null(format, before);
+    *value = or_null(format, after);
     return true;
 }
 

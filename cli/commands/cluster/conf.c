@@ -52,13 +52,7 @@ static const char *find_line(struct slice text, struct arena *arena, const char 
     struct slice name;
     struct slice value;
     while (text_item(&text, '\n', &line)) {
-        const uint8_t *equals = memchr(line.data, '=', line.len);
-        if (equals == NULL) {
-            continue;
-        }
-        name = slice_of(line.data, (size_t)(equals - line.data));
-        value = slice_of(equals + 1, line.len - name.len - 1);
-        if (slice_eq_str(name, key) && skip-- == 0) {
+        if (text_split(line, '=', &name, &value) && slice_eq_str(name, key) && skip-- == 0) {
             return arena_str(arena, value);
         }
     }

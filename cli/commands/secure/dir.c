@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/text.h"
 #include "security/sasl/secret.h"
 #include "security/tls/issue.h"
 #include "store/store.h"
@@ -63,12 +64,10 @@ struct slice secure_read(struct secure_dir *dir, const char *path)
 struct slice secure_read_key(struct secure_dir *dir, struct slice *previous)
 {
     struct slice text = secure_read(dir, secure_path(dir, "ca", ".key"));
-    const uint8_t *line =
-        text.len == 0 ? NULL
-                      : memmem(text.data, text.len, SECURE_PREVIOUS, strlen(SECURE_PREVIOUS));
-    size_t len = line == NULL ? text.len : (size_t)(line - text.data);
-    *previous = slice_of(line, text.len - len);
-    return slice_of(text.data, len);
+    struct slice key;
+    bool has_previous = text_split_at(text, slice_str(SECURE_PREVIOUS), &key, previous);
+    *previous = has_previous ? slice_of(text.data + key.len, text.len - key.len) : SLICE_NULL;
+    return key;
 }
 
 void secure_read_authority(struct secure_dir *dir)

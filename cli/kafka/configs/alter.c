@@ -28,20 +28,20 @@ static void set_change(struct changes *changes, struct slice name, struct slice 
 /* "k=v", "k=[a,b]": the brackets go, but a password keeps every character. */
 static bool read_pair(struct changes *changes, struct slice pair)
 {
-    const uint8_t *equals = pair.len == 0 ? NULL : memchr(pair.data, '=', pair.len);
-    if (equals == NULL) {
+    struct slice name;
+    struct slice given;
+    if (!text_split(pair, '=', &name, &given)) {
         return false;
     }
-    size_t len = (size_t)(equals - pair.data);
-    struct slice name = text_strip(slice_of(pair.data, len), " \t");
+    name = text_strip(name, " \t");
     if (configs_tool_is_credential(name)) {
-        set_change(changes, name, text_strip(slice_of(equals + 1, pair.len - len - 1), " \t"));
+        set_change(changes, name, text_strip(given, " \t"));
         return true;
     }
     struct buf value = {0};
     bool in_brackets = false;
     bool is_good = true;
-    for (const uint8_t *at = equals + 1; at < pair.data + pair.len; at++) {
+    for (const uint8_t *at = given.data; at < pair.data + pair.len; at++) {
         in_brackets = *at == '[' ? true : *at == ']' ? false : in_brackets;
         is_good = is_good && (*at != '=' || in_brackets);
         buf_put(&value, at, strchr("[]", *at) == NULL ? 1 : 0);

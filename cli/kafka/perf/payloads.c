@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/grow.h"
+#include "base/text.h"
 
 static void read_keys(struct payloads *payloads, struct cli *cli)
 {
@@ -44,12 +45,8 @@ static void read_file(struct payloads *payloads, struct cli *cli, const char *pa
         cli_fail(cli, "File does not exist or empty file provided.");
     }
     while (rest.len > 0) {
-        const uint8_t *end = memmem(rest.data, rest.len, delimiter.data, delimiter.len);
-        size_t len = end == NULL ? rest.len : (size_t)(end - rest.data);
-        size_t used = end == NULL ? len : len + delimiter.len;
         payloads->of_file = GROW(&cli->arena, payloads->of_file, payloads->file_count);
-        payloads->of_file[payloads->file_count++] = slice_of(rest.data, len);
-        rest = slice_of(rest.data + used, rest.len - used);
+        (void)text_split_at(rest, delimiter, &payloads->of_file[payloads->file_count++], &rest);
     }
     printf("Number of records read: %zu\n", payloads->file_count);
 }

@@ -5,6 +5,7 @@
 
 #include "base/grow.h"
 #include "base/system.h"
+#include "base/text.h"
 #include "security/sasl/scram_user.h"
 #include "security/sasl/secret.h"
 
@@ -52,13 +53,11 @@ enum err login_scram_read(struct login_scram *scram, const struct login_place *a
     struct jaas_entry entry;
     TRY(login_jaas(at, arena, &entry, why));
     size_t before = scram->count;
-    size_t skip = sizeof prefix - 1;
     for (size_t i = 0; i < entry.count; i++) {
-        struct slice option = entry.options[i].name;
-        if (option.len <= skip || memcmp(option.data, prefix, skip) != 0) {
+        struct slice name = text_behind(entry.options[i].name, prefix);
+        if (name.len == 0) {
             continue;
         }
-        struct slice name = slice_of(option.data + skip, option.len - skip);
         struct slice password = jaas_option_of(&entry, prefix, name); /* the last, if repeated */
         if (password.len == 0) {
             return refuse(at, "a user with an empty password", why);

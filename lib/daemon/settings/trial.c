@@ -1,6 +1,8 @@
 /* What a change of settings touches; see trial.h. */
 #include "daemon/settings/trial.h"
 
+#include "base/text.h"
+
 bool daemon_trial_names(const struct daemon_trial *trial, const char *name)
 {
     for (size_t i = 0; i < trial->count; i++) {
@@ -36,8 +38,7 @@ bool daemon_trial_touches(const struct daemon_trial *trial, const char *listener
         struct slice name = trial->changes[i].name;
         bool applies = listener == NULL || !take(&name, "listener.name.") ||
                        (take(&name, listener) && take(&name, "."));
-        if (applies && name.len > 0 &&
-            memmem(name.data, name.len, family, strlen(family)) != NULL) {
+        if (applies && text_has(name, family)) {
             return true;
         }
     }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/text.h"
 #include "metadata/settings/settings.h"
 #include "objects/s3/profile.h"
 #include "security/tls/system_cas.h"
@@ -30,7 +31,7 @@ static const char *value_of(const struct reading *r, const char *setting, const 
     const char *values[] = {setting == NULL ? NULL : settings_str(r->settings, setting),
                             variable == NULL ? NULL : getenv(variable)};
     for (size_t i = 0; i < ARRAY_LEN(values); i++) {
-        struct slice value = s3_trim(slice_str(values[i]));
+        struct slice value = text_strip_controls(slice_str(values[i]));
         if (value.len > 0) {
             return arena_str(r->arena, value);
         }

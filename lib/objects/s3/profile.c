@@ -3,21 +3,11 @@
 
 #include <strings.h>
 
+#include "base/text.h"
 #include "security/sasl/secret.h"
 #include "store/store.h"
 
 enum { FILE_BYTES_MAX = 256 * 1024 };
-
-struct slice s3_trim(struct slice text)
-{
-    while (text.len > 0 && text.data[0] <= ' ') {
-        text = slice_of(text.data + 1, text.len - 1);
-    }
-    while (text.len > 0 && text.data[text.len - 1] <= ' ') {
-        text.len--;
-    }
-    return text;
-}
 
 bool s3_is_token(const char *text)
 {
@@ -37,7 +27,7 @@ bool s3_keys_are_valid(const struct s3_keys *keys)
 /* Without blanks, and without the quotes that were copied from a shell script. */
 static char *bare(struct slice text, struct arena *arena)
 {
-    text = s3_trim(text);
+    text = text_strip_controls(text);
     if (text.len >= 2 && (text.data[0] == '"' || text.data[0] == '\'') &&
         text.data[text.len - 1] == text.data[0]) {
         text = slice_of(text.data + 1, text.len - 2);
@@ -110,7 +100,8 @@ const char *s3_read_file(const struct s3_config *config, struct arena *arena,
         (void)store_fail_errno(&error, e, "read", config->file);
         objects_fail(outcome, e == ERR_BUSY ? ERR_IO : ERR_CONFIG, "%s", error.text);
     }
-    const char *copy = e == ERR_NONE ? arena_str(arena, s3_trim(buf_slice(&text))) : NULL;
+    const char *copy =
+        e == ERR_NONE ? arena_str(arena, text_strip_controls(buf_slice(&text))) : NULL;
     secret_buf_fini(&text);
     return copy;
 }

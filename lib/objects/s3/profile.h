@@ -17,8 +17,6 @@ void s3_profile_load(const struct s3_config *config, struct s3_keys *out, struct
 const char *s3_read_file(const struct s3_config *config, struct arena *arena,
                          struct objects_outcome *outcome);
 
-struct slice s3_trim(struct slice text);
-
 /* Printable ASCII without spaces, and not empty: it cannot break out of a header. */
 bool s3_is_token(const char *text);
 bool s3_keys_are_valid(const struct s3_keys *keys);

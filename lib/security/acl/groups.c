@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/ref.h"
+#include "base/text.h"
 #include "metadata/security/acls.h"
 
 #define REFUSE(why, ...) (buf_printf(why, __VA_ARGS__), ERR_CONFIG)
@@ -23,14 +24,6 @@ struct acl_groups {
     struct map names;   /* of struct slice, by the group's principal */
     struct arena arena;
 };
-
-struct slice acl_principal_name(struct slice principal, const char *prefix)
-{
-    size_t len = strlen(prefix);
-    return principal.len >= len && memcmp(principal.data, prefix, len) == 0
-               ? slice_of(principal.data + len, principal.len - len)
-               : SLICE_NULL;
-}
 
 struct acl_groups *acl_groups_new(void)
 {
@@ -125,7 +118,7 @@ struct slice acl_groups_lacked_by_deny(const struct acl_groups *groups,
     struct metadata_iter it = metadata_acls_of(image, slice_str(ACL_GROUP_PREFIX));
     const struct metadata_stored_acl *stored;
     while ((stored = metadata_acl_next(&it)) != NULL &&
-           !slice_is_null(acl_principal_name(stored->acl.principal, ACL_GROUP_PREFIX))) {
+           !slice_is_null(text_behind(stored->acl.principal, ACL_GROUP_PREFIX))) {
         struct slice group = stored->acl.principal;
         if (stored->acl.permission == METADATA_PERMISSION_DENY && !has(groups, group) &&
             (among == NULL || has(among, group))) {
@@ -148,7 +141,7 @@ static enum err read_group(struct acl_groups *groups, const char *name, const js
                            struct buf *why)
 {
     if (!is_exact_name(slice_str(name)) ||
-        !slice_is_null(acl_principal_name(slice_str(name), ACL_GROUP_PREFIX))) {
+        !slice_is_null(text_behind(slice_str(name), ACL_GROUP_PREFIX))) {
         return REFUSE(why, "group '%s': write its name without Group:, wildcards or outer spaces",
                       name);
     }
@@ -159,7 +152,7 @@ static enum err read_group(struct acl_groups *groups, const char *name, const js
         add_name(groups, slice_str(arena_printf(&groups->arena, ACL_GROUP_PREFIX "%s", name)));
     for (size_t i = 0; i < json_array_size(members); i++) {
         struct slice user = slice_str(json_string_value(json_array_get(members, i)));
-        if (!is_exact_name(acl_principal_name(user, ACL_USER_PREFIX))) {
+        if (!is_exact_name(text_behind(user, ACL_USER_PREFIX))) {
             return REFUSE(why,
                           "group '%s': member %zu is not like User:alice, without wildcards or "
                           "outer spaces",

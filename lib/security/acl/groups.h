@@ -20,9 +20,6 @@
  * releases and Apache Kafka do. */
 enum { ACL_GROUPS_PRINCIPAL_VERSION = 10000 };
 
-/* What follows the prefix; null if the principal has another. */
-struct slice acl_principal_name(struct slice principal, const char *prefix);
-
 struct acl_groups;
 
 struct acl_groups *acl_groups_new(void);

@@ -3,6 +3,8 @@
 
 #include <jansson.h>
 
+#include "base/text.h"
+
 /* A token is put into a message as it is: what could end it there is none (RFC 6750). */
 static bool is_token(struct slice text)
 {
@@ -45,12 +47,6 @@ enum err bearer_answer_read(struct slice json, struct arena *arena, struct beare
 enum err bearer_file_read(struct slice text, struct arena *arena, struct bearer_grant *out,
                           struct buf *why)
 {
-    while (text.len > 0 && text.data[0] <= ' ') {
-        text = slice_of(text.data + 1, text.len - 1);
-    }
-    while (text.len > 0 && text.data[text.len - 1] <= ' ') {
-        text.len--;
-    }
     *out = (struct bearer_grant){.token = SLICE_NULL};
-    return take_token(text, arena, out, why);
+    return take_token(text_strip_controls(text), arena, out, why);
 }

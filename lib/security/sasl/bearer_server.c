@@ -4,6 +4,7 @@
  *     server  nothing: good; else {"status":"invalid_token"}, the client answers ^A and is refused
  *
  * Extensions, the further keys, must have the right form and are not used. */
+#include "base/text.h"
 #include "security/sasl/server_private.h"
 
 enum { SEPARATOR = 1 };
@@ -16,14 +17,10 @@ struct bearer_message {
 /* Up to the next separator, which must be there. */
 static bool take_pair(struct slice *rest, struct slice *pair)
 {
-    const uint8_t *end = rest->len == 0 ? NULL : memchr(rest->data, SEPARATOR, rest->len);
-    if (end == NULL) {
-        return false;
-    }
-    size_t len = (size_t)(end - rest->data);
-    *pair = slice_of(rest->data, len);
-    *rest = slice_of(end + 1, rest->len - len - 1);
-    return true;
+    struct slice after;
+    bool has_end = text_split(*rest, SEPARATOR, pair, &after);
+    *rest = has_end ? after : *rest;
+    return has_end;
 }
 
 static bool is_letter(uint8_t c)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/grow.h"
+#include "base/text.h"
 #include "security/sasl/secret.h"
 
 #define MODULES "org.apache.kafka.common.security."
@@ -158,8 +159,7 @@ static enum jaas_module module_of(struct slice name)
 static bool is_flag(struct slice word)
 {
     for (size_t i = 0; i < ARRAY_LEN(flags); i++) {
-        if (word.len == strlen(flags[i]) &&
-            strncasecmp((const char *)word.data, flags[i], word.len) == 0) {
+        if (text_eq_any_case(word, slice_str(flags[i]))) {
             return true;
         }
     }

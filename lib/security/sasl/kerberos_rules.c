@@ -6,6 +6,7 @@
 #include <pcre2.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 
 enum {
     RULES_MAX = 256,
@@ -158,20 +159,13 @@ struct parts {
 static struct parts split(struct slice name)
 {
     struct parts parts = {0};
-    const uint8_t *at = name.len == 0 ? NULL : memchr(name.data, '@', name.len);
-    if (at == NULL || memchr(at + 1, '@', name.len - (size_t)(at + 1 - name.data)) != NULL) {
-        return parts;
+    struct slice *items = parts.items;
+    if (!text_split(name, '@', &name, &items[0]) || text_has(items[0], "@")) {
+        return (struct parts){0};
     }
-    size_t len = (size_t)(at - name.data);
-    const uint8_t *slash = memchr(name.data, '/', len);
-    size_t first = slash == NULL ? len : (size_t)(slash - name.data);
-    parts.items[0] = slice_of(at + 1, name.len - len - 1);
-    parts.items[1] = slice_of(name.data, first);
-    parts.count = 1;
-    if (slash != NULL) {
-        parts.items[2] = slice_of(slash + 1, len - first - 1);
-        parts.count = memchr(slash + 1, '/', len - first - 1) == NULL ? 2 : 0;
-    }
+    parts.count = !text_split(name, '/', &items[1], &items[2]) ? 1
+                  : text_has(items[2], "/")                    ? 0
+                                                               : 2;
     return parts;
 }
 

@@ -1,5 +1,6 @@
 /* Who logs in, as settings say it; see client.h. */
 #include "base/mem.h"
+#include "base/text.h"
 #include "security/sasl/client.h"
 #include "security/sasl/issuer_tls.h"
 #include "security/sasl/secret.h"
@@ -151,8 +152,7 @@ static enum err read_user(const struct sasl_login_from *from, struct sasl_login 
 
 static bool is_true(const struct jaas_entry *entry, const char *option)
 {
-    struct slice value = jaas_option(entry, option);
-    return value.len == 4 && strncasecmp((const char *)value.data, "true", 4) == 0;
+    return text_eq_any_case(jaas_option(entry, option), slice_str("true"));
 }
 
 /* The options of Java's module: keys in a file, or tickets that somebody has got by kinit. */

@@ -5,6 +5,7 @@
 #include <openssl/hmac.h>
 
 #include "base/system.h"
+#include "base/text.h"
 #include "security/refusal.h"
 #include "security/sasl/secret.h"
 
@@ -99,12 +100,9 @@ bool scram_take(struct slice *text, char attribute, struct slice *value)
     if (text->len < 2 || text->data[0] != attribute || text->data[1] != '=') {
         return false;
     }
-    const uint8_t *from = text->data + 2;
-    size_t left = text->len - 2;
-    const uint8_t *comma = memchr(from, ',', left);
-    size_t len = comma == NULL ? left : (size_t)(comma - from);
-    *value = slice_of(from, len);
-    *text = comma == NULL ? slice_of(from + len, 0) : slice_of(comma + 1, left - len - 1);
+    if (!text_split(slice_of(text->data + 2, text->len - 2), ',', value, text)) {
+        *text = slice_of(value->data + value->len, 0);
+    }
     return true;
 }
 

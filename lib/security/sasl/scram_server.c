@@ -47,15 +47,10 @@ static bool plain_name(struct sasl_server *server, struct slice written, struct 
 /* Extensions: letters, "=", value; Kafka's clients send tokenauth=true. */
 static bool wants_token(struct slice extensions)
 {
-    struct slice rest = extensions;
-    while (rest.len > 0) {
-        const uint8_t *comma = memchr(rest.data, ',', rest.len);
-        size_t len = comma == NULL ? rest.len : (size_t)(comma - rest.data);
-        if (slice_eq_str(slice_of(rest.data, len), "tokenauth=true")) {
+    for (struct slice item; text_item(&extensions, ',', &item);) {
+        if (slice_eq_str(item, "tokenauth=true")) {
             return true;
         }
-        size_t step = comma == NULL ? len : len + 1;
-        rest = slice_of(rest.data + step, rest.len - step);
     }
     return false;
 }
@@ -237,13 +232,9 @@ static void put_signature(const struct sasl_server *server, struct slice said, s
 /* The last message without its proof, and the proof. False: it does not end with one. */
 static bool take_proof(struct slice token, struct slice *without_proof, struct buf *proof)
 {
-    const uint8_t *at = memmem(token.data, token.len, ",p=", 3);
-    if (at == NULL) {
-        return false;
-    }
-    size_t len = (size_t)(at - token.data);
-    *without_proof = slice_of(token.data, len);
-    return text_take_base64(slice_of(at + 3, token.len - len - 3), proof);
+    struct slice text;
+    return text_split_at(token, slice_str(",p="), without_proof, &text) &&
+           text_take_base64(text, proof);
 }
 
 /* "c=biws,r=NONCES": the header of the first message, and the nonces. */

@@ -3,6 +3,8 @@
 
 #include <openssl/objects.h>
 
+#include "base/text.h"
+
 struct keyword {
     int nid;
     const char *text;
@@ -72,9 +74,7 @@ static void put_hex(const ASN1_STRING *value, struct buf *out)
     uint8_t *der = NULL;
     int len = i2d_ASN1_TYPE(&any, &der);
     buf_put_u8(out, '#');
-    for (int i = 0; i < len; i++) {
-        buf_printf(out, "%02x", der[i]);
-    }
+    text_put_hex(out, slice_of(der, (size_t)max_i64(len, 0)));
     OPENSSL_free(der);
 }
 

@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "base/crc32c.h"
+#include "base/text.h"
 #include "store/dir/text.h"
 
 /* A partition with a valid name that cannot exist. */
@@ -109,8 +110,7 @@ bool store_checkpoint_lacks_crc(const struct store_fs *fs, const char *path)
 {
     struct buf content = {0};
     bool lacks = store_fs_read_file(fs, path, CHECKPOINT_FILE_MAX, &content) == ERR_NONE &&
-                 content.len > 0 &&
-                 memmem(content.data, content.len, CRC_TOPIC, strlen(CRC_TOPIC)) == NULL;
+                 content.len > 0 && !text_has(buf_slice(&content), CRC_TOPIC);
     buf_fini(&content);
     return lacks;
 }

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
+
 static const char *suffix_of(enum store_dir_kind kind)
 {
     switch (kind) {
@@ -29,15 +31,9 @@ static bool parse_partition(const char *name, size_t len, struct store_dir_name 
     if (dash < 2 || dash == len || dash - 1 > STORE_NAME_MAX) {
         return false;
     }
-    int64_t number = 0;
-    for (size_t i = dash; i < len; i++) {
-        if (name[i] < '0' || name[i] > '9') {
-            return false;
-        }
-        number = number * 10 + (name[i] - '0');
-        if (number > INT32_MAX) {
-            return false;
-        }
+    int64_t number = text_digits(slice_of(name + dash, len - dash), INT32_MAX);
+    if (number < 0) {
+        return false;
     }
     memcpy(out->topic, name, dash - 1);
     out->topic[dash - 1] = 0;

@@ -15,6 +15,7 @@
 
 #include "base/mem.h"
 #include "base/system.h"
+#include "base/text.h"
 #include "store/fs/files_private.h"
 #include "store/dir/text.h"
 
@@ -342,15 +343,10 @@ enum err store_partition_meta_write(const struct store_fs *fs, const char *dir,
 /* {"version":0,"brokerEpoch":7}: two known keys, so that a search does. */
 static int64_t broker_epoch_of(struct slice content)
 {
-    static const char key[] = "\"brokerEpoch\"";
-    const uint8_t *at =
-        content.len == 0 ? NULL : memmem(content.data, content.len, key, strlen(key));
-    if (at == NULL) {
-        return -1;
-    }
-    at += strlen(key);
-    size_t left = (size_t)(content.data + content.len - at);
-    struct slice rest = text_trim(slice_of(at, left));
+    struct slice before;
+    struct slice rest;
+    (void)text_split_at(content, slice_str("\"brokerEpoch\""), &before, &rest);
+    rest = text_trim(rest);
     if (rest.len == 0 || rest.data[0] != ':') {
         return -1;
     }

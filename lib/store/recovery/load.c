@@ -1,5 +1,6 @@
 /* The first look at a partition's directory: which segments are there, and what a crash left half
  * done is finished or undone, in the order in which Kafka does it. */
+#include "base/text.h"
 #include "store/log/log_private.h"
 
 #include <stdio.h>
@@ -43,14 +44,8 @@ struct found_list {
 /* "00000000000000000042" */
 static bool parse_base(const char *name, int64_t *base)
 {
-    *base = 0;
-    for (int i = 0; i < 20; i++) {
-        if (name[i] < '0' || name[i] > '9' || __builtin_mul_overflow(*base, 10, base) ||
-            __builtin_add_overflow(*base, name[i] - '0', base)) {
-            return false;
-        }
-    }
-    return true;
+    *base = strnlen(name, 20) < 20 ? -1 : text_digits(slice_of(name, 20), INT64_MAX);
+    return *base >= 0;
 }
 
 /* "", ".swap", ….  Deleted files of one name are numbered: ".1.deleted". */

@@ -50,6 +50,23 @@ START_TEST(text_becomes_utf8)
 }
 END_TEST
 
+START_TEST(splits)
+{
+    struct slice a;
+    struct slice b;
+    ck_assert(text_split(slice_str("a=b=c"), '=', &a, &b));
+    ck_assert(slice_eq_str(a, "a") && slice_eq_str(b, "b=c"));
+    ck_assert(text_split_last(slice_str("a=b="), '=', &a, &b));
+    ck_assert(slice_eq_str(a, "a=b") && slice_eq_str(b, ""));
+    ck_assert(text_split_at(slice_str("a.b..c"), slice_str(".."), &a, &b));
+    ck_assert(slice_eq_str(a, "a.b") && slice_eq_str(b, "c"));
+    ck_assert(!text_split(slice_str("a"), '=', &a, &b) && slice_eq_str(a, "a") && slice_is_null(b));
+    ck_assert(!text_split_at(SLICE_NULL, slice_str(".."), &a, &b) && slice_is_null(a));
+    ck_assert(slice_eq_str(text_behind(slice_str("ab"), "ab"), ""));
+    ck_assert(slice_is_null(text_behind(slice_str("a"), "ab")));
+}
+END_TEST
+
 START_TEST(utf8)
 {
     static const char *const bad[] = {"\x80",         "\xc0\x80",         "\xc3",
@@ -92,4 +109,4 @@ START_TEST(base64)
 }
 END_TEST
 
-UNIT_MAIN("text", text_becomes_utf8, utf8, base64)
+UNIT_MAIN("text", text_becomes_utf8, splits, utf8, base64)
