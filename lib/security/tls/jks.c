@@ -11,6 +11,7 @@
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/pkcs12.h>
 #include <openssl/sha.h>
 
 #include "base/slice.h"
@@ -47,24 +48,15 @@ static enum err refuse(struct jks *j, const char *reason)
     return ERR_CONFIG;
 }
 
-/* UTF-8 to UTF-16; what is no UTF-8 gives a password that fits nothing. */
-static void put_utf16(struct buf *out, const char *text)
+static void set_password(struct jks *j, const char *text)
 {
-    const uint8_t *at = (const uint8_t *)text;
-    while (*at != '\0') {
-        int more = *at >= 0xF0 ? 3 : *at >= 0xE0 ? 2 : *at >= 0xC0 ? 1 : 0;
-        uint32_t c = more == 0 ? *at : *at & (0x3FU >> more);
-        at++;
-        for (; more > 0 && (*at & 0xC0) == 0x80; more--) {
-            c = c << 6 | (*at++ & 0x3FU);
-        }
-        if (c > 0xFFFF) {
-            c -= 0x10000;
-            buf_put_u16(out, (uint16_t)(0xD800 | c >> 10));
-            c = 0xDC00 | (c & 0x3FF);
-        }
-        buf_put_u16(out, (uint16_t)c);
+    uint8_t *units = NULL;
+    int len = 0;
+    buf_reset(&j->password);
+    if (OPENSSL_utf82uni(text, -1, &units, &len) != NULL) {
+        buf_put(&j->password, units, (size_t)len - 2); /* without the NUL */
     }
+    OPENSSL_clear_free(units, (size_t)len);
 }
 
 static void hash(uint8_t out[HASH_BYTES], struct slice a, struct slice b, struct slice c)
@@ -202,8 +194,7 @@ static enum err check(struct jks *j, struct slice bytes, const char *password)
         return ERR_CONFIG;
     }
     size_t len = bytes.len - HASH_BYTES;
-    buf_reset(&j->password);
-    put_utf16(&j->password, password);
+    set_password(j, password);
     hash(sum, buf_slice(&j->password), slice_str(SALT_WORD), slice_of(bytes.data, len));
     return CRYPTO_memcmp(sum, bytes.data + len, HASH_BYTES) == 0
                ? ERR_NONE
@@ -223,8 +214,7 @@ static enum err read_all(struct jks *j, struct slice bytes, const struct tls_pas
         TRY(check(j, bytes, passwords->store));
     }
     if (passwords->key != NULL) {
-        buf_reset(&j->password);
-        put_utf16(&j->password, passwords->key);
+        set_password(j, passwords->key);
     }
     j->in = reader_of(slice_of(bytes.data, bytes.len - HASH_BYTES));
     (void)reader_u64(&j->in); /* magic and version */

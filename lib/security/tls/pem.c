@@ -1,6 +1,11 @@
 /* Blocks of PEM. */
 #include "security/tls/pem.h"
 
+#include <ctype.h>
+#include <openssl/crypto.h>
+
+#include "base/text.h"
+
 static const char BEGIN[] = "-----BEGIN ";
 static const char DASHES[] = "-----";
 
@@ -19,16 +24,6 @@ bool pem_is(struct slice text)
     return find(text, BEGIN) != NULL;
 }
 
-static int digit(uint8_t c)
-{
-    return c >= 'A' && c <= 'Z'   ? c - 'A'
-           : c >= 'a' && c <= 'z' ? c - 'a' + 26
-           : c >= '0' && c <= '9' ? c - '0' + 52
-           : c == '+'             ? 62
-           : c == '/'             ? 63
-                                  : -1;
-}
-
 /* "RSA PRIVATE KEY". What is none may be part of a key, and is not to be told. */
 static bool is_label(struct slice text)
 {
@@ -41,33 +36,20 @@ static bool is_label(struct slice text)
     return text.len <= LABEL_MAX;
 }
 
-/* White space counts for nothing, `=` ends it. */
+/* White space counts for nothing, and the padding may be missing. */
 static bool decode_base64(struct slice text, struct buf *out)
 {
-    uint32_t bits = 0;
-    int have = 0;
-    bool ended = false;
+    struct buf digits = {0};
+    text = text_strip(text, "=" TEXT_SPACE);
+    (void)buf_room(&digits, text.len + 4); /* so that no part of a key is left behind */
     for (size_t i = 0; i < text.len; i++) {
-        uint8_t c = text.data[i];
-        if (c == ' ' || c == '\n' || c == '\r' || c == '\t') {
-            continue;
-        }
-        int value = digit(c);
-        if (c != '=' && (value < 0 || ended)) {
-            return false;
-        }
-        if (c == '=') {
-            ended = true;
-            continue;
-        }
-        bits = bits << 6 | (uint32_t)value;
-        have += 6;
-        if (have >= 8) {
-            have -= 8;
-            buf_put_u8(out, (uint8_t)(bits >> have));
-        }
+        buf_put(&digits, text.data + i, isspace(text.data[i]) ? 0 : 1);
     }
-    return out->len > 0;
+    buf_put(&digits, "===", (4 - digits.len % 4) % 4);
+    bool is_valid = digits.len > 0 && text_take_base64(buf_slice(&digits), out);
+    OPENSSL_cleanse(digits.data, digits.len);
+    buf_fini(&digits);
+    return is_valid;
 }
 
 enum err pem_next(struct slice *rest, struct pem_block *block, struct buf *why)
