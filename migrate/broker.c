@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "daemon/settings/jvm_options.h"
 #include "daemon/settings/providers.h"
-#include "metadata/settings/file.h"
 #include "metadata/settings/rows.h"
 #include "store/store.h"
 
@@ -25,6 +24,7 @@ static const char *const ended[] = {"zookeeper.",
 struct reading_file {
     struct migrate_broker *broker;
     struct migrate_findings *findings;
+    enum settings_encoding encoding;
 };
 
 static bool is_named(struct slice key, const char *name)
@@ -59,20 +59,23 @@ bool migrate_is_kafka_authorizer(const char *class_name)
            strcmp(class_name, MIGRATE_STANDARD_AUTHORIZER) == 0;
 }
 
-static enum err read_pair(void *arg, int line, struct slice key, struct slice value)
+/* Java takes a byte-order mark as a part of the first name, so Apache Kafka ignores that line. */
+static void add_line(const struct reading_file *r, const struct settings_line *line)
 {
-    struct reading_file *r = arg;
+    struct slice key = slice_str(line->name);
+    if (text_begins(key, "\u00ef\u00bb\u00bf")) {
+        return;
+    }
     struct settings_line *added =
-        settings_lines_add(&r->broker->lines, settings_trim(key), settings_trim(value));
+        settings_lines_add(&r->broker->lines, key, settings_trim(slice_str(line->value)));
     added->origin = r->broker->file;
-    added->line = line;
+    added->line = line->line;
     if (slice_eq_str(key, "authorizer.class.name") && migrate_is_kafka_authorizer(added->value) &&
         strcmp(added->value, MIGRATE_STANDARD_AUTHORIZER) != 0) {
         find(r, MIGRATE_CHANGE, key,
              "set it to " MIGRATE_STANDARD_AUTHORIZER
              ", on all brokers and controllers; the ACLs are migrated");
     }
-    return ERR_NONE;
 }
 
 /* What a migration itself reads. The broker's other secrets need not be on this machine. */
@@ -106,12 +109,21 @@ static enum err apply_lines(const struct reading_file *r, struct buf *why)
     return ERR_NONE;
 }
 
-static enum err read_bad(void *arg, int line)
+/* False: there is a finding instead. */
+static bool parse(const struct reading_file *r, struct slice text)
 {
-    const struct reading_file *r = arg;
-    migrate_find(r->findings, MIGRATE_STOP, slice_str(r->broker->file),
-                 "line %d has a wrong escape", line);
-    return ERR_CONFIG;
+    struct settings_lines lines = {.arena = &r->broker->arena, .encoding = r->encoding};
+    struct buf problem = {0};
+    enum err e = settings_lines_parse(&lines, text, r->broker->file, &problem);
+    for (size_t i = 0; i < lines.count; i++) {
+        add_line(r, &lines.items[i]);
+    }
+    if (e != ERR_NONE) {
+        migrate_find(r->findings, MIGRATE_STOP, slice_str("settings"), "%.*s",
+                     SLICE_ARG(buf_slice(&problem)));
+    }
+    buf_fini(&problem);
+    return e == ERR_NONE;
 }
 
 /* A generated id stands in the directories alone. */
@@ -158,16 +170,16 @@ const char *migrate_file_name(const char *path)
     return strncmp(path, in_memory, strlen(in_memory)) == 0 ? "the container's settings" : path;
 }
 
-enum err migrate_broker_read(const struct store_fs *fs, const char *file,
-                             struct migrate_broker *out, struct migrate_findings *findings,
-                             struct buf *why)
+static enum err read_file(const struct store_fs *fs, const char *file, struct reading_file r,
+                          struct buf *why)
 {
+    struct migrate_broker *out = r.broker;
     struct buf text = {0};
     struct store_error problem = {""};
     *out = (struct migrate_broker){
         .file = migrate_file_name(file), .id = -1, .lines = {.arena = &out->arena}};
-    struct reading_file r = {.broker = out, .findings = findings};
-    enum err e = store_fs_read_text(fs, file, FILE_BYTES_MAX, &text);
+    enum err e = (r.encoding == SETTINGS_UTF8 ? store_fs_read_text : store_fs_read_file)(
+        fs, file, FILE_BYTES_MAX, &text);
     if (e != ERR_NONE) {
         (void)store_fail_errno(&problem, e, "read", file);
         buf_put_str(why, problem.text);
@@ -175,9 +187,7 @@ enum err migrate_broker_read(const struct store_fs *fs, const char *file,
         return e;
     }
     out->settings = settings_new();
-    struct settings_file_sink sink = {.arg = &r, .pair = read_pair, .bad = read_bad};
-    if (settings_file_read(buf_slice(&text), &sink) == ERR_NONE &&
-        (e = apply_lines(&r, why)) == ERR_NONE) {
+    if (parse(&r, buf_slice(&text)) && (e = apply_lines(&r, why)) == ERR_NONE) {
         migrate_broker_locate(fs, out);
         find_missing(&r);
     } else {
@@ -185,6 +195,20 @@ enum err migrate_broker_read(const struct store_fs *fs, const char *file,
     }
     buf_fini(&text);
     return e;
+}
+
+enum err migrate_broker_read(const struct store_fs *fs, const char *file,
+                             struct migrate_broker *out, struct migrate_findings *findings,
+                             struct buf *why)
+{
+    return read_file(fs, file, (struct reading_file){out, findings, SETTINGS_UTF8}, why);
+}
+
+enum err migrate_broker_read_kafka(const struct store_fs *fs, const char *file,
+                                   struct migrate_broker *out, struct migrate_findings *findings,
+                                   struct buf *why)
+{
+    return read_file(fs, file, (struct reading_file){out, findings, SETTINGS_LATIN1}, why);
 }
 
 void migrate_broker_set(struct migrate_broker *broker, const char *name, const char *value,

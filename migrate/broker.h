@@ -31,6 +31,12 @@ const char *migrate_file_name(const char *path);
 enum err migrate_broker_read(const struct store_fs *fs, const char *file,
                              struct migrate_broker *out, struct migrate_findings *findings,
                              struct buf *why) MUST_USE;
+
+/* The same for a file of Apache Kafka, which is read as Java reads it: as ISO 8859-1. */
+enum err migrate_broker_read_kafka(const struct store_fs *fs, const char *file,
+                                   struct migrate_broker *out, struct migrate_findings *findings,
+                                   struct buf *why) MUST_USE;
+
 void migrate_broker_fini(struct migrate_broker *broker);
 
 /* Replaces the lines of that name; NULL removes them. A value that craft refuses is a finding. */

@@ -101,7 +101,8 @@ static enum err read_lines(struct net_security *out, struct settings_lines *line
 enum err mirror_security_init(struct net_security *out, struct slice properties, struct buf *why)
 {
     struct arena arena = {0};
-    struct settings_lines lines = {.arena = &arena};
+    /* What an earlier release has stored need not be UTF-8. */
+    struct settings_lines lines = {.arena = &arena, .encoding = SETTINGS_ANY_BYTES};
     *out = (struct net_security){0};
     enum err e = settings_lines_parse(&lines, properties, "the source's settings", why);
     e = e == ERR_NONE ? read_lines(out, &lines, why) : e;

@@ -1,8 +1,6 @@
 /* See secure.h. What would protect something is never left out silently. */
 #include "cli/client/secure.h"
 
-#include <errno.h>
-
 #include "daemon/settings/jvm_options.h"
 #include "daemon/settings/providers.h"
 #include "metadata/metadata.h"
@@ -10,6 +8,7 @@
 #include "net/client/tokens.h"
 #include "security/sasl/client.h"
 #include "security/tls/tls.h"
+#include "store/fs/cause.h"
 
 /* ---- a file ---- */
 
@@ -32,8 +31,9 @@ struct client_properties client_properties_of(struct cli *cli, const char *optio
     struct slice text;
     struct settings_lines *lines = ARENA_NEW(&cli->arena, struct settings_lines);
     lines->arena = &cli->arena;
-    if (cli_read_file(cli, path, &text) != ERR_NONE) {
-        cli_fail(cli, "--%s %s: %s", option, path, strerror(errno));
+    enum err e = cli_read_file(cli, path, &text);
+    if (e != ERR_NONE) {
+        cli_fail(cli, "--%s %s: %s", option, path, store_cause(e));
     }
     if (settings_lines_parse(lines, text, path, &cli->why) != ERR_NONE) {
         cli_fail_why(cli);

@@ -1,57 +1,27 @@
 /* Properties; see properties.h. */
 #include "cli/kafka/properties.h"
 
-#include <errno.h>
-#include <strings.h>
-
-#include "base/grow.h"
 #include "base/text.h"
 #include "cli/client/secure.h"
-#include "metadata/settings/file.h"
-#include "metadata/settings/lines.h"
+#include "store/fs/cause.h"
 
-static void add(struct properties *p, struct slice name, struct slice value)
+static struct settings_lines *lines_of(struct properties *p)
 {
-    struct arena *arena = &p->cli->arena;
-    p->names = GROW(arena, p->names, p->count);
-    p->values = GROW(arena, p->values, p->count);
-    p->names[p->count] = arena_dup(arena, name);
-    p->values[p->count++] = arena_dup(arena, value);
-}
-
-/* ---- files ---- */
-
-struct file {
-    struct properties *p;
-    const char *path;
-};
-
-static enum err take_pair(void *arg, int line, struct slice name, struct slice value)
-{
-    (void)line;
-    struct file *file = arg;
-    add(file->p, name, value);
-    return ERR_NONE;
-}
-
-static enum err bad_line(void *arg, int line)
-{
-    struct file *file = arg;
-    tool_fail(file->p->cli, "%s:%d: a NUL, or a wrong \\u escape", file->path, line);
+    p->lines.arena = &p->cli->arena;
+    return &p->lines;
 }
 
 void properties_add_file(struct properties *p, const char *option)
 {
-    struct file file = {p, cli_text(p->cli, option)};
-    struct settings_file_sink sink = {&file, take_pair, bad_line};
-    struct slice text;
-    enum err e = file.path == NULL ? ERR_NONE : cli_read_file(p->cli, file.path, &text);
+    const char *path = cli_text(p->cli, option);
+    struct slice text = slice_str("");
+    enum err e = path == NULL ? ERR_NONE : cli_read_file(p->cli, path, &text);
     if (e == ERR_NOT_FOUND) {
-        tool_fail(p->cli, "java.nio.file.NoSuchFileException: %s", file.path);
+        tool_fail(p->cli, "java.nio.file.NoSuchFileException: %s", path);
     } else if (e != ERR_NONE) {
-        tool_fail(p->cli, "%s: %s", file.path, strerror(errno));
-    } else if (file.path != NULL) {
-        (void)!settings_file_read(text, &sink);
+        tool_fail(p->cli, "%s: %s", path, store_cause(e));
+    } else if (settings_lines_parse(lines_of(p), text, path, &p->cli->why) != ERR_NONE) {
+        tool_fail(p->cli, "%.*s", SLICE_ARG(buf_slice(&p->cli->why)));
     }
 }
 
@@ -61,14 +31,15 @@ void properties_add_pairs(struct properties *p, const char *option)
 {
     for (const char **at = cli_texts(p->cli, option); *at != NULL; at++) {
         size_t len = strcspn(*at, "=");
-        add(p, slice_of(*at, len), slice_str(*at + len + ((*at)[len] == '=')));
+        settings_lines_add(lines_of(p), slice_of(*at, len),
+                           slice_str(*at + len + ((*at)[len] == '=')));
     }
 }
 
 void properties_add_value(struct properties *p, const char *name, const char *value)
 {
     if (value != NULL && value[0] != '\0') {
-        add(p, slice_str(name), slice_str(value));
+        settings_lines_add(lines_of(p), slice_str(name), slice_str(value));
     }
 }
 
@@ -76,26 +47,20 @@ void properties_add_value(struct properties *p, const char *name, const char *va
 
 struct slice properties_get(const struct properties *p, const char *name, const char *usual)
 {
-    for (size_t i = p->count; i-- > 0;) {
-        if (slice_eq_str(p->names[i], name)) {
-            return p->values[i];
-        }
-    }
-    return slice_str(usual);
+    const char *value = settings_lines_get(&p->lines, name);
+    return slice_str(value == NULL ? usual : value);
 }
 
 const char *properties_text(void *arg, const char *name)
 {
     const struct properties *p = arg;
-    struct slice value = properties_get(p, name, NULL);
-    return slice_is_null(value) ? NULL : arena_str(&p->cli->arena, value);
+    return settings_lines_get(&p->lines, name);
 }
 
 /* The word, whatever its case and however many blanks are around it. */
 static bool is_word(struct slice value, const char *word)
 {
-    value = text_strip(value, " ");
-    return value.len == strlen(word) && strncasecmp((const char *)value.data, word, value.len) == 0;
+    return text_eq_any_case(text_strip(value, " "), slice_str(word));
 }
 
 bool properties_is_true(const struct properties *p, const char *name, bool usual)
@@ -192,23 +157,10 @@ static void check_type(const struct properties *p, const char *name, enum kind k
     }
 }
 
-static void resolve(struct properties *p)
-{
-    struct settings_lines lines = {.arena = &p->cli->arena};
-    for (size_t i = 0; i < p->count; i++) {
-        settings_lines_add(&lines, p->names[i], p->values[i]);
-    }
-    client_resolve(p->cli, &lines);
-    p->count = 0;
-    for (size_t i = 0; i < lines.count; i++) {
-        add(p, slice_str(lines.items[i].name), slice_str(lines.items[i].value));
-    }
-}
-
 /* What would protect something must not be left out silently. */
 void properties_check(struct properties *p, const char *const *refused)
 {
-    resolve(p);
+    client_resolve(p->cli, lines_of(p));
     for (size_t i = 0; i < ARRAY_LEN(typed); i++) {
         if (!slice_is_null(properties_get(p, typed[i].name, NULL))) {
             check_type(p, typed[i].name, typed[i].kind, typed[i].min);

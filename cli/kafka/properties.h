@@ -4,12 +4,11 @@
 #define CLI_KAFKA_PROPERTIES_H
 
 #include "cli/kafka/tool.h"
+#include "metadata/settings/lines.h"
 
 struct properties {
     struct cli *cli; /* its arena has the texts */
-    struct slice *names;
-    struct slice *values;
-    size_t count;
+    struct settings_lines lines;
 };
 
 /* What makes no sense is told by tool_fail(). */

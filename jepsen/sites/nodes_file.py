@@ -67,9 +67,8 @@ def read(path: str) -> list[Entry]:
             data = file.read(FILE_BYTES_MAX + 1)
         if len(data) > FILE_BYTES_MAX:
             raise Unusable(f"{path}: larger than {FILE_BYTES_MAX} bytes")
-        is_wide = data[:2] in (b"\xff\xfe", b"\xfe\xff")
-        return parse(data.decode("utf-16" if is_wide else "utf-8-sig"), path)
+        return parse(data.decode("utf-8-sig"), path)
     except OSError as error:
         raise Unusable(f"{path}: {error.strerror}") from None
     except UnicodeDecodeError:
-        raise Unusable(f"{path}: not text in UTF-8") from None
+        raise Unusable(f"{path}: not text in UTF-8; if it is UTF-16, save it as UTF-8") from None

@@ -1,12 +1,14 @@
 /* Reading Java's properties syntax. */
-#include "metadata/settings/file.h"
-
 #include "base/text.h"
+#include "metadata/settings/lines.h"
+#include "metadata/settings/rows.h"
 
 struct scanner {
     const uint8_t *p;
     const uint8_t *end;
     int line; /* of *p, from 1 */
+    enum settings_encoding encoding;
+    struct buf escapes; /* with SETTINGS_ASCII: what to write for the bytes beyond it */
 };
 
 enum char_kind {
@@ -115,6 +117,14 @@ static struct character read_char(struct scanner *s)
     return (struct character){c == '\0' ? CHAR_BAD : CHAR_PLAIN, c};
 }
 
+/* Bytes that follow each other get one sequence of escapes, since they may look like one character.
+ */
+static void note_beyond_ascii(struct scanner *s, uint32_t byte, const struct buf *before)
+{
+    bool is_next = before->len > 0 && before->data[before->len - 1] >= 0x80;
+    buf_printf(&s->escapes, "%s\\u%04x", is_next || s->escapes.len == 0 ? "" : ", ", byte);
+}
+
 /* Appends characters up to an unescaped one of `until` or the end of the line; returns it, or 0 for
  * the end, or -1 for a bad character. */
 static int read_until(struct scanner *s, const char *until, struct buf *out)
@@ -130,7 +140,10 @@ static int read_until(struct scanner *s, const char *until, struct buf *out)
         if (c.kind == CHAR_PLAIN && strchr(until, (int)c.code) != NULL) {
             return (int)c.code;
         }
-        if (c.kind == CHAR_CODE) {
+        if (c.kind != CHAR_CODE && c.code >= 0x80 && s->encoding == SETTINGS_ASCII) {
+            note_beyond_ascii(s, c.code, out);
+        }
+        if (c.kind == CHAR_CODE || s->encoding == SETTINGS_LATIN1) {
             text_put_code(out, c.code);
         } else {
             buf_put_u8(out, (uint8_t)c.code);
@@ -153,29 +166,57 @@ static bool read_pair(struct scanner *s, struct buf *key, struct buf *value)
     return stop == 0;
 }
 
-enum err settings_file_read(struct slice text, const struct settings_file_sink *sink)
+static enum err add_pair(struct scanner *s, struct settings_lines *lines, const char *origin,
+                         struct buf *why)
 {
-    struct scanner s = {.p = text.data, .end = text.data + text.len, .line = 1};
+    struct settings_line at = {.origin = origin, .line = s->line};
     struct buf key = {0};
     struct buf value = {0};
-    enum err err = ERR_NONE;
-    while (err == ERR_NONE && s.p < s.end) {
+    const char *problem = NULL;
+    if (!read_pair(s, &key, &value)) {
+        at.line = s->line;
+        buf_reset(&s->escapes);
+        problem = "a NUL, or a \\u that is not followed by the four hexadecimal digits of a "
+                  "character; write \\\\ for a backslash";
+    } else if (s->escapes.len > 0) {
+        problem = "Apache Kafka and craft would read the characters beyond ASCII differently. In "
+                  "their places write what Kafka reads: ";
+    } else if (s->encoding == SETTINGS_UTF8 &&
+               !(text_is_utf8(buf_slice(&key)) && text_is_utf8(buf_slice(&value)))) {
+        problem = "the setting is not UTF-8: save it as UTF-8, or write each character beyond "
+                  "ASCII as \\uXXXX";
+    }
+    if (problem == NULL) {
+        struct settings_line *line =
+            settings_lines_add(lines, settings_trim(buf_slice(&key)), buf_slice(&value));
+        line->origin = origin;
+        line->line = at.line;
+    } else {
+        settings_line_put_origin(&at, why);
+        buf_printf(why, "%s%.*s", problem, SLICE_ARG(buf_slice(&s->escapes)));
+    }
+    buf_fini(&key);
+    buf_fini(&value);
+    buf_fini(&s->escapes);
+    return problem == NULL ? ERR_NONE : ERR_CONFIG;
+}
+
+enum err settings_lines_parse(struct settings_lines *lines, struct slice text,
+                              const char *file_name, struct buf *why)
+{
+    struct scanner s = {
+        .p = text.data, .end = text.data + text.len, .line = 1, .encoding = lines->encoding};
+    const char *origin = arena_str(lines->arena, slice_str(file_name));
+    while (s.p < s.end) {
         skip_blanks(&s);
-        int line = s.line;
         if (s.p < s.end && (*s.p == '#' || *s.p == '!')) {
             while (!at_line_end(&s)) {
                 s.p++;
             }
         } else if (!at_line_end(&s)) {
-            buf_reset(&key);
-            buf_reset(&value);
-            bool good = read_pair(&s, &key, &value);
-            err = good ? sink->pair(sink->arg, line, buf_slice(&key), buf_slice(&value))
-                       : sink->bad(sink->arg, s.line);
+            TRY(add_pair(&s, lines, origin, why));
         }
         skip_line_end(&s);
     }
-    buf_fini(&key);
-    buf_fini(&value);
-    return err;
+    return ERR_NONE;
 }

@@ -2,7 +2,6 @@
 #include "metadata/settings/lines.h"
 
 #include "base/grow.h"
-#include "metadata/settings/file.h"
 #include "metadata/settings/rows.h"
 
 struct settings_line *settings_lines_add(struct settings_lines *lines, struct slice name,
@@ -13,39 +12,6 @@ struct settings_line *settings_lines_add(struct settings_lines *lines, struct sl
     *line = (struct settings_line){.name = arena_str(lines->arena, name),
                                    .value = arena_str(lines->arena, value)};
     return line;
-}
-
-struct parse {
-    struct settings_lines *lines;
-    const char *file_name;
-    struct buf *why;
-};
-
-static enum err on_pair(void *arg, int number, struct slice key, struct slice value)
-{
-    struct parse *p = arg;
-    struct settings_line *line = settings_lines_add(p->lines, settings_trim(key), value);
-    line->origin = p->file_name;
-    line->line = number;
-    return ERR_NONE;
-}
-
-static enum err on_bad(void *arg, int number)
-{
-    struct parse *p = arg;
-    buf_printf(p->why,
-               "%s:%d: a NUL, or a \\u that is not followed by the four hexadecimal digits of a "
-               "character",
-               p->file_name, number);
-    return ERR_CONFIG;
-}
-
-enum err settings_lines_parse(struct settings_lines *lines, struct slice text,
-                              const char *file_name, struct buf *why)
-{
-    struct parse p = {lines, arena_str(lines->arena, slice_str(file_name)), why};
-    struct settings_file_sink sink = {.arg = &p, .pair = on_pair, .bad = on_bad};
-    return settings_file_read(text, &sink);
 }
 
 enum err settings_lines_add_pair(struct settings_lines *lines, const char *pair, struct buf *why)

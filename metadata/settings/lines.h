@@ -16,18 +16,28 @@ struct settings_line {
     bool is_dynamic;     /* set by an admin client */
 };
 
+/* What settings_lines_parse() makes of a byte beyond ASCII in a name or value. */
+enum settings_encoding {
+    SETTINGS_UTF8,      /* craft's own files: it must be part of a character */
+    SETTINGS_LATIN1,    /* Apache Kafka's files: Java takes it as a character of ISO 8859-1 */
+    SETTINGS_ASCII,     /* files that both read: it is refused */
+    SETTINGS_ANY_BYTES, /* it stays */
+};
+
 /* Starts as {.arena = …}. */
 struct settings_lines {
     struct arena *arena;
     struct settings_line *items;
     size_t count;
+    enum settings_encoding encoding;
 };
 
 /* Appends a line without an origin; name and value are copied. */
 struct settings_line *settings_lines_add(struct settings_lines *lines, struct slice name,
                                          struct slice value);
 
-/* Appends the pairs of a properties text, or one "name=value" of --override. Errors: ERR_CONFIG. */
+/* Appends the pairs of a properties text, or one "name=value" of --override. Without a file name, a
+ * message has no origin. Errors: ERR_CONFIG. */
 enum err MUST_USE settings_lines_parse(struct settings_lines *lines, struct slice text,
                                        const char *file_name, struct buf *why);
 enum err MUST_USE settings_lines_add_pair(struct settings_lines *lines, const char *pair,

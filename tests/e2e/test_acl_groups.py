@@ -131,7 +131,7 @@ def a_reload_reaches_open_connections_fetches_and_subscriptions() -> None:
         replace_file(node, groups("alice").replace("\n", "\r\n").encode("utf-8-sig"))
         assert produce(alice) == DENIED and fetch_errors() == {DENIED}
         wait_for(lambda: not is_assigned(), 30, "the revocation")
-        replace_file(node, groups().encode("utf-16"))
+        replace_file(node, groups().encode())
         assert produce(alice) == 0 and fetch_errors() == {0}
         wait_for(is_assigned, 30, "the assignment")
 

@@ -7,6 +7,7 @@ import re
 import socket
 import struct
 import subprocess
+from pathlib import Path
 
 from lib import BIN, DIR, Cluster, case, main, new_topic, produce_all, read_all, refusal, wait_for
 
@@ -70,21 +71,37 @@ def wrong_values_name_file_line_and_setting():
 
 @case
 def settings_are_read_as_windows_saves_them():
-    """With a byte-order mark or in UTF-16, the first line counts as the others do."""
-    for coding in ("utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"):
-        path = broker_settings("saved-" + coding)
-        folder = os.path.dirname(path)
-        with open(path) as file:
-            lines = file.read().splitlines()
-        text = "\r\n".join([f"log.dirs={folder}/first", *lines[:-1], "num.partitions=many", ""])
-        with open(path, "w", encoding=coding, newline="") as file:
-            file.write(text.replace("num.partitions=many", "num.partitions=2"))
-        status, said = formatted(path, OTHER_CLUSTER)
-        assert status == 0 and os.path.exists(folder + "/first/meta.properties"), (coding, said)
-        with open(path, "w", encoding=coding, newline="") as file:
-            file.write(text)
+    """With a byte-order mark, the first line counts as the others do."""
+    path = broker_settings("saved")
+    folder = os.path.dirname(path)
+    lines = Path(path).read_text().splitlines()
+    text = "\r\n".join([f"log.dirs={folder}/grün", *lines[:-1], "num.partitions=many", ""])
+    Path(path).write_bytes(text.replace("=many", "=2").encode("utf-8-sig") + b"# gr\xfcn\r\n")
+    status, said = formatted(path, OTHER_CLUSTER)
+    assert status == 0 and os.path.exists(folder + "/grün/meta.properties"), said
+    for coding, cause in (("utf-8-sig", f"{path}:{len(lines) + 1}: num.partitions"),
+                          ("latin-1", f"{path}:1: the setting is not UTF-8: save it as UTF-8"),
+                          ("utf-16", "UTF-16 or binary: save it as UTF-8"),
+                          ("utf-16-le", "UTF-16"), ("utf-16-be", "UTF-16")):
+        Path(path).write_bytes(text.encode(coding))
         said = refused(path)
-        assert f"{path}:{len(lines) + 1}" in said and "num.partitions" in said, (coding, said)
+        assert path in said and cause in said, (coding, said)
+
+
+@case
+def client_settings_are_trimmed() -> None:
+    """With its blank, the group would be another one, which has committed nothing."""
+    with small("blanks") as cluster:
+        topic = new_topic(cluster, "bills", replicas=1)
+        produce_all(cluster, topic, [{"value": b"1"}, {"value": b"2"}])
+        path = Path(cluster.dir, "client.properties")
+        path.write_text("group.id=billing \nsecurity.protocol=PLAINTEXT \nfetch.min.bytes=1\t\n")
+        at = "--bootstrap-server", cluster.bootstrap, "--command-config", str(path)
+        subprocess.run([BIN + "/kafka-console-consumer", *at, "--topic", topic, "--from-beginning",
+                        "--max-messages", "2"], check=True, capture_output=True, timeout=60)
+        listed = subprocess.run([BIN + "/craft", "group", "list", *at, "--format", "json"],
+                                check=True, capture_output=True, text=True, timeout=60).stdout
+        assert '"billing"' in listed, listed
 
 
 @case

@@ -43,7 +43,7 @@ def refusal(call: Callable[[], object]) -> str:
 def a_nodes_file_is_read_however_it_was_saved() -> None:
     text = "# lab\r\n\r\nController, Broker\tme@a.example  # first\r\n broker b dir = /x " \
         "Address=10.0.0.2"
-    for encoding in "utf-8", "utf-8-sig", "utf-16":
+    for encoding in "utf-8", "utf-8-sig":
         assert nodes_file.read(saved("nodes", text.encode(encoding))) == [
             Entry(["controller", "broker"], "me@a.example"),
             Entry(["broker"], "b", "10.0.0.2", "/x")]

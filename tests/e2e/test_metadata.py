@@ -154,7 +154,7 @@ def text_is_read_back_byte_for_byte(cluster):
         with open(os.path.join(cluster.dir, "second.txt"), "w", encoding="utf-8") as out:
             out.write(again)
         assert filecmp.cmp(first, os.path.join(cluster.dir, "second.txt"), shallow=False)
-        with open(os.path.join(cluster.dir, "windows.txt"), "w", encoding="utf-16",
+        with open(os.path.join(cluster.dir, "windows.txt"), "w", encoding="utf-8-sig",
                   newline="\r\n") as out:
             out.write(again)
         dirs.append(os.path.join(target, "__cluster_metadata-0"))

@@ -190,6 +190,18 @@ def apache_kafka_is_known() -> None:
 
 
 @case
+def a_file_that_stays_must_mean_the_same_to_both() -> None:
+    path = Path(DIR, "server.properties")
+    with recorded(f"{HERE}/apache-4.4.0.json.xz") as ports:
+        words = "migrate", "plan", "-b", f"127.0.0.1:{ports[0]}", "--broker", str(path)
+        path.write_text("# grün\nbroker.rack=gr\\u00c3\\u00bcn\n", encoding="utf-8")
+        craft(*words)
+        path.write_text("# grün\nbroker.rack=grün\n", encoding="utf-8")
+        said = craft(*words, status=FAILED)[0]
+        assert f"{path}:2:" in said and "\\u00c3\\u00bc" in said, said
+
+
+@case
 def another_vendors_keys_are_not_crafts() -> None:
     """The same nodes with private keys, as Confluent Server has, in place of their last three."""
     def with_private_keys(key: str, answer: bytes) -> bytes:

@@ -132,6 +132,22 @@ def what_would_keep_a_broker_from_starting_stops_it() -> None:
 
 
 @case
+def the_written_files_say_what_java_has_read() -> None:
+    """Java takes each byte as a character, and a byte-order mark as a part of the first name."""
+    site = Site("umlauts", None)
+    text = f"num.partitions=7\nbroker.id=1\nlog.dirs={site.data(1)}\nbroker.rack=grün \\u20ac\n"
+    for coding, rack, partitions in (("latin-1", "grün €", "7"), ("utf-8", "grÃ¼n €", "7"),
+                                     ("utf-8-sig", "grÃ¼n €", None)):
+        with open(write(site.old_settings(1), ""), "w", encoding=coding) as file:
+            file.write(text)
+        new = f"{site.dir}/{coding}"
+        site.migrate(1, "plan", "--tree", site.tree, "--write", new, "--controllers",
+                     "127.0.0.1:9193")
+        written = properties(f"{new}/broker-1.properties")
+        assert (written["broker.rack"], written.get("num.partitions")) == (rack, partitions), coding
+
+
+@case
 def fewer_network_threads_than_kafka_decompressed_on_are_left_out() -> None:
     site = Site("threads", None)
     for network, io, is_kept in (3, 8, False), (7, 0, False), (8, 16, True), (2, 2, True):

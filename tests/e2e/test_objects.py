@@ -271,7 +271,7 @@ def profile_files_are_read_as_people_save_them_and_again_after_a_rotation() -> N
     text = ("[default]\r\naws_access_key_id=other\r\n# Kafka\r\n [ profile kafka ] ; new\r\n"
             "AWS_Access_Key_Id = {} # ours\r\n\taws_secret_access_key=\"{}\"  \r\n[next]\r\n"
             "aws_session_token=other")
-    for encoding in ("utf-8-sig", "utf-16"):
+    for encoding in ("utf-8-sig", "utf-8"):
         path = new_file(text.format(mock_s3.KEY_ID, mock_s3.SECRET).encode(encoding))
         settings = [*s3.settings(False), f"{S3}profile.file={path}"]
         with Store(settings, AWS_PROFILE="kafka") as store:

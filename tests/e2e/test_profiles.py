@@ -52,7 +52,7 @@ def mistakes_are_named(_cluster: Cluster) -> None:
     assert "/no" in craft("profile", "add", "a", "-b", "h:1", "--command-config", "/no",
                           status=1).stderr
     os.makedirs(os.path.dirname(FILE), exist_ok=True)
-    with open(FILE, "w", encoding="utf-16") as file:
+    with open(FILE, "w", encoding="utf-8-sig") as file:
         file.write('{"profiles": {"saved-by-an-editor": {"bootstrapServer": "h:1"}}}\r\n')
     assert "saved-by-an-editor" in craft("profile", "list").stdout
     with open(FILE, "w", encoding="utf-8") as file:

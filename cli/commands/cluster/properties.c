@@ -3,6 +3,7 @@
 
 #include "cli/commands/cluster/local.h"
 #include "cli/commands/secure/dir.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 enum { REPLICAS_MAX = 3, BETWEEN_BROKERS_PORT = 2000 };
@@ -44,8 +45,9 @@ static void put_secure(const struct local *l, struct buf *out)
 {
     struct slice text;
     const char *path = local_secret(l, "node.properties");
-    if (cli_read_file(l->cli, path, &text) != ERR_NONE) {
-        cli_fail(l->cli, "%s: %s", path, strerror(errno));
+    enum err e = cli_read_file(l->cli, path, &text);
+    if (e != ERR_NONE) {
+        cli_fail(l->cli, "%s: %s", path, store_cause(e));
     }
     const uint8_t *token =
         memmem(text.data, text.len, SECURE_TOKEN_LINE, strlen(SECURE_TOKEN_LINE));

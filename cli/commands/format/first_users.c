@@ -1,13 +1,12 @@
 /* See first_users.h. */
 #include "cli/commands/format/first_users.h"
 
-#include <errno.h>
-
 #include "base/system.h"
 #include "base/text.h"
 #include "daemon/daemon.h"
 #include "security/sasl/scram_user.h"
 #include "security/sasl/secret.h"
+#include "store/fs/cause.h"
 
 /* "SCRAM-SHA-256=[name="admin",salt=…,saltedpassword=…]": no password in it. */
 static const char *written(struct cli *cli, enum sasl_mechanism mechanism, struct slice name,
@@ -36,12 +35,14 @@ static const char *written(struct cli *cli, enum sasl_mechanism mechanism, struc
 static struct slice read_password(struct cli *cli, const char *path)
 {
     struct slice text;
-    struct slice line;
-    if (cli_read_file(cli, path, &text) != ERR_NONE) {
-        cli_fail(cli, "--add-user: %s: %s", path, strerror(errno));
+    struct slice line = SLICE_NULL;
+    enum err e = cli_read_file(cli, path, &text);
+    if (e != ERR_NONE) {
+        cli_fail(cli, "--add-user: %s: %s", path, store_cause(e));
     }
-    if (!text_item(&text, '\n', &line) || line.len == 0) {
-        cli_fail(cli, "--add-user: %s: its first line has no password", path);
+    if (!text_item(&text, '\n', &line) || line.len == 0 || !text_is_utf8(line)) {
+        cli_fail(cli, "--add-user: %s: its first line %s", path,
+                 text_is_utf8(line) ? "has no password" : "is not UTF-8: save the file as UTF-8");
     }
     return line;
 }

@@ -43,7 +43,9 @@ static void read_text(struct cli *cli, const char *path, struct buf *out)
     struct store_error why = {""};
     if (strcmp(path, "-") == 0) {
         read_stream(cli, stdin, out);
-        text_decode(out);
+        if (!text_drop_mark(out)) {
+            cli_fail(cli, "the text cannot be read: %s", err_text(ERR_UTF16));
+        }
     } else {
         enum err e = store_fs_read_text(store_fs_posix(), path, TEXT_BYTES_MAX, out);
         if (e != ERR_NONE) {

@@ -9,6 +9,7 @@
 
 #include "cli/frame/node_settings.h"
 #include "metadata/metadata.h"
+#include "metadata/settings/rows.h"
 #include "migrate/rolling/claim.h"
 #include "store/store.h"
 
@@ -147,10 +148,23 @@ const char **migration_controller_files(struct migration *m)
     return files_of(m, "controller", &m->state.controllers, &m->state.controller_count);
 }
 
+bool migration_says_rolling(struct cli *cli, const char *file)
+{
+    struct settings_lines lines = {.arena = &cli->arena};
+    struct slice text;
+    bool is_read = file != NULL && cli_read_file(cli, file, &text) == ERR_NONE &&
+                   settings_lines_parse(&lines, text, file, &cli->why) == ERR_NONE;
+    const char *value = is_read ? settings_lines_get(&lines, "craft.migration.rolling") : NULL;
+    buf_reset(&cli->why);
+    return value != NULL && settings_list_has(slice_str(value), "true");
+}
+
 static void read_source(struct migration *m, const char *file, struct migrate_broker *out,
                         struct migrate_findings *findings)
 {
-    if (migrate_broker_read(store_fs_posix(), file, out, findings, &m->cli->why) != ERR_NONE) {
+    bool is_crafts = migration_says_rolling(m->cli, file);
+    if ((is_crafts ? migrate_broker_read : migrate_broker_read_kafka)(
+            store_fs_posix(), file, out, findings, &m->cli->why) != ERR_NONE) {
         cli_fail_why(m->cli);
     }
     for (const char **pair = cli_texts(m->cli, "override"); *pair != NULL; pair++) {

@@ -82,6 +82,9 @@ const char *migration_file(struct migration *m, const char *option, struct slice
 /* The same for --controller, which may be repeated; NULL at the end. */
 const char **migration_controller_files(struct migration *m);
 
+/* Is it a file with craft.migration.rolling=true? Only craft writes those. `file` may be NULL. */
+bool migration_says_rolling(struct cli *cli, const char *file);
+
 /* Reads the settings of the brokers that the options name, or else the state. */
 void migration_read_brokers(struct migration *m);
 

@@ -4,10 +4,12 @@
 #include "cli/commands/migrate/migration.h"
 #include "cli/commands/migrate/mixed.h"
 #include "cli/commands/migrate/refused.h"
+#include "cli/commands/migrate/remote.h"
 #include "cli/commands/migrate/units.h"
 #include "cli/client/admin/health.h"
 #include "health/outlook.h"
 #include "metadata/metadata.h"
+#include "store/fs/cause.h"
 
 static const char *const makers[] = {
     [MIGRATE_SOMEBODY] = "?", [MIGRATE_APACHE] = "Apache Kafka", [MIGRATE_CRAFT] = "craft"};
@@ -178,6 +180,39 @@ static void find_idle(struct mixed *m)
     }
 }
 
+static void check_ascii(struct mixed *m, const char *file)
+{
+    struct cli *cli = m->cli;
+    struct settings_lines lines = {.arena = &cli->arena, .encoding = SETTINGS_ASCII};
+    struct slice text;
+    enum err e = cli_read_file(cli, file, &text);
+    if (e != ERR_NONE) {
+        migrate_find(&m->findings, MIGRATE_NOTE, slice_str(file), "not checked: %s",
+                     store_cause(e));
+    } else if (settings_lines_parse(&lines, text, file, &cli->why) != ERR_NONE) {
+        migrate_find(&m->findings, MIGRATE_STOP, slice_str("settings"), "%.*s",
+                     SLICE_ARG(buf_slice(&cli->why)));
+        buf_reset(&cli->why);
+    }
+}
+
+/* A node that has yet to move keeps Apache Kafka's file, or has a copy of it in the usual place. */
+static void check_files(struct mixed *m)
+{
+    for (const char **file = cli_texts(m->cli, "broker"); *file != NULL; file++) {
+        check_ascii(m, *file);
+    }
+    for (size_t i = 0; i < m->cluster.count; i++) {
+        const struct migrate_node *node = &m->cluster.nodes[i];
+        const char *copy =
+            arena_printf(&m->cli->arena, REMOTE_CONFIG_DIR "/%s-%" PRId32 ".properties",
+                         node->is_controller ? "controller" : "broker", node->id);
+        if (node->maker != MIGRATE_CRAFT && store_fs_exists(store_fs_posix(), copy)) {
+            check_ascii(m, copy);
+        }
+    }
+}
+
 static void look(struct cli *cli, bool is_plan)
 {
     struct mixed m;
@@ -189,6 +224,7 @@ static void look(struct cli *cli, bool is_plan)
     find_idle(&m);
     if (is_plan && !m.cluster.is_craft_encoding) {
         (void)units_check_stop(cli, machine_kafka_unit(cli), &m.findings);
+        check_files(&m);
         mixed_foresee(&m);
     }
     if (!is_plan && !client_asks_controllers(cli)) {

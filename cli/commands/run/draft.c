@@ -38,7 +38,7 @@ enum err run_draft_set_escaped(struct run_draft *d, const char *name, const char
                                const char *origin)
 {
     struct buf text = {0};
-    struct buf ignored = {0};
+    struct buf problem = {0};
     bool is_escaped = false;
     buf_put_str(&text, "value=");
     for (const char *c = value; *c != '\0'; c++) {
@@ -52,18 +52,15 @@ enum err run_draft_set_escaped(struct run_draft *d, const char *name, const char
         }
         is_escaped = *c == '\\' && !is_escaped;
     }
-    struct settings_lines parsed = {.arena = d->arena};
-    enum err e = settings_lines_parse(&parsed, buf_slice(&text), origin, &ignored);
+    struct settings_lines parsed = {.arena = d->arena, .encoding = d->plan->settings.encoding};
+    enum err e = settings_lines_parse(&parsed, buf_slice(&text), NULL, &problem);
     if (e == ERR_NONE) {
         run_draft_set(d, name, parsed.items[0].value, origin);
     } else {
-        buf_printf(d->why,
-                   "%s: \\u must be followed by four hexadecimal digits; write \\\\ for a "
-                   "backslash",
-                   origin);
+        buf_printf(d->why, "%s: %.*s", origin, SLICE_ARG(buf_slice(&problem)));
     }
     buf_fini(&text);
-    buf_fini(&ignored);
+    buf_fini(&problem);
     return e;
 }
 

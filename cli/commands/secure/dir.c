@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "security/sasl/secret.h"
 #include "security/tls/issue.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 const char *secure_path(const struct secure_dir *dir, const char *name, const char *ending)
@@ -55,8 +56,9 @@ const char **secure_keystores(struct secure_dir *dir)
 struct slice secure_read(struct secure_dir *dir, const char *path)
 {
     struct slice text;
-    if (cli_read_file(dir->cli, path, &text) != ERR_NONE) {
-        cli_fail(dir->cli, "%s: %s", path, strerror(errno));
+    enum err e = cli_read_file(dir->cli, path, &text);
+    if (e != ERR_NONE) {
+        cli_fail(dir->cli, "%s: %s", path, store_cause(e));
     }
     return text;
 }

@@ -100,8 +100,9 @@ static void read_changes(struct changes *changes)
         cli_fail(cli, "%s cannot be read: %s", path, store_cause(e));
     }
     properties_add_file(&file, "add-config-file");
-    for (size_t i = 0; i < file.count; i++) {
-        set_change(changes, file.names[i], file.values[i]);
+    for (size_t i = 0; i < file.lines.count; i++) {
+        set_change(changes, slice_str(file.lines.items[i].name),
+                   slice_str(file.lines.items[i].value));
     }
     if (added != NULL && !read_added(changes, slice_str(added))) {
         cli_fail(cli, "Invalid entity config: all configs to be added must be "

@@ -5,6 +5,7 @@
 #include "cli/kafka/java_order.h"
 #include "cli/formats/reset_csv.h"
 #include "cli/frame/times.h"
+#include "store/fs/cause.h"
 
 /* ---- the command line ---- */
 
@@ -52,8 +53,10 @@ void groups_check_reset(struct cli *cli)
 static void read_file(struct cli *cli, const char *path, struct reset *reset)
 {
     struct slice text;
-    if (cli_read_file(cli, path, &text) != ERR_NONE) {
-        tool_fail(cli, "java.io.IOException: Unable to read file %s", path);
+    enum err e = cli_read_file(cli, path, &text);
+    if (e != ERR_NONE) {
+        tool_fail(cli, "java.io.IOException: Unable to read file %s%s%s", path,
+                  e == ERR_NOT_FOUND ? "" : ": ", e == ERR_NOT_FOUND ? "" : store_cause(e));
     }
     if (reset_read_csv(text, args_times(&cli->args, "group") != 1, &cli->arena, &reset->file,
                        &cli->why) != ERR_NONE) {

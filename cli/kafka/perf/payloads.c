@@ -6,6 +6,7 @@
 
 #include "base/grow.h"
 #include "base/text.h"
+#include "store/fs/cause.h"
 
 static void read_keys(struct payloads *payloads, struct cli *cli)
 {
@@ -41,8 +42,11 @@ static void read_file(struct payloads *payloads, struct cli *cli, const char *pa
     printf("Reading payloads from: %s%s%s\n", is_relative ? here : "", is_relative ? "/" : "",
            path);
     struct slice rest;
-    if (cli_read_file(cli, path, &rest) != ERR_NONE || rest.len == 0) {
-        cli_fail(cli, "File does not exist or empty file provided.");
+    enum err e = cli_read_file(cli, path, &rest);
+    if (e != ERR_NONE || rest.len == 0) {
+        cli_fail(cli, "%s",
+                 e == ERR_NONE || e == ERR_NOT_FOUND ? "File does not exist or empty file provided."
+                                                     : store_cause(e));
     }
     while (rest.len > 0) {
         payloads->of_file = GROW(&cli->arena, payloads->of_file, payloads->file_count);

@@ -9,7 +9,8 @@
 #include "base/text.h"
 #include "cli/frame/programs.h"
 #include "cli/kafka/tool.h"
-#include "metadata/settings/file.h"
+#include "metadata/settings/lines.h"
+#include "store/fs/cause.h"
 
 /* sigabbrev_np() needs glibc 2.32. */
 static const char *const signal_names[NSIG] = {
@@ -61,30 +62,6 @@ static char **node_arguments(struct cli *cli, const char *pid)
     return argv;
 }
 
-/* Follows one setting through the file and the overrides; the last value counts. */
-struct filter {
-    const char *name;
-    const char *wanted;
-    bool matches;
-};
-
-static enum err take_setting(void *arg, int line, struct slice name, struct slice value)
-{
-    (void)line;
-    struct filter *filter = arg;
-    if (slice_eq_str(name, filter->name)) {
-        filter->matches = slice_eq_str(text_strip(value, " \t"), filter->wanted);
-    }
-    return ERR_NONE;
-}
-
-static enum err skip_line(void *arg, int line)
-{
-    (void)arg;
-    (void)line;
-    return ERR_NONE;
-}
-
 /* The settings file is read as the node sees it, from its working directory and its root. */
 static bool is_chosen(struct cli *cli, const char *pid, char **argv)
 {
@@ -94,10 +71,9 @@ static bool is_chosen(struct cli *cli, const char *pid, char **argv)
                                                     {0}};
     static const struct args_option *const tables[] = {of_daemons, NULL};
     bool by_id = cli_has(cli, "node-id");
-    struct filter filter = {.name = by_id ? "node.id" : "process.roles",
-                            .wanted = cli_text(cli, by_id ? "node-id" : "process-role")};
+    const char *wanted = cli_text(cli, by_id ? "node-id" : "process-role");
     struct args args = {.style = ARGS_GNU};
-    if (filter.wanted == NULL) {
+    if (wanted == NULL) {
         return true;
     }
     if (args_parse(&args, tables, argv, &cli->arena, &cli->why) != ERR_NONE ||
@@ -108,21 +84,21 @@ static bool is_chosen(struct cli *cli, const char *pid, char **argv)
     const char *path =
         arena_printf(&cli->arena, "/proc/%s/%s/%s", pid, config[0] == '/' ? "root" : "cwd", config);
     struct slice text;
-    if (cli_read_file(cli, path, &text) != ERR_NONE) {
+    enum err e = cli_read_file(cli, path, &text);
+    if (e != ERR_NONE) {
         cli_complain(cli, "%s, the settings of process %s, cannot be read: %s", config, pid,
-                     strerror(errno));
+                     store_cause(e));
         return false;
     }
-    (void)!settings_file_read(text, &(struct settings_file_sink){&filter, take_setting, skip_line});
+    struct settings_lines lines = {.arena = &cli->arena, .encoding = SETTINGS_ANY_BYTES};
+    (void)!settings_lines_parse(&lines, text, config, &cli->why);
     int at = 0;
     for (const char *pair; (pair = args_next(&args, "override", &at)) != NULL;) {
-        struct slice name;
-        struct slice value;
-        if (args_pair(pair, &name, &value)) {
-            (void)!take_setting(&filter, 0, name, value);
-        }
+        (void)!settings_lines_add_pair(&lines, pair, &cli->why);
     }
-    return filter.matches;
+    buf_reset(&cli->why);
+    const char *value = settings_lines_get(&lines, by_id ? "node.id" : "process.roles");
+    return slice_eq_str(text_strip(slice_str(value), " \t"), wanted);
 }
 
 static void stop(struct cli *cli)

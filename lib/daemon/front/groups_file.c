@@ -52,7 +52,7 @@ static const char *read_text(const char *path, const struct stat *status, struct
         return "it is larger than 16 MiB";
     }
     enum err e = store_fs_read_text(store_fs_posix(), path, FILE_BYTES_MAX, out);
-    return e == ERR_NONE ? NULL : strerror(errno);
+    return e == ERR_NONE ? NULL : store_cause(e);
 }
 
 /* Stores the accepted text. A timer may export the same groups every minute, which costs no sync.

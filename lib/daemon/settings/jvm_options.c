@@ -7,6 +7,7 @@
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
 #include "security/sasl/secret.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 static const char blanks[] = " \t\r\n";
@@ -140,7 +141,7 @@ enum err jvm_jaas_read(const char *options, const char *path, struct arena *aren
     enum err e = store_fs_read_text(store_fs_posix(), path, JAAS_FILE_BYTES_MAX, &text);
     if (e != ERR_NONE) {
         buf_printf(why, "the JAAS file %s cannot be read: %s", path,
-                   e == ERR_CORRUPT ? "it is larger than 16 MiB" : strerror(errno));
+                   e == ERR_CORRUPT ? "it is larger than 16 MiB" : store_cause(e));
         e = ERR_CONFIG;
     } else {
         struct jvm_jaas_from from = {.options = options, .path = path};

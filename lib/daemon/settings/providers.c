@@ -8,11 +8,13 @@
 
 #include "base/grow.h"
 #include "base/map.h"
+#include "base/text.h"
 #include "daemon/settings/jvm_options.h"
 #include "metadata/pattern.h"
 #include "metadata/settings/rows.h"
 #include "metadata/settings/unsupported.h"
 #include "security/sasl/secret.h"
+#include "store/fs/cause.h"
 #include "store/store.h"
 
 #define CLASSES "org.apache.kafka.common.config.provider."
@@ -115,10 +117,8 @@ static enum err read_regular(const char *path, struct buf *text, struct buf *why
     if (status.st_size > PROVIDERS_FILE_BYTES_MAX) {
         return REFUSE(why, "%s is larger than 1 MiB", path);
     }
-    if (store_fs_read_text(store_fs_posix(), path, PROVIDERS_FILE_BYTES_MAX, text) != ERR_NONE) {
-        return REFUSE(why, "%s: %s", path, strerror(errno));
-    }
-    return ERR_NONE;
+    enum err e = store_fs_read_text(store_fs_posix(), path, PROVIDERS_FILE_BYTES_MAX, text);
+    return e == ERR_NONE ? e : REFUSE(why, "%s: %s", path, store_cause(e));
 }
 
 static const struct providers_system real_system = {getenv, realpath, read_regular};
@@ -180,8 +180,8 @@ static enum err get_file(struct resolver *r, const struct provider *p,
         return REFUSE(why, "the key must be the name of a file in the directory");
     }
     TRY(read_file(r, arena_printf(r->arena, "%s/%.*s", dir, SLICE_ARG(at->key)), out, why));
-    return memchr(out->data, '\0', out->len) == NULL ? ERR_NONE
-                                                     : REFUSE(why, "the file is not text");
+    bool is_text = memchr(out->data, '\0', out->len) == NULL && text_is_utf8(*out);
+    return is_text ? ERR_NONE : REFUSE(why, "the file is not text in UTF-8");
 }
 
 /* ---- the environment ---- */

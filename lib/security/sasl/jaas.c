@@ -238,6 +238,10 @@ static const char *parse_entry(struct tokens *t, struct arena *arena, struct jaa
             return "has an option without a value; put values in quotes that do not begin with a "
                    "letter";
         }
+        if (t->file != NULL && !(text_is_utf8(option.name) &&
+                                 text_is_utf8(slice_of(t->begin, (size_t)(t->at - t->begin))))) {
+            return "has an option that is not UTF-8: save the file as UTF-8";
+        }
         const char *problem = take_value(t, arena, &option.value);
         if (problem != NULL) {
             return problem;

@@ -3,7 +3,7 @@
 
 #include "tests/unit/unit.h"
 
-START_TEST(text_becomes_utf8)
+START_TEST(the_mark_goes_and_utf16_is_refused)
 {
 #define BYTES(text) \
     { \
@@ -21,30 +21,17 @@ START_TEST(text_becomes_utf8)
                "a=1\r\n"),
          "a=1\r\n"},
         {BYTES("\xef\xbb\xbf"), ""},
-        {BYTES("\xff\xfe"), ""},
-        {BYTES("\xff\xfe"
-               "a\0\xe9\0\xac\x20\x3d\xd8\x00\xde"),
-         "aé€😀"},
-        {BYTES("\xfe\xff\0a\0\xe9\x20\xac\xd8\x3d\xde\x00"), "aé€😀"},
-        {BYTES("a\0b\0"), "ab"}, /* without a mark */
-        {BYTES("\0a\0b"), "ab"},
         {BYTES("caf\xe9"), "caf\xe9"}, /* another code page stays */
-        {BYTES("\xff\xfe"
-               "a\0b"),
-         "a\ufffd"}, /* half a character */
-        {BYTES("\xff\xfe\x3d\xd8"
-               "a\0"),
-         "\ufffda"}, /* half a pair */
-        {BYTES("\xff\xfe\x3d\xd8"), "\ufffd"},
-        {BYTES("\xff\xfe\x4a\xdc"
-               "a\0"),
-         "\ufffda"}, /* the other half */
+        {BYTES("\xff\xfe"), NULL},
+        {BYTES("\xfe\xff\0a"), NULL},
+        {BYTES("a\0b\0"), NULL}, /* UTF-16 without a mark */
+        {BYTES("\0a\0b"), NULL},
     };
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         buf_reset(&b);
         buf_put_slice(&b, rows[i].bytes);
-        text_decode(&b);
-        ck_assert_msg(slice_eq_str(buf_slice(&b), rows[i].text), "row %zu", i);
+        struct slice text = text_drop_mark(&b) ? buf_slice(&b) : SLICE_NULL;
+        ck_assert_msg(slice_eq(text, slice_str(rows[i].text)), "row %zu", i);
     }
     buf_fini(&b);
 }
@@ -109,4 +96,4 @@ START_TEST(base64)
 }
 END_TEST
 
-UNIT_MAIN("text", text_becomes_utf8, splits, utf8, base64)
+UNIT_MAIN("text", the_mark_goes_and_utf16_is_refused, splits, utf8, base64)

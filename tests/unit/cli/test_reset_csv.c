@@ -103,6 +103,7 @@ START_TEST(refuses_what_is_not_clear)
         {"orders 20\nt,0,5", "line 1 is not topic,partition,offset"},
         {"t,0,5\nledger,0,12,345", "line 2 has a different number of fields"},
         {";0;5", "line 1 has no topic"},
+        {"Gr\xfcne Liste\ngr\xfcn;t;0;5", "line 2 is not UTF-8"},
     };
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         ck_assert_int_eq(read_csv(&f, rows[i].text, false), ERR_INVALID_REQUEST);

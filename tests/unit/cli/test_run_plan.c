@@ -78,6 +78,22 @@ static const char *get(const char *name)
 
 #define IS(name, value) ck_assert_pstr_eq(get(name), value)
 
+START_TEST(a_migration_takes_only_what_kafka_reads_alike)
+{
+    const char *const *rolling = LIST("KAFKA_CRAFT_MIGRATION_ROLLING=true");
+    const char *file = "/mnt/shared/config/server.properties";
+    refused(rolling, LIST(file, "# ü\nssl.key.password=hunter2\xfc"), "server.properties:2: ");
+    unit_says(&t.why, "write what Kafka reads: \\u00fc");
+    refused(LIST(rolling[0], "KAFKA_BROKER_RACK=grün-ä"), NONE, "KAFKA_BROKER_RACK: ");
+    unit_says(&t.why, ": \\u00c3\\u00bc, \\u00c3\\u00a4");
+    plan(LIST(rolling[0], "KAFKA_BROKER_RACK=gr\\u00fcn"), LIST(file, "# \xfc"));
+    IS("broker.rack", "grün");
+    plan(LIST("KAFKA_BROKER_RACK=grün"), NONE);
+    IS("broker.rack", "grün");
+    refused(LIST("KAFKA_BROKER_RACK=gr\xfcn"), NONE, "KAFKA_BROKER_RACK: the setting is not UTF-8");
+}
+END_TEST
+
 START_TEST(zookeeper_is_refused_with_what_to_write)
 {
     refused(LIST("KAFKA_ZOOKEEPER_CONNECT=zk:2181"), NONE, "KAFKA_ZOOKEEPER_CONNECT: ");
@@ -92,7 +108,8 @@ END_TEST
 START_TEST(errors_name_the_variable_and_no_secret)
 {
     refused(LIST(TLS, "KAFKA_SSL_KEY_CREDENTIALS=hunter2"), NONE, "KAFKA_SSL_KEY_CREDENTIALS must");
-    refused(LIST("KAFKA_SSL_KEY_PASSWORD=hunter2\\user"), NONE, "KAFKA_SSL_KEY_PASSWORD: \\u");
+    refused(LIST("KAFKA_SSL_KEY_PASSWORD=hunter2\\user"), NONE,
+            "KAFKA_SSL_KEY_PASSWORD: a NUL, or a \\u");
     refused(LIST(TLS, "KAFKA_SSL_KEYSTORE_FILENAME=k", "KAFKA_SSL_CLIENT_AUTH=required"),
             LIST("/etc/kafka/secrets/k", ""), "needs KAFKA_SSL_TRUSTSTORE_FILENAME");
     refused(LIST("KAFKA_LOG4J_ROOT_LOGLEVEL=loud"), NONE, "KAFKA_LOG4J_ROOT_LOGLEVEL must");
@@ -484,8 +501,8 @@ UNIT_MAIN("run plan", an_unread_file_that_places_the_node_stops_it,
           a_restriction_that_no_listener_uses_stops_the_node,
           bitnami_files_are_read_in_both_directories, a_restriction_that_is_not_read_stops_the_node,
           a_secured_file_at_another_path_stops_the_node, zookeeper_is_refused_with_what_to_write,
-          errors_name_the_variable_and_no_secret, nothing_is_a_single_node,
-          a_single_node_keeps_what_is_given,
+          a_migration_takes_only_what_kafka_reads_alike, errors_name_the_variable_and_no_secret,
+          nothing_is_a_single_node, a_single_node_keeps_what_is_given,
           new_data_goes_to_the_volume_that_outlives_the_container,
           a_node_of_a_cluster_gets_no_quorum_and_no_lower_replication,
           a_listener_on_every_address_advertises_the_host,

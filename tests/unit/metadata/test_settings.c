@@ -69,7 +69,7 @@ END_TEST
 START_TEST(wrong_syntax_is_refused)
 {
     const char *why = "server.properties:2: a NUL, or a \\u that is not followed by the four "
-                      "hexadecimal digits of a character";
+                      "hexadecimal digits of a character; write \\\\ for a backslash";
     expect_refused("a=b\nlog.dir=\\u12", why);
     expect_refused("a=b\nlog.dir=\\u12g4", why);
     expect_refused("a=b\nlog.dir=\\ud800", why);

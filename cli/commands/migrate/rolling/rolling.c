@@ -1,29 +1,16 @@
 /* How the commands of a rolling migration reach ZooKeeper and the controllers. */
 #include "cli/commands/migrate/rolling/rolling.h"
 
-#include <strings.h>
-
 #include "base/system.h"
 #include "cli/client/ask.h"
 #include "cli/commands/migrate/access.h"
 
 enum { ORDER_S = 10 };
 
-static bool says_rolling(struct cli *cli, const char *file)
-{
-    struct settings_lines lines = {.arena = &cli->arena};
-    struct slice text;
-    bool is_read = file != NULL && cli_read_file(cli, file, &text) == ERR_NONE &&
-                   settings_lines_parse(&lines, text, file, &cli->why) == ERR_NONE;
-    const char *value = is_read ? settings_lines_get(&lines, "craft.migration.rolling") : NULL;
-    buf_reset(&cli->why);
-    return value != NULL && strcasecmp(value, "true") == 0;
-}
-
 void rolling_complete_options(struct cli *cli)
 {
     container_add_files(cli);
-    if (!migration_names_zookeeper(cli) && says_rolling(cli, cli_text(cli, "config"))) {
+    if (!migration_names_zookeeper(cli) && migration_says_rolling(cli, cli_text(cli, "config"))) {
         args_add(&cli->args, &cli->arena, "zookeeper-config", cli_text(cli, "config"));
     }
 }
@@ -31,8 +18,8 @@ void rolling_complete_options(struct cli *cli)
 bool rolling_read(struct migration *m)
 {
     struct cli *cli = m->cli;
-    bool is_planned =
-        m->is_joining && !cli_has(cli, "tree") && says_rolling(cli, remote_config_file(m));
+    bool is_planned = m->is_joining && !cli_has(cli, "tree") &&
+                      migration_says_rolling(cli, remote_config_file(m));
     if (migration_try_connect(m) == ERR_NONE && migration_try_read(m) == ERR_NONE) {
         return migration_rolling_has_begun(m) || (is_planned && slice_is_null(m->guard.attempt));
     }

@@ -120,6 +120,8 @@ static void expect_file_refused(const char *text, const char *why)
 
 START_TEST(a_wrong_file_is_refused_with_its_line)
 {
+    expect_file_refused("// gr\xfcn\nA { M required\np=\"gr\xfcn\"; };",
+                        "j.conf:3: a JAAS section has an option that is not UTF-8");
     expect_file_refused("# users\nA {};", "j.conf:1: a JAAS section must begin with its name");
     expect_file_refused("A {\n# users\n};", "j.conf:2: a JAAS section has a character that begins");
     expect_file_refused(PLAIN " required;", "j.conf:1: a JAAS section has no `{`");
