@@ -1,6 +1,7 @@
 /* See secure.h. What would protect something is never left out silently. */
 #include "cli/client/secure.h"
 
+#include "base/text.h"
 #include "daemon/settings/jvm_options.h"
 #include "daemon/settings/providers.h"
 #include "metadata/metadata.h"
@@ -23,6 +24,10 @@ void client_resolve(struct cli *cli, struct settings_lines *lines)
                                             jvm_options_of_environment(JVM_OF_TOOL, &cli->arena)};
     if (providers_resolve(lines, &options, &cli->why) != ERR_NONE) {
         cli_fail_why(cli);
+    }
+    for (size_t i = 0; i < lines->count; i++) { /* as Kafka's clients do, with passwords too */
+        lines->items[i].value =
+            arena_str(lines->arena, text_strip_controls(slice_str(lines->items[i].value)));
     }
 }
 

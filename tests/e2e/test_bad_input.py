@@ -91,17 +91,19 @@ def settings_are_read_as_windows_saves_them():
 @case
 def client_settings_are_trimmed() -> None:
     """With its blank, the group would be another one, which has committed nothing."""
-    with small("blanks") as cluster:
-        topic = new_topic(cluster, "bills", replicas=1)
-        produce_all(cluster, topic, [{"value": b"1"}, {"value": b"2"}])
-        path = Path(cluster.dir, "client.properties")
-        path.write_text("group.id=billing \nsecurity.protocol=PLAINTEXT \nfetch.min.bytes=1\t\n")
-        at = "--bootstrap-server", cluster.bootstrap, "--command-config", str(path)
-        subprocess.run([BIN + "/kafka-console-consumer", *at, "--topic", topic, "--from-beginning",
-                        "--max-messages", "2"], check=True, capture_output=True, timeout=60)
-        listed = subprocess.run([BIN + "/craft", "group", "list", *at, "--format", "json"],
-                                check=True, capture_output=True, text=True, timeout=60).stdout
-        assert '"billing"' in listed, listed
+    cluster = small("blanks")
+    cluster.start()
+    topic = new_topic(cluster, "bills", replicas=1)
+    produce_all(cluster, topic, [{"value": b"1"}, {"value": b"2"}])
+    path = Path(cluster.dir, "client.properties")
+    path.write_text("group.id=billing \nsecurity.protocol=PLAINTEXT \nfetch.min.bytes=1\t\n")
+    at = "--bootstrap-server", cluster.bootstrap, "--command-config", str(path)
+    subprocess.run([BIN + "/kafka-console-consumer", *at, "--topic", topic, "--from-beginning",
+                    "--max-messages", "2"], check=True, capture_output=True, timeout=60)
+    listed = subprocess.run([BIN + "/craft", "group", "list", *at, "--format", "json"],
+                            check=True, capture_output=True, text=True, timeout=60).stdout
+    assert '"billing"' in listed, listed
+    cluster.stop()
 
 
 @case
