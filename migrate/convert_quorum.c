@@ -4,6 +4,7 @@
  * credentials, and therefore the same principals. */
 #include <ctype.h>
 
+#include "base/text.h"
 #include "daemon/login/node_login.h"
 #include "metadata/settings/roles.h"
 #include "metadata/settings/rows.h"
@@ -65,16 +66,10 @@ static void copy_security(struct converting *c, const char *from, const char *to
 }
 
 /* `opening` has the opening quote. */
-static void put_quoted(struct buf *out, const char *opening, struct slice text)
+static void put_quoted(struct buf *out, const char *before, struct slice text)
 {
-    buf_put_str(out, opening);
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] == '"' || text.data[i] == '\\') {
-            buf_put_u8(out, '\\');
-        }
-        buf_put_u8(out, text.data[i]);
-    }
-    buf_put_u8(out, '"');
+    buf_put_str(out, before);
+    text_put_quoted(out, text);
 }
 
 static const char *jaas_setting(struct arena *arena, const char *listener, const char *mechanism)
@@ -96,10 +91,10 @@ static const char *add_own_user(struct converting *c, const struct sasl_login *l
     struct buf text = {0};
     buf_printf(&text, "org.apache.kafka.common.security.%s required",
                is_plain ? "plain.PlainLoginModule" : "scram.ScramLoginModule");
-    put_quoted(&text, " username=\"", slice_str(login->user));
-    put_quoted(&text, " password=\"", password);
-    put_quoted(&text, " \"user_", slice_str(login->user));
-    put_quoted(&text, "=\"", password);
+    put_quoted(&text, " username=", slice_str(login->user));
+    put_quoted(&text, " password=", password);
+    put_quoted(&text, " ", slice_str(arena_printf(c->arena, "user_%s", login->user)));
+    put_quoted(&text, "=", password);
     convert_set(&c->lines, jaas_setting(c->arena, listener, mechanism),
                 arena_printf(c->arena, "%.*s;", SLICE_ARG(buf_slice(&text))));
     migrate_find(c->options->findings, MIGRATE_NOTE, convert_about(c, MECHANISM),

@@ -16,23 +16,11 @@ union key {
 
 /* ---- writing ---- */
 
-/* calls.c has refused a group id that is too long for a key. */
-static struct slice encode(const struct wire_message *m, int16_t version, const void *in,
-                           struct arena *arena)
-{
-    struct buf out = {0};
-    buf_put_i16(&out, version);
-    enum err e = wire_encode(m, version, in, &out);
-    ASSERT(e == ERR_NONE);
-    struct slice bytes = arena_dup(arena, buf_slice(&out));
-    buf_fini(&out);
-    return bytes;
-}
-
 static struct slice encode_key(int16_t type, struct share_key key, struct arena *arena)
 {
     union key fields = {.snapshot = {key.group, key.topic_id, key.partition}};
-    return encode(key_messages[type], type, &fields, arena);
+    /* calls.c has refused a group id that is too long for a key. */
+    return wire_encode_prefixed(key_messages[type], type, type, &fields, arena);
 }
 
 struct shard_record share_record_tombstone(const struct share_entry *entry, struct arena *arena)
@@ -54,9 +42,9 @@ struct shard_record share_record_snapshot(const struct share_entry *entry, int64
         .write_timestamp = wall_ms,
         .state_batches = share_ranges_to_wire(s->ranges.items, s->ranges.count, arena),
         .state_batches_count = (int32_t)s->ranges.count};
-    return (struct shard_record){
-        encode_key(SHARE_STATE_SNAPSHOT, entry->key, arena),
-        encode(&wire_msg_share_snapshot_value, VALUE_VERSION, &value, arena)};
+    return (struct shard_record){encode_key(SHARE_STATE_SNAPSHOT, entry->key, arena),
+                                 wire_encode_prefixed(&wire_msg_share_snapshot_value, VALUE_VERSION,
+                                                      VALUE_VERSION, &value, arena)};
 }
 
 struct shard_record share_record_update(const struct share_change *change, struct arena *arena)
@@ -69,9 +57,9 @@ struct shard_record share_record_update(const struct share_change *change, struc
         .delivery_complete_count = s->state.complete_count,
         .state_batches = share_ranges_to_wire(change->written.items, change->written.count, arena),
         .state_batches_count = (int32_t)change->written.count};
-    return (struct shard_record){
-        encode_key(SHARE_STATE_UPDATE, change->entry->key, arena),
-        encode(&wire_msg_share_update_value, VALUE_VERSION, &value, arena)};
+    return (struct shard_record){encode_key(SHARE_STATE_UPDATE, change->entry->key, arena),
+                                 wire_encode_prefixed(&wire_msg_share_update_value, VALUE_VERSION,
+                                                      VALUE_VERSION, &value, arena)};
 }
 
 /* ---- replaying ---- */

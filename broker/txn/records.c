@@ -10,23 +10,11 @@ enum {
     STATUS_DEAD = 6     /* in memory only, says Kafka; a tombstone follows it */
 };
 
-/* What we encode came in through the same limits, so that it cannot fail. */
-static struct slice encode(const struct wire_message *m, int16_t version, const void *in,
-                           struct arena *arena)
-{
-    struct buf out = {0};
-    buf_put_i16(&out, version);
-    enum err error = wire_encode(m, version, in, &out);
-    ASSERT(error == ERR_NONE);
-    struct slice bytes = arena_dup(arena, buf_slice(&out));
-    buf_fini(&out);
-    return bytes;
-}
-
 static struct slice encode_key(struct slice id, struct arena *arena)
 {
     struct wire_transaction_log_key key = {id};
-    return encode(&wire_msg_transaction_log_key, KEY_VERSION, &key, arena);
+    return wire_encode_prefixed(&wire_msg_transaction_log_key, KEY_VERSION, KEY_VERSION, &key,
+                                arena);
 }
 
 struct shard_record txn_record_tombstone(struct slice id, struct arena *arena)
@@ -75,9 +63,10 @@ struct shard_record txn_record_encode(struct slice id, const struct txn_data *da
         value.last_producer_epoch = data->last_epoch;
         value.client_transaction_version = data->v2 ? CLIENT_V2 : 0;
     }
+    int16_t version = level >= 1 ? VALUE_FLEXIBLE : VALUE_CLASSIC;
     return (struct shard_record){
-        encode_key(id, arena), encode(&wire_msg_transaction_log_value,
-                                      level >= 1 ? VALUE_FLEXIBLE : VALUE_CLASSIC, &value, arena)};
+        encode_key(id, arena),
+        wire_encode_prefixed(&wire_msg_transaction_log_value, version, version, &value, arena)};
 }
 
 enum err txn_record_key(struct slice key, struct arena *arena, struct slice *id)

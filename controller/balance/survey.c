@@ -152,23 +152,13 @@ const struct balance_disk *balance_full_disk(const struct balance_survey *s,
     return disk != NULL && is_full(s, disk) ? disk : NULL;
 }
 
-static bool is_cordoned(const struct metadata_broker *broker, struct uuid dir)
-{
-    for (size_t i = 0; i < broker->cordoned_log_dirs.count; i++) {
-        if (uuid_eq(broker->cordoned_log_dirs.items[i], dir)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 int64_t balance_free_bytes(const struct balance_survey *s, const struct balance_broker *broker,
                            int points)
 {
     int64_t bytes = ENDLESS_BYTES;
     for (size_t i = 0; i < broker->disk_count && !ignores_space(s); i++) {
         const struct balance_disk *disk = &broker->disks[i];
-        if (!is_cordoned(broker->registration, disk->id)) {
+        if (!metadata_dirs_contain(broker->registration->cordoned_log_dirs, disk->id)) {
             bytes = min_i64(bytes, bytes_at(s, disk, points) - disk->used_bytes);
         }
     }

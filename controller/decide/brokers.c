@@ -16,16 +16,6 @@ static bool is_reserved(struct uuid dir)
     return dir.hi == 0 && dir.lo < 100;
 }
 
-static bool dirs_contain(struct metadata_dirs dirs, struct uuid dir)
-{
-    for (size_t i = 0; i < dirs.count; i++) {
-        if (uuid_eq(dirs.items[i], dir)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static enum err check_dirs(const struct decide_input *in,
                            const struct wire_broker_registration_request *request,
                            struct slice *why)
@@ -41,7 +31,7 @@ static enum err check_dirs(const struct decide_input *in,
     }
     for (size_t i = 0; i < dirs.count; i++) {
         struct metadata_dirs before = {dirs.items, i};
-        if (is_reserved(dirs.items[i]) || dirs_contain(before, dirs.items[i])) {
+        if (is_reserved(dirs.items[i]) || metadata_dirs_contain(before, dirs.items[i])) {
             *why =
                 decide_text(in->arena, "log directory id %s is %s", uuid_text(dirs.items[i]).text,
                             is_reserved(dirs.items[i]) ? "reserved" : "given twice");
@@ -52,7 +42,7 @@ static enum err check_dirs(const struct decide_input *in,
     const struct metadata_broker *other;
     while ((other = metadata_broker_next(&it)) != NULL) {
         for (size_t i = 0; i < dirs.count && other->id != request->broker_id; i++) {
-            if (dirs_contain(other->log_dirs, dirs.items[i])) {
+            if (metadata_dirs_contain(other->log_dirs, dirs.items[i])) {
                 *why = decide_text(in->arena, "log directory %s belongs to broker %d",
                                    uuid_text(dirs.items[i]).text, other->id);
                 return ERR_INVALID_REGISTRATION;
@@ -149,7 +139,7 @@ static void leave_isrs(const struct decide_input *in,
     struct uuid *items = ARENA_ARRAY(in->arena, known->log_dirs.count, struct uuid);
     struct metadata_dirs lost = {items, 0};
     for (size_t i = 0; i < known->log_dirs.count; i++) {
-        if (!dirs_contain(kept, known->log_dirs.items[i])) {
+        if (!metadata_dirs_contain(kept, known->log_dirs.items[i])) {
             items[lost.count++] = known->log_dirs.items[i];
         }
     }

@@ -77,12 +77,7 @@ void decide_full_clear(struct decide_full *full)
 
 static bool has(const struct full_broker *broker, struct uuid dir)
 {
-    for (size_t i = 0; i < broker->count; i++) {
-        if (uuid_eq(broker->dirs[i], dir)) {
-            return true;
-        }
-    }
-    return false;
+    return metadata_dirs_contain((struct metadata_dirs){broker->dirs, broker->count}, dir);
 }
 
 bool decide_is_full(const struct decide_input *in, int32_t broker_id, struct uuid dir)

@@ -168,12 +168,7 @@ bool metadata_broker_dir_online(const struct metadata_broker *broker, struct uui
     if (uuid_eq(dir, METADATA_DIR_LOST)) {
         return false;
     }
-    for (size_t i = 0; i < broker->log_dirs.count; i++) {
-        if (uuid_eq(broker->log_dirs.items[i], dir)) {
-            return true;
-        }
-    }
-    return broker->log_dirs.count == 0;
+    return broker->log_dirs.count == 0 || metadata_dirs_contain(broker->log_dirs, dir);
 }
 
 bool metadata_broker_has_room(const struct metadata_broker *broker)

@@ -154,6 +154,7 @@ struct uuid metadata_directory_of(const struct metadata_image *image,
                                   const struct metadata_partition *p, int32_t broker_id);
 
 bool metadata_ids_contain(struct metadata_ids ids, int32_t id);
+bool metadata_dirs_contain(struct metadata_dirs dirs, struct uuid dir);
 
 /* Every member of `part` is in `whole`. */
 bool metadata_ids_within(struct metadata_ids part, struct metadata_ids whole);

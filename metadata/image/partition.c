@@ -158,6 +158,16 @@ bool metadata_ids_contain(struct metadata_ids ids, int32_t id)
     return false;
 }
 
+bool metadata_dirs_contain(struct metadata_dirs dirs, struct uuid dir)
+{
+    for (size_t i = 0; i < dirs.count; i++) {
+        if (uuid_eq(dirs.items[i], dir)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool metadata_ids_within(struct metadata_ids part, struct metadata_ids whole)
 {
     for (size_t i = 0; i < part.count; i++) {

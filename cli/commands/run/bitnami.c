@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/grow.h"
+#include "base/text.h"
 #include "cli/commands/run/listeners.h"
 #include "metadata/settings/rows.h"
 
@@ -170,21 +171,12 @@ static enum err read_users(struct run_draft *d, const char *name_variable,
     }
 }
 
-static void put_quoted(struct buf *out, const char *text)
-{
-    buf_put_u8(out, '"');
-    for (const char *c = text; *c != '\0'; c++) {
-        buf_printf(out, "%s%c", *c == '"' || *c == '\\' ? "\\" : "", *c);
-    }
-    buf_put_u8(out, '"');
-}
-
 static void put_option(struct buf *out, const char *name, const char *value)
 {
     buf_put_u8(out, ' ');
-    put_quoted(out, name);
+    text_put_quoted(out, slice_str(name));
     buf_put_u8(out, '=');
-    put_quoted(out, value);
+    text_put_quoted(out, slice_str(value));
 }
 
 static void put_accepted(struct run_draft *d, const struct users *users, struct buf *out)

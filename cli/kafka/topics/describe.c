@@ -9,6 +9,7 @@
 #include "cli/kafka/java_order.h"
 #include "cli/client/admin/reassignments.h"
 #include "cli/client/admin/topics.h"
+#include "metadata/metadata.h"
 
 /* As DescribeTopicPartitions (KIP-966) has them; partitions without ELR have −1 of them. */
 #define TOPIC struct wire_describe_topic_partitions_response_topics
@@ -166,12 +167,8 @@ static int64_t min_isr(const struct wire_describe_configs_response_results *conf
 
 static bool contains(const struct broker_ids *list, int32_t id)
 {
-    for (int32_t i = 0; i < list->count; i++) {
-        if (list->ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
+    return metadata_ids_contain((struct metadata_ids){list->ids, (size_t)max_i64(list->count, 0)},
+                                id);
 }
 
 /* Those that are only on their way in do not count. */

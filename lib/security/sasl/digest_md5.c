@@ -4,6 +4,7 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
+#include "base/text.h"
 #include "security/sasl/secret.h"
 
 enum { MD5_BYTES = 16, CHALLENGE_BYTES_MAX = 2048 /* RFC 2831, 2.1.1 */ };
@@ -61,14 +62,9 @@ static bool find_directive(struct slice text, const char *name, struct buf *valu
 
 static void put_quoted(struct buf *out, const char *name, struct slice value)
 {
-    buf_printf(out, "%s=\"", name);
-    for (size_t i = 0; i < value.len; i++) {
-        if (value.data[i] == '"' || value.data[i] == '\\') {
-            buf_put_u8(out, '\\');
-        }
-        buf_put_u8(out, value.data[i]);
-    }
-    buf_put_str(out, "\",");
+    buf_printf(out, "%s=", name);
+    text_put_quoted(out, value);
+    buf_put_u8(out, ',');
 }
 
 /* Without the directive qop, "auth" is implied. */
