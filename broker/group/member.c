@@ -163,9 +163,7 @@ struct slice group_member_new_id(struct step *s, const struct group_request *rq,
     buf_printf(&text, "-%08x-%04x-%04x-%04x-%012" PRIx64, (unsigned)(hi >> 32),
                (unsigned)(hi >> 16 & 0xffff), (unsigned)(hi & 0xffff), (unsigned)(lo >> 48),
                lo & UINT64_C(0xffffffffffff));
-    struct slice id = arena_dup(&s->out->arena, buf_slice(&text));
-    buf_fini(&text);
-    return id;
+    return arena_take(&s->out->arena, &text);
 }
 
 /* ---- ids given out ---- */

@@ -114,8 +114,7 @@ static void add_value(struct reading *r, const struct metadata_record *record)
     struct buf value = {0};
     r->values = GROW(r->arena, r->values, r->count);
     metadata_record_encode(record, &value);
-    r->values[r->count++] = arena_dup(r->arena, buf_slice(&value));
-    buf_fini(&value);
+    r->values[r->count++] = arena_take(r->arena, &value);
 }
 
 static enum err read_record(struct reading *r, struct slice line)

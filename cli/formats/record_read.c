@@ -44,8 +44,7 @@ static bool read_headers(const json_t *json, struct arena *arena, struct wire_re
             out->header_count++;
         }
     }
-    out->headers = arena_dup(arena, buf_slice(&bytes));
-    buf_fini(&bytes);
+    out->headers = arena_take(arena, &bytes);
     return is_good;
 }
 

@@ -317,8 +317,7 @@ enum err cli_read_file(struct cli *cli, const char *path, struct slice *out)
 {
     struct buf text = {0};
     enum err e = store_fs_read_text(store_fs_posix(), path, FILE_BYTES_MAX, &text);
-    *out = arena_dup(&cli->arena, buf_slice(&text));
-    buf_fini(&text);
+    *out = arena_take(&cli->arena, &text);
     return e;
 }
 

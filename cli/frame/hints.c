@@ -26,7 +26,5 @@ const char *hints_name(struct cli *cli, struct slice name)
 {
     struct buf out = {0};
     table_put_escaped(&out, name);
-    const char *text = arena_str(&cli->arena, buf_slice(&out));
-    buf_fini(&out);
-    return text;
+    return arena_take_str(&cli->arena, &out);
 }

@@ -42,7 +42,5 @@ struct slice cli_read_proc(struct arena *arena, const char *path)
     if (fd >= 0) {
         close(fd);
     }
-    struct slice copy = arena_dup(arena, buf_slice(&text));
-    buf_fini(&text);
-    return copy;
+    return arena_take(arena, &text);
 }

@@ -45,9 +45,7 @@ static struct slice cause_bytes(const struct metadata_cause *cause, struct arena
 {
     struct buf bytes = {0};
     metadata_cause_encode(cause, &bytes);
-    struct slice copy = arena_dup(arena, buf_slice(&bytes));
-    buf_fini(&bytes);
-    return copy;
+    return arena_take(arena, &bytes);
 }
 
 static void add_broker(struct rpc *rpc, const struct metadata_broker *broker,

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "base/sanitizer.h"
 
@@ -67,6 +68,19 @@ char *arena_str(struct arena *a, struct slice s)
     char *text = arena_alloc(a, s.len + 1);
     memcpy(text, s.data, s.len);
     return text;
+}
+
+char *arena_take_str(struct arena *a, struct buf *b)
+{
+    char *text = arena_str(a, buf_slice(b));
+    buf_fini(b);
+    return text;
+}
+
+struct slice arena_take(struct arena *a, struct buf *b)
+{
+    size_t len = b->len;
+    return slice_of(arena_take_str(a, b), len);
 }
 
 char *arena_printf(struct arena *a, const char *fmt, ...)

@@ -26,6 +26,11 @@ struct slice arena_dup(struct arena *a, struct slice s);
 /* A NUL-terminated copy; NULL for null. */
 char *arena_str(struct arena *a, struct slice s);
 
+/* The same two of what a buffer holds, which is then freed. */
+struct buf;
+struct slice arena_take(struct arena *a, struct buf *b);
+char *arena_take_str(struct arena *a, struct buf *b);
+
 /* Formatted, NUL-terminated text. */
 char *arena_printf(struct arena *a, const char *fmt, ...) PRINTF_LIKE(2, 3);
 

@@ -67,7 +67,5 @@ const char *hint_text(struct arena *arena, struct hint hint)
         buf_put_str(&out, " >");
         put_word(&out, slice_str(hint.output));
     }
-    const char *text = arena_str(arena, buf_slice(&out));
-    buf_fini(&out);
-    return text;
+    return arena_take_str(arena, &out);
 }

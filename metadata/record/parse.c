@@ -160,8 +160,7 @@ static bool take_bytes(struct parser *p, struct slice *out)
     struct buf bytes = {0};
     bool good = metadata_read_text(&p->r, p->arena, &text) && !slice_is_null(text) &&
                 text_take_base64(text, &bytes);
-    *out = arena_dup(p->arena, buf_slice(&bytes));
-    buf_fini(&bytes);
+    *out = arena_take(p->arena, &bytes);
     return good;
 }
 

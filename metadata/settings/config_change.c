@@ -83,7 +83,5 @@ struct slice metadata_config_change_list(const struct metadata_config_change *ch
     } else {
         put_items(&text, now, change->value);
     }
-    struct slice value = arena_dup(arena, buf_slice(&text));
-    buf_fini(&text);
-    return value;
+    return arena_take(arena, &text);
 }

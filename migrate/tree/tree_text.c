@@ -64,8 +64,7 @@ static bool read_znode(struct migrate_tree *tree, const char *path, const json_t
     } else if (json_is_string(bytes)) {
         struct buf plain = {0};
         bool good = text_take_base64(slice_str(json_string_value(bytes)), &plain);
-        znode->data = arena_dup(&tree->arena, buf_slice(&plain));
-        buf_fini(&plain);
+        znode->data = arena_take(&tree->arena, &plain);
         return good;
     }
     return data == NULL || json_is_string(data);

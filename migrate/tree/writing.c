@@ -88,7 +88,5 @@ const char *writing_escape(struct writing *w, struct slice name)
                         (c >= 'a' && c <= 'z') || (c != '\0' && strchr(plain, c) != NULL);
         buf_printf(&text, is_plain ? "%c" : "%%%02X", c);
     }
-    const char *copy = arena_str(&w->arena, buf_slice(&text));
-    buf_fini(&text);
-    return copy;
+    return arena_take_str(&w->arena, &text);
 }

@@ -107,7 +107,5 @@ struct slice consumer_write_assignment(const struct consumer_member *m, struct a
     buf_put_i16(&out, version);
     enum err e = wire_encode(&wire_msg_consumer_protocol_assignment, version, &a, &out);
     ASSERT(e == ERR_NONE);
-    struct slice bytes = arena_dup(arena, buf_slice(&out));
-    buf_fini(&out);
-    return bytes;
+    return arena_take(arena, &out);
 }

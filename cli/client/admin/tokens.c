@@ -12,9 +12,7 @@ static struct slice written(struct cli *cli, struct slice hmac)
 {
     struct buf text = {0};
     text_put_base64(&text, hmac);
-    struct slice out = arena_dup(&cli->arena, buf_slice(&text));
-    buf_fini(&text);
-    return out;
+    return arena_take(&cli->arena, &text);
 }
 
 static struct slice read_hmac(struct cli *cli, const char *text)
@@ -23,9 +21,7 @@ static struct slice read_hmac(struct cli *cli, const char *text)
     if (!text_take_base64(slice_str(text), &hmac)) {
         cli_fail(cli, "the HMAC of a delegation token is text in Base64");
     }
-    struct slice out = arena_dup(&cli->arena, buf_slice(&hmac));
-    buf_fini(&hmac);
-    return out;
+    return arena_take(&cli->arena, &hmac);
 }
 
 /* "User:alice"; an older cluster does not tell who asked. */

@@ -105,9 +105,7 @@ struct slice txns_partitions(struct cli *cli, const DESCRIPTION *txn)
                        SLICE_ARG(txn->topics[t].topic), txn->topics[t].partitions[i]);
         }
     }
-    struct slice copy = arena_dup(&cli->arena, buf_slice(&text));
-    buf_fini(&text);
-    return copy;
+    return arena_take(&cli->arena, &text);
 }
 
 /* ---- partitions ---- */

@@ -244,8 +244,7 @@ void member_send_sync(struct member *m)
         struct wire_sync_group_request_assignments *row =
             &request.assignments[request.assignments_count++];
         row->member_id = m->members[i].id;
-        row->assignment = arena_dup(&m->joined, buf_slice(&bytes));
-        buf_fini(&bytes);
+        row->assignment = arena_take(&m->joined, &bytes);
     }
     send(m, MEMBER_SYNC, &request, m->options.rebalance_timeout_ms + JOIN_GRACE_MS);
 }

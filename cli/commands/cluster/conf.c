@@ -321,8 +321,7 @@ static void write_conf(struct local *l, const char *formatted)
     }
     const char *path = arena_printf(&l->cli->arena, "%s/cluster.conf", l->dir);
     local_write_private(l, path, buf_slice(&text));
-    l->conf = arena_dup(&l->cli->arena, buf_slice(&text));
-    buf_fini(&text);
+    l->conf = arena_take(&l->cli->arena, &text);
 }
 
 static const char *formatted(const struct local *l)

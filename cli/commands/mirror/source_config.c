@@ -85,7 +85,5 @@ struct slice mirror_client_settings(struct cli *cli)
     if (security != NULL && security->tls != NULL) {
         put_stores(&text, &file, security->tls);
     }
-    struct slice settings = arena_dup(&cli->arena, buf_slice(&text));
-    buf_fini(&text);
-    return settings;
+    return arena_take(&cli->arena, &text);
 }

@@ -69,9 +69,7 @@ static struct slice why(struct cli *cli, const struct survey *survey, int32_t pa
         unsigned election = survey_needs_election(survey, partition) ? MOVE_FOR_LEADERS : 0;
         move_plan_put_reasons(part->reasons | election, &text);
     }
-    struct slice kept = arena_dup(&cli->arena, buf_slice(&text));
-    buf_fini(&text);
-    return kept;
+    return arena_take(&cli->arena, &text);
 }
 
 /* Those of survey_moves(). */

@@ -242,8 +242,7 @@ static void add_jaas_entry(struct run_draft *d, const char *listener, const char
         put_accepted(d, clients, &entry);
     }
     buf_put_u8(&entry, ';');
-    run_draft_default(d, jaas_name(d, listener, mechanism), arena_str(d->arena, buf_slice(&entry)));
-    buf_fini(&entry);
+    run_draft_default(d, jaas_name(d, listener, mechanism), arena_take_str(d->arena, &entry));
 }
 
 static void add_sasl_listener(struct run_draft *d, const char *listener, const struct users *own,

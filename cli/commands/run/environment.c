@@ -57,9 +57,7 @@ static struct slice read_mounts(struct cli *cli)
         buf_put_str(&text, chunk);
     }
     (void)fclose(file);
-    struct slice mounts = arena_dup(&cli->arena, buf_slice(&text));
-    buf_fini(&text);
-    return mounts;
+    return arena_take(&cli->arena, &text);
 }
 
 void run_environment_read(struct cli *cli, struct run_plan *plan)

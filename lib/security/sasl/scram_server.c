@@ -39,8 +39,7 @@ static bool plain_name(struct sasl_server *server, struct slice written, struct 
 {
     struct buf name = {0};
     bool good = scram_take_name(written, &name) && text_is_utf8(buf_slice(&name));
-    *out = arena_dup(&server->arena, buf_slice(&name));
-    buf_fini(&name);
+    *out = arena_take(&server->arena, &name);
     return good;
 }
 

@@ -106,8 +106,7 @@ static const char *read_salted(const struct said *said, struct arena *arena, str
                 text_take_base64(said->salted, &salted) &&
                 salted.len == scram_key_len(out->mechanism) &&
                 scram_key_set(&out->salted, buf_slice(&salted));
-    out->salt = arena_dup(arena, buf_slice(&salt));
-    buf_fini(&salt);
+    out->salt = arena_take(arena, &salt);
     buf_fini(&salted);
     return good ? NULL : "saltedpassword and salt are in Base64, and come together";
 }
