@@ -24,8 +24,7 @@ static void find_absent(const struct migrate_tree *tree, const struct metadata_p
     for (size_t i = 0; i < replicas.count; i++) {
         char path[32];
         snprintf(path, sizeof path, "/brokers/ids/%" PRId32, replicas.items[i]);
-        if (migrate_tree_at(tree, path) == NULL &&
-            !migrate_is_found(findings, slice_str(path))) {
+        if (migrate_tree_at(tree, path) == NULL && !migrate_is_found(findings, slice_str(path))) {
             migrate_find(
                 findings, MIGRATE_STOP, slice_str(path),
                 "the broker has replicas, but does not run: start it, or move its replicas "
