@@ -4,11 +4,15 @@ import json
 import os
 import ssl
 import subprocess
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
 from http.client import OK
 from typing import Any
 
 from guarded import Guarded, password_of
 from lib import BIN
+from relay import ByteRelay
 
 
 class Browser:
@@ -54,6 +58,26 @@ def with_pages(name: str, scheme: str = "http", **settings: object) -> Guarded:
     node = Guarded(name, ["alice", "bob"], {k.replace("_", "."): v for k, v in settings.items()})
     node.settings["craft.http.listener"] = f"{scheme}://127.0.0.1:{node.http_port}"
     return node
+
+
+@contextmanager
+def with_remote_broker() -> Iterator[tuple[Guarded, Guarded, threading.Event]]:
+    """A combined node, and a broker that reaches its controller only while the event is set."""
+    quick = {"broker_session_timeout_ms": 3000, "broker_heartbeat_interval_ms": 500}
+    informed = with_pages("informed", **quick)
+    remote = with_pages("cut-off", process_roles="broker", node_id=2, **quick)
+    relay = ByteRelay(informed.controller_port)
+    for node in informed, remote:
+        node.settings["controller.quorum.voters"] = f"1@{relay.address}"
+    remote.settings["listeners"] = remote.settings["listeners"].rsplit(",", 1)[0]
+    # A broker connects to the address that the leader advertises.
+    informed.settings["advertised.listeners"] = informed.settings["listeners"].replace(
+        f"127.0.0.1:{informed.controller_port}", relay.address)
+    with informed, remote:
+        try:
+            yield informed, remote, relay.flows
+        finally:
+            relay.flows.set()
 
 
 def craft(node: Guarded, *words: str, typed: str = "", status: int = 0, user: str = "admin") -> str:

@@ -14,12 +14,11 @@ from typing import Any
 
 import registry
 from batches import batch
-from console_client import Browser, craft, with_pages
+from console_client import Browser, craft, with_pages, with_remote_broker
 from guarded import Guarded, Session, password_of
 from lib import BIN, DIR, Error, case, fresh_dir, main, scrape, wait_for
 from probes import Names, Scene
 from queues import Queue
-from relay import ByteRelay
 
 OK, BAD_REQUEST, UNAUTHORIZED, FORBIDDEN, UNAVAILABLE = 200, 400, 401, 403, 503
 TOPIC, BROKER = 2, 4
@@ -291,24 +290,16 @@ def a_streams_group_shows_only_topics_that_its_user_may_describe() -> None:
 @case
 def a_broker_that_is_cut_off_from_the_quorum_serves_only_super_users() -> None:
     """It cannot know what has been revoked, and the other brokers would take its word."""
-    quick = {"broker_session_timeout_ms": 3000, "broker_heartbeat_interval_ms": 500}
-    with with_pages("informed", **quick) as informed:
-        relay = ByteRelay(informed.controller_port)
-        cut = with_pages("cut-off", process_roles="broker", node_id=2,
-                         controller_quorum_voters=f"1@{relay.address}", **quick)
-        cut.settings["listeners"] = cut.settings["listeners"].rsplit(",", 1)[0]
-        with cut:
-            admin, alice = logged_in(cut, "admin"), logged_in(cut, "alice")
-            assert alice.is_in()
-            relay.flows.clear()
-            try:
-                wait_for(lambda: not alice.is_in(), 60, "the refusal")
-                assert alice.request("Produce", produce("secret")) == UNAVAILABLE
-                assert "cannot reach the controllers" in alice.text, alice.text
-                assert admin.is_in() and logged_in(informed, "alice").is_in()
-            finally:
-                relay.flows.set()
-            wait_for(alice.is_in, 60, "the console serves again")
+    with with_remote_broker() as (informed, cut, link):
+        admin, alice = logged_in(cut, "admin"), logged_in(cut, "alice")
+        assert alice.is_in()
+        link.clear()
+        wait_for(lambda: not alice.is_in(), 60, "the refusal")
+        assert alice.request("Produce", produce("secret")) == UNAVAILABLE
+        assert "cannot reach the controllers" in alice.text, alice.text
+        assert admin.is_in() and logged_in(informed, "alice").is_in()
+        link.set()
+        wait_for(alice.is_in, 60, "the console serves again")
 
 
 def values(browser: Browser, query: str) -> list[dict[str, Any]]:
