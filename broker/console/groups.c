@@ -1,6 +1,7 @@
 /* All groups of the cluster, and how far they are behind. An offset is [topic, partition,
- * committed, end of the log or null: it is unknown]. `waits`: the groups of so many brokers, or
- * offline partitions of __consumer_offsets, are missing. */
+ * committed, end of the log, lag]. The last two are null if the end is unknown, and the lag alone
+ * if the offset is beyond the end. `waits`: the groups of so many brokers, or offline partitions of
+ * __consumer_offsets, are missing. */
 #include "base/grow.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -19,7 +20,6 @@ struct telling {
     const struct broker_log_ends *ends;
     int32_t broker; /* the coordinator */
     int64_t now_ms;
-    double lag_s;    /* of the group's oldest uncommitted record */
     struct buf *out; /* NULL: only the facts are wanted */
     bool in_group;
     bool in_offsets;
@@ -39,12 +39,9 @@ struct telling {
 static void end_group(struct telling *t)
 {
     if (t->in_group && t->out != NULL) {
-        buf_printf(t->out, "],\"lagSeconds\":%.0f}", t->lag_s);
+        buf_printf(t->out, "],\"lagSeconds\":%" PRId64 "}",
+                   t->groups[t->group_count - 1].lag_ms / 1000);
     }
-    if (t->in_group) {
-        t->groups[t->group_count - 1].lag_ms = (int64_t)(t->lag_s * 1000);
-    }
-    t->lag_s = 0;
 }
 
 /* Takes a group's type or its protocol type, which are the same for these two kinds. */
@@ -102,15 +99,16 @@ static bool may_show(struct telling *t, struct slice topic)
 }
 
 static void write_offset(struct telling *t, const struct group_committed *committed,
-                         const struct log_end *end)
+                         const struct log_end *end, int64_t lag)
 {
     buf_put_str(t->out, t->in_offsets ? ",[" : "[");
     metadata_quote(t->out, committed->topic);
-    buf_printf(t->out, ",%d,%lld,", committed->partition, (long long)committed->offset);
+    buf_printf(t->out, ",%d,%" PRId64 ",", committed->partition, committed->offset);
     if (end == NULL) {
-        buf_put_str(t->out, "null]");
+        buf_put_str(t->out, "null,null]");
     } else {
-        buf_printf(t->out, "%lld]", (long long)end->samples[end->count - 1].offset);
+        buf_printf(t->out, "%" PRId64 ",", end->samples[end->count - 1].offset);
+        buf_printf(t->out, lag < 0 ? "null]" : "%" PRId64 "]", lag);
     }
     t->in_offsets = true;
 }
@@ -118,21 +116,22 @@ static void write_offset(struct telling *t, const struct group_committed *commit
 static void put_offset(void *arg, const struct group_committed *committed)
 {
     struct telling *t = arg;
-    if (t->hidden || !may_show(t, committed->topic)) {
+    if (t->hidden || committed->offset < 0 || !may_show(t, committed->topic)) {
         return;
     }
+    struct health_group *group = &t->groups[t->group_count - 1];
     const struct log_end *end = broker_log_end(t->ends, committed->topic, committed->partition);
-    if (end == NULL) {
-        t->lacks_ends = true;
-        t->groups[t->group_count - 1].unknown++;
-    } else {
-        t->groups[t->group_count - 1].lag +=
-            max_i64(end->samples[end->count - 1].offset - max_i64(committed->offset, 0), 0);
+    int64_t lag = end == NULL ? 0 : log_end_lag(end, committed->offset);
+    t->lacks_ends |= end == NULL;
+    group->unknown += end == NULL;
+    group->beyond += lag < 0;
+    if (lag > 0) {
         double age_s = log_end_age_s(end, committed->offset, t->now_ms);
-        t->lag_s = age_s > t->lag_s ? age_s : t->lag_s;
+        group->lag += lag;
+        group->lag_ms = max_i64(group->lag_ms, (int64_t)(age_s * 1000));
     }
     if (t->out != NULL) {
-        write_offset(t, committed, end);
+        write_offset(t, committed, end, lag);
     }
 }
 
@@ -164,7 +163,7 @@ static void put_far_offsets(struct telling *t,
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct wire_offset_fetch_response_groups_topics_partitions *row =
             &topic->partitions[i];
-        if (row->error_code == 0 && row->committed_offset >= 0) {
+        if (row->error_code == 0) {
             put_offset(t, &(struct group_committed){.topic = topic->name,
                                                     .partition = row->partition_index,
                                                     .offset = row->committed_offset});

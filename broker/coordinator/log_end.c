@@ -1,5 +1,6 @@
 /* The end of one log through the last minutes; see log_ends.h. */
 #include "broker/coordinator/log_ends.h"
+#include "health/facts.h"
 
 /* Keeps the newest, which is compared with what comes. */
 static void thin_out(struct log_end *end)
@@ -50,4 +51,17 @@ double log_end_age_s(const struct log_end *end, int64_t offset, int64_t now_ms)
         came_ms = before->last_ms + (int64_t)(part * (double)(came_ms - before->last_ms));
     }
     return (double)max_i64(now_ms - came_ms, 0) / 1000;
+}
+
+int64_t log_end_lag(const struct log_end *end, int64_t offset)
+{
+    ASSERT(end->count > 0);
+    int64_t last = end->samples[end->count - 1].offset;
+    const struct log_mark *mark = log_marks_find(&end->marks, offset);
+    /* A running consumer passes the last sample, but a mark was committed before it was taken. */
+    if (mark != NULL && mark->offset > last) {
+        return -1;
+    }
+    return health_lag(offset, end->marks.start, last,
+                      mark == NULL || mark->state != LOG_MARK_NO_RECORD);
 }

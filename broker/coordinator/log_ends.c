@@ -125,7 +125,7 @@ static void watch(void *arg, const struct group_committed *committed)
     const struct watched *watched = find(ends, committed->topic, committed->partition);
     const struct log_end *end = watched == NULL ? NULL : &watched->end;
     if (end != NULL && end->count > 0 && committed->offset >= 0) {
-        ends->walk_lag += max_i64(end->samples[end->count - 1].offset - committed->offset, 0);
+        ends->walk_lag += max_i64(log_end_lag(end, committed->offset), 0);
     }
 }
 

@@ -64,6 +64,10 @@ void log_end_note(struct log_end *end, int64_t offset, int64_t now_ms);
  * taken to have come evenly between two samples. `count` must not be 0. */
 double log_end_age_s(const struct log_end *end, int64_t offset, int64_t now_ms);
 
+/* The records that a group can still read, by health_lag(); −1: `offset` is beyond the end of the
+ * log. `count` must not be 0. */
+int64_t log_end_lag(const struct log_end *end, int64_t offset);
+
 /* ---- all logs (log_ends.c) ---- */
 
 /* Without `of_all_groups` it queries only what broker_log_ends_watch() names. */

@@ -14,17 +14,25 @@ static const char *note(const struct evaluation *e, const char *what, int32_t co
 static void check_group(const struct evaluation *e, const struct health_group *group)
 {
     bool is_behind = group->lag_ms >= HEALTH_GROUP_LAG_MS;
-    bool is_unknown = group->lag == 0 && group->uncommitted + group->unknown > 0;
+    bool is_unknown = group->lag == 0 && group->uncommitted + group->unknown + group->beyond > 0;
     struct health_finding *f =
-        health_add(e->report, HEALTH_GROUP, arena_str(e->arena, group->id), "%s%s%s%s",
+        health_add(e->report, HEALTH_GROUP, arena_str(e->arena, group->id), "%s%s%s%s%s",
                    is_unknown ? "lag unknown"
                               : arena_printf(e->arena, "%" PRId64 " records behind", group->lag),
                    is_behind ? arena_printf(e->arena, ", some for over %" PRId64 " minutes",
                                             group->lag_ms / 60000)
                              : "",
                    note(e, "assigned, but no commit", group->uncommitted),
-                   note(e, "no end offset", group->unknown));
-    if (is_behind && group->member_count == 0 && health_group_is_contested(e->facts, group->id)) {
+                   note(e, "no end offset", group->unknown),
+                   note(e, "offset beyond the log's end", group->beyond));
+    if (group->beyond > 0) {
+        health_warn(f, "group_beyond_end", HEALTH_NOBODY,
+                    "its consumers will start by auto.offset.reset, or skip the records up to "
+                    "that offset: stop them, and reset the group's offsets");
+        health_advise(e->report, "see the partitions",
+                      HINT("group describe", .names = {group->id}));
+    } else if (is_behind && group->member_count == 0 &&
+               health_group_is_contested(e->facts, group->id)) {
         health_warn(f, "group_idle", HEALTH_NOBODY,
                     "it has consumed here, so its offsets are no longer mirrored, and a failover "
                     "may lose its position. It has no active members: start its consumers");

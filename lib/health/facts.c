@@ -66,3 +66,8 @@ bool health_voter_is_confirmed(const struct health_quorum *quorum, const struct 
             health_voter_state(voter, quorum->now_ms, HEALTH_VOTER_LATE_MS) ==
                 HEALTH_VOTER_FOLLOWS);
 }
+
+int64_t health_lag(int64_t committed, int64_t start, int64_t end, bool has_record)
+{
+    return has_record ? max_i64(end - max_i64(committed, start), 0) : 0;
+}

@@ -90,6 +90,7 @@ struct health_group {
     /* Partitions that `lag` leaves out. */
     int32_t uncommitted; /* assigned to a member, with records but without a commit */
     int32_t unknown;     /* the end of the log is not known */
+    int32_t beyond;      /* the committed offset is beyond the end of the log */
     /* NULL, or a partition in which an old open transaction is ahead of the group. */
     const char *blocked_in;
 };
@@ -146,6 +147,10 @@ bool health_broker_responds(const struct health_facts *facts, const struct healt
 
 /* It has an object store, or says that the cluster has. */
 bool health_broker_is_tiered(const struct health_broker *broker);
+
+/* How many records a group can still read in a log from `start` to `end`. It is 0 if no record
+ * follows its offset, as when only a transaction marker does. Gaps between records count. */
+int64_t health_lag(int64_t committed, int64_t start, int64_t end, bool has_record);
 
 /* A healthy voter fetches at least twice a second. */
 enum { HEALTH_VOTER_LATE_MS = 5000 };

@@ -62,7 +62,7 @@ class Site:
 def it_is_quiet(site: Site) -> None:
     def group_is_old() -> bool:
         [group] = site.console("groups")["groups"]
-        return bool(group["offsets"] == [["t", 0, 3, 10]] and group["lagSeconds"] >= 3000)
+        return bool(group["offsets"] == [["t", 0, 3, 10, 7]] and group["lagSeconds"] >= 3000)
     wait_for(group_is_old, TIMEOUT_S, "the console knows the group's lag")
     assert site.console_warns_of() == set()
     found = site.doctor()

@@ -1,10 +1,13 @@
-"""A group's lag in time is the age of its next record, on every broker and after a restart."""
+"""A group's lag is what it can still read, and its lag in time the age of its next record: in the
+commands, the console and the metrics, on every broker and after a restart."""
 import json
+import re
 import time
 
 from confluent_kafka import Consumer, TopicPartition
 
 import tiers
+from cli_lib import at, json_at
 from lib import Cluster, case, http_get, main, new_topic, produce_all, scrape, wait_for
 from txn import producer_of
 
@@ -33,8 +36,28 @@ def hours_in_console(cluster: Cluster, name: str) -> dict[str, int]:
     return {group["id"]: round(group["lagSeconds"] / HOUR_S) for group in groups}
 
 
+def lags_in_console(cluster: Cluster, name: str) -> dict[str, int | None]:
+    groups = json.loads(http_get(cluster.node(name), "/console/groups")[1])["groups"]
+    return {group["id"]: row[4] for group in groups for row in group["offsets"] if row[3]}
+
+
+def assert_commands_agree(cluster: Cluster, lags: dict[str, int | None],
+                          hours: dict[str, int]) -> None:
+    found = {row["target"]: row for row in json_at(cluster, "doctor") if row["check"] == "group"}
+    top = at(cluster, "top", "--interval", "1")[0]
+    for group, lag in lags.items():
+        assert json_at(cluster, "group", "describe", group)["offsets"][0]["lag"] == lag, group
+        assert re.search(rf"^{group} +0 +{'-' if lag is None else lag} ", top, re.M), top
+        text, kind = found[group]["finding"], found[group]["kind"] or None
+        minutes = re.search(r"(\d+) minutes", text)
+        assert round(int(minutes[1]) / 60 if minutes else 0) == hours[group], text
+        assert text.startswith("lag unknown" if lag is None else f"{lag} records behind"), text
+        assert kind == ("group_beyond_end" if lag is None else "group_idle" if lag else None), text
+    assert "is beyond the end of the log" in at(cluster, "group", "describe", "ahead")[1]
+
+
 @case
-def lag_in_time_comes_from_timestamps(cluster: Cluster) -> None:
+def lag_is_what_a_group_can_still_read(cluster: Cluster) -> None:
     plain = new_topic(cluster, "plain", replicas=2)
     producer = producer_of(cluster, "writer")
     for hours in 70, 50, 20:  # at the offsets 0, 2 and 4, each before its marker
@@ -47,19 +70,28 @@ def lag_in_time_comes_from_timestamps(cluster: Cluster) -> None:
     tiered = tiers.new_topic(cluster, "tiered", replicas=2)
     produce_all(cluster, tiered, [{"value": bytes(600_000), "timestamp": ago_ms(30)}] * 2)
     tiers.wait_until_local_start(cluster, tiered, 0, 1)
-    wanted = {}
-    for group, topic, offset, hours in (("deleted", plain, 0, 50), ("behind", plain, 2, 50),
-                                        ("marker", plain, 3, 20), ("done", plain, 5, 0),
-                                        ("remote", tiered, 0, 30)):
+    emptied = new_topic(cluster, "emptied", replicas=2)
+    produce_all(cluster, emptied, [{"value": b"x", "timestamp": ago_ms(10)}] * 9)
+    at(cluster, "records", "delete", emptied, "--before-offset", "9")
+    wanted, lags = {}, {}
+    for group, topic, offset, lag, hours in (
+            ("deleted", plain, 0, 4, 50), ("behind", plain, 2, 4, 50), ("marker", plain, 3, 3, 20),
+            ("done", plain, 5, 0, 0), ("remote", tiered, 0, 2, 30), ("emptied", emptied, 1, 0, 0),
+            ("ahead", plain, 5000, None, 0)):
         commit(cluster, group, topic, offset)
-        wanted[group] = hours
+        wanted[group], lags[group] = hours, lag
     for restarts in False, True:
         if restarts:
             cluster.stop()
             cluster.start()
         for name in cluster.brokers:
             wait_for(lambda: hours_in_console(cluster, name) == wanted, 30, f"the lag on {name}")
+            wait_for(lambda: lags_in_console(cluster, name) == lags, 30, f"the records on {name}")
         wait_for(lambda: hours_in_metrics(cluster) == wanted, 30, "the lag in the metrics")
+    assert_commands_agree(cluster, lags, wanted)
+    of_exporter = {group: lag for name in cluster.brokers for group, lag in scrape(
+        cluster.node(name)).by("kafka_consumergroup_lag", "consumergroup").items()}
+    assert [of_exporter[group] for group in ("deleted", "done", "emptied")] == [6, 1, 8]
 
 
 main(needs_nodes=True, controllers=1, brokers=2, overrides=[

@@ -6,13 +6,16 @@
 #include <stdlib.h>
 
 #include "base/grow.h"
+#include "health/health.h"
 #include "health/mirrors.h"
+#include "proto/kafka/list_offsets.h"
 #include "proto/kafka/mirror.h"
 
 enum {
     BATCH_GROUPS = 100, /* so that a response holds up the coordinator only briefly */
     DESCRIBE_VERSION = 6,
     CONSUMER_DESCRIBE_VERSION = 1,
+    LIST_OFFSETS_VERSION = 6, /* the first with TimesOf */
     OFFSET_FETCH_VERSION = 8, /* the first that takes several groups (KIP-709) */
 };
 
@@ -156,6 +159,122 @@ static enum err query_first(struct cli *cli, struct entry *entries, int32_t coun
     return group_add_offsets(cli, &entries->group);
 }
 
+/* ---- the next record of each group ---- */
+
+/* An offset in front of the end of its log. */
+struct place {
+    struct slice topic;
+    int32_t partition;
+    int32_t leader;
+    struct group_offset *offset;
+    bool is_share;
+};
+
+struct places {
+    struct place *items;
+    int32_t count;
+};
+
+static void set_lag(const struct place *place, int64_t start, int64_t written_ms)
+{
+    struct group_offset *offset = place->offset;
+    int64_t lag =
+        health_lag(offset->committed, start, offset->log_end, written_ms != WIRE_TIME_NO_RECORD);
+    bool is_known = offset->committed >= 0 && offset->committed <= offset->log_end;
+    offset->written_ms = lag == 0 && offset->log_end >= 0 ? WIRE_TIME_NO_RECORD : written_ms;
+    offset->lag = place->is_share ? offset->lag : is_known ? lag : -1;
+}
+
+/* The lags that it sets stand in until the leaders respond. */
+static void add_places(struct cli *cli, struct group *group, struct places *places)
+{
+    for (int32_t i = 0; i < group->offset_count; i++) {
+        struct group_offset *offset = &group->offsets[i];
+        enum err why = ERR_NONE;
+        struct place place = {offset->topic, offset->partition,
+                              cluster_leader(cli, offset->topic, offset->partition, &why), offset,
+                              group_is_share(group)};
+        set_lag(&place, 0, WIRE_TIME_UNKNOWN);
+        if (offset->log_end > max_i64(offset->committed, 0)) {
+            places->items = GROW(&cli->arena, places->items, places->count);
+            places->items[places->count++] = place;
+        }
+    }
+}
+
+static void take_times(const struct wire_list_offsets_response_topics *topic,
+                       const struct place *places, int32_t count)
+{
+    for (int32_t p = 0; p < topic->partitions_count; p++) {
+        const struct wire_list_offsets_response_topics_partitions *result = &topic->partitions[p];
+        struct part key = {.topic = topic->name, .partition = result->partition_index};
+        for (int32_t i = 0, k = 0; i < count && result->error_code == ERR_NONE; i++) {
+            if (parts_compare(&places[i], &key) == 0) {
+                set_lag(&places[i], result->offset,
+                        k < result->times_count ? result->times[k++] : WIRE_TIME_UNKNOWN);
+            }
+        }
+    }
+}
+
+/* Queries the first place's leader for the starts of its logs, and for the times of as many records
+ * as one request may name. Returns their number. */
+static int32_t query_times(struct cli *cli, const struct place *places, int32_t count)
+{
+    struct parts logs = {0};
+    int64_t offsets[WIRE_TIMES_MAX];
+    int32_t first[WIRE_TIMES_MAX + 1]; /* each log's first place */
+    int32_t n = 0;
+    for (; n < count && n < WIRE_TIMES_MAX && places[n].leader == places->leader; n++) {
+        offsets[n] = places[n].offset->committed;
+        if (n == 0 || parts_compare(&places[n - 1], &places[n]) != 0) {
+            first[logs.count] = n;
+            parts_add(&logs, &cli->arena, places[n].topic, places[n].partition)->offset =
+                CLUSTER_EARLIEST;
+        }
+    }
+    first[logs.count] = n;
+    struct wire_list_offsets_request *request =
+        parts_request(&logs, WIRE_API_LIST_OFFSETS, "timestamp", &cli->arena);
+    request->replica_id = -1; /* no follower */
+    for (int32_t i = 0; i < logs.count; i++) {
+        request->topics[i].partitions->times_of = &offsets[first[i]];
+        request->topics[i].partitions->times_of_count = first[i + 1] - first[i];
+    }
+    const void *body = NULL;
+    enum err e = client_call_once(
+        cli, CLIENT_CALL(places->leader, LIST_OFFSETS, LIST_OFFSETS_VERSION, request), &body);
+    const struct wire_list_offsets_response *response = body;
+    for (int32_t t = 0; e == ERR_NONE && t < response->topics_count; t++) {
+        take_times(&response->topics[t], places, n);
+    }
+    return n;
+}
+
+static int compare_places(const void *a, const void *b)
+{
+    const struct place *x = a;
+    const struct place *y = b;
+    return x->leader != y->leader ? x->leader - y->leader : parts_compare(a, b);
+}
+
+static void query_places(struct cli *cli, struct places *places)
+{
+    if (places->count > 0) {
+        qsort(places->items, (size_t)places->count, sizeof *places->items, compare_places);
+    }
+    for (int32_t i = 0; i < places->count;) {
+        i += query_times(cli, &places->items[i], places->count - i);
+    }
+}
+
+void group_add_lags(struct cli *cli, struct group *group)
+{
+    struct places places = {0};
+    add_places(cli, group, &places);
+    query_places(cli, &places);
+}
+
 /* ---- the logs ---- */
 
 /* Offsets of the partitions that groups read, sorted. */
@@ -163,7 +282,7 @@ struct positions {
     struct parts ends;
     struct parts young;  /* the first record that is not old; only where some group lags */
     struct parts stable; /* the last stable offset, likewise */
-    const struct health_facts *facts;
+    const struct group_lags *lags;
     struct arena *arena;
 };
 
@@ -200,8 +319,7 @@ static struct parts partitions_of(const struct entry *entries, int32_t count, st
     return parts;
 }
 
-static enum err query_logs(struct cli *cli, struct parts *read, int64_t old_before_ms,
-                           struct positions *out)
+static enum err query_logs(struct cli *cli, struct parts *read, struct positions *out)
 {
     if (read->count == 0) {
         return ERR_NONE;
@@ -216,7 +334,7 @@ static enum err query_logs(struct cli *cli, struct parts *read, int64_t old_befo
         }
     }
     TRY(cluster_offsets(cli, &out->ends, CLUSTER_LATEST));
-    for (int32_t i = 0; old_before_ms > 0 && i < out->ends.count; i++) {
+    for (int32_t i = 0; out->lags->now_ms > 0 && i < out->ends.count; i++) {
         const struct part *end = &out->ends.items[i];
         if (end->offset > parts_find(read, end->topic, end->partition)->offset) {
             parts_add(&out->young, &cli->arena, end->topic, end->partition);
@@ -226,7 +344,7 @@ static enum err query_logs(struct cli *cli, struct parts *read, int64_t old_befo
     if (out->young.count == 0) {
         return ERR_NONE;
     }
-    TRY(cluster_offsets(cli, &out->young, old_before_ms));
+    TRY(cluster_offsets(cli, &out->young, out->lags->now_ms - HEALTH_GROUP_LAG_MS));
     ASSERT(!cli->reads_committed); /* the ends above are high watermarks */
     cli->reads_committed = true;
     enum err e = cluster_offsets(cli, &out->stable, CLUSTER_LATEST);
@@ -234,34 +352,55 @@ static enum err query_logs(struct cli *cli, struct parts *read, int64_t old_befo
     return e;
 }
 
-static enum err add_partition(struct group_lag *lag, const struct group *group,
-                              const struct group_offset *offset, const struct positions *positions)
+static void add_ends(struct group *group, const struct parts *ends)
 {
-    const struct part *end = find_part(&positions->ends, offset);
-    lag->committed += max_i64(offset->committed, 0);
-    if (offset->committed < 0) {
-        lag->uncommitted += offset->member != NULL && (end == NULL || end->offset != 0);
-        return ERR_NONE;
+    for (int32_t i = 0; i < group->offset_count; i++) {
+        const struct part *end = find_part(ends, &group->offsets[i]);
+        group->offsets[i].log_end = end == NULL ? -1 : end->offset;
     }
-    if (end == NULL || (group_is_share(group) && offset->lag < 0)) {
-        lag->unknown++;
-        return ERR_NONE;
-    }
-    TRY(end->error);
-    int64_t records = group_is_share(group) ? offset->lag : end->offset - offset->committed;
+}
+
+static enum err add_age(struct health_group *figures, const struct group_offset *offset,
+                        const struct positions *positions)
+{
     const struct part *young = find_part(&positions->young, offset);
-    lag->records += max_i64(records, 0);
-    bool runs_at_source = group->member_count == 0 && positions->facts != NULL &&
-                          health_offset_is_mirrored(positions->facts, lag->name, offset->topic);
-    if (records > 0 && young != NULL && !runs_at_source) {
-        TRY(young->error);
-        int64_t old_below = young->offset < 0 ? end->offset : young->offset;
-        const struct part *stable = find_part(&positions->stable, offset);
-        lag->has_old |= young->offset < 0 || young->offset > offset->committed;
-        if (offset->committed <= stable->offset &&
-            stable->offset < min_i64(old_below, end->offset)) {
-            lag->blocked_in = part_name(stable, positions->arena);
-        }
+    if (young == NULL || offset->written_ms == WIRE_TIME_NO_RECORD) {
+        return ERR_NONE;
+    }
+    TRY(young->error);
+    int64_t old_below = young->offset < 0 ? offset->log_end : young->offset;
+    if (offset->written_ms >= 0) {
+        figures->lag_ms = max_i64(figures->lag_ms, positions->lags->now_ms - offset->written_ms);
+    } else if (offset->log_end - offset->lag < old_below) { /* Apache Kafka reports no times */
+        figures->lag_ms = max_i64(figures->lag_ms, HEALTH_GROUP_LAG_MS);
+    }
+    const struct part *stable = find_part(&positions->stable, offset);
+    if (offset->committed <= stable->offset &&
+        stable->offset < min_i64(old_below, offset->log_end)) {
+        figures->blocked_in = part_name(stable, positions->arena);
+    }
+    return ERR_NONE;
+}
+
+static enum err add_partition(struct health_group *figures, const struct group_offset *offset,
+                              const struct positions *positions)
+{
+    if (offset->committed < 0) {
+        figures->uncommitted += offset->member != NULL && offset->written_ms != WIRE_TIME_NO_RECORD;
+        return ERR_NONE;
+    }
+    const struct part *end = find_part(&positions->ends, offset);
+    TRY(end == NULL ? ERR_NONE : end->error);
+    const struct health_facts *facts = positions->lags->facts;
+    bool runs_at_source = figures->member_count == 0 && facts != NULL &&
+                          health_offset_is_mirrored(facts, figures->id, offset->topic);
+    if (end != NULL && offset->committed > end->offset) {
+        figures->beyond += !runs_at_source;
+    } else if (end == NULL || offset->lag < 0) {
+        figures->unknown++;
+    } else if (offset->lag > 0) {
+        figures->lag += offset->lag;
+        return runs_at_source ? ERR_NONE : add_age(figures, offset, positions);
     }
     return ERR_NONE;
 }
@@ -269,11 +408,12 @@ static enum err add_partition(struct group_lag *lag, const struct group *group,
 static struct group_lag lag_of(const struct entry *entry, const struct positions *positions)
 {
     const struct group *group = &entry->group;
-    struct group_lag lag = {.name = entry->listing->name,
-                            .failure = entry->failure,
-                            .member_count = group->member_count};
+    struct group_lag lag = {
+        .figures = {.id = entry->listing->name, .member_count = group->member_count},
+        .failure = entry->failure};
     for (int32_t i = 0; i < group->offset_count; i++) {
-        enum err e = add_partition(&lag, group, &group->offsets[i], positions);
+        enum err e = add_partition(&lag.figures, &group->offsets[i], positions);
+        lag.committed += max_i64(group->offsets[i].committed, 0);
         lag.failure = e == ERR_NONE || lag.failure != NULL ? lag.failure : err_text(e);
     }
     return lag;
@@ -303,11 +443,17 @@ void group_lags_of(struct cli *cli, const struct group_list *list, struct group_
         has_timed_out |= err_class(e) == ERR_CLASS_RETRY;
     }
     struct parts read = partitions_of(entries, lags->count, &cli->arena);
-    struct positions positions = {.facts = lags->facts, .arena = &cli->arena};
-    enum err e = query_logs(cli, &read, lags->old_before_ms, &positions);
-    lags->items = ARENA_ARRAY(&cli->arena, (size_t)lags->count + 1, struct group_lag);
+    struct positions positions = {.lags = lags, .arena = &cli->arena};
+    struct places places = {0};
+    enum err e = query_logs(cli, &read, &positions);
     for (int32_t i = 0; i < lags->count; i++) {
         entries[i].failure = e == ERR_NONE ? entries[i].failure : failure_of(cli, e);
+        add_ends(&entries[i].group, &positions.ends);
+        add_places(cli, &entries[i].group, &places);
+    }
+    query_places(cli, &places);
+    lags->items = ARENA_ARRAY(&cli->arena, (size_t)lags->count + 1, struct group_lag);
+    for (int32_t i = 0; i < lags->count; i++) {
         lags->items[i] = lag_of(&entries[i], &positions);
     }
 }

@@ -3,26 +3,18 @@
 #define CLI_CLIENT_ADMIN_GROUP_LAGS_H
 
 #include "cli/client/admin/groups.h"
-
-struct health_facts;
+#include "health/facts.h"
 
 struct group_lag {
-    struct slice name;
-    const char *failure; /* NULL, or why the figures are incomplete */
-    int32_t member_count;
-    int64_t committed; /* summed over its partitions */
-    int64_t records;   /* not processed yet, in partitions that have a leader */
-    bool has_old;      /* some of those are from before `old_before_ms` */
-    /* As in struct health_group; `blocked_in` only with `old_before_ms`. */
-    int32_t uncommitted;
-    int32_t unknown;
-    const char *blocked_in;
+    struct health_group figures; /* its `blocked_in` only with `now_ms` */
+    const char *failure;         /* NULL, or why the figures are incomplete */
+    int64_t committed;           /* summed over its partitions */
 };
 
 struct group_lags {
-    /* If the caller sets it, a group without members has no old records in mirrored topics. */
+    /* If the caller sets it, a group without members is not late in mirrored topics. */
     const struct health_facts *facts;
-    int64_t old_before_ms;   /* a timestamp, set by the caller; 0: `has_old` is not wanted */
+    int64_t now_ms;          /* the wall clock, set by the caller; 0: `lag_ms` is not wanted */
     struct group_lag *items; /* in the order of the list, without groups that have been deleted */
     int32_t count;
     int32_t skipped; /* further groups that timed out, after the first one */
@@ -30,5 +22,9 @@ struct group_lags {
 
 /* The groups that keep mirrors' checkpoints are left out. */
 void group_lags_of(struct cli *cli, const struct group_list *list, struct group_lags *lags);
+
+/* After group_add_log_ends(): sets each lag to that of health_lag(), or to −1 if the offset is
+ * beyond the end of its log. A share group keeps the lag that its coordinator has reported. */
+void group_add_lags(struct cli *cli, struct group *group);
 
 #endif

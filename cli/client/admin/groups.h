@@ -23,6 +23,7 @@ struct group_offset {
     int32_t leader_epoch; /* −1: none */
     int64_t log_end;      /* −1: not known */
     int64_t lag;          /* records that are not processed yet; −1: not known */
+    int64_t written_ms;   /* by group_add_lags(): of the next record, as in ListOffsets' Times */
     struct slice metadata;
     const struct group_member *member; /* NULL: nobody, or a share group */
 };
@@ -60,7 +61,8 @@ enum err group_describe(struct cli *cli, struct slice name, struct group *out) M
 
 bool group_is_share(const struct group *group);
 
-/* Adds offsets: what is committed and what members have, and where logs end, with the lag. */
+/* Adds offsets: what is committed and what members have, and where logs end, with the lag as
+ * Apache Kafka's tools count it. group_lags.h has craft's. */
 enum err group_add_offsets(struct cli *cli, struct group *group) MUST_USE;
 enum err group_add_log_ends(struct cli *cli, struct group *group) MUST_USE;
 

@@ -1,5 +1,5 @@
 /* craft group list, describe. */
-#include "cli/client/admin/groups.h"
+#include "cli/client/admin/group_lags.h"
 
 /* ---- list ---- */
 
@@ -175,6 +175,14 @@ static void describe(struct cli *cli)
         cli->message = SLICE_NULL;
         ask_fail(cli, name, e);
     }
+    group_add_lags(cli, &group);
+    for (int32_t i = 0; i < group.offset_count; i++) {
+        const struct group_offset *row = &group.offsets[i];
+        if (row->log_end >= 0 && row->committed > row->log_end) {
+            cli_say(cli, "the offset in %.*s-%" PRId32 " is beyond the end of the log",
+                    SLICE_ARG(row->topic), row->partition);
+        }
+    }
     print(cli, &group);
 }
 
@@ -188,7 +196,8 @@ const struct cli_verb cli_group_describe = {
     .words = "GROUP",
     .uses = CLI_USES_FORMAT,
     .about = "Shows a group's members, offsets and lag",
-    .more = "In a share group COMMITTED is the start offset, the oldest record that is not "
+    .more = "LAG counts the records that the group can still read, so not the deleted ones.\n"
+            "In a share group COMMITTED is the start offset, the oldest record that is not "
             "finished,\nand LAG leaves out the finished records after it.",
     .examples = "craft group describe billing {B}\n"
                 "craft group describe billing --members {B} --format tsv",

@@ -110,12 +110,12 @@ static void look_at_groups(struct cli *cli, json_t *look)
             add(look, "unread", 1);
             continue;
         }
-        json_t *item = object_of(look, "groups", lag->name);
-        add(item, "members", lag->member_count);
+        json_t *item = object_of(look, "groups", lag->figures.id);
+        add(item, "members", lag->figures.member_count);
         add(item, "committed", lag->committed);
-        add(item, "lag", lag->records);
-        add(item, "uncommitted", lag->uncommitted);
-        add(item, "unknown", lag->unknown);
+        add(item, "lag", lag->figures.lag);
+        add(item, "uncommitted", lag->figures.uncommitted);
+        add(item, "unknown", lag->figures.unknown + lag->figures.beyond);
     }
 }
 

@@ -105,8 +105,23 @@ START_TEST(a_timestamp_is_read_again_if_its_record_may_be_gone)
 }
 END_TEST
 
-UNIT_MAIN("log_end", timestamps_count_instead_of_samples,
-          a_timestamp_is_read_again_if_its_record_may_be_gone,
+START_TEST(an_offset_is_beyond_the_end_only_if_it_was_committed_before_the_look)
+{
+    struct log_end end = {0};
+    log_end_note(&end, 100, 0);
+    mark(&end, 10, 1);
+    log_marks_note_log(&end.marks, 0, 30);
+    ck_assert_int_eq(log_end_lag(&end, 10), 70);
+    log_marks_watch(&end.marks, 120, 1);
+    ck_assert_int_eq(log_end_lag(&end, 120), 0); /* it has read what came since */
+    mark(&end, 120, WIRE_TIME_NO_RECORD);
+    ck_assert_int_eq(log_end_lag(&end, 120), -1);
+    log_marks_fini(&end.marks);
+}
+END_TEST
+
+UNIT_MAIN("log_end", an_offset_is_beyond_the_end_only_if_it_was_committed_before_the_look,
+          timestamps_count_instead_of_samples, a_timestamp_is_read_again_if_its_record_may_be_gone,
           who_has_read_everything_is_not_behind, records_come_evenly_between_two_looks,
           before_the_first_look_it_is_at_least_as_old, a_long_time_fits,
           a_log_that_begins_anew_has_no_past)
