@@ -1,4 +1,4 @@
-/* Brokers and controllers: who serves, since when, and why not. */
+/* The brokers: which serve, since when, and why not; and whether that may be stale. */
 #include "broker/console/private.h"
 #include "broker/link/successors.h"
 #include "metadata/record/cause.h"
@@ -56,22 +56,11 @@ static void put_broker(struct buf *out, const struct broker *broker,
     buf_put_str(out, "}");
 }
 
-static void put_controllers(struct buf *out, const struct broker *broker)
+static bool has_controller(const struct broker *broker)
 {
-    const struct node_voter *voters;
-    int count = node_voters(node_source(broker->node), &voters);
     struct node_glance quorum;
     node_glance(node_source(broker->node), &quorum);
-    int32_t active = broker_has_lost_controller(broker) ? -1 : quorum.leader_id;
-    for (int i = 0; i < count; i++) {
-        buf_printf(out, "%s{\"id\":%d,\"active\":%s", i == 0 ? "" : ",", voters[i].id,
-                   voters[i].id == active ? "true" : "false");
-        if (voters[i].host != NULL) {
-            put_text(out, "host", slice_str(voters[i].host));
-            buf_printf(out, ",\"port\":%u", voters[i].port);
-        }
-        buf_put_str(out, "}");
-    }
+    return quorum.leader_id >= 0 && !broker_has_lost_controller(broker);
 }
 
 static void count_replicas(const struct metadata_image *image, int64_t *all, int64_t *migrating)
@@ -143,11 +132,8 @@ void console_say_cluster(void *arg, struct net_http_request *req)
         buf_put_str(&out, comma);
         put_broker(&out, broker, b, sees_quorum);
     }
-    buf_put_str(&out, "],\"controllers\":[");
-    if (sees_quorum) {
-        put_controllers(&out, broker);
-    }
-    buf_printf(&out, "],\"changes\":%s",
+    buf_printf(&out, "],\"hasController\":%s,\"changes\":%s",
+               has_controller(broker) ? "true" : "false",
                settings_bool(broker->settings, "craft.console.changes") && viewer_is_private(req)
                    ? "true"
                    : "false");

@@ -7,6 +7,7 @@
 
 enum {
     FRESH_MS = 4000,
+    STALE_MS = 20000, /* such a response is from an earlier visit, and is not shown */
     ANSWER_MS = 5000,
     LIST_GROUPS_VERSION = 4,  /* with states */
     OFFSET_FETCH_VERSION = 8, /* of many groups at once */
@@ -41,6 +42,16 @@ static void forget(struct far_broker *b)
     b->groups_kept = NULL;
     b->offsets_kept = NULL;
     b->answer = (struct far_answer){.broker = b->id};
+}
+
+static void start_over(struct far_broker *b)
+{
+    if (b->call != NULL) {
+        net_call_cancel(b->call);
+    }
+    b->call = NULL;
+    b->asked_ms = -1;
+    forget(b);
 }
 
 /* Asks; a broker that is not there has nothing to tell. */
@@ -155,6 +166,11 @@ static struct far_broker *get(struct far_groups *far, int32_t id)
     return b;
 }
 
+void far_groups_forget(struct far_groups *far, int32_t broker)
+{
+    start_over(get(far, broker));
+}
+
 bool far_groups_next(struct far_groups *far, size_t *at, struct far_answer *out)
 {
     struct metadata_iter it = metadata_brokers(far->broker->image);
@@ -164,8 +180,11 @@ bool far_groups_next(struct far_groups *far, size_t *at, struct far_answer *out)
             continue;
         }
         struct far_broker *b = get(far, known->id);
-        bool due = b->asked_ms < 0 || net_now_ms(far->broker->loop) - b->asked_ms >= FRESH_MS;
-        if (b->call == NULL && due) {
+        int64_t age_ms = b->asked_ms < 0 ? INT64_MAX : net_now_ms(far->broker->loop) - b->asked_ms;
+        if (age_ms >= STALE_MS) {
+            start_over(b);
+        }
+        if (b->call == NULL && age_ms >= FRESH_MS) {
             ask(b);
         }
         *out = b->answer;
@@ -194,10 +213,7 @@ void far_groups_free(struct far_groups *far)
     }
     size_t at = 0;
     for (struct far_broker *b; (b = map_next(&far->brokers, &at)) != NULL;) {
-        if (b->call != NULL) {
-            net_call_cancel(b->call);
-        }
-        forget(b);
+        start_over(b);
         mem_free(b);
     }
     map_fini(&far->brokers);

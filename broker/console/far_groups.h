@@ -29,6 +29,9 @@ struct far_answer {
  * until the loop turns. */
 bool far_groups_next(struct far_groups *far, size_t *at, struct far_answer *out);
 
+/* Drops that broker's responses, because the console has changed one of its groups. */
+void far_groups_forget(struct far_groups *far, int32_t broker);
+
 /* What the `i`th of the groups has committed; NULL: that is not known. */
 const struct wire_offset_fetch_response_groups *far_answer_offsets(const struct far_answer *answer,
                                                                    int32_t i);

@@ -6,6 +6,7 @@
  *         &offset=O  &time=MS  &newest=N      where to begin; `newest`: so many before the end
  *         &until=O  &max=N  &key=TEXT         records before, at most, whose key has the text
  *         &value=  &headers=  &anywhere=      in place of `key`
+ *         &exact=TEXT                         likewise: records with exactly that key
  *         &decode=1                           with the schema registry, if there is one
  *         &uncommitted=1                      with those of transactions that aborted or go on
  *     /console/message?topic=T&partition=N&offset=O&part=key|value   the bytes, whole; or &decode=1
@@ -324,6 +325,7 @@ static const struct metadata_partition *find_partition(const struct look *look)
 static bool read_search(struct look *look)
 {
     static const char *const parameters[] = {[CONSOLE_IN_KEY] = "key",
+                                             [CONSOLE_IS_KEY] = "exact",
                                              [CONSOLE_IN_VALUE] = "value",
                                              [CONSOLE_IN_HEADERS] = "headers",
                                              [CONSOLE_IN_ALL] = "anywhere"};
@@ -355,7 +357,7 @@ static const char *read_wishes(struct look *look, int64_t *time)
         return "Expected a number or a time.";
     }
     if (!read_search(look)) {
-        return "Expected only one of key, value, headers and anywhere.";
+        return "Expected only one of key, exact, value, headers and anywhere.";
     }
     look->records.decoder.registry = decode != 0 ? look->console->registry : NULL;
     look->records.decoder.topic = buf_slice(&look->topic);

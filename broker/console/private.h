@@ -66,7 +66,7 @@ void console_say_html(void *console, struct net_http_request *req);
 void console_say_css(void *console, struct net_http_request *req);
 /* clang-format off */
 #define CONSOLE_SCRIPTS(X) \
-    X(access) X(api) X(brokers) X(charts) X(console) X(dom) X(groups) X(history) \
+    X(access) X(api) X(brokers) X(charts) X(console) X(dom) X(groups) X(history) X(lag) \
     X(messages) X(operations) X(overview) X(position) X(queues) X(reset) X(search) X(settings) \
     X(table) X(tiers) X(time) X(topics)
 /* clang-format on */
@@ -80,7 +80,6 @@ void console_say_health(void *console, struct net_http_request *req);
 void console_say_topics(void *console, struct net_http_request *req);
 void console_say_groups(void *console, struct net_http_request *req);
 void console_say_messages(void *console, struct net_http_request *req);
-void console_say_rates(void *console, struct net_http_request *req);
 void console_say_history(void *console, struct net_http_request *req);
 void console_say_message(void *console, struct net_http_request *req);
 

@@ -102,19 +102,28 @@ static bool contains(struct slice bytes, struct slice needle)
 
 static bool field_matches(struct console_records *r, struct field *field)
 {
-    return contains(field->raw, r->needle) || contains(json_of(r, field), r->needle);
+    bool (*matches)(struct slice, struct slice) = r->scope == CONSOLE_IS_KEY ? slice_eq : contains;
+    return matches(field->raw, r->needle) || matches(json_of(r, field), r->needle);
 }
 
 static bool headers_match(const struct wire_record *record, struct slice needle)
 {
+    static const char *const separators[] = {": ", "="};
     struct reader r = reader_of(record->headers);
-    for (int32_t i = 0; i < record->header_count; i++) {
+    struct buf line = {0};
+    bool is_found = false;
+    for (int32_t i = 0; i < record->header_count && !is_found; i++) {
         struct wire_record_header header = wire_record_header_next(&r);
-        if (contains(header.key, needle) || contains(header.value, needle)) {
-            return true;
+        for (size_t k = 0; k < ARRAY_LEN(separators); k++) {
+            buf_reset(&line);
+            buf_put_slice(&line, header.key);
+            buf_put_str(&line, separators[k]);
+            buf_put_slice(&line, header.value);
+            is_found |= contains(buf_slice(&line), needle);
         }
     }
-    return false;
+    buf_fini(&line);
+    return is_found;
 }
 
 static bool is_wanted(struct console_records *r, const struct wire_record *record,
@@ -123,7 +132,8 @@ static bool is_wanted(struct console_records *r, const struct wire_record *recor
     bool all = r->scope == CONSOLE_IN_ALL;
     return slice_is_null(r->needle) ||
            ((all || r->scope == CONSOLE_IN_HEADERS) && headers_match(record, r->needle)) ||
-           ((all || r->scope == CONSOLE_IN_KEY) && field_matches(r, key)) ||
+           ((all || r->scope == CONSOLE_IN_KEY || r->scope == CONSOLE_IS_KEY) &&
+            field_matches(r, key)) ||
            ((all || r->scope == CONSOLE_IN_VALUE) && field_matches(r, value));
 }
 

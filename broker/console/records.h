@@ -25,8 +25,14 @@ enum {
 /* All of a record as JSON, or the bytes alone. */
 enum console_part { CONSOLE_RECORD, CONSOLE_KEY, CONSOLE_VALUE };
 
-/* Where a search looks. Headers are searched by name and by value. */
-enum console_scope { CONSOLE_IN_KEY, CONSOLE_IN_VALUE, CONSOLE_IN_HEADERS, CONSOLE_IN_ALL };
+/* Where a search looks. A header is searched as "NAME: VALUE" and as "NAME=VALUE". */
+enum console_scope {
+    CONSOLE_IN_KEY,
+    CONSOLE_IS_KEY, /* the whole key must match */
+    CONSOLE_IN_VALUE,
+    CONSOLE_IN_HEADERS,
+    CONSOLE_IN_ALL
+};
 
 struct console_records {
     /* Wanted. */

@@ -9,6 +9,7 @@
  * clients, and then sent to `broker` (default: this one) over the inter-broker listener. An
  * optional `version` chooses among an API's rows in `apis`. */
 #include "base/mem.h"
+#include "broker/console/far_groups.h"
 #include "broker/console/private.h"
 #include "broker/console/request_json.h"
 #include "broker/link/channel.h"
@@ -180,6 +181,9 @@ static void respond(struct call *call, const void *response)
         buf_put_str(&out, "}");
     }
     buf_put_str(&out, "}\n");
+    if (e == ERR_NONE && call->api->changed != NULL && strcmp(call->api->kind, "GROUP") == 0) {
+        far_groups_forget(call->console->far_groups, call->broker);
+    }
     audit(call, e);
     net_http_reply(call->req, NET_HTTP_OK, CONSOLE_JSON, buf_slice(&out));
     buf_fini(&out);

@@ -40,6 +40,7 @@ static void begin_topic(struct telling *t, struct buf *out)
     buf_put_str(out, t->begun ? ",{\"name\":" : "{\"topics\":[{\"name\":");
     t->begun = true;
     metadata_quote(out, t->topic->name);
+    buf_printf(out, ",\"id\":\"%s\"", uuid_text(t->topic->id).text);
     if (metadata_mirror_of_topic(t->image, t->topic->id) != NULL) {
         buf_put_str(out, ",\"readOnly\":\"mirrored\"");
     } else if (metadata_mirrored_topic(t->image, t->topic->id).is_frozen) {

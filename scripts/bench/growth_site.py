@@ -73,7 +73,7 @@ ROUTES: list[tuple[str, int, Body | None]] = [
     ("/console/login", FLAT, {"user": "admin", "password": password_of("admin")}),
     ("/console/cluster", LINEAR, None), ("/console/health", LINEAR, None),
     ("/console/topics", LINEAR, None), ("/console/groups", LINEAR, None),
-    ("/console/rates", LINEAR, None), (f"/console/history?{RECORD}", LINEAR, None),
+    (f"/console/history?{RECORD}", LINEAR, None),
     (f"/console/messages?{RECORD}", FLAT, None), (f"/console/message?{RECORD}", FLAT, None),
     ("/console/request", FLAT, {"api": "DescribeGroups", "body": {"groups": [Names.group]}}),
     ("/console/logout", FLAT, {}),

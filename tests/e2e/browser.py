@@ -108,6 +108,32 @@ class Browser:
         return bool(self.driver.execute_script("return !!document.querySelector(arguments[0])",
                                                selector))
 
+    def has_green(self) -> bool:
+        """Does anything on the page look healthy?"""
+        return bool(self.driver.execute_script("""
+            const good = getComputedStyle(document.body).getPropertyValue("--good");
+            const green = Object.assign(new Option().style, { color: good }).color;
+            return [...document.querySelectorAll("main *")].some((e) => e.offsetParent !== null &&
+                [getComputedStyle(e).color, getComputedStyle(e).borderLeftColor].includes(green))
+            """))
+
+    def log_in(self, path: str, user: str, password: str, text: str) -> None:
+        self.open(path, "Log in")
+        self.keys(user, "TAB", password, "ENTER")
+        self.wait_for_text(text)
+
+    def submit(self, **values: str) -> None:
+        """Pastes into the fields of the open dialog, and submits it."""
+        self.driver.execute_script("""const form = document.querySelector("dialog[open] form");
+            Object.entries(arguments[0])
+                .forEach(([name, text]) => form.elements[name].value = text);
+            form.requestSubmit()""", values)
+
+    def wait_for_row(self, table: str, *cells: str) -> None:
+        """Waits for a row that begins with these cells."""
+        wait_for(lambda: list(cells) in [row[:len(cells)] for row in self.rows(table)], DEADLINE_S,
+                 f"{table} has the row {cells}")
+
     def overflows(self) -> bool:
         return bool(self.driver.execute_script(
             "const e = document.documentElement; return e.scrollWidth > e.clientWidth"))

@@ -18,14 +18,17 @@ import registry
 import tiers
 import txn
 from browser import HOST, LISTENER, Browser, is_installed, place
-from lib import (BIN, SKIPPED, Cluster, case, create_topic, enter_own_network, main, new_topic,
+from console_client import with_pages, with_remote_broker
+from guarded import password_of
+from lib import (BIN, DIR, SKIPPED, Cluster, case, create_topic, enter_own_network, main, new_topic,
                  produce_all, read_all, require_free_space, unique, wait_for)
 from mirrors import Site
 from queues import ACCEPT, REJECT, Queue
+from slapd import Slapd
+from streams_session import Member, coordinator
 from wire import Connection
 
-JSON_PATHS = ["/console/cluster", "/console/topics", "/console/groups", "/console/rates",
-              "/console/health"]
+JSON_PATHS = ["/console/cluster", "/console/topics", "/console/groups", "/console/health"]
 OTHER_HOST = "192.0.2.1"  # of this machine, too, but not its loopback
 
 
@@ -104,7 +107,7 @@ def topics_and_lag_are_seen_and_names_stay_text(cluster: Cluster) -> None:
                            "enable.auto.commit": False})
         member.subscribe([topic])
         wait_for(lambda: member.poll(1), 60, "a record")
-        wait_for(lambda: [f"{topic}-1", "no commit", "–", "–"] in browser.rows("Offsets"), 60,
+        wait_for(lambda: [f"{topic}-1", "no commit", "0", "–"] in browser.rows("Offsets"), 60,
                  "an assigned partition without a commit")
         member.close()
         browser.click(f"{topic}-0")
@@ -139,14 +142,6 @@ def missing_data_never_looks_healthy(_cluster: Cluster) -> None:
     for topic, broker in ("__consumer_offsets", "2"), ("t", "1"):
         cli_lib.at(cluster, "topic", "create", topic, "--assignment", broker)
     commit(cluster, "readers", "t", 0)
-
-    def has_green() -> bool:
-        return bool(browser.driver.execute_script("""
-            const good = getComputedStyle(document.body).getPropertyValue("--good");
-            const green = Object.assign(new Option().style, { color: good }).color;
-            return [...document.querySelectorAll("main *")].some((e) => e.offsetParent !== null &&
-                [getComputedStyle(e).color, getComputedStyle(e).borderLeftColor].includes(green))
-            """))
     with Browser(place(cluster, "broker-1")) as browser:
         browser.open("/groups", "readers")
         assert browser.driver.execute_script("""
@@ -160,18 +155,163 @@ def missing_data_never_looks_healthy(_cluster: Cluster) -> None:
         cluster.wait_until_fenced(2)
         browser.open("/groups", "Groups may be missing")
         browser.open("/", "The lag of some groups is unknown.")
+        assert "Topics\n1\nand 1 internal" in browser.text()
         browser.open("/topics", "in sync")
-        assert has_green()
+        assert browser.has_green()
         cluster.kill("controller-1")
         browser.wait_for_text("no active controller")
-        assert not has_green()
+        assert not browser.has_green()
         browser.open("/", "Under-replicated\nunknown")
         cluster.start()
         browser.open("/", "Metadata quorum")
-        wait_for(has_green, 60, "the cluster is back")
+        wait_for(browser.has_green, 60, "the cluster is back")
         cluster.kill()
         browser.wait_for_text("The broker does not respond")
-        assert not has_green() and "All is well" not in browser.text()
+        assert not browser.has_green() and "All is well" not in browser.text()
+        browser.click("Topics")
+        wait_for(lambda: "Metadata quorum" not in browser.text(), 60, "the last page is gone")
+
+
+@case
+def a_page_shows_its_age_while_a_broker_hangs(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "hung")
+    with Browser(place(cluster, "broker-1")) as browser:
+        browser.open("/topics", topic)
+        assert browser.has_green() and "overdue" not in browser.text()
+        with browser.holding("/console/request"):
+            wait_for(lambda: re.search(r"is \d+ s old: a refresh is overdue", browser.text()), 60,
+                     "the age")
+            assert not browser.has_green()
+        wait_for(browser.has_green, 60, "the next refresh")
+        cluster.pause("broker-3")
+        try:
+            browser.wait_for_text("1 under-replicated")
+        finally:
+            cluster.resume("broker-3")
+    cluster.wait_until_whole()
+
+
+@case
+def unknown_lag_is_not_zero(cluster: Cluster) -> None:
+    topic, ahead = new_topic(cluster, "stuck", 3), unique("ahead")
+    produce_all(cluster, topic, [{"value": "x", "partition": i} for i in (0, 0, 1)])
+    commit(cluster, ahead, topic, 5000)
+    stuck, behind = unique("classic"), unique("consumer")
+    commit(cluster, stuck, topic, 2)
+    commit(cluster, behind, topic, 1)
+    member = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": stuck,
+                       "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+    member.subscribe([topic])
+    wait_for(lambda: member.poll(1), 60, "a record")
+    with coordinator(cluster.bootstrap, behind) as connection:
+        wait_for(lambda: connection.call(
+            "ConsumerGroupHeartbeat", 1, GroupId=behind, MemberId="one", RebalanceTimeoutMs=600000,
+            SubscribedTopicNames=[topic], TopicPartitions=[])["Assignment"]["TopicPartitions"],
+            60, "an assignment")
+    with Browser(place(cluster, "broker-1")) as browser:
+        browser.open("/groups", ahead)
+        for row in [(stuck, "Stable", "consumer", topic, "unknown no commit", "–"),
+                    (behind, "Stable", "consumer", topic, "at least 1 no commit", "–"),
+                    (ahead, "Empty", "consumer", topic, "unknown offset beyond the end", "–")]:
+            browser.wait_for_row("Groups", *row)
+        browser.open("/", "The lag of some groups is unknown.")
+        browser.wait_for_text(f"group {ahead}: lag unknown; offset beyond the log's end")
+        browser.open(f"/topics/{topic}", stuck)
+        browser.wait_for_row("Groups", stuck, "Stable", "unknown no commit")
+        # Partition 2 has no commit either, but nothing to read.
+        member.commit(offsets=[TopicPartition(topic, 1, 1)], asynchronous=False)
+        browser.wait_for_row("Groups", stuck, "Stable", "0")
+    member.close()
+    cli_lib.at(cluster, "topic", "delete", topic)
+
+
+@case
+def following_misses_no_new_partition_or_topic(cluster: Cluster) -> None:
+    topic = new_topic(cluster, "followed", replicas=1)
+    produce_all(cluster, topic, [{"value": "first"}, {"value": "second"}])
+    with Browser(place(cluster, "broker-1")) as browser:
+        browser.open(f"/topics/{topic}/messages?from=oldest", "2 messages.")
+        browser.press("Follow live", "SPACE")
+        cli_lib.at(cluster, "topic", "alter", topic, "--partitions", "2")
+        wait_for(lambda: len(cluster.metadata().topics[topic].partitions) == 2, 30, "a partition")
+        produce_all(cluster, topic, [{"value": "added", "partition": 1}])
+        browser.wait_for_text("3 messages. Read all 3 committed offsets in 2 partitions.")
+        cli_lib.at(cluster, "topic", "delete", topic)
+        wait_for(lambda: "Produce" not in browser.text(), 60, "the page offers no action")
+        assert "This topic does not exist" in browser.text()
+        create_topic(cluster, topic, 1, 1)
+        produce_all(cluster, topic, [{"value": "reborn"}] * 4)
+        browser.wait_for_text("4 messages. Read all 4 committed offsets in 1 partition.")
+        assert browser.text().count("reborn") == 4 and "created again" in browser.text()
+    cli_lib.at(cluster, "topic", "delete", topic)
+
+
+@case
+def every_action_says_what_it_did_or_why_not(cluster: Cluster) -> None:
+    topic, group = unique("acted"), unique("app")
+    with coordinator(cluster.bootstrap, group) as connection:
+        port = connection.socket.getpeername()[1]
+    far = next(node for node in cluster.brokers if cluster.port(node) != port)
+
+    def act(button: str, result: str, **values: str) -> None:
+        browser.press(button)
+        browser.submit(**values)
+        browser.wait_for_text(result)
+    with Browser(place(cluster, far)) as browser:
+        browser.open("/topics", "Create topic")
+        act("Create topic", "the cluster has 3 brokers", name=topic, replicas="99999")
+        browser.submit(partitions="1", replicas="3", configs="retention.ms=36h")
+        browser.wait_for_text(f"Created the topic {topic}, with 1 partition of 3 replicas.")
+        browser.wait_for_row("Settings", "retention.ms", "129600000 (36 h)")
+        act("Edit retention.ms", f"Set retention.ms of {topic} to 172800000 (2 d).", value="2 d")
+        browser.open(f"/topics/{topic}/messages", "0 messages.")
+        act("Produce", "more than the 64 KiB", value="x" * 70000)
+        browser.submit(value="small")
+        browser.wait_for_text(f"Produced a record to partition 0 of {topic}, at offset 0.")
+        browser.wait_for_text("1 message.")
+
+        member = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": group,
+                           "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+        member.subscribe([topic])
+        wait_for(lambda: member.poll(1), 60, "a record")
+        browser.open(f"/groups/{group}", f"{topic}-0")
+        browser.press("Reset offsets")
+        browser.wait_for_text("no committed offsets to reset")
+        act("Delete group", "The group has members. Stop them first.", name=group)
+        member.commit(asynchronous=False)
+        member.close()
+        browser.wait_for_row("Offsets", f"{topic}-0", "1")
+        browser.press("Cancel")
+        act("Reset offsets", "Nothing has changed yet.")
+        browser.submit()
+        browser.wait_for_text(f"Reset {group} to the start of the log, in 1 partition of {topic}.")
+
+        def committed() -> list[int]:
+            return [row[2] for one in json.loads(get(cluster, far, "/console/groups")[1])["groups"]
+                    if one["id"] == group for row in one["offsets"]]
+        assert 1 not in committed(), "the state before the reset is still served"
+        browser.wait_for_row("Offsets", f"{topic}-0", "0")
+        act("Delete group", f"Deleted the group {group}.", name=group)
+        assert not committed()
+    cli_lib.at(cluster, "topic", "delete", topic)
+
+
+@case
+def a_streams_group_shows_its_tasks_and_what_it_has_not_committed(cluster: Cluster) -> None:
+    app = unique("words")
+    create_topic(cluster, f"{app}-in", 1, 1)
+    produce_all(cluster, f"{app}-in", [{"value": "x"}])
+    with coordinator(cluster.bootstrap, app) as connection:
+        member = Member(connection, app, "one")
+        wait_for(lambda: member.beat()["ActiveTasks"], 60, "tasks")
+        with Browser(place(cluster, "broker-1")) as browser:
+            member.beat()
+            browser.open(f"/groups/{app}", "active 0: 0; active 1: 0")
+            assert "Kind\nstreams" in browser.text()
+            assert browser.rows("Offsets") == [
+                [f"{app}-in-0", "no commit", "1", "unknown no commit"],
+                [f"{app}-words-repartition-0", "no commit", "0", "–"]]
+        member.send(MemberEpoch=-1)
 
 
 @case
@@ -234,6 +374,7 @@ def messages_are_found_by_offset_time_and_key(cluster: Cluster) -> None:
     assert find(time=1000700, max=2) == [700, 701]
     assert find(newest=2) == [998, 999]
     assert find(key="key-77") == [77, *range(770, 780)]
+    assert find(exact="key-77") == [77]
     assert find(time=2000000) == find(offset=5000) == []
     assert len(find()) == 200
     for wish in ["offset=x", "time=-1", "partition=1e3"]:
@@ -259,13 +400,16 @@ def a_search_misses_nothing_and_says_what_it_covered(cluster: Cluster) -> None:
     page = f"/topics/{topic}/messages"
     whole = "Searched all 60,004 committed offsets in 17 partitions."
     with Browser(place(cluster, "broker-1")) as browser:
-        for query, wanted in [("key=rare", "16:101"), ("text=rare&scope=value&from=oldest", "1:0"),
-                              ("text=rare&scope=headers", "2:0"), ("text=PAID", "3:0")]:
+        for query, wanted in [("text=rare&scope=key", "16:101"),
+                              ("text=rare&scope=value&from=oldest", "1:0"),
+                              ("text=rare&scope=headers", "2:0"), ("text=trace: rare", "2:0"),
+                              ("text=trace%3Drare", "2:0"), ("text=PAID", "3:0")]:
             browser.open(f"{page}?{query}", f"1 message. {whole}")
             assert places(browser) == [wanted], query
         assert f'"id":{registry.LARGEST}' in browser.text()
         assert "could not be decoded, and were searched as bytes" in browser.text()
 
+        browser.open(f"{page}?text=rar&scope=exact", f"0 messages. {whole}")
         browser.open(f"{page}?text=often&partition=16", "50 messages. Searched 5,000 of 60,000")
         browser.press("Earlier")
         browser.wait_for_text("100 messages. Searched 10,000 of 60,000")
@@ -346,6 +490,11 @@ def aborted_messages_are_shown_when_asked_for(cluster: Cluster) -> None:
         return [one["value"]["text"] for one in found]
     wait_for(lambda: values() == ["good"], 30, "the committed one is shown alone")
     assert values(uncommitted=1) == ["good", "bad"]
+    with Browser(place(cluster, "broker-1")) as browser:
+        browser.open(f"/topics/{topic}/messages", "1 message.")
+        browser.press("Include uncommitted", "SPACE")
+        browser.press("Search")
+        browser.wait_for_text("2 messages.")
 
 
 @case
@@ -487,6 +636,16 @@ def tables_sort_filter_and_page(cluster: Cluster) -> None:
         assert browser.rows("Partitions")[0][0] == "59"
         browser.press("Filter Partitions", "47")
         assert [row[0] for row in browser.rows("Partitions")] == ["47"]
+        assert browser.driver.execute_script("""
+            const { table } = await import("/console/table.js");
+            const list = table({ label: "", empty: "", columns: [
+                { title: "", value: (i) => i, show: (i) => ["in sync", "offline"][i] }] });
+            const filter = list.element.querySelector("input");
+            return ["0", "offline"].map((text) => {
+                filter.value = text;
+                list.update([0, 1]);
+                return list.element.querySelector("tbody").textContent;
+            })""") == ["Nothing matches the filter.", "offline"]
         produce_all(cluster, topic, [{"key": "a-long-key-é", "value": "x"}], partitioner="murmur2")
         browser.open(f"/topics/{topic}/messages", "Partition")
         browser.press("Produce")
@@ -507,14 +666,19 @@ def a_reassignment_shows_its_progress(cluster: Cluster) -> None:
         json.dump({"partitions": [{"topic": topic, "partition": 0,
                                    "replicas": [int(target[-1])]}]}, file)
     cluster.stop(target)
-    assert cluster.craft("partition", "reassign", "apply", plan, "-b", cluster.bootstrap)[0] == 0
+    move = f"{topic}-0", target[-1], leader[-1]
+    cli_lib.at(cluster, "partition", "reassign", "apply", plan)
     with Browser(place(cluster, shown_at)) as browser:
         browser.open("/operations", f"{topic}-0")
-        assert browser.rows("Reassignments")[0][1:4] == [target[-1], leader[-1], "–"]
+        browser.wait_for_row("Reassignments", *move, f"broker {target[-1]} is fenced")
+        cli_lib.at(cluster, "partition", "reassign", "cancel", plan)
+        browser.wait_for_row("Ended reassignments", *move, "cancelled")
+        cli_lib.at(cluster, "partition", "reassign", "apply", plan)
         with browser.replacing(target, {"response": {"results": []}}):
-            wait_for(lambda: browser.rows("Reassignments")[0][3] == "0 %", 60, "the progress")
+            browser.wait_for_row("Reassignments", *move, "0 %")
         cluster.start(target)
-        browser.wait_for_text("No reassignment is running.")
+        browser.wait_for_row("Ended reassignments", *move, "finished")
+        assert "No reassignment is running." in browser.text()
     assert cluster.craft("topic", "delete", topic, "-b", cluster.bootstrap)[0] == 0
     cluster.wait_until_whole()
 
@@ -567,9 +731,7 @@ def by_tls_all_is_for_others_too(_cluster: Cluster) -> None:
     login = secured.login
     assert send(secured, "broker-1", wanted, at=OTHER_HOST)[:2] == (401, b"Log in.")
     with Browser(place(secured, "broker-1")) as browser:
-        browser.open("/", "Log in")
-        browser.keys(login["sasl.username"], "TAB", login["sasl.password"], "ENTER")
-        browser.wait_for_text("All is well")
+        browser.log_in("/", login["sasl.username"], login["sasl.password"], "All is well")
         browser.open("/access", "SCRAM-SHA-512")
     status, cookie = log_in(secured, login["sasl.username"], login["sasl.password"], OTHER_HOST)
     assert status == 200 and cookie.endswith("; Secure"), cookie
@@ -614,7 +776,7 @@ def users_see_what_acls_allow(_cluster: Cluster) -> None:
     for topic in ["closed", "nowhere"]:
         assert seen(f"/console/messages?topic={topic}", mine)[0] == 403
     assert seen("/console/history?broker=1", mine)[0] == 403
-    assert json.loads(seen("/console/cluster", mine)[1])["controllers"] == []
+    assert "migration" not in json.loads(seen("/console/cluster", mine)[1])
     login = guarded.login
     _, admin = log_in(guarded, login["sasl.username"], login["sasl.password"])
     assert "closed" in seen("/console/topics", admin.split(";")[0])[1]
@@ -626,7 +788,41 @@ def users_see_what_acls_allow(_cluster: Cluster) -> None:
     assert seen("/console/topics", mine)[0] == 401, "a session outlives its end"
     log = guarded.log_text("broker-1")
     assert "secret" not in log and mine.split("=")[1] not in log
-    guarded.stop()
+    with Browser(place(guarded, "broker-1")) as browser:
+        browser.log_in("/topics", "reports", "secret", "in sync")
+        assert browser.has_green()
+        guarded.kill("controller-1")
+        browser.wait_for_text("no active controller")
+        assert not browser.has_green()
+    guarded.kill()
+
+
+@case
+def a_broker_that_is_cut_off_says_why_it_refuses(_cluster: Cluster) -> None:
+    with with_remote_broker() as (_, cut, link), \
+            Browser(f"http://{HOST}:{cut.http_port}") as browser:
+        browser.log_in("/brokers", "alice", password_of("alice"), "serving")
+        link.clear()
+        browser.wait_for_text("cannot reach the controllers")
+        browser.wait_for_text("s old: a refresh is overdue")
+        assert "Use the console of another broker." in browser.text() and not browser.has_green()
+        link.set()
+        wait_for(browser.has_green, 60, "the console serves again")
+
+
+@case
+def an_ldap_user_logs_in_and_the_end_of_the_session_closes_a_dialog(_cluster: Cluster) -> None:
+    with Slapd(f"{DIR}/slapd", ["reports"]) as slapd, \
+            with_pages("ldap", "http", craft_console_changes="true", **slapd.settings()) as node, \
+            Browser(f"http://{HOST}:{node.http_port}") as browser:
+        browser.log_in("/topics", "reports", "wrong", "Name or password is wrong.")
+        browser.log_in("/topics", "reports", password_of("reports"), "Create topic")
+        browser.press("Create topic")
+        browser.submit(name="denied")
+        browser.wait_for_text("You lack the permission for this on the topic.")
+        browser.driver.execute_cdp_cmd("Network.clearBrowserCookies", {})
+        browser.wait_for_text("Your session has ended.")
+        assert not browser.has("dialog[open]") and "User:reports" not in browser.text()
 
 
 @case

@@ -1,29 +1,94 @@
 /* Requests to the broker that served this page. */
 
 const TIMEOUT_MS = 20000;
+const BODY_BYTES_MAX = 64 << 10; /* the limit of the HTTP server */
 
-async function parse(response) {
-  if (!response.ok) {
-    throw Object.assign(new Error(await response.text()), { status: response.status });
+async function send(path, options = {}) {
+  let response, text;
+  try {
+    response = await fetch(`/console/${path}`, { ...options, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    text = await response.text();
+  } catch (error) {
+    throw Object.assign(new Error(`The broker does not respond (${error.message}).`), { lost: true });
   }
-  return response.json();
+  if (!response.ok) {
+    /* A proxy's errors are HTML. request.c says when it "got no response" from another node. */
+    const isPlain = response.headers.get("Content-Type")?.startsWith("text/plain");
+    throw Object.assign(new Error(isPlain ? text : `The request failed with HTTP status ${response.status}.`),
+      { status: response.status, lost: !isPlain || text.includes("got no response") });
+  }
+  return JSON.parse(text);
 }
 
-export const get = async (subject, query = {}) => parse(await fetch(
-  `/console/${subject}?${new URLSearchParams(query)}`, { signal: AbortSignal.timeout(TIMEOUT_MS) }));
+export const get = (subject, query = {}) => send(`${subject}?${new URLSearchParams(query)}`);
 
-export const post = async (subject, body) => parse(await fetch(`/console/${subject}`, {
-  method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body),
-  signal: AbortSignal.timeout(TIMEOUT_MS) }));
+export async function post(subject, content) {
+  const body = JSON.stringify(content);
+  if (new Blob([body]).size > BODY_BYTES_MAX) {
+    throw new Error("This is more than the 64 KiB that the console can send. Use the craft command.");
+  }
+  return send(subject, { method: "POST", headers: { "Content-Type": "application/json" }, body });
+}
 
-/* Sends a Kafka request with the user's permissions (request.c). Throws the response's first error,
- * with its name in `code`. Without `broker` it goes to this broker, or to the controller. */
+const HAS_MEMBERS = "The group has members. Stop them first.";
+
+/* The causes of errors that come with nothing but their name. */
+const CAUSES = {
+  CLUSTER_AUTHORIZATION_FAILED: "You lack the permission for this on the cluster.",
+  GROUP_AUTHORIZATION_FAILED: "You lack the permission for this on the group.",
+  TOPIC_AUTHORIZATION_FAILED: "You lack the permission for this on the topic.",
+  COORDINATOR_LOAD_IN_PROGRESS: "The group's coordinator is still loading. Try again.",
+  COORDINATOR_NOT_AVAILABLE: "The group has no coordinator at the moment. Try again.",
+  NOT_COORDINATOR: "The group has moved to another coordinator. Try again.",
+  NON_EMPTY_GROUP: HAS_MEMBERS,
+  UNKNOWN_MEMBER_ID: HAS_MEMBERS,
+  GROUP_ID_NOT_FOUND: "The group does not exist.",
+  MESSAGE_TOO_LARGE: "The record is larger than the topic's max.message.bytes.",
+  NOT_ENOUGH_REPLICAS: "The partition has fewer replicas in sync than min.insync.replicas. Nothing was written.",
+  NOT_ENOUGH_REPLICAS_AFTER_APPEND: "The record was written, but to fewer replicas than min.insync.replicas.",
+  NOT_LEADER_OR_FOLLOWER: "The partition's leader has changed.",
+  UNKNOWN_TOPIC_OR_PARTITION: "The topic or partition does not exist.",
+};
+
+/* Sends a Kafka request with the user's permissions (request.c). Throws the response's first error;
+ * it is `lost` if the request may have been carried out. Without `broker` it goes to this broker,
+ * or to the controller. */
 export async function kafka(api, body = {}, broker = undefined, version = undefined) {
   const { response, error } = await post("request", { api, body, broker, version });
   if (error !== undefined) {
-    throw Object.assign(new Error(error.message), { code: error.name });
+    const isBare = error.message.toUpperCase().replace(/\.$/, "").replaceAll(" ", "_") === error.name;
+    throw Object.assign(new Error(isBare && CAUSES[error.name] || error.message), { lost: error.name === "REQUEST_TIMED_OUT" });
   }
   return response;
+}
+
+/* The same for a request that changes something. */
+export const change = (...request) => kafka(...request).catch((error) => {
+  error.message += error.lost ? " The outcome is unknown: check it before you try again." : "";
+  throw error;
+});
+
+/* The error of a page whose subject does not exist. */
+export const gone = (text) => Object.assign(new Error(text), { gone: true });
+
+export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+const ITEM_BYTES = 100; /* of an item's JSON, besides its name */
+
+/* Splits `items` into lists that each fit into a request. */
+export function chunks(items, nameOf) {
+  const lists = [];
+  let free = 0;
+  for (const item of items) {
+    const size = ITEM_BYTES + new TextEncoder().encode(JSON.stringify(nameOf(item))).length;
+    if (size > free) {
+      lists.push([]);
+      free = BODY_BYTES_MAX - 2 * ITEM_BYTES;
+    }
+    lists.at(-1).push(item);
+    free -= size;
+  }
+  return lists;
 }
 
 const PARALLEL_MAX = 4;
@@ -50,9 +115,6 @@ export const attempt = (promise) => promise.then((value) => ({ value }), (error)
   return { error };
 });
 
-/* True if the brokers' and partitions' states may be outdated. Not every user may see the controllers. */
-export const lacksController = ({ controllers }) => controllers.length > 0 && !controllers.some(({ active }) => active);
-
 /* Sends one request to every unfenced broker: [{id, value} or {id, error}]. */
 export const askBrokers = (cluster, api, body) => mapLimited(
   cluster.brokers.filter(({ state }) => state !== "fenced"),
@@ -60,8 +122,10 @@ export const askBrokers = (cluster, api, body) => mapLimited(
 
 export async function getTopics() {
   const { topics } = await get("topics");
-  return topics.map(({ name, readOnly, partitions }) => ({
+  return topics.map(({ name, id: uuid, readOnly, partitions }) => ({
     name,
+    uuid,
+    internal: name.startsWith("__"),
     readOnly, /* why, if it is */
     partitions: partitions.map(([leader, replicas, isr], id) =>
       ({ topic: name, id, leader, replicas, isr })),
@@ -71,63 +135,33 @@ export async function getTopics() {
 export async function getTopic(name) {
   const topic = (await getTopics()).find((one) => one.name === name);
   if (topic === undefined) {
-    throw new Error("This topic does not exist, or you may not describe it.");
+    throw gone("This topic does not exist, or you may not describe it.");
   }
   return topic;
 }
 
-export const GROUPS_MISSING = "Groups may be missing: a coordinator is offline, or has not responded yet.";
-
-/* The offsets of share groups by id, one request per coordinator. `committed` is the start offset. */
-async function getShareOffsets(groups) {
-  const shares = groups.filter(({ kind }) => kind === "share");
-  const responses = await mapLimited([...new Set(shares.map((g) => g.coordinator))], (broker) =>
-    attempt(post("request", { api: "DescribeShareGroupOffsets", broker, body: {
-      groups: shares.filter((g) => g.coordinator === broker).map(({ id }) => ({ groupId: id, topics: null })) } })));
-  const known = (value) => value < 0 ? null : value;
-  return new Map(responses.flatMap(({ value }) => value?.response.groups ?? [])
-    .filter(({ errorCode }) => errorCode === 0)
-    .map(({ groupId, topics }) => [groupId, topics.flatMap(({ topicName, partitions }) => partitions.map((p) =>
-      ({ topic: topicName, partition: p.partitionIndex, committed: known(p.startOffset), lag: known(p.lag) })))]));
-}
-
-/* Each group with `offsets` and `lag`; a lag is null while a log end offset is unknown. `missing`: the
- * list lacks the groups of a coordinator. */
-export async function getGroups() {
-  const { groups, waits, truncated } = await get("groups");
-  const shares = await getShareOffsets(groups);
-  const all = groups.map((group) => {
-    const offsets = group.kind === "share" ? shares.get(group.id)
-      : group.offsets.map(([topic, partition, committed, end]) =>
-        ({ topic, partition, committed, end, lag: end === null ? null : Math.max(end - committed, 0) }));
-    const known = offsets?.every(({ lag }) => lag !== null);
-    return { ...group, offsets: offsets ?? [], lagSeconds: group.kind === "share" || !known ? undefined : group.lagSeconds,
-      lag: known ? offsets.reduce((sum, { lag }) => sum + lag, 0) : null };
-  });
-  return Object.assign(all, { truncated, missing: waits > 0, incomplete: waits > 0 || all.some(({ lag }) => lag === null) });
-}
+export const keyOf = ({ topic, id }) => `${topic}-${id}`;
 
 export const EARLIEST = -2;
 export const LATEST = -1;
-const OFFSETS_PER_REQUEST = 500; /* keeps a request below the size limit of request.c */
 
-/* The offsets of partitions of one topic at a timestamp, by partition id. Leaderless ones are
- * missing. With `committed` a log ends at its last stable offset. */
-export async function listOffsets(partitions, timestamp, { committed = false, version } = {}) {
-  const requests = [];
-  for (const leader of new Set(partitions.map((p) => p.leader).filter((id) => id >= 0))) {
-    const led = partitions.filter((p) => p.leader === leader);
-    for (let i = 0; i < led.length; i += OFFSETS_PER_REQUEST) {
-      requests.push(led.slice(i, i + OFFSETS_PER_REQUEST));
-    }
-  }
+/* The offsets of partitions at a timestamp, by keyOf(). Leaderless ones are missing. With `committed`
+ * a log ends at its last stable offset. */
+export async function offsetsAt(partitions, timestamp, { committed = false, version } = {}) {
+  const requests = [...new Set(partitions.map((p) => p.leader).filter((id) => id >= 0))]
+    .flatMap((leader) => chunks(partitions.filter((p) => p.leader === leader), (p) => p.topic));
   const responses = await mapLimited(requests, (some) => kafka("ListOffsets", {
     replicaId: -1, isolationLevel: Number(committed),
-    topics: [{
-      name: some[0].topic, partitions: some.map(({ id }) => ({ partitionIndex: id, timestamp })) }],
+    topics: some.map(({ topic, id }) => ({ name: topic, partitions: [{ partitionIndex: id, timestamp }] })),
   }, some[0].leader, version));
-  return new Map(responses.flatMap(({ topics }) =>
-    topics[0].partitions.map(({ partitionIndex, offset }) => [partitionIndex, offset])));
+  return new Map(responses.flatMap(({ topics }) => topics).flatMap(({ name, partitions: found }) =>
+    found.map(({ partitionIndex, offset }) => [keyOf({ topic: name, id: partitionIndex }), offset])));
+}
+
+/* The same for partitions of one topic, by partition id. */
+export async function listOffsets(partitions, timestamp, options) {
+  const offsets = await offsetsAt(partitions, timestamp, options);
+  return new Map(partitions.map((p) => [p.id, offsets.get(keyOf(p))]));
 }
 
 /* The replicas in a DescribeLogDirs response. */

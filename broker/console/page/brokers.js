@@ -1,5 +1,5 @@
 /* The list of brokers, and the page of one. */
-import { attempt, getTopics, kafka, replicasIn } from "./api.js";
+import { attempt, getTopics, gone, kafka, replicasIn } from "./api.js";
 import { charts } from "./charts.js";
 import { badge, brokerLink, bytes, fill, h, note, number, partitionLink, progress, section, tiles }
   from "./dom.js";
@@ -67,7 +67,7 @@ export function broker([text]) {
     async refresh(cluster) {
       const node = cluster.brokers.find((one) => one.id === id);
       if (node === undefined) {
-        throw new Error("No such broker is registered.");
+        throw gone("No such broker is registered.");
       }
       const ask = (api, body) => node.state === "fenced" ? { error: new Error("The broker is fenced.") }
         : attempt(kafka(api, body, id));

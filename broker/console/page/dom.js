@@ -107,8 +107,15 @@ export const progress = (done, total) => h("span.progress", {},
   h("progress", { max: Math.max(total, 1), value: total === 0 ? 1 : Math.min(done, total) }),
   `${total === 0 ? 100 : Math.min(Math.floor(100 * done / total), 100)} %`);
 
-/* A modal form. `submit` gets its values; an exception is shown and keeps the dialog open. If it
- * returns a function, that opens the next step. */
+/* Says what an action did. It stays until the next action, or until the address changes again. */
+export function announce(...children) {
+  const notice = document.getElementById("notice");
+  notice.dataset.hash = location.hash;
+  fill(notice, children);
+}
+
+/* A modal form. `submit` gets its values, and returns what announce() is to say, or a function that
+ * opens the next step. An exception is shown and keeps the dialog open. */
 export function formDialog({ title, fields, action, danger = false, submit }) {
   const status = h("p.bad", { role: "alert" });
   const send = h(danger ? "button.danger" : "button.primary", {}, action);
@@ -119,19 +126,27 @@ export function formDialog({ title, fields, action, danger = false, submit }) {
     event.preventDefault();
     send.disabled = true;
     try {
-      const next = await submit(Object.fromEntries(new FormData(form)));
+      const result = await submit(Object.fromEntries(new FormData(form)));
       const cancelled = !dialog.open;
       dialog.close();
-      if (typeof next !== "function") {
+      if (typeof result !== "function") {
+        announce(result);
         dispatchEvent(new Event("changed"));
       } else if (!cancelled) {
-        next();
+        result();
       }
     } catch (error) {
       fill(status, error.message);
       send.disabled = false;
+      if (!dialog.open) {
+        announce(`${title}: ${error.message}`);
+      }
+      if (error.status === 401) {
+        dispatchEvent(new Event("changed")); /* the refresh leads to the login form */
+      }
     }
   };
+  announce();
   document.body.append(dialog);
   dialog.showModal();
 }
@@ -146,5 +161,6 @@ export const confirmDelete = ({ kind, name, consequence, cluster, remove }) => f
       throw new Error("The name does not match.");
     }
     await remove();
+    return `Deleted the ${kind} ${name}.`;
   },
 });

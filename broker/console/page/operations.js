@@ -1,29 +1,62 @@
 /* Reassignments, the balancer, tiered storage and migration. */
-import { askBrokers, attempt, get, getTopics, kafka, replicasIn } from "./api.js";
+import { askBrokers, attempt, get, getTopics, kafka, keyOf, replicasIn } from "./api.js";
 import { badge, bytes, count, fill, h, note, partitionLink, progress, section, sum } from "./dom.js";
 import { table } from "./table.js";
 import { stores } from "./tiers.js";
+import { time } from "./time.js";
 
 const DESCRIBE_BROKERS = 10001; /* only craft's brokers advertise this API */
 const MEASURED_MAX = 200; /* reassignments whose sizes are requested */
 
+/* The moves, and all `partitions` by keyOf(). Those are read second, so they reflect a move's end. */
 async function getMoves(cluster) {
-  const [{ topics: moving }, topics] = await Promise.all(
-    [kafka("ListPartitionReassignments", { topics: null }), getTopics()]);
-  const moves = moving.flatMap(({ name, partitions }) => partitions.map((p) => ({ ...p, topic: name,
-    id: p.partitionIndex, leader: topics.find((t) => t.name === name)?.partitions[p.partitionIndex]?.leader })));
+  const { topics: moving } = await kafka("ListPartitionReassignments", { topics: null });
+  const partitions = new Map((await getTopics()).flatMap((topic) => topic.partitions).map((p) => [keyOf(p), p]));
+  const moves = moving.flatMap(({ name, partitions: some }) => some.map((p) => ({ ...p, topic: name, id: p.partitionIndex })));
   const measured = moves.slice(0, MEASURED_MAX);
   const dirs = measured.length === 0 ? [] : await askBrokers(cluster, "DescribeLogDirs",
     () => ({ topics: measured.map(({ topic, id }) => ({ topic, partitions: [id] })) }));
   const sizes = new Map(dirs.flatMap(({ id, value }) =>
-    (value ? replicasIn(value) : []).map((r) => [`${id} ${r.topic}-${r.id}`, r.bytes])));
-  return moves.map((move) => {
-    const on = (broker) => sizes.get(`${broker} ${move.topic}-${move.id}`);
-    const size = on(move.leader);
-    const isKnown = size !== undefined && move.addingReplicas.every((broker) => dirs.some(({ id, value }) => id === broker && value));
-    return { ...move, total: isKnown ? size * move.addingReplicas.length : undefined,
-      copied: sum(move.addingReplicas.map((broker) => on(broker) ?? 0)) };
-  });
+    (value ? replicasIn(value) : []).map((r) => [`${id} ${keyOf(r)}`, r.bytes])));
+  const obstacleOn = (broker) => {
+    const { value, error } = dirs.find(({ id }) => id === broker) ?? {};
+    return value ? undefined : error ? `broker ${broker}: ${error.message}` : `broker ${broker} is fenced`;
+  };
+  return Object.assign(moves.map((move, i) => {
+    const { leader = -1 } = partitions.get(keyOf(move)) ?? {};
+    const on = (broker) => sizes.get(`${broker} ${keyOf(move)}`);
+    const obstacle = leader < 0 ? "the partition has no leader" : [...move.addingReplicas, leader].map(obstacleOn).find(Boolean);
+    return obstacle || i >= MEASURED_MAX || on(leader) === undefined ? { ...move, obstacle }
+      : { ...move, total: on(leader) * move.addingReplicas.length, copied: sum(move.addingReplicas.map((id) => on(id) ?? 0)) };
+  }), { partitions });
+}
+
+/* How a move has ended, by the replicas that its partition has now. */
+function outcomeOf({ replicas, addingReplicas, removingReplicas }, partition) {
+  const isWithout = (some) => String(replicas.filter((id) => !some.includes(id)).sort()) === String([...partition.replicas].sort());
+  return partition === undefined ? "topic deleted" : isWithout(removingReplicas) ? "finished"
+    : isWithout(addingReplicas) ? "cancelled" : "replaced by another";
+}
+
+/* The cluster lists only running moves, so this remembers those that the page has seen. */
+function endedMoves(columns) {
+  const list = table({ label: "Ended reassignments", empty: "", sort: ~4, columns: [...columns,
+    { title: "Outcome", value: (m) => m.outcome, show: (m) => badge(m.outcome === "finished" ? "good" : "warn", m.outcome) },
+    { title: "Noticed", value: (m) => m.ms, format: time }] });
+  const element = Object.assign(section("Ended while this page was open", list.element), { hidden: true });
+  let running = [];
+  let ended = [];
+  return {
+    element,
+    update(moves) {
+      const keys = new Set(moves.map(keyOf));
+      ended = ended.concat(running.filter((move) => !keys.has(keyOf(move)))
+        .map((move) => ({ ...move, outcome: outcomeOf(move, moves.partitions.get(keyOf(move))), ms: Date.now() })));
+      running = moves;
+      element.hidden = ended.length === 0;
+      list.update(ended);
+    },
+  };
 }
 
 const BALANCER_LEVELS = { off: "", pending: "", balanced: "good", moving: "good", "cannot-repair": "bad", "no-space": "bad" };
@@ -94,23 +127,28 @@ async function fromKraft(cluster) {
 }
 
 export function operations() {
-  const list = table({ label: "Reassignments", empty: "", columns: [
-    { title: "Partition", value: (m) => `${m.topic}-${m.id}`, show: (m) => partitionLink(m.topic, m.id) },
+  const columns = [
+    { title: "Partition", value: keyOf, show: (m) => partitionLink(m.topic, m.id) },
     { title: "Adding", value: (m) => m.addingReplicas.join(", ") },
-    { title: "Removing", value: (m) => m.removingReplicas.join(", ") },
+    { title: "Removing", value: (m) => m.removingReplicas.join(", ") }];
+  const list = table({ label: "Reassignments", empty: "", columns: [...columns,
     { title: "Progress", value: (m) => m.copied / m.total || 0,
-      show: (m) => m.total === undefined ? "–" : progress(m.copied, m.total) },
+      show: (m) => m.obstacle ? badge("warn", m.obstacle) : m.total === undefined ? "not measured" : progress(m.copied, m.total) },
     { title: "To copy", numeric: true, value: (m) => m.total && Math.max(m.total - m.copied, 0), format: bytes }] });
+  const ended = endedMoves(columns);
   const balancer = h("div");
   const tiered = stores();
   const migration = h("div");
   return {
     title: "Operations",
-    elements: [h("h1", {}, "Operations"), section("Reassignments", list.element), section("Balancer", balancer),
+    elements: [h("h1", {}, "Operations"), section("Reassignments", list.element), ended.element, section("Balancer", balancer),
       tiered.element, section("Migration", migration)],
     async refresh(cluster) {
       const { value, error } = await attempt(getMoves(cluster));
       list.update(value ?? [], error?.message ?? "No reassignment is running.");
+      if (value !== undefined) {
+        ended.update(value);
+      }
       fill(migration, cluster.migration === undefined ? note("This needs DESCRIBE on the cluster.")
         : await brokerByBroker(cluster.migration) || fromZooKeeper(cluster.migration)
           || await fromKraft(cluster) || note("No migration is in progress."));

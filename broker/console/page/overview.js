@@ -1,9 +1,10 @@
 /* The overview: is all well? */
-import { askBrokers, attempt, get, getGroups, getTopics, kafka, lacksController } from "./api.js";
+import { askBrokers, attempt, get, getTopics, kafka } from "./api.js";
 import { diskTable, dirsOf } from "./brokers.js";
 import { charts, topicRates } from "./charts.js";
 import { badge, brokerLink, count, duration, fill, groupLink, h, link, note, number, section, short, tiles, topicLink }
   from "./dom.js";
+import { getGroups, LAG_COLUMN } from "./lag.js";
 import { table } from "./table.js";
 
 const TOP_ROWS = 5;
@@ -100,7 +101,8 @@ export function overview() {
     { title: "Out", numeric: true, value: (t) => t.bytesOut, format: perSecond("B") }] });
   const lagging = table({ label: "Groups with most lag", empty: "", sort: ~1, columns: [
     { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
-    { title: "Lag", numeric: true, value: (g) => g.lag }] });
+    LAG_COLUMN] });
+  const laggingNote = note("");
   const ratesOf = topicRates();
 
   async function refresh(cluster) {
@@ -115,20 +117,25 @@ export function overview() {
     const partitions = topics.flatMap((topic) => topic.partitions);
     const dirs = dirsOf(logDirs);
     const serving = cluster.brokers.filter(({ state }) => state === "serving").length;
-    const known = (value) => lacksController(cluster) ? "unknown" : number(value);
+    const known = (value) => cluster.hasController ? number(value) : "unknown";
+    const internal = topics.filter((topic) => topic.internal);
+    const internalPartitions = internal.flatMap((topic) => topic.partitions);
+    const others = (some) => some.length > 0 && h("small", {}, `and ${number(some.length)} internal`);
+    const isLagUnknown = groups.missing || groups.truncated || groups.some(({ gaps }) => gaps.length > 0);
     fill(totals, tiles([
       ["Brokers", link(`${known(serving)} of ${cluster.brokers.length}`, "brokers")],
-      ["Topics", link(number(topics.length), "topics")],
-      ["Partitions", number(partitions.length)],
+      ["Topics", [link(number(topics.length - internal.length), "topics"), others(internal)]],
+      ["Partitions", [number(partitions.length - internalPartitions.length), others(internalPartitions)]],
       ["Under-replicated", known(partitions.filter((p) => p.isr.length < p.replicas.length).length)],
-      ["Groups", link(`${groups.missing ? "at least " : ""}${number(groups.length)}`, "groups")]]));
+      ["Groups", link(`${groups.missing || groups.truncated ? "at least " : ""}${number(groups.length)}`, "groups")]]));
     const reporting = stats.filter(({ value }) => value?.sampleMs > 0);
     const fenced = cluster.brokers.filter(({ state }) => state === "fenced")
       .map(({ id }) => ({ id, error: new Error(`broker ${id} is fenced.`) }));
     const without = (absent) => absent.length > 0 && `Without broker ${absent.map(({ id }) => id).join(", ")}: ` +
       (absent[0].error?.message ?? "history is kept only where craft.http.listener is set.");
     fill(traffic, reporting.length > 0 && charts(reporting.map(({ value }) => value)));
-    fill(trafficNote, without([...fenced, ...stats.filter((one) => !reporting.includes(one))]));
+    fill(trafficNote, without([...fenced, ...stats.filter((one) => !reporting.includes(one))]),
+      isLagUnknown && " The chart leaves out lag that is unknown.");
     fill(disksNote, without([...fenced, ...logDirs.filter(({ error }) => error)]));
     voters.update(quorum.value?.voters ?? [], quorum.error?.message);
     disks.update(dirs);
@@ -137,14 +144,15 @@ export function overview() {
     const rates = ratesOf(stats, topics);
     busiest.update(top([...rates.values()], (t) => t.bytesIn + t.bytesOut),
       stats.find(({ error }) => error)?.error.message ?? (rates.size === topics.length ? "No traffic since the last refresh." : "Measuring…"));
-    lagging.update(top(groups, (g) => g.lag), groups.incomplete ? "The lag of some groups is unknown." : "No group lags.");
-    return groups.incomplete;
+    lagging.update(top(groups, LAG_COLUMN.value), isLagUnknown ? "" : "No group lags.");
+    fill(laggingNote, isLagUnknown && "The lag of some groups is unknown.");
+    return groups.pending;
   }
 
   return {
     title: "Overview", refresh,
     elements: [health, totals, mirrors.element, section("Cluster traffic", traffic, trafficNote),
       h("div.columns", {}, section("Metadata quorum", voters.element), section("Disks", disks.element, disksNote),
-        section("Busiest topics", busiest.element), section("Groups with most lag", lagging.element))],
+        section("Busiest topics", busiest.element), section("Groups with most lag", lagging.element, laggingNote))],
   };
 }

@@ -1,6 +1,7 @@
 /* Share groups: the list of queues, and the partitions of one. */
-import { askBrokers, getGroups, GROUPS_MISSING } from "./api.js";
+import { askBrokers, keyOf } from "./api.js";
 import { badge, duration, fill, groupLink, h, note, partitionLink, stateBadge, sum } from "./dom.js";
+import { getGroups, GROUPS_MISSING, LAG_COLUMN, ROW_LAG_COLUMN } from "./lag.js";
 import { table } from "./table.js";
 
 /* What the leaders report of their share partitions. It is `incomplete` if a broker has not. */
@@ -28,7 +29,6 @@ export function groupTotals({ id, offsets }, queues) {
 }
 
 const COLUMNS = [
-  { title: "Lag", numeric: true, value: (q) => q.lag },
   { title: "Oldest waiting", numeric: true, value: (q) => q.oldestSeconds, format: duration },
   { title: "In flight", numeric: true, value: (q) => q.acquired },
   { title: "Backing off", numeric: true, value: (q) => q.backingOff },
@@ -37,31 +37,31 @@ const COLUMNS = [
 
 export function sharePartitions() {
   const list = table({ label: "Partitions", empty: "The group has not subscribed to a topic.", sort: ~2, columns: [
-    { title: "Partition", value: (o) => `${o.topic}-${o.partition}`, show: (o) => partitionLink(o.topic, o.partition) },
-    { title: "Start offset", numeric: true, value: (o) => o.committed }, ...COLUMNS] });
+    { title: "Partition", value: keyOf, show: (o) => partitionLink(o.topic, o.id) },
+    { title: "Start offset", numeric: true, value: (o) => o.committed }, ROW_LAG_COLUMN, ...COLUMNS] });
   return {
     element: list.element,
     update(offsets, queues) {
       const byName = new Map(queues.map((q) => [`${q.topic}-${q.partition}`, [q]]));
-      list.update(offsets.map((o) => ({ ...o, ...totals(byName.get(`${o.topic}-${o.partition}`) ?? []) })));
+      list.update(offsets.map((o) => ({ ...o, ...totals(byName.get(keyOf(o)) ?? []) })));
     },
   };
 }
 
 export function queues() {
-  const list = table({ label: "Queues", empty: "No share groups. craft consume --queue creates one.", sort: ~3, columns: [
+  const list = table({ label: "Queues", empty: "", sort: ~3, columns: [
     { title: "Share group", value: (g) => g.id, show: (g) => groupLink(g.id) },
     { title: "State", value: (g) => g.state, show: stateBadge },
-    { title: "Topics", value: (g) => [...new Set(g.offsets.map((one) => one.topic))].join(", ") }, ...COLUMNS] });
+    { title: "Topics", value: (g) => [...new Set(g.offsets.map((one) => one.topic))].join(", ") }, LAG_COLUMN, ...COLUMNS] });
   const omitted = note("");
   return {
     title: "Queues", elements: [h("h1", {}, "Queues"), omitted, list.element],
     async refresh(cluster) {
-      const [all, loaded] = await Promise.all([getGroups(), getQueues(cluster)]);
-      list.update(all.filter(({ kind }) => kind === "share").map((group) =>
-        ({ ...group, ...groupTotals(group, loaded) })));
+      const [all, loaded] = await Promise.all([getGroups(({ kind }) => kind === "share"), getQueues(cluster)]);
+      list.update(all.map((group) => ({ ...group, ...groupTotals(group, loaded) })),
+        all.missing ? "" : "No share groups. craft consume --queue creates one.");
       fill(omitted, all.missing && GROUPS_MISSING);
-      return all.incomplete || loaded.some(isPending);
+      return all.pending || loaded.some(isPending);
     },
   };
 }

@@ -1,6 +1,6 @@
 /* Resets a group's offsets in two steps: a preview, then a commit of exactly what it showed. */
-import { EARLIEST, getTopic, kafka, LATEST, listOffsets } from "./api.js";
-import { field, formDialog, input, note, number, select } from "./dom.js";
+import { change, EARLIEST, getTopic, kafka, LATEST, listOffsets } from "./api.js";
+import { announce, count, field, formDialog, input, note, number, select } from "./dom.js";
 import { parsePosition, positionFields } from "./position.js";
 import { table } from "./table.js";
 import { time } from "./time.js";
@@ -11,7 +11,7 @@ const CONSUMER = {
     const { topics } = await kafka("OffsetFetch", { groupId, topics: [{ name, partitionIndexes }] }, coordinator);
     return topics[0].partitions.map((p) => [p.partitionIndex, p.committedOffset]);
   },
-  write: ({ id: groupId, coordinator }, name, rows) => kafka("OffsetCommit", { groupId, topics: [{ name,
+  write: ({ id: groupId, coordinator }, name, rows) => change("OffsetCommit", { groupId, topics: [{ name,
     partitions: rows.map(({ id, target }) => ({ partitionIndex: id, committedOffset: target })) }] }, coordinator),
 };
 
@@ -21,7 +21,7 @@ const SHARE = {
       { groups: [{ groupId, topics: [{ topicName, partitions }] }] }, coordinator);
     return groups[0].topics[0].partitions.map((p) => [p.partitionIndex, p.startOffset]);
   },
-  write: ({ id: groupId, coordinator }, topicName, rows) => kafka("AlterShareGroupOffsets", { groupId,
+  write: ({ id: groupId, coordinator }, topicName, rows) => change("AlterShareGroupOffsets", { groupId,
     topics: [{ topicName, partitions: rows.map(({ id, target }) => ({ partitionIndex: id, startOffset: target })) }],
   }, coordinator),
 };
@@ -53,25 +53,25 @@ function confirm(group, topic, rows, goal) {
     { title: "Old", numeric: true, value: (row) => row.old },
     { title: "New", numeric: true, value: (row) => row.target },
     { title: "Change", numeric: true, value: (row) => row.old === undefined ? null : row.target - row.old,
-      format: (change) => (change > 0 ? "+" : "") + number(change) },
+      format: (by) => (by > 0 ? "+" : "") + number(by) },
     { title: "Note", value: (row) => row.remark }] });
   list.update(rows);
   formDialog({
     title: `Reset ${group.id} to ${goal}?`, action: "Reset", danger: true,
     fields: [note(`Topic ${topic}. Nothing has changed yet.`), list.element],
-    submit: () => offsetsOf(group).write(group, topic, rows).catch((error) => {
-      const hasMembers = error.code === "UNKNOWN_MEMBER_ID" || error.code === "NON_EMPTY_GROUP";
-      throw hasMembers ? new Error("The group has members. Stop them first.") : error;
-    }),
+    async submit() {
+      await offsetsOf(group).write(group, topic, rows);
+      return `Reset ${group.id} to ${goal}, in ${count(rows.length, "partition")} of ${topic}.`;
+    },
   });
 }
 
 const ENDS = { earliest: "the start of the log", latest: "the end of the log" };
 
-export const resetOffsets = (group) => formDialog({
+const choose = (group, topics) => formDialog({
   title: `Reset offsets of ${group.id}`, action: "Preview",
   fields: [note("The group must have no members."),
-    field("Topic", select("topic", [...new Set(group.offsets.map((one) => one.topic))].map((t) => [t, t]))),
+    field("Topic", select("topic", topics.map((t) => [t, t]))),
     field("Partition", input("partition", { type: "number", min: 0, placeholder: "all" })),
     positionFields("To", "to", Object.entries(ENDS))],
   async submit(values) {
@@ -81,3 +81,12 @@ export const resetOffsets = (group) => formDialog({
     return () => confirm(group, values.topic, rows, goal);
   },
 });
+
+export function resetOffsets(group) {
+  const topics = new Set(group.offsets.filter(({ committed }) => committed !== undefined).map(({ topic }) => topic));
+  if (topics.size === 0) {
+    announce("This group has no committed offsets to reset. craft group reset-offsets can set the first ones.");
+  } else {
+    choose(group, [...topics]);
+  }
+}

@@ -10,9 +10,9 @@ const RESPONSE_MATCHES = 200; /* the limit of messages.c */
 const FIRST_WINDOW = 2000; /* offsets, of a search backwards */
 const GROWTH = 4;
 
-/* Where a range begins. `from` is newest, oldest, offset or time. */
-function origin({ from, at }, { start, end }, offsetAtTime) {
-  const wanted = { newest: end, oldest: start, offset: at, time: offsetAtTime < 0 ? end : offsetAtTime }[from];
+/* Where a range begins. `from` is newest, oldest, offset or time. A log that `isNew` began after the search. */
+function origin({ from, at }, { start, end, isNew }, offsetAtTime) {
+  const wanted = { newest: isNew ? start : end, oldest: start, offset: at, time: offsetAtTime < 0 ? end : offsetAtTime }[from];
   return Math.min(Math.max(wanted, start), end);
 }
 
@@ -33,6 +33,9 @@ async function locate({ topic, query, ranges }) {
         Object.assign(range, { start: starts.get(range.id), end: ends.get(range.id) });
         if (range.low === undefined) {
           range.low = range.high = origin(query, range, timed?.get(range.id));
+        } else if (range.high > range.end) { /* the log was truncated, and will reuse these offsets */
+          Object.assign(range, { low: Math.min(range.low, range.end), high: range.end,
+            found: range.found.filter(({ offset }) => offset < range.end) });
         }
       }
     }
@@ -84,9 +87,19 @@ async function* earlier(search, range, wanted) {
   }
 }
 
-/* `query` is {from, at, scope, text, uncommitted}. An empty text matches every message. */
-export const newSearch = (topic, partitions, query) =>
-  ({ topic, query, ranges: partitions.map(({ id, leader }) => ({ topic, id, leader, found: [] })) });
+/* Adds a range for each partition that the query covers, and that has none yet. */
+export function addRanges({ topic, query, ranges }, partitions, isNew) {
+  const known = new Set(ranges.map(({ id }) => id));
+  partitions.filter(({ id }) => !known.has(id) && (query.partition === "" || id === Number(query.partition)))
+    .forEach(({ id, leader }) => ranges.push({ topic, id, leader, isNew, found: [] }));
+}
+
+/* `query` is {from, at, scope, text, partition, uncommitted}. An empty text matches every message. */
+export function newSearch({ name, uuid, partitions }, query, isNew = false) {
+  const search = { topic: name, uuid, query, ranges: [] };
+  addRanges(search, partitions, isNew);
+  return search;
+}
 
 /* Extends every range, "earlier" or "later", until it has more matches or reaches its log's end.
  * `proceed()` is called between requests, and stops the step by returning false. */

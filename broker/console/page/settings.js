@@ -1,5 +1,5 @@
 /* The settings of a topic or broker, each with its source. */
-import { attempt, kafka } from "./api.js";
+import { attempt, change, kafka } from "./api.js";
 import { badge, button, field, formDialog, h, input, note, section } from "./dom.js";
 import { table } from "./table.js";
 
@@ -11,20 +11,46 @@ const TOPIC_SOURCE = 1;
 const DEFAULT_SOURCE = 5;
 const SOURCES = { 1: "topic", 2: "broker (dynamic)", 3: "cluster default", 4: "broker's file", 5: "default" };
 
+const UNITS = [["d", 86400000], ["h", 3600000], ["min", 60000], ["m", 60000], ["s", 1000], ["ms", 1]];
+const isDuration = (name) => name.endsWith(".ms");
+
+/* A duration may have a unit, such as 7d. Other values stay as they are. */
+export function parseSetting(name, text) {
+  const [, digits, unit] = isDuration(name) && /^(\d+) ?([a-z]+)$/.exec(text.trim()) || [];
+  const [, ms] = UNITS.find(([one]) => one === unit) ?? [];
+  return ms === undefined ? text : String(BigInt(digits) * BigInt(ms));
+}
+
+/* "604800000 (7 d)" */
+function showSetting(name, value) {
+  const ms = isDuration(name) ? Number(value) : NaN;
+  const [unit, size] = Number.isSafeInteger(ms) && ms > 0 && UNITS.find(([, one]) => ms % one === 0) || [];
+  return size > 1 ? `${value} (${ms / size} ${unit})`
+    : ms === -1 && name.endsWith("retention.ms") ? `${value} (unlimited)` : value ?? "";
+}
+
 const describeConfigs = (resourceType, name, includeDocumentation = false) => ({
   resources: [{ resourceType, resourceName: String(name), configurationKeys: null }], includeDocumentation });
 
-const alter = (topic, config) => kafka("IncrementalAlterConfigs",
+const alter = (topic, config) => change("IncrementalAlterConfigs",
   { resources: [{ resourceType: TOPIC, resourceName: topic, configs: [config] }] });
 
 const edit = (topic, { name, value, documentation }) => formDialog({
   title: `Set ${name}`, action: "Save",
-  fields: [note(documentation ?? ""), field(`Value for ${topic}`, input("value", { value: value ?? "" }))],
-  submit: (values) => alter(topic, { name, configOperation: SET, value: values.value }) });
+  fields: [note(documentation ?? ""), field(`Value for ${topic}`, input("value", { value: value ?? "" })),
+    isDuration(name) && note("In milliseconds, or with a unit: 30s, 15min, 12h, 7d.")],
+  async submit(values) {
+    const wanted = parseSetting(name, values.value);
+    await alter(topic, { name, configOperation: SET, value: wanted });
+    return `Set ${name} of ${topic} to ${showSetting(name, wanted)}.`;
+  } });
 
 const reset = (topic, { name }) => formDialog({
   title: `Reset ${name}`, action: "Reset", fields: note(`${topic} will inherit the brokers' value.`),
-  submit: () => alter(topic, { name, configOperation: DELETE, value: null }) });
+  async submit() {
+    await alter(topic, { name, configOperation: DELETE, value: null });
+    return `${topic} now inherits ${name} from the brokers.`;
+  } });
 
 /* Only a topic's settings can be edited, and only with `editable`. */
 export function settings(type, name, editable) {
@@ -33,7 +59,7 @@ export function settings(type, name, editable) {
     c.configSource === TOPIC_SOURCE && button("Reset", () => reset(name, c), `Reset ${c.name}`)) };
   const list = table({ label: "Settings", empty: "", sort: 2, columns: [
     { title: "Setting", value: (c) => c.name, show: (c) => h("span", { title: c.documentation ?? "" }, c.name) },
-    { title: "Value", value: (c) => c.isSensitive ? "(hidden)" : c.value ?? "" },
+    { title: "Value", value: (c) => c.isSensitive ? "(hidden)" : showSetting(c.name, c.value) },
     { title: "Source", value: (c) => `${c.configSource} ${SOURCES[c.configSource]}`,
       show: (c) => c.configSource === DEFAULT_SOURCE ? "default" : badge("", SOURCES[c.configSource]) },
     ...editable ? [actions] : []] });

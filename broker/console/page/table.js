@@ -10,12 +10,13 @@ function compare(a, b) {
   if (typeof a === "string" && typeof b === "string") {
     return collator.compare(a, b);
   }
-  return (a ?? -1) - (b ?? -1);
+  return a === b ? 0 : (a ?? -1) - (b ?? -1);
 }
 
-/* A column is {title, value(row), show?(row), format?(value), numeric?}. `value` is what sorts and
- * filters; a column without it holds actions. `sort` is the first column to sort by, and a
- * negative one (~index) sorts descending. Returns {element, update(rows)}. */
+/* A column is {title, value(row), show?(row), format?(value), numeric?}. `value` is what sorts; a
+ * column without it holds actions. The filter matches the text of the cells, except plain figures.
+ * `sort` is the first column to sort by, and a negative one (~index) sorts descending. Returns
+ * {element, update(rows)}. */
 export function table({ label, columns, empty, sort = 0, filters = true }) {
   let rows = [];
   let page = 0;
@@ -40,11 +41,19 @@ export function table({ label, columns, empty, sort = 0, filters = true }) {
   const cell = (column, row) => h(column.numeric ? "td.number" : "td", {}, column.show?.(row) ??
     (column.format ?? (column.numeric ? number : String))(column.value(row)));
 
+  let texts = new Map(); /* what the filter sees of each row */
+  function textOf(row) {
+    if (!texts.has(row)) {
+      texts.set(row, columns.filter((column) => column.value !== undefined && (!column.numeric || column.show))
+        .map((column) => [column, cell(column, row).textContent])
+        .filter(([{ numeric }, text]) => !numeric || /[a-z]/.test(text)).map(([, text]) => text).join("\n").toLowerCase());
+    }
+    return texts.get(row);
+  }
+
   function matching() {
     const text = filter.value.trim().toLowerCase();
-    const searched = columns.filter((column) => column.value !== undefined && !column.numeric);
-    return rows.filter((row) =>
-      text === "" || searched.some(({ value }) => String(value(row)).toLowerCase().includes(text)));
+    return text === "" ? rows : rows.filter((row) => textOf(row).includes(text));
   }
 
   function show(wanted) {
@@ -74,6 +83,7 @@ export function table({ label, columns, empty, sort = 0, filters = true }) {
         h("table", {}, h("thead", {}, h("tr", {}, heads)), body)), pager),
     update(newRows, whyEmpty = empty) {
       rows = newRows;
+      texts = new Map();
       empty = whyEmpty;
       show(page);
     },

@@ -1,12 +1,13 @@
 /* The list of topics, the page of a topic, and the page of a partition. */
-import { askBrokers, attempt, EARLIEST, getGroups, getTopic, getTopics, GROUPS_MISSING, kafka, LATEST, listOffsets,
-  mapLimited, replicasIn } from "./api.js";
+import { askBrokers, attempt, change, EARLIEST, getTopic, getTopics, gone, kafka, LATEST, listOffsets, mapLimited, replicasIn }
+  from "./api.js";
 import { topicRates } from "./charts.js";
-import { address, badge, brokerLink, button, bytes, confirmDelete, field, fill, formDialog, groupLink, h, input,
+import { address, badge, brokerLink, button, bytes, confirmDelete, count, field, fill, formDialog, groupLink, h, input,
   lines, link, note, number, parsePairs, section, short, sum, tiles, topicLink } from "./dom.js";
 import { history } from "./history.js";
+import { getGroups, GROUPS_MISSING, LAG_COLUMN, lagOf } from "./lag.js";
 import { produceButton } from "./messages.js";
-import { settings, TOPIC } from "./settings.js";
+import { parseSetting, settings, TOPIC } from "./settings.js";
 import { table } from "./table.js";
 import { topicTiers } from "./tiers.js";
 
@@ -28,16 +29,23 @@ const brokerLinks = (ids) => ids.map((id, i) => [i > 0 && ", ", brokerLink(id)])
 const messagesLink = (name, query) =>
   h("a.button", { href: address("topics", name, "messages") + query }, "Messages");
 
-const create = () => formDialog({
+const create = ({ brokers }) => formDialog({
   title: "Create a topic", action: "Create",
   fields: [field("Name", input("name", { required: true })),
-    field("Partitions", input("partitions", { type: "number", min: 1, placeholder: "cluster default" })),
+    field("Partitions", input("partitions", { type: "number", min: 1, max: 2 ** 31 - 1, placeholder: "cluster default" })),
     field("Replication factor", input("replicas", { type: "number", min: 1, placeholder: "cluster default" })),
     field("Settings, one NAME=VALUE per line", lines("configs", 3))],
   async submit({ name, partitions, replicas, configs }) {
-    await kafka("CreateTopics", { timeoutMs: TIMEOUT_MS, topics: [{ name, configs: parsePairs(configs),
+    if (replicas > brokers.length) {
+      throw new Error(`Each replica needs its own broker, and the cluster has ${count(brokers.length, "broker")}.`);
+    }
+    const { topics: [made] } = await change("CreateTopics", { timeoutMs: TIMEOUT_MS, topics: [{ name,
+      configs: parsePairs(configs).map((pair) => ({ name: pair.name, value: parseSetting(pair.name, pair.value) })),
       numPartitions: Number(partitions || -1), replicationFactor: Number(replicas || -1) }] });
     location.hash = address("topics", name);
+    /* The response has no counts for a user who may not describe the topic's settings. */
+    return [`Created the topic ${name}`, made.numPartitions > 0 &&
+      `, with ${count(made.numPartitions, "partition")} of ${count(made.replicationFactor, "replica")}`, "."];
   },
 });
 
@@ -62,15 +70,16 @@ export function topics(_path, cluster) {
     { title: "Out", numeric: true, value: (t) => t.rate?.bytesOut, format: perSecond }] });
   let all = [];
   let sizes = { ms: 0 };
-  const show = () => list.update(all.filter(({ name }) => internal.checked || !name.startsWith("__")));
+  const show = () => list.update(all.filter((t) => internal.checked || !t.internal));
   const internal = h("input", { type: "checkbox", oninput: show });
   const ratesOf = topicRates();
   return {
     title: "Topics",
     elements: [h("header", {}, h("h1", {}, "Topics"), h("label.check", {}, internal, "Show internal topics"),
-      cluster.changes && button("Create topic", create)), list.element,
+      cluster.changes && button("Create topic", () => create(cluster))), list.element,
     note("A size is that of one copy, on the leaders' disks.")],
     async refresh(now) {
+      cluster = now;
       if (Date.now() - sizes.ms > SIZES_MS) {
         sizes = { ms: Date.now(), pending: getSizes(now) };
       }
@@ -116,7 +125,8 @@ export function topic([name], cluster) {
   const readers = table({ label: "Groups", empty: "", sort: ~2, columns: [
     { title: "Group", value: (g) => g.id, show: (g) => groupLink(g.id) },
     { title: "State", value: (g) => g.state },
-    { title: "Lag", numeric: true, value: (g) => g.lag }] });
+    LAG_COLUMN] });
+  const omitted = note("");
   const mark = h("span");
   const produce = produceButton(name);
   const tiers = topicTiers();
@@ -124,14 +134,14 @@ export function topic([name], cluster) {
   const remove = () => confirmDelete({
     kind: "topic", name, cluster, consequence: "All its records will be lost.",
     async remove() {
-      await kafka("DeleteTopics", { topicNames: [name], timeoutMs: TIMEOUT_MS });
+      await change("DeleteTopics", { topicNames: [name], timeoutMs: TIMEOUT_MS });
       location.hash = address("topics");
     } });
   return {
     title: name,
     elements: [h("header", {}, h("h1", {}, name), mark, messagesLink(name, ""),
       cluster.changes && [produce, button("Delete topic", remove)]),
-    facts, section("Partitions", list.element), tiers.element, section("Groups", readers.element), config.element],
+    facts, section("Partitions", list.element), tiers.element, section("Groups", readers.element, omitted), config.element],
     async refresh(now) {
       const { partitions, readOnly } = await getTopic(name);
       fill(mark, readOnlyBadge(readOnly));
@@ -142,11 +152,12 @@ export function topic([name], cluster) {
         ["Size of one copy", bytes(total(rows.map((p) => p.bytes)))]]));
       list.update(rows);
       readers.update(groups.flatMap((group) => {
-        const lags = group.offsets.filter((one) => one.topic === name).map((one) => one.lag ?? undefined);
-        return lags.length === 0 ? [] : [{ ...group, lag: total(lags) }];
-      }), groups.missing ? GROUPS_MISSING : "No group has offsets for this topic.");
+        const offsets = group.offsets.filter((one) => one.topic === name);
+        return offsets.length === 0 ? [] : [{ ...group, offsets, ...lagOf(group, offsets) }];
+      }), groups.missing ? "" : "No group reads this topic.");
+      fill(omitted, groups.missing && GROUPS_MISSING);
       await tiers.refresh(rows, configs);
-      return groups.incomplete;
+      return groups.pending;
     },
   };
 }
@@ -167,7 +178,7 @@ export function partition([name, text]) {
     async refresh(cluster) {
       const found = (await getTopic(name)).partitions[id];
       if (found === undefined) {
-        throw new Error("The topic has no such partition.");
+        throw gone("The topic has no such partition.");
       }
       const [[p]] = await Promise.all([addDetails(cluster, name, [found]), changes.refresh(found)]);
       fill(facts, tiles([["Health", healthBadge([p])], ["Leader", brokerLink(p.leader)], ["ISR", brokerLinks(p.isr)],
