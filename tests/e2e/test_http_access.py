@@ -17,7 +17,7 @@ from batches import batch
 from console_client import Browser, craft, with_pages, with_remote_broker
 from guarded import Guarded, Session, password_of
 from lib import BIN, DIR, Error, case, fresh_dir, main, scrape, wait_for
-from probes import Names, Scene
+from probes import STILL, Names, Scene
 from queues import Queue
 
 OK, BAD_REQUEST, UNAUTHORIZED, FORBIDDEN, UNAVAILABLE = 200, 400, 401, 403, 503
@@ -275,7 +275,7 @@ def the_console_has_the_permissions_of_its_user_and_audits_changes() -> None:
 
 @case
 def a_streams_group_shows_only_topics_that_its_user_may_describe() -> None:
-    with with_pages("streams") as node:
+    with with_pages("streams", **STILL) as node:
         Scene(node)
         node.allow("alice", ("DESCRIBE", "GROUP", Names.streams))
         alice, body = logged_in(node, "alice"), {"groupIds": [Names.streams]}

@@ -16,7 +16,7 @@ from lib import Cluster, Error, case, main, wait_for
 from probes import (DENIALS, GROUP, METADATA_LOG, NAMED, PROBES, SOME_ID, STILL, TOPIC, Names,
                     Probe, Scene, add_partitions, documented, errors, fetch, leaves, list_offsets,
                     metadata, offset_fetch, produce, quorum, served)
-from wire import Connection, request
+from wire import APIS, Connection, request
 
 INTERNAL_TOPICS = "__consumer_offsets", "__transaction_state", "__share_group_state"
 # With these a broker serves client telemetry, too.
@@ -125,17 +125,21 @@ def check_probes(scene: Scene, all_requests: list[tuple[str, Probe, int]]) -> No
             scene.restore()
 
 
-def with_unknown_partitions(value: Any, field: str = "") -> Any:
+def with_unknown_partitions(values: Body, structure: Any) -> Body:
     """Adds two partitions that do not exist to each list of partitions."""
-    if isinstance(value, dict):
-        return {name: with_unknown_partitions(one, name) for name, one in value.items()}
-    if not isinstance(value, list) or not value:
-        return value
-    if not field.startswith("Partition"):
-        return [with_unknown_partitions(one) for one in value]
-    if isinstance(value[0], int):
-        return [*value, 7, 8]
-    return value + [{**value[0], "Index": i, "Partition": i, "PartitionIndex": i} for i in (7, 8)]
+    out = dict(values)
+    for field in structure.fields:
+        if not field.array or not (items := values.get(field.name)):
+            continue
+        if not field.name.startswith("Partition"):
+            if field.kind == "struct":
+                out[field.name] = [with_unknown_partitions(one, field) for one in items]
+        elif field.kind == "struct":
+            key = next(one.name for one in field.fields if one.kind == "int32")
+            out[field.name] = [*items, {**items[0], key: 7}, {**items[0], key: 8}]
+        else:
+            out[field.name] = [*items, 7, 8]
+    return out
 
 
 def topic_lists(value: Any) -> Iterator[list[tuple[Any, ...]]]:
@@ -159,7 +163,7 @@ def a_response_names_each_topic_once() -> None:
         seen, repeating = set(), set()
         for path, probe, version in requests(node):
             for user, names in ("admin", scene.names), ("admin", absent), ("nobody", scene.names):
-                body = with_unknown_partitions(plain := probe.body(names))
+                body = with_unknown_partitions(plain := probe.body(names), APIS[probe.api].request)
                 if path != "broker" or body == plain:
                     continue
                 for topics in topic_lists(node.broker(user).call(probe.api, version, **body)):

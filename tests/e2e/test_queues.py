@@ -542,7 +542,8 @@ def a_queue_that_is_full_of_retried_records_fails_the_doctor(cluster: Cluster) -
         assert ann.take() == [(0, 0, 6)] and ann.take() == [(1, 1, 6)]
         assert await_finding(cluster.bootstrap, "queue_full", queue.group)["result"] == "FAILED"
         follow(cluster.bootstrap, "queue_full", lambda: queue.stored_start() == 0,
-               target=queue.group, steps=2, values={"NAME": unique("aside")})
+               target=queue.group, steps=2, values={"NAME": unique("aside")},
+               then=lambda: (cluster.settle(), ann.take()))  # a fetch applies the settings
     at(cluster, "topic", "delete", queue.topic)
 
 
