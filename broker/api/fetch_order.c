@@ -23,7 +23,7 @@ static enum fetch_rank rank_of(const struct fetch_entry *entry)
     if (!entry->session->incremental || entry->was_overtaken) {
         return FETCH_RANK_FIRST;
     }
-    if (entry->fetch_offset >= entry->caught_up.offset) {
+    if (entry->fetch_offset >= entry->caught_up_offset) {
         return FETCH_RANK_CAUGHT_UP;
     }
     return entry->is_in_sync ? FETCH_RANK_IN_SYNC : FETCH_RANK_BACKLOG;
@@ -117,8 +117,7 @@ void fetch_order_advance(struct fetch *fetch)
         is_head = is_head && !is_served && !result->follows_records;
         if (is_served) {
             ASSERT(!list_empty(&entry->due_node)); /* there may be more of it */
-            entry->caught_up =
-                (struct replica_reach){result->limit, net_now_ms(fetch->broker->loop)};
+            entry->caught_up_offset = result->limit;
         }
         if (had_turn) {
             list_remove(&entry->due_node);

@@ -64,7 +64,6 @@ static enum err find_piece(struct replica *r, struct queue_headers *headers)
     struct replica_read read = {.query = headers->query.piece,
                                 .aborted = headers->query.with_aborted ? &headers->aborted : NULL,
                                 .verifies = headers->query.verifies,
-                                .is_at_end = headers->query.is_at_end,
                                 .ready = on_ready,
                                 .arg = headers,
                                 .lookup = headers->lookup};

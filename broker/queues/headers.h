@@ -13,8 +13,7 @@ struct queue_headers_query {
     struct store_read_query piece;
     int64_t last_offset; /* the list ends with the batch that has it */
     bool with_aborted;
-    bool verifies; /* these two as in struct replica_read */
-    bool is_at_end;
+    bool verifies; /* as in struct replica_read */
 };
 
 struct queue_headers {

@@ -51,7 +51,6 @@ struct queue_partition {
 
     struct queue_headers *cold; /* a read that has needed a thread */
     int64_t cold_until_ms;
-    struct replica_reach reach; /* at the last read */
     int64_t deliveries;
 
     struct queue_count {

@@ -99,8 +99,6 @@ static enum err read_headers(struct queue_partition *p, struct replica *r,
         return ERR_NONE;
     }
     query.verifies = true;
-    query.is_at_end = replica_is_at_end(p->reach, query.piece.offset, demand->now_ms);
-    p->reach = (struct replica_reach){demand->end_offset, demand->now_ms};
     p->cold = p->cold != NULL ? p->cold : queue_headers_new(r->broker->loop, on_cold_read, p);
     enum err e = queue_headers_read(r, p->cold, &query);
     if (e == ERR_WOULD_BLOCK) {

@@ -186,19 +186,21 @@ def cached_bytes_are_checked_once_they_have_come_from_the_disk(cluster: Cluster)
 
 @case
 def a_reader_at_the_log_end_has_nothing_checked(cluster: Cluster) -> None:
-    """Damage in memory shows which of two readers has."""
-    topic = new_topic(cluster, "followed", replicas=1)
+    """Damage in memory shows which of two readers has. Like librdkafka, neither has a session."""
+    def write() -> None:
+        produce_all(cluster, topic, [{"value": VALUES[0]}])
+
+    topic = new_topic(cluster, "followed", replicas=1, flush_messages=2**63 - 1)
     leader = cluster.leader_of(topic, 0)
-    with Connection("127.0.0.1", cluster.port(leader)) as connection:
-        assert fetch_on(connection, topic, 0) == (0, b"")
-        produce_all(cluster, topic, [{"value": value} for value in VALUES[:2]],
-                    **{"batch.num.messages": 1})
-        path = segment(cluster, leader, topic)
-        with path.open("r+b") as file:
-            file.seek(-100, os.SEEK_END)
-            file.write(b"damage")
-        assert fetch_on(connection, topic, 0) == (0, path.read_bytes())
-    assert len(fetch(cluster, leader, topic, 0)[1]) == path.stat().st_size // 2
+    write()
+    first = fetch(cluster, leader, topic, 0)[1]
+    write()
+    path = segment(cluster, leader, topic)
+    with path.open("r+b") as file:
+        file.seek(-100, os.SEEK_END)
+        file.write(b"damage")
+    assert fetch(cluster, leader, topic, 1) == (0, path.read_bytes()[len(first):])
+    assert fetch(cluster, leader, topic, 0) == (0, first)
     assert cluster.craft("topic", "delete", topic, "--bootstrap-server", cluster.bootstrap)[0] == 0
 
 

@@ -32,19 +32,6 @@ void replica_view_start(struct replica *r, struct replica_view_job *job, int64_t
 
 /* ---- reading at an offset ---- */
 
-/* How far a reader could read, and when; zeroed at first. */
-struct replica_reach {
-    int64_t offset;
-    int64_t ms;
-};
-
-/* For `is_at_end` below. What was written so recently is hardly ever evicted. */
-static inline bool replica_is_at_end(struct replica_reach reach, int64_t offset, int64_t now_ms)
-{
-    enum { RECENT_MS = 30000 };
-    return reach.ms > 0 && now_ms - reach.ms < RECENT_MS && offset >= reach.offset;
-}
-
 struct replica_lookup;
 
 struct replica_read {
@@ -55,8 +42,7 @@ struct replica_read {
     bool is_gapless;
     bool needs_record;
     bool is_cut;   /* out: the piece ends at a placeholder, although more could be read */
-    bool verifies; /* store_log_read_verified(), with the next one */
-    bool is_at_end;
+    bool verifies; /* store_log_read_verified() */
     bool urgent;
     net_fn *ready;
     void *arg;
