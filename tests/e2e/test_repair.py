@@ -446,5 +446,6 @@ def a_follower_catches_up_once_damage_in_an_uncommitted_end_is_given_up(cluster:
 
 if __name__ == "__main__":
     main(needs_nodes=True, controllers=1, brokers=2,
-         broker=["craft.http.listener=127.0.0.1:0", "log.cleaner.backoff.ms=200"],
+         broker=["craft.http.listener=127.0.0.1:0", "log.cleaner.backoff.ms=200",
+                 "share.coordinator.state.topic.num.partitions=1"],
          controller=["craft.log.scrub.interval.ms=500"])
