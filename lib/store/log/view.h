@@ -81,7 +81,7 @@ enum err store_log_read_span(struct store_log *log, const struct store_span *spa
 /* Shortens a span so that it ends before damage. ERR_CORRUPT: its first batch is damaged. */
 enum err store_log_verify_span(struct store_log *log, struct store_span *span) MUST_USE;
 
-/* store_log_read() of such a span. `is_at_end`: the reader had all there was a moment ago. */
+/* store_log_read() of such a span. `is_at_end`: the offset was appended a moment ago. */
 enum err store_log_read_verified(struct store_log *log, const struct store_read_query *query,
                                  bool is_at_end, struct store_read *out) MUST_USE;
 
