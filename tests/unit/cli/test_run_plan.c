@@ -86,7 +86,8 @@ START_TEST(a_migration_takes_only_what_kafka_reads_alike)
     unit_says(&t.why, "write what Kafka reads: \\u00fc");
     refused(LIST(rolling[0], "KAFKA_BROKER_RACK=grün-ä"), NONE, "KAFKA_BROKER_RACK: ");
     unit_says(&t.why, ": \\u00c3\\u00bc, \\u00c3\\u00a4");
-    plan(LIST(rolling[0], "KAFKA_BROKER_RACK=gr\\u00fcn"), LIST(file, "# \xfc"));
+    plan(LIST(rolling[0], "KAFKA_BROKER_RACK=gr\\u00fcn"),
+         LIST(file, "# \xfc\nzookeeper.connect=zk\ncontroller.quorum.voters=3001@c:9093"));
     IS("broker.rack", "grün");
     plan(LIST("KAFKA_BROKER_RACK=grün"), NONE);
     IS("broker.rack", "grün");
