@@ -31,10 +31,12 @@ jepsen-smoke: jepsen-ready ## kills, partitions, pauses and power cuts, in 90 s
 POWER_CUTS = jepsen/run --workload append,compact --nemesis power-roll,power --file-system ext4,xfs \
     --profile brief --rate 40 --set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500
 ONE_CUT := --seed 0 --time-limit 12
-jepsen-power: jepsen-ready ## power cuts on ext4 and XFS: of one broker, then of all (needs root; 5 min)
+jepsen-power: jepsen-ready ## power cuts on ext4 and XFS: of one broker, then of all (needs root; 11 min)
 	@$(POWER_CUTS) --unsynced $(JEPSEN_POWER) $(call if_small,--workload compact --nemesis power-roll $(ONE_CUT))
 	@$(POWER_CUTS) --set craft.journal.defer.bytes=1024 $(JEPSEN_POWER) \
 	    $(call if_small,--workload append --nemesis power $(ONE_CUT))
+	@for fs in $(if $(call if_small,yes),,ext4 xfs); do \
+	    jepsen/run --replay jepsen/schedules/all-lose-power --workload append,eos --file-system $$fs $(JEPSEN_POWER) || exit; done
 JEPSEN_LASTING ?= $(call if_small,--nemesis kill --kinds leader)
 jepsen-lasting: jepsen-ready ## progress and craft doctor under each lasting fault (needs root; 1 hour)
 	@jepsen/run --profile lasting --rate 40 $(JEPSEN_LASTING)
