@@ -75,6 +75,7 @@ START_TEST(a_changed_password_is_found_before_and_during_the_roll)
 {
     begin(use_passwords);
     expect("", NULL);
+    set_config(METADATA_CONFIG_TOPIC, "t", "min.insync.replicas", "1");
     for (int32_t id = 1; id <= BROKERS; id++) {
         set_passwords(id, "old", "new");
     }
@@ -138,6 +139,7 @@ END_TEST
 START_TEST(slow_appends_are_named)
 {
     begin(NULL);
+    set_config(METADATA_CONFIG_TOPIC, "t", "flush.messages", "9223372036854775807");
     sim_disk_set_write_rate(broker(3)->disk, RECORD_BYTES);
     start_writing(true);
     run_s(8);
