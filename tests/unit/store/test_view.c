@@ -212,6 +212,54 @@ START_TEST(a_verified_span_has_no_damaged_batch)
 }
 END_TEST
 
+static bool is_always_cached(void *state, int fd, uint64_t offset, size_t len)
+{
+    (void)state, (void)fd, (void)offset, (void)len;
+    return true;
+}
+
+/* One fetch reads a closed segment, and then at the log's end. */
+START_TEST(an_empty_read_makes_nothing_trusted)
+{
+    enum { SEGMENT_BYTES = 40 << 10 }; /* smaller spans are always checked */
+    struct log_bench b;
+    log_bench_init(&b, 1);
+    struct store_fs_ops ops = *b.fs->ops;
+    struct store_fs cached = *b.fs;
+    ops.is_cached = is_always_cached;
+    cached.ops = &ops;
+    b.options.files = store_files_new(&cached, 16);
+    b.options.config.segment_bytes = SEGMENT_BYTES;
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    while (store_log_segment_count(b.log) < 2) {
+        ASSERT(log_bench_append(&b, RECORDS, 1, 1000) == ERR_NONE);
+    }
+    int64_t second = store_log_active_base(b.log);
+    while (store_log_segment_count(b.log) < 3) {
+        ASSERT(log_bench_append(&b, RECORDS, 1, 1000) == ERR_NONE);
+    }
+    int64_t end = store_log_end_offset(b.log);
+    log_bench_close(&b);
+    ck_assert_int_eq(log_bench_open(&b, true), ERR_NONE);
+    uint32_t batch_bytes = span_of(&b, 0, 1).length;
+    flip_bit(&b, 2 * batch_bytes - 1);
+
+    const int64_t offsets[] = {second, end, 0};
+    struct store_read reads[3];
+    for (int i = 0; i < 3; i++) {
+        struct store_read_query query = {offsets[i], end, SEGMENT_BYTES, true};
+        ASSERT(store_log_read_verified(b.log, &query, false, &reads[i]) == ERR_NONE);
+    }
+    ck_assert_uint_eq(reads[2].length, batch_bytes);
+    for (int i = 0; i < 3; i++) {
+        store_read_done(&reads[i]);
+    }
+    log_bench_close(&b);
+    store_files_free(b.options.files);
+    log_bench_fini(&b);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tc = tcase_create("view");
@@ -221,5 +269,6 @@ int main(void)
     tcase_add_test(tc, a_missing_index_is_rebuilt_by_the_view_and_written_by_the_log);
     tcase_add_test(tc, only_appends_leave_a_view_current);
     tcase_add_test(tc, a_verified_span_has_no_damaged_batch);
+    tcase_add_test(tc, an_empty_read_makes_nothing_trusted);
     return unit_run(suite_create("view"), tc);
 }
