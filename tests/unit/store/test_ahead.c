@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/dir/meta.h"
 #include "tests/lib/log_bench.h"
 
 enum { ROOM = 32 << 10, FAR = 1 << 30 };
@@ -268,6 +269,25 @@ START_TEST(a_batch_torn_in_the_room_is_cut)
 }
 END_TEST
 
+/* A combined node has its metadata log beside the partitions. */
+START_TEST(only_a_torn_partition_voids_the_list_of_synced_logs)
+{
+    const char *list = "/data/" STORE_SYNCED_LOGS_FILE;
+    bool is_metadata = _i == 1;
+    struct log_bench b;
+    open_with_room(&b, 1);
+    fill(&b, 2);
+    write_file(&b, 0, store_log_size(b.log) - 4, slice_str("torn"));
+    ck_assert_int_eq(store_fs_write_file(b.fs, list, slice_str("x"), true), ERR_NONE);
+    b.options.config.flush_messages = 1;
+    b.options.contiguous = is_metadata;
+    reopen(&b, SIM_DISK_KILL, 0);
+    ck_assert_int_eq(store_log_end_offset(b.log), 3);
+    ck_assert(store_fs_exists(b.fs, list) == is_metadata);
+    log_bench_fini(&b);
+}
+END_TEST
+
 /* A power cut that undoes the cut of a segment that was rolled: the next segment stays. */
 START_TEST(room_between_segments_hides_nothing)
 {
@@ -366,6 +386,7 @@ int main(void)
     tcase_add_test(start, zeroes_without_a_mark_are_room_too);
     tcase_add_test(start, who_writes_no_room_cuts_it_and_says_so);
     tcase_add_test(start, a_batch_torn_in_the_room_is_cut);
+    tcase_add_loop_test(start, only_a_torn_partition_voids_the_list_of_synced_logs, 0, 2);
     tcase_add_loop_test(start, room_between_segments_hides_nothing, 0, 2);
     tcase_add_test(start, a_flush_keeps_the_cut_of_a_roll);
     suite_add_tcase(suite, start);
