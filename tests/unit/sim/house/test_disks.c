@@ -582,6 +582,8 @@ START_TEST(a_broker_is_fenced_for_as_long_as_its_syncs_hang)
     struct wire_create_topics_request_topics_assignments assignment = {0, (int32_t[]){1, 2, 3}, 3};
     struct wire_create_topics_request_topics_configs config = {slice_str("flush.messages"),
                                                                slice_str("1")};
+    w.disk_hangs_until_us = sim_net_now_us(w.net) + 40 * HOUSE_SECOND_US;
+    sim_disk_set_sync_time(broker_of(&w, 1)->disk, 1);
     house_create(&w, &(struct wire_create_topics_request_topics){.name = slice_str("wide"),
                                                                  .num_partitions = -1,
                                                                  .replication_factor = -1,
@@ -589,8 +591,6 @@ START_TEST(a_broker_is_fenced_for_as_long_as_its_syncs_hang)
                                                                  .assignments_count = 1,
                                                                  .configs = &config,
                                                                  .configs_count = 1});
-    w.disk_hangs_until_us = sim_net_now_us(w.net) + 40 * HOUSE_SECOND_US;
-    sim_disk_set_sync_time(broker_of(&w, 1)->disk, 1);
     house_run_for(&w, 15 * HOUSE_SECOND_US); /* the flush of the new log's names hangs */
     ck_assert(!is_fenced(&w));
     produce_wide(&w, 1);
