@@ -5,9 +5,9 @@
  * - .lock holds the process id, as a hint.
  * - .kafka_cleanshutdown is {"version":0,"brokerEpoch":N}, or empty. It is written last at a clean
  *   stop, and removed at the start.
- * - partition.metadata has "version: 0" and the topic id. It is durable with the first flush: at
- * once for a synced log, else after a second. If it is torn before that, the directory is renamed
- * as stray, and the replica is fetched again. */
+ * - partition.metadata has "version: 0" and the topic id. It is durable with the first flush, at
+ *   most a second after its creation. If it is torn before that, the directory is renamed as stray,
+ *   and the replica is fetched again. */
 #include "store/dir/meta.h"
 
 #include <errno.h>
