@@ -266,7 +266,8 @@ def a_node_of_the_user_kafka_moves_to_craft_and_back(site: Site) -> None:
 
 def start_kafka_on_zookeeper(machine: Machine, jars: str) -> None:
     """In place of the single node, with its logs under /home and a service that requires it."""
-    machine.must("systemctl disable --now kafka craft-broker@2; rm -r /opt/kafka/libs")
+    machine.must("systemctl disable --now kafka craft-broker@2\n"
+                 "rm -r /opt/kafka/libs /etc/craft/*.properties")
     shutil.copytree(jars, f"{machine.root}/opt/kafka/libs")
     logs = machine.must("useradd --create-home data; echo ~data/logs")
     machine.write(KAFKA_SETTINGS, f"broker.id=1\nlog.dirs={logs}\n"
