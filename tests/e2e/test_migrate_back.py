@@ -148,6 +148,7 @@ def the_log_of_a_deleted_topic_does_not_go_back() -> None:
         second = f"{site.data(2)}-second"
         os.makedirs(f"{second}/__craft_strays-0")
         site.migrate(1, "rollback")
+        assert os.stat(f"{site.data(1)}/meta.properties").st_mode & stat.S_IROTH, "if root wrote it"
         said = site.migrate(2, "rollback", "--override", f"log.dirs={site.data(2)},{second}")
         assert "old-0 is not a replica of a present topic" in said, said
         assert [os.path.exists(f"{site.data(node)}/{name}-0")

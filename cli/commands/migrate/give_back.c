@@ -1,8 +1,11 @@
 /* See give_back.h. */
 #include "cli/commands/migrate/give_back.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "daemon/settings/jvm_options.h"
 #include "metadata/way_back.h"
@@ -253,10 +256,23 @@ static void drop_empty_batches(void *arg, const char *path, const struct store_d
     }
 }
 
+/* Apache Kafka must read it whoever has written it, root too. It holds no secret. */
+static enum err make_readable(const char *path, struct store_error *problem)
+{
+    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    bool is_done = fd >= 0 && fchmod(fd, 0644) == 0 && fsync(fd) == 0;
+    enum err e = is_done ? ERR_NONE : store_fail_errno(problem, ERR_IO, "change the mode of", path);
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return e;
+}
+
 /* A disk that was formatted since the cutover has version 1, which ZooKeeper mode rejects.
  * Releases 2.8 to 3.6 also reject directories whose files differ, as they do in directory.id. */
-static enum err write_old_meta(const char *dir, struct store_error *problem)
+static enum err write_old_meta(struct migration *m, const char *dir, struct store_error *problem)
 {
+    const char *path = arena_printf(&m->cli->arena, "%s/" STORE_META_FILE, dir);
     struct store_meta meta;
     enum err e = store_meta_read(store_fs_posix(), dir, &meta, problem);
     if (e != ERR_NONE) {
@@ -266,6 +282,7 @@ static enum err write_old_meta(const char *dir, struct store_error *problem)
         meta.version = 0;
         meta.directory_id = UUID_ZERO;
         e = store_meta_write(store_fs_posix(), dir, &meta, problem);
+        e = e == ERR_NONE ? make_readable(path, problem) : e;
     }
     store_meta_fini(&meta);
     return e;
@@ -344,7 +361,7 @@ static void give_back_dir(struct migration *m, const struct migrate_broker *brok
         cli_complain(m->cli, "%s: %s", dir, store_cause(e));
         return;
     }
-    if (write_old_meta(dir, &problem) != ERR_NONE) { /* last, since it lets Apache Kafka in */
+    if (write_old_meta(m, dir, &problem) != ERR_NONE) { /* last, since it lets Apache Kafka in */
         cli_complain(m->cli, "%s", problem.text);
         return;
     }
