@@ -10,6 +10,8 @@ from trial import Options, Trial
 
 
 class BlackoutTrial(Trial):
+    obeys_kinds = False
+
     def __init__(self, options: Options) -> None:
         kinds = options.kinds or blackout_kinds([options.load.workload], options.brokers)
         self.possible = FAMILIES | NAMED_ONLY | {"blackout": replace(

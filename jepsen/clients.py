@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import java_client
+from isolate import scratch
 from network import Network
 from paths import PROGRAMS
 from workloads import WORKLOADS
@@ -13,6 +14,7 @@ from workloads import WORKLOADS
 CLIENT = os.path.join(PROGRAMS, "jepsen-client")
 EXIT_UNREAD = 2
 INVOKED = b":type :invoke"
+WARM_UP_PREFIX, WARM_UP_WRITES, WARM_UP_DEADLINE_S = "warm-up-", 1000, 60
 LAST_REQUEST_S = 60  # clients start late, and may be in a request when their time is up
 
 
@@ -59,6 +61,20 @@ class Clients:
                 self.programs.append(subprocess.Popen(
                     [*self.network.inside(name), *map(str, command)], stdin=subprocess.PIPE,
                     stdout=log, stderr=log))
+
+    def warm_up(self, bootstrap: str, access: tuple[str, ...]) -> None:
+        """Writes and reads other topics, until a JVM has loaded and compiled what that takes."""
+        history, limit_s = Path(scratch("warm-up.edn")), WARM_UP_DEADLINE_S
+        history.touch()
+        command = [CLIENT, "--bootstrap", bootstrap, "--workload", "append", "--subscribe",
+                   "--prefix", WARM_UP_PREFIX, "--rate", "200", "--time-limit", str(limit_s),
+                   "--history", str(history), *access]
+        deadline = time.monotonic() + limit_s
+        with subprocess.Popen([*self.network.inside(self.names[0]), *command],
+                              stdin=subprocess.PIPE, stderr=subprocess.DEVNULL) as program:
+            while program.poll() is None and time.monotonic() < deadline and \
+                    history.read_bytes().count(b":ok :f :send") < WARM_UP_WRITES:
+                time.sleep(0.5)
 
     def have_begun(self) -> bool:
         """Has one of them made its topics, and invoked an operation?"""

@@ -6,12 +6,16 @@ from nemesis.fault import Fault
 from outages import OUTAGE_MIN_S, Progress, Span, longest
 from refusals import AFTERMATH_S
 from series import Met
+from tally import Tally
 from verdict import INVALID, UNKNOWN, VALID, Finding, Verdict
 from watcher import CONTROLLER, Leader
 
 # Anomalies. Several checks may report the same record, so the highest count is taken.
 LOST = ("not-retained", "removed-early", "lost-write", "unseen", "not-processed", "undelivered")
 DUPLICATED = ("duplicate", "processed-twice")
+RETRIED = ("Duplicates and reordering are no bug here: a producer without idempotence may store a "
+           "retried record twice, and out of order (X-WEAK-ACKS). enable.idempotence=true with "
+           "acks=all prevents both.")
 TEXT_MAX = 200
 NAMES_MAX = 3
 FAULT_COLUMNS = ["", "fault", "hit", "from, s", "lasted, s", "attempts", "acknowledged",
@@ -24,7 +28,33 @@ def most(findings: list[Finding], kinds: tuple[str, ...]) -> int:
                      if kind in kinds)])
 
 
-def records(verdict: Verdict) -> str:
+def counts_of(verdict: Verdict) -> dict[str, int]:
+    """Those of the check `retained`."""
+    return next((one.detail["counts"] for one in verdict.findings
+                 if one.check == "retained" and one.detail), {})
+
+
+def unsynced(verdict: Verdict) -> int:
+    """The records that a blackout was allowed to take. No check counts them as written."""
+    return counts_of(verdict).get("unsynced-lost", 0)
+
+
+def written(verdict: Verdict) -> int:
+    return counts_of(verdict).get("records", 0) + unsynced(verdict)
+
+
+def lost(verdict: Verdict) -> int:
+    """Allowed or not."""
+    return most([one for one in verdict.findings if one.status == INVALID], LOST) + \
+        unsynced(verdict)
+
+
+def is_read(verdict: Verdict) -> bool:
+    return verdict.has_passed("final reads") and \
+        not any(one.check == "retained" and one.status == UNKNOWN for one in verdict.findings)
+
+
+def records(verdict: Verdict, tally: Tally) -> str:
     checks = {finding.check: finding for finding in verdict.findings}
     check = checks.get("retained") or checks.get("registers")
     if not check or not check.detail:
@@ -33,14 +63,20 @@ def records(verdict: Verdict) -> str:
     if check.check == "registers":
         outcome = {VALID: "linearizable", INVALID: "NOT linearizable", UNKNOWN: "not decided"}
         return f"{counts['acks']:,} writes and {counts['polls']:,} reads: {outcome[check.status]}."
-    lost = most([one for one in verdict.findings if one.status == INVALID], LOST)
-    duplicated = most(verdict.findings, DUPLICATED)
-    unsynced = counts.get("unsynced-lost")
-    is_unread = check.status == UNKNOWN or not verdict.has_passed("final reads")
-    return f"{counts['records']:,} records written, " + \
-        ("not all read back" if is_unread and not lost else f"{lost:,} lost") + \
-        f", {duplicated:,} duplicated." + \
-        (f" Power cuts also took {unsynced:,} unsynced records, as is allowed." if unsynced else "")
+    return f"{written(verdict):,} records written, " + \
+        (f"{lost(verdict):,} lost" if lost(verdict) or is_read(verdict) else
+         "not all read back") + \
+        f", {most(verdict.findings, DUPLICATED):,} duplicated" + \
+        f", {tally.reordered:,} reordered" * bool(tally.reordered) + \
+        ("." if tally.skipped is None else f", {tally.skipped:,} skipped by the group.")
+
+
+def retries(verdict: Verdict, tally: Tally, is_idempotent: bool) -> list[str]:
+    """Tells the duplicates and the reordering that the producers' settings allow from bugs."""
+    is_allowed = [one["allowed"] for finding in verdict.findings
+                  for kind, one in (finding.detail or {}).get("types", {}).items()
+                  if kind == "duplicate"] + [not is_idempotent] * bool(tally.reordered)
+    return [RETRIED] * (bool(is_allowed) and all(is_allowed))
 
 
 def outage(progress: Progress) -> str:
@@ -93,7 +129,7 @@ def targets(fault: Fault) -> str:
     value = fault.value
     if value.get("power_cut"):
         return f"{value['nodes'][0]}; {', '.join(value['power_cut'])} lost power too"
-    if "pairs" not in value:
+    if "pairs" not in value or (fault.family == "partition" and "nodes" in value):
         hit = value.get("nodes") or value.get("clients") or [value.get("controller", "the cluster")]
         return ", ".join(hit) if len(hit) <= NAMES_MAX else f"{len(hit)} nodes"
     links = {frozenset(pair) for pair in value["pairs"]}

@@ -1,10 +1,13 @@
 """Says in sentences which records were lost or duplicated, when, and after what."""
+import math
 import os
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import datetime
 
+import causes
+from causes import Cause, Setup
 from headline import targets
 from nemesis.fault import Fault
 from series import fields, operations
@@ -39,6 +42,7 @@ class Incident:
     partition: str
     election: Election | None
     acked_s: list[float] = field(default_factory=list)
+    deposed_s: float = -math.inf  # the last election before the last of them
 
     def __str__(self) -> str:
         count = len(self.acked_s)
@@ -97,15 +101,23 @@ def find(verdict: Verdict, history: str, leaders: dict[str, list[Leader]],
     for fate, name, op in records:
         time_s = int(fields(lines[op])["time"]) / 1e9
         key = fate, name, election_of(fate, time_s, elections[name])
-        found.setdefault(key, Incident(*key)).acked_s.append(time_s)
+        incident = found.setdefault(key, Incident(*key))
+        incident.acked_s.append(time_s)
+        incident.deposed_s = max([incident.deposed_s, *(one.time_s for one in elections[name]
+                                                        if one.time_s < time_s)])
     return sorted(found.values(), key=lambda incident: -len(incident.acked_s))
 
 
+def named(faults: list[Fault], some: Iterable[Fault]) -> str:
+    """With their numbers on the page."""
+    chosen = list(map(id, some))
+    return " and ".join(f"fault {number} ({fault.family}: {targets(fault)})"
+                        for number, fault in enumerate(faults, 1) if id(fault) in chosen)
+
+
 def during(faults: list[Fault], from_s: float, to_s: float) -> str:
-    met = [f"fault {number} ({fault.family}: {targets(fault)})"
-           for number, fault in enumerate(faults, 1)
-           if fault.from_s <= to_s and from_s <= fault.to_s]
-    return "during " + " and ".join(met) if met else "while the test had no fault"
+    met = named(faults, (one for one in faults if one.from_s <= to_s and from_s <= one.to_s))
+    return f"during {met}" if met else "while the test had no fault"
 
 
 def describe(incident: Incident, faults: list[Fault], names: dict[int, str]) -> str:
@@ -113,7 +125,11 @@ def describe(incident: Incident, faults: list[Fault], names: dict[int, str]) -> 
     when = f"It was acknowledged at {from_s:.1f} s" if len(incident.acked_s) == 1 else \
         f"They were acknowledged from {from_s:.1f} to {to_s:.1f} s"
     text = f"{incident}. {when}, {during(faults, from_s, to_s)}."
-    if not (election := incident.election):
+    election = incident.election
+    until_s = election.time_s if election else math.inf
+    if between := named(faults, (one for one in faults if to_s < one.from_s <= one.to_s < until_s)):
+        text += f" Then came {between}."
+    if not election:
         return f"{text} No election was seen after that."
     return f"{text} At {election.time_s:.1f} s, " \
         f"{during(faults, election.time_s, election.time_s)}, " \
@@ -121,30 +137,54 @@ def describe(incident: Incident, faults: list[Fault], names: dict[int, str]) -> 
         f"{names.get(election.leader, f'broker {election.leader}')} the leader."
 
 
-def allowed_by(incidents: list[Incident], settings: dict[str, str]) -> str:
-    """settings: those that the test gave to the nodes."""
-    allows_unclean = settings.get("unclean.leader.election.enable", "").lower() == "true"
-    allowed = [one for one in incidents if allows_unclean and one.fate not in NEVER_ALLOWED and
-               one.election and one.election.is_unclean]
-    others = sum(len(one.acked_s) for one in incidents if one not in allowed)
-    parts = []
-    if allowed:
-        parts.append("This test set unclean.leader.election.enable=true, which allows a replica "
-                     "without those records to lead (X-UNCLEAN).")
-        if any(one.fate in MISSED.values() for one in allowed):
-            parts.append("Offsets are then used again, and a group that has passed them misses "
-                         "the new records.")
-        parts += [f"That does not explain {others:,} of the records."] * bool(others)
-    if settings.get("min.insync.replicas") == "1" and any(one.fate == LOST for one in incidents):
-        parts.append("With its min.insync.replicas=1, a leader acknowledges records that no other "
-                     "replica has.")
-    return " ".join(parts) or "No setting that the test gave to the nodes allows this."
-
-
-def sentences(incidents: list[Incident], faults: list[Fault], names: dict[int, str],
-              settings: dict[str, str]) -> list[str]:
+def sentences(incidents: list[Incident], faults: list[Fault], names: dict[int, str]) -> list[str]:
     found = [describe(incident, faults, names) for incident in incidents[:SHOWN_MAX]]
     if rest := incidents[SHOWN_MAX:]:
         found.append(f"The chart of leaders marks these places, and {len(rest)} more with "
                      f"{sum(len(one.acked_s) for one in rest):,} records.")
-    return found and [*found, allowed_by(incidents, settings)]
+    return found
+
+
+@dataclass
+class Explanation:
+    """The causes of all incidents, each with the faults through which it took effect."""
+
+    through: dict[Cause, list[Fault]] = field(default_factory=dict)
+    unexplained: int = 0  # records
+
+    def add(self, found: dict[Cause, list[Fault]]) -> None:
+        for cause, faults in found.items():
+            self.through.setdefault(cause, []).extend(faults)
+
+    def sentences(self, faults: list[Fault], setup: Setup) -> list[str]:
+        found = [f"Cause: {named(faults, some) or 'a change of leader'}. {cause.text}"
+                 for cause, some in self.through.items()]
+        if advice := causes.advice_of(self.through, setup):
+            found.append(f"To remove this loss, set {causes.advice_text(advice)}.")
+        if self.unexplained and found:
+            found.append(f"That does not explain {self.unexplained:,} of the records.")
+        elif self.unexplained:
+            found.append("No setting that the test knows of allows this under its faults. "
+                         f"In effect: {setup}.")
+        return found
+
+
+def explain(incidents: list[Incident], faults: list[Fault], setup: Setup,
+            alone: dict[str, list[float]]) -> Explanation:
+    """alone: by partition, when its ISR was seen to have one member."""
+    def causes_of(one: Incident) -> dict[Cause, list[Fault]]:
+        election = one.election
+        return causes.of_loss(causes.Loss(
+            min(one.acked_s), election.time_s if election else None,
+            bool(election and election.is_unclean), alone.get(one.partition, []), one.deposed_s),
+            faults, setup)
+    explanation = Explanation()
+    shortened = {one.partition for one in incidents if one.fate == LOST and causes_of(one)}
+    for one in incidents:
+        found = {} if one.fate in NEVER_ALLOWED else causes_of(one)
+        # Any other fate needs a loss before it, after which offsets are used again.
+        if found and (one.partition in shortened or causes.UNCLEAN_ELECTION in found):
+            explanation.add(found)
+        elif one.fate in (LOST, *NEVER_ALLOWED) or one.partition not in shortened:
+            explanation.unexplained += len(one.acked_s)
+    return explanation

@@ -33,6 +33,8 @@ def both_ways(some: Iterable[str], others: Iterable[str]) -> set[Pair]:
 
 
 class Network:
+    cuts_clients = True
+
     def __init__(self) -> None:
         self.machines: dict[str, str] = {}  # name: address
         self.sets: dict[str, dict[str, set[Pair]]] = {"cut": {}, "lossy": {}}

@@ -1,12 +1,14 @@
 """The page of a result: one file of HTML that needs nothing else."""
+import json
 import math
 import os
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from html import escape
 from itertools import groupby
 from typing import Any
 
+import causes
 import headline
 import incidents
 from incidents import Election, Incident
@@ -14,6 +16,7 @@ from nemesis.fault import Fault
 from outages import OUTAGE_MIN_S, UNTRIED_MAX_S, Progress
 from refusals import AFTERMATH_S
 from series import ABORTED, ENDS, Met, Write, operations, writes
+from tally import Tally
 from verdict import INVALID, UNKNOWN, VALID, WORDS, Verdict
 from watcher import Leader
 from workloads import partition_of_key
@@ -31,6 +34,10 @@ td { padding: .15em 1em .15em 0; vertical-align: top } svg text { font: 11px san
 """
 TITLES = {VALID: "valid: all checks passed", INVALID: "INVALID: a check has failed",
           UNKNOWN: "unknown: this run proves nothing"}
+LOSSY_TITLE = "valid, but records were lost, as the settings allow"
+ELECTED = ("Some partitions had no eligible replica left, and waited for an operator. The test ran "
+           "an unclean election for them.")
+SUMMARY = "summary.json"
 OUTAGE_COLORS = {"a partition takes no write": "#fde3c0", "no write at all": "#f5a9a9"}
 END_COLORS = {"acknowledged": "#178a3a", "outcome unknown": "#e08a00", "failed": "#c01818"}  # ENDS
 QUANTILES = {"median": (0.5, "#3b6fb6"), "99th percentile": (0.99, "#5a1a7a")}
@@ -58,7 +65,36 @@ class Run:
     leaders: dict[str, list[Leader]]
     names: dict[int, str]  # of the nodes
     unclean: list[Election]
-    settings: dict[str, str]  # that the test gave to the nodes
+    cluster: str  # its servers and their versions
+    setup: causes.Setup
+    alone: dict[str, list[float]]  # Watcher.alone
+    tally: Tally
+
+
+@dataclass
+class Summary:
+    """What a page opens with, for programs."""
+
+    result: str  # the name of its directory
+    cluster: str
+    setup: str
+    headline: str
+    written: int
+    lost: int
+    is_read: bool  # False: more may be lost, since the last reads did not finish
+    duplicated: int
+    skipped: int | None
+    unexplained: int  # records, by any setting
+    outage_s: float  # the longest of a partition
+    reasons: list[str]  # sentences
+    advice: list[causes.Advice]
+
+    @staticmethod
+    def read(directory: str) -> "Summary | None":
+        if not os.path.exists(path := os.path.join(directory, SUMMARY)):
+            return None
+        with open(path, encoding="utf-8") as file:
+            return Summary(**json.load(file))
 
 
 class Drawing:
@@ -279,7 +315,28 @@ def legend(colors: dict[str, str]) -> str:
                     for name, color in colors.items())
 
 
-def write(path: str, run: Run, verdict: Verdict, history: str) -> None:
+def summarize(directory: str, run: Run, verdict: Verdict, marked: list[Incident],
+              progress: Progress) -> Summary:
+    faults = [one.fault for one in run.faults]
+    explanation = incidents.explain(marked, faults, run.setup, run.alone)
+    if headline.unsynced(verdict):
+        explanation.add({causes.UNSYNCED: [one for one in faults if one.family == "blackout"]})
+    summary = Summary(
+        os.path.basename(directory), run.cluster, str(run.setup),
+        headline.records(verdict, run.tally), headline.written(verdict), headline.lost(verdict),
+        headline.is_read(verdict), headline.most(verdict.findings, headline.DUPLICATED),
+        run.tally.skipped, explanation.unexplained,
+        max((span.length_s for span in progress.of_partitions), default=0),
+        explanation.sentences(faults, run.setup) +
+        [ELECTED] * any(one.value.get("elected") for one in faults) +
+        headline.retries(verdict, run.tally, run.setup.is_idempotent),
+        causes.advice_of(explanation.through, run.setup))
+    with open(os.path.join(directory, SUMMARY), "w", encoding="utf-8") as file:
+        json.dump(asdict(summary), file, indent=1)
+    return summary
+
+
+def write(path: str, run: Run, verdict: Verdict, history: str) -> Summary:
     found = writes(history)
     faults = [one.fault for one in run.faults]
     progress = Progress(found, faults[0].from_s if faults else math.inf)
@@ -288,7 +345,10 @@ def write(path: str, run: Run, verdict: Verdict, history: str) -> None:
     marked = incidents.find(verdict, history, run.leaders, run.unclean)
     marks = {"where the affected records were acknowledged, and their election":
              INCIDENT_COLOR} if marked else {}
-    sentences = [*incidents.sentences(marked, faults, run.names, run.settings),
+    summary = summarize(os.path.dirname(path), run, verdict, marked, progress)
+    color, title = (WORDS[UNKNOWN], LOSSY_TITLE) if verdict.status == VALID and summary.lost else \
+        (word, TITLES[verdict.status])
+    sentences = [*summary.reasons, *incidents.sentences(marked, faults, run.names),
                  *headline.failed_checks(verdict), headline.outage(progress),
                  headline.coverage(faults, run.leaders),
                  *[f"Unclean elections: {len(run.unclean)}. {UNCLEAN_NOTE}"] * bool(run.unclean),
@@ -297,8 +357,8 @@ def write(path: str, run: Run, verdict: Verdict, history: str) -> None:
                    for i, node in enumerate(sorted(run.names))}
     parts = [
         f"<!doctype html><meta charset=utf-8><title>{word}: {escape(run.title)}</title>",
-        f'<style>{STYLE}</style><h1 class="{word}">{TITLES[verdict.status]}</h1>',
-        f"<div class=summary><p><b>{headline.records(verdict)}</b></p>",
+        f'<style>{STYLE}</style><h1 class="{color}">{title}</h1>',
+        f"<div class=summary><p><b>{summary.headline}</b></p>",
         *(f"<p>{escape(text)}</p>" for text in sentences),
         f"</div><p class=note>{escape(run.title)}</p>",
         *(f"<p>{what}: <code>{escape(command)}</code></p>"
@@ -320,3 +380,4 @@ def write(path: str, run: Run, verdict: Verdict, history: str) -> None:
         f"<h2>Files</h2><p>{links(os.path.dirname(path))}</p>\n"]
     with open(path, "w", encoding="utf-8") as file:
         file.write("".join(parts))
+    return summary

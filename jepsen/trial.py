@@ -7,6 +7,7 @@ import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 
+import causes
 import disk
 import failure
 import headline
@@ -15,19 +16,21 @@ import object_store
 import page
 import replicas
 import series
+import tally
 import verdict as judge
-from clients import Clients, Load
+from clients import WARM_UP_PREFIX, Clients, Load
 from disk import Disk
 from drivers.driver import BROKER_PORT, CONTROLLER_PORT, Driver, Node, Refused
 from features import RECORDS
 from history import Writer
 from isolate import must, scratch
 from lag import Missed
-from nemesis import FAMILIES, membership, preload, store
+from nemesis import FAMILIES, membership, preload, schedule_file, store
 from nemesis.fault import Family, Fault, Scene
 from nemesis.process import FREEZE
 from nemesis.schedule import PROFILES, Drawn, Nemesis, Replayed, Swizzled, trouble
 from nemesis.shared import DNS
+from nemesis.wipe import WIPE
 from network import Network
 from paths import COMMAND
 from verdict import Floors, Verdict
@@ -64,10 +67,13 @@ class Options:
     features: list[str] = field(default_factory=list)
     if_possible: bool = False  # a family that this machine cannot have is left out
     file_systems: list[str] = field(default_factory=list)  # none: ext4, if that is possible
-    kinds: list[str] = field(default_factory=list)  # of `lasting` or `blackout`; none: all
+    kinds: list[str] = field(default_factory=list)  # none: all
     command: str = ""  # that repeats it
     named_settings: list[str] = field(default_factory=list)  # by --set
     has_safe_defaults: bool = False  # craft.defaults.version=1
+    levels: list[str] = field(default_factory=list)  # by --feature
+    topic: dict[str, str] = field(default_factory=dict)  # by --topic
+    waits_for_all: bool = True  # acks=all
 
 
 def machines(options: Options) -> list[tuple[str, int, bool]]:
@@ -115,8 +121,9 @@ def build(options: Options, network: Network, file_systems: Sequence[str] = ()) 
         object_store.create(nodes)
     driver = options.driver(nodes, network, options.bins, options.settings)
     driver.has_safe_defaults = options.has_safe_defaults
+    driver.levels = tuple(options.levels)
     needs_features = WORKLOADS[options.load.workload].needs_features or "tiered" in options.features
-    if "membership" in options.nemesis and not needs_features:
+    if "membership" in options.nemesis and not (needs_features or options.levels):
         driver.first_release = OLD_RELEASE  # features are raised
     for node in nodes:
         driver.format(node, founds=node in driver.founders)
@@ -138,7 +145,8 @@ def wait_until_well(driver: Driver, deadline_s: float) -> str | None:
 class Trial:
     """In local namespaces. The subclasses in sites/ run the cluster elsewhere."""
 
-    possible = FAMILIES
+    possible = FAMILIES | {WIPE.name: WIPE}
+    obeys_kinds = True  # False: it chooses among the kinds itself
 
     def __init__(self, options: Options) -> None:
         self.options = options
@@ -154,6 +162,17 @@ class Trial:
         self.families = self.try_faults()
         self.driver = self.make_driver()
         self.clients = Clients(options.load, self.network, options.directory)
+        self.scheduled = self.read_schedule(options.replay) if options.replay else []
+        self.replayed: Replayed | None = None
+        self.setup = causes.Setup()
+        self.summary: page.Summary | None = None
+
+    def read_schedule(self, path: str) -> list[Fault]:
+        faults = schedule_file.read(path)
+        schedule_file.fit(path, faults, {family.name: family for family in self.families},
+                          [node.name for node in self.driver.nodes], self.clients.names,
+                          self.network.cuts_clients)
+        return faults
 
     def make_network(self) -> Network:
         return Network()
@@ -175,7 +194,12 @@ class Trial:
             self.verdict.add("skipped", judge.VALID if self.options.if_possible else judge.UNKNOWN,
                              f"{len(skipped)} of {len(reasons)} kinds of faults are not possible "
                              f"here: {', '.join(skipped)}")
-        return [self.possible[name] for name in have]
+        return [self.narrowed(self.possible[name]) for name in have]
+
+    def narrowed(self, family: Family) -> Family:
+        kinds = self.options.kinds if self.obeys_kinds and not self.options.replay else []
+        return replace(family, draws={kind: draw for kind, draw in family.draws.items()
+                                      if kind in kinds}) if kinds else family
 
     def path(self, name: str) -> str:
         return os.path.join(self.options.directory, name)
@@ -189,17 +213,20 @@ class Trial:
             return self.verdict
         self.check_settings()
         self.driver.provision()
+        self.check_topic_settings()
+        if self.driver.needs_warm_up:
+            self.warm_up()
         start_ns = time.monotonic_ns()
         self.verdict.lag.start(start_ns / 1e9, self.network.round_trip)
         watcher = Watcher(self.driver, start_ns)
+        watcher.prefers_busiest = bool(options.replay) and self.obeys_kinds
         watcher.start()
         history = Writer(self.path("nemesis.edn"), start_ns)
         scene = Scene(self.driver, self.network, watcher, history, self.clients.names,
-                      options.durable)
+                      options.durable,
+                      may_lose=bool(options.replay or options.kinds) and self.obeys_kinds)
         nemesis = Nemesis(scene, self.possible, headline.announce)
-        self.clients.start(self.driver.bootstrap, start_ns, (
-            *self.driver.client_access,
-            "--replication-factor", str(self.driver.replication_factor)))
+        self.clients.start(self.driver.bootstrap, start_ns, self.client_access())
         scene.programs = dict(zip(self.clients.names, self.clients.programs))
         if not options.replay:
             self.wait_for_load(watcher)
@@ -211,6 +238,7 @@ class Trial:
         failure.check_threads()
         self.recover()
         self.finish_clients()
+        self.setup = causes.in_effect(self.driver, self.asked_setup())
         if "tiered" in options.features:
             self.check_bucket()
         watcher.stop()
@@ -218,9 +246,47 @@ class Trial:
         self.judge(nemesis, watcher)
         return self.verdict
 
+    def replicas(self) -> int:
+        """Of the workload's topics."""
+        factor = int(self.options.settings.get(causes.FACTOR, self.driver.replication_factor))
+        return factor if factor > 0 else self.driver.replication_factor
+
+    def client_access(self) -> tuple[str, ...]:
+        return *self.driver.client_access, "--replication-factor", str(self.replicas())
+
+    def asked_setup(self) -> causes.Setup:
+        options = self.options
+        of_nodes = {name: options.settings[of_node] for of_node, name in causes.OF_TOPIC.items()
+                    if of_node in options.settings}
+        return causes.Setup(
+            self.replicas(), is_synced=options.durable, waits_for_all=options.waits_for_all,
+            is_idempotent="--no-idempotent" not in options.load.flags,
+            overridden=tuple(options.topic)).with_topic(of_nodes | options.topic)
+
+    def warm_up(self) -> None:
+        driver = self.driver
+        self.clients.warm_up(driver.bootstrap, self.client_access())
+        names = [row["name"] for row in driver.ask("topic", "list", "-b", driver.bootstrap,
+                                                   timeout_s=driver.start_deadline_s)
+                 if row["name"].startswith(WARM_UP_PREFIX)]
+        driver.tell("topic", "delete", *names, "--if-exists", "-b", driver.bootstrap,
+                    timeout_s=driver.start_deadline_s)
+
+    def check_topic_settings(self) -> None:
+        """The clients would retry a topic that the cluster refuses, and the test show nothing."""
+        driver, topic = self.driver, self.options.topic
+        try:
+            if topic or causes.FACTOR in self.options.settings:
+                driver.tell("topic", "create", f"{driver.prefix}t0", "--validate-only",
+                            "--replication-factor", str(self.replicas()), "-b", driver.bootstrap,
+                            *(f"--config={name}={value}" for name, value in topic.items()))
+        except Refused as error:
+            raise failure.Unusable(f"the cluster refuses the test's topics: {error}") from None
+
     def check_settings(self) -> None:
         """Refuses a misspelt --set, with which the test would not test what the user meant."""
-        members = [node for node in self.driver.nodes if node.member]
+        members = [node for node in self.driver.nodes
+                   if node.member and (self.driver.is_craft(node) or node.is_broker)]
         for name in self.options.named_settings:
             unknown = re.compile(rf" {re.escape(name)} is not a known setting[^\"\n]*")
             said = [judge.logged(unknown, {node.name: node.log}) for node in members]
@@ -241,8 +307,10 @@ class Trial:
 
     def make_plan(self, nemesis: Nemesis) -> Drawn | Swizzled | Replayed:
         options, watcher = self.options, nemesis.scene.watcher
-        return Replayed(options.replay) if options.replay else \
-            Swizzled(options.seed) if options.profile == "swizzle" else \
+        if options.replay:
+            self.replayed = Replayed(self.scheduled, options.seed)
+            return self.replayed
+        return Swizzled(options.seed) if options.profile == "swizzle" else \
             Drawn(PROFILES[options.profile], self.families, options.seed,
                   lambda: watcher.changes() < options.floors.given(nemesis.struck()).leader_changes)
 
@@ -323,7 +391,8 @@ class Trial:
         brokers = [node for node in members if node.is_broker]
         replicas.check_logs(self.verdict, brokers, self.options.directory, self.assigned,
                             self.replica_flags(),
-                            self.options.load.workload in RECORDS and len(brokers) > 1)
+                            self.options.load.workload in RECORDS and self.replicas() > 1 and
+                            len(brokers) > 1)
         self.check_metadata(members)
 
     def check_metadata(self, members: list[Node]) -> None:
@@ -364,6 +433,16 @@ class Trial:
     def check_faults(self, nemesis: Nemesis, watcher: Watcher) -> None:
         judge.check_faults(self.verdict, [family.name for family in self.families],
                            nemesis.struck())
+        if self.replayed:
+            absent = [f"{fault.family} {fault.kind} at {fault.from_s:.0f} s"
+                      for fault in self.replayed.absent(nemesis)]
+        else:
+            absent = sorted({kind for family in self.families for kind in family.draws
+                             if self.obeys_kinds and kind in self.options.kinds} -
+                            {fault.kind for fault in nemesis.struck()})
+        if absent:
+            self.verdict.add("schedule", judge.UNKNOWN,
+                             f"asked for, but did not strike: {', '.join(absent)}")
 
     def keep_disks(self) -> None:
         for node in self.driver.nodes:
@@ -398,20 +477,23 @@ class Trial:
             with self.verdict.surviving("copies of the disks"):
                 self.keep_disks()
         with self.verdict.surviving("index.html"):
-            page.write(self.path("index.html"), self.describe(nemesis, watcher, met), self.verdict,
-                       history)
+            self.summary = page.write(self.path("index.html"), self.describe(nemesis, watcher, met),
+                                      self.verdict, history)
 
     def describe(self, nemesis: Nemesis, watcher: Watcher, met: list[series.Met]) -> page.Run:
         options, nodes = self.options, self.driver.nodes
         versions = sorted({self.driver.version(node) for node in nodes if node.member} - {""})
+        cluster = " and ".join(versions) or "your cluster"
         title = (f"{' + '.join([options.load.workload, *options.features])} on "
-                 f"{' and '.join(versions) or 'your cluster'}; faults: "
+                 f"{cluster} ({self.setup}); faults: "
                  f"{judge.faults_text(nemesis.struck())}; seed {options.seed}")
         commands = {"Repeat the run": options.command}
         if nemesis.past:
             directory = options.directory.removeprefix(os.getcwd() + os.sep)
             commands["Replay these faults"] = shlex.join([COMMAND, "--replay", directory])
+        has_group = "--subscribe" in options.load.flags and options.load.workload != "eos"
         unclean = incidents.unclean_elections((node.log for node in nodes),
                                               time.time() - watcher.now_s())
         return page.Run(title, commands, met, watcher.past, {node.id: node.name for node in nodes},
-                        unclean, options.settings)
+                        unclean, cluster, self.setup, watcher.alone,
+                        tally.of_history(self.path("history.edn"), has_group))

@@ -8,8 +8,10 @@ from dataclasses import dataclass, field
 
 from drivers.driver import Driver, Node, Refused
 from epochs import Epochs
+from workloads import key_of
 
 PERIOD_S = 0.5
+KEYS_OF_A_KIND = 1000  # those of copies and of the probes begin at multiples of it
 CONTROLLER = "controller"  # the quorum's place among the partitions
 
 
@@ -33,6 +35,8 @@ class Watcher:
         self.holders: dict[str, set[int]] = {}  # the brokers that had a replica at some time
         self.epochs: dict[str, Epochs] = {}
         self.shrinks = 0  # how often an ISR was seen to lose a member
+        self.alone: dict[str, list[float]] = {}  # when a leader was seen alone in its ISR
+        self.prefers_busiest = False  # for leader_of_some()
         self.stopping = threading.Event()
         self.thread = threading.Thread(target=self.watch, daemon=True)
 
@@ -88,6 +92,8 @@ class Watcher:
                 self.epochs[name].note(broker.id, row["leaderEpoch"], row["leader"], during)
                 self.note(name, row["leader"], row["leaderEpoch"], row["isr"])
                 self.note_replicas(name, row["replicas"])
+                if row["isr"] == [row["leader"]]:
+                    self.alone.setdefault(name, []).append(asked_s)
 
     def note_replicas(self, name: str, brokers: list[int]) -> None:
         self.holders.setdefault(name, set()).update(brokers)
@@ -113,6 +119,8 @@ class Watcher:
         """The leader of a partition of the clients; choose, from 0 to 1, says of which."""
         names = sorted(name for name, leader in self.now.items()
                        if name != CONTROLLER and not name.startswith("__") and leader.node >= 0)
+        if self.prefers_busiest:  # half of all records are for the newest key
+            names = sorted(names, key=lambda name: (key_of(name) or 0) % KEYS_OF_A_KIND)[-1:]
         return self.node(self.now[names[int(choose * len(names))]].node) if names else None
 
     def coordinator(self, choose: float) -> Node | None:

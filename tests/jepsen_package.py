@@ -136,6 +136,13 @@ def local_without_root_has_kills_pauses_restarts_and_partitions() -> None:
 
 
 @case
+def local_without_root_a_survey_says_what_it_left_out() -> None:
+    run = Run("--survey", *(f"--set={setting}" for setting in QUICK))
+    run.expect(0, "[5/5]", "left out: not possible without root", "None of ")
+    assert run.results("survey.json") and not leftovers()
+
+
+@case
 def local_without_root_separates_controllers() -> None:
     run = Run(*each_controller_alone())
     run.expect(0)

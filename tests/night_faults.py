@@ -1,7 +1,7 @@
 """The steps of the night that are partition tests, or inject bugs. See night_steps.py."""
 from typing import Any
 
-from night_step import JAVA, Small, Step, in_parts, target
+from night_step import JAVA, NODES, Small, Step, in_parts, target
 
 READY = "jepsen-ready"
 
@@ -98,6 +98,13 @@ PARTITION_TESTS = [
          "grep '^INVALID  retained' && wait $!\"",
          "One schedule is valid with the defaults, and loses records with unsafe settings.",
          small=Small(61), builds=READY),
+    Step("jepsen-survey", "tests/jepsen_survey.py craft_", "The survey finds no loss with the "
+         "defaults, the predicted ones with weaker settings, and its advice removes them.",
+         small=Small(65, "tests/jepsen_survey.py without_syncs"), builds=f"{READY} {NODES}",
+         needs="root"),
+    Step("java-survey", "tests/jepsen_survey.py java_",
+         "The same with the Java client and with Apache Kafka, whose settings `--like` copies.",
+         builds=f"{READY} {NODES}", needs=f"root {JAVA}"),
     *in_parts(2, "jepsen-mutants", "make jepsen-mutants",
               "The partition tests find each injected bug.", small=Small(60), builds=READY,
               needs="root", env={"PLANT": "--jobs 3"}, may_skip="only the simulators find it"),

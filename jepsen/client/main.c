@@ -10,6 +10,8 @@
 #include "base/standard_files.h"
 #include "jepsen/client/admin.h"
 #include "jepsen/client/command_config.h"
+#include "jepsen/client/consumer.h"
+#include "jepsen/client/producer.h"
 #include "jepsen/client/stand_in.h"
 #include "jepsen/client/workloads.h"
 
@@ -112,6 +114,18 @@ static int run(struct program *program)
     return status;
 }
 
+/* Starts clients that know no broker. The program ends if librdkafka refuses a setting. */
+static void try_settings(const struct options *options)
+{
+    static struct consumer consumer;
+    const struct workload *workload = options->workload ? workload_find(options->workload) : NULL;
+    if (workload != NULL && options->bootstrap != NULL) {
+        producer_new(options, workload->transactions ? "check" : NULL);
+        consumer_open(&consumer, options, "check", NULL);
+        _exit(0);
+    }
+}
+
 int main(int argc, char **argv)
 {
     standard_files_keep();
@@ -127,6 +141,7 @@ int main(int argc, char **argv)
         return EXIT_NOT_STARTED;
     }
     if (options.check_config) {
+        try_settings(&options);
         return 0;
     }
     if (workload_find(options.workload) == NULL) {

@@ -19,7 +19,7 @@ static const char usage[] =
     "  --no-idempotent         producers that do not number what they send\n"
     "  --crash-clients         each client is replaced every 30 s or so\n"
     "  --command-config FILE   TLS and SASL, as the properties of a Java client\n"
-    "  --check-config          only read that file\n"
+    "  --check-config          only read that file; with --workload, try the settings\n"
     "  --prefix TEXT           of the names of all topics, groups and transactional ids\n"
     "  --replication-factor N  of the topics (3)\n"
     "  --zombies               transactional ids are reused, also in the middle of a transaction\n"

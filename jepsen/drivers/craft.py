@@ -43,6 +43,7 @@ class Cluster(Driver):
                 ["--no-initial-controllers"]
             if self.first_release:
                 quorum += ["--release-version", self.first_release]
+            quorum += [word for level in self.levels for word in ("--feature", level)]
         return ["format", "--config", node.config, "--cluster-id", self.identity, *quorum]
 
     def format(self, node: Node, founds: bool) -> None:

@@ -138,6 +138,10 @@ class Driver(ABC):
     recovery_deadline_s = 60  # likewise when the last fault is over
     has_our_metadata = False  # can `craft metadata` read what is on its disks?
     has_safe_defaults = False  # it needs no settings for three replicas and a minimum ISR of 2
+    defaults: tuple[str, ...] = ()  # NAME=VALUE: its own, where properties() has safer ones
+    needs_warm_up = False  # its first requests are slow
+    levels: tuple[str, ...] = ()  # FEATURE=LEVEL, with which it begins
+    prefix = ""  # of the names of the test's topics
     first_release = ""  # whose levels of features it begins with; none: the newest
     access: tuple[str, ...] = ()  # added to each `craft` command: --command-config FILE
     controller_access: tuple[str, ...] = ()  # in its place, for commands that ask controllers

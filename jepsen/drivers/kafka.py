@@ -7,6 +7,7 @@ import sys
 
 from drivers.craft import Cluster as CraftCluster
 from drivers.driver import ROOT, Node
+from failure import Unusable
 from isolate import must
 from paths import COMMAND, INSTALLED
 
@@ -38,6 +39,8 @@ class Cluster(CraftCluster):
 
     start_deadline_s = recovery_deadline_s = 300  # six of them start at once, on few cores
     has_our_metadata = False
+    defaults = ("default.replication.factor=1", "min.insync.replicas=1")
+    needs_warm_up = True
     jars = ""
     first: Node | None = None  # the controller that Apache Kafka has formatted
 
@@ -68,12 +71,21 @@ class Cluster(CraftCluster):
             must(TOOL, "kafka-storage", *self.format_words(node, founds))
             self.first = node
         else:
-            super().format(node, founds)
+            self.format_as_craft(node, founds)
             for path in BEGINNINGS:
                 must("rm", "-f", os.path.join(node.data, path))
                 if founds and self.first and os.path.exists(os.path.join(self.first.data, path)):
                     shutil.copy(os.path.join(self.first.data, path), os.path.join(node.data, path))
         must("sync", "--file-system", node.config)
+
+    def format_as_craft(self, node: Node, founds: bool) -> None:
+        """Apache Kafka says nothing of a misspelt setting, so the log gets craft's notes."""
+        run = subprocess.run([os.path.join(self.bin_of(node), "craft"),
+                              *self.format_words(node, founds)], capture_output=True, text=True)
+        if run.returncode != 0:
+            raise Unusable(run.stderr.strip())
+        with open(node.log, "a", encoding="utf-8") as log:
+            log.write(run.stderr)
 
     def command(self, node: Node) -> list[str]:
         return self.java(320 if node.is_broker else 128, "kafka.Kafka", node.config)

@@ -6,6 +6,8 @@ from drivers.kafka import Cluster as KafkaCluster
 
 
 class Cluster(KafkaCluster):
+    needs_warm_up = False
+
     def is_craft(self, node: Node) -> bool:
         """So craft has two of three brokers, and Apache Kafka two of three controllers."""
         return node.id % 2 == node.is_broker

@@ -16,6 +16,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.TopicExistsException;
 
@@ -126,12 +127,26 @@ public final class JepsenClient {
         }
     }
 
+    private static int check(Options options) {
+        try {
+            Session.check(options);
+            return 0;
+        } catch (KafkaException e) {
+            System.err.println("jepsen-client: " + e.getMessage());
+            return 1;
+        }
+    }
+
     public static void main(String[] arguments) throws IOException, InterruptedException {
         Thread.setDefaultUncaughtExceptionHandler((thread, e) -> {
             e.printStackTrace();
             Runtime.getRuntime().halt(1);
         });
-        JepsenClient program = new JepsenClient(new Options(arguments));
+        Options options = new Options(arguments);
+        if (options.has("check-config")) {
+            System.exit(check(options));
+        }
+        JepsenClient program = new JepsenClient(options);
         List<Worker> workers = new ArrayList<>();
         for (int i = 0; i < program.options.number("concurrency"); i++) {
             workers.add(new Worker(program, i));

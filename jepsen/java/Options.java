@@ -10,7 +10,8 @@ import java.util.Set;
 /** The part of jepsen-client's command line that the Java client has. Anything else is refused. */
 final class Options {
     private static final Set<String> FLAGS =
-        Set.of("subscribe", "no-idempotent", "crash-clients", "zombies", "static-members");
+        Set.of("subscribe", "no-idempotent", "crash-clients", "zombies", "static-members",
+            "check-config");
     private static final Set<String> VALUES = Set.of("bootstrap", "workload", "history",
         "command-config", "concurrency", "first-process", "process-step", "rate", "seed",
         "time-limit", "final-time-limit", "start-ns", "burst", "record-bytes", "abort-one-in",

@@ -13,16 +13,19 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.consumer.CloseOptions;
+import org.apache.kafka.clients.consumer.ConsumerConfig;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
@@ -54,6 +57,10 @@ final class Session implements ConsumerRebalanceListener {
         options = program.options;
         this.transactionalId = transactionalId;
         producer = newProducer(options, transactionalId);
+        consumer = new KafkaConsumer<>(consumerSettings(options, thread));
+    }
+
+    private static Properties consumerSettings(Options options, long thread) {
         Properties settings = options.settings("group.id", GROUP, "enable.auto.commit", "false",
             "auto.offset.reset", "earliest", "isolation.level", "read_committed",
             "fetch.max.wait.ms", "200", "default.api.timeout.ms", "5000");
@@ -64,15 +71,35 @@ final class Session implements ConsumerRebalanceListener {
         if (options.has("static-members")) {
             settings.put("group.instance.id", "member-" + thread);
         }
-        if (program.copies()) {
+        if (options.text("workload").equals("eos")) {
             settings.put("max.poll.records", COPIES_MAX);
         }
         settings.putAll(options.pairs("consumer"));
-        ByteArrayDeserializer bytes = new ByteArrayDeserializer();
-        consumer = new KafkaConsumer<>(settings, bytes, bytes);
+        settings.put("key.deserializer", ByteArrayDeserializer.class);
+        settings.put("value.deserializer", ByteArrayDeserializer.class);
+        return settings;
+    }
+
+    /** Throws if a client would refuse or ignore one of the settings. It opens no connection. */
+    static void check(Options options) {
+        Map.of("producer", ProducerConfig.configNames(), "consumer", ConsumerConfig.configNames())
+            .forEach((kind, known) -> {
+                for (String name : options.pairs(kind).keySet()) {
+                    if (!known.contains(name)) {
+                        throw new ConfigException(name + " is no setting of a " + kind);
+                    }
+                }
+            });
+        boolean hasTransactions = !options.text("workload").equals("append");
+        new ProducerConfig(producerSettings(options, hasTransactions ? "check" : null));
+        new ConsumerConfig(consumerSettings(options, 0));
     }
 
     static KafkaProducer<byte[], byte[]> newProducer(Options options, String transactionalId) {
+        return new KafkaProducer<>(producerSettings(options, transactionalId));
+    }
+
+    private static Properties producerSettings(Options options, String transactionalId) {
         Properties settings = options.settings("linger.ms", "0", "delivery.timeout.ms", "5000",
             "max.block.ms", "10000", "buffer.memory", "8000000");
         if (transactionalId != null) {
@@ -83,7 +110,9 @@ final class Session implements ConsumerRebalanceListener {
             settings.put("retries", "0");
         }
         settings.putAll(options.pairs("producer"));
-        return new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
+        settings.put("key.serializer", ByteArraySerializer.class);
+        settings.put("value.serializer", ByteArraySerializer.class);
+        return settings;
     }
 
     /** Prepares the producer for transactions, unless that has been tried. */

@@ -14,7 +14,7 @@ from lasting import diagnosis, kinds, progress
 from lasting.diagnosis import Case, Problem, Report
 from nemesis.fault import Fault, Scene
 from nemesis.partition import names
-from nemesis.schedule import PATIENCE_S, RETRY_S, Nemesis, Replayed
+from nemesis.schedule import PATIENCE_S, RETRY_S, Nemesis
 from trial import Trial, wait_until_well
 from verdict import INVALID, UNKNOWN
 
@@ -24,6 +24,8 @@ QUIET_S = 3  # before a fault: the watcher and the clients learn who leads
 
 
 class LastingTrial(Trial):
+    obeys_kinds = False
+
     def inject(self, nemesis: Nemesis) -> None:
         scene, driver = nemesis.scene, self.driver
         self.is_craft = all(map(driver.is_craft, driver.nodes))
@@ -55,7 +57,7 @@ class LastingTrial(Trial):
         """Yields each when the cluster is ready for it."""
         options = self.options
         rng = Random(options.seed)
-        planned = Replayed(options.replay).faults if options.replay else [
+        planned = sorted(self.scheduled, key=lambda fault: fault.from_s) if options.replay else [
             Fault(family, kind, {}, 0, 0)
             for family, kind in kinds.select([one.name for one in self.families], options.kinds)]
         for fault in planned:

@@ -19,13 +19,14 @@ from nemesis.rot import ROT
 from nemesis.shared import BLIP, DNS, SHARED
 from nemesis.starve import STARVE
 from nemesis.store import STORE, UNCLEAN
+from nemesis.wipe import WIPE
 
 FAMILIES: dict[str, Family] = {family.name: family for family in (
     PARTITION, LOSS, DELAYS, KILL, TERM, PAUSE, RESTART, STARVE, POWER, CLOCK, DISK,
     DAMAGE, MEMBERSHIP, AWAY, FREEZE, LOG_DIRS, ROT, STORE, UNCLEAN, POWER_ROLL, PARTIAL,
     BLIP, SHARED, DNS, RESTORE)}
 # These change what a test must show, so `--nemesis all` leaves them out.
-NAMED_ONLY = {family.name: family for family in (Administration().family(), BLACKOUT)}
+NAMED_ONLY = {family.name: family for family in (Administration().family(), BLACKOUT, WIPE)}
 # During these the leaders may stay.
 MILD = {"loss", "delay", "starve", "clock", "disk", "membership", "freeze", "log-dirs", "rot",
         "store", "partial", "blip", "shared", "dns", "blackout"}

@@ -68,6 +68,7 @@ class Scene:
     # Brokers that lost what they had not synced. Until they have it again from the others, no other
     # broker may crash.
     poorer: set[str] = field(default_factory=set)
+    may_lose: bool = False  # the user has chosen the kinds, so none is softened to spare records
 
     def is_whole(self) -> bool:
         """Has every replica all that was acknowledged?"""

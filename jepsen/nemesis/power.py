@@ -3,6 +3,7 @@
 Nodes sync what they promise, so any number of them may go at once. With --unsynced, and in Apache
 Kafka, records are only in the memory of the ISR's members. Then a broker goes alone: when no other
 fault is on, and the next one comes when all replicas are in sync again (X-ALL-LOSSY).
+A kind that the user has named hits all of its nodes, whatever that loses.
 """
 import time
 from collections.abc import Callable
@@ -42,7 +43,8 @@ def wait_until_missed(scene: Scene, value: Value) -> None:
     broker's own registration must take it out of the ISRs (G-ELECTION)."""
     lost = {node.id for node in scene.nodes(value) if node.name in scene.poorer}
     deadline = time.monotonic() + MISSED_DEADLINE_S
-    while lost and not value.get("quick") and time.monotonic() < deadline:
+    while lost and not value.get("quick") and brokers_of(scene.free()) and \
+            time.monotonic() < deadline:
         for broker in scene.free():
             try:
                 if broker.is_broker and lost <= scene.driver.fenced(broker):
@@ -59,6 +61,8 @@ def those(role: str) -> Callable[[Scene, Random], Value | None]:
         value = draw_role(scene, rng)
         if value is None:
             return None
+        if scene.may_lose:
+            return {**value, "quick": True}
         nodes = scene.nodes(value)
         if not scene.durable and len(nodes) > 1:
             nodes = [node for node in nodes if not node.is_broker] or nodes[:1]

@@ -52,6 +52,8 @@ def mark(caller: Place, callee: Place) -> int:
 
 
 class Firewall(Network):
+    cuts_clients = False
+
     def __init__(self, hosts: list[Host]) -> None:
         self.hosts = hosts
         self.places: dict[str, Place] = {}

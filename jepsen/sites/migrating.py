@@ -18,7 +18,7 @@ class Migrating(Site):
     where = "with --migrate-from"
     families = POSSIBLE
     control = Control.CLIENTS
-    refused_options = ("driver", "disk_mb", "file_system")
+    refused_options = ("driver", "feature", "disk_mb", "file_system")
 
     def __init__(self, arguments: argparse.Namespace) -> None:
         least_s = arguments.brokers * STEP_S

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from drivers.driver import Driver
 from features import Control
-from nemesis import FAMILIES
+from nemesis import FAMILIES, NAMED_ONLY
 from network import Network
 from sites import contain
 from sites.proxy import ProxyNetwork
@@ -12,8 +12,9 @@ from sites.site import Site
 from trial import Options, Trial, build
 from verdict import UNKNOWN, VALID
 
-POSSIBLE = {name: FAMILIES[name] for name in (
-    "partition", "kill", "term", "pause", "restart", "clock", "membership", "away", "freeze")}
+POSSIBLE = {name: (FAMILIES | NAMED_ONLY)[name] for name in (
+    "partition", "kill", "term", "pause", "restart", "clock", "membership", "away", "freeze",
+    "wipe")}
 
 
 class RootlessTrial(Trial):

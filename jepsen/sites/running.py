@@ -210,7 +210,7 @@ class Running(Site):
     control = Control.CLIENTS
     own_options = ("command_config", "prefix")
     refused_options = ("profile", "replay", "driver", "bin", "controllers", "brokers", "set",
-                       "durable", "disk_mb", "file_system")
+                       "feature", "durable", "disk_mb", "file_system")
 
     def __init__(self, arguments: argparse.Namespace) -> None:
         if not PREFIX.fullmatch(arguments.prefix):

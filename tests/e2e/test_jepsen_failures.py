@@ -21,6 +21,7 @@ import incidents  # noqa: E402
 import isolate  # noqa: E402
 import main as command_line  # noqa: E402
 import verdict as judge  # noqa: E402
+from causes import Setup  # noqa: E402
 from drivers import secure  # noqa: E402
 from drivers.driver import Death  # noqa: E402
 from lag import Lag, Missed  # noqa: E402
@@ -300,12 +301,15 @@ def a_loss_is_told_with_its_fault_its_election_and_its_setting() -> None:
     def told(start_wall_s: float) -> list[str]:
         found = incidents.find(verdict, f"{DIR}/history.edn", {},
                                incidents.unclean_elections([log], start_wall_s))
-        return incidents.sentences(found, faults, {3: "b-3"},
-                                   {"unclean.leader.election.enable": "true"})
+        setup = Setup(allows_unclean=True)
+        return [*incidents.sentences(found, faults, {3: "b-3"}),
+                " ".join(incidents.explain(found, faults, setup, {}).sentences(faults, setup))]
     what, why = told(10)
     assert what.endswith("during fault 1 (kill: b-3). At 5.0 s, during fault 2 (pause: b-1), an "
                          "unclean election made b-3 the leader.") and "X-UNCLEAN" in why, what
     assert "X-UNCLEAN" not in told(20)[1], "that election came before the records"
+    faults.insert(1, Fault("power", "all", {"nodes": ["b-2"]}, 2, 2.5))
+    assert "Then came fault 2 (power: b-2). At 5.0 s" in told(10)[0]
 
 
 SENDS = [operation(0, "send", f"[[:send 1 1{i}]]", f"[[:send 1 [{i} 1{i}]]]") for i in range(3)]
@@ -373,9 +377,10 @@ def the_records_of_a_copy_or_a_queue_are_told_once() -> None:
 def what_follows_from_an_unclean_election_is_told_with_it() -> None:
     def told(verdict: Verdict) -> str:
         unclean = [incidents.Election(1, name, 3, True) for name in ("t0-1", "t1-0")]
-        text = " ".join(incidents.sentences(
-            incidents.find(verdict, f"{DIR}/history.edn", {}, unclean), [], {},
-            {"unclean.leader.election.enable": "true"}))
+        found = incidents.find(verdict, f"{DIR}/history.edn", {}, unclean)
+        setup = Setup(allows_unclean=True)
+        text = " ".join(incidents.sentences(found, [], {}) +
+                        incidents.explain(found, [], setup, {}).sentences([], setup))
         assert "X-UNCLEAN" in text and "does not explain" not in text, text
         return text
     assert "1 record of t1-0 was stored again" in told(checked(
@@ -447,6 +452,7 @@ def repeated_tests_have_new_seeds_and_one_index() -> None:
         verdict = Verdict()
         verdict.add("kafka", INVALID if chosen.seed == 8 else VALID, "1 <lost-write>")
         verdict.save(f"{chosen.directory}/verdict.json")
+        Path(chosen.directory, "faults.json").write_text("[]", encoding="utf-8")
         Path(chosen.directory, "index.html").write_text(chosen.command, encoding="utf-8")
         return verdict.status
 

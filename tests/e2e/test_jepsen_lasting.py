@@ -164,7 +164,7 @@ def each_family_lasts_or_is_known_not_to() -> None:
 
 @case
 def an_option_that_would_have_no_effect_is_refused() -> None:
-    for words, reason in (("--kinds one-link", "needs --profile lasting"),
+    for words, reason in (("--kinds one-link", "does not fit --nemesis"),
                           ("--profile lasting --nemesis kill,freeze", "no lasting fault (freeze)"),
                           ("--profile lasting --nemesis kill --kinds leader,ring", "fault (ring)"),
                           ("--profile lasting --time-limit 5", "no --time-limit"),

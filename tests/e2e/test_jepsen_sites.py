@@ -77,6 +77,7 @@ def no_host_is_contacted_without_a_yes() -> None:
         said = refused("--nodes", nodes, "--nemesis", "all", says=says)
         assert "one.invalid" in said and "CLOCK" in said and "not confirmed" in said, said
     saved("options.json", b'{"nodes": "%s", "yes": true}' % nodes.encode())
+    saved("faults.json", b"[]")
     assert "not confirmed" in refused("--replay", DIR)
 
 

@@ -24,7 +24,8 @@ OUTSIDE = r"^Outside: (\S+)"
 AVOIDED = {
     "X-TXN-V1": ["jepsen/client/producer.h", "jepsen/java/Operation.java"],
     "X-VOTERS-LOSSY": ["jepsen/nemesis/damage.py", "jepsen/nemesis/membership.py"],
-    "X-OPERATOR": ["jepsen/nemesis/membership.py", "jepsen/nemesis/rot.py"],
+    "X-OPERATOR": ["jepsen/nemesis/membership.py", "jepsen/nemesis/rot.py",
+                   "jepsen/nemesis/wipe.py"],
 }
 
 
