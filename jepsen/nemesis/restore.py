@@ -1,7 +1,7 @@
 """An operator restores an old copy of one broker's disk. The others must keep their records.
 
-The copy is taken when the fault begins, and restored when it ends. Unless --unsynced, all brokers lose
-power just before that, and the restored one comes back first.
+The copy is taken when the fault begins, and restored when it ends. Unless --unsynced, all brokers
+lose power just before that, and the restored one comes back first.
 """
 from random import Random
 

@@ -5,27 +5,6 @@
 #include "metadata/defaults.h"
 #include "metadata/settings/rows.h"
 
-/* Milliseconds of the unit that a name ends with. */
-static int64_t unit_of(const char *name)
-{
-    size_t len = strlen(name);
-    if (len > 6 && strcmp(name + len - 6, ".hours") == 0) {
-        return 3600 * 1000;
-    }
-    return len > 8 && strcmp(name + len - 8, ".minutes") == 0 ? 60 * 1000 : 1;
-}
-
-int64_t settings_scale(int64_t value, const char *from, const char *to)
-{
-    int64_t factor = unit_of(from) / unit_of(to);
-    int64_t scaled;
-    /* -1 means "never" or "no limit" in every unit. */
-    if (value < 0 || factor <= 1) {
-        return value;
-    }
-    return __builtin_mul_overflow(value, factor, &scaled) ? INT64_MAX : scaled;
-}
-
 /* No setting has more server settings behind it. */
 enum { FALLBACKS_MAX = 4 };
 
@@ -52,7 +31,7 @@ static void add(struct builder *b, enum settings_source source, const struct set
 {
     int64_t number;
     const char *value = text;
-    if (text != NULL && unit_of(from->name) != unit_of(b->row->name) &&
+    if (text != NULL && settings_scale(1, from->name, b->row->name) != 1 &&
         text_signed(slice_str(text), &number)) {
         value =
             arena_printf(b->arena, "%" PRId64, settings_scale(number, from->name, b->row->name));

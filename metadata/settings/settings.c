@@ -408,6 +408,27 @@ const char *settings_str(const struct settings *s, const char *name)
     return text_of(s, server_row(name), &from);
 }
 
+/* Milliseconds of the unit that a name ends with. */
+static int64_t unit_of(const char *name)
+{
+    size_t len = strlen(name);
+    if (len > 6 && strcmp(name + len - 6, ".hours") == 0) {
+        return 3600 * 1000;
+    }
+    return len > 8 && strcmp(name + len - 8, ".minutes") == 0 ? 60 * 1000 : 1;
+}
+
+int64_t settings_scale(int64_t value, const char *from, const char *to)
+{
+    int64_t factor = unit_of(from) / unit_of(to);
+    int64_t scaled;
+    /* -1 means "never" or "no limit" in every unit. */
+    if (value < 0 || factor <= 1) {
+        return value;
+    }
+    return __builtin_mul_overflow(value, factor, &scaled) ? INT64_MAX : scaled;
+}
+
 static int64_t number_of(const struct settings *s, const struct setting *row)
 {
     const struct setting *from;

@@ -24,7 +24,8 @@ def set_level(cluster: Cluster, level: int) -> None:
     cluster.settle()
 
 
-def started(name: str, *settings: str, brokers: int = 1, partitions: int = 1) -> tuple[Cluster, str]:
+def started(name: str, *settings: str, brokers: int = 1,
+            partitions: int = 1) -> tuple[Cluster, str]:
     """With a topic of old records, which the last broker leads."""
     cluster = Cluster(name, controllers=1, brokers=brokers, overrides=[
         *SETTINGS, f"offsets.topic.num.partitions={partitions}", *settings])
@@ -37,7 +38,8 @@ def started(name: str, *settings: str, brokers: int = 1, partitions: int = 1) ->
 
 def body(group: str, topic: str, offset: int, days_ago: int) -> dict[str, object]:
     return {"GroupId": group, "Topics": [{"Name": topic, "Partitions": [{
-        "CommittedOffset": offset, "CommitTimestamp": int(time.time() * 1000) - days_ago * DAY_MS}]}]}
+        "CommittedOffset": offset,
+        "CommitTimestamp": int(time.time() * 1000) - days_ago * DAY_MS}]}]}
 
 
 def commit(cluster: Cluster, group: str, topic: str, offset: int, days_ago: int) -> None:
@@ -79,7 +81,8 @@ def an_offset_stays_while_it_is_within_its_log() -> None:
     cluster.start("broker-1")
     with coordinator(cluster.address("broker-1"), "start") as broker:
         for group, offset, days_ago in ("unknown", 0, 8), ("ancient", 0, 366):
-            assert not errors(broker.call("OffsetCommit", 1, **body(group, topic, offset, days_ago)))
+            assert not errors(
+                broker.call("OffsetCommit", 1, **body(group, topic, offset, days_ago)))
         wait_for(lambda: {row["GroupId"] for row in broker.call("ListGroups", 4)["Groups"]} ==
                  {"start", "end", "recent", "unknown"}, 30, "an expiry check")
     cluster.start("broker-2")
@@ -104,7 +107,8 @@ def an_overdue_offset_has_no_lag_until_its_group_returns() -> None:
         assert [(row["target"], row["finding"]) for row in found] == [("mixed", "0 records behind")]
         for name in cluster.brokers:  # each shows the other's groups too
             wait_for(lambda: [(row["id"], [offset[0] for offset in row["offsets"]]) for row in
-                              json.loads(http_get(cluster.node(name), "/console/groups")[1])["groups"]]
+                              json.loads(http_get(cluster.node(name), "/console/groups")[1])
+                              ["groups"]]
                      == [("mixed", [other])], 30, f"the console of {name}")
 
     cluster, topic = started("lag", brokers=2)
@@ -113,8 +117,9 @@ def an_overdue_offset_has_no_lag_until_its_group_returns() -> None:
     commit(cluster, "mixed", topic, 5, 8)
     commit(cluster, "mixed", other, 0, 0)
     with coordinator(cluster.bootstrap, "asked") as broker:  # for a retention of its own
-        assert not errors(broker.call("OffsetCommit", 2, GroupId="asked", RetentionTimeMs=1, Topics=[
-            {"Name": topic, "Partitions": [{"CommittedOffset": 5}]}]))
+        assert not errors(broker.call(
+            "OffsetCommit", 2, GroupId="asked", RetentionTimeMs=1,
+            Topics=[{"Name": topic, "Partitions": [{"CommittedOffset": 5}]}]))
     await_check(cluster)
     assert groups(cluster) == {"away", "mixed"}
     assert_no_lag()
@@ -141,7 +146,8 @@ def many_overdue_groups_are_checked_in_steps() -> None:
     with cluster.connect(cluster.port("broker-1")) as broker:
         for first in range(3, count, 500):
             for number in broker.send_together("OffsetCommit", 1, [
-                    body(f"group-{n}", topic, 0, 8) for n in range(first, min(first + 500, count))]):
+                    body(f"group-{n}", topic, 0, 8)
+                    for n in range(first, min(first + 500, count))]):
                 assert not errors(broker.answer("OffsetCommit", 1, number))
 
     def kept() -> float | None:

@@ -2,6 +2,7 @@
 """ShareFetch and ShareAcknowledge, dead letters and their metrics, on three brokers."""
 import re
 import time
+from typing import Any
 from contextlib import ExitStack
 
 from advice import await_finding, follow
@@ -470,8 +471,10 @@ def release_five_times(queue: Queue, member: Member) -> None:
 @case
 def a_record_is_retried_only_without_a_limit_and_without_dead_letters(cluster: Cluster) -> None:
     letters = topic_on(cluster, unique("dlq.limit"), [1], **ENABLED)
-    for level, settings in ((0, {}), (1, {"share_delivery_count_limit": 5}),
-                            (1, {"errors_deadletterqueue_topic_name": letters})):
+    groups: list[tuple[int, dict[str, Any]]] = [
+        (0, {}), (1, {"share_delivery_count_limit": 5}),
+        (1, {"errors_deadletterqueue_topic_name": letters})]
+    for level, settings in groups:
         set_level(cluster, level)
         queue = queue_on(cluster, [1], 0, **settings)
         with queue.member() as ann:
@@ -511,7 +514,8 @@ def scattered_failures_do_not_stop_a_queue(cluster: Cluster) -> None:
         wait_for(lambda: (4 * failing, 4 * failing, 1) in bob.take(), PATIENCE_S, "the new record")
         assert gauge(cluster, queue, "records_retried") == failing
         finding = await_finding(cluster.bootstrap, "queue_retries", queue.group)
-        assert finding["result"] == "doubtful" and f"retries {failing} records" in finding["finding"]
+        assert finding["result"] == "doubtful"
+        assert f"retries {failing} records" in finding["finding"]
     at(cluster, "topic", "delete", queue.topic)
 
 
@@ -523,10 +527,11 @@ def the_advice_for_retried_records_sets_them_aside(cluster: Cluster) -> None:
         release_five_times(queue, ann)
 
         def fail_again() -> None:
+            cluster.settle()
             assert ann.take() == [(0, 0, 6)] and ann.acknowledge((0, 0, RELEASE)) == 0
             queue.wait_for_start(1)
-        follow(cluster.bootstrap, "queue_retries", target=queue.group, steps=2, values={"NAME": name},
-               then=lambda: (cluster.settle(), fail_again()),
+        follow(cluster.bootstrap, "queue_retries", target=queue.group, steps=2,
+               values={"NAME": name}, then=fail_again,
                is_intact=lambda: [letter.value() for letters in read_all(
                    cluster, f"dlq.{name}").values() for letter in letters] == [b"value 0"])
 
@@ -541,9 +546,12 @@ def a_queue_that_is_full_of_retried_records_fails_the_doctor(cluster: Cluster) -
     with queue.member() as ann:
         assert ann.take() == [(0, 0, 6)] and ann.take() == [(1, 1, 6)]
         assert await_finding(cluster.bootstrap, "queue_full", queue.group)["result"] == "FAILED"
+
+        def apply_settings() -> None:
+            cluster.settle()
+            ann.take()
         follow(cluster.bootstrap, "queue_full", lambda: queue.stored_start() == 0,
-               target=queue.group, steps=2, values={"NAME": unique("aside")},
-               then=lambda: (cluster.settle(), ann.take()))  # a fetch applies the settings
+               target=queue.group, steps=2, values={"NAME": unique("aside")}, then=apply_settings)
     at(cluster, "topic", "delete", queue.topic)
 
 

@@ -27,8 +27,8 @@ class Volume:
         data, metadata = (shell(f"truncate -s {mib}M /run/{name}; losetup -f --show /run/{name}")
                           .strip() for name, mib in (("data", POOL_MIB), ("metadata", 8)))
         self.loops = f"{data} {metadata}"
-        shell(f"""dmsetup create pool --table '0 {POOL_MIB << 11} thin-pool {metadata} {data} 128 0 2 \
-                skip_block_zeroing error_if_no_space'
+        shell(f"""dmsetup create pool --table '0 {POOL_MIB << 11} thin-pool {metadata} {data} \
+                128 0 2 skip_block_zeroing error_if_no_space'
             dmsetup message pool 0 create_thin 0
             dmsetup create volume --table '0 {VOLUME_MIB << 11} thin /dev/mapper/pool 0'
             mke2fs -q -t ext4 -b 4096 -E nodiscard,lazy_itable_init=0,lazy_journal_init=0 \
@@ -100,8 +100,8 @@ class Node:
         """Preallocated ones behind the file's end do not count."""
         path = self.segment(partition)
         rows = [row.split(":") for row in shell(f"filefrag -sv {path} || true").splitlines()]
-        return any("unwritten" in row[-1] and int(row[1].split("..")[0]) * 4096 < path.stat().st_size
-                   for row in rows)
+        return any("unwritten" in row[-1] and
+                   int(row[1].split("..")[0]) * 4096 < path.stat().st_size for row in rows)
 
 
 class Cluster:
@@ -123,7 +123,8 @@ class Cluster:
     def write(self, count: int) -> None:
         """In small batches, which the journal takes."""
         shell(f"for p in 0 1 2 3; do seq -f '%g {RECORD}' {self.written} {self.written + count - 1}"
-              f" | kcat -b {SERVER} -t t -p $p -P -X batch.num.messages=10 -X max.in.flight=1; done")
+              f" | kcat -b {SERVER} -t t -p $p -P -X batch.num.messages=10 "
+              "-X max.in.flight=1; done")
         self.written += count
 
     def fail_writeback(self) -> None:

@@ -8,15 +8,6 @@
  * a thread. */
 enum { SMALL_BYTES = 32 << 10 };
 
-void trust_note_miss(struct trust *trust, uint32_t position)
-{
-    trust->appended = 0;
-    trust->to = (uint32_t)min_size(trust->to, position);
-    if (trust->missed == 0 || position < trust->missed) {
-        trust->missed = position + 1;
-    }
-}
-
 void trust_note_verified(struct trust *trust, const struct store_span *span)
 {
     if (span->verified_to == 0) {

@@ -19,7 +19,14 @@ struct trust {
 
 struct segment;
 
-void trust_note_miss(struct trust *trust, uint32_t position);
+static inline void trust_note_miss(struct trust *trust, uint32_t position)
+{
+    trust->appended = 0;
+    trust->to = (uint32_t)min_size(trust->to, position);
+    if (trust->missed == 0 || position < trust->missed) {
+        trust->missed = position + 1;
+    }
+}
 
 /* Checks what is not trusted of a span, and shortens that to end before damage. ERR_CORRUPT: its
  * first batch is damaged. ERR_WOULD_BLOCK: the log may not wait, or that is too much for a loop. */

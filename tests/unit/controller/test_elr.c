@@ -1,62 +1,11 @@
 /* Eligible leader replicas (KIP-966): who may lead when an ISR is gone. */
-#include "tests/unit/controller/world.h"
+#include "tests/unit/controller/elr_fixture.h"
 
-#include "controller/decide/configs.h"
 #include "controller/decide/dirs.h"
 #include "controller/decide/elr.h"
 #include "controller/decide/leaders.h"
 #include "controller/decide/reassign.h"
 #include "metadata/defaults.h"
-
-enum { SET = 0, DELETE = 1 };
-
-/* Three brokers; min.insync.replicas is 2 for all. */
-static void set_up(struct world *w)
-{
-    world_init_with(w, 1, true);
-    for (int32_t id = 1; id <= 3; id++) {
-        world_broker(w, id, NULL);
-    }
-}
-
-static int alter(struct world *w, int8_t type, const char *resource, int8_t op, const char *value)
-{
-    struct wire_incremental_alter_configs_request_resources_configs config = {
-        slice_str("min.insync.replicas"), op, slice_str(value)};
-    struct wire_incremental_alter_configs_request_resources one = {.resource_type = type,
-                                                                   .resource_name =
-                                                                       slice_str(resource),
-                                                                   .configs = &config,
-                                                                   .configs_count = 1};
-    struct wire_incremental_alter_configs_request request = {.resources = &one,
-                                                             .resources_count = 1};
-    struct decision *out = world_begin(w);
-    struct decide_input in = world_input(w);
-    decide_incremental_alter_configs(&in, &request, out);
-    int code =
-        ((struct wire_incremental_alter_configs_response *)out->response)->responses[0].error_code;
-    world_apply(w);
-    return code;
-}
-
-static struct uuid topic_of_three(struct world *w)
-{
-    ck_assert_int_eq(alter(w, METADATA_CONFIG_BROKER, "", SET, "2"), 0);
-    return world_topic(w, "t", "1,2,3");
-}
-
-/* A new process of the broker, which waits to be unfenced. */
-static void come_back(struct world *w, int32_t id, bool clean)
-{
-    w->clean = clean;
-    struct uuid incarnation = {(uint64_t)id + 1, prng_next(&w->prng)};
-    ck_assert_int_eq(world_register(w, id, NULL, incarnation, false), 0);
-}
-
-static void unfence(struct world *w, int32_t id)
-{
-    ck_assert_int_eq(world_beat(w, id, (struct beat){0}), DECIDE_BROKER_UNFENCED);
-}
 
 /* 1 is the last one, and has died. */
 static struct uuid lose_all(struct world *w)
@@ -682,132 +631,6 @@ START_TEST(a_leader_is_not_given_up_for_a_dead_replica)
 }
 END_TEST
 
-/* ---- any order of events: who leads has all that was acknowledged ---- */
-
-enum { BROKERS = 4, TOPICS = 3, STEPS = 150, SEEDS = 40 };
-
-/* Brokers that have everything, by the rules of leaders: one bit each. */
-struct model {
-    struct uuid topics[TOPICS];
-    uint32_t complete[TOPICS];
-    uint32_t known[TOPICS]; /* to be in sync or eligible, before the last event */
-    bool numbers_change;
-};
-
-static uint32_t bits_of(struct metadata_ids ids)
-{
-    uint32_t bits = 0;
-    for (size_t i = 0; i < ids.count; i++) {
-        bits |= 1u << ids.items[i];
-    }
-    return bits;
-}
-
-static void look(struct world *w, struct model *m)
-{
-    for (int i = 0; i < TOPICS; i++) {
-        const struct metadata_partition *p = partition_of(w->image, m->topics[i], 0);
-        struct decide_input in = world_input(w);
-        int64_t least =
-            min_i64(decide_min_isr(&in, metadata_topic_by_id(w->image, m->topics[i])->name),
-                    p->replica_count);
-        m->complete[i] &= bits_of(metadata_replicas(p));
-        ck_assert_msg((bits_of(metadata_elr(p)) & ~m->complete[i]) == 0,
-                      "%s: eligible, not complete", world_show(w, m->topics[i], 0));
-        uint32_t known = m->known[i];
-        m->known[i] = bits_of(metadata_isr(p)) | bits_of(metadata_elr(p));
-        if (p->leader == METADATA_NO_LEADER) {
-            continue;
-        }
-        uint32_t leader = 1u << p->leader;
-        if (p->recovering && (known & leader) == 0) {
-            ck_assert_msg(m->complete[i] == 0 || m->numbers_change, "%s: others have more",
-                          world_show(w, m->topics[i], 0));
-            m->complete[i] = leader;
-        }
-        ck_assert_msg((m->complete[i] & leader) != 0, "%s: it lacks records",
-                      world_show(w, m->topics[i], 0));
-        uint32_t isr = bits_of(metadata_isr(p));
-        m->complete[i] = (int64_t)metadata_isr(p).count >= least ? isr : m->complete[i] | isr;
-    }
-}
-
-static void restart(struct world *w, struct model *m, int32_t id)
-{
-    bool clean = prng_chance(&w->prng, 1, 2);
-    for (int i = 0; i < TOPICS && !clean; i++) {
-        m->complete[i] &= ~(1u << id);
-    }
-    come_back(w, id, clean);
-}
-
-/* A leader takes in or drops whom it likes. */
-static void change_isr(struct world *w, struct uuid topic)
-{
-    const struct metadata_partition *p = partition_of(w->image, topic, 0);
-    struct buf isr = {0};
-    if (p->leader == METADATA_NO_LEADER) {
-        return;
-    }
-    buf_printf(&isr, "%d", p->leader);
-    for (size_t i = 0; i < p->replica_count; i++) {
-        int32_t id = metadata_replicas(p).items[i];
-        if (id != p->leader && metadata_broker_is_active(metadata_broker(w->image, id)) &&
-            prng_chance(&w->prng, 2, 3)) {
-            buf_printf(&isr, ",%d", id);
-        }
-    }
-    buf_put(&isr, "", 1);
-    ck_assert_int_eq(world_alter_isr(w, topic, 0, (const char *)isr.data), 0);
-    buf_fini(&isr);
-}
-
-static void step(struct world *w, struct model *m)
-{
-    static const char *const numbers[] = {"1", "2", "3"};
-    int32_t id = (int32_t)prng_range(&w->prng, 1, BROKERS);
-    uint64_t kind = prng_below(&w->prng, 12);
-    if (kind < 3) {
-        world_fence(w, id);
-    } else if (kind < 5) {
-        restart(w, m, id);
-    } else if (kind < 8) {
-        world_beat(w, id, (struct beat){0});
-    } else if (kind < 11) {
-        change_isr(w, m->topics[prng_below(&w->prng, TOPICS)]);
-    } else if (m->numbers_change) {
-        bool all = prng_chance(&w->prng, 1, 2);
-        alter(w, all ? METADATA_CONFIG_BROKER : METADATA_CONFIG_TOPIC, all ? "" : "a", SET,
-              numbers[prng_below(&w->prng, ARRAY_LEN(numbers))]);
-    }
-}
-
-START_TEST(who_leads_has_everything)
-{
-    static const char *const replicas[TOPICS] = {"1,2,3", "2,3,4", "4,1"};
-    static const char *const names[TOPICS] = {"a", "b", "c"};
-    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world w;
-        struct model m = {.numbers_change = seed % 2 == 0};
-        world_init_with(&w, seed, true);
-        for (int32_t id = 1; id <= BROKERS; id++) {
-            world_broker(&w, id, NULL);
-        }
-        ck_assert_int_eq(alter(&w, METADATA_CONFIG_BROKER, "", SET, "2"), 0);
-        for (int i = 0; i < TOPICS; i++) {
-            m.topics[i] = world_topic(&w, names[i], replicas[i]);
-            m.complete[i] = bits_of(metadata_isr(partition_of(w.image, m.topics[i], 0)));
-            m.known[i] = m.complete[i];
-        }
-        for (int i = 0; i < STEPS; i++) {
-            step(&w, &m);
-            look(&w, &m);
-        }
-        world_fini(&w);
-    }
-}
-END_TEST
-
 UNIT_MAIN("elr", who_has_everything_is_waited_for, with_nobody_eligible_the_last_leader_leads,
           the_former_elr_lasts_until_records_can_be_committed, a_fenced_last_leader_does_not_lead,
           a_single_replica_survives_its_crash, a_restart_is_clean_or_not,
@@ -822,4 +645,4 @@ UNIT_MAIN("elr", who_has_everything_is_waited_for, with_nobody_eligible_the_last
           a_last_leader_without_its_disk_does_not_lead,
           a_replica_in_an_offline_directory_does_not_join_the_isr,
           a_number_that_comes_with_a_broker_leaves_who_is_eligible,
-          the_first_broker_says_which_number, who_leads_has_everything)
+          the_first_broker_says_which_number)
