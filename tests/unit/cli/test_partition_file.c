@@ -45,7 +45,7 @@ START_TEST(a_complaint_names_file_and_line)
 }
 END_TEST
 
-START_TEST(every_way_to_save_it_is_read)
+START_TEST(utf8_is_read_and_utf16_is_named)
 {
     struct fixture f = {0};
     struct buf texts[4] = {{0}};
@@ -57,7 +57,13 @@ START_TEST(every_way_to_save_it_is_read)
         buf_put(&texts[2], (char[]){*c, 0}, 2);
         buf_put(&texts[3], (char[]){0, *c}, 2);
     }
-    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+    for (size_t i = 2; i < ARRAY_LEN(texts); i++) {
+        buf_reset(&f.why);
+        ck_assert_int_ne(load(&f, buf_slice(&texts[i])), ERR_NONE);
+        unit_says(&f.why, "UTF-16");
+        buf_fini(&texts[i]);
+    }
+    for (size_t i = 0; i < 2; i++) {
         ck_assert_msg(load(&f, buf_slice(&texts[i])) == ERR_NONE, "text %zu: %.*s", i,
                       SLICE_ARG(buf_slice(&f.why)));
         ck_assert_int_eq(f.file.count, 1);
@@ -69,4 +75,4 @@ START_TEST(every_way_to_save_it_is_read)
 }
 END_TEST
 
-UNIT_MAIN("partition_file", a_complaint_names_file_and_line, every_way_to_save_it_is_read)
+UNIT_MAIN("partition_file", a_complaint_names_file_and_line, utf8_is_read_and_utf16_is_named)
