@@ -194,6 +194,9 @@ def a_reader_at_the_log_end_has_nothing_checked(cluster: Cluster) -> None:
     leader = cluster.leader_of(topic, 0)
     write()
     first = fetch(cluster, leader, topic, 0)[1]
+    cluster.stop(leader)  # the next process has not appended that batch
+    cluster.start(leader)
+    cluster.wait_until_whole()
     write()
     path = segment(cluster, leader, topic)
     with path.open("r+b") as file:
