@@ -117,7 +117,7 @@ static int run(struct program *program)
 /* Starts clients that know no broker. The program ends if librdkafka refuses a setting. */
 static void try_settings(const struct options *options)
 {
-    static struct consumer consumer;
+    struct consumer consumer = {0};
     const struct workload *workload = options->workload ? workload_find(options->workload) : NULL;
     if (workload != NULL && options->bootstrap != NULL) {
         producer_new(options, workload->transactions ? "check" : NULL);
