@@ -50,7 +50,8 @@ NO_COMMAND = {
 }
 # Their only command shows details and changes nothing. commands_that_only_look_run() runs it.
 ONLY_LOOKS = {"fenced_running": "broker list", "controller_silent": "quorum status",
-              "out_of_sync": "topic describe --under-replicated"}
+              "out_of_sync": "topic describe --under-replicated",
+              "group_beyond_end": "group describe"}
 ODD_GROUPS = ["old payroll", "-payroll", "--if-exists", "it's \"payroll\"", "pay*", "pay\\roll",
               "tmp$(touch PASTED)`touch PASTED`; touch PASTED", "payroll\r\x1b[2K\nFAILED %s'"]
 
