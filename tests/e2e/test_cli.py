@@ -233,7 +233,8 @@ def format_refuses_a_new_node_without_listeners_or_a_directory(cluster):
     format_node(path, CLUSTER_ID, "--override", "listeners=PLAINTEXT://127.0.0.1:1")
     assert "already formatted" in format_node(path)[0]
     path, log_dir = static_settings("metadata-only", 3001, **{"log.dirs": None})
-    format_node(path, CLUSTER_ID, "--override", f"metadata.log.dir={log_dir}")
+    said = format_node(path, CLUSTER_ID, "--override", f"metadata.log.dir={log_dir}")[0]
+    assert said.count("formatted ") == 1, said
 
 
 @case
