@@ -157,6 +157,8 @@ def a_kill_at_every_step() -> None:
         change(moved)
         moved.cluster.stop()
         unraised = Saved(moved, *moved.cluster.nodes, under="unraised")
+        # finalize copies the metadata log, so each record of an idle quorum would be another step.
+        moved.cluster.options += ["--override", "metadata.max.idle.interval.ms=0"]
         moved.cluster.start()
         kill_finalize(moved, server)
         moved.cluster.stop()
