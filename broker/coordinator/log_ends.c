@@ -195,7 +195,7 @@ static void take_result(struct broker_log_ends *ends, struct watched *watched, c
 static void note_own_end(const struct broker_log_ends *ends, struct watched *watched)
 {
     const struct replica *r = broker_replica(ends->broker, watched->topic_id, index_of(watched));
-    if (r != NULL && r->part.role == PARTITION_ROLE_LEADER) {
+    if (r != NULL && partition_offsets_known(&r->part)) {
         log_end_note(&watched->end, r->part.high_watermark, net_now_ms(ends->broker->loop));
         log_marks_note_log(&watched->end.marks, r->part.state.leader_epoch,
                            r->part.log_start_offset);

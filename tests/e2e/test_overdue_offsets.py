@@ -3,6 +3,7 @@
 
 OffsetCommit version 1 carries the time of the commit, so no test waits for a week."""
 import json
+import os
 import time
 
 from confluent_kafka import Consumer
@@ -13,6 +14,7 @@ from lib import (IS_FULL, Cluster, case, http_get, main, new_topic, produce_all,
 from probes import errors
 from streams_session import coordinator
 
+AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 RECORDS = 30
 DAY_MS = 86400000
 SETTINGS = ["craft.http.listener=127.0.0.1:0", "offsets.topic.replication.factor=1",
@@ -89,6 +91,33 @@ def an_offset_stays_while_it_is_within_its_log() -> None:
     wait_for(lambda: "unknown" not in groups(cluster), 30, "the log start to be known")
     set_level(cluster, 0)
     wait_for(lambda: groups(cluster) == {"recent"}, 30, "the rule of Apache Kafka")
+
+
+@case
+def a_leader_that_has_lost_its_high_watermark_expires_no_offset() -> None:
+    """The authorizer refuses the broker's query to itself, so it looks at its own log."""
+    cluster, _ = started("lost", "allow.everyone.if.no.acl.found=true",
+                             f"authorizer.class.name={AUTHORIZER}",
+                         "craft.unclean.recovery.wait.ms=0", brokers=2)
+    at(cluster, "topic", "create", "__consumer_offsets", "--assignment", "1")
+    at(cluster, "topic", "create", "own", "--assignment", "1:2")
+    at(cluster, "topic", "create", "empty", "--assignment", "1")
+    produce_all(cluster, "own", [{"value": b"x"}] * RECORDS)
+    commit(cluster, "end", "own", RECORDS, 8)
+    cluster.stop("broker-2")
+    at(cluster, "config", "set", "topic", "own", "min.insync.replicas=2")
+    at(cluster, "acl", "add", "deny", "User:ANONYMOUS", "describe", "topic", "own")
+    cluster.stop("broker-1")
+    os.unlink(f"{cluster.node('broker-1').path}/replication-offset-checkpoint")
+    cluster.start("broker-1")
+    cluster.node("broker-1").wait_for_line("request=ListOffsets")
+    with coordinator(cluster.address("broker-1"), "end") as broker:
+        def listed() -> set[str]:
+            return {row["GroupId"] for row in broker.call("ListGroups", 4)["Groups"]}
+        for ahead in "first", "second":
+            assert not errors(broker.call("OffsetCommit", 1, **body(ahead, "empty", 1, 8)))
+            wait_for(lambda: ahead not in listed(), 30, "a check that knows the ends")
+        assert listed() == {"end"}
 
 
 @case
