@@ -45,6 +45,7 @@
 #include "daemon/http/pages.h"
 #include "health/probes.h"
 #include "broker/mirroring/mirroring.h"
+#include "base/search.h"
 
 #define REFUSE(why, e, ...) (buf_printf(why, __VA_ARGS__), (e))
 
@@ -171,10 +172,7 @@ static enum err open_dirs(struct broker *broker, struct buf *why)
         return REFUSE(why, ERR_CONFIG, "log.dirs is not set: name the directories for the data");
     }
     const char *metadata_dir = settings_str(settings, "metadata.log.dir");
-    size_t count = 0;
-    while (dirs[count] != NULL) {
-        count++;
-    }
+    size_t count = strings_count(dirs);
     const char **all = ARENA_ARRAY(&server->arena, count + 2, const char *);
     memcpy(all, dirs, count * sizeof *all);
     all[count] = metadata_dir;

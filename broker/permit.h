@@ -6,12 +6,17 @@
 #include "broker/broker.h"
 #include "security/acl/guard.h"
 
+static inline bool broker_has_authorizer(const struct broker *broker)
+{
+    return broker->guard != NULL && broker->guard->authorizer != NULL;
+}
+
 /* For that principal, at the address of the request's client. */
 static inline bool broker_permits_as(const struct broker *broker, const struct net_request *req,
                                      struct slice principal, const struct acl_question *question,
                                      bool told)
 {
-    if (broker->guard == NULL || broker->guard->authorizer == NULL) {
+    if (!broker_has_authorizer(broker)) {
         return true;
     }
     struct acl_request asks = {
@@ -25,7 +30,7 @@ static inline bool broker_permits_as(const struct broker *broker, const struct n
 static inline bool broker_permits(const struct broker *broker, const struct net_request *req,
                                   const struct acl_question *question, bool told)
 {
-    return broker->guard == NULL || broker->guard->authorizer == NULL ||
+    return !broker_has_authorizer(broker) ||
            broker_permits_as(broker, req, slice_str(net_conn_principal(req->conn)), question, told);
 }
 

@@ -45,12 +45,10 @@ static void count_sighting(struct copies *c)
 static void read_source(const struct node_batch *batch, char out[COPIES_HOST_BYTES])
 {
     struct arena arena = {0};
-    struct metadata_cause cause;
-    bool got = false;
+    struct metadata_cause cause =
+        metadata_cause_of_batch(batch->record_values, (size_t)batch->count, &arena);
     out[0] = '\0';
-    if (batch->count > 0 &&
-        metadata_cause_find(batch->record_values[0], &arena, &cause, &got) == ERR_NONE && got &&
-        cause.api_key == WIRE_API_CONTROLLER_REGISTRATION && cause.host.len > 0) {
+    if (cause.api_key == WIRE_API_CONTROLLER_REGISTRATION && cause.host.len > 0) {
         snprintf(out, COPIES_HOST_BYTES, " (from %.*s)", SLICE_ARG(cause.host));
     }
     arena_fini(&arena);

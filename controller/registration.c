@@ -34,9 +34,8 @@ static void build_request(struct registration *r)
     wire_init(&wire_msg_controller_registration_request, request);
     request->controller_id = r->config->node_id;
     request->incarnation_id = r->incarnation_id;
-    request->listeners_count = r->config->listener_count;
-    request->listeners = wire_new_array(&wire_msg_controller_registration_request_listeners,
-                                        &r->arena, request->listeners_count);
+    WIRE_ALLOC(request->listeners, controller_registration_request_listeners, &r->arena,
+               r->config->listener_count);
     for (int i = 0; i < r->config->listener_count; i++) {
         const struct metadata_listener *l = &r->config->listeners[i];
         request->listeners[i].name = slice_str(l->name);
@@ -44,9 +43,8 @@ static void build_request(struct registration *r)
         request->listeners[i].port = (uint16_t)l->advertised.port;
         request->listeners[i].security_protocol = (int16_t)l->protocol;
     }
-    request->features_count = (int32_t)supported->count;
-    request->features = wire_new_array(&wire_msg_controller_registration_request_features,
-                                       &r->arena, request->features_count);
+    WIRE_ALLOC(request->features, controller_registration_request_features, &r->arena,
+               (int32_t)supported->count);
     for (size_t i = 0; i < supported->count; i++) {
         const struct metadata_supported_feature *row = &supported->rows[i];
         request->features[i].name = slice_str(row->name);

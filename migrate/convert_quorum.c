@@ -18,11 +18,6 @@
 #define MECHANISM "sasl.mechanism.controller.protocol"
 #define LISTENER_PREFIX "listener.name."
 
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncasecmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* "listener.name.internal." */
 static const char *prefix_of(struct arena *arena, const char *listener)
 {
@@ -45,7 +40,7 @@ static const char *address_text(struct arena *arena, const struct metadata_addre
 static const char *choose_name(struct converting *c, const char *map)
 {
     for (struct slice item, rest = slice_str(map); settings_next_item(&rest, &item);) {
-        if (starts_with(arena_str(c->arena, item), "CONTROLLER:")) {
+        if (text_begins_any_case(arena_str(c->arena, item), "CONTROLLER:")) {
             return "QUORUM";
         }
     }
@@ -57,8 +52,8 @@ static void copy_security(struct converting *c, const char *from, const char *to
     for (size_t i = 0, count = c->lines.count; i < count; i++) {
         struct settings_line line = c->lines.items[i];
         const struct setting *row = settings_find_prefixed(SETTINGS_SERVER, slice_str(line.name));
-        if (starts_with(line.name, from) && row != NULL &&
-            (starts_with(row->name, "ssl.") || starts_with(row->name, "sasl."))) {
+        if (text_begins_any_case(line.name, from) && row != NULL &&
+            (text_begins_any_case(row->name, "ssl.") || text_begins_any_case(row->name, "sasl."))) {
             convert_set(&c->lines, arena_printf(c->arena, "%s%s", to, line.name + strlen(from)),
                         line.value);
         }
@@ -133,10 +128,11 @@ void convert_check_scram(struct converting *c)
     const struct settings *old = c->broker->settings;
     enum metadata_security_protocol protocol;
     struct buf why = {0};
-    bool is_scram = metadata_listener_protocol(old, migrate_inter_broker_listener(old), &protocol,
-                                               &why) == ERR_NONE &&
-                    metadata_protocol_has_sasl(protocol) &&
-                    starts_with(settings_str(old, "sasl.mechanism.inter.broker.protocol"), "SCRAM");
+    bool is_scram =
+        metadata_listener_protocol(old, migrate_inter_broker_listener(old), &protocol, &why) ==
+            ERR_NONE &&
+        metadata_protocol_has_sasl(protocol) &&
+        text_begins_any_case(settings_str(old, "sasl.mechanism.inter.broker.protocol"), "SCRAM");
     if (c->options->controller_password != NULL && !is_scram) {
         migrate_find(c->options->findings, MIGRATE_STOP, convert_about(c, MECHANISM),
                      "--controller-password is only for brokers that use SCRAM among themselves");
@@ -183,8 +179,8 @@ static bool is_of_brokers_only(const char *name, const char *own_prefix)
         "advertised.",  "craft.http.", "inter.broker.listener.", "log.dir", "metadata.log.dir",
         "log.cleaner.", "replica.",    LISTENER_PREFIX};
     for (size_t i = 0; i < ARRAY_LEN(prefixes); i++) {
-        if (starts_with(name, prefixes[i])) {
-            return !starts_with(name, own_prefix);
+        if (text_begins_any_case(name, prefixes[i])) {
+            return !text_begins_any_case(name, own_prefix);
         }
     }
     return settings_roles_of(name) == SETTINGS_BROKER;
@@ -194,7 +190,7 @@ static bool has_own_scram_users(const struct settings_lines *lines, const char *
 {
     const char *mechanism = settings_lines_get(lines, MECHANISM);
     const char *entry =
-        mechanism == NULL || !starts_with(mechanism, "SCRAM")
+        mechanism == NULL || !text_begins_any_case(mechanism, "SCRAM")
             ? NULL
             : settings_lines_get(lines, jaas_setting(lines->arena, listener, mechanism));
     return entry != NULL && strstr(entry, " \"user_") != NULL;

@@ -46,11 +46,6 @@ static struct slice about(const struct migrate_broker *broker, const char *name,
     return slice_str(arena_printf(&findings->arena, "%s: %s", broker->file, name));
 }
 
-static bool is_same(const char *a, const char *b)
-{
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 static const char *shown(const char *value)
 {
     return value == NULL ? "no value" : value;
@@ -75,8 +70,9 @@ static bool find_value(const struct wire_describe_configs_response_results_confi
 static bool file_has(const struct migrate_broker *broker, const char *name, const char *value)
 {
     const struct setting *row = settings_find(SETTINGS_SERVER, slice_str(name));
-    return is_same(settings_lines_get(&broker->lines, name), value) ||
-           (row != NULL && value != NULL && is_same(settings_given(broker->settings, row), value));
+    return text_is_same(settings_lines_get(&broker->lines, name), value) ||
+           (row != NULL && value != NULL &&
+            text_is_same(settings_given(broker->settings, row), value));
 }
 
 static void adopt_hidden(struct migrate_broker *broker, const char *name, const char *of_craft,
@@ -362,7 +358,7 @@ void migrate_compare_settings(const struct settings_lines *expected,
         const char *name =
             i < expected->count ? expected->items[i].name : given->items[i - expected->count].name;
         if (map_put(&seen, slice_str(name), &seen) == NULL &&
-            !is_same(value_in(expected, name), value_in(given, name)) &&
+            !text_is_same(value_in(expected, name), value_in(given, name)) &&
             !settings_is_ignored(ignored, slice_str(name)) &&
             !may_differ(of_craft, name, &findings->arena)) {
             migrate_find(

@@ -153,13 +153,6 @@ static void check_principal(struct checking *c, struct daemon_secure *secure, co
 
 /* ---- the node ---- */
 
-static void discard_line(void *arg, enum log_level level, const char *line)
-{
-    (void)arg;
-    (void)level;
-    (void)line;
-}
-
 /* Java does not check the dates of a trusted certificate. It may be unused, so this is no stop. */
 static void note_expired(struct checking *c, const char *listener, const struct tls *tls,
                          int64_t wall_ms)
@@ -178,11 +171,10 @@ static void note_expired(struct checking *c, const char *listener, const struct 
 static void check_security(struct checking *c, const struct metadata_listener *listeners, int count,
                            const char *const dialed[2])
 {
-    const struct log log = {.level = LOG_ERROR, .write = discard_line};
     struct net_loop *loop = net_loop_new(NULL);
-    struct daemon_secure *secure = daemon_secure_new(loop, &log, c->settings);
-    struct daemon_logins *logins = daemon_logins_new(
-        &(struct daemon_logins_options){.loop = loop, .log = &log, .settings = c->settings});
+    struct daemon_secure *secure = daemon_secure_new(loop, NULL, c->settings);
+    struct daemon_logins *logins =
+        daemon_logins_new(&(struct daemon_logins_options){.loop = loop, .settings = c->settings});
     for (int i = 0; i < count; i++) {
         struct tls *tls;
         const struct net_login *login;
@@ -204,7 +196,7 @@ static void check_security(struct checking *c, const struct metadata_listener *l
     (void)passes(c, token_check_secret(c->settings, &c->why));
     struct daemon_groups_file *groups;
     struct daemon_groups_file_options of_groups = {
-        .loop = loop, .log = &log, .settings = c->settings, .authorizer = c->authorizer};
+        .loop = loop, .settings = c->settings, .authorizer = c->authorizer};
     (void)passes(c, daemon_groups_file_new(&of_groups, &groups, &c->why));
     daemon_groups_file_free(groups);
     daemon_logins_free(logins);

@@ -2,6 +2,7 @@
 #include "raft/progress.h"
 
 #include "base/mem.h"
+#include "base/search.h"
 
 enum { PROGRESS_MAX = RAFT_OBSERVERS_MAX + RAFT_VOTERS_MAX };
 
@@ -14,17 +15,7 @@ void raft_progress_fini(struct raft_progress_table *table)
 /* The first entry whose id is not smaller. */
 static int lower_bound(const struct raft_progress_table *table, int32_t id)
 {
-    int low = 0;
-    int high = table->count;
-    while (low < high) {
-        int middle = low + (high - low) / 2;
-        if (table->items[middle].key.id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, table->count, table->items[i].key.id < id);
 }
 
 struct raft_progress *raft_progress_find(const struct raft_progress_table *table,

@@ -2,6 +2,7 @@
 #include "raft/trail.h"
 
 #include "base/mem.h"
+#include "base/search.h"
 
 void raft_trail_fini(struct raft_trail *trail)
 {
@@ -70,31 +71,12 @@ void raft_trail_trim(struct raft_trail *trail, struct raft_position base, int64_
 /* How many entries satisfy epoch ≤ `epoch`. */
 static int count_up_to(const struct raft_trail *trail, int32_t epoch)
 {
-    int low = 0;
-    int high = trail->count;
-    while (low < high) {
-        int middle = low + (high - low) / 2;
-        if (trail->starts[middle].epoch <= epoch) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, trail->count, trail->starts[i].epoch <= epoch);
 }
 
 int32_t raft_trail_epoch_at(const struct raft_trail *trail, int64_t offset)
 {
-    int low = 0;
-    int high = trail->count;
-    while (low < high) {
-        int middle = low + (high - low) / 2;
-        if (trail->starts[middle].start <= offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    int low = BISECT(i, trail->count, trail->starts[i].start <= offset);
     return low == 0 ? -1 : trail->starts[low - 1].epoch;
 }
 

@@ -277,9 +277,8 @@ void broker_api_add_partitions_to_txn(void *broker, struct net_request *req)
         add_v3(adding);
     } else {
         int32_t count = request->transactions_count;
-        adding->response.results_by_transaction = wire_new_array(
-            &wire_msg_add_partitions_to_txn_response_results_by_transaction, &req->arena, count);
-        adding->response.results_by_transaction_count = count;
+        WIRE_ALLOC(adding->response.results_by_transaction,
+                   add_partitions_to_txn_response_results_by_transaction, &req->arena, count);
         for (int32_t i = 0; i < count; i++) {
             add_batched(adding, &request->transactions[i],
                         &adding->response.results_by_transaction[i]);

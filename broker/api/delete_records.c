@@ -130,9 +130,8 @@ static void trim_topic(struct broker *broker, struct deletion *deletion,
                        struct wire_delete_records_response_topics *out)
 {
     out->name = topic->name;
-    out->partitions = wire_new_array(&wire_msg_delete_records_response_topics_partitions,
-                                     &deletion->req->arena, topic->partitions_count);
-    out->partitions_count = topic->partitions_count;
+    WIRE_ALLOC(out->partitions, delete_records_response_topics_partitions, &deletion->req->arena,
+               topic->partitions_count);
     for (int i = 0; i < topic->partitions_count; i++) {
         struct deletion_part *part = &deletion->parts[deletion->parts_count++];
         part->deletion = deletion;
@@ -154,9 +153,8 @@ void broker_api_delete_records(void *broker, struct net_request *req)
     wire_init(wire_response(WIRE_API_DELETE_RECORDS), &deletion->response);
     deletion->parts =
         ARENA_ARRAY(&req->arena, (size_t)count_partitions(request), struct deletion_part);
-    deletion->response.topics = wire_new_array(&wire_msg_delete_records_response_topics,
-                                               &req->arena, request->topics_count);
-    deletion->response.topics_count = request->topics_count;
+    WIRE_ALLOC(deletion->response.topics, delete_records_response_topics, &req->arena,
+               request->topics_count);
     /* Held above zero until every log start is raised, so that none answers early. */
     deletion->waiting = 1;
     for (int t = 0; t < request->topics_count; t++) {

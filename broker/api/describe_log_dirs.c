@@ -128,9 +128,8 @@ void broker_api_describe_log_dirs(void *broker, struct net_request *req)
     const struct broker_dirs *dirs = d.broker->dirs;
     wire_init(wire_response(WIRE_API_DESCRIBE_LOG_DIRS), &response);
     note_wanted(&d);
-    response.results = wire_new_array(&wire_msg_describe_log_dirs_response_results, &req->arena,
-                                      (int32_t)dirs->count);
-    response.results_count = (int32_t)dirs->count;
+    WIRE_ALLOC(response.results, describe_log_dirs_response_results, &req->arena,
+               (int32_t)dirs->count);
     for (size_t i = 0; i < dirs->count; i++) {
         describe(&d, dirs->items[i], &response.results[i]);
     }

@@ -47,16 +47,14 @@ void broker_api_describe_producers(void *broker, struct net_request *req)
     const struct wire_describe_producers_request *request = req->body;
     struct wire_describe_producers_response response;
     wire_init(wire_response(WIRE_API_DESCRIBE_PRODUCERS), &response);
-    response.topics = wire_new_array(&wire_msg_describe_producers_response_topics, &req->arena,
-                                     request->topics_count);
-    response.topics_count = request->topics_count;
+    WIRE_ALLOC(response.topics, describe_producers_response_topics, &req->arena,
+               request->topics_count);
     for (int32_t t = 0; t < request->topics_count; t++) {
         const struct wire_describe_producers_request_topics *topic = &request->topics[t];
         struct wire_describe_producers_response_topics *out = &response.topics[t];
         out->name = topic->name;
-        out->partitions = wire_new_array(&wire_msg_describe_producers_response_topics_partitions,
-                                         &req->arena, topic->partition_indexes_count);
-        out->partitions_count = topic->partition_indexes_count;
+        WIRE_ALLOC(out->partitions, describe_producers_response_topics_partitions, &req->arena,
+                   topic->partition_indexes_count);
         for (int32_t i = 0; i < topic->partition_indexes_count; i++) {
             ANSWER *answer = &out->partitions[i];
             answer->partition_index = topic->partition_indexes[i];

@@ -96,8 +96,7 @@ static void query_leader(struct broker *broker, struct leader_query *query)
     for (const struct described *p; (p = map_next(&query->partitions, &at)) != NULL;) {
         struct wire_list_offsets_request_topics *topic = &request->topics[request->topics_count++];
         topic->name = p->topic;
-        topic->partitions = wire_new(&wire_msg_list_offsets_request_topics_partitions, arena);
-        topic->partitions_count = 1;
+        WIRE_ALLOC(topic->partitions, list_offsets_request_topics_partitions, arena, 1);
         topic->partitions->partition_index = p->ask.key.partition;
         topic->partitions->timestamp = WIRE_OFFSETS_LATEST;
     }

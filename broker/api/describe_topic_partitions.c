@@ -72,9 +72,8 @@ static void describe(struct describing *d, const struct metadata_topic *topic)
     TOPIC *out = add_topic(d, topic->name);
     out->topic_id = topic->id;
     out->is_internal = broker_topic_is_internal(topic->name);
-    out->partitions = wire_new_array(&wire_msg_describe_topic_partitions_response_topics_partitions,
-                                     d->req->arena, count);
-    out->partitions_count = count;
+    WIRE_ALLOC(out->partitions, describe_topic_partitions_response_topics_partitions, d->req->arena,
+               count);
     for (int32_t i = 0; i < count; i++) {
         fill_partition(d, metadata_partition(topic, from + i), from + i, &out->partitions[i]);
     }

@@ -51,10 +51,8 @@ void broker_api_describe_transactions(void *broker, struct net_request *req)
     const struct wire_describe_transactions_request *request = req->body;
     struct wire_describe_transactions_response response;
     wire_init(wire_response(WIRE_API_DESCRIBE_TRANSACTIONS), &response);
-    response.transaction_states =
-        wire_new_array(&wire_msg_describe_transactions_response_transaction_states, &req->arena,
-                       request->transactional_ids_count);
-    response.transaction_states_count = request->transactional_ids_count;
+    WIRE_ALLOC(response.transaction_states, describe_transactions_response_transaction_states,
+               &req->arena, request->transactional_ids_count);
     for (int32_t i = 0; i < request->transactional_ids_count; i++) {
         STATE *out = &response.transaction_states[i];
         out->transactional_id = request->transactional_ids[i];

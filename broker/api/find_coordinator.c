@@ -87,9 +87,8 @@ void broker_api_find_coordinator(void *broker, struct net_request *req)
         response.error_message = one.error_message;
     } else {
         int32_t count = request->coordinator_keys_count;
-        response.coordinators =
-            wire_new_array(&wire_msg_find_coordinator_response_coordinators, &req->arena, count);
-        response.coordinators_count = count;
+        WIRE_ALLOC(response.coordinators, find_coordinator_response_coordinators, &req->arena,
+                   count);
         for (int32_t i = 0; i < count; i++) {
             find(broker, req, request->coordinator_keys[i], &response.coordinators[i]);
         }

@@ -159,9 +159,8 @@ void broker_api_offset_fetch(void *broker, struct net_request *req)
     if (req->header.api_version < FETCH_VERSION_BATCHED) {
         fetch_one(broker, req, &response);
     } else {
-        response.groups = wire_new_array(&wire_msg_offset_fetch_response_groups, &req->arena,
-                                         request->groups_count);
-        response.groups_count = request->groups_count;
+        WIRE_ALLOC(response.groups, offset_fetch_response_groups, &req->arena,
+                   request->groups_count);
         for (int32_t i = 0; i < request->groups_count; i++) {
             fetch_group(broker, req, &request->groups[i], &response.groups[i]);
         }
@@ -175,9 +174,8 @@ void broker_api_describe_groups(void *arg, struct net_request *req)
     const struct wire_describe_groups_request *request = req->body;
     struct wire_describe_groups_response response;
     wire_init(wire_response(WIRE_API_DESCRIBE_GROUPS), &response);
-    response.groups = wire_new_array(&wire_msg_describe_groups_response_groups, &req->arena,
-                                     request->groups_count);
-    response.groups_count = request->groups_count;
+    WIRE_ALLOC(response.groups, describe_groups_response_groups, &req->arena,
+               request->groups_count);
     for (int32_t i = 0; i < request->groups_count; i++) {
         struct group_shard *shard = broker_groups_shard(broker->groups, request->groups[i]);
         if (shard == NULL) {
@@ -200,9 +198,8 @@ void broker_api_consumer_group_describe(void *arg, struct net_request *req)
     const struct wire_consumer_group_describe_request *request = req->body;
     struct wire_consumer_group_describe_response response;
     wire_init(wire_response(WIRE_API_CONSUMER_GROUP_DESCRIBE), &response);
-    response.groups = wire_new_array(&wire_msg_consumer_group_describe_response_groups, &req->arena,
-                                     request->group_ids_count);
-    response.groups_count = request->group_ids_count;
+    WIRE_ALLOC(response.groups, consumer_group_describe_response_groups, &req->arena,
+               request->group_ids_count);
     bool is_enabled = has_consumer_protocol(broker);
     for (int32_t i = 0; i < request->group_ids_count; i++) {
         struct group_shard *shard = broker_groups_shard(broker->groups, request->group_ids[i]);

@@ -80,17 +80,14 @@ void broker_api_offset_for_leader_epoch(void *broker, struct net_request *req)
     struct wire_offset_for_leader_epoch_response *response = &query->response;
     *query = (struct query){.broker = broker, .req = req, .wait.ready = pass};
     wire_init(wire_response(WIRE_API_OFFSET_FOR_LEADER_EPOCH), response);
-    response->topics = wire_new_array(&wire_msg_offset_for_leader_epoch_response_topics,
-                                      &req->arena, request->topics_count);
-    response->topics_count = request->topics_count;
+    WIRE_ALLOC(response->topics, offset_for_leader_epoch_response_topics, &req->arena,
+               request->topics_count);
     for (int t = 0; t < request->topics_count; t++) {
         const struct wire_offset_for_leader_epoch_request_topics *topic = &request->topics[t];
         struct wire_offset_for_leader_epoch_response_topics *out = &response->topics[t];
         out->topic = topic->topic;
-        out->partitions =
-            wire_new_array(&wire_msg_offset_for_leader_epoch_response_topics_partitions,
-                           &req->arena, topic->partitions_count);
-        out->partitions_count = topic->partitions_count;
+        WIRE_ALLOC(out->partitions, offset_for_leader_epoch_response_topics_partitions, &req->arena,
+                   topic->partitions_count);
         for (int i = 0; i < topic->partitions_count; i++) {
             out->partitions[i].partition = topic->partitions[i].partition;
             out->partitions[i].error_code = err_wire(ERR_WOULD_BLOCK);

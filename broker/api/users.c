@@ -110,9 +110,8 @@ static void describe(struct net_request *req, const struct metadata_token *token
     out->max_timestamp = token->record.max_timestamp_ms;
     out->token_id = token->record.token_id;
     out->hmac = arena_dup(arena, scram_key_slice(&hmac));
-    out->renewers_count = (int32_t)token->record.renewers.count;
-    out->renewers = wire_new_array(&wire_msg_describe_delegation_token_response_tokens_renewers,
-                                   arena, out->renewers_count);
+    WIRE_ALLOC(out->renewers, describe_delegation_token_response_tokens_renewers, arena,
+               (int32_t)token->record.renewers.count);
     for (int32_t i = 0; i < out->renewers_count; i++) {
         metadata_principal_split(token->record.renewers.items[i], &out->renewers[i].principal_type,
                                  &out->renewers[i].principal_name);

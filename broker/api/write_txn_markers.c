@@ -102,9 +102,7 @@ static void mark_topic(struct marking *marking, const REQUEST_MARKER *marker,
     struct arena *arena = &marking->req->arena;
     int32_t count = topic->partition_indexes_count;
     out->name = topic->name;
-    out->partitions = wire_new_array(&wire_msg_write_txn_markers_response_markers_topics_partitions,
-                                     arena, count);
-    out->partitions_count = count;
+    WIRE_ALLOC(out->partitions, write_txn_markers_response_markers_topics_partitions, arena, count);
     struct marked *marked = ARENA_ARRAY(arena, (size_t)count, struct marked);
     for (int32_t i = 0; i < count; i++) {
         marked[i] = (struct marked){.ack.done = on_acked,
@@ -127,16 +125,14 @@ void broker_api_write_txn_markers(void *broker, struct net_request *req)
     marking->req = req;
     marking->waiting = 1; /* until all are appended, so that none answers early */
     wire_init(wire_response(WIRE_API_WRITE_TXN_MARKERS), &marking->response);
-    marking->response.markers = wire_new_array(&wire_msg_write_txn_markers_response_markers,
-                                               &req->arena, request->markers_count);
-    marking->response.markers_count = request->markers_count;
+    WIRE_ALLOC(marking->response.markers, write_txn_markers_response_markers, &req->arena,
+               request->markers_count);
     for (int32_t m = 0; m < request->markers_count; m++) {
         const REQUEST_MARKER *marker = &request->markers[m];
         struct wire_write_txn_markers_response_markers *out = &marking->response.markers[m];
         out->producer_id = marker->producer_id;
-        out->topics = wire_new_array(&wire_msg_write_txn_markers_response_markers_topics,
-                                     &req->arena, marker->topics_count);
-        out->topics_count = marker->topics_count;
+        WIRE_ALLOC(out->topics, write_txn_markers_response_markers_topics, &req->arena,
+                   marker->topics_count);
         for (int32_t t = 0; t < marker->topics_count; t++) {
             mark_topic(marking, marker, &marker->topics[t], &out->topics[t]);
         }

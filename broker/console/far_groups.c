@@ -129,9 +129,8 @@ static void on_groups(void *arg, enum err e, const void *response, struct net_re
     struct arena arena = {0};
     struct wire_offset_fetch_request request;
     wire_init(&wire_msg_offset_fetch_request, &request);
-    request.groups_count = (int32_t)min_i64(groups->groups_count, FAR_GROUPS_MAX);
-    request.groups =
-        wire_new_array(&wire_msg_offset_fetch_request_groups, &arena, request.groups_count);
+    WIRE_ALLOC(request.groups, offset_fetch_request_groups, &arena,
+               (int32_t)min_i64(groups->groups_count, FAR_GROUPS_MAX));
     for (int32_t i = 0; i < request.groups_count; i++) {
         request.groups[i].group_id = groups->groups[i].group_id;
         request.groups[i].topics_count = -1; /* all */

@@ -18,6 +18,7 @@
 #include "metadata/record/quote.h"
 #include "metadata/way_back.h"
 #include "migrate/rolling/progress.h"
+#include "base/text.h"
 
 enum {
     WAITING_MAX = 256,
@@ -143,11 +144,9 @@ static void put_finding(const struct health_finding *f, struct buf *out)
         buf_put_str(out, i == 0 ? "" : ",");
         metadata_quote(out, slice_str(f->steps[i].command));
     }
-    buf_put_str(out, "],\"nodes\":[");
-    for (int32_t i = 0; i < f->node_count; i++) {
-        buf_printf(out, "%s%" PRId32, i == 0 ? "" : ",", f->nodes[i]);
-    }
-    buf_put_str(out, "]}");
+    buf_put_str(out, "],\"nodes\":");
+    text_put_ids(out, f->nodes, (size_t)f->node_count);
+    buf_put_str(out, "}");
 }
 
 static void put_mirror(struct slice name, const struct wire_describe_mirror_response *s,

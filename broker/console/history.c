@@ -44,11 +44,8 @@ struct past {
 
 static void put_ids(struct buf *out, const char *name, struct metadata_ids ids)
 {
-    buf_printf(out, ",\"%s\":[", name);
-    for (size_t i = 0; i < ids.count; i++) {
-        buf_printf(out, "%s%d", i == 0 ? "" : ",", ids.items[i]);
-    }
-    buf_put_str(out, "]");
+    buf_printf(out, ",\"%s\":", name);
+    text_put_ids(out, ids.items, ids.count);
 }
 
 static bool put_partition(const struct past *past, const struct metadata_partition_record *p,

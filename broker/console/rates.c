@@ -57,9 +57,8 @@ static void fill_samples(const struct console_rates *rates, struct arena *arena,
                          struct wire_describe_broker_stats_response *response)
 {
     int64_t first = max_i64(rates->count - CONSOLE_SAMPLES, 0);
-    response->samples_count = (int32_t)(rates->count - first);
-    response->samples = wire_new_array(&wire_msg_describe_broker_stats_response_samples, arena,
-                                       response->samples_count);
+    WIRE_ALLOC(response->samples, describe_broker_stats_response_samples, arena,
+               (int32_t)(rates->count - first));
     for (int32_t i = 0; i < response->samples_count; i++) {
         const struct console_sample *sample = &rates->samples[(first + i) % CONSOLE_SAMPLES];
         response->samples[i] = (struct wire_describe_broker_stats_response_samples){

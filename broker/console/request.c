@@ -19,6 +19,7 @@
 #include "metadata/record/quote.h"
 #include "metadata/settings/settings.h"
 #include "net/http/http_request.h"
+#include "broker/permit.h"
 
 enum { CALLS_MAX = 256, TIMEOUT_MS = 15000 };
 
@@ -250,7 +251,7 @@ static void send_to_controller(struct call *call)
 static void send_to_broker(struct call *call)
 {
     const struct broker *broker = call->console->broker;
-    if (broker->guard != NULL && broker->guard->authorizer != NULL) {
+    if (broker_has_authorizer(broker)) {
         const void *denial = NULL;
         enum acl_verdict verdict = acl_guard_enter(broker->guard, &call->acl, &call->pass, &denial);
         if (verdict == ACL_ANSWER) {

@@ -4,6 +4,7 @@
 #include "broker/console/private.h"
 #include "metadata/mirror.h"
 #include "metadata/record/quote.h"
+#include "base/text.h"
 
 enum { PIECE_BYTES = 32 << 10 };
 
@@ -18,20 +19,12 @@ struct telling {
     bool begun;
 };
 
-static void put_ids(struct buf *out, struct metadata_ids ids)
-{
-    for (size_t i = 0; i < ids.count; i++) {
-        buf_printf(out, "%s%d", i == 0 ? "[" : ",", ids.items[i]);
-    }
-    buf_put_str(out, ids.count == 0 ? "[]" : "]");
-}
-
 static void put_partition(struct buf *out, const struct metadata_partition *p)
 {
     buf_printf(out, "[%d,", p->leader);
-    put_ids(out, metadata_replicas(p));
+    text_put_ids(out, metadata_replicas(p).items, metadata_replicas(p).count);
     buf_put_str(out, ",");
-    put_ids(out, metadata_isr(p));
+    text_put_ids(out, metadata_isr(p).items, metadata_isr(p).count);
     buf_put_str(out, "]");
 }
 

@@ -107,21 +107,11 @@ void console_proof_fini(struct console_proof *proof)
     secret_wipe(proof, sizeof *proof);
 }
 
-static bool offers(const struct sasl_rules *rules, enum sasl_mechanism mechanism)
-{
-    for (int i = 0; i < rules->count; i++) {
-        if (rules->mechanisms[i] == mechanism) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool console_proof_holds(const struct console_proof *proof, const struct broker *broker,
                          const struct net_http_request *req, int64_t age_ms)
 {
     const struct net_login *login = console_way_listener(broker, proof->listener, req);
-    if (login == NULL || !offers(login->rules, proof->mechanism)) {
+    if (login == NULL || !sasl_rules_offer(login->rules, proof->mechanism)) {
         return false;
     }
     int64_t reauth_ms = login->rules->reauth_ms[proof->mechanism];

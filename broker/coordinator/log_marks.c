@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "broker/coordinator/log_ends.h"
 #include "proto/kafka/list_offsets.h"
+#include "base/search.h"
 
 /* Compaction may have removed the record meanwhile. It is long, as a read may be a download. */
 enum { REREAD_MS = 60 * 60 * 1000 };
@@ -9,16 +10,7 @@ enum { REREAD_MS = 60 * 60 * 1000 };
 /* How many marks are at or below the offset. */
 static size_t rank(const struct log_marks *marks, int64_t offset)
 {
-    size_t low = 0;
-    for (size_t high = marks->count; low < high;) {
-        size_t middle = low + (high - low) / 2;
-        if (marks->items[middle].offset <= offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, marks->count, marks->items[i].offset <= offset);
 }
 
 static struct log_mark *mark_at(const struct log_marks *marks, int64_t offset)

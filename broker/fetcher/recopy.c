@@ -19,14 +19,6 @@ static bool is_being_added(const struct replica *r)
     return p != NULL && metadata_ids_contain(metadata_adding_replicas(p), r->broker->id);
 }
 
-/* Then it has all that was ever compacted, and a gap is damage of the leader's. */
-static bool is_electable(const struct replica *r)
-{
-    const struct metadata_partition *p = replica_in_image(r);
-    return p != NULL && (metadata_ids_contain(metadata_isr(p), r->broker->id) ||
-                         metadata_ids_contain(metadata_elr(p), r->broker->id));
-}
-
 /* A new replica is copied from one leader. If it finds records at its start, it does not know where
  * they came from. This rule needs nothing of the leader, which may be Apache Kafka. */
 static bool is_unfinished_copy(const struct replica *r)
@@ -66,13 +58,15 @@ bool fetch_must_copy_again(struct replica *r,
     if (r->copied_from == r->part.state.leader) {
         return false;
     }
+    /* An electable replica has all that was ever compacted, so a gap is damage of the leader's. */
     return (end < response->high_watermark && is_unfinished_copy(r)) ||
-           (has_gap(response->records, end, response->gaps_unsafe_below) && !is_electable(r));
+           (has_gap(response->records, end, response->gaps_unsafe_below) &&
+            !replica_is_electable(r));
 }
 
 void fetch_copy_again(struct replica *r, int64_t offset)
 {
-    bool has_counted = !is_unfinished_copy(r) || is_electable(r);
+    bool has_counted = !is_unfinished_copy(r) || replica_is_electable(r);
     replica_begin_anew_aside(r, offset,
                              has_counted ? REPLICA_ASIDE_UNTIL_COPIED : REPLICA_ASIDE_NOTHING);
 }

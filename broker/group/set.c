@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/search.h"
 
 int group_partition_cmp(const void *a, const void *b)
 {
@@ -24,17 +25,7 @@ void group_set_add(struct group_set *set, struct uuid topic, int32_t index)
 
 void group_set_sort(struct group_set *set)
 {
-    if (set->count < 2) {
-        return;
-    }
-    qsort(set->at, set->count, sizeof *set->at, group_partition_cmp);
-    size_t kept = 1;
-    for (size_t i = 1; i < set->count; i++) {
-        if (group_partition_cmp(&set->at[kept - 1], &set->at[i]) != 0) {
-            set->at[kept++] = set->at[i];
-        }
-    }
-    set->count = kept;
+    set->count = sort_unique(set->at, set->count, sizeof *set->at, group_partition_cmp);
 }
 
 void group_set_free(struct group_set *set)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "metadata/image/image.h"
+#include "base/search.h"
 
 const struct metadata_topic *group_topic_by_id(const struct group_shard *shard, struct uuid id)
 {
@@ -23,17 +24,7 @@ int group_known_topic_cmp(const void *a, const void *b)
 
 size_t group_topics_sort(struct group_known_topic *topics, size_t count)
 {
-    if (count == 0) {
-        return 0;
-    }
-    qsort(topics, count, sizeof *topics, group_known_topic_cmp);
-    size_t kept = 1;
-    for (size_t i = 1; i < count; i++) {
-        if (!uuid_eq(topics[kept - 1].id, topics[i].id)) {
-            topics[kept++] = topics[i];
-        }
-    }
-    return kept;
+    return sort_unique(topics, count, sizeof *topics, group_known_topic_cmp);
 }
 
 void group_topics_add(const struct group_shard *shard, const struct slice *names,

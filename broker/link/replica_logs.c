@@ -71,9 +71,8 @@ static void tell_epochs(const struct store_log *from, struct arena *arena,
                         struct wire_broker_heartbeat_request_replica_logs *log)
 {
     uint32_t total = store_log_epoch_count(from);
-    log->epochs_count = (int32_t)min_i64(total, EPOCHS_MAX);
-    log->epochs = wire_new_array(&wire_msg_broker_heartbeat_request_replica_logs_epochs, arena,
-                                 log->epochs_count);
+    WIRE_ALLOC(log->epochs, broker_heartbeat_request_replica_logs_epochs, arena,
+               (int32_t)min_i64(total, EPOCHS_MAX));
     for (int32_t i = 0; i < log->epochs_count; i++) {
         store_log_epoch_get(from, total - (uint32_t)(log->epochs_count - i), &log->epochs[i].epoch,
                             &log->epochs[i].start_offset);

@@ -5,6 +5,7 @@
 #include "metadata/security/acls.h"
 #include "metadata/security/users.h"
 #include "metadata/topic_name.h"
+#include "base/search.h"
 
 #include <stdlib.h>
 
@@ -71,15 +72,7 @@ static bool covers(const struct wire_mirror_acl *acl, struct slice name)
 
 static size_t first_covered(const struct plan *plan, const struct wire_mirror_acl *acl)
 {
-    size_t low = 0;
-    for (size_t high = plan->topic_count; low < high;) {
-        size_t middle = low + (high - low) / 2;
-        if (slice_cmp(plan->topics[middle], first_name(acl)) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    size_t low = BISECT(i, plan->topic_count, slice_cmp(plan->topics[i], first_name(acl)) < 0);
     return low < plan->topic_count && covers(acl, plan->topics[low]) ? low : plan->topic_count;
 }
 

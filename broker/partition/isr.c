@@ -117,7 +117,7 @@ void partition_repeat_proposal(const struct partition *p, struct partition_propo
 static bool loses_member(const struct partition *p, const struct partition_state *state)
 {
     for (int i = 0; i < p->state.isr_count; i++) {
-        if (!partition_ids_contain(state->isr, state->isr_count, p->state.isr[i])) {
+        if (!ids_contain(state->isr, state->isr_count, p->state.isr[i])) {
             return true;
         }
     }

@@ -24,19 +24,9 @@ void partition_set_log(struct partition *p, int64_t log_start, int64_t log_end,
     p->high_watermark = max_i64(log_start, min_i64(high_watermark, log_end));
 }
 
-bool partition_ids_contain(const int32_t *ids, int count, int32_t id)
-{
-    for (int i = 0; i < count; i++) {
-        if (ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool partition_in_isr(const struct partition *p, int32_t id)
 {
-    return partition_ids_contain(p->state.isr, p->state.isr_count, id);
+    return ids_contain(p->state.isr, p->state.isr_count, id);
 }
 
 const struct partition_remote *partition_follower(const struct partition *p, int32_t id)
@@ -106,7 +96,7 @@ static void expire_removed(struct partition *p, const struct partition_state *st
     for (int i = 0; i < p->remotes_count; i++) {
         struct partition_remote *remote = &p->remotes[i];
         if (partition_in_isr(p, remote->id) &&
-            !partition_ids_contain(state->isr, state->isr_count, remote->id)) {
+            !ids_contain(state->isr, state->isr_count, remote->id)) {
             remote->last_fetch_ms = min_i64(remote->last_fetch_ms, expired_ms);
             remote->last_caught_up_ms = min_i64(remote->last_caught_up_ms, expired_ms);
         }
@@ -216,7 +206,7 @@ void partition_verify(const struct partition *p)
     ASSERT(!p->withdrawing || p->proposal_unanswered);
     ASSERT(!p->proposal_in_flight || p->proposal.partition_epoch == p->state.partition_epoch);
     for (int i = 0; i < p->state.isr_count; i++) {
-        ASSERT(partition_ids_contain(p->state.replicas, p->state.replicas_count, p->state.isr[i]));
+        ASSERT(ids_contain(p->state.replicas, p->state.replicas_count, p->state.isr[i]));
     }
     for (int i = 0; i < p->remotes_count; i++) {
         ASSERT(p->remotes[i].id != p->local_id);

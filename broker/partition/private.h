@@ -4,8 +4,7 @@
 
 #include "broker/partition/partition.h"
 #include "broker/partition/producer.h"
-
-bool partition_ids_contain(const int32_t *ids, int count, int32_t id);
+#include "base/search.h"
 
 /* The follower `id`, or NULL. */
 struct partition_remote *partition_remote_find(struct partition *p, int32_t id);

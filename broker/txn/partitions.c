@@ -2,6 +2,7 @@
 #include "broker/txn/partitions.h"
 
 #include "base/mem.h"
+#include "base/search.h"
 
 static int compare(const struct txn_partition *a, const struct txn_partition *b)
 {
@@ -12,16 +13,7 @@ static int compare(const struct txn_partition *a, const struct txn_partition *b)
 /* Where it is, or where it belongs. */
 static size_t place_of(const struct txn_partitions *set, const struct txn_partition *p, bool *found)
 {
-    size_t low = 0;
-    size_t high = set->count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (compare(&set->at[middle], p) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    size_t low = BISECT(i, set->count, compare(&set->at[i], p) < 0);
     *found = low < set->count && compare(&set->at[low], p) == 0;
     return low;
 }

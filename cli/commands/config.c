@@ -1,6 +1,7 @@
 /* craft config get, set, unset: settings of topics, brokers and groups, and the brokers' defaults.
  */
 #include "cli/client/admin/configs.h"
+#include "base/search.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -75,12 +76,7 @@ static int8_t own_source(const struct configs_resource *resource)
 
 static bool names(const struct target *target, struct slice name)
 {
-    for (int i = 0; i < target->count; i++) {
-        if (slice_eq_str(name, target->items[i])) {
-            return true;
-        }
-    }
-    return false;
+    return strings_contain((const char *const *)target->items, (size_t)target->count, name);
 }
 
 /* The settings of a resource: those that are named, or those that were set for it, or all. */

@@ -343,19 +343,13 @@ static void remove_acls(struct cli *cli)
 
 /* ---- list ---- */
 
-static bool is_same_resource(const struct metadata_acl *a, const struct metadata_acl *b)
-{
-    return a->resource_type == b->resource_type && a->pattern_type == b->pattern_type &&
-           slice_eq(a->resource_name, b->resource_name);
-}
-
 /* By resource; `principal` null: of everybody. */
 static void print_current(struct cli *cli, const struct acls *acls, struct slice principal)
 {
     for (int32_t i = 0; i < acls->count;) {
         const struct metadata_acl *first = &acls->items[i];
         struct acls own = {0};
-        for (; i < acls->count && is_same_resource(&acls->items[i], first); i++) {
+        for (; i < acls->count && metadata_acl_same_resource(&acls->items[i], first); i++) {
             if (slice_is_null(principal) || slice_eq(principal, acls->items[i].principal)) {
                 acls_add(cli, &own, &acls->items[i]);
             }

@@ -3,10 +3,9 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
-
 #include "base/text.h"
 #include "cli/kafka/properties.h"
+#include "base/search.h"
 
 enum { TIMEOUT_MS = 60000 }; /* default.api.timeout.ms */
 
@@ -143,14 +142,7 @@ struct metadata_pattern *tool_pattern(struct slice text)
 
 int32_t tool_unique(int32_t *ids, int32_t count)
 {
-    int32_t kept = 0;
-    qsort(ids, (size_t)count, sizeof *ids, order_i32);
-    for (int32_t i = 0; i < count; i++) {
-        if (kept == 0 || ids[i] != ids[kept - 1]) {
-            ids[kept++] = ids[i];
-        }
-    }
-    return kept;
+    return (int32_t)sort_unique(ids, (size_t)count, sizeof *ids, order_i32);
 }
 
 /* ---- the cluster ---- */

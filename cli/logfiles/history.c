@@ -171,22 +171,12 @@ static struct metadata_image *load_start(struct history *h, const struct history
 
 /* ---- replay ---- */
 
-static struct metadata_cause cause_of(const struct node_batch *batch, struct arena *arena)
-{
-    struct metadata_cause cause;
-    bool got;
-    if (batch->count > 0 &&
-        metadata_cause_find(batch->record_values[0], arena, &cause, &got) == ERR_NONE && got) {
-        return cause;
-    }
-    return metadata_cause_of(METADATA_EVENT_UNKNOWN, -1);
-}
-
 static void show(const struct history_walk *walk, const struct node_batch *batch,
                  const struct metadata_image *before, const struct metadata_image *after)
 {
     struct arena arena = {0};
-    struct metadata_cause cause = cause_of(batch, &arena);
+    struct metadata_cause cause =
+        metadata_cause_of_batch(batch->record_values, (size_t)batch->count, &arena);
     struct history_step step = {batch, &cause, before, after};
     walk->see(walk->arg, &step);
     arena_fini(&arena);

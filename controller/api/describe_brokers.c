@@ -5,18 +5,15 @@
 #include "controller/decide/drained.h"
 #include "controller/decide/stop_leases.h"
 #include "controller/server_struct.h"
+#include "base/search.h"
 
 /* Values of the field State. */
 enum { STATE_FENCED = 0, STATE_SERVING = 1, STATE_SHUTTING_DOWN = 2 };
 
 static bool is_wanted(const struct wire_describe_brokers_request *request, int32_t id)
 {
-    for (int32_t i = 0; i < request->broker_ids_count; i++) {
-        if (request->broker_ids[i] == id) {
-            return true;
-        }
-    }
-    return request->broker_ids_count < 0; /* null: all */
+    return request->broker_ids_count < 0 || /* null: all */
+           ids_contain(request->broker_ids, request->broker_ids_count, id);
 }
 
 static int8_t state_of(const struct metadata_broker *broker)
@@ -31,9 +28,7 @@ static void add_endpoints(const struct metadata_broker *broker,
                           struct wire_describe_brokers_response_brokers *out, struct arena *arena)
 {
     int32_t count = (int32_t)broker->endpoints.count;
-    out->endpoints =
-        wire_new_array(&wire_msg_describe_brokers_response_brokers_endpoints, arena, count);
-    out->endpoints_count = count;
+    WIRE_ALLOC(out->endpoints, describe_brokers_response_brokers_endpoints, arena, count);
     for (int32_t i = 0; i < count; i++) {
         out->endpoints[i].name = broker->endpoints.items[i].name;
         out->endpoints[i].host = broker->endpoints.items[i].host;

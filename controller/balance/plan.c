@@ -9,6 +9,7 @@
 
 #include "base/grow.h"
 #include "controller/balance/private.h"
+#include "base/search.h"
 
 /* Retention makes sizes rise and fall by whole segments. Brokers whose bytes differ by less than
  * this part of the smallest broker's disks are left alone. */
@@ -145,7 +146,7 @@ static void keep_racks(const struct balance_survey *s, struct move_partition *pa
     for (int32_t i = part->target_count - 1; i >= 0; i--) {
         int32_t id = part->target[i];
         part->target[i] = part->target[part->target_count - 1];
-        if (!move_plan_contains(part->replicas, part->replica_count, id) &&
+        if (!ids_contain(part->replicas, part->replica_count, id) &&
             count_racks(s, part->target, part->target_count - 1) == racks) {
             part->target_count--;
         } else {
@@ -164,7 +165,7 @@ static void keep_unplaced(const struct balance_survey *s, struct move_partition 
             int32_t id = part->replicas[i];
             int32_t count = part->target_count;
             part->target[count] = id;
-            if (balance_broker(s, id) != NULL && !move_plan_contains(part->target, count, id) &&
+            if (balance_broker(s, id) != NULL && !ids_contain(part->target, count, id) &&
                 count_racks(s, part->target, count + 1) >=
                     count_racks(s, part->target, count) + gain) {
                 part->target_count++;
@@ -189,7 +190,7 @@ static const char *explain(const struct planning *p, int32_t at, struct arena *a
         int32_t id = part->replicas[i];
         const struct balance_broker *broker = balance_broker(p->survey, id);
         const struct balance_disk *disk = balance_full_disk(p->survey, p->partitions[at], id);
-        if (move_plan_contains(part->target, part->target_count, id)) {
+        if (ids_contain(part->target, part->target_count, id)) {
             continue;
         }
         if (broker == NULL) {

@@ -154,9 +154,7 @@ void controller_survivors_ask(struct survivors *s, const struct metadata_image *
     struct decide_unclean_wanted *wanted =
         ARENA_ARRAY(arena, WANTED_MAX, struct decide_unclean_wanted);
     size_t count = decide_unclean_of_broker(&s->unclean, image, broker_id, WANTED_MAX, wanted);
-    response->wanted_logs =
-        wire_new_array(&wire_msg_broker_heartbeat_response_wanted_logs, arena, (int32_t)count);
-    response->wanted_logs_count = (int32_t)count;
+    WIRE_ALLOC(response->wanted_logs, broker_heartbeat_response_wanted_logs, arena, (int32_t)count);
     for (size_t i = 0; i < count; i++) {
         response->wanted_logs[i].topic_id = wanted[i].topic_id;
         response->wanted_logs[i].partition_index = wanted[i].index;

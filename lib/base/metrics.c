@@ -125,28 +125,11 @@ void metrics_label(struct metrics_sheet *sheet, const char *name, struct slice v
     buf_put_u8(out, '"');
 }
 
-/* Appends a whole number; returns its end. */
-static uint8_t *put_int(uint8_t *to, int64_t value)
-{
-    uint8_t digits[NUMBER_BYTES_MAX];
-    size_t at = sizeof digits;
-    uint64_t left = value < 0 ? -(uint64_t)value : (uint64_t)value;
-    do {
-        digits[--at] = (uint8_t)('0' + left % 10);
-        left /= 10;
-    } while (left > 0);
-    if (value < 0) {
-        digits[--at] = '-';
-    }
-    memcpy(to, digits + at, sizeof digits - at);
-    return to + (sizeof digits - at);
-}
-
 void metrics_label_int(struct metrics_sheet *sheet, const char *name, int64_t value)
 {
     begin_label(sheet, name);
     uint8_t *to = buf_room(&sheet->labels, NUMBER_BYTES_MAX);
-    sheet->labels.len += (size_t)(put_int(to, value) - to);
+    sheet->labels.len += (size_t)(text_write_i64(to, value) - to);
     buf_put_u8(&sheet->labels, '"');
 }
 
@@ -225,7 +208,7 @@ void metrics_histogram(struct metrics_sheet *sheet, const struct histogram *h)
 static uint8_t *put_value(uint8_t *to, double value)
 {
     if (fabs(value) < 9e15 && value == (double)(int64_t)value) {
-        return put_int(to, (int64_t)value);
+        return text_write_i64(to, (int64_t)value);
     }
     return to + snprintf((char *)to, NUMBER_BYTES_MAX, "%.13g", value);
 }

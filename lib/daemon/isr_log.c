@@ -2,6 +2,7 @@
 #include "daemon/isr_log.h"
 
 #include "metadata/defaults.h"
+#include "base/text.h"
 
 static const struct {
     enum log_level level;
@@ -58,11 +59,8 @@ static enum isr_change classify(struct walk *walk, const struct metadata_partiti
 static void put_isr(struct buf *out, const char *key, const struct metadata_partition *p)
 {
     struct metadata_ids isr = metadata_isr(p);
-    buf_printf(out, " %s=[", key);
-    for (size_t i = 0; i < isr.count; i++) {
-        buf_printf(out, "%s%d", i == 0 ? "" : ",", isr.items[i]);
-    }
-    buf_put_str(out, "]");
+    buf_printf(out, " %s=", key);
+    text_put_ids(out, isr.items, isr.count);
 }
 
 static void see_partition(void *arg, const struct metadata_partition_diff *diff)

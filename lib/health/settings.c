@@ -6,6 +6,7 @@
 #include "health/outlook.h"
 #include "health/private.h"
 #include "metadata/settings/unsupported.h"
+#include "base/search.h"
 
 /* What each node has its own value of. */
 static const char *const own[] = {"advertised.listeners",
@@ -25,12 +26,8 @@ static bool is_own(struct slice name)
 {
     static const char listener[] = "listener.name.";
     static const char tls[] = "ssl.";
-    for (size_t i = 0; i < ARRAY_LEN(own); i++) {
-        if (slice_eq_str(name, own[i])) {
-            return true;
-        }
-    }
-    return (name.len > strlen(listener) && memcmp(name.data, listener, strlen(listener)) == 0) ||
+    return strings_contain(own, ARRAY_LEN(own), name) ||
+           (name.len > strlen(listener) && memcmp(name.data, listener, strlen(listener)) == 0) ||
            (name.len > strlen(tls) && memcmp(name.data, tls, strlen(tls)) == 0);
 }
 

@@ -1,6 +1,8 @@
 /* Who holds what; see mover.h. */
 #include "planner/mover.h"
 
+#include "base/search.h"
+
 int32_t mover_find(const struct move_partition *part, int32_t broker)
 {
     for (int32_t i = 0; i < part->target_count; i++) {
@@ -59,17 +61,7 @@ bool mover_has_lost(const struct mover *m, const struct move_partition *part, in
 /* The first place whose number is not below `rank`. */
 static int32_t shelf_place(const struct move_shelf *shelf, int32_t rank)
 {
-    int32_t low = 0;
-    int32_t high = shelf->count;
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-        if (shelf->ranks[middle] < rank) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, shelf->count, shelf->ranks[i] < rank);
 }
 
 void mover_shelve(struct mover *m, int32_t broker, int32_t rank)

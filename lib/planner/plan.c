@@ -6,6 +6,7 @@
 #include "base/grow.h"
 #include "planner/counts.h"
 #include "planner/exchange.h"
+#include "base/search.h"
 
 enum {
     EVEN_PART = 10,           /* brokers are even that differ by a tenth of what they have */
@@ -21,16 +22,6 @@ static int32_t place_of(const struct move_plan *plan, int32_t id)
         }
     }
     return -1;
-}
-
-bool move_plan_contains(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++) {
-        if (ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* ---- what there is ---- */
@@ -457,7 +448,7 @@ int32_t move_plan_copies(const struct move_partition *part)
 {
     int32_t copies = 0;
     for (int32_t i = 0; i < part->target_count; i++) {
-        copies += !move_plan_contains(part->replicas, part->replica_count, part->target[i]);
+        copies += !ids_contain(part->replicas, part->replica_count, part->target[i]);
     }
     return copies;
 }

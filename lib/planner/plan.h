@@ -99,9 +99,6 @@ bool move_plan_has_room(const struct move_plan *plan, const struct move_partitio
 void move_plan_add(struct move_plan *plan, const struct move_partition *partition,
                    struct arena *arena);
 
-/* Is the broker in a list of ids? */
-bool move_plan_contains(const int32_t *ids, int32_t count, int32_t id);
-
 /* How many replicas of a partition are copied: they were not there before. */
 int32_t move_plan_copies(const struct move_partition *partition);
 

@@ -9,6 +9,7 @@
 
 #include "base/grow.h"
 #include "base/mem.h"
+#include "base/search.h"
 
 struct candidates {
     const struct remote_hole *hole;
@@ -39,17 +40,7 @@ static int by_base(const void *left, const void *right)
 
 static size_t first_from(const struct candidates *c, int64_t offset)
 {
-    size_t low = 0;
-    size_t high = c->count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (c->items[middle].base_offset < offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, c->count, c->items[i].base_offset < offset);
 }
 
 /* A list keeps segments below the log start for a while, and their size counts. */

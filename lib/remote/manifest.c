@@ -2,6 +2,7 @@
 #include "remote/manifest.h"
 
 #include "remote/frame.h"
+#include "base/search.h"
 
 #define MAGIC "CRMF"
 
@@ -153,16 +154,7 @@ struct remote_page remote_manifest_summary(const struct remote_manifest *manifes
 const struct remote_page *remote_manifest_page(const struct remote_manifest *manifest,
                                                int64_t offset)
 {
-    size_t low = 0;
-    size_t high = manifest->page_count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (manifest->pages[middle].end_offset <= offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    size_t low = BISECT(i, manifest->page_count, manifest->pages[i].end_offset <= offset);
     bool found = low < manifest->page_count && manifest->pages[low].base_offset <= offset;
     return found ? &manifest->pages[low] : NULL;
 }

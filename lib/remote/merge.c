@@ -3,6 +3,7 @@
 
 #include "remote/edit.h"
 #include "store/cleaning/cleaning.h"
+#include "remote/segment.h"
 
 enum { GROWING_GROUP_MIN = 8, CLOSED_GROUP_MIN = 4 };
 
@@ -72,11 +73,6 @@ struct remote_run remote_merge_choose(const struct remote_merge_limits *limits,
 
 /* ---- merging ---- */
 
-static bool spans(const struct store_aborted_txn *txn, int64_t boundary)
-{
-    return txn->first_offset < boundary && txn->last_offset >= boundary;
-}
-
 static bool lists(const struct remote_state *state, const struct store_aborted_txn *txn)
 {
     for (size_t i = 0; i < state->aborted_count; i++) {
@@ -93,7 +89,7 @@ static bool agrees(const struct remote_state *one, const struct remote_state *ot
                    int64_t boundary)
 {
     for (size_t i = 0; i < one->aborted_count; i++) {
-        if (spans(&one->aborted[i], boundary) && !lists(other, &one->aborted[i])) {
+        if (remote_is_open_at(&one->aborted[i], boundary) && !lists(other, &one->aborted[i])) {
             return false;
         }
     }

@@ -315,9 +315,7 @@ void metadata_describe_configs(const struct settings_view *view,
                                const struct wire_describe_configs_request *request, int16_t version,
                                struct arena *arena, struct wire_describe_configs_response *out)
 {
-    out->results = wire_new_array(&wire_msg_describe_configs_response_results, arena,
-                                  request->resources_count);
-    out->results_count = request->resources_count;
+    WIRE_ALLOC(out->results, describe_configs_response_results, arena, request->resources_count);
     int groups = 0;
     for (int i = 0; i < request->resources_count; i++) {
         groups += request->resources[i].resource_type == METADATA_CONFIG_GROUP;

@@ -26,24 +26,13 @@ enum err metadata_replay_value(struct metadata_delta *delta, int64_t offset, str
     return e;
 }
 
-/* A cause that cannot be read is no reason not to apply the records: it only informs. */
-static struct metadata_cause cause_of(const struct metadata_batch *batch, struct arena *arena)
-{
-    struct metadata_cause cause;
-    bool got;
-    if (batch->count > 0 &&
-        metadata_cause_find(batch->values[0], arena, &cause, &got) == ERR_NONE && got) {
-        return cause;
-    }
-    return metadata_cause_of(METADATA_EVENT_UNKNOWN, -1);
-}
-
 static enum err apply(struct metadata_delta *delta, const struct metadata_batch *batch,
                       struct buf *why)
 {
     struct arena of_batch = {0};
     struct arena arena = {0};
-    struct metadata_cause cause = cause_of(batch, &of_batch);
+    struct metadata_cause cause =
+        metadata_cause_of_batch(batch->values, (size_t)batch->count, &of_batch);
     enum err e = ERR_NONE;
     metadata_delta_batch(delta, batch->timestamp_ms, &cause);
     for (int i = 0; i < batch->count && e == ERR_NONE; i++) {

@@ -3,6 +3,7 @@
 #include "metadata/image/private.h"
 
 #include "base/mem.h"
+#include "base/search.h"
 
 /* Every map of an image with the operations of its items: the one list that making, copying and
  * freeing an image go through. */
@@ -225,21 +226,9 @@ struct slice metadata_config_get(const struct metadata_image *image, int8_t type
 
 struct slice metadata_config_value(const struct metadata_config_resource *r, struct slice name)
 {
-    size_t low = 0;
-    size_t high = r == NULL ? 0 : r->count;
-    while (low < high) {
-        size_t mid = (low + high) / 2;
-        int order = slice_cmp(name, r->entries[mid].name);
-        if (order == 0) {
-            return r->entries[mid].value;
-        }
-        if (order < 0) {
-            high = mid;
-        } else {
-            low = mid + 1;
-        }
-    }
-    return SLICE_NULL;
+    size_t count = r == NULL ? 0 : r->count;
+    size_t at = BISECT(i, count, slice_cmp(r->entries[i].name, name) < 0);
+    return at < count && slice_eq(r->entries[at].name, name) ? r->entries[at].value : SLICE_NULL;
 }
 
 int16_t metadata_feature_level(const struct metadata_image *image, struct slice name)

@@ -6,6 +6,7 @@
 #include "metadata/image/private.h"
 
 #include "base/mem.h"
+#include "base/search.h"
 
 /* Flags of a packed partition: what is so common that it is not stored. */
 enum {
@@ -150,12 +151,7 @@ struct uuid metadata_directory_of(const struct metadata_image *image,
 
 bool metadata_ids_contain(struct metadata_ids ids, int32_t id)
 {
-    for (size_t i = 0; i < ids.count; i++) {
-        if (ids.items[i] == id) {
-            return true;
-        }
-    }
-    return false;
+    return ids_contain(ids.items, (int32_t)ids.count, id);
 }
 
 bool metadata_dirs_contain(struct metadata_dirs dirs, struct uuid dir)

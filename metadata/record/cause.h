@@ -83,6 +83,11 @@ void metadata_cause_attach(struct slice value, struct slice cause, struct buf *o
 enum err MUST_USE metadata_cause_find(struct slice value, struct arena *arena,
                                       struct metadata_cause *out, bool *got);
 
+/* The cause of a batch of `count` record values. It only informs, so one that cannot be read is
+ * METADATA_EVENT_UNKNOWN, like a missing one. */
+struct metadata_cause metadata_cause_of_batch(const struct slice *values, size_t count,
+                                              struct arena *arena);
+
 /* The part of a text that is written; null for an empty one. */
 struct slice metadata_cause_text(struct slice text);
 

@@ -108,3 +108,14 @@ enum err metadata_cause_find(struct slice value, struct arena *arena, struct met
     *got = true;
     return ERR_NONE;
 }
+
+struct metadata_cause metadata_cause_of_batch(const struct slice *values, size_t count,
+                                              struct arena *arena)
+{
+    struct metadata_cause cause;
+    bool got;
+    if (count > 0 && metadata_cause_find(values[0], arena, &cause, &got) == ERR_NONE && got) {
+        return cause;
+    }
+    return metadata_cause_of(METADATA_EVENT_UNKNOWN, -1);
+}

@@ -72,10 +72,15 @@ NAMES(operation, operations)
 NAMES(pattern, patterns)
 NAMES(permission, permissions)
 
-bool metadata_acl_equal(const struct metadata_acl *a, const struct metadata_acl *b)
+bool metadata_acl_same_resource(const struct metadata_acl *a, const struct metadata_acl *b)
 {
     return a->resource_type == b->resource_type && a->pattern_type == b->pattern_type &&
-           a->operation == b->operation && a->permission == b->permission &&
-           slice_eq(a->resource_name, b->resource_name) && slice_eq(a->principal, b->principal) &&
+           slice_eq(a->resource_name, b->resource_name);
+}
+
+bool metadata_acl_equal(const struct metadata_acl *a, const struct metadata_acl *b)
+{
+    return metadata_acl_same_resource(a, b) && a->operation == b->operation &&
+           a->permission == b->permission && slice_eq(a->principal, b->principal) &&
            slice_eq(a->host, b->host);
 }

@@ -103,6 +103,7 @@ int8_t metadata_acl_operation_parse(struct slice name);
 int8_t metadata_acl_pattern_parse(struct slice name);
 int8_t metadata_acl_permission_parse(struct slice name);
 
+bool metadata_acl_same_resource(const struct metadata_acl *a, const struct metadata_acl *b);
 bool metadata_acl_equal(const struct metadata_acl *a, const struct metadata_acl *b);
 
 #endif

@@ -1,14 +1,11 @@
 /* See agreement.h. */
 #include "migrate/protocol/agreement.h"
 
+#include "base/search.h"
+
 bool migrate_ids_have(const struct migrate_ids *ids, int32_t id)
 {
-    for (size_t i = 0; i < ids->count; i++) {
-        if (ids->items[i] == id) {
-            return true;
-        }
-    }
-    return false;
+    return ids_contain(ids->items, (int32_t)ids->count, id);
 }
 
 void migrate_ids_add(struct migrate_ids *ids, int32_t id, struct arena *arena)

@@ -26,12 +26,6 @@ static const char *camel(struct arena *arena, const char *name)
     return out;
 }
 
-static bool same_resource(const struct metadata_acl *a, const struct metadata_acl *b)
-{
-    return a->resource_type == b->resource_type && a->pattern_type == b->pattern_type &&
-           slice_eq(a->resource_name, b->resource_name);
-}
-
 static json_t *acl_json(struct writing *w, const struct metadata_acl *acl)
 {
     json_t *entry = json_object();
@@ -114,7 +108,7 @@ void writing_acl(void *arg, const struct metadata_stored_acl *before,
     }
     json_t *acls = json_array();
     while ((stored = metadata_acl_next(&it)) != NULL) {
-        if (!same_resource(&stored->acl, any)) {
+        if (!metadata_acl_same_resource(&stored->acl, any)) {
             continue;
         }
         if (stored->acl.operation == METADATA_OPERATION_TWO_PHASE_COMMIT) {

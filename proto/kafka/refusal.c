@@ -2,6 +2,7 @@
 #include "proto/kafka/refusal.h"
 
 #include "proto/kafka/field.h"
+#include "base/text.h"
 
 const struct wire_api_mirror wire_echos[] = {
     {WIRE_API_PRODUCE,
@@ -115,16 +116,11 @@ const struct wire_api_mirror wire_echos[] = {
 };
 const size_t wire_echos_count = ARRAY_LEN(wire_echos);
 
-static bool is_same(const char *a, const char *b)
-{
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 const struct wire_echo *wire_echo_of(int16_t api, const char *inside, const char *list)
 {
     for (size_t i = 0; i < wire_echos_count; i++) {
         const struct wire_api_mirror *mirror = &wire_echos[i];
-        if (mirror->api == api && is_same(mirror->inside, inside) &&
+        if (mirror->api == api && text_is_same(mirror->inside, inside) &&
             strcmp(mirror->levels[0].asked, list) == 0) {
             return mirror->levels;
         }

@@ -266,9 +266,8 @@ static int64_t read_add(struct node_change_op *op)
     op->change = (struct raft_change){RAFT_CHANGE_ADD, key};
     op->entry = (struct wire_voters_record_voters){.voter_id = key.id,
                                                    .voter_directory_id = key.directory_id};
-    op->entry.endpoints_count = (int32_t)max_i64(wire->listeners_count, 0);
-    op->entry.endpoints = wire_new_array(&wire_msg_voters_record_voters_endpoints, op->call.arena,
-                                         op->entry.endpoints_count);
+    WIRE_ALLOC(op->entry.endpoints, voters_record_voters_endpoints, op->call.arena,
+               (int32_t)max_i64(wire->listeners_count, 0));
     for (int i = 0; i < op->entry.endpoints_count; i++) {
         op->entry.endpoints[i] = (struct wire_voters_record_voters_endpoints){
             wire->listeners[i].name, wire->listeners[i].host, wire->listeners[i].port};
@@ -286,9 +285,8 @@ static struct wire_voters_record_voters update_entry(const struct node_change_ca
         .kraft_version_feature = {wire->kraft_version_feature.min_supported_version,
                                   wire->kraft_version_feature.max_supported_version},
     };
-    entry.endpoints_count = (int32_t)max_i64(wire->listeners_count, 0);
-    entry.endpoints = wire_new_array(&wire_msg_voters_record_voters_endpoints, call->arena,
-                                     entry.endpoints_count);
+    WIRE_ALLOC(entry.endpoints, voters_record_voters_endpoints, call->arena,
+               (int32_t)max_i64(wire->listeners_count, 0));
     for (int i = 0; i < entry.endpoints_count; i++) {
         entry.endpoints[i] = (struct wire_voters_record_voters_endpoints){
             wire->listeners[i].name, wire->listeners[i].host, wire->listeners[i].port};

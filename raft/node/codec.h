@@ -17,6 +17,24 @@
      slice_eq_str((wire)->topics->topic_name, NODE_TOPIC) && \
      (wire)->topics->partitions->partition_index == 0)
 
+/* Gives a message of that type the metadata log as its only partition. */
+#define CODEC_PUT_PARTITION(wire, type, arena) \
+    (WIRE_ALLOC((wire)->topics, type##_topics, arena, 1), \
+     (wire)->topics->topic_name = slice_str(NODE_TOPIC), \
+     WIRE_ALLOC((wire)->topics->partitions, type##_topics_partitions, arena, 1))
+
+/* Puts the leader's address into a response of that type; see codec_reply_endpoint(). */
+#define CODEC_PUT_NODE(node, request, wire, type, leader_id) \
+    do { \
+        struct node_endpoint at_; \
+        if (codec_reply_endpoint(node, request, leader_id, &at_)) { \
+            WIRE_ALLOC((wire)->node_endpoints, type##_node_endpoints, &(request)->arena, 1); \
+            (wire)->node_endpoints->node_id = (leader_id); \
+            (wire)->node_endpoints->host = at_.host; \
+            (wire)->node_endpoints->port = at_.port; \
+        } \
+    } while (0)
+
 /* Takes note of the addresses in a response. */
 #define CODEC_LEARN_NODES(node, wire) \
     do { \

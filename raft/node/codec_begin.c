@@ -8,12 +8,7 @@ const void *codec_begin_request(struct node *node, const struct raft_request *re
         wire_new(&wire_msg_begin_quorum_epoch_request, arena);
     wire->cluster_id = codec_cluster_id(node);
     wire->voter_id = request->u.begin.voter.id;
-    wire->topics = wire_new_array(&wire_msg_begin_quorum_epoch_request_topics, arena, 1);
-    wire->topics_count = 1;
-    wire->topics->topic_name = slice_str(NODE_TOPIC);
-    wire->topics->partitions =
-        wire_new_array(&wire_msg_begin_quorum_epoch_request_topics_partitions, arena, 1);
-    wire->topics->partitions_count = 1;
+    CODEC_PUT_PARTITION(wire, begin_quorum_epoch_request, arena);
     struct wire_begin_quorum_epoch_request_topics_partitions *partition = wire->topics->partitions;
     partition->leader_id = request->leader_id;
     partition->leader_epoch = request->epoch;
@@ -56,24 +51,12 @@ void codec_begin_reply(struct node *node, struct net_request *request,
     struct arena *arena = &request->arena;
     struct wire_begin_quorum_epoch_response *wire =
         wire_new(&wire_msg_begin_quorum_epoch_response, arena);
-    wire->topics = wire_new_array(&wire_msg_begin_quorum_epoch_response_topics, arena, 1);
-    wire->topics_count = 1;
-    wire->topics->topic_name = slice_str(NODE_TOPIC);
-    wire->topics->partitions =
-        wire_new_array(&wire_msg_begin_quorum_epoch_response_topics_partitions, arena, 1);
-    wire->topics->partitions_count = 1;
+    CODEC_PUT_PARTITION(wire, begin_quorum_epoch_response, arena);
     *wire->topics->partitions = (struct wire_begin_quorum_epoch_response_topics_partitions){
         .error_code = err_wire(response->error),
         .leader_id = response->leader_id,
         .leader_epoch = response->leader_epoch,
     };
-    struct node_endpoint endpoint;
-    if (codec_reply_endpoint(node, request, response->leader_id, &endpoint)) {
-        wire->node_endpoints =
-            wire_new_array(&wire_msg_begin_quorum_epoch_response_node_endpoints, arena, 1);
-        wire->node_endpoints_count = 1;
-        *wire->node_endpoints = (struct wire_begin_quorum_epoch_response_node_endpoints){
-            response->leader_id, endpoint.host, endpoint.port};
-    }
+    CODEC_PUT_NODE(node, request, wire, begin_quorum_epoch_response, response->leader_id);
     net_reply(request, wire);
 }

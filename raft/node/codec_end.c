@@ -6,9 +6,8 @@ static void encode_successors(const struct raft_end_epoch_request *end,
                               struct arena *arena)
 {
     int count = end->successor_count;
-    partition->preferred_candidates = wire_new_array(
-        &wire_msg_end_quorum_epoch_request_topics_partitions_preferred_candidates, arena, count);
-    partition->preferred_candidates_count = count;
+    WIRE_ALLOC(partition->preferred_candidates,
+               end_quorum_epoch_request_topics_partitions_preferred_candidates, arena, count);
     for (int i = 0; i < count; i++) {
         partition->preferred_candidates[i].candidate_id = end->successors[i].id;
         partition->preferred_candidates[i].candidate_directory_id = end->successors[i].directory_id;
@@ -39,12 +38,7 @@ const void *codec_end_request(struct node *node, const struct raft_request *requ
     struct wire_end_quorum_epoch_request *wire =
         wire_new(&wire_msg_end_quorum_epoch_request, arena);
     wire->cluster_id = codec_cluster_id(node);
-    wire->topics = wire_new_array(&wire_msg_end_quorum_epoch_request_topics, arena, 1);
-    wire->topics_count = 1;
-    wire->topics->topic_name = slice_str(NODE_TOPIC);
-    wire->topics->partitions =
-        wire_new_array(&wire_msg_end_quorum_epoch_request_topics_partitions, arena, 1);
-    wire->topics->partitions_count = 1;
+    CODEC_PUT_PARTITION(wire, end_quorum_epoch_request, arena);
     struct wire_end_quorum_epoch_request_topics_partitions *partition = wire->topics->partitions;
     partition->leader_id = request->leader_id;
     partition->leader_epoch = request->epoch;
@@ -85,24 +79,12 @@ void codec_end_reply(struct node *node, struct net_request *request,
     struct arena *arena = &request->arena;
     struct wire_end_quorum_epoch_response *wire =
         wire_new(&wire_msg_end_quorum_epoch_response, arena);
-    wire->topics = wire_new_array(&wire_msg_end_quorum_epoch_response_topics, arena, 1);
-    wire->topics_count = 1;
-    wire->topics->topic_name = slice_str(NODE_TOPIC);
-    wire->topics->partitions =
-        wire_new_array(&wire_msg_end_quorum_epoch_response_topics_partitions, arena, 1);
-    wire->topics->partitions_count = 1;
+    CODEC_PUT_PARTITION(wire, end_quorum_epoch_response, arena);
     *wire->topics->partitions = (struct wire_end_quorum_epoch_response_topics_partitions){
         .error_code = err_wire(response->error),
         .leader_id = response->leader_id,
         .leader_epoch = response->leader_epoch,
     };
-    struct node_endpoint endpoint;
-    if (codec_reply_endpoint(node, request, response->leader_id, &endpoint)) {
-        wire->node_endpoints =
-            wire_new_array(&wire_msg_end_quorum_epoch_response_node_endpoints, arena, 1);
-        wire->node_endpoints_count = 1;
-        *wire->node_endpoints = (struct wire_end_quorum_epoch_response_node_endpoints){
-            response->leader_id, endpoint.host, endpoint.port};
-    }
+    CODEC_PUT_NODE(node, request, wire, end_quorum_epoch_response, response->leader_id);
     net_reply(request, wire);
 }

@@ -11,12 +11,10 @@ const void *codec_fetch_request(struct node *node, const struct raft_request *re
     wire->replica_state.replica_id = fetch->replica.id == RAFT_READER ? -1 : fetch->replica.id;
     wire->max_wait_ms = fetch->wait_ms_max;
     wire->max_bytes = node->options.fetch_bytes;
-    wire->topics = wire_new_array(&wire_msg_fetch_request_topics, arena, 1);
-    wire->topics_count = 1;
+    WIRE_ALLOC(wire->topics, fetch_request_topics, arena, 1);
     wire->topics->topic = slice_str(NODE_TOPIC);
     wire->topics->topic_id = UUID_METADATA_TOPIC;
-    wire->topics->partitions = wire_new_array(&wire_msg_fetch_request_topics_partitions, arena, 1);
-    wire->topics->partitions_count = 1;
+    WIRE_ALLOC(wire->topics->partitions, fetch_request_topics_partitions, arena, 1);
     struct wire_fetch_request_topics_partitions *partition = wire->topics->partitions;
     partition->current_leader_epoch = request->epoch;
     partition->fetch_offset = fetch->offset;
@@ -29,8 +27,7 @@ const void *codec_fetch_request(struct node *node, const struct raft_request *re
     struct node_seekers_query query = {request->epoch, net_now_ms(node->options.loop),
                                        node->options.timers.fetch_timeout_ms};
     wire->seekers_count = node_seekers_list(&node->seekers, query, arena, &wire->seekers);
-    wire->voters = wire_new_array(&wire_msg_fetch_request_voters, arena, fetch->voters.count);
-    wire->voters_count = fetch->voters.count;
+    WIRE_ALLOC(wire->voters, fetch_request_voters, arena, fetch->voters.count);
     for (int i = 0; i < fetch->voters.count; i++) {
         wire->voters[i].voter_id = fetch->voters.voters[i].id;
         wire->voters[i].directory_id = fetch->voters.voters[i].directory_id;
@@ -124,13 +121,10 @@ void codec_fetch_reply(struct node *node, struct net_request *request,
     struct arena *arena = &request->arena;
     const struct raft_fetch_response *fetch = &response->u.fetch;
     struct wire_fetch_response *wire = wire_new(&wire_msg_fetch_response, arena);
-    wire->responses = wire_new_array(&wire_msg_fetch_response_responses, arena, 1);
-    wire->responses_count = 1;
+    WIRE_ALLOC(wire->responses, fetch_response_responses, arena, 1);
     wire->responses->topic = slice_str(NODE_TOPIC);
     wire->responses->topic_id = UUID_METADATA_TOPIC;
-    wire->responses->partitions =
-        wire_new_array(&wire_msg_fetch_response_responses_partitions, arena, 1);
-    wire->responses->partitions_count = 1;
+    WIRE_ALLOC(wire->responses->partitions, fetch_response_responses_partitions, arena, 1);
     struct wire_fetch_response_responses_partitions *partition = wire->responses->partitions;
     partition->error_code = err_wire(response->error);
     partition->high_watermark = fetch->high_watermark;
@@ -147,13 +141,6 @@ void codec_fetch_reply(struct node *node, struct net_request *request,
         partition->snapshot_id.epoch = fetch->snapshot.epoch;
     }
     partition->records = slice_is_null(records) ? slice_of("", 0) : records;
-    struct node_endpoint endpoint;
-    if (codec_reply_endpoint(node, request, response->leader_id, &endpoint)) {
-        wire->node_endpoints = wire_new_array(&wire_msg_fetch_response_node_endpoints, arena, 1);
-        wire->node_endpoints_count = 1;
-        wire->node_endpoints->node_id = response->leader_id;
-        wire->node_endpoints->host = endpoint.host;
-        wire->node_endpoints->port = endpoint.port;
-    }
+    CODEC_PUT_NODE(node, request, wire, fetch_response, response->leader_id);
     net_reply(request, wire);
 }

@@ -10,12 +10,9 @@ const void *codec_snapshot_request(struct node *node, const struct raft_request 
     wire->cluster_id = codec_cluster_id(node);
     wire->replica_id = fetch->replica.id == RAFT_READER ? -1 : fetch->replica.id;
     wire->max_bytes = node->options.fetch_snapshot_bytes;
-    wire->topics = wire_new_array(&wire_msg_fetch_snapshot_request_topics, arena, 1);
-    wire->topics_count = 1;
+    WIRE_ALLOC(wire->topics, fetch_snapshot_request_topics, arena, 1);
     wire->topics->name = slice_str(NODE_TOPIC);
-    wire->topics->partitions =
-        wire_new_array(&wire_msg_fetch_snapshot_request_topics_partitions, arena, 1);
-    wire->topics->partitions_count = 1;
+    WIRE_ALLOC(wire->topics->partitions, fetch_snapshot_request_topics_partitions, arena, 1);
     struct wire_fetch_snapshot_request_topics_partitions *partition = wire->topics->partitions;
     partition->current_leader_epoch = request->epoch;
     partition->snapshot_id.end_offset = fetch->snapshot.offset;
@@ -73,12 +70,9 @@ void codec_snapshot_response_read(struct node *node,
 static struct wire_fetch_snapshot_response *new_response(struct arena *arena)
 {
     struct wire_fetch_snapshot_response *wire = wire_new(&wire_msg_fetch_snapshot_response, arena);
-    wire->topics = wire_new_array(&wire_msg_fetch_snapshot_response_topics, arena, 1);
-    wire->topics_count = 1;
+    WIRE_ALLOC(wire->topics, fetch_snapshot_response_topics, arena, 1);
     wire->topics->name = slice_str(NODE_TOPIC);
-    wire->topics->partitions =
-        wire_new_array(&wire_msg_fetch_snapshot_response_topics_partitions, arena, 1);
-    wire->topics->partitions_count = 1;
+    WIRE_ALLOC(wire->topics->partitions, fetch_snapshot_response_topics_partitions, arena, 1);
     return wire;
 }
 
@@ -108,15 +102,7 @@ void codec_snapshot_reply(struct node *node, struct net_request *request,
     partition->position = fetch->position;
     partition->unaligned_records =
         piece == NULL ? slice_of("", 0) : slice_of(WIRE_EXTERNAL, piece->len);
-    struct node_endpoint endpoint;
-    if (codec_reply_endpoint(node, request, response->leader_id, &endpoint)) {
-        wire->node_endpoints =
-            wire_new_array(&wire_msg_fetch_snapshot_response_node_endpoints, arena, 1);
-        wire->node_endpoints_count = 1;
-        wire->node_endpoints->node_id = response->leader_id;
-        wire->node_endpoints->host = endpoint.host;
-        wire->node_endpoints->port = endpoint.port;
-    }
+    CODEC_PUT_NODE(node, request, wire, fetch_snapshot_response, response->leader_id);
     if (piece == NULL) {
         net_reply(request, wire);
     } else {

@@ -8,11 +8,7 @@ const void *codec_vote_request(struct node *node, const struct raft_request *req
     struct wire_vote_request *wire = wire_new(&wire_msg_vote_request, arena);
     wire->cluster_id = codec_cluster_id(node);
     wire->voter_id = vote->voter.id;
-    wire->topics = wire_new_array(&wire_msg_vote_request_topics, arena, 1);
-    wire->topics_count = 1;
-    wire->topics->topic_name = slice_str(NODE_TOPIC);
-    wire->topics->partitions = wire_new_array(&wire_msg_vote_request_topics_partitions, arena, 1);
-    wire->topics->partitions_count = 1;
+    CODEC_PUT_PARTITION(wire, vote_request, arena);
     *wire->topics->partitions = (struct wire_vote_request_topics_partitions){
         .replica_epoch = request->epoch,
         .replica_id = vote->candidate.id,
@@ -67,23 +63,13 @@ void codec_vote_reply(struct node *node, struct net_request *request,
 {
     struct arena *arena = &request->arena;
     struct wire_vote_response *wire = wire_new(&wire_msg_vote_response, arena);
-    wire->topics = wire_new_array(&wire_msg_vote_response_topics, arena, 1);
-    wire->topics_count = 1;
-    wire->topics->topic_name = slice_str(NODE_TOPIC);
-    wire->topics->partitions = wire_new_array(&wire_msg_vote_response_topics_partitions, arena, 1);
-    wire->topics->partitions_count = 1;
+    CODEC_PUT_PARTITION(wire, vote_response, arena);
     *wire->topics->partitions = (struct wire_vote_response_topics_partitions){
         .error_code = err_wire(response->error),
         .leader_id = response->leader_id,
         .leader_epoch = response->leader_epoch,
         .vote_granted = response->u.vote.granted,
     };
-    struct node_endpoint endpoint;
-    if (codec_reply_endpoint(node, request, response->leader_id, &endpoint)) {
-        wire->node_endpoints = wire_new_array(&wire_msg_vote_response_node_endpoints, arena, 1);
-        wire->node_endpoints_count = 1;
-        *wire->node_endpoints = (struct wire_vote_response_node_endpoints){
-            response->leader_id, endpoint.host, endpoint.port};
-    }
+    CODEC_PUT_NODE(node, request, wire, vote_response, response->leader_id);
     net_reply(request, wire);
 }

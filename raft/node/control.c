@@ -48,8 +48,7 @@ void node_control_add_voters(struct wire_builder *builder, const struct node_vot
         voter->voter_directory_id = voters[i].directory_id;
         voter->kraft_version_feature.max_supported_version = KRAFT_VERSION;
         if (voters[i].host != NULL) {
-            voter->endpoints = wire_new_array(&wire_msg_voters_record_voters_endpoints, &arena, 1);
-            voter->endpoints_count = 1;
+            WIRE_ALLOC(voter->endpoints, voters_record_voters_endpoints, &arena, 1);
             voter->endpoints[0].name = slice_str(listener_name);
             voter->endpoints[0].host = slice_str(voters[i].host);
             voter->endpoints[0].port = voters[i].port;
@@ -136,8 +135,7 @@ static void add_leader_change(struct wire_builder *builder, const struct node *n
      * directory ids. */
     message.version = 0;
     message.leader_id = node->options.node_id;
-    message.voters = wire_new_array(&wire_msg_leader_change_message_voters, &arena, n);
-    message.voters_count = n;
+    WIRE_ALLOC(message.voters, leader_change_message_voters, &arena, n);
     message.granting_voters =
         wire_new_array(&wire_msg_leader_change_message_granting_voters, &arena, n);
     message.granting_voters_count = 0;

@@ -139,9 +139,8 @@ static const void *update_request(const struct node_own_entry *own, struct arena
     wire->current_leader_epoch = raft_epoch(node->raft);
     wire->voter_id = entry.voter_id;
     wire->voter_directory_id = entry.voter_directory_id;
-    wire->listeners = wire_new_array(&wire_msg_update_raft_voter_request_listeners, arena,
-                                     own->node->advertised_count);
-    wire->listeners_count = own->node->advertised_count;
+    WIRE_ALLOC(wire->listeners, update_raft_voter_request_listeners, arena,
+               own->node->advertised_count);
     for (int i = 0; i < own->node->advertised_count; i++) {
         wire->listeners[i] = (struct wire_update_raft_voter_request_listeners){
             entry.endpoints[i].name, entry.endpoints[i].host, entry.endpoints[i].port};
@@ -158,9 +157,8 @@ static const void *join_request(const struct node_own_entry *own, struct arena *
     wire->timeout_ms = ADD_TIMEOUT_MS;
     wire->voter_id = entry.voter_id;
     wire->voter_directory_id = entry.voter_directory_id;
-    wire->listeners = wire_new_array(&wire_msg_add_raft_voter_request_listeners, arena,
-                                     own->node->advertised_count);
-    wire->listeners_count = own->node->advertised_count;
+    WIRE_ALLOC(wire->listeners, add_raft_voter_request_listeners, arena,
+               own->node->advertised_count);
     for (int i = 0; i < own->node->advertised_count; i++) {
         wire->listeners[i] = (struct wire_add_raft_voter_request_listeners){
             entry.endpoints[i].name, entry.endpoints[i].host, entry.endpoints[i].port};

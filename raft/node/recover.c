@@ -13,9 +13,8 @@ static void build_set(const struct node *node, const struct node_forced *forced,
     record.voters->voter_id = node->options.node_id;
     record.voters->voter_directory_id = node->options.directory_id;
     record.voters->kraft_version_feature.max_supported_version = NODE_KRAFT_VERSION_MAX;
-    record.voters->endpoints_count = forced->listener_count;
-    record.voters->endpoints =
-        wire_new_array(&wire_msg_voters_record_voters_endpoints, &arena, forced->listener_count);
+    WIRE_ALLOC(record.voters->endpoints, voters_record_voters_endpoints, &arena,
+               forced->listener_count);
     for (int i = 0; i < forced->listener_count; i++) {
         record.voters->endpoints[i] = (struct wire_voters_record_voters_endpoints){
             slice_str(forced->listeners[i].name), slice_str(forced->listeners[i].host),

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer/consumer.h"
+#include "base/search.h"
 
 enum { NOBODY = -1 };
 
@@ -70,21 +71,8 @@ static int slot_cmp(const struct uniform *u, const struct slot *slot,
 
 static struct slot *find_slot(const struct uniform *u, const struct group_partition *p)
 {
-    size_t low = 0;
-    size_t high = u->slots_count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        int order = slot_cmp(u, &u->slots[middle], p);
-        if (order == 0) {
-            return &u->slots[middle];
-        }
-        if (order < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return NULL;
+    size_t at = BISECT(i, u->slots_count, slot_cmp(u, &u->slots[i], p) < 0);
+    return at < u->slots_count && slot_cmp(u, &u->slots[at], p) == 0 ? &u->slots[at] : NULL;
 }
 
 /* What a member had and still reads stays with it, for now. */

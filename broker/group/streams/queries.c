@@ -156,9 +156,7 @@ static void fill_topic(const struct wire_streams_topic_info *from, struct arena 
     to->name = arena_dup(arena, from->name);
     to->replication_factor =
         (int16_t)(from->replication_factor == 0 ? -1 : from->replication_factor);
-    to->configs = wire_new_array(&wire_msg_create_topics_request_topics_configs, arena,
-                                 from->topic_configs_count);
-    to->configs_count = from->topic_configs_count;
+    WIRE_ALLOC(to->configs, create_topics_request_topics_configs, arena, from->topic_configs_count);
     for (int32_t i = 0; i < from->topic_configs_count; i++) {
         to->configs[i].name = arena_dup(arena, from->topic_configs[i].key);
         to->configs[i].value = arena_dup(arena, from->topic_configs[i].value);

@@ -5,6 +5,7 @@
 
 #include "base/grow.h"
 #include "base/mem.h"
+#include "base/search.h"
 
 static int compare(const void *a, const void *b)
 {
@@ -25,17 +26,7 @@ void streams_tasks_add(struct streams_tasks *set, struct streams_task task)
 
 void streams_tasks_sort(struct streams_tasks *set)
 {
-    if (set->count < 2) {
-        return;
-    }
-    qsort(set->at, set->count, sizeof *set->at, compare);
-    size_t kept = 1;
-    for (size_t i = 1; i < set->count; i++) {
-        if (compare(&set->at[kept - 1], &set->at[i]) != 0) {
-            set->at[kept++] = set->at[i];
-        }
-    }
-    set->count = kept;
+    set->count = sort_unique(set->at, set->count, sizeof *set->at, compare);
 }
 
 void streams_tasks_free(struct streams_tasks *set)

@@ -40,9 +40,7 @@ enum err configs_describe(struct cli *cli, const char *about,
     wire_init(&wire_msg_describe_configs_request, &request);
     request.include_synonyms = question->with_synonyms;
     request.include_documentation = question->with_documentation;
-    request.resources =
-        wire_new_array(&wire_msg_describe_configs_request_resources, &cli->arena, question->count);
-    request.resources_count = question->count;
+    WIRE_ALLOC(request.resources, describe_configs_request_resources, &cli->arena, question->count);
     for (int32_t i = 0; i < question->count; i++) {
         request.resources[i].resource_type = question->resources[i].type;
         request.resources[i].resource_name = question->resources[i].name;

@@ -32,9 +32,8 @@ struct parts election_hold(struct cli *cli, const struct parts *wanted, bool is_
     request.election_type = is_unclean ? WIRE_ELECTION_UNCLEAN : WIRE_ELECTION_PREFERRED;
     request.topic_partitions_count = -1; /* all */
     if (wanted != NULL) {
-        request.topic_partitions_count = wanted->count;
-        request.topic_partitions = wire_new_array(&wire_msg_elect_leaders_request_topic_partitions,
-                                                  &cli->arena, wanted->count);
+        WIRE_ALLOC(request.topic_partitions, elect_leaders_request_topic_partitions, &cli->arena,
+                   wanted->count);
         for (int32_t i = 0; i < wanted->count; i++) {
             request.topic_partitions[i].topic = wanted->items[i].topic;
             request.topic_partitions[i].partitions = &wanted->items[i].partition;

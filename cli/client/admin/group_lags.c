@@ -105,9 +105,7 @@ static enum err fetch_offsets(struct cli *cli, const struct batch *batch)
 {
     struct wire_offset_fetch_request request;
     wire_init(&wire_msg_offset_fetch_request, &request);
-    request.groups =
-        wire_new_array(&wire_msg_offset_fetch_request_groups, &cli->arena, batch->count);
-    request.groups_count = batch->count;
+    WIRE_ALLOC(request.groups, offset_fetch_request_groups, &cli->arena, batch->count);
     for (int32_t i = 0; i < batch->count; i++) {
         request.groups[i].group_id = batch->names[i];
         request.groups[i].topics_count = -1; /* all */

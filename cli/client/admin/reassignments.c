@@ -94,9 +94,8 @@ void reassignments_alter(struct cli *cli, struct parts *parts, enum reassignment
     wire_init(&wire_msg_alter_partition_reassignments_request, &request);
     request.allow_replication_factor_change = size == REASSIGNMENTS_MAY_RESIZE;
     request.timeout_ms = client_request_timeout_ms(cli);
-    request.topics = wire_new_array(&wire_msg_alter_partition_reassignments_request_topics,
-                                    &cli->arena, parts->count);
-    request.topics_count = parts->count;
+    WIRE_ALLOC(request.topics, alter_partition_reassignments_request_topics, &cli->arena,
+               parts->count);
     for (int32_t i = 0; i < parts->count; i++) {
         const struct part *part = &parts->items[i];
         struct wire_alter_partition_reassignments_request_topics_partitions *partition = wire_new(

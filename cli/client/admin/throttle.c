@@ -6,6 +6,7 @@
 #include "base/grow.h"
 #include "cli/client/admin/reassignments.h"
 #include "metadata/settings/rows.h"
+#include "base/search.h"
 
 #define UNDO_LOG "craft.throttle.undo"
 
@@ -97,7 +98,7 @@ struct plan {
 static void plan_rates(struct plan *plan, int32_t broker)
 {
     struct cli *cli = plan->cli;
-    if (move_plan_contains(plan->brokers, plan->broker_count, broker)) {
+    if (ids_contain(plan->brokers, plan->broker_count, broker)) {
         return;
     }
     plan->brokers = GROW(&cli->arena, plan->brokers, plan->broker_count);
@@ -139,7 +140,7 @@ static void plan_list(struct plan *plan, const struct parts *moves, int32_t firs
             plan_rates(plan, id);
             if (settings_list_has(listed, pair)) {
                 buf_printf(&kept, "%s%s", kept.len == 0 ? "" : " ", pair);
-            } else if (side == 0 || !move_plan_contains(now->isr_nodes, now->isr_nodes_count, id)) {
+            } else if (side == 0 || !ids_contain(now->isr_nodes, now->isr_nodes_count, id)) {
                 buf_printf(&added, "%s%s", added.len == 0 ? "" : " ", pair);
             }
         }

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "metadata/record/cause.h"
+#include "base/search.h"
 
 enum { CREATE_VERSION = 3, CHANGE_VERSION = 2, DESCRIBE_VERSION = 3 };
 
@@ -30,15 +31,6 @@ static const char *principal(struct cli *cli, struct slice type, struct slice na
     return arena_printf(&cli->arena, "%.*s:%.*s", SLICE_ARG(type), SLICE_ARG(name));
 }
 
-static size_t count_texts(const char **texts)
-{
-    size_t count = 0;
-    while (texts[count] != NULL) {
-        count++;
-    }
-    return count;
-}
-
 static void split(const char *text, struct slice *type, struct slice *name)
 {
     metadata_principal_split(slice_str(text), type, name);
@@ -49,7 +41,7 @@ static void split(const char *text, struct slice *type, struct slice *name)
 struct token_info tokens_create(struct cli *cli, const struct token_wish *wish)
 {
     struct wire_create_delegation_token_request request;
-    size_t count = count_texts(wish->renewers);
+    size_t count = strings_count(wish->renewers);
     const char *renewers = "";
     wire_init(wire_request(WIRE_API_CREATE_DELEGATION_TOKEN), &request);
     request.max_lifetime_ms = wish->lifetime_ms;
@@ -105,7 +97,7 @@ read_token(struct cli *cli, const struct wire_describe_delegation_token_response
 struct token_info *tokens_list(struct cli *cli, const char **owners, size_t *count)
 {
     struct wire_describe_delegation_token_request request;
-    size_t owner_count = count_texts(owners);
+    size_t owner_count = strings_count(owners);
     wire_init(wire_request(WIRE_API_DESCRIBE_DELEGATION_TOKEN), &request);
     request.owners = ARENA_ARRAY(&cli->arena, owner_count + 1,
                                  struct wire_describe_delegation_token_request_owners);

@@ -32,9 +32,7 @@ enum err topics_read_pages(struct cli *cli, const struct slice *names, int32_t c
     struct wire_describe_topic_partitions_request request;
     struct wire_describe_topic_partitions_request_cursor cursor = {0};
     wire_init(&wire_msg_describe_topic_partitions_request, &request);
-    request.topics =
-        wire_new_array(&wire_msg_describe_topic_partitions_request_topics, &cli->arena, count);
-    request.topics_count = count;
+    WIRE_ALLOC(request.topics, describe_topic_partitions_request_topics, &cli->arena, count);
     for (int32_t i = 0; i < count; i++) {
         request.topics[i].name = names[i];
     }
@@ -141,9 +139,7 @@ enum err topics_read_assignment(struct slice text, struct arena *arena, struct p
 void topics_put_assignment(struct wire_create_topics_request_topics *topic,
                            const struct parts *brokers, struct arena *arena)
 {
-    topic->assignments =
-        wire_new_array(&wire_msg_create_topics_request_topics_assignments, arena, brokers->count);
-    topic->assignments_count = brokers->count;
+    WIRE_ALLOC(topic->assignments, create_topics_request_topics_assignments, arena, brokers->count);
     for (int32_t i = 0; i < brokers->count; i++) {
         topic->assignments[i].partition_index = i;
         topic->assignments[i].broker_ids = (int32_t *)brokers->items[i].replicas;

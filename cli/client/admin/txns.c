@@ -5,6 +5,7 @@
 
 #include "base/grow.h"
 #include "proto/kafka/mirror.h"
+#include "base/search.h"
 
 enum {
     LIST_VERSION = 0,
@@ -156,11 +157,8 @@ static void add(struct open_txns *list, const struct open_txn *txn, struct arena
 static bool has_replica(const struct wire_metadata_response_topics_partitions *partition,
                         int32_t broker)
 {
-    bool has = broker < 0;
-    for (int32_t i = 0; i < partition->replica_nodes_count; i++) {
-        has = has || partition->replica_nodes[i] == broker;
-    }
-    return has;
+    return broker < 0 ||
+           ids_contain(partition->replica_nodes, partition->replica_nodes_count, broker);
 }
 
 /* What is open in a partition and has not been written to for long. A mirrored transaction has its

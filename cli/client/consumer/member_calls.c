@@ -340,9 +340,7 @@ void member_send_commit(struct member *m)
         }
         struct wire_offset_commit_request_topics *topic = &request.topics[request.topics_count++];
         topic->name = p->topic;
-        topic->partitions =
-            wire_new_array(&wire_msg_offset_commit_request_topics_partitions, &arena, 1);
-        topic->partitions_count = 1;
+        WIRE_ALLOC(topic->partitions, offset_commit_request_topics_partitions, &arena, 1);
         topic->partitions->partition_index = p->partition;
         topic->partitions->committed_offset = position;
         topic->partitions->committed_metadata = slice_str("");

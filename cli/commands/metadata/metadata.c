@@ -2,6 +2,7 @@
 #include "cli/commands/metadata/metadata.h"
 
 #include "cli/frame/times.h"
+#include "base/text.h"
 
 struct history *metadata_open(struct cli *cli)
 {
@@ -66,9 +67,5 @@ void metadata_put_position_json(const struct metadata_image *image, struct buf *
 
 void metadata_put_ids(struct metadata_ids ids, struct buf *out)
 {
-    buf_put_str(out, "[");
-    for (size_t i = 0; i < ids.count; i++) {
-        buf_printf(out, "%s%" PRId32, i > 0 ? "," : "", ids.items[i]);
-    }
-    buf_put_str(out, "]");
+    text_put_ids(out, ids.items, ids.count);
 }

@@ -12,22 +12,19 @@
 #include "cli/commands/migrate/running.h"
 #include "daemon/settings/jvm_options.h"
 #include "store/store.h"
+#include "base/search.h"
 
 enum { CONTROLLERS_MS = 5000 }; /* for one that is being started or reset */
 
 static bool have_same_dirs(char *const *a, char *const *b)
 {
     size_t a_count = 0;
-    size_t b_count = 0;
     for (; a[a_count] != NULL; a_count++) {
         if (!metadata_names_contain((char **)b, a[a_count])) {
             return false;
         }
     }
-    while (b[b_count] != NULL) {
-        b_count++;
-    }
-    return a_count == b_count;
+    return a_count == strings_count(b);
 }
 
 /* The broker will register with its own credentials, which need not be this command's. */

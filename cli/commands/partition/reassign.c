@@ -1,6 +1,7 @@
 /* craft partition reassign plan: where replicas should move. */
 #include "base/text.h"
 #include "cli/client/admin/reassignments.h"
+#include "base/search.h"
 
 enum { REPLICAS_MAX = 1000 };
 
@@ -54,12 +55,9 @@ static void choose_brokers(struct cli *cli, struct move_plan *plan)
 
 static bool is_named(const struct cli *cli, struct slice topic)
 {
-    for (int i = 0; i < cli->args.word_count; i++) {
-        if (slice_eq_str(topic, cli->args.words[i])) {
-            return true;
-        }
-    }
-    return cli->args.word_count == 0;
+    return strings_contain((const char *const *)cli->args.words, (size_t)cli->args.word_count,
+                           topic) ||
+           cli->args.word_count == 0;
 }
 
 static void choose_partitions(struct cli *cli, struct move_plan *plan)

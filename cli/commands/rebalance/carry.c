@@ -8,6 +8,7 @@
 #include "cli/client/admin/election.h"
 #include "cli/client/admin/throttle.h"
 #include "cli/commands/rebalance/arrival.h"
+#include "base/search.h"
 
 enum { BATCH_USUAL = 20, PAUSE_MS_MIN = 50, PAUSE_MS_MAX = 1000 };
 
@@ -82,8 +83,8 @@ static bool is_on_its_way(const struct wire_list_partition_reassignments_respons
     }
     for (int32_t i = 0; i < move.replicas.count && same < part->replica_count; i++) {
         int32_t id = move.replicas.ids[i];
-        same += id == part->replicas[same] &&
-                !move_plan_contains(move.removing.ids, move.removing.count, id);
+        same +=
+            id == part->replicas[same] && !ids_contain(move.removing.ids, move.removing.count, id);
     }
     return same == part->replica_count &&
            move.replicas.count - move.removing.count == part->replica_count;

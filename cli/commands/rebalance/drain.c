@@ -6,6 +6,7 @@
 #include "cli/commands/rebalance/carry.h"
 #include "cli/commands/rebalance/drained.h"
 #include "cli/commands/rebalance/space.h"
+#include "base/search.h"
 
 enum { PAUSE_MS = 200 };
 
@@ -68,12 +69,12 @@ static void put_last(struct cli *cli, const struct wire_metadata_response_topics
 {
     int32_t *replicas = ARENA_ARRAY(&cli->arena, (size_t)now->replica_nodes_count + 1, int32_t);
     for (int32_t i = 0; i < from->target_count; i++) {
-        if (move_plan_contains(now->isr_nodes, now->isr_nodes_count, from->target[i])) {
+        if (ids_contain(now->isr_nodes, now->isr_nodes_count, from->target[i])) {
             replicas[part->replica_count++] = from->target[i];
         }
     }
     for (int32_t i = 0; i < now->replica_nodes_count; i++) {
-        if (!move_plan_contains(replicas, part->replica_count, now->replica_nodes[i])) {
+        if (!ids_contain(replicas, part->replica_count, now->replica_nodes[i])) {
             replicas[part->replica_count++] = now->replica_nodes[i];
         }
     }
@@ -186,9 +187,8 @@ static void begin(struct cli *cli, struct parts *moves, const struct survey *sur
     for (int32_t i = 0; i < survey->plan.partition_count; i++) {
         const struct move_partition *part = &survey->plan.partitions[i];
         const struct wire_metadata_response_topics_partitions *now = survey->now[i];
-        leaving +=
-            move_plan_contains(now->replica_nodes, now->replica_nodes_count, survey->drained) &&
-            !move_plan_contains(part->target, part->target_count, survey->drained);
+        leaving += ids_contain(now->replica_nodes, now->replica_nodes_count, survey->drained) &&
+                   !ids_contain(part->target, part->target_count, survey->drained);
     }
     reassignments_alter(cli, moves, REASSIGNMENTS_KEEP_SIZE_IF_ABLE);
     carry_complain(cli, moves, ERR_NONE);

@@ -6,6 +6,7 @@
 
 #include "cli/client/admin/configs.h"
 #include "cli/client/admin/reassignments.h"
+#include "base/search.h"
 
 #define SETTING "craft.drained.brokers"
 
@@ -46,7 +47,7 @@ bool drained_has_replicas(struct cli *cli, int32_t id)
     for (const struct wire_metadata_response_topics **at = cluster_topics(cli); *at != NULL; at++) {
         for (int32_t i = 0; i < (*at)->partitions_count; i++) {
             const struct wire_metadata_response_topics_partitions *p = &(*at)->partitions[i];
-            if (move_plan_contains(p->replica_nodes, p->replica_nodes_count, id)) {
+            if (ids_contain(p->replica_nodes, p->replica_nodes_count, id)) {
                 return true;
             }
         }
@@ -57,7 +58,7 @@ bool drained_has_replicas(struct cli *cli, int32_t id)
 static bool is_target(const struct parts *moves, int32_t id)
 {
     for (int32_t i = 0; i < moves->count; i++) {
-        if (move_plan_contains(moves->items[i].replicas, moves->items[i].replica_count, id)) {
+        if (ids_contain(moves->items[i].replicas, moves->items[i].replica_count, id)) {
             return true;
         }
     }
@@ -98,7 +99,7 @@ static bool was_losing(const struct wire_list_partition_reassignments_response *
         struct reassignment_move move;
         if (part->error == ERR_NONE &&
             reassignments_find(running, part->topic, part->partition, &move) &&
-            move_plan_contains(move.removing.ids, move.removing.count, id)) {
+            ids_contain(move.removing.ids, move.removing.count, id)) {
             return true;
         }
     }

@@ -6,6 +6,7 @@
 #include "cli/client/admin/configs.h"
 #include "cli/frame/hints.h"
 #include "metadata/disk_limits.h"
+#include "base/search.h"
 
 /* Doctor fails one point later, which is the margin for indexes and for the records that arrive
  * meanwhile. */
@@ -96,7 +97,7 @@ static int64_t mark_if_full(struct survey *survey, const struct log_dir *dir, in
         for (int32_t k = 0; part != NULL && k < min_i64(part->replica_count, 32); k++) {
             part->on_full_disk |= (uint32_t)(part->replicas[k] == id) << k;
         }
-        if (part == NULL || !move_plan_contains(part->replicas, part->replica_count, id)) {
+        if (part == NULL || !ids_contain(part->replicas, part->replica_count, id)) {
             excess -= log->size; /* it is leaving already */
         }
     }
@@ -110,7 +111,7 @@ static int64_t pending_bytes(const struct survey *survey, const struct log_dirs 
     for (int32_t i = 0; i < survey->moving.count; i++) {
         const struct part *move = &survey->moving.items[i];
         const struct move_partition *part = find(&survey->plan, move->topic, move->partition);
-        if (part != NULL && move_plan_contains(part->replicas, part->replica_count, dirs->broker)) {
+        if (part != NULL && ids_contain(part->replicas, part->replica_count, dirs->broker)) {
             bytes += part->bytes - max_i64(log_dirs_replica_size(dirs, move), 0);
         }
     }
@@ -164,8 +165,8 @@ static struct flow flow_of(const struct move_plan *plan, int32_t id)
     struct flow flow = {.arriving = -1};
     for (int32_t i = 0; i < plan->partition_count; i++) {
         const struct move_partition *part = &plan->partitions[i];
-        bool had = move_plan_contains(part->replicas, part->replica_count, id);
-        bool has = move_plan_contains(part->target, part->target_count, id);
+        bool had = ids_contain(part->replicas, part->replica_count, id);
+        bool has = ids_contain(part->target, part->target_count, id);
         flow.largest = max_i64(flow.largest, part->bytes);
         if (has && !had) {
             flow.arriving = max_i64(flow.arriving, 0) + part->bytes;
@@ -282,7 +283,7 @@ static int32_t count_in_rack(const struct move_plan *plan, const struct move_par
 {
     int32_t count = 0;
     for (int32_t i = 0; i < plan->broker_count; i++) {
-        count += move_plan_contains(part->target, part->target_count, plan->brokers[i].id) &&
+        count += ids_contain(part->target, part->target_count, plan->brokers[i].id) &&
                  slice_eq(plan->brokers[i].rack, rack);
     }
     return count;
@@ -295,8 +296,8 @@ static bool misses_a_rack(const struct move_plan *plan, const struct move_partit
     bool shares = false;
     for (int32_t i = 0; i < open && !shares; i++) {
         const struct move_broker *broker = &plan->brokers[i];
-        shares = move_plan_contains(part->target, part->target_count, broker->id) &&
-                 !move_plan_contains(part->replicas, part->replica_count, broker->id) &&
+        shares = ids_contain(part->target, part->target_count, broker->id) &&
+                 !ids_contain(part->replicas, part->replica_count, broker->id) &&
                  count_in_rack(plan, part, broker->rack) > 1;
     }
     for (int32_t i = 0; i < open && shares; i++) {

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cli/commands/rebalance/drained.h"
 #include "cli/commands/rebalance/space.h"
+#include "base/search.h"
 
 /* ---- brokers ---- */
 
@@ -20,9 +21,8 @@ static const struct wire_describe_cluster_response *ask_brokers(struct cli *cli)
     cluster_ask_brokers(cli);
     struct wire_describe_cluster_response *live =
         ARENA_NEW(&cli->arena, struct wire_describe_cluster_response);
-    live->brokers_count = cli->metadata->brokers_count;
-    live->brokers = wire_new_array(&wire_msg_describe_cluster_response_brokers, &cli->arena,
-                                   live->brokers_count);
+    WIRE_ALLOC(live->brokers, describe_cluster_response_brokers, &cli->arena,
+               cli->metadata->brokers_count);
     for (int32_t i = 0; i < live->brokers_count; i++) {
         live->brokers[i].broker_id = cli->metadata->brokers[i].node_id;
         live->brokers[i].rack = cli->metadata->brokers[i].rack;
@@ -107,7 +107,7 @@ static void add_brokers(struct cli *cli, const struct survey_choice *choice,
         for (int32_t i = 0; i < response->brokers_count; i++) {
             const struct wire_describe_cluster_response_brokers *broker = &response->brokers[i];
             bool is_chosen =
-                choice->brokers == NULL || move_plan_contains(chosen, count, broker->broker_id);
+                choice->brokers == NULL || ids_contain(chosen, count, broker->broker_id);
             bool is_closed = broker->is_fenced || !is_chosen ||
                              takes_none(cli, choice, drained_find(marks, broker->broker_id));
             if (broker->broker_id != choice->drained && is_closed == (closed == 1)) {
@@ -144,7 +144,7 @@ static void end_move(struct cli *cli,
     int32_t *replicas = ARENA_ARRAY(&cli->arena, (size_t)move.replicas.count + 1, int32_t);
     part->replica_count = 0;
     for (int32_t i = 0; i < move.replicas.count; i++) {
-        if (!move_plan_contains(move.removing.ids, move.removing.count, move.replicas.ids[i])) {
+        if (!ids_contain(move.removing.ids, move.removing.count, move.replicas.ids[i])) {
             replicas[part->replica_count++] = move.replicas.ids[i];
         }
     }
@@ -174,7 +174,7 @@ static void name_absent(struct cli *cli, const struct wire_describe_cluster_resp
     for (int32_t i = 0; i < plan->partition_count; i++) {
         for (int32_t k = 0; k < plan->partitions[i].replica_count; k++) {
             int32_t id = plan->partitions[i].replicas[k];
-            if (!is_serving(brokers, id) && !move_plan_contains(named, count, id)) {
+            if (!is_serving(brokers, id) && !ids_contain(named, count, id)) {
                 named = GROW(&cli->arena, named, count);
                 named[count++] = id;
                 cli_say(cli,
@@ -191,7 +191,7 @@ static void limit_to_drain(struct survey *survey)
 {
     for (int32_t i = 0; i < survey->plan.partition_count; i++) {
         struct move_partition *part = &survey->plan.partitions[i];
-        part->is_fixed = !move_plan_contains(part->replicas, part->replica_count, survey->drained);
+        part->is_fixed = !ids_contain(part->replicas, part->replica_count, survey->drained);
     }
     survey->plan.only_needed = true;
 }
@@ -281,7 +281,7 @@ bool survey_needs_election(const struct survey *survey, int32_t partition)
     const struct wire_metadata_response_topics_partitions *now = survey->now[partition];
     return !part->is_fixed && part->target_count > 0 && now->leader_id >= 0 &&
            now->leader_id != part->target[0] &&
-           move_plan_contains(now->isr_nodes, now->isr_nodes_count, part->target[0]);
+           ids_contain(now->isr_nodes, now->isr_nodes_count, part->target[0]);
 }
 
 struct parts survey_moves(struct cli *cli, const struct survey *survey)

@@ -6,6 +6,7 @@
 #include "daemon/daemon.h"
 #include "daemon/format/format_state.h"
 #include "daemon/http/pages.h"
+#include "base/search.h"
 
 #define JOIN "--no-initial-controllers"
 #define VOTERS "controller.quorum.voters"
@@ -59,10 +60,7 @@ static void use_bootstrap_servers(struct cli *cli, struct run_plan *plan, struct
 
 static void add_format_arg(struct cli *cli, struct run_plan *plan, const char *option)
 {
-    size_t count = 0;
-    while (plan->format_args[count] != NULL) {
-        count++;
-    }
+    size_t count = strings_count(plan->format_args);
     char **args = ARENA_ARRAY(&cli->arena, count + 2, char *);
     args[0] = arena_str(&cli->arena, slice_str(option));
     for (size_t from = 0, to = 1; from < count; from++) {

@@ -5,6 +5,7 @@
 #include "cli/kafka/dump_log/tool.h"
 #include "cli/logfiles/segment.h"
 #include "proto/kafka/legacy.h"
+#include "base/search.h"
 
 enum { INDEX_BYTES_MAX = 1 << 30, RECORDS_BYTES_MAX = 1 << 30 };
 
@@ -170,16 +171,7 @@ static void check_time_index(struct index *index)
  * it. */
 static uint64_t find_position(const struct index *offsets, int64_t offset)
 {
-    size_t low = 0; /* of the first entry that is behind it */
-    size_t high = offsets->count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (offset_at(offsets, middle) <= offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    size_t low = BISECT(i, offsets->count, offset_at(offsets, i) <= offset);
     return low == 0 ? 0 : load_u32(offsets->bytes.data + (low - 1) * ENTRY_OFFSET_BYTES + 4);
 }
 

@@ -11,6 +11,7 @@
 #include "metadata/metadata.h"
 #include "metadata/record/format.h"
 #include "store/store.h"
+#include "base/search.h"
 
 static const struct settings *read_settings(struct cli *cli)
 {
@@ -120,10 +121,7 @@ static void format(struct cli *cli)
         options.quorum = DAEMON_FORMAT_STATIC;
     }
     const char **dirs = daemon_format_dirs(settings, &cli->arena);
-    size_t count = 0;
-    while (dirs[count] != NULL) {
-        count++;
-    }
+    size_t count = strings_count(dirs);
     const bool *is_empty = find_empty(cli, dirs, count);
     if (daemon_format(&options, &cli->why) != ERR_NONE) {
         cli_fail_why(cli);

@@ -85,9 +85,7 @@ void daemon_loggers_describe(const struct log *log, int32_t node_id, struct aren
         result->error_message = e == ERR_NONE ? SLICE_NULL : arena_dup(arena, buf_slice(&why));
         buf_fini(&why);
         if (e == ERR_NONE) {
-            result->configs =
-                wire_new_array(&wire_msg_describe_configs_response_results_configs, arena, 1);
-            result->configs_count = 1;
+            WIRE_ALLOC(result->configs, describe_configs_response_results_configs, arena, 1);
             result->configs->name = slice_str(root);
             result->configs->value = slice_str(levels[log->level]);
             result->configs->config_source = SOURCE_DYNAMIC_BROKER_LOGGER;

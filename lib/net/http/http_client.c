@@ -9,6 +9,7 @@
 #include "net/http/libcurl.h"
 #include "security/sasl/issuer_tls.h"
 #include "security/tls/context.h"
+#include "base/text.h"
 
 enum {
     HEADERS_BYTES_MAX = 1 << 20,
@@ -41,11 +42,6 @@ struct transfer {
 
 #define SET(option, value) (void)t->curl.easy_setopt(t->easy, CURLOPT_##option, value)
 
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncasecmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* ---- the connection ---- */
 
 static bool checks_host(const struct transfer *t)
@@ -70,7 +66,7 @@ static CURLcode on_tls_context(CURL *easy, void *context, void *arg)
 {
     (void)easy;
     struct transfer *t = arg;
-    bool may_be_proxy = t->proxy != NULL && starts_with(t->proxy, "https://");
+    bool may_be_proxy = t->proxy != NULL && text_begins_any_case(t->proxy, "https://");
     if (checks_host(t) && !may_be_proxy) {
         expect_address(t->from.url, context);
     }
@@ -85,7 +81,7 @@ static bool set_tls(struct transfer *t)
     char ours[32];
     snprintf(ours, sizeof ours, "OpenSSL/%d.", OPENSSL_VERSION_MAJOR);
     const char *theirs = t->curl.version_info(CURLVERSION_NOW)->ssl_version;
-    if (theirs == NULL || !starts_with(theirs, ours)) {
+    if (theirs == NULL || !text_begins_any_case(theirs, ours)) {
         buf_printf(&t->problem, "HTTPS needs a libcurl that uses %sx, as craft does", ours);
         return false;
     }
@@ -109,15 +105,15 @@ static void set_proxy(struct transfer *t, bool is_tls)
     proxy = proxy != NULL ? proxy : getenv(is_tls ? "HTTPS_PROXY" : "HTTP_PROXY");
     t->proxy = t->is_direct || proxy == NULL || *proxy == '\0' ? NULL : proxy;
     SET(PROXY, t->proxy == NULL ? "" : t->proxy);
-    if (t->proxy != NULL && !starts_with(t->proxy, "https://")) {
+    if (t->proxy != NULL && !text_begins_any_case(t->proxy, "https://")) {
         SET(PROXYPORT, 80L);
     }
 }
 
 static bool set_connection(struct transfer *t)
 {
-    bool is_tls = starts_with(t->from.url, "https://");
-    if (!is_tls && !starts_with(t->from.url, "http://")) {
+    bool is_tls = text_begins_any_case(t->from.url, "https://");
+    if (!is_tls && !text_begins_any_case(t->from.url, "http://")) {
         buf_put_str(&t->problem, "it does not begin with http:// or https://");
         return false;
     }
@@ -184,7 +180,8 @@ static enum err check_status(struct transfer *t)
         buf_put_str(&t->problem, "its redirect is not followed");
         return ERR_IO;
     }
-    if (starts_with(t->from.url, "https://") && !starts_with(location, "https://")) {
+    if (text_begins_any_case(t->from.url, "https://") &&
+        !text_begins_any_case(location, "https://")) {
         buf_put_str(&t->problem, "its redirect from https to http is not followed");
         return ERR_IO;
     }

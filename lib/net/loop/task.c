@@ -48,7 +48,7 @@ bool task_list_run(struct task_list *list, struct task_list *spare)
     return true;
 }
 
-static void nothing(void *arg)
+void task_nothing(void *arg)
 {
     (void)arg;
 }
@@ -57,7 +57,7 @@ void task_list_forget(struct task_list *list, net_fn *fn, void *arg)
 {
     for (size_t i = 0; i < list->len; i++) {
         if (list->tasks[i].fn == fn && list->tasks[i].arg == arg) {
-            list->tasks[i].fn = nothing;
+            list->tasks[i].fn = task_nothing;
         }
     }
 }

@@ -72,4 +72,6 @@ bool mailbox_run_next(struct mailbox *box);
 /* Runs the duties and drops the other tasks. */
 void mailbox_run_duties(struct mailbox *box);
 
+void task_nothing(void *arg);
+
 #endif

@@ -1,14 +1,13 @@
 /* See call.h. */
 #include "objects/s3/call.h"
 
+#include "base/search.h"
+
 #include <strings.h>
 
 void s3_call_add_header(struct s3_call *call, const char *header)
 {
-    size_t count = 0;
-    while (call->headers[count] != NULL) {
-        count++;
-    }
+    size_t count = strings_count(call->headers);
     ASSERT(count < S3_HEADERS_MAX);
     call->headers[count] = header;
 }

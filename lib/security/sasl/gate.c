@@ -69,7 +69,7 @@ enum sasl_way sasl_gate_way(struct sasl_gate *gate, int16_t api_key, bool suppor
 
 /* ---- the mechanism ---- */
 
-static bool is_offered(const struct sasl_rules *rules, enum sasl_mechanism mechanism)
+bool sasl_rules_offer(const struct sasl_rules *rules, enum sasl_mechanism mechanism)
 {
     for (int i = 0; i < rules->count; i++) {
         if (rules->mechanisms[i] == mechanism) {
@@ -83,7 +83,7 @@ enum err sasl_gate_handshake(struct sasl_gate *gate, int16_t version, struct sli
                              const uint8_t random[SASL_RANDOM_BYTES])
 {
     enum sasl_mechanism wanted;
-    if (!sasl_mechanism_parse(mechanism, &wanted) || !is_offered(gate->rules, wanted)) {
+    if (!sasl_mechanism_parse(mechanism, &wanted) || !sasl_rules_offer(gate->rules, wanted)) {
         gate->state = GATE_SHUT;
         return ERR_UNSUPPORTED_SASL_MECHANISM;
     }

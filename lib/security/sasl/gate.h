@@ -47,6 +47,8 @@ struct sasl_rules {
     int64_t reauth_ms[SASL_MECHANISMS]; /* by mechanism: a login is good for so long; 0: for ever */
 };
 
+bool sasl_rules_offer(const struct sasl_rules *rules, enum sasl_mechanism mechanism);
+
 enum sasl_gate_state {
     GATE_START,
     GATE_ASKED,    /* ApiVersions has been answered */

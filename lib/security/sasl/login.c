@@ -24,14 +24,9 @@ struct sasl_login *sasl_login_dup(const struct sasl_login *login)
     return copy;
 }
 
-static bool same_text(const char *a, const char *b)
-{
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 static bool same_list(char *const *a, char *const *b)
 {
-    for (; a != NULL && b != NULL && same_text(*a, *b); a++, b++) {
+    for (; a != NULL && b != NULL && text_is_same(*a, *b); a++, b++) {
         if (*a == NULL) {
             return true;
         }
@@ -42,11 +37,11 @@ static bool same_list(char *const *a, char *const *b)
 bool sasl_login_equal(const struct sasl_login *a, const struct sasl_login *b)
 {
     return a->mechanism == b->mechanism && a->token_auth == b->token_auth &&
-           same_text(a->user, b->user) && same_text(a->password, b->password) &&
-           same_text(a->endpoint, b->endpoint) && same_text(a->scope, b->scope) &&
-           same_text(a->extensions, b->extensions) && same_list(a->issuer_tls, b->issuer_tls) &&
-           same_text(a->service, b->service) && same_text(a->keytab, b->keytab) &&
-           same_text(a->cache, b->cache);
+           text_is_same(a->user, b->user) && text_is_same(a->password, b->password) &&
+           text_is_same(a->endpoint, b->endpoint) && text_is_same(a->scope, b->scope) &&
+           text_is_same(a->extensions, b->extensions) && same_list(a->issuer_tls, b->issuer_tls) &&
+           text_is_same(a->service, b->service) && text_is_same(a->keytab, b->keytab) &&
+           text_is_same(a->cache, b->cache);
 }
 
 void sasl_login_free(struct sasl_login *login)

@@ -1,6 +1,8 @@
 /* See filter.h. */
 #include "store/clean/filter.h"
 
+#include "base/search.h"
+
 /* A batch that unfolds to more cannot have been accepted. */
 enum { UNFOLDED_BYTES_MAX = 128 << 20 };
 
@@ -138,16 +140,7 @@ static enum err judge_marker(const struct clean_filter *filter, const struct wir
 
 static const struct clean_producer *find_producer(const struct clean_filter *filter, int64_t id)
 {
-    size_t low = 0;
-    size_t high = filter->producers_count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (filter->producers[middle].id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    size_t low = BISECT(i, filter->producers_count, filter->producers[i].id < id);
     bool found = low < filter->producers_count && filter->producers[low].id == id;
     return found ? &filter->producers[low] : NULL;
 }

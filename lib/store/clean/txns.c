@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/search.h"
 
 static int compare(const void *a, const void *b)
 {
@@ -34,19 +35,11 @@ void clean_txns_fini(struct clean_txns *txns)
 static const struct store_aborted_txn *find(const struct clean_txns *txns, int64_t producer_id,
                                             int64_t offset)
 {
-    size_t low = 0;
-    size_t high = txns->aborted_count;
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        const struct store_aborted_txn *txn = &txns->aborted[middle];
-        if (txn->producer_id < producer_id ||
-            (txn->producer_id == producer_id && txn->first_offset <= offset)) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    const struct store_aborted_txn *txn = low == 0 ? NULL : &txns->aborted[low - 1];
+    const struct store_aborted_txn *all = txns->aborted;
+    size_t low = BISECT(i, txns->aborted_count,
+                        all[i].producer_id < producer_id ||
+                            (all[i].producer_id == producer_id && all[i].first_offset <= offset));
+    const struct store_aborted_txn *txn = low == 0 ? NULL : &all[low - 1];
     return txn != NULL && txn->producer_id == producer_id && txn->last_offset >= offset ? txn
                                                                                         : NULL;
 }

@@ -115,22 +115,11 @@ bool store_checkpoint_lacks_crc(const struct store_fs *fs, const char *path)
     return lacks;
 }
 
-/* By hand, as a broker adds a line for each of its partitions every few seconds, on its loop:
- * buf_printf() would hold up clients for 30 ms where there are 100,000. */
 static void put_number(struct buf *out, int64_t number)
 {
-    char text[24];
-    size_t at = sizeof text;
-    uint64_t rest = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
-    do {
-        text[--at] = (char)('0' + rest % 10);
-        rest /= 10;
-    } while (rest > 0);
-    if (number < 0) {
-        text[--at] = '-';
-    }
-    text[--at] = ' ';
-    buf_put(out, text + at, sizeof text - at);
+    buf_put_u8(out, ' ');
+    uint8_t *end = text_write_i64(buf_room(out, TEXT_I64_BYTES_MAX), number);
+    out->len = (size_t)(end - out->data);
 }
 
 void store_checkpoint_add(struct store_checkpoint *c, struct slice topic, int32_t partition,

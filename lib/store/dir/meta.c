@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "store/fs/files_private.h"
 #include "store/dir/text.h"
+#include "base/search.h"
 
 /* Apache Kafka and our older releases know no such version, and so refuse the directory. Both quote
  * the value. Java takes the last line of a key. */
@@ -107,12 +108,7 @@ static bool is_known(struct slice key)
 {
     static const char *const known[] = {"version", "node.id", "broker.id", "cluster.id",
                                         "directory.id"};
-    for (size_t i = 0; i < ARRAY_LEN(known); i++) {
-        if (slice_eq_str(key, known[i])) {
-            return true;
-        }
-    }
-    return false;
+    return strings_contain(known, ARRAY_LEN(known), key);
 }
 
 static enum err read_properties(struct slice content, struct store_meta *out, struct buf *other,

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "store/dir/snapshot.h"
 #include "store/log/view.h"
+#include "base/search.h"
 
 enum {
     ENTRY_BYTES = 34,
@@ -132,17 +133,7 @@ static int64_t last_marker(const struct txn_index *x)
 /* The first block with a marker at or behind `offset`, or block_count(). */
 static uint32_t find_block(const struct txn_index *x, int64_t offset)
 {
-    uint32_t low = 0;
-    uint32_t high = block_count(x);
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (x->blocks[middle].last_marker < offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, block_count(x), x->blocks[i].last_marker < offset);
 }
 
 static void summarize(struct txn_index *x, const struct store_aborted_txn *txn)

@@ -2,6 +2,7 @@
 #include "store/segment/index.h"
 
 #include "base/mem.h"
+#include "base/search.h"
 
 /* A page of entries that a search reads at once. */
 enum { PAGE_BYTES = 4096 };
@@ -111,17 +112,7 @@ enum err index_get(struct index *x, uint32_t i, uint8_t *entry)
 static uint32_t count_up_to(const struct index *x, const uint8_t *entries, uint32_t count,
                             int64_t key)
 {
-    uint32_t low = 0;
-    uint32_t high = count;
-    while (low < high) {
-        uint32_t mid = (low + high) / 2;
-        if (entry_key(x, entries + (size_t)mid * x->entry_size) <= key) {
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
-    return low;
+    return BISECT(i, count, entry_key(x, entries + (size_t)i * x->entry_size) <= key);
 }
 
 /* Narrows `[*low, *high)`, in which the number of entries ≤ `key` lies, with one page at `from`. */

@@ -3,24 +3,16 @@
 
 #include "base/mem.h"
 #include "store/segment/again.h"
+#include "base/search.h"
 
 uint32_t log_segment_floor(const struct store_log *log, int64_t offset)
 {
     /* Most ask for the active one. */
-    uint32_t low = 0;
     uint32_t high = log->segment_count - 1;
     if (log->segments[high].base <= offset) {
         return high;
     }
-    while (low < high) {
-        uint32_t mid = (low + high + 1) / 2;
-        if (log->segments[mid].base <= offset) {
-            low = mid;
-        } else {
-            high = mid - 1;
-        }
-    }
-    return low;
+    return BISECT(i, high, log->segments[i + 1].base <= offset);
 }
 
 void segments_free(struct store_log *log)

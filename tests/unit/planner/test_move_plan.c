@@ -3,6 +3,7 @@
 
 #include "base/prng.h"
 #include "tests/unit/unit.h"
+#include "base/search.h"
 
 enum { BROKERS_MAX = 12, PARTITIONS_MAX = 60, REPLICAS_MAX = 4 };
 
@@ -318,8 +319,8 @@ static int64_t gain_of(const struct move_plan *plan, int32_t id)
     int64_t bytes = 0;
     for (int32_t i = 0; i < plan->partition_count; i++) {
         const struct move_partition *part = &plan->partitions[i];
-        bool had = move_plan_contains(part->replicas, part->replica_count, id);
-        bool has = move_plan_contains(part->target, part->target_count, id);
+        bool had = ids_contain(part->replicas, part->replica_count, id);
+        bool has = ids_contain(part->target, part->target_count, id);
         bytes += has && !had ? part->bytes : 0;
         bytes -= had && !has && !plan->frees_no_space ? part->bytes : 0;
     }

@@ -5,6 +5,7 @@
 #include "base/prng.h"
 #include "planner/plan.h"
 #include "tests/unit/unit.h"
+#include "base/search.h"
 
 enum { BROKERS_MAX = 8, SETS = 1 << BROKERS_MAX, TOPICS_MAX = 130, SEEDS = 100, ALL = -1 };
 enum count { REPLICAS, LEADERS };
@@ -66,7 +67,7 @@ static void add_topic(struct fixture *f, int32_t partitions, int32_t factor, int
     struct slice name = slice_str(arena_printf(&f->arena, "t%d", f->topic_count));
     for (int32_t i = 0; i < partitions; i++) {
         int32_t *ids = ARENA_ARRAY(&f->arena, BROKERS_MAX, int32_t);
-        for (int32_t k = 0; k < factor; k += !move_plan_contains(ids, k, ids[k])) {
+        for (int32_t k = 0; k < factor; k += !ids_contain(ids, k, ids[k])) {
             ids[k] = draw(f, 0, brokers - 1);
         }
         struct move_partition part = {.topic = name,
@@ -119,10 +120,9 @@ static struct cost apply(struct fixture *f)
         EXPECT(f, move_plan_changes(part) == (part->reasons != 0));
         for (int32_t k = 0; k < part->target_count; k++) {
             int32_t id = part->target[k];
-            EXPECT(f, id < f->plan.broker_count && !move_plan_contains(part->target, k, id));
-            EXPECT(f, !has(f->full, id) ||
-                          move_plan_contains(part->replicas, part->replica_count, id));
-            bool stays = move_plan_contains(part->target, part->target_count, part->replicas[k]);
+            EXPECT(f, id < f->plan.broker_count && !ids_contain(part->target, k, id));
+            EXPECT(f, !has(f->full, id) || ids_contain(part->replicas, part->replica_count, id));
+            bool stays = ids_contain(part->target, part->target_count, part->replicas[k]);
             f->spaces[id].free_bytes -= part->bytes;
             f->spaces[part->replicas[k]].free_bytes +=
                 f->plan.frees_no_space && !stays ? 0 : part->bytes;
