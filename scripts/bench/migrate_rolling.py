@@ -25,7 +25,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, os.path.join(ROOT, "tests/clients"))
 from ends import finish
 from migrate_pause import ALL, TOPICS, create_topics
-from namespaces import Machine
+from harness.machine import Machine  # isort: skip
 from nodes import enter_world_with, run
 from on_zookeeper import CHROOT
 from rolling_site import RollingSite

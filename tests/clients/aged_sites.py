@@ -15,7 +15,7 @@ from rolling_released import EARLY_IN_PATH, PROGRAMS
 from rolling_site import BALANCE, RollingSite
 from secured_sites import TlsSite
 
-from namespaces import KafkaUnit, Machine, Unit  # isort: skip (kafka_site.py finds it)
+from harness.machine import KafkaUnit, Machine, Unit  # isort: skip
 from released.builds import bin_of  # isort: skip
 
 # The last release whose compaction left __transaction_state unreadable for Apache Kafka.

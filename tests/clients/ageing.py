@@ -16,7 +16,7 @@ from aged_sites import DISKS, Way, craft_file, edit
 
 from batches import AT_CRC, AT_RECORDS  # isort: skip (aged_client.py finds it)
 from lib import wait_for  # isort: skip
-from namespaces import Machine, kill  # isort: skip
+from harness.machine import Machine, kill  # isort: skip
 
 # Nothing is written there after the upgrade, so it goes back as the old release compacted it.
 QUIET = STATES, 1

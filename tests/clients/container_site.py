@@ -1,7 +1,8 @@
 """Stand-ins for `docker compose` and `kubectl`, enough for the files of packaging/migrate.
 
-A service or pod is a machine of namespaces.py, whose /var/lib/kafka/data is its volume. An image
-is a program: `craft run`, or Apache Kafka with the file that Confluent's image would write."""
+A service or pod is a machine of harness/machine.py, whose /var/lib/kafka/data is its volume. An
+image is a program: `craft run`, or Apache Kafka with the file that Confluent's image would
+write."""
 from __future__ import annotations
 
 import os
@@ -19,7 +20,7 @@ from kafka_site import LEAN_JVM, SERVER, Site, properties
 from nodes import TOOL
 
 from lib import BIN, DIR, ROOT, check_output, wait_for  # isort: skip (kafka_site.py finds it)
-from namespaces import Machine, Unit  # isort: skip
+from harness.machine import Machine, Unit  # isort: skip
 
 VOLUME = "/var/lib/kafka/data"
 RELEASES = {"confluentinc/cp-kafka:7.9.1": "3.9.1", "confluentinc/cp-kafka:6.2.15": "2.8.2"}

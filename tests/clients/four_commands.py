@@ -14,7 +14,7 @@ from kafka_site import OVERRIDE, Site
 
 from lib import ROOT  # isort: skip (kafka_site.py finds it)
 from migration import AT_ONCE, blocks_of  # isort: skip
-from namespaces import Machine  # isort: skip
+from harness.machine import Machine  # isort: skip
 
 T = TypeVar("T")
 STEP = re.compile(r"^ *\d+\.\d s  (\w+): ")

@@ -25,7 +25,7 @@ from issuer import make_keys
 from kafka_settings import listed
 from kafka_site import LEAN_JVM
 from lib import DIR
-from namespaces import enter_world
+from harness.machine import enter_world  # isort: skip
 from old_site import write
 from run import Unavailable, java  # type: ignore[attr-defined]  # mypy reads tests/run.py
 from secured import PROGRAMS

@@ -37,7 +37,7 @@ from stages import Stages
 
 from lib import Node, create_topic, produce_all, read_all, wait_for  # isort: skip
 from load import Load  # isort: skip
-from namespaces import Machine, kill  # isort: skip
+from harness.machine import Machine, kill  # isort: skip
 from old_site import write  # isort: skip
 from zookeeper import read_all as count_records  # isort: skip
 

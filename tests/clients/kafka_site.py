@@ -1,5 +1,5 @@
-"""A site on ZooKeeper: three machines (namespaces.py), each with a broker of Apache Kafka and with
-craft installed as its packages do. The helpers of lib.py, load.py and past.py work with it."""
+"""A site on ZooKeeper: three machines (harness/machine.py), each with a broker of Apache Kafka and
+with craft installed as its packages do. The helpers of lib.py, load.py and past.py work with it."""
 from __future__ import annotations
 
 import contextlib
@@ -17,7 +17,7 @@ from nodes import TOOL
 from on_zookeeper import CHROOT, authorizer_of
 
 from lib import (BIN, DIR, check_output, wait_for, wait_until_agreed)
-from namespaces import KafkaUnit, Machine, Unit  # isort: skip
+from harness.machine import KafkaUnit, Machine, Unit  # isort: skip
 from old_site import DIGEST_MODULE, STORE_PASSWORD, make_stores, write  # isort: skip
 from zookeeper import JAR_DIR, JARS  # isort: skip
 

@@ -3,7 +3,7 @@
 
     tests/clients/migrate_demo.py [RELEASE]
 
-The site lives in namespaces (namespaces.py), so it ends with this process.
+The site lives in namespaces (harness/machine.py), so it ends with this process.
 """
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from on_zookeeper import CHROOT
 
 from lib import read_all, scope  # isort: skip (kafka_site.py finds it)
 from load import Load  # isort: skip
-from namespaces import Machine, enter_world  # isort: skip
+from harness.machine import Machine, enter_world  # isort: skip
 
 RELEASE = "3.9.1"
 RATE = 50  # records a second

@@ -28,7 +28,7 @@ from nodes import enter_world_with, run
 from stages import Stages
 
 from lib import wait_for  # isort: skip (ends.py finds it)
-from namespaces import Machine  # isort: skip
+from harness.machine import Machine  # isort: skip
 
 RELEASE = "3.9.1"
 STEPS = ("check", "ready", "stop", "start", "copy", "commit", "serve")

@@ -17,7 +17,7 @@ import ends  # noqa: F401  finds lib
 
 from lib import (BIN, DIR, KAFKA_TOOL, SKIPPED, Node, end_nodes, free_port_base, scope, settings_of,
                  wait_for, wait_until_agreed)
-from namespaces import enter_world  # isort: skip
+from harness.machine import enter_world  # isort: skip
 
 TOOL = KAFKA_TOOL
 CLUSTER_ID = "bWFkZUJ5S2Fma2FDcmFmdA"

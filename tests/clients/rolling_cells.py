@@ -18,7 +18,7 @@ from rolling_site import AUTO_BALANCE, RollingSite
 from batches import batch  # isort: skip (kafka_site.py finds it)
 from lib import Error, read_all, unique, wait_for  # isort: skip
 from harness.barrier import high_watermark  # isort: skip
-from namespaces import Machine, Unit, kill  # isort: skip
+from harness.machine import Machine, Unit, kill  # isort: skip
 from wire import Connection  # isort: skip
 
 ALONE = "alone"

@@ -16,7 +16,7 @@ from on_zookeeper import CHROOT
 from rolling_site import BALANCE, RollingSite
 
 from lib import create_topic, produce_all, read_all, wait_for  # isort: skip (ends.py finds it)
-from namespaces import Machine  # isort: skip
+from harness.machine import Machine  # isort: skip
 
 RELEASE = "2.1.1"
 TOPIC = "orders"

@@ -27,7 +27,7 @@ from rolling_site import PAGE, RollingSite
 
 from advice import advised  # isort: skip
 from lib import read_all, wait_for  # isort: skip
-from namespaces import Machine, Unit  # isort: skip
+from harness.machine import Machine, Unit  # isort: skip
 from old_site import write  # isort: skip
 
 RELEASE = "2.5.1"

@@ -23,7 +23,7 @@ from rolling_released import EARLY_IN_PATH, PROGRAMS
 from rolling_site import RollingSite
 
 from lib import SKIPPED, create_topic, produce_all, read_all, wait_for  # isort: skip
-from namespaces import Machine  # isort: skip
+from harness.machine import Machine  # isort: skip
 from released.builds import bin_of, build  # isort: skip
 from zookeeper import copy_in_place  # isort: skip
 

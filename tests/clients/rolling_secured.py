@@ -32,7 +32,7 @@ from secured_sites import KerberosSite, SecuredSite, TlsSite
 
 from lib import create_topic, wait_for  # isort: skip (ends.py finds it)
 from load import Load  # isort: skip
-from namespaces import Machine  # isort: skip
+from harness.machine import Machine  # isort: skip
 
 RELEASES = {"kerberos": "2.8.2", "tls": "3.9.1"}
 RATE = 20

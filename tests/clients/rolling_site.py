@@ -22,7 +22,7 @@ from kafka_site import OVERRIDE, Site
 from on_zookeeper import CHROOT
 
 from lib import BIN, wait_for  # isort: skip (kafka_site.py finds it)
-from namespaces import Machine, Unit  # isort: skip
+from harness.machine import Machine, Unit  # isort: skip
 
 PAGE = "docs/migration/migrate-rolling.md"
 BALANCE = "leader.imbalance.check.interval.seconds"  # a broker of craft would warn of it

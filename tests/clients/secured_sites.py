@@ -18,7 +18,7 @@ from rolling_site import RollingSite
 
 import kdc  # isort: skip (kafka_site.py finds it)
 from lib import BIN, wait_for  # isort: skip
-from namespaces import NETWORK, Machine  # isort: skip
+from harness.machine import NETWORK, Machine  # isort: skip
 from old_site import STORE_PASSWORD, write  # isort: skip
 
 USERS = "shop", "eve"

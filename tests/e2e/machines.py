@@ -1,7 +1,7 @@
 """The machines of a stored cluster, for `craft migrate run`, with stand-ins for systemd and for
 Apache Kafka.
 
-This process serves `systemctl`, and starts and stops craft's nodes. Apache Kafka is what the
+They need no namespaces, as they differ only in ports and directories. Apache Kafka is what the
 command can see of it: the lock on its log directories, its ephemeral znodes, and its response to
 DescribeConfigs. It reads its dynamic settings when it starts.
 """
@@ -19,8 +19,8 @@ import socketserver
 import struct
 import subprocess
 import threading
-from collections.abc import Iterator, Sequence
-from typing import IO, Any
+from collections.abc import Callable, Iterator, Sequence
+from typing import IO, Any, NamedTuple
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import NodeExistsError
@@ -30,7 +30,7 @@ from old_site import properties, write
 from wire import APIS, encode_struct
 from zookeeper import ZooKeeper, load, unpack
 
-from harness.systemctl import Call, Systemctl  # isort: skip
+from harness.systemctl import Systemctl  # isort: skip
 
 KILLER = os.path.join(os.path.dirname(BIN), "tests/e2e/killer.so")
 NEW, OLD = "stopped.tar.xz", "kafka-2.1.1.tar.xz"
@@ -86,6 +86,42 @@ class KafkaServer(socketserver.ThreadingTCPServer):
         self.server_close()
 
 
+class Service(NamedTuple):
+    start: Callable[[], None]
+    stop: Callable[[], None]
+    runs: Callable[[], bool]
+    log: Callable[[], str] = str
+
+
+class Manager(Systemctl):
+    """Of broker n's machine, with the faults that the test has set."""
+
+    def __init__(self, site: Machines, n: int) -> None:
+        self.site, self.n, self.craft = site, n, f"craft-broker@{n}"
+        super().__init__(f"{site.dir}/bin-{n}", {
+            "kafka": Service(lambda: site.alone(site.start_kafka, n),
+                             lambda: site.alone(site.stop_kafka, n), lambda: n in site.locks),
+            self.craft: Service(lambda: site.alone(site.start, self.craft),
+                                lambda: site.stop(self.craft), lambda: site.runs(self.craft))}.get)
+        self.enabled.add("kafka")
+
+    def respond(self, verb: str, names: list[str], now: bool) -> tuple[int, str]:
+        site, [unit] = self.site, names
+        if (call := (self.n, verb, unit)) in site.held:
+            site.reached.add(call)
+            site.held[call].wait(120)
+            site.reached.discard(call)
+        if (verb, unit) in site.outputs:
+            return 0, f"Id={unit}.service\n{site.outputs[verb, unit]}"
+        if call in site.failing:
+            return 1, ""
+        site.changes += verb not in ("cat", "show")
+        result = super().respond(verb, names, now)
+        if self.enabled == {"kafka", self.craft}:
+            site.faults.append(f"both units are enabled on {self.n}")
+        return result
+
+
 class Machines:
     """`network` tells the loopback addresses of several of them apart. `lines` are added to each
     server.properties. `owner` is the user and group id of craft's processes."""
@@ -99,7 +135,6 @@ class Machines:
         self.nodes: dict[str, Unit] = {}
         self.commands: list[Command] = []
         self.locks: dict[int, list[IO[bytes]]] = {}
-        self.enabled: set[tuple[int, str]] = set()
         self.failing: set[tuple[int, str, str]] = set()  # machine, verb, unit
         self.held: dict[tuple[int, str, str], threading.Event] = {}  # they wait for the event
         self.reached: set[tuple[int, str, str]] = set()  # those that are waiting
@@ -124,9 +159,8 @@ class Machines:
             write(self.server(n), f"broker.id={n}\nlog.dirs={','.join(self.log_dirs(n))}\n"
                   f"zookeeper.connect={server.address}{self.root}\nlog.retention.ms=-1\n"
                   f"log.cleaner.enable=false\nlisteners=PLAINTEXT://{self.address(n)}\n{lines}")
-            self.enabled.add((n, "kafka"))
             self.start_kafka(n)
-        self.units = Systemctl(f"{self.dir}/bin", self.serve_call)
+        self.managers = {n: Manager(self, n) for n in self.brokers}
 
     def __enter__(self) -> Machines:
         return self
@@ -136,7 +170,8 @@ class Machines:
             command.kill()
         for event in self.held.values():
             event.set()
-        self.units.close()
+        for manager in self.managers.values():
+            manager.close()
         for kafka in self.servers.values():
             kafka.close()
         with self.stack:
@@ -276,43 +311,19 @@ class Machines:
         return self.nodes[unit].log(since_start=False)
 
     # ---- systemd ----
-    def systemctl(self, n: int, verb: str, unit: str) -> int:
-        if (n, verb, unit) in self.held:
-            self.reached.add((n, verb, unit))
-            self.held[n, verb, unit].wait(120)
-            self.reached.discard((n, verb, unit))
-        if (verb, unit) in self.outputs:
-            return 0
-        if (n, verb, unit) in self.failing or unit not in ("kafka", f"craft-broker@{n}"):
-            return 1
+    def alone(self, action: Callable[[Any], None], subject: Any) -> None:
         with self.mutex:
-            self.changes += verb not in ("cat", "show")
-            if verb == "enable":
-                self.enabled.add((n, unit))
-            elif verb == "disable":
-                self.enabled.discard((n, unit))
-            elif verb == "start" and unit == "kafka":
-                self.start_kafka(n)
-            elif verb == "stop" and unit == "kafka":
-                self.stop_kafka(n)
-            elif verb == "start":
-                self.start(unit)
-            if {(n, "kafka"), (n, f"craft-broker@{n}")} <= self.enabled:
-                self.faults.append(f"both units are enabled on {n}")
-        if verb == "stop" and unit != "kafka":
-            self.stop(unit)
-        return 0
+            action(subject)
 
-    def serve_call(self, call: Call) -> tuple[int, str]:
-        [unit] = call.units
-        return (self.systemctl(int(call.machine), call.verb, unit),
-                f"Id={unit}.service\n{self.outputs.get((call.verb, unit), '')}")
+    @property
+    def enabled(self) -> set[tuple[int, str]]:
+        return {(n, unit) for n, manager in self.managers.items() for unit in manager.enabled}
 
     # ---- commands ----
     def shell(self, n: int, line: str) -> Command:
         """On the machine of that broker, where SERVER names its old settings."""
-        environment = {**os.environ, "PATH": f"{self.dir}/bin:{self.bin}:{os.environ['PATH']}",
-                       "SERVER": self.server(n), "MACHINE": str(n)}
+        environment = {**os.environ, "SERVER": self.server(n),
+                       "PATH": f"{self.dir}/bin-{n}:{self.bin}:{os.environ['PATH']}"}
         log = f"{self.dir}/command-{len(self.commands)}-on-{n}.txt"
         self.commands.append(Command(line, self.dir, environment, log))
         return self.commands[-1]

@@ -449,7 +449,8 @@ def a_feature_is_raised_during_the_rollback(site: Machines) -> None:
     """Here Apache Kafka has commands in place of a unit."""
     own = " ".join(f"--{verb}-kafka {shlex.quote(f'systemctl {verb} kafka')}"
                    for verb in ("start", "stop"))
-    site.enabled.clear()
+    for manager in site.managers.values():
+        manager.enabled.clear()
     site.everywhere("run", own)
     release = hold(site, "stop", "craft-broker@2")
     commands = [site.migrate(n, "rollback", own) for n in site.brokers]

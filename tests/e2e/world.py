@@ -2,16 +2,14 @@
 import os
 import shutil
 import subprocess
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from lib import DIR, ROOT, Node, Skip, free_port, fresh_dir
+from lib import DIR, Node, Skip, free_port, fresh_dir
 
-sys.path.append(f"{ROOT}/tests/clients")
-from namespaces import enter_world  # noqa: E402
+from harness.machine import enter_world  # isort: skip
 
 
 def enter() -> None:

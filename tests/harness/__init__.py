@@ -3,7 +3,8 @@
     node.py      one process of craft or Apache Kafka, and the check of its end
     cluster.py   the nodes of `craft cluster`, and others beside them
     barrier.py   waiting until all brokers have applied a change of metadata
-    systemctl.py the stand-in for systemctl
+    machine.py   machines in namespaces, with units that restart
+    systemctl.py the stand-in for a machine's service manager
     roles.py     which role reads a setting
     clients.py   creating, writing and reading topics with librdkafka
     metrics.py   a node's HTTP pages

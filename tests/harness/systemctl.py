@@ -1,48 +1,54 @@
-"""The stand-in for `systemctl`: a script that hands its arguments to a function of the test."""
+"""The stand-in for one machine's service manager, and for `systemctl`, which is its client."""
 import os
 import socketserver
 import threading
 from collections.abc import Callable
 from pathlib import Path
-from typing import NamedTuple
+from typing import Protocol
 
 SCRIPT = """#!/usr/bin/python3 -IS
 import os, socket, sys
 os.chdir(os.path.dirname(sys.argv[0]))
 manager = socket.socket(socket.AF_UNIX)
 manager.connect("manager")
-manager.sendall(" ".join([os.environ.get("MACHINE", "-"), *sys.argv[1:]]).encode() + b"\\n")
+manager.sendall(" ".join(sys.argv[1:]).encode() + b"\\n")
 status, _, text = manager.makefile("rb").read().partition(b" ")
 (sys.stderr if status == b"1" else sys.stdout).buffer.write(text)
 sys.exit(int(status or 1))
 """
+# What each verb does to a unit, and what --now adds.
+VERBS: dict[str, list[str]] = {
+    "cat": [], "show": [], "status": [], "is-active": [], "enable": [], "disable": [],
+    "start": ["start"], "stop": ["stop"], "restart": ["stop", "start"]}
+NOW = {"enable": ["start"], "disable": ["stop"]}
+INACTIVE = 3
+STATUS_LINES = 30  # of the log
 
 
-class Call(NamedTuple):
-    machine: str  # the caller's variable MACHINE
-    verb: str
-    units: list[str]
-    now: bool
-
-    def action(self) -> str:
-        """The verb, or what --now adds to it."""
-        added = {"enable": "start", "disable": "stop"} if self.now else {}
-        return added.get(self.verb, self.verb)
+class Service(Protocol):
+    def start(self) -> None: ...
+    def stop(self) -> None: ...
+    def runs(self) -> bool: ...
+    def log(self) -> str: ...
 
 
 class Systemctl(socketserver.ThreadingUnixStreamServer):
-    """Puts the script into `directory`. `respond` runs on a thread for each call, and returns the
-    exit status and the output. If it raises an exception, the call fails."""
+    """Puts the script into `directory`. `find` returns the unit of a name, or None. Each call runs
+    on a thread of its own, and fails if it raises an exception."""
 
     daemon_threads = True
 
-    def __init__(self, directory: str, respond: Callable[[Call], tuple[int, str]]) -> None:
+    def __init__(self, directory: str, find: Callable[[str], Service | None]) -> None:
+        respond = self.respond
+
         class Handler(socketserver.StreamRequestHandler):
             def handle(self) -> None:
-                machine, *words = self.rfile.readline().decode().split()
-                verb, *units = [word for word in words if not word.startswith("--")] or [""]
-                status, output = respond(Call(machine, verb, units, "--now" in words))
+                words = self.rfile.readline().decode().split()
+                verb, *names = [word for word in words if not word.startswith("--")] or [""]
+                status, output = respond(verb, names, "--now" in words)
                 self.wfile.write(f"{status} {output}".encode())
+        self.find = find
+        self.enabled: set[str] = set()
         os.makedirs(directory, exist_ok=True)
         Path(directory, "systemctl").write_text(SCRIPT)
         Path(directory, "systemctl").chmod(0o755)
@@ -52,8 +58,22 @@ class Systemctl(socketserver.ThreadingUnixStreamServer):
         os.close(folder)
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def respond(self, verb: str, names: list[str], now: bool) -> tuple[int, str]:
+        """Returns the exit status and the output."""
+        units = {name: unit for name in names if (unit := self.find(name))}
+        if verb not in VERBS or not names or set(units) != set(names):
+            return 1, f"This systemctl has only the test's units, and {', '.join(VERBS)}.\n"
+        if verb in ("status", "is-active"):
+            return 0 if all(unit.runs() for unit in units.values()) else INACTIVE, "".join(
+                f"{name}: {'active' if unit.runs() else 'inactive'}\n" +
+                "".join(unit.log().splitlines(keepends=True)[-STATUS_LINES:])
+                for name, unit in units.items() if verb == "status")
+        for name, unit in units.items():
+            if verb in NOW:
+                (self.enabled.add if verb == "enable" else self.enabled.discard)(name)
+            for action in NOW[verb] if now and verb in NOW else VERBS[verb]:
+                getattr(unit, action)()
+        return 0, f"Id={names[0]}.service\n" * (verb == "show")
 
     def close(self) -> None:
         self.shutdown()

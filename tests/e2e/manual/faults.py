@@ -66,9 +66,8 @@ def a_full_disk_is_emptied_in_each_way(site: Site) -> None:
     find, *ways, watch = blocks_in("disks#A disk is full")
     broker = site.units[1]
     broker.stop()
-    old = broker.data.rename(broker.machine / "old")
-    must("mount", "--mkdir", "-t", "tmpfs", "-o", "size=32m", "small", str(broker.data))
-    must("cp", "-aT", str(old), str(broker.data))
+    site.machines["node-1"].shell("""cd /var/lib/craft; mv broker-1 /mnt/old
+        mount --mkdir -t tmpfs -o size=32m small broker-1; cp -aT /mnt/old broker-1""")
     broker.start()
     site.run(f"{CREATE} 1 --config segment.bytes=1048576")
     for way in ways:
@@ -88,7 +87,7 @@ def a_full_disk_is_emptied_in_each_way(site: Site) -> None:
 def the_last_copy_on_a_failed_disk_is_given_up(site: Site) -> None:
     find, give_up = blocks_in("disks#A log directory fails")
     create, restart = blocks_in("nodes#Add or replace a disk")
-    broker, disk = site.units[1], site.units[1].machine / "mnt/disk-2/craft"
+    broker, disk = site.units[1], site.units[1].root / "mnt/disk-2/craft"
     site.define(blocks_in("nodes#Disks")[0])
     site.paste_once(create, {"4": "1"})
     broker.restart("log.dirs=/var/lib/craft/broker-1,/mnt/disk-2/craft")
@@ -141,7 +140,7 @@ def a_journal_is_replayed_and_damage_given_up(site: Site) -> None:
 def lead_with_an_old_image(site: Site) -> None:
     """Of 1,000 records broker 1 has the first 100, and then 5 others."""
     first, second = site.units[1], site.units[2]
-    image = first.machine / "image"
+    image = first.root / "var/lib/image"
     site.run(f"{CREATE} 1:2; seq 100 | craft produce clicks")
     first.stop()
     must("cp", "-a", str(first.data), str(image))

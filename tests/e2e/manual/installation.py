@@ -3,7 +3,7 @@ import re
 
 from lib import wait_for
 from manual.pages import blocks_in
-from manual.site import DEADLINE_S, MACHINES, OTHER_HOSTS, OTHER_IDS, RECORDS, Site, procedure
+from manual.site import DEADLINE_S, OTHER_HOSTS, OTHER_IDS, RECORDS, Site, procedure, root_of
 
 THREE_STEPS = "install#A cluster in three steps"
 
@@ -22,13 +22,12 @@ def for_node(text: str, id: str, host: str) -> str:
 def three_steps_give_an_open_cluster(site: Site) -> None:
     controller, broker, formats, starts, check = map(site.use, blocks_in(THREE_STEPS))
     first, further, of_broker = formats.splitlines()
-    site.empty_machines()
     cluster = site.run("craft format --new-id").strip()
     for id, host, format_it in zip(OTHER_IDS.values(), [*OTHER_HOSTS.values()] * 2,
                                    [first, further, further, *[of_broker] * 3]):
         is_broker = format_it == of_broker
         role, settings = ("broker", broker) if is_broker else ("controller", controller)
-        file = MACHINES / host / f"etc/craft/{role}-{id}.properties"
+        file = root_of(host) / f"etc/craft/{role}-{id}.properties"
         file.write_text(for_node(settings, id, host))
         commands = for_node(f"{format_it} && {starts.splitlines()[is_broker]}", id, host)
         site.run(f"ssh -n {host} 'CLUSTER={cluster}; {commands}'")

@@ -130,7 +130,7 @@ def a_disk_is_added_replaced_and_removed(site: Site) -> None:
     example, move = blocks_in("nodes#Move single replicas")
     site.define(blocks_in("nodes#Disks")[0])
     broker = add(site, "broker", 4)
-    disk, replicas = broker.machine / "mnt/disk-2/craft", replicas_in(broker.data)
+    disk, replicas = broker.root / "mnt/disk-2/craft", replicas_in(broker.data)
 
     def move_all() -> None:
         plan = json.loads(site.use(example))

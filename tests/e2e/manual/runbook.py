@@ -11,7 +11,7 @@ WITHOUT_BROKERS = {"status --timeout 3": "status --bootstrap-server $BOOTSTRAP -
 
 def finish(site: Site, survivor: int) -> None:
     """The cluster works again, and the other voters can do without the survivor."""
-    machine = site.units[survivor].machine.name
+    machine = site.units[survivor].host
     site.paste(CHECK_BROKERS)
     site.paste(VERIFY)
     assert "the voters were 3001, 3002, 3003" in site.paste(AUDIT, unreachable=machine)

@@ -116,7 +116,9 @@ def the_example_of_kerberos_works(site: Site) -> None:
     broker = site.units[1]
     with kdc.start({"kafka/node-1.example.org": "kafka", "reports": "reports"}) as server:
         try:
-            for name, to in (("krb5.conf", "/etc"), ("kafka.keytab", broker.file.parent),
+            for name, to in (("krb5.conf", broker.root / "etc"),
+                             ("kafka.keytab", broker.file.parent),
+                             ("krb5.conf", site.secure.parents[1]),
                              ("reports.keytab", site.secure.parent)):
                 must("install", "-m", "644", f"{kdc.HOME}/{name}", str(to))
             broker.restart(listener)
@@ -136,7 +138,7 @@ def the_examples_of_settings_work(site: Site) -> None:
     (broker.file.parent / "secrets/tls.properties").write_text("password=secret\n")
     broker.start()
 
-    keystore = broker.machine / "mnt/moved.pem"
+    keystore = broker.root / "mnt/moved.pem"
     shutil.copyfile(broker.file.parent / "secure/broker-1.pem", keystore)
     site.run("craft config set broker 1 ssl.keystore.location=/mnt/moved.pem")
     broker.stop()

@@ -1,7 +1,7 @@
 """The machines of install.md, on which the blocks of the pages run as they are written.
 
-Each machine has a network namespace, a host name, and its own /etc/craft, /var/lib/craft and /mnt.
-Nodes run as the user craft. ssh and systemctl are stand-ins, and no package is installed;
+They are those of harness/machine.py, each with its own /mnt and home directory too. Nodes run as
+the user craft. ssh and systemctl are stand-ins, and no package is installed;
 tests/systemd/install.py has the real ones. A case leaves its nodes' logs and a transcript in DIR.
 
 Site.paste() does what operators do: it pastes a block while ssh cannot reach a machine, again when
@@ -21,46 +21,55 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, NoReturn
 
-from lib import BIN, ROOT, Node, Skip, case, check_output, fresh_dir, main, scope, wait_for
+from lib import ROOT, Node, Skip, case, check_output, fresh_dir, main, scope, wait_for
 from manual.pages import Block, blocks_in, missing_lines
 
-from harness.systemctl import Call, Systemctl  # isort: skip
+from harness.machine import NETWORK, Machine, enter_world  # isort: skip
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
-import isolate
-from isolate import must
-from network import Network
+from isolate import must, why_not
 
 NODES = ["node-1", "node-2", "node-3", "node-4"]
 # What a reader may have in place of the host names and the ids of install.md.
 OTHER_HOSTS = {"node-1": "red", "node-2": "green", "node-3": "blue"}
 OTHER_IDS = {"3001": "11", "3002": "1", "3003": "2", "1": "4", "2": "5", "3": "6"}
-MACHINES = Path("/run/machines")
-STORE = MACHINES / "store"  # a directory that all machines share
+HOSTS = ["admin", *NODES, *OTHER_HOSTS.values()]
+MACHINES = Path("/run/machines")  # a link to the /proc/PID of each
+STORE = Path("/run/store")  # a directory that all machines share
 FUNCTIONS = "/run/admin.sh"  # in place of the installed file
 RECORDS = ["hello", *map(str, range(1, 1001))]  # of the topic orders
 DEADLINE_S = 90
-SSH_LOG = MACHINES / "ssh.log"  # the machines that a block has tried to reach
+SSH_LOG = Path("/run/ssh.log")  # the machines that a block has tried to reach
+# The administrator's machine stays in the test's network, where servers such as the KDC listen.
 SSH = f"""#!/bin/bash
 if [ "$1" = -n ]; then shift; exec < /dev/null; fi
-export MACHINE=${{1%.example.org}}
-export HOME={MACHINES}/$MACHINE/root
+name=${{1%.example.org}}
 shift
 if [ -v UNREACHABLE ]; then
-    echo $MACHINE >> {SSH_LOG}
-    [ $MACHINE != "$UNREACHABLE" ] || {{ echo "ssh: $MACHINE: No route to host" >&2; exit 255; }}
+    echo $name >> {SSH_LOG}
+    [ $name != "$UNREACHABLE" ] || {{ echo "ssh: $name: No route to host" >&2; exit 255; }}
 fi
-cd "$HOME" || exit 255
-exec nsenter --net="/run/netns/$MACHINE" unshare --mount bash -c '
-    for dir in /etc/craft /var/lib/craft /mnt; do mount --rbind "..$dir" $dir || exit 255; done
-    exec bash -c "$0"' "$*"
+[ -e {MACHINES}/$name ] || exit 255
+[ $name = admin ] || network=--net={MACHINES}/$name/ns/net
+exec nsenter --mount={MACHINES}/$name/ns/mnt $network env -C "$HOME" bash -c "$*"
 """
-ENVIRONMENT = {"PATH": "/run/stand-ins:/run/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+PREPARE = f"""id craft || useradd --system --user-group --no-log-init craft
+mkdir -p /var/lib/root /var/lib/mnt/backup
+mount --bind /var/lib/mnt /mnt
+install -d -m 750 -o root -g craft /etc/craft
+install -d -m 750 -o craft -g craft /var/lib/craft
+install -d -o craft {STORE}"""
+ENVIRONMENT = {"PATH": "/run/stand-ins:/var/lib/bin:/var/lib/programs:/usr/sbin:/usr/bin",
+               "HOME": "/var/lib/root",
                **{name: value for name, value in os.environ.items() if "SAN_OPTIONS" in name}}
-NO_SITE = isolate.why_not()
+NO_SITE = why_not()
 CLAIMED: set[Block] = set()
 
 Edits = Mapping[str, str]
+
+
+def root_of(machine: str) -> Path:
+    return MACHINES / machine / "root"
 
 
 class Unit(Node):
@@ -68,9 +77,9 @@ class Unit(Node):
 
     def __init__(self, directory: str, machine: str, role: str, id: int) -> None:
         name = f"{role}-{id}"
-        self.machine = MACHINES / machine
-        self.data = self.machine / "var/lib/craft" / name
-        self.file = self.machine / f"etc/craft/{name}.properties"
+        self.host, self.root = machine, root_of(machine)
+        self.data = self.root / "var/lib/craft" / name
+        self.file = self.root / f"etc/craft/{name}.properties"
         super().__init__(
             f"{directory}/{name}", env={**ENVIRONMENT, "NOTIFY_SOCKET": f"{MACHINES}/{name}"},
             command=["ssh", machine, "exec setpriv --reuid craft --regid craft --clear-groups",
@@ -117,26 +126,34 @@ class Site:
     def __init__(self, name: str, tests_installation: bool) -> None:
         self.dir = fresh_dir(name)
         self.tests_installation = tests_installation
-        self.home = MACHINES / "admin/root"
-        self.secure = MACHINES / "admin/etc/craft/secure"
+        self.home = root_of("admin") / "var/lib/root"
+        self.secure = root_of("admin") / "etc/craft/secure"
+        self.machines: dict[str, Machine] = {}
         self.units: dict[int, Unit] = {}
         self.definitions = ""
         self.used: set[Block] = set()
         self.wrong_samples: list[str] = []
 
-    def systemctl(self, call: Call) -> tuple[int, str]:
-        machine, [name] = call.machine, call.units
+    def switch_on(self) -> None:
+        for number, name in enumerate(HOSTS, 1):
+            machine = self.machines[name] = Machine(f"{self.dir}/machines", number, name)
+            machine.manager.find = functools.partial(self.unit, name)
+            machine.shell(PREPARE)
+            (MACHINES / name).symlink_to(f"/proc/{machine.holder.pid}")
+
+    def switch_off(self, *names: str) -> None:
+        for name in names:
+            (MACHINES / name).unlink()
+            self.machines.pop(name).switch_off()
+
+    def unit(self, machine: str, name: str) -> Unit:
         role, id = name.removeprefix("craft-").split("@")
         known = self.units.get(int(id))
-        if known is None or not known.machine.exists():
+        if known is None or known.host not in self.machines:
             self.units[int(id)] = Unit(self.dir, machine, role, int(id))
         unit = self.units[int(id)]
-        assert (unit.machine.name, unit.roles) == (machine, role), call
-        if call.verb == "is-active":
-            return int(not unit.runs()), ""
-        for action in ("stop", "start") if call.verb == "restart" else (call.action(),):
-            getattr(unit, action)()
-        return 0, ""
+        assert (unit.host, unit.roles) == (machine, role), name
+        return unit
 
     # ---- the test's own commands ----
     def shell(self, text: str, typed: str = "") -> tuple[int, str]:
@@ -236,9 +253,9 @@ class Site:
     def replace_machine(self, old: str, new: str) -> None:
         """The old one is gone for good, and the reader has edited the names."""
         for unit in self.units.values():
-            if unit.machine.name == old and unit.runs():
+            if unit.host == old and unit.runs():
                 unit.kill()
-        shutil.rmtree(MACHINES / old)
+        self.switch_off(old)
         self.define(blocks_in("install#Name the machines")[0], {old: new})
 
     # ---- install.md ----
@@ -247,18 +264,8 @@ class Site:
             return self.paste(block, edits, unreachable=unreachable)
         return self.paste_once(block, edits)
 
-    def empty_machines(self) -> None:
-        for machine in (MACHINES / name for name in ("admin", *NODES, *OTHER_HOSTS.values())):
-            shutil.rmtree(machine, ignore_errors=True)
-            for name in "root", "mnt/backup":
-                (machine / name).mkdir(parents=True)
-            for name, owner in ("etc/craft", "root"), ("var/lib/craft", "craft"):
-                (machine / name).mkdir(0o750, parents=True)
-                shutil.chown(machine / name, owner, "craft")
-
     def install(self, settings: Mapping[str, str], own_names: Edits | None = None) -> None:
         """On empty machines, up to the user admin. `settings` has further lines for each role."""
-        self.empty_machines()
         [names] = blocks_in("install#Name the machines")
         functions, configure_all = blocks_in("install#Write keys and settings")
         [start_all] = blocks_in("install#Format and start")
@@ -300,53 +307,34 @@ def procedure(*places: str, installs: bool = False,
             if NO_SITE:
                 raise Skip(NO_SITE)
             site = Site(function.__name__, any(block.page == "install" for block in blocks))
-            must("mount", "--mkdir", "-t", "tmpfs", "machines", str(MACHINES))
             try:
-                must("install", "-d", "-o", "craft", str(STORE))
-                with Systemctl("/run/stand-ins", site.systemctl), scope():
+                site.switch_on()
+                with scope():
                     if not installs:
                         site.install(settings)
                         site.fill()
                     function(site)
                     assert site.has_all_records()
             finally:
-                must("umount", "--lazy", str(MACHINES))
+                site.switch_off(*site.machines)
+                must("rm", "-rf", str(STORE), f"{site.dir}/machines")
             assert not site.wrong_samples, "\n".join(site.wrong_samples)
             assert blocks <= site.used, f"not run: {sorted(map(str, blocks - site.used))}"
         return case(on_new_site)
     return register
 
 
-def furnish() -> None:
-    """What all machines share. Overlays keep the changes away from the real /etc and /var/lib."""
-    os.umask(0o022)
-    for lower in "/etc", "/var/lib":
-        upper, work = f"/run/upper{lower}", f"/run/work{lower}"
-        must("mkdir", "-p", f"{upper}/craft", work)
-        must("mount", "-t", "overlay", "-o", f"lowerdir={lower},upperdir={upper},workdir={work}",
-             "overlay", lower)
-    must("sh", "-c", "id craft || useradd --system --user-group --no-log-init craft")
-    must("mount", "--mkdir", "--bind", BIN, "/run/bin")  # the user craft may not reach BIN
-    shutil.copy(f"{ROOT}/packaging/admin.sh", FUNCTIONS)
-    must("install", "-D", "/dev/stdin", "/run/stand-ins/ssh", text=SSH)
-    network = Network()
-    must("ip", "netns", "attach", "admin", str(os.getpid()))
-    hosts = "".join(f"{network.add(name)} {name}.example.org\n"
-                    for name in (*NODES, *OTHER_HOSTS.values()))
-    must("install", "-m", "644", "/dev/stdin", "/etc/hosts", text=f"127.0.0.1 localhost\n{hosts}")
-
-
 def main_with_sites() -> NoReturn:
     """Runs the cases in namespaces that end with them. Without root, procedures are skipped."""
-    def run_cases() -> int:
-        furnish()
+    if not NO_SITE:
+        enter_world()
+        os.umask(0o022)
         os.environ["CRAFT_OWN_NETWORK"] = "yes"
-        try:
-            main(own_clusters=True)
-        except SystemExit as end:
-            if isinstance(end.code, int):
-                return end.code
-            raise
-    if NO_SITE:
-        main(own_clusters=True)
-    sys.exit(isolate.run(run_cases))
+        must("mount", "-t", "tmpfs", "site", "/run")
+        MACHINES.mkdir()
+        shutil.copy(f"{ROOT}/packaging/admin.sh", FUNCTIONS)
+        must("install", "-D", "/dev/stdin", "/run/stand-ins/ssh", text=SSH)
+        Path("/run/hosts").write_text("127.0.0.1 localhost\n" + "".join(
+            f"{NETWORK}.{number} {name}.example.org\n" for number, name in enumerate(HOSTS, 1)))
+        must("mount", "--bind", "/run/hosts", "/etc/hosts")
+    main(own_clusters=True)

@@ -19,17 +19,15 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from lib import BIN, JVM_TERMINATED, KILLED, REFUSALS, SKIPPED, Node, wait_for
-
-from harness.systemctl import Call, Systemctl  # isort: skip
+from harness.base import BIN, SKIPPED, wait_for
+from harness.node import JVM_TERMINATED, KILLED, REFUSALS, Node
+from harness.systemctl import Systemctl
 
 NETWORK = "10.26.0"
 RESTART_S = 1
 STOP_S = 900  # Apache Kafka does not stop while it is cut off
 KILL_AFTER_S = 90  # systemd's default for TimeoutStopSec
 CONFIG_ERROR = 2  # as RestartPreventExitStatus in craft's units
-VERBS = "cat", "show", "start", "stop", "enable", "disable", "status"
-STATUS_LINES = 30  # of the log
 FURNISH = """
     ip link set lo up
     cp /etc/passwd /etc/group /etc/hosts "$1/etc"  # only root could write to the originals
@@ -82,7 +80,6 @@ class Unit(Node):
         self.machine = machine
         self.name = name
         self.may_restart = may_restart
-        self.is_enabled = False
         self.lock = threading.RLock()
 
     def __str__(self) -> str:
@@ -91,6 +88,10 @@ class Unit(Node):
     def tolerated(self) -> Sequence[int]:
         """Units are killed, stopped while they start, and give up when they are cut off."""
         return (0, *REFUSALS, KILLED, -signal.SIGTERM, JVM_TERMINATED)
+
+    @property
+    def is_enabled(self) -> bool:
+        return self.name in self.machine.manager.enabled
 
     def is_started(self) -> bool:
         with self.lock:
@@ -152,9 +153,9 @@ def kill(*units: Unit) -> None:
 
 
 class Machine:
-    def __init__(self, directory: str, number: int) -> None:
+    def __init__(self, directory: str, number: int, name: str = "") -> None:
         self.number = number
-        self.name = f"kafka-{number}"
+        self.name = name or f"kafka-{number}"
         self.address = f"{NETWORK}.{number}"
         self.dir = f"{directory}/{self.name}"
         self.units: dict[str, Unit] = {}
@@ -172,7 +173,7 @@ class Machine:
         ip(f"link add name {self.name} type veth peer name eth0 netns {self.holder.pid}",
            f"link set {self.name} master switch up")
         ip(f"address add {self.address}/24 dev eth0", "link set eth0 up", prefix=self.enter)
-        self.manager = Systemctl(self.path("/var/lib/bin"), self.respond)
+        self.manager = Systemctl(self.path("/var/lib/bin"), lambda name: self.units.get(name))
         self.is_on = True
         threading.Thread(target=self.restart, daemon=True).start()
 
@@ -224,24 +225,6 @@ class Machine:
         self.shell(f"nft -f - <<< '{CUT.format(port=port)}'")
         yield
         self.shell("nft delete table ip cut")
-
-    # ---- the service manager ----
-    def respond(self, call: Call) -> tuple[int, str]:
-        if call.verb not in VERBS or not call.units or not set(call.units) <= set(self.units):
-            return 1, (f"This systemctl has the verbs {', '.join(VERBS)}, and on {self} the units "
-                       f"{', '.join(self.units)}.\n")
-        units = [self.units[name] for name in call.units]
-        if call.verb == "show":
-            return 0, f"Id={call.units[0]}.service\n"
-        if call.verb == "status":
-            return 0 if all(unit.runs() for unit in units) else 3, "".join(
-                f"{unit}: {'active' if unit.runs() else 'inactive'}\n" +
-                "".join(unit.log().splitlines(keepends=True)[-STATUS_LINES:]) for unit in units)
-        for unit in units:
-            unit.is_enabled = {"enable": True, "disable": False}.get(call.verb, unit.is_enabled)
-            if call.action() in ("start", "stop"):
-                getattr(unit, call.action())()
-        return 0, ""
 
     def restart(self) -> None:
         while self.is_on:
