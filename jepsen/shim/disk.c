@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -133,8 +134,15 @@ static bool is_prefetched(int file, off_t offset, size_t size)
     return found;
 }
 
-/* A read costs a seek, unless the kernel has read ahead for it or it was prefetched. preadv2() with
- * RWF_NOWAIT stays as fast as the page cache. */
+/* A journal's commit copies bytes that were appended a moment ago, and have not left the cache. */
+static bool is_commit(void)
+{
+    char thread[16];
+    return prctl(PR_GET_NAME, thread) == 0 && strcmp(thread, "craft-journal") == 0;
+}
+
+/* A read costs a seek, unless the kernel has read ahead for it or it is in the page cache.
+ * preadv2() with RWF_NOWAIT stays as fast as the page cache. */
 ssize_t pread(int file, void *data, size_t size, off_t offset)
 {
     static _Thread_local int last_file = -1;
@@ -144,7 +152,8 @@ ssize_t pread(int file, void *data, size_t size, off_t offset)
         file == last_file && offset > last_offset && offset <= last_offset + READAHEAD_BYTES;
     last_file = file;
     last_offset = offset;
-    if (delay_ms > 0 && is_slow(file) && !is_prefetched(file, offset, size) && !is_ahead) {
+    if (delay_ms > 0 && is_slow(file) && !is_prefetched(file, offset, size) && !is_ahead &&
+        !is_commit()) {
         faults_delay_us(delay_ms * 1000L);
     }
     return syscall(SYS_pread64, file, data, size, offset);

@@ -159,21 +159,28 @@ def the_shim_delays_a_read_of_the_main_loop_unless_a_thread_has_prefetched_it() 
 
 REREADS = """
 import ctypes, os, sys, threading
-read = os.open(sys.executable, os.O_RDONLY), ctypes.create_string_buffer(9), 9, ctypes.c_long(0)
-threading.Thread(target=lambda: [ctypes.CDLL(None).pread(*read) for _ in range(1000)]).start()
+libc, file = ctypes.CDLL(None), os.open(sys.executable, os.O_RDONLY)
+def read(name, step):
+    libc.prctl(15, name.encode())
+    for i in range(1000):
+        libc.pread(file, ctypes.create_string_buffer(9), 9, ctypes.c_long((1000 - i) * int(step)))
+threading.Thread(target=read, args=sys.argv[1:]).start()
 """
 
 
 @case
-def a_thread_waits_once_for_what_it_reads_again() -> None:
-    """A lookup in a log reads the same pages many times. With a seek each, no fetch was in time."""
+def a_thread_does_not_wait_for_what_is_in_the_page_cache() -> None:
+    """A lookup in a log reads the same pages many times, and a journal's commit reads what has just
+    been appended. With a seek each, no fetch was in time, and too little was written."""
     path = os.path.join(DIR, "rereads")
     faults = bytearray(preload.SIZE)
     faults[preload.FIELDS["read_delay_ms"][0]] = 40
     with open(path, "wb") as file:
         file.write(faults)
-    subprocess.run([sys.executable, "-c", REREADS], check=True, timeout=1000 * 0.040,
-                   env={"LD_PRELOAD": f"{PROGRAMS}/faults.so", "JEPSEN_FAULTS": path})
+    for thread, step in ("craft-reader", "0"), ("craft-journal", "10"):
+        subprocess.run([sys.executable, "-c", REREADS, thread, step], check=True,
+                       timeout=1000 * 0.040,
+                       env={"LD_PRELOAD": f"{PROGRAMS}/faults.so", "JEPSEN_FAULTS": path})
 
 
 @case
