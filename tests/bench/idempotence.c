@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "tests/unit/broker/test_replica_fixture.h"
+#include "tests/unit/unit.h"
 
 enum { BATCHES = 2000, RECORDS = 100, SIZE = 100 };
 
@@ -56,15 +57,5 @@ END_TEST
 int main(int argc, char **argv)
 {
     producer_id = argc > 1 ? strtoll(argv[1], NULL, 10) : producer_id;
-    Suite *suite = suite_create("idempotence");
-    TCase *tc = tcase_create("idempotence");
-    tcase_set_timeout(tc, 0);
-    tcase_add_test(tc, append_all);
-    suite_add_tcase(suite, tc);
-    SRunner *runner = srunner_create(suite);
-    srunner_set_fork_status(runner, CK_NOFORK);
-    srunner_run_all(runner, CK_NORMAL);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    return unit_run_alone("idempotence", append_all);
 }

@@ -12,6 +12,7 @@
 #include "broker/group/records.h"
 #include "tests/bench/size.h"
 #include "tests/unit/broker/test_replica_fixture.h"
+#include "tests/unit/unit.h"
 
 static double seconds(clockid_t clock)
 {
@@ -78,14 +79,5 @@ int main(int argc, char **argv)
     commits = bench_is_small() ? commits / 20 : commits;
     commits = argc > 1 ? strtoll(argv[1], NULL, 10) : commits;
     group_count = argc > 2 ? strtoll(argv[2], NULL, 10) : group_count;
-    Suite *suite = suite_create("takeover");
-    TCase *tc = tcase_create("takeover");
-    tcase_add_test(tc, measure);
-    suite_add_tcase(suite, tc);
-    SRunner *runner = srunner_create(suite);
-    srunner_set_fork_status(runner, CK_NOFORK);
-    srunner_run_all(runner, CK_NORMAL);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    return unit_run_alone("takeover", measure);
 }

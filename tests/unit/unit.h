@@ -8,7 +8,9 @@
 #include "base/buf.h"
 
 #include <check.h>
+#include <ftw.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 /* The sentence must contain `text`. */
@@ -17,6 +19,44 @@ static inline void unit_says(const struct buf *sentence, const char *text)
     bool says =
         sentence->len > 0 && memmem(sentence->data, sentence->len, text, strlen(text)) != NULL;
     ck_assert_msg(says, "\"%.*s\" does not say \"%s\"", SLICE_ARG(buf_slice(sentence)), text);
+}
+
+/* Appends a file's bytes. Tests run in the project's root. */
+static inline void unit_read_file(const char *path, struct buf *out)
+{
+    FILE *file = fopen(path, "rb");
+    ck_assert_msg(file != NULL, "%s cannot be opened", path);
+    for (size_t got = 1; got > 0; out->len += got) {
+        got = fread(buf_room(out, BUFSIZ), 1, BUFSIZ, file);
+    }
+    fclose(file);
+}
+
+static inline int unit_remove_one(const char *path, const struct stat *st, int kind, struct FTW *at)
+{
+    (void)st;
+    (void)kind;
+    (void)at;
+    return remove(path);
+}
+
+static inline void unit_remove_tree(const char *path)
+{
+    ck_assert_int_eq(nftw(path, unit_remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
+}
+
+/* Runs CRAFT_RUNS seeds from CRAFT_SEED on. Without both, these are the seeds 1 to `count`. */
+static inline void unit_each_seed(void (*run)(uint64_t seed), uint64_t count)
+{
+    const char *seed = getenv("CRAFT_SEED");
+    const char *runs = getenv("CRAFT_RUNS");
+    uint64_t first = seed == NULL ? 1 : strtoull(seed, NULL, 10);
+    count = runs == NULL ? (seed == NULL ? count : 1) : strtoull(runs, NULL, 10);
+    for (uint64_t i = 0; i < count; i++) {
+        printf("seed %" PRIu64 "\n", first + i);
+        fflush(stdout);
+        run(first + i);
+    }
 }
 
 static inline void unit_add(TCase *tc, const TTest *const *tests, size_t count, int signal_number)
@@ -38,6 +78,15 @@ static inline int unit_run(Suite *suite, TCase *tc)
     int failed = srunner_ntests_failed(runner);
     srunner_free(runner);
     return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+/* For a benchmark on a fixture: one test, in this process and without a time limit. */
+static inline int unit_run_alone(const char *name, const TTest *test)
+{
+    setenv("CK_FORK", "no", 1);
+    TCase *tc = tcase_create(name);
+    tcase_add_test(tc, test);
+    return unit_run(suite_create(name), tc);
 }
 
 #define UNIT_LIST(...) __VA_ARGS__

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "tests/bench/growth/growth.h"
+#include "tests/unit/unit.h"
 
 /* `make check` reads this file on machines without valgrind. */
 #if __has_include(<valgrind/callgrind.h>)
@@ -41,21 +42,6 @@ START_TEST(run_chosen)
 }
 END_TEST
 
-static int run_in_check(void)
-{
-    Suite *suite = suite_create("growth");
-    TCase *tc = tcase_create(chosen->name);
-    tcase_set_timeout(tc, 0);
-    tcase_add_test(tc, run_chosen);
-    suite_add_tcase(suite, tc);
-    SRunner *runner = srunner_create(suite);
-    srunner_set_fork_status(runner, CK_NOFORK);
-    srunner_run_all(runner, CK_NORMAL);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
-}
-
 int main(int argc, char **argv)
 {
     for (size_t i = 0; subjects[i] != NULL; i++) {
@@ -65,7 +51,7 @@ int main(int argc, char **argv)
             } else if (argc == 3 && strcmp(c->name, argv[1]) == 0) {
                 chosen = c;
                 chosen_size = (uint32_t)strtoul(argv[2], NULL, 10);
-                return run_in_check();
+                return unit_run_alone(chosen->name, run_chosen);
             }
         }
     }

@@ -1,5 +1,4 @@
 /* CPU quotas and memory limits as container runtimes and systemd lay them out. */
-#include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -32,14 +31,6 @@ static void put_file(const char *root, const char *name, const char *text)
     ck_assert_int_eq(fclose(file), 0);
 }
 
-static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *where)
-{
-    (void)st;
-    (void)kind;
-    (void)where;
-    return remove(path);
-}
-
 /* `files`: name, text, name, text, …, NULL. */
 static struct limits limits_with(const char *const *files)
 {
@@ -49,7 +40,7 @@ static struct limits limits_with(const char *const *files)
         put_file(root, files[i], files[i + 1]);
     }
     struct limits limits = {cgroup_cores(root), cgroup_memory_bytes(root)};
-    ck_assert_int_eq(nftw(root, remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
+    unit_remove_tree(root);
     return limits;
 }
 

@@ -12,6 +12,7 @@
 #include "broker/group/patterns.h"
 #include "tests/unit/broker/test_compacted.h"
 #include "proto/kafka/wire.h"
+#include "tests/unit/unit.h"
 
 enum { FIX_MAX = 4096 };
 
@@ -589,12 +590,7 @@ static inline int fix_run(TCase *tc)
 {
     Suite *suite = suite_create("group");
     tcase_set_timeout(tc, 120);
-    suite_add_tcase(suite, tc);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_NORMAL);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    return unit_run(suite, tc);
 }
 
 #endif

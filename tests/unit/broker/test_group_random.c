@@ -202,15 +202,7 @@ static void run(uint64_t seed)
 
 START_TEST(holds_for_many_seeds)
 {
-    const char *seed = getenv("CRAFT_SEED");
-    const char *runs = getenv("CRAFT_RUNS");
-    uint64_t first = seed == NULL ? 1 : strtoull(seed, NULL, 10);
-    uint64_t count = runs == NULL ? (seed == NULL ? 5 : 1) : strtoull(runs, NULL, 10);
-    for (uint64_t i = 0; i < count; i++) {
-        printf("seed %" PRIu64 "\n", first + i);
-        fflush(stdout);
-        run(first + i);
-    }
+    unit_each_seed(run, 5);
 }
 END_TEST
 

@@ -145,22 +145,6 @@ static void replicate(struct replica_fixture *f, int64_t offset, int64_t produce
     buf_fini(&bytes);
 }
 
-static void lead(struct replica_fixture *f)
-{
-    const struct metadata_image *before = f->broker.image;
-    struct metadata_delta *delta = metadata_delta_begin(before);
-    struct metadata_record record = {.type = METADATA_RECORD_PARTITION_CHANGE,
-                                     .partition_change =
-                                         METADATA_PARTITION_CHANGE(fixture_topic, 0)};
-    record.partition_change.leader = FIXTURE_ME;
-    ck_assert_int_eq(metadata_delta_replay(delta, 2, &record), ERR_NONE);
-    f->broker.image = metadata_delta_finish(delta);
-    broker_replicas_apply(&f->broker, before, f->broker.image);
-    metadata_image_unref(before);
-    fixture_settle(f);
-    ck_assert_int_eq(f->r->part.role, PARTITION_ROLE_LEADER);
-}
-
 /* A producer may replay old events with their timestamps. */
 START_TEST(only_a_follower_that_catches_up_goes_by_timestamps)
 {
@@ -182,7 +166,7 @@ START_TEST(a_new_replica_of_a_compacted_log_takes_the_next_batch_of_an_expired_p
     fixture_start(&f, FIXTURE_OTHER, NULL);
     replicate(&f, 0, IDLE, 3);
     replicate(&f, 2, BUSY, 3);
-    lead(&f);
+    fixture_take_over(&f);
     ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_NONE);
     ck_assert_int_eq(offset, 3);
     fixture_stop(&f);
@@ -197,7 +181,7 @@ START_TEST(so_does_a_broker_that_awaits_the_time_of_the_cluster)
     f.broker.clock = broker_clock_new(&f.broker);
     replicate(&f, 0, IDLE, 3);
     replicate(&f, 2, BUSY, 3);
-    lead(&f);
+    fixture_take_over(&f);
     ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_NONE);
     fixture_stop(&f);
     broker_clock_free(f.broker.clock);
@@ -212,7 +196,7 @@ START_TEST(so_does_a_follower_whose_fetch_response_was_delayed)
     fixture_start(&f, FIXTURE_OTHER, NULL);
     replicate(&f, 0, IDLE, 0);
     replicate(&f, 2, BUSY, 3);
-    lead(&f);
+    fixture_take_over(&f);
     ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_NONE);
     ck_assert_int_eq(offset, 3);
     fixture_stop(&f);
@@ -234,7 +218,7 @@ START_TEST(so_does_a_replica_that_finds_an_empty_batch_in_its_place)
     fixture_start(&f, FIXTURE_OTHER, NULL);
     replicate(&f, 0, IDLE, 2);
     replicate_batch(&f, wire_builder_finish(&builder), 2);
-    lead(&f);
+    fixture_take_over(&f);
     ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_NONE);
     ck_assert_int_eq(offset, 2);
     fixture_stop(&f);
@@ -249,7 +233,7 @@ START_TEST(behind_the_compacted_part_it_knows_retries_and_gaps)
     fixture_start(&f, FIXTURE_OTHER, NULL);
     replicate(&f, 0, BUSY, 3);
     replicate(&f, 2, IDLE, 3);
-    lead(&f);
+    fixture_take_over(&f);
     ck_assert_int_eq(fixture_produce(&f, 2, 1, &offset), ERR_OUT_OF_ORDER_SEQUENCE_NUMBER);
     ck_assert_int_eq(fixture_produce(&f, 0, 1, &offset), ERR_NONE);
     ck_assert_int_eq(offset, 2);

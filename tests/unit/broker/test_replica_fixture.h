@@ -255,4 +255,20 @@ static inline void fixture_replicate(struct replica_fixture *f, int64_t offset, 
     buf_fini(&bytes);
 }
 
+static inline void fixture_take_over(struct replica_fixture *f)
+{
+    const struct metadata_image *before = f->broker.image;
+    struct metadata_delta *delta = metadata_delta_begin(before);
+    struct metadata_record record = {.type = METADATA_RECORD_PARTITION_CHANGE,
+                                     .partition_change =
+                                         METADATA_PARTITION_CHANGE(fixture_topic, 0)};
+    record.partition_change.leader = FIXTURE_ME;
+    ck_assert_int_eq(metadata_delta_replay(delta, 2, &record), ERR_NONE);
+    f->broker.image = metadata_delta_finish(delta);
+    broker_replicas_apply(&f->broker, before, f->broker.image);
+    metadata_image_unref(before);
+    fixture_settle(f);
+    ck_assert_int_eq(f->r->part.role, PARTITION_ROLE_LEADER);
+}
+
 #endif

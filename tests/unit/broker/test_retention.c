@@ -37,23 +37,6 @@ static void follow(struct replica_fixture *f, const char *setting)
     ck_assert_int_eq(f->r->part.high_watermark, SEGMENTS * RECORDS);
 }
 
-/* From now on it leads, and has a session with the controller. */
-static void take_over(struct replica_fixture *f)
-{
-    const struct metadata_image *before = f->broker.image;
-    struct metadata_delta *delta = metadata_delta_begin(before);
-    struct metadata_record change = {.type = METADATA_RECORD_PARTITION_CHANGE,
-                                     .partition_change =
-                                         METADATA_PARTITION_CHANGE(fixture_topic, 0)};
-    change.partition_change.leader = FIXTURE_ME;
-    ck_assert_int_eq(metadata_delta_replay(delta, 2, &change), ERR_NONE);
-    f->broker.image = metadata_delta_finish(delta);
-    broker_replicas_apply(&f->broker, before, f->broker.image);
-    metadata_image_unref(before);
-    fixture_settle(f);
-    ck_assert_int_eq(f->r->part.role, PARTITION_ROLE_LEADER);
-}
-
 static void assert_start(const struct replica_fixture *f, int64_t offset)
 {
     ck_assert_int_eq(store_log_start_offset(f->r->log), offset);
@@ -66,7 +49,7 @@ START_TEST(what_is_too_old_goes)
 {
     struct replica_fixture f;
     follow(&f, NULL);
-    take_over(&f);
+    fixture_take_over(&f);
     replica_retain(f.r);
     wait_for_writes(f.r);
     assert_start(&f, SEGMENTS * RECORDS);
@@ -86,7 +69,7 @@ START_TEST(neither_a_follower_nor_a_leader_in_doubt_applies_retention)
     follow(&f, "log.retention.bytes=1");
     replica_retain(f.r);
     assert_start(&f, 0);
-    take_over(&f);
+    fixture_take_over(&f);
     f.broker.session_until_ms = net_now_ms(f.broker.loop);
     replica_retain(f.r);
     assert_start(&f, 0);
@@ -99,7 +82,7 @@ START_TEST(retention_by_time_waits_until_the_controller_offers_a_time_or_none)
 {
     struct replica_fixture f;
     follow(&f, NULL);
-    take_over(&f);
+    fixture_take_over(&f);
     f.broker.clock = broker_clock_new(&f.broker);
     broker_clock_note(&f.broker, (struct wire_cluster_time){.median_ms = WIRE_TIME_PENDING});
     replica_retain(f.r);
@@ -117,7 +100,7 @@ START_TEST(what_is_too_much_goes)
 {
     struct replica_fixture f;
     follow(&f, "log.retention.ms=-1");
-    take_over(&f);
+    fixture_take_over(&f);
     replica_retain(f.r);
     wait_for_writes(f.r);
     assert_start(&f, 0);
@@ -157,7 +140,7 @@ START_TEST(compacted_topics_keep_their_keys)
 {
     struct replica_fixture f;
     follow(&f, "log.cleanup.policy=compact");
-    take_over(&f);
+    fixture_take_over(&f);
     replica_retain(f.r);
     wait_for_writes(f.r);
     assert_start(&f, 0);
@@ -215,7 +198,7 @@ START_TEST(many_expired_segments_go_a_few_at_a_time)
 {
     struct replica_fixture f;
     follow_many(&f, NULL);
-    take_over(&f);
+    fixture_take_over(&f);
     replica_retain(f.r);
     wait_for_writes(f.r);
     assert_removed_in_steps(&f);
@@ -250,7 +233,7 @@ START_TEST(closed_segments_go_though_there_is_no_space_for_a_new_one)
 {
     struct replica_fixture f;
     follow(&f, NULL);
-    take_over(&f);
+    fixture_take_over(&f);
     sim_disk_set_rule(f.disk, SIM_OP_WRITE | SIM_OP_OPEN | SIM_OP_RENAME, 0, ERR_NO_SPACE,
                       SIM_FOR_EVER);
     replica_retain(f.r);
@@ -272,7 +255,7 @@ START_TEST(a_trim_ends_at_the_high_watermark_and_needs_the_delete_policy)
     struct replica_fixture f;
     int64_t offset;
     follow(&f, "log.retention.ms=-1");
-    take_over(&f);
+    fixture_take_over(&f);
     ck_assert_int_eq(fixture_produce(&f, COMMITTED, RECORDS, &offset), ERR_NONE);
     fixture_settle(&f);
     offset = COMMITTED + 1;

@@ -390,15 +390,7 @@ static void run(uint64_t seed)
 
 START_TEST(the_window_follows_the_model)
 {
-    const char *seed = getenv("CRAFT_SEED");
-    const char *runs = getenv("CRAFT_RUNS");
-    uint64_t first = seed == NULL ? 1 : strtoull(seed, NULL, 10);
-    uint64_t count = runs == NULL ? (seed == NULL ? 25 : 1) : strtoull(runs, NULL, 10);
-    for (uint64_t i = 0; i < count; i++) {
-        printf("seed %" PRIu64 "\n", first + i);
-        fflush(stdout);
-        run(first + i);
-    }
+    unit_each_seed(run, 25);
 }
 END_TEST
 

@@ -371,10 +371,7 @@ START_TEST(old_formats_are_sent_as_they_are_and_searched)
 {
     enum { END = 18 };
     struct buf bytes = {0};
-    FILE *file = fopen("tests/unit/store/fixtures/old-formats/v1-0/00000000000000000000.log", "rb");
-    ck_assert_ptr_nonnull(file);
-    bytes.len = fread(buf_room(&bytes, MIB), 1, MIB, file);
-    ck_assert_int_eq(fclose(file), 0);
+    unit_read_file("tests/unit/store/fixtures/old-formats/v1-0/00000000000000000000.log", &bytes);
     start();
     bucket_segment(&bucket, &bytes, END, NULL);
     publish(0, 0);

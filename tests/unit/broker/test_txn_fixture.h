@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "broker/txn/txn.h"
+#include "tests/unit/unit.h"
 
 enum { TXF_MAX = 4096 };
 
@@ -297,13 +298,8 @@ static inline const char *txf_state(const struct txf *f)
 static inline int txf_run(TCase *tc)
 {
     Suite *suite = suite_create("txn");
-    suite_add_tcase(suite, tc);
     tcase_set_timeout(tc, 100);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_NORMAL);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    return unit_run(suite, tc);
 }
 
 #endif

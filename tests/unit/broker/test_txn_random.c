@@ -126,15 +126,7 @@ static void run(uint64_t seed)
 
 START_TEST(transactions_are_whole)
 {
-    const char *seed = getenv("CRAFT_SEED");
-    const char *runs = getenv("CRAFT_RUNS");
-    uint64_t first = seed == NULL ? 1 : strtoull(seed, NULL, 10);
-    uint64_t count = runs == NULL ? (seed == NULL ? 10 : 1) : strtoull(runs, NULL, 10);
-    for (uint64_t i = 0; i < count; i++) {
-        printf("seed %" PRIu64 "\n", first + i);
-        fflush(stdout);
-        run(first + i);
-    }
+    unit_each_seed(run, 10);
 }
 END_TEST
 

@@ -5,11 +5,10 @@
 #include "tests/lib/wait.h"
 #include "tests/unit/controller/world.h"
 
-#include <ftw.h>
-
 #include "controller/server.h"
 #include "net/net.h"
 #include "store/store.h"
+#include "tests/unit/unit.h"
 
 enum { DEADLINE_MS = 10000, GRACE_MS = 200 };
 
@@ -90,21 +89,13 @@ static inline void set_up(struct fixture *f)
     set(f, "controller.quorum.election.timeout.ms=50");
 }
 
-static inline int remove_one(const char *path, const struct stat *st, int type, struct FTW *ftw)
-{
-    (void)st;
-    (void)type;
-    (void)ftw;
-    return remove(path);
-}
-
 static inline void tear_down(struct fixture *f)
 {
     stop(f);
     net_loop_free(f->loop);
     settings_free(f->settings);
     arena_fini(&f->arena);
-    ck_assert_int_eq(nftw(f->dir, remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
+    unit_remove_tree(f->dir);
 }
 
 /* ---- calls that are waited for ---- */

@@ -1,7 +1,6 @@
 /* From a node's file to its settings: config providers, JAAS files, KAFKA_OPTS, listener names. */
 #include "daemon/settings/settings_load.h"
 
-#include <ftw.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -56,18 +55,10 @@ static void site_init(struct site *s)
     ck_assert_int_eq(setenv("KAFKA_RACK", "r2", 1), 0);
 }
 
-static int remove_one(const char *path, const struct stat *status, int kind, struct FTW *at)
-{
-    (void)status;
-    (void)kind;
-    (void)at;
-    return remove(path);
-}
-
 static void site_fini(struct site *s)
 {
     ck_assert_int_eq(chdir("/"), 0);
-    ck_assert_int_eq(nftw(s->dir, remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
+    unit_remove_tree(s->dir);
     settings_free(s->settings);
     arena_fini(&s->arena);
     buf_fini(&s->why);

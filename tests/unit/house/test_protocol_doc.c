@@ -135,14 +135,7 @@ START_TEST(page_matches_the_tables)
     struct buf page = {0};
     struct buf file = {0};
     put_page(&page);
-    FILE *f = fopen("docs/reference/protocol.md", "rb");
-    ck_assert_msg(f != NULL, "run from the project's root");
-    for (size_t got = 1; got > 0;) {
-        uint8_t *room = buf_room(&file, 65536);
-        got = fread(room, 1, 65536, f);
-        file.len += got;
-    }
-    fclose(f);
+    unit_read_file("docs/reference/protocol.md", &file);
     ck_assert_msg(slice_eq(buf_slice(&page), buf_slice(&file)),
                   "docs/reference/protocol.md is out of date: run `make docs`");
     buf_fini(&page);

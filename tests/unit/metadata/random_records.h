@@ -4,6 +4,7 @@
 
 #include "base/prng.h"
 #include "metadata/metadata.h"
+#include "tests/unit/unit.h"
 
 #include <check.h>
 #include <stdlib.h>
@@ -512,12 +513,7 @@ static UNUSED int run_suite(const char *name, void (*fill)(TCase *tc))
     TCase *tc = tcase_create(name);
     tcase_set_timeout(tc, 60);
     fill(tc);
-    suite_add_tcase(suite, tc);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_NORMAL);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    return unit_run(suite, tc);
 }
 
 #endif

@@ -334,18 +334,6 @@ END_TEST
 
 /* ---- written by Apache Kafka ---- */
 
-static void read_file(const char *path, struct buf *out)
-{
-    FILE *file = fopen(path, "rb");
-    ck_assert_msg(file != NULL, "%s", path);
-    uint8_t bytes[4096];
-    size_t len;
-    while ((len = fread(bytes, 1, sizeof bytes, file)) > 0) {
-        buf_put(out, bytes, len);
-    }
-    fclose(file);
-}
-
 /* The values of a batch. */
 static struct metadata_batch values_of(const struct wire_batch *b, struct arena *a)
 {
@@ -377,7 +365,7 @@ static struct metadata_image *replay_log(const char *path, int64_t end_offset)
     struct wire_batch batch;
     bool got = false;
     struct metadata_image *image = metadata_image_new(slice_str("c"));
-    read_file(path, &bytes);
+    unit_read_file(path, &bytes);
     struct wire_batches it = wire_batches_of(buf_slice(&bytes));
     while (metadata_image_offset(image) + 1 < end_offset) {
         struct arena a = {0};
@@ -400,7 +388,7 @@ static struct metadata_image *load_snapshot(const char *path, int64_t end_offset
     struct wire_batch batch;
     bool got = true;
     struct metadata_load *load = metadata_load_begin(slice_str("c"), end_offset);
-    read_file(path, &bytes);
+    unit_read_file(path, &bytes);
     struct wire_batches it = wire_batches_of(buf_slice(&bytes));
     ck_assert_int_eq(wire_batch_next(&it, &batch, &got), ERR_NONE);
     while (got) {

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "metadata/settings/roles.h"
 #include "metadata/settings/unsupported.h"
+#include "tests/unit/unit.h"
 
 /* A server setting is listed under the first subject that has a part of its name. */
 static const struct subject {
@@ -249,14 +250,7 @@ START_TEST(page_matches_the_tables)
     struct buf page = {0};
     struct buf file = {0};
     put_page(&page);
-    FILE *f = fopen("docs/reference/settings.md", "rb");
-    ck_assert_msg(f != NULL, "run from the project's root");
-    for (size_t got = 1; got > 0;) {
-        uint8_t *room = buf_room(&file, 65536);
-        got = fread(room, 1, 65536, f);
-        file.len += got;
-    }
-    fclose(f);
+    unit_read_file("docs/reference/settings.md", &file);
     ck_assert_msg(slice_eq(buf_slice(&page), buf_slice(&file)),
                   "docs/reference/settings.md is out of date: run `make docs`");
     buf_fini(&page);
@@ -277,10 +271,5 @@ int main(int argc, char **argv)
     Suite *suite = suite_create("settings_doc");
     TCase *tc = tcase_create("settings_doc");
     tcase_add_test(tc, page_matches_the_tables);
-    suite_add_tcase(suite, tc);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_NORMAL);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    return unit_run(suite, tc);
 }

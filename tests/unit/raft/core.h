@@ -261,4 +261,14 @@ static inline void core_follow(struct core *core, int32_t leader_id, int32_t epo
         return failed_ == 0 ? 0 : 1; \
     }
 
+/* Leader of epoch 6, elected with a log of epochs 2 and 4 that ends at 10. */
+static inline void core_boot_leader(struct core *core, int voters)
+{
+    core_init(core, voters);
+    core_log(core, 2, (struct raft_epoch_start[]){{2, 0}, {4, 6}}, 10);
+    core->boot.hard_state.epoch = 5;
+    core_boot(core);
+    core_elect(core);
+}
+
 #endif

@@ -2,16 +2,6 @@
  */
 #include "tests/unit/raft/core.h"
 
-/* Leader of epoch 6, elected with a log of epochs 2 and 4 that ends at 10. */
-static void boot_leader(struct core *core, int voters)
-{
-    core_init(core, voters);
-    core_log(core, 2, (struct raft_epoch_start[]){{2, 0}, {4, 6}}, 10);
-    core->boot.hard_state.epoch = 5;
-    core_boot(core);
-    core_elect(core);
-}
-
 static int64_t append(struct core *core, int count)
 {
     core_step(core,
@@ -26,7 +16,7 @@ static int64_t append(struct core *core, int count)
 START_TEST(test_appends_of_another_epoch)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     core_step(&core, (struct raft_event){.type = RAFT_EVENT_APPEND, .u.append = {5, 1}});
     ck_assert_int_eq(core.update.error, ERR_NOT_CONTROLLER);
     ck_assert_int_eq(core.update.append.kind, RAFT_APPEND_NOTHING);
@@ -40,7 +30,7 @@ END_TEST
 START_TEST(test_fetches_that_cannot_be)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     ck_assert_int_eq(core_ask(&core, fetch_request(2, 6, 4, -1))->error, ERR_INVALID_REQUEST);
     ck_assert_int_eq(core_ask(&core, fetch_request(2, 6, -1, 1))->error, ERR_INVALID_REQUEST);
     ck_assert_int_eq(core_ask(&core, fetch_request(2, 6, 7, 1))->error, ERR_INVALID_REQUEST);
@@ -76,7 +66,7 @@ static void assert_diverging(struct core *core, int32_t last_epoch, int64_t offs
 START_TEST(test_diverging_logs)
 {
     struct core core;
-    boot_leader(&core, 3); /* 2: 0–5, 4: 6–9, 6: 10 */
+    core_boot_leader(&core, 3); /* 2: 0–5, 4: 6–9, 6: 10 */
     assert_diverging(&core, 2, 7, (struct raft_epoch_start){2, 6});
     assert_diverging(&core, 3, 6, (struct raft_epoch_start){2, 6});
     assert_diverging(&core, 4, 11, (struct raft_epoch_start){4, 10});
@@ -98,7 +88,7 @@ END_TEST
 START_TEST(test_only_past_the_own_epoch)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     core_flushed(&core);
     core_ask(&core, fetch_request(2, 6, 4, 10));          /* a majority has 10, of older epochs */
     ck_assert_int_eq(raft_high_watermark(core.raft), -1); /* KAFKA-12619 */
@@ -138,7 +128,7 @@ END_TEST
 START_TEST(test_own_log_counts_when_synced)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     core_ask(&core, fetch_request(2, 6, 6, 11));
     ck_assert_int_eq(raft_high_watermark(core.raft), -1);
     core_flushed(&core);
@@ -156,7 +146,7 @@ END_TEST
 START_TEST(test_observers_do_not_count)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     core_flushed(&core);
     core_ask(&core, fetch_request(8, 6, 6, 11));
     core_ask(&core, fetch_request(9, 6, 6, 11));
@@ -171,7 +161,7 @@ END_TEST
 START_TEST(test_replica_may_go_back)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     core_flushed(&core);
     core_ask(&core, fetch_request(2, 6, 6, 11));
     const struct raft_response *response = core_ask(&core, fetch_request(2, 6, 2, 3));
@@ -187,7 +177,7 @@ END_TEST
 START_TEST(test_parked_fetch_gets_records)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     ck_assert_ptr_null(core_ask(&core, fetch_request(2, 6, 6, 11)));
     uint64_t token = core.token;
     append(&core, 2);
@@ -202,7 +192,7 @@ END_TEST
 START_TEST(test_parked_fetch_hears_of_commits)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     struct raft_request observer = fetch_request(9, 6, 6, 11);
     observer.u.fetch.high_watermark = 3;
     ck_assert_ptr_null(core_ask(&core, observer));
@@ -219,7 +209,7 @@ END_TEST
 static void check_observer_waits(bool says_high_watermark)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     core_flushed(&core);
     ck_assert_ptr_null(core_ask(&core, fetch_request(2, 6, 6, 11)));
     uint64_t voter = core.token;
@@ -253,7 +243,7 @@ END_TEST
 START_TEST(test_parked_fetch_ends)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     ck_assert_ptr_null(core_ask(&core, fetch_request(2, 6, 6, 11)));
     uint64_t token = core.token;
     core.now_ms += 500;
@@ -284,7 +274,7 @@ END_TEST
 START_TEST(test_reader_sees_what_is_committed)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     struct raft_request reader = fetch_request(-1, 6, 0, 0);
     ck_assert_int_eq(core_ask(&core, reader)->u.fetch.to, 0);
     core_flushed(&core);
@@ -300,7 +290,7 @@ END_TEST
 START_TEST(test_heartbeats)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     for (int round = 0; round < 3; round++) { /* KAFKA-16536 */
         for (int32_t id = 2; id <= 3; id++) {
             const struct raft_message *begin = core_sent(&core, id, RAFT_RPC_BEGIN_EPOCH);
@@ -326,7 +316,7 @@ END_TEST
 START_TEST(test_check_quorum)
 {
     struct core core;
-    boot_leader(&core, 5);
+    core_boot_leader(&core, 5);
     core_flushed(&core);
     for (int i = 0; i < 10; i++) { /* two of the four others keep it */
         core.now_ms += FETCH_MS;
@@ -349,7 +339,7 @@ END_TEST
 START_TEST(test_resigns_in_favour_of_the_best)
 {
     struct core core;
-    boot_leader(&core, 5);
+    core_boot_leader(&core, 5);
     core_ask(&core, fetch_request(4, 6, 6, 11));
     core_ask(&core, fetch_request(2, 6, 4, 10));
     core_step(&core, (struct raft_event){.type = RAFT_EVENT_SHUTDOWN,
@@ -374,7 +364,7 @@ END_TEST
 START_TEST(test_resigned_never_leads_its_epoch_again)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     core_step(&core, (struct raft_event){.type = RAFT_EVENT_RESIGN, .u.resign = {.epoch = 6}});
     ck_assert(!core.update.save); /* KAFKA-18389: leader and vote stay on disk */
     ck_assert_int_eq(core.update.hard_state.voted.id, SELF);
@@ -416,7 +406,7 @@ END_TEST
 START_TEST(test_disk_that_stands_still)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     for (int i = 0; i < 2; i++) { /* slow is not still */
         core.now_ms += FETCH_MS;
         core_flushed(&core);

@@ -1,17 +1,6 @@
 /* Linearizable reads (raft/read.c): what confirms one, and what does not. */
 #include "tests/unit/raft/core.h"
 
-/* Leader of epoch 6, elected with a log of epochs 2 and 4 that ends at 10; 10 is the epoch's own
- * record. */
-static void boot_leader(struct core *core, int voters)
-{
-    core_init(core, voters);
-    core_log(core, 2, (struct raft_epoch_start[]){{2, 0}, {4, 6}}, 10);
-    core->boot.hard_state.epoch = 5;
-    core_boot(core);
-    core_elect(core);
-}
-
 /* Its first heartbeats are answered, and the epoch's own record is committed. */
 static void settle(struct core *core)
 {
@@ -62,7 +51,7 @@ END_TEST
 START_TEST(test_a_majority_confirms)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     settle(&core);
     ask_to_read(&core, 9);
     ck_assert_int_eq(core.update.read_count, 0);
@@ -78,7 +67,7 @@ END_TEST
 START_TEST(test_fetches_do_not_confirm)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     settle(&core);
     ask_to_read(&core, 9);
     for (int32_t id = 2; id <= 3; id++) { /* on their way since before, perhaps */
@@ -92,7 +81,7 @@ END_TEST
 START_TEST(test_older_heartbeats_do_not_confirm)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     settle(&core);
     ask_to_read(&core, 1);
     uint64_t old = core_sent(&core, 2, RAFT_RPC_BEGIN_EPOCH)->id;
@@ -111,7 +100,7 @@ END_TEST
 START_TEST(test_one_round_is_enough_for_many)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     settle(&core);
     ask_to_read(&core, 1);
     uint64_t first = core_sent(&core, 2, RAFT_RPC_BEGIN_EPOCH)->id;
@@ -133,7 +122,7 @@ END_TEST
 START_TEST(test_a_later_commit_confirms)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     settle(&core);
     core_step(&core, (struct raft_event){.type = RAFT_EVENT_APPEND, .u.append = {6, 1}});
     ask_to_read(&core, 9);
@@ -151,7 +140,7 @@ END_TEST
 START_TEST(test_the_epoch_must_have_committed)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     uint64_t begin = core_sent(&core, 2, RAFT_RPC_BEGIN_EPOCH)->id;
     ask_to_read(&core, 9);
     acknowledge(&core, 2, begin);
@@ -180,7 +169,7 @@ END_TEST
 START_TEST(test_a_failed_heartbeat_is_sent_again)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     settle(&core);
     ask_to_read(&core, 9);
     core_failed(&core, 2, core_sent(&core, 2, RAFT_RPC_BEGIN_EPOCH)->id, true);
@@ -198,7 +187,7 @@ END_TEST
 START_TEST(test_who_leads_no_more_refuses)
 {
     struct core core;
-    boot_leader(&core, 3);
+    core_boot_leader(&core, 3);
     settle(&core);
     ask_to_read(&core, 9);
     uint64_t begin = core_sent(&core, 2, RAFT_RPC_BEGIN_EPOCH)->id;
@@ -208,7 +197,7 @@ START_TEST(test_who_leads_no_more_refuses)
     ck_assert_int_eq(core.update.read_count, 0);
 
     core_fini(&core);
-    boot_leader(&core, 3); /* nobody answers: check-quorum */
+    core_boot_leader(&core, 3); /* nobody answers: check-quorum */
     settle(&core);
     ask_to_read(&core, 9);
     while (core.update.read_count == 0) {

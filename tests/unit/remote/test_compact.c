@@ -480,10 +480,8 @@ START_TEST(old_formats_are_compacted)
         char path[128];
         (void)snprintf(path, sizeof path,
                        "tests/unit/store/fixtures/old-formats/v%d-keys-0/%020d.log", magic, 0);
-        FILE *file = fopen(path, "rb");
-        ck_assert_ptr_nonnull(file);
-        s->object.len = fread(buf_room(&s->object, 1 << 20), 1, 1 << 20, file);
-        ck_assert_int_eq(fclose(file), 0);
+        buf_reset(&s->object);
+        unit_read_file(path, &s->object);
         s->segment.end_offset = 18;
         seal(w, s);
         run_round(w, whole);

@@ -3,12 +3,12 @@
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/prng.h"
 #include "jepsen/check/check.h"
 #include "jepsen/check/linear.h"
+#include "tests/unit/jepsen/check/judge.h"
 
 enum { NIL = -1, OPS_MAX = 7 };
 
@@ -88,20 +88,10 @@ END_TEST
 
 static enum verdict judge(const char *history, char *said, size_t size)
 {
-    char path[] = "/tmp/test_registers.XXXXXX";
-    int fd = mkstemp(path);
-    ck_assert_int_eq(write(fd, history, strlen(history)), (ssize_t)strlen(history));
-    close(fd);
-    char json_path[] = "/tmp/test_registers.XXXXXX";
-    close(mkstemp(json_path));
-    const char *paths[] = {path, NULL};
-    struct check_options options = {.paths = paths, .json_path = json_path};
-    enum verdict verdict = check_registers(&options);
-    FILE *json = fopen(json_path, "r");
-    said[fread(said, 1, size - 1, json)] = 0;
-    fclose(json);
-    unlink(path);
-    unlink(json_path);
+    struct buf report = {0};
+    enum verdict verdict = judge_text(check_registers, (struct check_options){0}, history, &report);
+    snprintf(said, size, "%.*s", SLICE_ARG(buf_slice(&report)));
+    buf_fini(&report);
     return verdict;
 }
 

@@ -1,9 +1,5 @@
 /* The check of the last reads: each exception has a history just inside it and one just outside. */
-#include <jansson.h>
-#include <unistd.h>
-
-#include "jepsen/check/check.h"
-#include "tests/unit/unit.h"
+#include "tests/unit/jepsen/check/judge.h"
 
 /* Times are in seconds. Key 0 is the only log. */
 #define OP(process, type, f, s, rest) \
@@ -23,41 +19,6 @@
 #define THREE SENT(1, 0, 11) SENT(2, 1, 21) SENT(3, 2, 31)
 #define ALL "[0 11] [1 21] [2 31]"
 
-struct history {
-    const char *text;
-    const char *found; /* the only type of anomaly; NULL: valid */
-};
-
-static void expect(struct check_options options, const struct history *histories, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        char path[] = "/tmp/test_retained.XXXXXX";
-        char json_path[] = "/tmp/test_retained.XXXXXX";
-        int fd = mkstemp(path);
-        size_t len = strlen(histories[i].text);
-        ck_assert_int_eq(write(fd, histories[i].text, len), (ssize_t)len);
-        close(fd);
-        close(mkstemp(json_path));
-        const char *paths[] = {path, NULL};
-        options.paths = paths;
-        options.json_path = json_path;
-        enum verdict verdict = check_retained(&options);
-        json_t *json = json_load_file(json_path, 0, NULL);
-        json_t *types = json_object_get(json, "types");
-        const char *found = histories[i].found;
-        if (options.no_idempotent) {
-            json_object_del(types, "duplicate");
-        }
-        ck_assert_msg(verdict == (found == NULL ? VERDICT_VALID : VERDICT_ANOMALIES) &&
-                          json_object_size(types) == (found != NULL) &&
-                          (found == NULL || json_object_get(types, found) != NULL),
-                      "history %zu", i);
-        json_decref(json);
-        unlink(path);
-        unlink(json_path);
-    }
-}
-
 START_TEST(everything_is_in_the_last_reads)
 {
     static const struct history histories[] = {
@@ -70,7 +31,7 @@ START_TEST(everything_is_in_the_last_reads)
         {THREE LAST(5, ALL " [3 31]"), "duplicate"},
         {SENT(1, 0, 11) SENT(2, 0, 21) LAST(5, "[0 11]") LAST(5, "[0 21]"), "inconsistent-offsets"},
     };
-    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){0}, histories, ARRAY_LEN(histories));
 }
 END_TEST
 
@@ -81,10 +42,10 @@ START_TEST(a_send_without_an_outcome_may_be_missing)
         {THREE ENDS("info", 4, 3, 41) LAST(5, ALL), NULL},
         {THREE ENDS("info", 4, 3, 41) POLL(4, "[3 41]") LAST(5, ALL), "not-retained"},
     };
-    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){0}, histories, ARRAY_LEN(histories));
     static const struct history of_a_burst = {THREE ENDS("info", 4, 3, 41) LAST(5, ALL),
                                               "not-retained"};
-    expect((struct check_options){.no_transactions = true}, &of_a_burst, 1);
+    judge_all(check_retained, (struct check_options){.no_transactions = true}, &of_a_burst, 1);
 }
 END_TEST
 
@@ -97,7 +58,8 @@ START_TEST(each_copy_of_a_record_has_to_stay)
         {THREE POLL(4, ALL " [3 31]") LAST(5, "[0 11] [1 21] [3 31]"), "not-retained"},
         {THREE LAST(5, ALL " [3 41]"), "no-writer-of-value"},
     };
-    expect((struct check_options){.no_idempotent = true}, histories, ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){.no_idempotent = true}, histories,
+              ARRAY_LEN(histories));
 }
 END_TEST
 
@@ -113,7 +75,7 @@ START_TEST(a_consumer_jumps_only_where_its_partition_moved)
         {THREE POLL(4, "[0 11]") POLL_WITH("fail", 4, "[1 21]", "") POLL(4, "[1 21]") LAST(5, ALL),
          NULL},
     };
-    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){0}, histories, ARRAY_LEN(histories));
 }
 END_TEST
 
@@ -128,12 +90,13 @@ START_TEST(a_failed_operation_skips_nothing)
         {THREE FAILS("[1 21] [2 31]") LAST(5, ALL), NULL},
         {THREE FAILS("[0 11] [2 31]") LAST(5, ALL), "poll-skip"},
     };
-    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){0}, histories, ARRAY_LEN(histories));
     static const struct history aged[] = {
         {THREE POLL_WITH("fail", 11, "[1 21]", "") LAST(20, ""), NULL}, /* X-DELETED */
         {THREE POLL_WITH("fail", 10, "[1 21]", "") LAST(20, ""), "poll-skip"},
     };
-    expect((struct check_options){.deletes = true, .retention_ms = 10000}, aged, ARRAY_LEN(aged));
+    judge_all(check_retained, (struct check_options){.deletes = true, .retention_ms = 10000}, aged,
+              ARRAY_LEN(aged));
 }
 END_TEST
 
@@ -155,7 +118,7 @@ START_TEST(a_failed_operation_repeats_nothing)
         {THREE POLL(4, "[0 11]") POLL_WITH("fail", 4, "[0 11]", MOVED(1)) LAST(5, ALL),
          "nonmonotonic-poll"},
     };
-    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){0}, histories, ARRAY_LEN(histories));
 }
 END_TEST
 
@@ -181,7 +144,7 @@ START_TEST(an_assigned_consumer_begins_at_its_start_offset)
          "nonmonotonic-poll"},
         {THREE ASSIGN("0", "0 2") POLL(4, "[1 21]") LAST(5, ALL), "poll-skip"},
     };
-    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){0}, histories, ARRAY_LEN(histories));
 }
 END_TEST
 
@@ -235,7 +198,7 @@ START_TEST(a_consumer_continues_at_the_committed_offset)
         {TWO FAULT("pause", 7, 20) RESUMES("[1 21]"), "wrong-resume"},
         {TWO FAULT("pause", 7, 20) RESUMES("[0 11]"), NULL}, /* X-STALE-METADATA */
     };
-    expect((struct check_options){0}, histories, ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){0}, histories, ARRAY_LEN(histories));
 }
 END_TEST
 
@@ -267,9 +230,9 @@ START_TEST(only_a_deposed_leader_is_out_of_date)
                                          {PAUSED RESUMES("[0 11]"), cases[i].found_if_first}};
         const struct history unseen[] = {{UNSEEN RESUMES("[1 21]"), cases[i].found_if_older},
                                          {UNSEEN RESUMES("[0 11]"), cases[i].found_if_first}};
-        expect(options, paused, ARRAY_LEN(paused));
+        judge_all(check_retained, options, paused, ARRAY_LEN(paused));
         options.unknown_faults = true;
-        expect(options, unseen, ARRAY_LEN(unseen));
+        judge_all(check_retained, options, unseen, ARRAY_LEN(unseen));
     }
 }
 END_TEST
@@ -285,8 +248,8 @@ START_TEST(retention_removes_only_what_is_old)
         {THREE ENDS("fail", 4, 3, 41) LAST(20, "[3 41]"), "G1a"},
         {THREE LAST(20, "[3 41]"), "no-writer-of-value"},
     };
-    expect((struct check_options){.deletes = true, .retention_ms = 10000}, histories,
-           ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){.deletes = true, .retention_ms = 10000},
+              histories, ARRAY_LEN(histories));
 }
 END_TEST
 
@@ -304,10 +267,10 @@ START_TEST(a_replica_begins_only_behind_old_records)
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct replica_start start = cases[i].start;
-        expect(
-            (struct check_options){
-                .deletes = true, .retention_ms = 10000, .starts = &start, .start_count = 1},
-            &(struct history){THREE LAST(5, ALL), cases[i].found}, 1);
+        judge_all(check_retained,
+                  (struct check_options){
+                      .deletes = true, .retention_ms = 10000, .starts = &start, .start_count = 1},
+                  &(struct history){THREE LAST(5, ALL), cases[i].found}, 1);
     }
 }
 END_TEST
@@ -332,8 +295,8 @@ START_TEST(compaction_keeps_the_last_record_of_each_key)
         {DELETED LAST_FROM(17, 20, "[0 11] [2 31]"), NULL},
         {DELETED LAST_FROM(18, 20, "[0 11] [2 31]"), "undeleted"},
     };
-    expect((struct check_options){.compacts = true, .delete_retention_ms = 3000}, histories,
-           ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){.compacts = true, .delete_retention_ms = 3000},
+              histories, ARRAY_LEN(histories));
 }
 END_TEST
 
@@ -360,11 +323,12 @@ START_TEST(a_wrong_clock_excuses_only_the_records_of_its_time)
                                         .clocks = &clock,
                                         .clock_count = 1};
         options.deletes = true;
-        expect(options, &(struct history){THREE LAST(5, "[2 31]"), cases[i].found_if_deleted}, 1);
+        judge_all(check_retained, options,
+                  &(struct history){THREE LAST(5, "[2 31]"), cases[i].found_if_deleted}, 1);
         options.deletes = false;
         options.compacts = true;
-        expect(options, &(struct history){DELETED LAST(5, "[2 31]"), cases[i].found_if_compacted},
-               1);
+        judge_all(check_retained, options,
+                  &(struct history){DELETED LAST(5, "[2 31]"), cases[i].found_if_compacted}, 1);
     }
 }
 END_TEST
@@ -378,8 +342,8 @@ START_TEST(delete_records_removes_only_what_it_named)
         {THREE POLL(4, "[1 21]") LAST(6, "[1 21] [2 31]"), "poll-skip"},
     };
     struct deletion deletions[] = {{0, 1, 5000}, {1, 3, 0}};
-    expect((struct check_options){.deletions = deletions, .deletion_count = 2}, histories,
-           ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){.deletions = deletions, .deletion_count = 2},
+              histories, ARRAY_LEN(histories));
 }
 END_TEST
 
@@ -392,8 +356,8 @@ START_TEST(a_short_retention_removes_only_while_it_is_set)
         {THREE POLL(12, "[2 31]") LAST(60, "[2 31]"), NULL},
     };
     struct retention periods[] = {{0, 11500, 12999, 10000}, {1, 0, 60000, 1}};
-    expect((struct check_options){.retentions = periods, .retention_count = 2}, histories,
-           ARRAY_LEN(histories));
+    judge_all(check_retained, (struct check_options){.retentions = periods, .retention_count = 2},
+              histories, ARRAY_LEN(histories));
 }
 END_TEST
 
@@ -408,7 +372,7 @@ START_TEST(a_deletion_excuses_nothing_above_the_log_start)
                                     .deletion_count = 1,
                                     .log_starts = &(struct log_start){0, 1},
                                     .log_start_count = 1};
-    expect(options, histories, ARRAY_LEN(histories));
+    judge_all(check_retained, options, histories, ARRAY_LEN(histories));
 }
 END_TEST
 
@@ -432,8 +396,10 @@ START_TEST(a_blackout_takes_only_the_unsynced_tail)
         {THREE LAST(9, ALL " [3 31]"), "duplicate"},
         {THREE ENDS("fail", 4, 3, 41) LAST(9, ALL " [3 41]"), "G1a"},
     };
-    expect((struct check_options){.blackouts = &(struct blackout){2001, 4000}, .blackout_count = 1},
-           histories, ARRAY_LEN(histories));
+    judge_all(
+        check_retained,
+        (struct check_options){.blackouts = &(struct blackout){2001, 4000}, .blackout_count = 1},
+        histories, ARRAY_LEN(histories));
 }
 END_TEST
 

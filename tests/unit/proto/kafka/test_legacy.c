@@ -15,18 +15,6 @@ static const char *const logs[][2] = {
     {"v1-keys", FIXTURES "/v1-keys-0/00000000000000000000.log"},
 };
 
-static void read_file(const char *path, struct buf *out)
-{
-    FILE *file = fopen(path, "rb");
-    ck_assert_msg(file != NULL, "%s", path);
-    uint8_t bytes[4096];
-    size_t len;
-    while ((len = fread(bytes, 1, sizeof bytes, file)) > 0) {
-        buf_put(out, bytes, len);
-    }
-    fclose(file);
-}
-
 static void expect_text(const json_t *row, size_t at, struct slice found)
 {
     const char *text = json_string_value(json_array_get(row, at));
@@ -65,7 +53,7 @@ START_TEST(records_are_what_they_were)
     struct buf made = {0};
     const json_t *rows = json_object_get(all, logs[_i][0]);
     size_t row = 0;
-    read_file(logs[_i][1], &file);
+    unit_read_file(logs[_i][1], &file);
     for (struct slice rest = buf_slice(&file); rest.len > 0;) {
         size_t size = wire_batch_size(rest);
         struct wire_batch batch;
@@ -88,7 +76,7 @@ START_TEST(readers_get_the_whole_messages)
 {
     json_t *all = json_load_file(FIXTURES "/expected.json", 0, NULL);
     struct buf file = {0};
-    read_file(logs[_i][1], &file);
+    unit_read_file(logs[_i][1], &file);
     for (size_t len = 0; len <= file.len; len++) {
         struct arena arena = {0};
         struct wire_batches it = wire_batches_of(slice_of(file.data, len));
@@ -114,7 +102,7 @@ START_TEST(records_below_a_segment_are_left_out)
     struct buf file = {0};
     struct buf made = {0};
     struct wire_batch batch;
-    read_file(logs[_i][1], &file);
+    unit_read_file(logs[_i][1], &file);
     struct slice rest = buf_slice(&file);
     while (load_u64(rest.data) != 11) {
         rest = slice_of(rest.data + wire_batch_size(rest), rest.len - wire_batch_size(rest));
@@ -133,7 +121,7 @@ END_TEST
 START_TEST(damage_is_noticed)
 {
     struct buf file = {0};
-    read_file(logs[_i][1], &file);
+    unit_read_file(logs[_i][1], &file);
     for (size_t at = 0; at < file.len;) {
         size_t size = wire_batch_size(slice_of(file.data + at, file.len - at));
         struct buf made = {0};
