@@ -3,6 +3,7 @@
 Their small size judges no bound on time. A comparison with Apache Kafka or the previous release has
 no bound at any size, so most steps measure this build alone; `make bench` has all columns.
 """
+from dataclasses import replace
 from typing import Any
 
 from night_step import HOUSE, JAVA, NODES, Small, Step, target
@@ -72,6 +73,10 @@ BOUNDS = [
           small=Small(5)),
     target("bench-jepsen", "The partition tests' checker accepts a valid history of 10,000,000 "
            "operations.", f"jepsen-programs {PROGRAMS}history", small=Small(2)),
+    synced("bench-synced", "", "Measures syncing on modelled cloud disks. With 3,000 logs no write "
+           "fails and no ISR shrinks.", small=Small(30)),
+    synced("bench-synced-verify", "--verify", "After each of those loads and a remount, all "
+           "records are there, and the replicas are equal.", small=Small(35)),
     Step("bench-migrate", f"{SCRIPTS}migrate.py", "100,000 partitions are copied from ZooKeeper, "
          "and followed there, within 30 s.", builds=NODES, needs=JAVA, parts="bench-migrate"),
     Step("bench-migrate-rolling", f"{SCRIPTS}migrate_rolling.py", "A rolling migration delays "
@@ -91,7 +96,7 @@ FIGURES = [
           "Measures large batches, TLS, and a single broker.", small=Small(12)),
     table("bench-million", "million,million-alone,rolls,rolls-sync",
           "Measures a million records a second, and segment rolls.", small=Small(7)),
-    table("bench-failover", "restart,controller,leader",
+    table("bench-failover", "restart,controller,leader,combined",
           "Measures the restart of a broker, and failovers.", small=Small(6)),
     table("bench-bucket", "bucket,bucket-apart,bucket-p99,bucket-slow,grow",
           "Measures reads from the object store, and adding a broker.", small=Small(12)),
@@ -113,10 +118,6 @@ FIGURES = [
     stalls("bench-stalls-clients", "min-bytes,backlog,remote-readers,commits,overload,waiting,"
            "recompressed,batches,storm", "Measures the memory and CPU time that many clients take.",
            small=Small(30), may_skip=NO_KAFKA),
-    synced("bench-synced", "", "Measures syncing on modelled cloud disks. With 3,000 logs no write "
-           "fails and no ISR shrinks.", small=Small(30)),
-    synced("bench-synced-verify", "--verify", "After each of those loads and a remount, all "
-           "records are there, and the replicas are equal.", small=Small(35)),
     Step("bench-queries", f"{SCRIPTS}queries.py --baseline none --release none",
          "Measures requests about a whole large cluster.", builds=f"{NODES} {PROGRAMS}load",
          small=Small(4)),
@@ -133,4 +134,4 @@ FIGURES = [
     partial_failures("kafka", "Measures the same on Apache Kafka."),
 ]
 
-BENCHMARKS = BOUNDS + FIGURES
+BENCHMARKS = BOUNDS + [replace(step, only_measures=True) for step in FIGURES]

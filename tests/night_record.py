@@ -22,9 +22,8 @@ CI runs the unit, simulation and end-to-end tests. These are the steps that take
 grouped by the claim that they support. Each has the last commit on which it passed at its full
 size, and how much ran then. The column "in CI" says what CI runs of the step: at every commit, or
 for a [heavy program](README.md#shares-of-the-test-programs) at least at every fourth. "Small, in
-turn" means that CI runs the step at its smallest size once in ten commits. A benchmark that only
-measures has passed if it has printed all its figures, also on a busy machine. The figures of an
-idle machine are in [Benchmarks](../docs/reference/benchmarks.md).
+turn" means that CI runs the step at its smallest size once in ten commits. Benchmarks that only
+measure are left out; their figures are in [Benchmarks](../docs/reference/benchmarks.md).
 [`make night`](../docs/developers/testing.md#the-night) generates this page.
 """
 COLUMNS = """| step | shows | in CI | last passed on | date | what ran |
@@ -103,7 +102,8 @@ class Record:
         return "|" + "".join(f" {cell} |" if cell else " |" for cell in cells) + "\n"
 
     def text(self) -> str:
-        return HEAD + "".join(f"\n## {claim}\n\n{COLUMNS}" + "".join(map(self.line, steps))
+        return HEAD + "".join(f"\n## {claim}\n\n{COLUMNS}" +
+                              "".join(self.line(step) for step in steps if not step.only_measures)
                               for claim, steps in self.claims.items())
 
     def write(self) -> None:

@@ -41,6 +41,7 @@ class Step:
     rebuilds: bool = False  # it builds the whole product in another way; one such runs at a time
     may_skip: str = ""  # a pattern of skips in spite of which it passes
     cannot_pass: str = ""  # why; the night then leaves it out unless --once names it
+    only_measures: bool = False  # it judges nothing, so passed.md leaves it out
     parts: str = ""  # more names that select it
 
     @property

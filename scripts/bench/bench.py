@@ -69,6 +69,7 @@ MANY = 10_000
 class Craft(Cluster):
     has_main_loop = True
     controllers = 0  # 0: as many as brokers
+    syncs = False  # False: as in Apache Kafka, only the topics that ask for it are synced
 
     def __init__(self, bin_dir, name="craft"):
         self.name = name
@@ -88,8 +89,8 @@ class Craft(Cluster):
         return done.stdout
 
     def overrides(self):
-        # As in Apache Kafka, only the topics that ask for it are synced.
-        settings = {"log.flush.interval.messages": 2**63 - 1} | SETTINGS | self.settings
+        unsynced = {} if self.syncs else {"log.flush.interval.messages": 2**63 - 1}
+        settings = unsynced | SETTINGS | self.settings
         return [x for kv in settings.items() for x in ("--override", "%s=%s" % kv)]
 
     def fresh(self):

@@ -174,7 +174,7 @@ class Cluster:
             capture_output=True,
             text=True,
         )
-        return json.loads(out.stdout)["leaderId"] - 3000
+        return json.loads(out.stdout)["leaderId"] % 3000
 
     def whole(self):
         """All brokers are there, and every replica is in sync."""
@@ -415,8 +415,8 @@ def kill_controller(cluster):
     return {"kill_to_next_create_ms": gap}
 
 
-def kill_leader(cluster):
-    topic = cluster.create(1)
+def kill_leader(cluster, topic=None):
+    topic = topic or cluster.create(1)
     admin = cluster.admin()
     node = f"broker-{admin.list_topics(topic, 10).topics[topic].partitions[0].leader}"
     acked, failed, stop = [], [], threading.Event()

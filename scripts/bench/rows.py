@@ -21,8 +21,8 @@ def with_baseline(row: Row) -> list[Row]:
 
 def synced(load: str, unit: str) -> list[Row]:
     row = Row(f"with `flush.messages=1`, {unit}", load + "-sync", unit)
-    return [row, row._replace(label="– relative to no flush", relative_to=load),
-            row._replace(label="– relative to Apache Kafka with no flush", relative_to=load,
+    return [row, row._replace(label="– relative to the defaults", relative_to=load),
+            row._replace(label="– relative to Apache Kafka's defaults", relative_to=load,
                          against="kafka")]
 
 
@@ -93,7 +93,7 @@ ROWS = [
     Row("Produce latency"),
     Row("one record at a time: p50, ms", "single", "p50_ms"),
     Row("– with `flush.messages=1`, ms", "single-sync", "p50_ms"),
-    Row("– relative to no flush", "single-sync", "p50_ms", "single"),
+    Row("– relative to the defaults", "single-sync", "p50_ms", "single"),
     *with_baseline(Row("200 records/s: p50, ms", "quiet", "p50_ms")),
     *with_baseline(Row("– p99, ms", "quiet", "p99_ms")),
     Row("– server CPU per request, µs", "quiet", "cpu_us"),
@@ -148,6 +148,7 @@ ROWS = [
         "kill_to_next_create_ms"),
     Row("kill -9 of a leader: longest time without an acknowledgement, ms", "leader",
         "longest_gap_ms"),
+    Row("– if it is also the active controller, ms", "combined", "longest_gap_ms"),
     Row("restart of a killed broker until it is in sync, ms", "restart", "in_sync_ms"),
     *with_baseline(Row("resident memory of an idle broker, MiB", "idle", "broker_MiB")),
     Row("– of an idle controller, MiB", "idle", "controller_MiB"),

@@ -9,8 +9,8 @@ Each system is three controllers and three brokers on this machine. Both are up 
 and take turns. Medians and ranges are printed as they come, and the table in Markdown at the end,
 also after ^C. A part that fails is reported and the others go on; the exit status is then 1.
 
-Only the parts named *-sync sync before each acknowledgement, on both systems. That is craft's
-default, and the other parts have Apache Kafka's.
+Each system has its defaults, so craft syncs before each acknowledgement and Apache Kafka does not.
+In the parts named *-sync both do. With --unsynced, craft syncs only in those.
 
 Apache Kafka runs each load until it is steady (warmup.py). In place of a figure the table says
 "cold" if --warm was too short for that, and "saturated" if a system fell behind a fixed rate.
@@ -47,6 +47,7 @@ Parts, for --only:
   flood1k-sync  flood1k with flush.messages=1
   restart     kill -9 of a broker after fleet at a fixed rate: from its start until it is in sync
   controller  kill -9 of the active controller; leader: of a partition's leader (see bench.py)
+  combined    leader on three combined nodes, where it is also the active controller; only craft
   one-broker  idle, fleet, flood1k and perf-tools on new clusters of one broker and one controller;
               one-idle, one-fleet, one-flood1k and one-perf-tools are single parts of it. The tools
               have their default settings there
@@ -81,6 +82,8 @@ import time
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import NamedTuple
+
+from confluent_kafka.admin import NewTopic
 
 import bucket
 import chart
@@ -148,6 +151,19 @@ def plain(name: str) -> Load:
 def idle(cluster: Cluster) -> Iterator[Run]:
     yield lambda _: {f"{kind}_MiB": statistics.median(cluster.rss_mib(kind))
                      for kind in ("broker", "controller")}
+
+
+@contextlib.contextmanager
+def active_leader(cluster: Cluster) -> Iterator[Run]:
+    def run(_: float) -> Figures:
+        admin, topic = cluster.admin(), f"bench-{time.time_ns()}"
+        active = cluster.active_controller()
+        replicas = sorted(cluster.numbers, key=lambda number: number != active)
+        admin.create_topics([NewTopic(topic, 1, replica_assignment=[replicas])])[topic].result(30)
+        cluster.wait_led(topic, 1)
+        return measure.kill_leader(cluster, topic)
+
+    yield run
 
 
 @contextlib.contextmanager
@@ -487,6 +503,13 @@ class Bench(Report):
             self.compare("retention", fleet.beside_retention(self.rate()),
                          Plan(min(self.options.runs, 3), self.options.seconds))
 
+    def combined(self) -> None:
+        Cluster.data = self.options.data
+        cluster = Craft(self.options.bin)
+        cluster.layout = ["--controllers", "0", "--combined", "3"]
+        with self.running([cluster]):
+            self.compare("combined", active_leader, Plan(self.options.runs, 0, warm_s=0))
+
     def tls(self) -> None:
         clusters = [c for c in self.new_clusters(self.options.data) if isinstance(c, Craft)]
         for cluster in clusters:
@@ -560,7 +583,7 @@ class Bench(Report):
             "million": self.million_records, "retention": self.retention, "tls": self.tls,
             **{name: partial(self.beside_rolls, name) for name in ROLL_PARTS},
             **{name: partial(self.bucket, name) for name in bucket.PARTS},
-            "grow": self.grow, "xfs": self.xfs, "soak": self.soak}
+            "combined": self.combined, "grow": self.grow, "xfs": self.xfs, "soak": self.soak}
         for name, part in others.items():
             if name in wanted:
                 with self.surviving(name):
@@ -578,6 +601,8 @@ def read_options() -> argparse.Namespace:
                         f"build release {BASELINE}")
     parser.add_argument("--release", default="4.4.0", help="of Apache Kafka")
     parser.add_argument("--only", help="parts, with commas between them")
+    parser.add_argument("--unsynced", action="store_true",
+                        help="craft does not sync before it acknowledges")
     parser.add_argument("--runs", type=int, default=sized(1, 5))
     parser.add_argument("--seconds", type=float, default=sized(0.3, 20), help="of a run")
     parser.add_argument("--warm", type=float, default=sized(1, 600),
@@ -612,11 +637,12 @@ def main() -> None:
     options = read_options()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     del measure.SETTINGS["log.cleaner.backoff.ms"]
+    Craft.syncs = not options.unsynced
     options.data = os.path.abspath(options.data)
     bench = Bench(options, FullPageCache(options.fill_gib))
     known = [*bench.shared_parts(), "one-broker", *("one-" + name for name in ONE_BROKER_PARTS),
              "one-perf-tools", "million", *ROLL_PARTS, "retention", "tls", *bucket.PARTS, "grow",
-             "xfs", "soak"]
+             "combined", "xfs", "soak"]
     unless_named = ["floor", "one-perf-tools", *sized(JAVA_PARTS, ())]
     wanted = options.only.split(",") if options.only else [
         name for name in known if name not in unless_named]
