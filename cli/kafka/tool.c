@@ -3,6 +3,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+
 #include "base/text.h"
 #include "cli/kafka/properties.h"
 #include "base/search.h"

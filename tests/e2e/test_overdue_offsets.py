@@ -97,7 +97,7 @@ def an_offset_stays_while_it_is_within_its_log() -> None:
 def a_leader_that_has_lost_its_high_watermark_expires_no_offset() -> None:
     """The authorizer refuses the broker's query to itself, so it looks at its own log."""
     cluster, _ = started("lost", "allow.everyone.if.no.acl.found=true",
-                             f"authorizer.class.name={AUTHORIZER}",
+                         f"authorizer.class.name={AUTHORIZER}",
                          "craft.unclean.recovery.wait.ms=0", brokers=2)
     at(cluster, "topic", "create", "__consumer_offsets", "--assignment", "1")
     at(cluster, "topic", "create", "own", "--assignment", "1:2")
