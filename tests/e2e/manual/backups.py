@@ -83,6 +83,7 @@ def topics_and_the_cluster_are_restored_from_the_archive(site: Site) -> None:
     [archive] = (owners.parent for owners in STORE.glob("*/owners"))
     ours = {"3Vx2nVDmRbq1o0qNWkSWcQ": archive.name}
     end_nodes(site.units.values(), kill=True)
+    site.new_machines()
     site.install(TIERED)
     assert archive.name in site.paste(archives)
     site.refuses(whole, "nothing", ours, typed="no\n")

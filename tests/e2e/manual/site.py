@@ -134,7 +134,8 @@ class Site:
         self.used: set[Block] = set()
         self.wrong_samples: list[str] = []
 
-    def switch_on(self) -> None:
+    def new_machines(self) -> None:
+        self.switch_off(*self.machines)
         for number, name in enumerate(HOSTS, 1):
             machine = self.machines[name] = Machine(f"{self.dir}/machines", number, name)
             machine.manager.find = functools.partial(self.unit, name)
@@ -145,6 +146,7 @@ class Site:
         for name in names:
             (MACHINES / name).unlink()
             self.machines.pop(name).switch_off()
+            shutil.rmtree(f"{self.dir}/machines/{name}")
 
     def unit(self, machine: str, name: str) -> Unit:
         role, id = name.removeprefix("craft-").split("@")
@@ -308,7 +310,7 @@ def procedure(*places: str, installs: bool = False,
                 raise Skip(NO_SITE)
             site = Site(function.__name__, any(block.page == "install" for block in blocks))
             try:
-                site.switch_on()
+                site.new_machines()
                 with scope():
                     if not installs:
                         site.install(settings)
@@ -317,7 +319,7 @@ def procedure(*places: str, installs: bool = False,
                     assert site.has_all_records()
             finally:
                 site.switch_off(*site.machines)
-                must("rm", "-rf", str(STORE), f"{site.dir}/machines")
+                must("rm", "-rf", str(STORE))
             assert not site.wrong_samples, "\n".join(site.wrong_samples)
             assert blocks <= site.used, f"not run: {sorted(map(str, blocks - site.used))}"
         return case(on_new_site)
