@@ -50,11 +50,13 @@ static void decide_task(struct controller_op *op, const struct decide_input *in,
     container_of(op, struct job, op)->task->decide(in, out);
 }
 
+/* A partition without a leader may yet get one that is not the preferred. */
 static bool is_spread_over(const struct periodic *p)
 {
-    struct metadata_partition_iter it =
-        metadata_partition_set(controller_latest(p->controller), METADATA_SET_NOT_PREFERRED);
-    return net_now_ms(p->loop) >= p->spread_until_ms || metadata_partition_set_next(&it) == NULL;
+    const struct metadata_image *image = controller_latest(p->controller);
+    return net_now_ms(p->loop) >= p->spread_until_ms ||
+           (metadata_partition_set_count(image, METADATA_SET_NOT_PREFERRED) == 0 &&
+            metadata_partition_set_count(image, METADATA_SET_NO_LEADER) == 0);
 }
 
 static void task_done(struct controller_op *op, enum err e)
