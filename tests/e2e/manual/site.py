@@ -186,7 +186,8 @@ class Site:
         self.run(f"craft ready --brokers 3 --in-sync --timeout {DEADLINE_S}")
 
     def read(self, topic: str) -> list[str]:
-        return self.run(f"craft consume {topic} --from-beginning --until-end").split()
+        output = self.run(f"craft consume {topic} --from-beginning --until-end")
+        return re.sub("craft consume: still retrying.*", "", output).split()  # a machine is gone
 
     def has_all_records(self, topic: str = "orders") -> bool:
         return sorted(self.read(topic)) == sorted(RECORDS)
