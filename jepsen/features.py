@@ -12,6 +12,7 @@ RECORDS = frozenset({"append", "txn", "eos", "retention", "compact", "queue"})
 TRANSACTIONS = frozenset({"txn", "eos", "compact", "queue"})
 GROUPS = frozenset({"append", "txn", "eos"})
 DRAWN_SHARE = 0.35  # of the features that a test could have
+BULK_RATE = 40  # operations a second that the disks allow with the feature bulk, whatever --rate is
 CODECS = ("gzip", "snappy", "lz4", "zstd")
 
 
