@@ -11,7 +11,8 @@ from verdict import INVALID, UNKNOWN, VALID, Finding, Verdict
 from watcher import CONTROLLER, Leader
 
 # Anomalies. Several checks may report the same record, so the highest count is taken.
-LOST = ("not-retained", "removed-early", "lost-write", "unseen", "not-processed", "undelivered")
+LOST = ("not-retained", "removed-early", "lost-write", "unseen", "undelivered")
+LOST_IF_READ = ("not-processed",)  # before the final reads, such an input may only be waiting
 DUPLICATED = ("duplicate", "processed-twice")
 RETRIED = ("Duplicates and reordering are no bug here: a producer without idempotence may store a "
            "retried record twice, and out of order (X-WEAK-ACKS). enable.idempotence=true with "
@@ -45,7 +46,8 @@ def written(verdict: Verdict) -> int:
 
 def lost(verdict: Verdict) -> int:
     """Allowed or not."""
-    return most([one for one in verdict.findings if one.status == INVALID], LOST) + \
+    kinds = LOST + LOST_IF_READ * verdict.has_passed("final reads")
+    return most([one for one in verdict.findings if one.status == INVALID], kinds) + \
         unsynced(verdict)
 
 

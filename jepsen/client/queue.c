@@ -139,7 +139,9 @@ static struct outcome send_steps(struct process *process, int *at)
     struct queue_step *steps = &queue->steps[*at];
     struct send sends[BURST_MAX];
     int count = 0;
-    for (; count < options->burst && *at < queue->count && steps[count].send; count++, ++*at) {
+    /* With a sync for each copy, the backlog would outlast the final time limit. */
+    int64_t burst = queue->copies && process->finishing ? BURST_MAX : options->burst;
+    for (; count < burst && *at < queue->count && steps[count].send; count++, ++*at) {
         sends[count] = (struct send){.key = steps[count].key, .value = steps[count].value};
     }
     struct outcome outcome = producer_send(queue->producer, options, sends, count);

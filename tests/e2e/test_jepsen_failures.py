@@ -17,6 +17,7 @@ from lib import BIN, DIR, ROOT, Cluster, case, main, wait_for
 
 sys.path.append(os.path.join(ROOT, "jepsen"))
 import failure  # noqa: E402
+import headline  # noqa: E402
 import incidents  # noqa: E402
 import isolate  # noqa: E402
 import main as command_line  # noqa: E402
@@ -416,6 +417,15 @@ def the_page_opens_with_what_became_of_the_records() -> None:
             opening = file.read().partition("<h2>")[0]
         assert f"records written, {words}" in opening, opening
         assert "--workload append --proxy --nemesis= --clients 1 --seed " in opening, opening
+
+
+@case
+def an_input_that_still_waits_is_not_called_lost() -> None:
+    for final_reads, lost in (VALID, 5), (INVALID, 0):
+        verdict = Verdict()
+        verdict.add("final reads", final_reads, "")
+        verdict.add("eos", INVALID, "", {"types": {"not-processed": {"count": 5}}})
+        assert headline.lost(verdict) == lost
 
 
 @case
