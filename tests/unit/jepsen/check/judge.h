@@ -8,16 +8,15 @@
 #include "jepsen/check/check.h"
 #include "tests/unit/unit.h"
 
-typedef enum verdict checker_fn(const struct check_options *options);
-
 struct history {
     const char *text;
     const char *found; /* the only type of anomaly; NULL: valid */
 };
 
 /* Appends the checker's JSON to `report`. */
-static inline enum verdict judge_text(checker_fn *checker, struct check_options options,
-                                      const char *text, struct buf *report)
+static inline enum verdict judge_text(enum verdict (*checker)(const struct check_options *),
+                                      struct check_options options, const char *text,
+                                      struct buf *report)
 {
     char path[] = "/tmp/test_check.XXXXXX";
     char json_path[] = "/tmp/test_check.XXXXXX";
@@ -34,8 +33,9 @@ static inline enum verdict judge_text(checker_fn *checker, struct check_options 
     return verdict;
 }
 
-static inline void judge_all(checker_fn *checker, struct check_options options,
-                             const struct history *histories, size_t count)
+static inline void judge_all(enum verdict (*checker)(const struct check_options *),
+                             struct check_options options, const struct history *histories,
+                             size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         struct buf report = {0};
