@@ -51,7 +51,7 @@ NO_COMMAND = {
 # Their only command shows details and changes nothing. commands_that_only_look_run() runs it.
 ONLY_LOOKS = {"fenced_running": "broker list", "controller_silent": "quorum status",
               "out_of_sync": "topic describe --under-replicated",
-              "group_beyond_end": "group describe -- looked-at"}
+              "group_beyond_end": "group describe"}
 ODD_GROUPS = ["old payroll", "-payroll", "--if-exists", "it's \"payroll\"", "pay*", "pay\\roll",
               "tmp$(touch PASTED)`touch PASTED`; touch PASTED", "payroll\r\x1b[2K\nFAILED %s'"]
 
@@ -92,12 +92,10 @@ def every_kind_has_a_case_or_a_reason(_: Cluster) -> None:
 
 @case
 def commands_that_only_look_run(cluster: Cluster) -> None:
-    topic, _ = filled(cluster, "1")
-    at(cluster, "group", "reset-offsets", "looked-at", "--topic", topic, "--to-latest", "--execute")
     for words in ONLY_LOOKS.values():
         assert f'HINT("{words.partition(" --")[0]}"' in sources(), words
-        command, *rest = words.partition(" --")
-        craft(*command.split(), "-b", cluster.bootstrap, *"".join(rest).split())
+        if words != "group describe":  # it needs a group, which test_lag.py has
+            at(cluster, *words.split())
 
 
 def filled(cluster: Cluster, assignment: str, *settings: str) -> tuple[str, Callable[[], bool]]:

@@ -7,6 +7,7 @@ import time
 from confluent_kafka import Consumer, TopicPartition
 
 import tiers
+from advice import await_finding, paste, printed_steps
 from cli_lib import at, json_at
 from lib import Cluster, case, http_get, main, new_topic, produce_all, scrape, wait_for
 from txn import producer_of
@@ -53,7 +54,9 @@ def assert_commands_agree(cluster: Cluster, lags: dict[str, int | None],
         assert round(int(minutes[1]) / 60 if minutes else 0) == hours[group], text
         assert text.startswith("lag unknown" if lag is None else f"{lag} records behind"), text
         assert kind == ("group_beyond_end" if lag is None else "group_idle" if lag else None), text
-    assert "is beyond the end of the log" in at(cluster, "group", "describe", "ahead")[1]
+    finding = await_finding(cluster.bootstrap, "group_beyond_end", "ahead")
+    [(_, advised)] = printed_steps(cluster.bootstrap, finding)
+    assert "is beyond the end of the log" in paste(advised).stderr
 
 
 @case

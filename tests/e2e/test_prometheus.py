@@ -23,8 +23,8 @@ from confluent_kafka import Consumer, TopicPartition
 import tiers
 from batches import batch
 from certificates import install_keystore, issue
-from lib import (BIN, DIR, ROOT, Cluster, Skip, case, fresh_dir, http_port, main, metric, new_topic,
-                 produce_all, read_all, scope, scrape, wait_for)
+from lib import (BIN, DIR, NEVER, ROOT, Cluster, Skip, case, fresh_dir, http_port, main, metric,
+                 new_topic, produce_all, read_all, scope, scrape, wait_for)
 from own_nodes import must, tool
 from ports import free_port
 from prometheus import (PANELS, PROGRAM, PROMTOOL, RULES, SHIPPED, TIMEOUT_S, Prometheus, color_of,
@@ -521,7 +521,8 @@ def every_panel_is_right_under_load_and_in_outages(cluster: Watched, watch: Prom
 def brokers_die(cluster: Watched, watch: Prometheus) -> None:
     with watch.raises("CraftHealthWarning"):  # it cannot lose a broker
         cluster.run("kafka-topics", "--create", "--topic", "t", "--replica-assignment", "2:3",
-                    "--config", "min.insync.replicas=2")
+                    "--config", "min.insync.replicas=2",
+                    "--config", f"flush.messages={NEVER}")  # or a crash leaves it intact
     with watch.raises("CraftBrokerFenced", "CraftNodeSilent", "CraftUnderReplicated",
                       "CraftUnderMinIsr"):
         cluster.kill("broker-3")

@@ -382,6 +382,9 @@ static void replicate(struct move *m, int leader, struct step step)
     struct partition_fetch request = {
         .replica_id = step.broker + 1, .broker_epoch = BROKER_EPOCH, .fetch_offset = r->log.count};
     enum err e = partition_fetched(&x.part, &request, NOW_MS, &x.eligibility, &x.effects);
+    if (e == ERR_NOT_LEADER_OR_FOLLOWER) { /* the leader has not heard of this new replica yet */
+        return;
+    }
     ASSERT(e == ERR_NONE);
     maybe_propose(m, &x);
     save_leader(m, &x.part);
