@@ -331,7 +331,9 @@ def what_is_left_unsafe_is_visible(_: Cluster) -> None:
     said = at(cluster, "upgrade", "plan")[1]
     assert f"in these topics (1): {wide}" in said and f"one replica (1): {sole}" in said, said
     assert "twice" in said, said
-    assert len(re.findall(r"broker \d: logs: \d; a sync takes", said)) == 3, said
+    wait_for(lambda: len(re.findall(r"broker \d: logs: \d; a sync takes",
+                                    at(cluster, "upgrade", "plan")[1])) == 3,
+             DEADLINE_S, "each broker to have synced a checkpoint file")
     for topic in *others, sole:
         delete(cluster, topic)
     follow(cluster.bootstrap, "features_kept_back", is_intact)
