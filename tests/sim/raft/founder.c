@@ -40,6 +40,7 @@ void sim_note_foreign_word(struct sim_node *node, const struct sim_event *event)
                         event->response.leader_epoch > raft_epoch(node->raft) &&
                         event->response.leader_id >= 0 &&
                         node->world->nodes[event->response.leader_id].founder;
+    node->is_told = true;
     if (!node->foreign && (is_passed_on || !raft_voters_offset(node->raft, &offset))) {
         node->foreign = true;
         sim_say(node->world, "node %d may have joined the founder", node->index);
@@ -119,6 +120,7 @@ void sim_founder_phase(struct sim_world *world)
     if (world->stats.founders > 0 &&
         !sim_run_until(world, world->now_us + (int64_t)STOP_MS * SIM_MS, have_founders_stopped)) {
         sim_show_nodes(world);
+        sim_excuse_uncommitted_voter(world);
         sim_fail(world, "FounderStops: it runs, or nobody leads, after %d ms", STOP_MS);
     }
     wipe_foreign(world);

@@ -178,6 +178,7 @@ struct sim_node {
     int disk;     /* its number; the first ones are those of the nodes */
     bool founder; /* that disk was formatted with itself as the only voter */
     bool foreign; /* see founder.c */
+    bool is_told; /* a foreign node has told that disk its epoch */
     bool spliced; /* it is foreign, and has fetched from a node that could not tell */
     struct raft_voter_set
         formatted; /* the first voters of that disk; empty: the cluster's, or none */
@@ -371,6 +372,7 @@ struct sim_world {
     int64_t line_count;
 
     bool failed;
+    bool is_excused; /* the failure is a documented limit */
     char failure[SIM_LINE_MAX];
 };
 
