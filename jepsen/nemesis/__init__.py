@@ -30,5 +30,6 @@ NAMED_ONLY = {family.name: family for family in (Administration().family(), BLAC
 # During these the leaders may stay.
 MILD = {"loss", "delay", "starve", "clock", "disk", "membership", "freeze", "log-dirs", "rot",
         "store", "partial", "blip", "shared", "dns", "blackout"}
+OF_HEALTHY = {"damage", "restore", "rot"}  # they strike only while every replica is in sync
 OF_TIERS = {"store", "unclean"}  # they need the feature `tiered`
 OF_RECORDS = {*OF_TIERS, "power-roll"}  # they need a workload that writes records
