@@ -49,6 +49,8 @@ def check(release: str) -> None:
             past.write("Apache Kafka again")
             there(stages, stages.kill_all)
             finalize(stages)
+            # It removes the minimum that Apache Kafka 4.1 and later store by themselves.
+            assert past.seen["defaults"].pop("min.insync.replicas", "1") == "1"
             past.expect("with craft for good")
         stages.print_pauses()
 
