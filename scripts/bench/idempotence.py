@@ -5,7 +5,7 @@
 
 Time varies from run to run by more than what is looked for; instructions do not. Only appends are
 counted (tests/bench/idempotence.c), of batches of 100 records of 100 B: the rest of a request is
-the same for both. What copies the bytes is left out, as a disk is the kernel's.
+the same for both. What copies or zeroes the bytes is left out, as a disk is the kernel's.
 
 Fails if an idempotent producer's append costs over 3 % more. It has one size.
 """
@@ -32,7 +32,7 @@ def instructions(*producer_id: str) -> float:
                               check=True, capture_output=True, text=True).stdout
     rows = re.findall(r"^ *([\d,]+) \([^)]*\)  (.*)$", text, re.M)
     own = [int(count.replace(",", "")) for count, place in rows
-           if "PROGRAM TOTALS" not in place and not re.search("mem(cpy|move)", place)]
+           if "PROGRAM TOTALS" not in place and not re.search("mem(cpy|move|set)", place)]
     assert any("replica_append" in place for _, place in rows), "no append was counted"
     return sum(own) / BATCHES
 

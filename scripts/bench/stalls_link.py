@@ -27,6 +27,7 @@ QUEUED_LINK_RATE = 600_000
 QUEUED_SETTINGS = {"replica.fetch.max.bytes": 150_000, "replica.lag.time.max.ms": 12_000,
                    "replica.fetch.response.max.bytes": 1_500_000}
 QUEUE_BYTES = 90_000
+WHOLE_FILES = {"craft.journal.defer.bytes": 0}  # lags are measured by the sizes of segments
 LIVE = Topic("live", 1, 2)
 LIVE_S = sized(0.2, 2)
 BACKLOG = Topic("backlog", 12, 1)
@@ -125,13 +126,13 @@ class Pair(SlowCluster):
 class CatchUpPair(Pair):
     def __init__(self, programs: str, name: str) -> None:
         super().__init__(programs, name)
-        self.settings |= CATCH_UP_SETTINGS
+        self.settings |= CATCH_UP_SETTINGS | WHOLE_FILES
 
 
 class QueuedPair(Pair):
     def __init__(self, programs: str, name: str) -> None:
         super().__init__(programs, name)
-        self.settings |= QUEUED_SETTINGS
+        self.settings |= QUEUED_SETTINGS | WHOLE_FILES
 
 
 def catch_up(case: CatchUp, pair: SlowCluster) -> Figures:
