@@ -277,8 +277,10 @@ def show(results: dict[str, list[Figures]], peer: str) -> None:
     print(f"| | craft | {peer} | ratio |\n|---|---:|---:|---:|")
     for name, (ours, theirs) in results.items():
         def line(title: str, key: str, digits: int) -> None:
+            # A short run can take less CPU time than one tick of its clock.
+            ratio = f"{ours[key] / theirs[key]:.2f} ×" if theirs[key] else ""
             print(f"| {title} | {ours[key]:,.{digits}f} | {theirs[key]:,.{digits}f} | "
-                  f"{ours[key] / theirs[key]:.2f} × |", flush=True)
+                  f"{ratio} |", flush=True)
         line(f"{ROWS[name].title}, MB/s", "MB/s", 0)
         line("– CPU at the destination, s/GB", "cpu", 2)
         line("– of that on its main loop", "main_loop", 2)
