@@ -65,7 +65,7 @@ void broker_api_api_versions(void *arg, struct net_request *req)
 {
     struct broker *broker = arg;
     struct wire_api_versions_response response;
-    broker_client_seen(broker, req->conn, req->body);
+    broker_client_seen(broker, req);
     net_request_api_versions(req, daemon_check_addressee(req->body, broker->cluster_id, broker->id),
                              &response);
     if (metadata_has_private_topic_ids(broker->image)) {

@@ -22,6 +22,7 @@ struct handover {
     struct listener_branch *branch;
     int fd;
     struct address peer;
+    uint64_t number;
 };
 
 /* On the loop of the branch. */
@@ -41,7 +42,7 @@ static void adopt(void *arg)
         registry_notify(registry, true);
         registry_unref(registry);
     } else {
-        conn_open(h->branch, h->fd, &h->peer);
+        conn_open(h->branch, h->fd, &h->peer, h->number);
     }
     mem_free(h);
 }
@@ -61,8 +62,9 @@ static void hand_to_loop(struct net_listener *listener, int fd, const struct add
                                          listener->options.tls != NULL ? TLS_UNSENT_BYTES : 0});
     listener->server->connections++;
     listener->server->connections_total++;
+    uint64_t number = ++listener->loop->accepted;
     if (branch->loop == listener->loop) {
-        conn_open(branch, fd, peer);
+        conn_open(branch, fd, peer, number);
         return;
     }
     registry_add_remote(listener->registry);
@@ -70,6 +72,7 @@ static void hand_to_loop(struct net_listener *listener, int fd, const struct add
     h->branch = branch;
     h->fd = fd;
     h->peer = *peer;
+    h->number = number;
     loop_post_duty(branch->loop, adopt, h);
 }
 
