@@ -20,7 +20,7 @@ x-broker-environment: &broker-environment
   KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: controller-1:9093,controller-2:9093,controller-3:9093
 
 x-node: &node
-  image: craft:0.10.0
+  image: craft:0.11.0
   pull_policy: never
   restart: unless-stopped
   stop_grace_period: 2m

@@ -6,7 +6,7 @@ import shutil
 from pathlib import Path
 
 from batches import batch
-from lib import BIN, Cluster, case, create_topic, main, produce_all, read_all, wait_for
+from lib import BIN, NEVER, Cluster, case, create_topic, main, produce_all, read_all, wait_for
 from own_nodes import must
 from released.builds import bin_of
 from released.cases import case_with_last_release
@@ -136,6 +136,7 @@ def a_list_survives_a_second_crash_but_no_unsynced_process_of(commit: str) -> No
 
     cluster = Cluster("between", controllers=1, brokers=2,
                       overrides=["craft.journal.bytes=0", "offsets.topic.num.partitions=1",
+                                 f"log.flush.interval.messages={NEVER}",
                                  "replica.high.watermark.checkpoint.interval.ms=600000"],
                       controller=["craft.unclean.recovery.wait.ms=600000"])
     start_all(cluster, bin_of(commit))
@@ -154,7 +155,6 @@ def a_list_survives_a_second_crash_but_no_unsynced_process_of(commit: str) -> No
 
     kill(cluster, *cluster.brokers)
     set_while_down(1000)
-    stale = lists()
     start_all(cluster, bin_of(commit))
     synced = read_files(cluster, f"t-0/{0:020}.log")
     produce_all(cluster, "t", RECORDS)
@@ -162,7 +162,7 @@ def a_list_survives_a_second_crash_but_no_unsynced_process_of(commit: str) -> No
     for path, content in synced.items():  # as after a power cut
         path.write_bytes(content)
     set_while_down(1)
-    assert lists() == stale and "t" not in unclean(cluster)
+    assert "t" not in unclean(cluster)
     start_and_crash_again(cluster)
     start_all(cluster, BIN)
     assert len(read_all(cluster, "t")[0]) == len(RECORDS) and "t" in unclean(cluster)

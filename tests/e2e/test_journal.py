@@ -222,18 +222,13 @@ def damage_takes_the_directory_offline(cluster: Cluster) -> None:
 
 
 @case_with_last_release
-def going_back_after_a_kill_needs_a_replay(cluster: Cluster, commit: str) -> None:
-    def replay_of_last_release() -> "subprocess.CompletedProcess[str]":
-        return subprocess.run([bin_of(commit) + "/craft", "log", "replay", path],
-                              capture_output=True, text=True)
+def a_journal_of_today_is_replayed_by(cluster: Cluster, commit: str) -> None:
     journaled_topic(cluster, "downgraded")
     cluster.kill("broker-1")
-    path = log_dir(cluster, "broker-1")
-    run = replay_of_last_release()
-    assert run.returncode == 1 and "written by a later release" in run.stderr, run
     assert has_journal(cluster, "broker-1")
-    cluster.craft_json("log", "replay", path)
-    assert replay_of_last_release().returncode == 0
+    subprocess.run([bin_of(commit) + "/craft", "log", "replay", log_dir(cluster, "broker-1")],
+                   check=True)
+    assert not has_journal(cluster, "broker-1")
     cluster.start("broker-1")
     cluster.wait_until_whole()
 

@@ -6,7 +6,7 @@ import subprocess
 from functools import partial
 from pathlib import Path
 
-from cli_lib import FAILED, at, json_at
+from cli_lib import at, json_at
 from lib import BIN, Cluster, create_topic, enter_own_network, main, wait_for
 from load import Load, without_a_failed_write
 from released import contents, expected
@@ -69,6 +69,7 @@ def only_the_last_step_brings_the_defaults_to_a_cluster_of(commit: str) -> None:
     cluster = Cluster("defaults", controllers=1)
     cluster.options[cluster.options.index("--bin") + 1] = bin_of(commit)
     cluster.start()
+    at(cluster, "feature", "downgrade", f"{DEFAULTS}=0")
     wide, sole = create_topic(cluster, "wide", 3, 3), create_topic(cluster, "sole", 1, 1)
 
     def in_effect() -> list[str]:
@@ -79,7 +80,6 @@ def only_the_last_step_brings_the_defaults_to_a_cluster_of(commit: str) -> None:
     for node in cluster.nodes:
         said = at(cluster, "upgrade", "plan")[1]
         assert "in these topics (1): wide" in said and "one replica (1): sole" in said, said
-        at(cluster, "feature", "upgrade", f"{DEFAULTS}=1", status=FAILED)
         restart_from(cluster, node, BIN)
     assert in_effect() == [str(2**63 - 1), "1"]
     with without_a_failed_write(cluster, wide), without_a_failed_write(cluster, sole):

@@ -14,8 +14,7 @@ from pathlib import Path
 
 from guarded import scram
 from lib import BIN, DIR, ROOT, Error, Node, case, free_port_base, main, refusal, wait_for
-from released.builds import bin_of
-from released.cases import case_with_last_release
+from released import unpack
 from wire import Connection
 
 SITES = Path(ROOT, "tests/e2e/sites")
@@ -429,21 +428,15 @@ def a_restriction_is_refused_unless_it_is_named() -> None:
         assert alter(admin, BROKER, "1", builder)[0] == Error.INVALID_CONFIG
 
 
-@case_with_last_release
-def a_provider_still_works_that_an_admin_client_defined_in(commit: str) -> None:
+@case
+def a_provider_still_works_that_an_admin_client_defined_in_a0872dd3() -> None:
+    """The stored node has an EnvVarConfigProvider `e`, and the user `old` takes its password from
+    it. Later releases refuse to define one."""
     jaas = "listener.name.sasl_plaintext.plain.sasl.jaas.config"
     users = f'{PLAIN} username="admin" password="admin-secret" user_admin="admin-secret"'
     site = Site("stored-provider", "container")
     site.env["HIDDEN"] = "hunter2"
-    site.node.command = [f"{bin_of(commit)}/craft-broker", "--config", site.config]
-    subprocess.run([f"{bin_of(commit)}/craft", "format", "--config", site.config, "--cluster-id",
-                    ID], env=site.env, check=True, timeout=120)
-    with site.running(), site.admin() as admin:
-        assert alter(admin, BROKER, "1", {
-            "config.providers": "e", jaas: users + ' user_old="${e:HIDDEN}";',
-            "config.providers.e.class": f"{PROVIDERS}.EnvVarConfigProvider"}) == (0, "")
-        wait_for(lambda: site.admits("old", "hunter2"), 60, "the user")
-    site.node.command = ()
+    unpack("a0872dd3-provider", "data", f"{site.dir}/data")
     with site.running(), site.admin() as admin:
         assert site.admits("old", "hunter2")
         assert alter(admin, BROKER, "1", {jaas: users + ' user_new="${e:HIDDEN}";'}) == (0, "")

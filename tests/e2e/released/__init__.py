@@ -7,6 +7,7 @@
     COMMIT-bucket.*     the same for the object store of a cluster with tiered topics (bucket.py)
     COMMIT-sites.*      the same for a mirror, and a replica that holds records (sites.py)
     COMMIT-losses.*     the same for losses that a crash or an operator has accepted (losses.py)
+    a0872dd3-provider.* a node with a stored config provider (test_site_files.py)
     make.py             makes the files anew with the programs of a commit
     builds.py           builds those
     cases.py            test cases for each release, and those that run the last one
