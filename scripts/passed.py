@@ -32,8 +32,9 @@ class Passed:
     """A check's result must follow from `conditions`, and from the `inputs` of a file."""
 
     def __init__(self, conditions: list[str],
-                 inputs: Callable[[str], Iterable[str]] = lambda path: [path]) -> None:
-        self.folder = Path(CACHE, "craft-passed", digest(*conditions)[:16])
+                 inputs: Callable[[str], Iterable[str]] = lambda path: [path],
+                 cache: str = CACHE) -> None:
+        self.folder = Path(cache, "craft-passed", digest(*conditions)[:16])
         self.folder.mkdir(parents=True, exist_ok=True)
         self.inputs = inputs
 

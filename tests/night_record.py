@@ -22,8 +22,9 @@ CI runs the unit, simulation and end-to-end tests. These are the steps that take
 grouped by the claim that they support. Each has the last commit on which it passed at its full
 size, and how much ran then. The column "in CI" says what CI runs of the step: at every commit, or
 for a [heavy program](README.md#shares-of-the-test-programs) at least at every fourth. "Small, in
-turn" means that CI runs the step at its smallest size once in ten commits. Benchmarks that only
-measure are left out; their figures are in [Benchmarks](../docs/reference/benchmarks.md).
+turn" means that `make test-all` runs the step at its smallest size for one commit in ten.
+Benchmarks that only measure are left out; their figures are in
+[Benchmarks](../docs/reference/benchmarks.md).
 [`make night`](../docs/developers/testing.md#the-night) generates this page.
 """
 COLUMNS = """| step | shows | in CI | last passed on | date | what ran |

@@ -8,8 +8,9 @@ from contextlib import contextmanager
 from typing import NamedTuple
 
 from night_step import MINUTES_MAX, Step
+from packing import Ran, supervised
 from programs import ROOT, fuzz_command
-from run import NOISE, OUR_SUMMARY, SETTINGS, SKIPPED, Ran, skips, supervised
+from run import NOISE, OUR_SUMMARY, SETTINGS, SKIPPED, skips
 
 FUZZ_SECONDS = 600
 TAIL_LINES = 30

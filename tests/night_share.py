@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""CI's rotation: a tenth of the night's steps, at their small size. It records no pass.
+"""What `make test-all` runs of the night: a tenth of its steps, small. It records no pass.
 
     tests/night_share.py               the share that the number of commits picks
     tests/night_share.py --share N     another one
@@ -23,7 +23,7 @@ from programs import ROOT
 
 OUT = os.path.join(ROOT, "build/night-share")
 COUNT = 10
-SECONDS_MAX = 240  # of a share; twice as much still keeps CI under 30 minutes
+SECONDS_MAX = 240  # of a share
 
 
 def choose(number: int) -> list[Step]:
@@ -39,7 +39,7 @@ def at_small_size(step: Step) -> Step:
 
 
 def run(steps: list[Step], out: str) -> bool:
-    """A skip is printed as .ci/run looks for it, and so fails CI."""
+    """A skip is printed as .ci/run looks for it, and so fails its stage test-all."""
     os.makedirs(out, exist_ok=True)
     words, skips = [], []
     for step in [at_small_size(step) for step in steps]:

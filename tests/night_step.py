@@ -1,4 +1,5 @@
 """What a step of the night consists of. night_steps.py lists the steps."""
+import math
 import os
 import shlex
 import shutil
@@ -6,6 +7,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 MINUTES_MAX = 45  # of a step with its build, on two cores
+ALONE = math.inf  # it measures, or uses all cores that it finds
+WAITS = 0.5  # the cores of a step whose clusters mostly wait
+PARTITION_TESTS_MAX = 2  # at a time
 HOUSE = "build/opt/tests/unit/sim/house/"
 JAVA = "java mvn"
 NODES = "build/.deps-test all"  # the servers, the tool, and the clients of end-to-end tests
@@ -15,7 +19,8 @@ AS_IN_CI = {"CRAFT_SIZE": "small"}
 
 @dataclass
 class Small:
-    """How CI's rotation runs a step, with CRAFT_SIZE=small. What is left out is as in the step."""
+    """How `make test-all` runs a step, with CRAFT_SIZE=small. What is left out is as in the
+    step."""
 
     seconds: int  # measured with warm caches on two fast cores; it balances the shares
     command: str = ""
@@ -37,6 +42,8 @@ class Step:
     seeds: int = 0  # of a round
     env: dict[str, str] = field(default_factory=dict)
     needs: str = ""  # "root", and programs that the step does not install
+    cores: float = ALONE  # how many it reserves, on average and with room for its bursts
+    is_partition_test: bool = False
     emulated: bool = False
     rebuilds: bool = False  # it builds the whole product in another way; one such runs at a time
     may_skip: str = ""  # a pattern of skips in spite of which it passes
@@ -65,6 +72,15 @@ class Step:
             variant, _, target = word.rpartition(":")
             targets.setdefault(variant or "opt", []).append(target)
         return [["make", "-s", f"V={variant}", *names] for variant, names in targets.items()]
+
+
+def next_step(waiting: list[Step], running: list[Step], cores: int) -> Step | None:
+    """The first step that fits beside those that run."""
+    def fits(steps: list[Step]) -> bool:
+        return sum(step.cores for step in steps) <= cores and \
+            sum(step.rebuilds for step in steps) <= 1 and \
+            sum(step.is_partition_test for step in steps) <= PARTITION_TESTS_MAX
+    return next((step for step in waiting if not running or fits([step, *running])), None)
 
 
 def target(name: str, shows: str, builds: str = NODES, **more: Any) -> Step:

@@ -1,12 +1,13 @@
 """The steps of `make night`, by the claim that they support. night_step.py explains the fields.
 After a change, tests/night_record.py brings passed.md up to date."""
 import os
+from dataclasses import replace
 from typing import Any
 
 from cores import usable_cores
 from night_benchmarks import BENCHMARKS
 from night_faults import INJECTED_BUGS, PARTITION_TESTS
-from night_step import AS_IN_CI, HOUSE, JAVA, NODES, Small, Step, in_parts, target
+from night_step import AS_IN_CI, HOUSE, JAVA, NODES, WAITS, Small, Step, in_parts, target
 from programs import ROOT
 from tree import make_values
 
@@ -45,7 +46,7 @@ SIMULATIONS = [
          seeds=3000),  # enough to need every aimed fault (SIM_LONG_SEARCH_RUNS)
     Step("clusters-asan", f"{ASAN}sim/sim_cluster {ON_ALL_CORES}",
          "The same, with sanitizers and the invariant checks.",
-         "40 fixed seeds, with sanitizers every fourth commit", seeds=200),
+         "40 fixed seeds, without sanitizers", seeds=200),
     Step("single-faults", f"{SIM}sim_cluster --single-faults {ON_ALL_CORES}",
          "No single fault breaks a guarantee.", "each fault with one seed", seeds=1000),
     Step("fault-pairs", f"{SIM}sim_cluster --fault-pairs {ON_ALL_CORES}",
@@ -85,7 +86,7 @@ FUZZED = {"clients": "what clients and browsers send inside their requests",
           "wire": "Kafka's protocol", "zookeeper": "ZooKeeper's protocol"}
 BAD_INPUT = [
     *(Step("fuzz-" + name, f"build/fuzz/tests/fuzz/fuzz_{name}",
-           f"No input crashes the parsers of {FUZZED[name]}.", "up to 10 seconds")
+           f"No input crashes the parsers of {FUZZED[name]}.", "10 seconds in `make test-all`")
       for name in sorted(file[len("fuzz_"):-len(".c")] for file in os.listdir(f"{ROOT}/tests/fuzz")
                          if file.startswith("fuzz_") and file.endswith(".c"))),
     Step("histories", "/usr/bin/python3 tests/e2e/test_histories.py",
@@ -118,7 +119,7 @@ REAL_NODES = [
 
 MEMORY = [
     *in_parts(3, "test-all", "make test-all", "All programs pass with ASan and UBSan.",
-              ci="the light programs, and a share of the heavy ones", builds="test-all-programs",
+              ci="the light unit tests", builds="test-all-programs",
               env=AS_IN_CI, may_skip=f"Prometheus is not here|{NO_DHE}"),
     target("test-races", "ThreadSanitizer finds no race in the nodes of end-to-end tests.",
            "last-release tsan:all", env=AS_IN_CI, rebuilds=True,
@@ -247,17 +248,26 @@ PLATFORMS = [
               emulated=True, rebuilds=True, may_skip="there is no seccomp"),
 ]
 
+
+def reserving(cores: float, steps: list[Step], *others: str, **more: Any) -> list[Step]:
+    """Gives the steps their cores. Those whose commands contain one of `others` stay alone."""
+    return [step if any(word in step.command for word in others) else
+            replace(step, cores=cores, **more) for step in steps]
+
+
 CLAIMS = {
-    "Simulated clusters keep the guarantees": SIMULATIONS,
-    "Real clusters keep them under faults": PARTITION_TESTS,
+    "Simulated clusters keep the guarantees": reserving(1, SIMULATIONS, ON_ALL_CORES),
+    "Real clusters keep them under faults":
+        reserving(WAITS, PARTITION_TESTS, "jepsen-mutants", is_partition_test=True),
     "The simulators find bugs": INJECTED_BUGS,
-    "Real nodes survive restarts, upgrades and bad networks": REAL_NODES,
-    "Bad input harms no node": BAD_INPUT,
+    "Real nodes survive restarts, upgrades and bad networks":
+        reserving(WAITS, REAL_NODES, "bench-burn", "full_speed"),
+    "Bad input harms no node": reserving(1, BAD_INPUT),
     "The programs have no memory errors or races": MEMORY,
-    "The manual and the tools work": OPERATIONS,
-    "Kafka's clients and tools work": OTHER_SOFTWARE,
-    "Clusters of Apache Kafka move to craft, and back": MIGRATIONS,
-    "craft installs and runs elsewhere": PLATFORMS,
+    "The manual and the tools work": reserving(WAITS, OPERATIONS),
+    "Kafka's clients and tools work": reserving(1, OTHER_SOFTWARE),
+    "Clusters of Apache Kafka move to craft, and back": reserving(1, MIGRATIONS),
+    "craft installs and runs elsewhere": reserving(1, PLATFORMS),
     "The figures hold": BENCHMARKS,
 }
 STEPS = [step for steps in CLAIMS.values() for step in steps]

@@ -1,35 +1,33 @@
-"""Which tests `make test-share` runs, and which of them with sanitizers.
+"""Which tests `make test-share` runs after `make test`. `make test-all` runs the rest.
 
-A light test always runs with sanitizers. The heavy ones are divided into four shares of about equal
-cost, and the number of commits picks one share, so four consecutive commits sanitize them all. A
-test whose own files have changed is sanitized too. The other heavy tests run optimized, unless
-`make test` has just done that. An end-to-end test does so only two commits after its share, and a
-slow one not at all.
+The light unit tests run with sanitizers. The other unit tests, the simulations and the light
+end-to-end tests run optimized, unless `make test` has just done that. The heavy end-to-end tests
+are divided into four shares of about equal cost, and the number of commits picks one share. A heavy
+test whose own files have changed since the last landing runs too.
 """
 import functools
+import re
 import subprocess
 import sys
 import zlib
+from pathlib import Path
 
 import times
 from programs import LONG, ROOT, Test, all_tests, quick_tests
 
 COUNT = 4
-# From this CPU time with sanitizers on, a test is heavy. Simulations always are.
+# From this CPU time with sanitizers on, a test is heavy.
 HEAVY_UNIT_S = 1
 HEAVY_E2E_S = 8
-SLOW_E2E_S = 60  # elapsed, without sanitizers
 # These test our tools rather than the nodes that they start.
 TOOLS = ("e2e/test_jepsen", "e2e/test_runners", "e2e/test_harness", "e2e/test_build_scripts",
          "e2e/test_cluster_sh")
 
 
 def is_heavy(name: str) -> bool:
-    if name.startswith("fuzz/"):  # they have no build without sanitizers
-        return False
     known = times.expected(name, "asan")
     limit_s = HEAVY_E2E_S if name.startswith("e2e/") else HEAVY_UNIT_S
-    return name.startswith(("sim/", *TOOLS)) or known is not None and known.cpu_s >= limit_s
+    return name.startswith(TOOLS) or known is not None and known.cpu_s >= limit_s
 
 
 def deal(costs: dict[str, float], count: int) -> dict[str, int]:
@@ -44,51 +42,33 @@ def deal(costs: dict[str, float], count: int) -> dict[str, int]:
 
 @functools.cache
 def dealt() -> dict[str, int]:
-    """The share of each heavy test with a listed time. Only a change of that list moves one."""
-    waiting, computing = {}, {}
-    for name, _ in times.listed():
-        sanitized, optimized = times.expected(name, "asan"), times.expected(name, "opt")
-        if not (sanitized and optimized and is_heavy(name)) or name.removeprefix("e2e/") in LONG:
-            continue
-        if name.startswith("e2e/"):
-            waiting[name] = sanitized.seconds
-        else:
-            computing[name] = sanitized.cpu_s - optimized.cpu_s
-    return deal(waiting, COUNT) | deal(computing, COUNT)
+    """The share of each heavy end-to-end test with a listed time. Only a change of that list moves
+    one."""
+    return deal({name: known.seconds for name, _ in times.listed()
+                 if name.startswith("e2e/") and name.removeprefix("e2e/") not in LONG
+                 and is_heavy(name) and (known := times.expected(name, "opt"))}, COUNT)
 
 
-def own_share(test: Test) -> int:
-    return dealt().get(test.name, zlib.crc32(test.name.encode()) % COUNT)
-
-
-def is_sanitized(test: Test, number: int, changed: list[str]) -> bool:
-    return not is_heavy(test.name) or own_share(test) == number or \
+def is_due(test: Test, number: int, changed: list[str]) -> bool:
+    return not (test.name.startswith("e2e/") and is_heavy(test.name)) or \
+        dealt().get(test.name, zlib.crc32(test.name.encode()) % COUNT) == number or \
         any(path.startswith(test.sources) for path in changed)
 
 
-def runs_optimized(test: Test, number: int) -> bool:
-    if not test.name.startswith("e2e/"):
-        return True
-    is_slow = test.expected is not None and test.expected.seconds >= SLOW_E2E_S
-    return not is_slow and (own_share(test) + COUNT // 2) % COUNT == number
-
-
 @functools.cache
-def candidates() -> list[tuple[Test, Test | None]]:
-    """Each test with sanitizers, and optimized unless `make test` runs it so."""
+def candidates() -> list[Test]:
     done = [test.command for test in quick_tests()]
-    return [(sanitized, None if optimized.command in done else optimized)
-            for sanitized, optimized in zip(all_tests("asan"), all_tests("opt"), strict=True)]
+    found = []
+    for sanitized, optimized in zip(all_tests("asan"), all_tests("opt"), strict=True):
+        if sanitized.name.startswith("unit/") and not is_heavy(sanitized.name):
+            found.append(sanitized)
+        elif optimized.variant == "opt" and optimized.command not in done:
+            found.append(optimized)
+    return found
 
 
 def choose(number: int, changed: list[str]) -> list[Test]:
-    chosen = []
-    for sanitized, optimized in candidates():
-        if is_sanitized(sanitized, number, changed):
-            chosen.append(sanitized)
-        elif optimized and runs_optimized(optimized, number):
-            chosen.append(optimized)
-    return chosen
+    return [test for test in candidates() if is_due(test, number, changed)]
 
 
 def git(root: str, *arguments: str) -> list[str]:
@@ -97,25 +77,37 @@ def git(root: str, *arguments: str) -> list[str]:
                                    stderr=subprocess.DEVNULL).splitlines()
 
 
+def last_landing(root: str) -> str:
+    """The commit at which this branch has left main. Main itself does not know its landings, so
+    there it is the last commit on which the night has passed `make test-all`."""
+    mains = git(root, "for-each-ref", "--format=%(refname)", "refs/remotes/origin/main",
+                "refs/heads/main")
+    forks = [git(root, "merge-base", "HEAD", main)[0] for main in mains]
+    if behind := [fork for fork in forks if [fork] != git(root, "rev-parse", "HEAD")]:
+        return behind[0]
+    passes = re.findall(r"^\| `test-all-\d` .* ([0-9a-f]{8}) \| \d{4}-",
+                        Path(root, "tests/passed.md").read_text(), re.M)
+    return git(root, "merge-base", "--octopus", *passes)[0]
+
+
 def of_commit(root: str, base: str, count: int = COUNT) -> tuple[int, list[str]] | None:
-    """The share of HEAD, and the files that differ from `base`; None without the history."""
+    """The share of HEAD, and the files that differ from `base`, or if that is empty from the last
+    landing. None without the history."""
     try:
         if git(root, "rev-parse", "--is-shallow-repository") == ["true"]:
             return None
         return (int(git(root, "rev-list", "--count", "HEAD")[0]) % count,
-                git(root, "diff", "--name-only", base, "--"))
+                git(root, "diff", "--name-only", base or last_landing(root), "--"))
     except (OSError, subprocess.CalledProcessError):
         return None
 
 
 def tests(number: str, base: str) -> list[Test]:
     """Either argument may be empty."""
-    base = base or "HEAD^"
-    found = of_commit(ROOT, base)
+    found, since = of_commit(ROOT, base), base or "the last landing"
     if found is None:
-        print(f"git lacks {base} or the whole history: all tests have sanitizers", file=sys.stderr)
-        return all_tests()
+        print(f"git lacks {since} or the whole history: all heavy tests run", file=sys.stderr)
+        return candidates()
     picked = int(number) if number else found[0]
-    print(f"sanitizers: the light tests, share {picked}, and what has changed since {base}",
-          file=sys.stderr)
+    print(f"the light tests, share {picked}, and what has changed since {since}", file=sys.stderr)
     return choose(picked, found[1])

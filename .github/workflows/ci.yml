@@ -36,7 +36,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [style, test, compilers, clang-tidy, mutants, jepsen, test-share, night-share]
+        stage: [style, test, compilers, clang-tidy, mutants, jepsen, test-share]
     container:
       image: debian:12
       # Tests create network namespaces and mount small disks. An init process reaps their orphans.
@@ -60,8 +60,8 @@ jobs:
           restore-keys: ${{ matrix.stage }}/
       - name: Install ccache, the clients and Java
         run: scripts/deps.sh quick
-      - name: Install micromamba, for the headers of the tarball and for steps of the night
-        if: matrix.stage == 'compilers' || matrix.stage == 'night-share'
+      - name: Install micromamba, for the headers of the tarball
+        if: matrix.stage == 'compilers'
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -77,7 +77,5 @@ jobs:
         uses: actions/upload-artifact@v4
         with:
           name: logs-${{ matrix.stage }}
-          path: |
-            build/test/**/output.log
-            build/night-share/*.log
+          path: build/test/**/output.log
           if-no-files-found: ignore
