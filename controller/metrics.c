@@ -59,7 +59,7 @@ void controller_metrics_committed(struct controller_metrics *m, const struct nod
     int64_t ms = net_wall_ms(m->server->options.loop) - batch->append_timestamp_ms;
     histogram_add(&m->commits, max_i64(ms, 0) * 1000);
     struct settings_view after = {m->server->options.settings,
-                                  controller_committed(m->server->controller), -1};
+                                  controller_committed(m->server->controller), -1, 0};
     isr_log_changes(&m->isr_log, before, &after);
 }
 

@@ -7,20 +7,60 @@
 #include <stdlib.h>
 
 #define FACTOR "default.replication.factor"
+#define OFFSETS_FACTOR "offsets.topic.replication.factor"
 #define MIN_ISR "min.insync.replicas"
-
-enum { FACTOR_MAX = 3 };
 
 bool metadata_has_safe_defaults(const struct metadata_image *image)
 {
     return image != NULL && metadata_feature_level(image, slice_str(METADATA_DEFAULTS_FEATURE)) > 0;
 }
 
-int32_t metadata_default_factor(const struct settings_view *view, size_t voters)
+/* ---- the default factor ---- */
+
+static struct metadata_size at_least(struct metadata_size size, int64_t brokers,
+                                     enum metadata_size_cause cause)
 {
-    if (!metadata_has_safe_defaults(view->image)) {
-        return 1;
+    struct metadata_size other = {(int16_t)min_i64(brokers, METADATA_FACTOR_MAX), (int8_t)cause};
+    return brokers > 0 && other.brokers > size.brokers ? other : size;
+}
+
+struct metadata_size metadata_size_expected_by(struct metadata_size_facts facts)
+{
+    struct metadata_size size = {0};
+    if (facts.is_voter) {
+        size = at_least(size, (int64_t)facts.voters, METADATA_SIZE_COMBINED_VOTERS);
     }
+    if (facts.offsets_factor > 0) {
+        return at_least(size, facts.offsets_factor, METADATA_SIZE_OFFSETS_SETTING);
+    }
+    if (facts.default_factor > 0) {
+        return at_least(size, facts.default_factor, METADATA_SIZE_DEFAULT_SETTING);
+    }
+    return at_least(size, (int64_t)facts.voters, METADATA_SIZE_VOTERS);
+}
+
+struct metadata_size metadata_expected_size(const struct settings *settings, size_t voters,
+                                            bool is_voter)
+{
+    struct slice roles = slice_str(settings_str(settings, "process.roles"));
+    return metadata_size_expected_by(
+        (struct metadata_size_facts){.offsets_factor = settings_int_or(settings, OFFSETS_FACTOR, 0),
+                                     .default_factor = settings_int_or(settings, FACTOR, 0),
+                                     .voters = voters,
+                                     .is_voter = is_voter && settings_list_has(roles, "broker")});
+}
+
+struct metadata_size metadata_size_rule(size_t brokers, size_t widest,
+                                        struct metadata_size expected)
+{
+    struct metadata_size size = {1, METADATA_SIZE_BROKERS};
+    size = at_least(size, (int64_t)brokers, METADATA_SIZE_BROKERS);
+    size = at_least(size, (int64_t)widest, METADATA_SIZE_TOPICS);
+    return at_least(size, expected.brokers, (enum metadata_size_cause)expected.cause);
+}
+
+static size_t count_usable_brokers(const struct settings_view *view)
+{
     struct arena arena = {0};
     struct settings_chain drained =
         settings_chain(view, SETTINGS_SERVER, SLICE_NULL, "craft.drained.brokers", &arena);
@@ -32,10 +72,70 @@ int32_t metadata_default_factor(const struct settings_view *view, size_t voters)
                  !settings_list_has(slice_str(drained.links[0].value), id);
     }
     arena_fini(&arena);
-    bool is_new = metadata_topic_by_name(view->image, slice_str("__consumer_offsets")) == NULL;
-    size_t least = is_new && voters > 0 ? voters : 1;
-    return (int32_t)min_size(count > least ? count : least, FACTOR_MAX);
+    return count;
 }
+
+struct metadata_size metadata_default_factor(const struct settings_view *view,
+                                             struct metadata_size expected)
+{
+    if (!metadata_has_safe_defaults(view->image)) {
+        return (struct metadata_size){1, METADATA_SIZE_BROKERS};
+    }
+    bool is_new = metadata_topic_by_name(view->image, slice_str("__consumer_offsets")) == NULL;
+    return metadata_size_rule(count_usable_brokers(view), metadata_widest_factor(view->image),
+                              is_new ? expected : (struct metadata_size){0});
+}
+
+#define SET_OFFSETS_FACTOR \
+    "set " OFFSETS_FACTOR " on the brokers to their number (with Bitnami's variables, " \
+    "KAFKA_CFG_OFFSETS_TOPIC_REPLICATION_FACTOR)"
+#define SET_FACTOR \
+    "set " FACTOR " on all nodes to their number (with Bitnami's variables, " \
+    "KAFKA_CFG_DEFAULT_REPLICATION_FACTOR)"
+
+const char *metadata_size_explain(struct metadata_size factor, struct arena *arena)
+{
+    static const struct {
+        const char *cause;
+        const char *remedy;
+    } texts[] = {
+        [METADATA_SIZE_BROKERS] = {"the cluster has that many brokers", SET_FACTOR},
+        [METADATA_SIZE_TOPICS] = {"an existing topic has that many replicas",
+                                  "reassign such topics to fewer replicas"},
+        [METADATA_SIZE_OFFSETS_SETTING] = {"the broker's " OFFSETS_FACTOR " asks for that many",
+                                           SET_OFFSETS_FACTOR},
+        [METADATA_SIZE_DEFAULT_SETTING] = {"the broker sets it so", SET_FACTOR},
+        [METADATA_SIZE_VOTERS] = {"the quorum has that many voters", SET_OFFSETS_FACTOR},
+        [METADATA_SIZE_COMBINED_VOTERS] = {"the broker is one of that many voters", SET_FACTOR},
+    };
+    size_t row = (size_t)factor.cause < ARRAY_LEN(texts) ? (size_t)factor.cause : 0;
+    return arena_printf(arena,
+                        FACTOR " is %d by default, because %s. Start, add or uncordon brokers, or "
+                               "give a replication factor. If the cluster is meant to have fewer "
+                               "brokers, %s.",
+                        factor.brokers, texts[row].cause, texts[row].remedy);
+}
+
+/* The factor in effect on that node. Where it does not know the voters, the registered controllers
+ * stand for them. */
+static int32_t factor_in_effect(const struct settings_view *view, int64_t set)
+{
+    struct metadata_size expected = {.brokers = (int16_t)view->expected_brokers};
+    struct metadata_iter it = metadata_controllers(view->image);
+    while (view->expected_brokers == 0 && metadata_controller_next(&it) != NULL) {
+        expected.brokers++;
+    }
+    return set > 0 ? (int32_t)set : metadata_default_factor(view, expected).brokers;
+}
+
+int32_t metadata_mirror_factor(const struct settings_view *view)
+{
+    int64_t set = min_i64(settings_int_or(view->settings, FACTOR, 0), METADATA_REPLICAS_MAX);
+    size_t registered = min_size(metadata_broker_count(view->image), METADATA_FACTOR_MAX);
+    return (int32_t)max_i64((int64_t)registered, factor_in_effect(view, set));
+}
+
+/* ---- the minimum ISR ---- */
 
 int32_t metadata_min_isr_setting(const struct settings_view *view, struct slice topic)
 {
@@ -68,25 +168,13 @@ int32_t metadata_min_isr_of(const struct metadata_image *image, int32_t setting,
 
 /* ---- as they are described ---- */
 
-/* The metadata name no voters, so the registered controllers stand for them. */
-static int32_t described_factor(const struct settings_view *view)
-{
-    size_t controllers = 0;
-    struct metadata_iter it = metadata_controllers(view->image);
-    while (metadata_controller_next(&it) != NULL) {
-        controllers++;
-    }
-    return metadata_default_factor(view, controllers);
-}
-
 /* Where the partitions of a topic differ, it is the highest. */
 static int32_t described_min_isr(const struct settings_view *view, struct slice name)
 {
     const struct metadata_topic *topic = metadata_topic_by_name(view->image, name);
     if (topic == NULL) {
-        int32_t factor = view->settings == NULL ? 0 : settings_int_or(view->settings, FACTOR, 0);
-        factor = factor > 0 ? factor : described_factor(view);
-        return metadata_min_isr(METADATA_MIN_ISR_UNSET, (size_t)factor);
+        int64_t set = view->settings == NULL ? 0 : settings_int_or(view->settings, FACTOR, 0);
+        return metadata_min_isr(METADATA_MIN_ISR_UNSET, (size_t)factor_in_effect(view, set));
     }
     int32_t minimum = 1;
     for (int32_t i = 0; i < topic->partition_count && minimum == 1; i++) {
@@ -103,7 +191,7 @@ const char *metadata_default_text(const struct settings_view *view, struct slice
     if (strcmp(name, "log.flush.interval.messages") == 0) {
         value = metadata_has_safe_defaults(view->image) ? 1 : 0;
     } else if (strcmp(name, FACTOR) == 0 && metadata_has_safe_defaults(view->image)) {
-        value = described_factor(view);
+        value = factor_in_effect(view, 0);
     } else if (strcmp(name, MIN_ISR) == 0 && metadata_has_safe_defaults(view->image)) {
         value = described_min_isr(view, topic);
     }

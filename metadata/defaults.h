@@ -14,6 +14,7 @@
 
 #include "metadata/image/image.h"
 
+struct settings;
 struct settings_view;
 
 #define METADATA_DEFAULTS_FEATURE "craft.defaults.version"
@@ -21,11 +22,61 @@ struct settings_view;
 /* `image` may be NULL. */
 bool metadata_has_safe_defaults(const struct metadata_image *image);
 
-/* The replicas of a new topic if default.replication.factor is not set: one on each broker that may
- * get replicas, whether it runs or not, and at most three. Until the offsets topic exists, as many
- * brokers are expected as there are `voters`, so that the first to start gets no topic for itself.
- */
-int32_t metadata_default_factor(const struct settings_view *view, size_t voters);
+/* ---- the default factor ----
+ *
+ * It follows the size that the cluster is meant to have, so that no passing state, such as a
+ * cordon, leaves a topic with fewer replicas. It is the largest of these, and at most three:
+ *
+ *   - the brokers that may get replicas, whether they run or not;
+ *   - metadata_widest_factor();
+ *   - until the offsets topic exists, what the broker that forwards the request expects. */
+
+/* Requests carry these values. */
+enum metadata_size_cause {
+    METADATA_SIZE_BROKERS,
+    METADATA_SIZE_TOPICS,
+    METADATA_SIZE_OFFSETS_SETTING,
+    METADATA_SIZE_DEFAULT_SETTING,
+    METADATA_SIZE_VOTERS,
+    METADATA_SIZE_COMBINED_VOTERS,
+};
+
+struct metadata_size {
+    int16_t brokers; /* 0: not known */
+    int8_t cause;    /* enum metadata_size_cause */
+};
+
+/* What a broker knows. A factor that its file does not set is 0. */
+struct metadata_size_facts {
+    int64_t offsets_factor;
+    int64_t default_factor;
+    size_t voters;
+    bool is_voter;
+};
+
+/* The offsets topic's factor, else the default factor, else the voters. For a broker that is a
+ * voter, it is at least the voters. */
+struct metadata_size metadata_size_expected_by(struct metadata_size_facts facts);
+
+/* The same for the node that has these settings. */
+struct metadata_size metadata_expected_size(const struct settings *settings, size_t voters,
+                                            bool is_voter);
+
+/* The rule above. `expected` is {0} once the offsets topic exists. */
+struct metadata_size metadata_size_rule(size_t brokers, size_t widest,
+                                        struct metadata_size expected);
+
+/* The replicas of a new topic if default.replication.factor is not set; 1 at level 0. */
+struct metadata_size metadata_default_factor(const struct settings_view *view,
+                                             struct metadata_size expected);
+
+/* Sentences for a creation that is refused: why the default is `factor`, and the remedies. */
+const char *metadata_size_explain(struct metadata_size factor, struct arena *arena);
+
+/* What a new mirror stores if it is given no factor. It is at least the default factor. */
+int32_t metadata_mirror_factor(const struct settings_view *view);
+
+/* ---- the minimum ISR ---- */
 
 /* More than any value that metadata_min_isr_setting() has otherwise. */
 enum { METADATA_MIN_ISR_UNSET = INT32_MAX };

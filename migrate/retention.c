@@ -38,7 +38,7 @@ static struct limits limits_of(struct partition *p, const struct settings *setti
                                const char *topic, const json_t *own)
 {
     static const char *const names[] = {"cleanup.policy", "retention.ms", "retention.bytes"};
-    struct settings_view view = {settings, p->r->image, p->r->broker->id};
+    struct settings_view view = {settings, p->r->image, p->r->broker->id, 0};
     struct slice values[ARRAY_LEN(names)];
     struct limits limits;
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {

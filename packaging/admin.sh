@@ -8,7 +8,7 @@ configure() {   # ROLE ID SETTING...
         grep -q 'does match' ||
         { rm -f $SECURE/$1-$2.pem && craft secure init $SECURE --node $1-$2=${HOST[$2]}; } || return
     printf '%s\n' process.roles=$1 node.id=$2 log.dirs=/var/lib/craft/$1-$2 "${@:3}" \
-        controller.quorum.bootstrap.servers=$QUORUM |
+        controller.quorum.bootstrap.servers=$QUORUM default.replication.factor=3 |
         cat - $SECURE/$1-$2.properties |
         install -m 640 -g craft /dev/stdin /etc/craft/$1-$2.properties || return
     tar -C /etc/craft -c --no-recursion $1-$2.properties secure secure/ca.pem secure/$1-$2.pem |

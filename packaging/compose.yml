@@ -7,6 +7,8 @@ x-environment: &environment
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT
   KAFKA_CRAFT_HTTP_LISTENER: ":9404"
+  # For a cluster that was formatted before 0.10.0, until `craft feature upgrade --latest`.
+  KAFKA_DEFAULT_REPLICATION_FACTOR: 3
 
 x-controller-environment: &controller-environment
   <<: *environment

@@ -1,6 +1,7 @@
 /* DescribeConfigs: settings in effect, from the newest image and this broker's file. */
 #include "broker/api/query.h"
 #include "broker/broker.h"
+#include "broker/link/topic_defaults.h"
 #include "daemon/settings/loggers.h"
 #include "proto/kafka/wire.h"
 
@@ -17,10 +18,18 @@ static void build(struct daemon_query *query, void *response)
 {
     const struct broker *broker = query->node;
     const struct acl_request *r = &query->request;
-    struct settings_view view = {
-        .settings = broker->given, .image = r->image, .broker_id = broker->id};
+    struct settings_view view = {.settings = broker->given,
+                                 .image = r->image,
+                                 .broker_id = broker->id,
+                                 .expected_brokers = (int32_t)query->sampled};
     metadata_describe_configs(&view, r->body, r->version, r->arena, response);
     daemon_loggers_describe(broker->log, broker->id, r->arena, response);
 }
 
-const struct daemon_query_type broker_query_configs = {.plan = plan, .build = build};
+static int64_t sample(const void *node)
+{
+    return broker_expected_size(node).brokers;
+}
+
+const struct daemon_query_type broker_query_configs = {
+    .plan = plan, .build = build, .sample = sample};

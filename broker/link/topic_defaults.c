@@ -2,6 +2,18 @@
 #include "broker/link/topic_defaults.h"
 
 #include "proto/kafka/wire.h"
+#include "raft/node/follow.h"
+
+struct metadata_size broker_expected_size(const struct broker *broker)
+{
+    const struct node_voter *voters = NULL;
+    int count = broker->node == NULL ? 0 : node_voters(node_source(broker->node), &voters);
+    bool is_voter = false;
+    for (int i = 0; i < count; i++) {
+        is_voter |= voters[i].id == broker->id;
+    }
+    return metadata_expected_size(broker->settings, (size_t)count, is_voter);
+}
 
 static void compare(const struct broker *broker, struct slice topic, const char *setting,
                     int32_t applied)

@@ -4,6 +4,10 @@
 #define BROKER_TOPIC_DEFAULTS_H
 
 #include "broker/broker.h"
+#include "metadata/defaults.h"
+
+/* What this broker sends with its requests, for the default factor. */
+struct metadata_size broker_expected_size(const struct broker *broker);
 
 /* Warns if the first topic of a forwarded CreateTopics got another default than this broker sets.
  * `body` is the controller's response in `version`; before version 5 it does not tell. */

@@ -9,7 +9,6 @@
 enum { REFUSALS_BYTES_MAX = 30000 };
 
 /* The controller's default, if the cluster's is not higher. */
-enum { REPLICATION_FACTOR = 3 };
 
 static void inherit(struct wire_mirror_options *o, const struct wire_mirror_options *from,
                     struct arena *arena)
@@ -41,9 +40,11 @@ static void inherit_limits(struct mirror_probe *probe, const struct metadata_mir
     if (o->rate_bytes < 0) {
         o->rate_bytes = ours != NULL ? ours->rate_bytes : theirs->rate_bytes;
     }
-    if (o->replication_factor < 0 && ours != NULL) {
-        o->replication_factor = (int32_t)min_i64(ours->replication_factor,
-                                                 (int64_t)metadata_broker_count(probe->image));
+    /* Too few brokers do not lower it below the default, which −1 stands for. */
+    int64_t brokers = (int64_t)metadata_broker_count(probe->image);
+    if (o->replication_factor < 0 && ours != NULL &&
+        min_i64(ours->replication_factor, probe->defaults.replication_factor) <= brokers) {
+        o->replication_factor = (int32_t)min_i64(ours->replication_factor, brokers);
     }
 }
 
@@ -114,8 +115,7 @@ void mirror_probe_begin(struct mirror_probe *probe, const struct wire_probe_mirr
         inherit(o, &described.options, probe->arena);
     }
     inherit(o, &defaults, probe->arena);
-    int64_t factor = min_i64(max_i64(REPLICATION_FACTOR, probe->defaults.replication_factor),
-                             (int64_t)metadata_broker_count(probe->image));
+    int32_t factor = probe->defaults.replication_factor;
     probe->is_change = existing != NULL && reversed == NULL;
     probe->mirror = (struct metadata_mirror){
         .id = probe->is_change ? existing->id : UUID_METADATA_TOPIC /* of no mirror */,
@@ -123,7 +123,7 @@ void mirror_probe_begin(struct mirror_probe *probe, const struct wire_probe_mirr
         .excluded_topics = o->excluded_topics,
         .groups = o->groups,
         .excluded_groups = o->excluded_groups,
-        .replication_factor = o->replication_factor < 0 ? (int32_t)factor : o->replication_factor,
+        .replication_factor = o->replication_factor < 0 ? factor : o->replication_factor,
         .own_retention = o->own_retention > 0,
         .copies_acls = o->copies_acls != 0};
 }

@@ -118,7 +118,7 @@ struct mirror_defaults mirror_defaults_of(const struct settings_view *view, bool
 {
     struct arena arena = {0};
     struct mirror_defaults defaults = {
-        .replication_factor = settings_int(view->settings, "default.replication.factor"),
+        .replication_factor = metadata_mirror_factor(view),
         .has_authorizer = has_authorizer,
         .allows_everyone =
             !has_authorizer || settings_bool(view->settings, "allow.everyone.if.no.acl.found")};

@@ -16,7 +16,7 @@ enum { MIRROR_DURABILITY_SETTINGS = 5 };
 /* What holds in this cluster for a topic without settings and ACLs. */
 struct mirror_defaults {
     int64_t durability[MIRROR_DURABILITY_SETTINGS];
-    int32_t replication_factor;
+    int32_t replication_factor; /* of a new mirror */
     bool has_authorizer;
     bool allows_everyone;
 };

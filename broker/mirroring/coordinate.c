@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "broker/link/channel.h"
 #include "broker/link/peers.h"
+#include "broker/link/topic_defaults.h"
 #include "broker/mirror/acls.h"
 #include "broker/mirror/describe.h"
 #include "broker/mirroring/private.h"
@@ -137,7 +138,8 @@ void mirror_coordination_end(struct mirror_host *host)
 
 struct mirror_defaults mirror_broker_defaults(const struct broker *broker)
 {
-    struct settings_view view = {broker->given, broker->image, broker->id};
+    struct settings_view view = {broker->given, broker->image, broker->id,
+                                 broker_expected_size(broker).brokers};
     return mirror_defaults_of(&view, broker->guard->authorizer != NULL);
 }
 

@@ -90,6 +90,11 @@ static void announce_defaults(struct cli *cli, const struct health_facts *facts)
     if (features_finalized(features_ask(cli, CLIENT_ANY), slice_str(METADATA_DEFAULTS_FEATURE)) ==
         0) {
         health_outlook(&(struct health_site){.facts = facts}, &outlook);
+    } else {
+        const char *refusal = health_foresee_refusal(facts, &cli->arena);
+        if (refusal != NULL) {
+            cli_say(cli, "with craft " CRAFT_VERSION " %s", refusal);
+        }
     }
     for (size_t i = 0; i < outlook.count; i++) {
         cli_say(cli, "the last step: %s: %s", outlook.items[i].target, outlook.items[i].text);

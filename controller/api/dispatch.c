@@ -18,7 +18,13 @@ void controller_rpc_decide(struct controller_op *op, const struct decide_input *
             rpc, ERR_POLICY_VIOLATION, slice_str("The cluster is going back to ZooKeeper."));
         return;
     }
-    controller_decide_within_quota(rpc, in, out);
+    struct decide_input told = *in;
+    told.expected = rpc->expected;
+    if (!rpc->enveloped && rpc->api->key == WIRE_API_CREATE_TOPICS) {
+        const struct wire_create_topics_request *request = rpc->body;
+        told.expected = (struct metadata_size){request->expected_brokers, request->expected_cause};
+    }
+    controller_decide_within_quota(rpc, &told, out);
 }
 
 /* What an error of the controller is for a client: full queues are a reason to try again. */

@@ -117,6 +117,7 @@ void controller_serve_envelope(struct rpc *outer)
         return;
     }
     const struct wire_envelope_request *envelope = outer->body;
+    inner->expected = (struct metadata_size){envelope->expected_brokers, envelope->expected_cause};
     inner->door = &outer->server->front.door;
     inner->since_us =
         daemon_door_enter(inner->door, inner->header.api_key, envelope->request_data.len);

@@ -62,12 +62,13 @@ struct rpc {
     struct wire_header header;   /* of the request itself, maybe from inside the Envelope */
     const void *body;            /* struct wire_…_request *; NULL when only a refusal is wanted */
     bool enveloped;
-    struct metadata_cause origin; /* who asked, as the front door says (daemon/front/door.h) */
-    bool by_token;                /* he has proved it by a delegation token */
-    struct daemon_door *door;     /* of an enveloped request: where it passed, */
-    int64_t since_us;             /* and when */
-    uint64_t news;                /* of survivors.h, when it was decided */
-    struct list waiting;          /* there, to be decided again */
+    struct metadata_size expected; /* of the Envelope */
+    struct metadata_cause origin;  /* who asked, as the front door says (daemon/front/door.h) */
+    bool by_token;                 /* he has proved it by a delegation token */
+    struct daemon_door *door;      /* of an enveloped request: where it passed, */
+    int64_t since_us;              /* and when */
+    uint64_t news;                 /* of survivors.h, when it was decided */
+    struct list waiting;           /* there, to be decided again */
     struct acl_pass *pass; /* of an enveloped request: what ACLs leave to its answer; or NULL */
     struct daemon_alter *alter; /* has a part of the answer, and `body` is the rest; or NULL */
     enum decide_broker_state next_state; /* BrokerHeartbeat: what was decided */

@@ -43,8 +43,12 @@ void controller_serve_api_versions(struct rpc *rpc)
 void controller_serve_describe_configs(struct rpc *rpc)
 {
     struct wire_describe_configs_response response;
+    const struct settings *settings = rpc->server->options.settings;
+    const struct node_voter *voters;
+    size_t voter_count = (size_t)node_voters(rpc->server->node, &voters);
     struct settings_view view = {
-        .settings = rpc->server->options.settings,
+        .settings = settings,
+        .expected_brokers = metadata_expected_size(settings, voter_count, true).brokers,
         .image = controller_committed(rpc->server->controller),
         .broker_id = rpc->server->config.node_id,
     };

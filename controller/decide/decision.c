@@ -93,8 +93,14 @@ struct slice decide_text(struct arena *arena, const char *fmt, ...)
 
 bool decide_unclean_enabled(const struct decide_input *in, struct slice topic)
 {
-    struct settings_view view = {in->settings, in->image, in->node_id};
+    struct settings_view view = {in->settings, in->image, in->node_id, 0};
     return settings_topic_bool(&view, topic, "unclean.leader.election.enable");
+}
+
+struct metadata_size decide_expected_size(const struct decide_input *in)
+{
+    return in->expected.brokers > 0 ? in->expected
+                                    : metadata_expected_size(in->settings, in->voter_count, true);
 }
 
 struct uuid decide_new_id(struct prng *prng)
@@ -120,6 +126,6 @@ enum err decide_mutate(const struct decide_input *in, int64_t partitions, struct
 enum err decide_check_rules(const struct decide_input *in, const struct topic_change *change,
                             struct slice *why)
 {
-    struct settings_view view = {in->settings, in->image, in->node_id};
+    struct settings_view view = {in->settings, in->image, in->node_id, 0};
     return topic_rules_check(&view, change, in->arena, why);
 }

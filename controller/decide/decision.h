@@ -7,6 +7,7 @@
 
 #include "base/arena.h"
 #include "base/prng.h"
+#include "metadata/defaults.h"
 #include "metadata/metadata.h"
 
 /* Kafka's bound for one request of a user: what it asks for must not hold up the log for everybody
@@ -35,6 +36,8 @@ struct decide_input {
      * partitions than this. NULL: no limit. */
     const int64_t *mutations_left;
     size_t voter_count;
+    struct metadata_size
+        expected; /* by the broker that has sent the request; {0}: it does not say */
     int32_t node_id;
     int16_t api_version; /* of the request, where the answer depends on it */
 };
@@ -97,6 +100,9 @@ struct slice decide_text(struct arena *arena, const char *fmt, ...) PRINTF_LIKE(
 
 /* unclean.leader.election.enable of that topic: its own value, else the cluster's. */
 bool decide_unclean_enabled(const struct decide_input *in, struct slice topic);
+
+/* in->expected, or else what this controller's own settings and the voters suggest. */
+struct metadata_size decide_expected_size(const struct decide_input *in);
 
 /* A random id for a new topic. */
 struct uuid decide_new_id(struct prng *prng);

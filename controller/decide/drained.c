@@ -10,7 +10,7 @@
 const char *decide_cluster_setting(const struct settings *given, const struct metadata_image *image,
                                    const char *name, struct arena *arena)
 {
-    struct settings_view view = {given, image, -1};
+    struct settings_view view = {given, image, -1, 0};
     return settings_chain(&view, SETTINGS_SERVER, SLICE_NULL, name, arena).links[0].value;
 }
 

@@ -10,7 +10,7 @@ bool decide_elr_enabled(const struct metadata_image *image)
 
 int32_t decide_min_isr(const struct decide_input *in, struct slice topic)
 {
-    struct settings_view view = {NULL, in->image, -1}; /* a file speaks for one node only */
+    struct settings_view view = {NULL, in->image, -1, 0}; /* a file speaks for one node only */
     return metadata_min_isr_setting(&view, topic);
 }
 

@@ -60,7 +60,7 @@ size_t failover_needed(struct failover_team *team, const struct metadata_topic *
 {
     if (team->topic != topic) {
         const struct decide_input *in = team->in;
-        struct settings_view view = {in->settings, in->image, -1};
+        struct settings_view view = {in->settings, in->image, -1, 0};
         team->topic = topic;
         team->min_isr = metadata_min_isr_setting(&view, topic->name);
     }

@@ -9,7 +9,7 @@ static const char *const names[LAGS] = {"min.compaction.lag.ms", "max.compaction
 
 static int64_t in_effect(const struct decide_input *in, const char *name, struct slice own)
 {
-    struct settings_view view = {in->settings, in->image, in->node_id};
+    struct settings_view view = {in->settings, in->image, in->node_id, 0};
     struct slice nobody = slice_str(""); /* no topic has that name, and so none its own value */
     return slice_is_null(own) ? settings_topic_long(&view, nobody, name)
                               : strtoll(arena_str(in->arena, own), NULL, 10);

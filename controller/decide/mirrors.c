@@ -17,7 +17,6 @@ enum {
     INTERVAL_MS = 10000,
     INTERVAL_MIN_MS = 100,
     INTERVAL_MAX_MS = 600000,
-    REPLICATION_FACTOR = 3,
     SETTINGS_BYTES_MAX = 1 << 20, /* with a truststore of all public CAs */
     MARGIN_MAX = 1000000000,      /* the gap stays inside one segment */
 };
@@ -232,16 +231,15 @@ static enum err create(struct alter *a)
     if (a->mirror != NULL) {
         enter(a, METADATA_MIRROR_DELETED);
     }
-    int64_t factor =
-        max_i64(REPLICATION_FACTOR, settings_int(a->in->settings, "default.replication.factor"));
+    struct settings_view view = {a->in->settings, a->in->image, -1,
+                                 decide_expected_size(a->in).brokers};
     struct metadata_mirror *mirror = &decision_add(a->out, METADATA_RECORD_MIRROR)->mirror;
     *mirror = (struct metadata_mirror){.id = request->mirror_id,
                                        .name = request->name,
                                        .since_ms = a->now_ms,
                                        .source_cluster_id = request->source_cluster_id,
                                        .checkpoint_interval_ms = INTERVAL_MS,
-                                       .replication_factor = (int32_t)min_i64(
-                                           factor, (int64_t)metadata_broker_count(a->in->image)),
+                                       .replication_factor = metadata_mirror_factor(&view),
                                        .copies_acls = true};
     TRY(set_options(a, mirror));
     for (int32_t i = 0; i < request->probed_topics_count; i++) {

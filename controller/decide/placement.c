@@ -127,28 +127,33 @@ static enum err init(struct decide_placer *placer, const struct decide_input *in
 enum err decide_placer_init(struct decide_placer *placer, const struct decide_input *in,
                             int32_t replication_factor, struct slice *why)
 {
-    return init(placer, in, replication_factor, false, why);
+    return init(placer, in, replication_factor, false, why) == ERR_NONE
+               ? ERR_NONE
+               : init(placer, in, replication_factor, true, why);
 }
 
-enum err decide_placer_init_default(struct decide_placer *placer, const struct decide_input *in,
-                                    struct slice *why)
+enum err decide_placer_init_topic(struct decide_placer *placer, const struct decide_input *in,
+                                  int32_t given, struct slice *why)
 {
     static const char name[] = "default.replication.factor";
-    struct settings_view view = {in->settings, in->image, -1};
-    bool is_set = settings_is_set(in->settings, name);
-    int32_t factor =
-        is_set ? settings_int(in->settings, name) : metadata_default_factor(&view, in->voter_count);
-    enum err e = init(placer, in, factor, false, why);
-    if (e != ERR_NONE && !is_set) {
-        e = init(placer, in, factor, true, why);
+    struct settings_view view = {in->settings, in->image, -1, 0};
+    bool is_default = given == -1 && !settings_is_set(in->settings, name);
+    struct metadata_size size = {0};
+    int32_t factor = given == -1 ? settings_int(in->settings, name) : given;
+    if (is_default) {
+        size = metadata_default_factor(&view, decide_expected_size(in));
+        factor = size.brokers;
     }
-    if (e != ERR_NONE && factor > 1) {
-        *why = decide_text(in->arena,
-                           "%.*s %s is %" PRId32 "%s. Start more brokers, give the topic a "
-                           "replication factor, or change that setting on the controllers.",
-                           SLICE_ARG(*why), name, factor,
-                           is_set ? "" : " by default, for this many brokers or controllers");
+    enum err e = decide_placer_init(placer, in, factor, why);
+    if (e == ERR_NONE || given != -1 || factor <= 1) {
+        return e;
     }
+    const char *advice =
+        is_default
+            ? metadata_size_explain(size, in->arena)
+            : "The controller's file sets default.replication.factor. Start, add or uncordon "
+              "brokers, give a replication factor, or lower that setting on all nodes.";
+    *why = decide_text(in->arena, "%.*s %s", SLICE_ARG(*why), advice);
     return e;
 }
 

@@ -5,9 +5,10 @@
  * replica i. Inside a rack brokers take turns, from a random one on, which moves by one with each
  * partition. (It moves by one more each time racks and brokers have come round together: with three
  * racks of three brokers, the same broker of a rack would lead whenever the rack does.) Fenced
- * brokers are used only when the rack has no unfenced one left; replica 0 is never fenced. Brokers
- * in controlled shutdown, drained ones, and those whose log directories are all cordoned, are not
- * used. Those whose disks are full or hang count as fenced, unless all are.
+ * brokers are used only when the rack has no unfenced one left; replica 0 is never fenced. Drained
+ * brokers, and those whose log directories are all cordoned, are not used. Those whose disks are
+ * full or hang count as fenced, unless all are. Brokers in controlled shutdown count as fenced if
+ * the factor needs them, so that a rolling restart refuses no topic; otherwise they are not used.
  *
  *     struct decide_placer placer;
  *     enum err e = decide_placer_init(&placer, in, replication_factor, &why);
@@ -43,10 +44,10 @@ struct decide_placer {
 enum err MUST_USE decide_placer_init(struct decide_placer *placer, const struct decide_input *in,
                                      int32_t replication_factor, struct slice *why);
 
-/* The same with default.replication.factor. If that is not set, a broker in controlled shutdown
- * counts as fenced where it is needed: a rolling restart neither lowers the factor nor refuses. */
-enum err MUST_USE decide_placer_init_default(struct decide_placer *placer,
-                                             const struct decide_input *in, struct slice *why);
+/* The same for a new topic, where −1 takes default.replication.factor. *why then has a remedy. */
+enum err MUST_USE decide_placer_init_topic(struct decide_placer *placer,
+                                           const struct decide_input *in, int32_t given,
+                                           struct slice *why);
 
 /* The replicas of the next partition, from `arena`. */
 struct metadata_ids decide_place(struct decide_placer *placer, struct arena *arena);

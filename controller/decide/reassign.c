@@ -78,7 +78,7 @@ static enum err leave_out(const struct decide_input *in, struct decide_change *c
         change->election = keeps_one ? change->election : DECIDE_ELECT_UNCLEAN;
         return ERR_NONE;
     }
-    struct settings_view view = {in->settings, in->image, -1};
+    struct settings_view view = {in->settings, in->image, -1, 0};
     int32_t setting = metadata_min_isr_setting(&view, change->topic->name);
     if (keeps_one && (int64_t)complete >= metadata_min_isr_of(in->image, setting, p)) {
         return ERR_NONE;

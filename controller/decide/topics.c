@@ -90,7 +90,7 @@ static void make_defaults(struct creation *c)
     for (size_t at = 0; settings_next(SETTINGS_TOPIC, &at) != NULL; count++) {
     }
     c->defaults = ARENA_ARRAY(in->arena, count, struct wire_create_topics_response_topics_configs);
-    struct settings_view view = {in->settings, in->image, in->node_id};
+    struct settings_view view = {in->settings, in->image, in->node_id, 0};
     size_t at = 0;
     const struct setting *row;
     while ((row = settings_next(SETTINGS_TOPIC, &at)) != NULL) {
@@ -186,9 +186,7 @@ static enum err place_partitions(struct creation *c,
         return ERR_INVALID_REPLICATION_FACTOR;
     }
     struct decide_placer placer;
-    TRY(topic->replication_factor == -1
-            ? decide_placer_init_default(&placer, in, why)
-            : decide_placer_init(&placer, in, topic->replication_factor, why));
+    TRY(decide_placer_init_topic(&placer, in, topic->replication_factor, why));
     result->num_partitions = (int32_t)wanted_partitions(in, topic);
     result->replication_factor = (int16_t)placer.replication_factor;
     for (int32_t i = 0; i < result->num_partitions; i++) {

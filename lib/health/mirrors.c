@@ -1,6 +1,8 @@
 /* Findings about mirrors. They blame no node: the cause may well be at the source. */
 #include "health/mirrors.h"
 
+#include "base/text.h"
+#include "health/outlook.h"
 #include "health/private.h"
 
 #include <stdlib.h>
@@ -312,6 +314,35 @@ static void check_topics(const struct evaluation *e, const char *name, const STA
     }
 }
 
+/* The lowest default that a broker reports, or 0. A mirror's factor cannot exceed the brokers. */
+static int64_t default_factor(const struct health_facts *facts)
+{
+    int64_t factor = 0;
+    for (size_t i = 0; i < facts->broker_count; i++) {
+        int64_t own = text_digits(
+            health_setting_of(facts->brokers[i].settings, "default.replication.factor").value,
+            INT32_MAX);
+        factor = own > 0 && (factor == 0 || own < factor) ? own : factor;
+    }
+    return min_i64(factor, (int64_t)health_count_unfenced(facts));
+}
+
+static void check_factor(const struct evaluation *e, const char *name, const STATUS *s)
+{
+    int64_t wanted = default_factor(e->facts);
+    if (s->options.replication_factor <= 0 || s->options.replication_factor >= wanted) {
+        return;
+    }
+    health_warn(health_add(e->report, HEALTH_MIRROR, name,
+                           "its new topics get %" PRId32 " replica(s), and other topics %" PRId64,
+                           s->options.replication_factor, wanted),
+                "mirror_few_replicas", HEALTH_NOBODY,
+                "its copies survive fewer failures, also after a promotion");
+    health_advise(e->report, "raise it for the topics that the mirror creates from now on",
+                  HINT("mirror alter", .names = {slice_str(name)},
+                       .options = {"--replicas", health_number(e, wanted)}));
+}
+
 static void check_stopped(const struct evaluation *e, const char *name, const STATUS *s)
 {
     if (s->late_records <= 0) {
@@ -343,6 +374,7 @@ void health_check_mirrors(const struct evaluation *e)
             check_progress(e, name, mirror->status);
             check_partitions(e, name, mirror->status, &sums);
             check_topics(e, name, mirror->status, &sums.copying);
+            check_factor(e, name, mirror->status);
         } else if (mirror->error != ERR_RESOURCE_NOT_FOUND) { /* else it was deleted meanwhile */
             health_add_unchecked(e->report, HEALTH_MIRROR, name, err_text(mirror->error));
         }

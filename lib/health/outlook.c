@@ -36,7 +36,8 @@ static const struct {
     const char *text;
 } changes[] = {
     {"default.replication.factor", false,
-     "new topics get a replica on each broker, and at most three"},
+     "new topics get a replica for each broker that the cluster is meant to have, and at most "
+     "three"},
     {FLUSH, false,
      "records, offset commits and transactions are synced before they are acknowledged. Small "
      "writes reach the disk twice"},
@@ -196,6 +197,11 @@ void health_outlook(const struct health_site *site, struct health_report *report
             is_unset(site, changes[i].setting, report->arena)) {
             health_add(report, HEALTH_SETTINGS, changes[i].setting, "%s", changes[i].text);
         }
+    }
+    const char *refusal =
+        site->facts == NULL ? NULL : health_foresee_refusal(site->facts, report->arena);
+    if (refusal != NULL) {
+        health_add(report, HEALTH_SETTINGS, "topic creation", "%s", refusal);
     }
     if (site->facts != NULL && is_unset(site, FLUSH, report->arena)) {
         describe_syncs(site->facts, report);

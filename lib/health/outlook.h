@@ -29,6 +29,9 @@ struct health_site {
 /* Appends a finding that passes for each change. Its target is a setting or a broker. */
 void health_outlook(const struct health_site *site, struct health_report *report);
 
+/* Why the default factor of level 1 would refuse a new topic, with the remedy; or NULL. */
+const char *health_foresee_refusal(const struct health_facts *facts, struct arena *arena);
+
 /* Appends those findings under a heading, if there are any. */
 void health_outlook_print(const struct health_report *report, struct buf *out);
 

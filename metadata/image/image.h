@@ -168,6 +168,11 @@ bool metadata_ids_equal(struct metadata_ids a, struct metadata_ids b);
 size_t metadata_topic_count(const struct metadata_image *image);
 size_t metadata_partition_count(const struct metadata_image *image); /* of all topics */
 
+/* The most replicas that any partition has, up to METADATA_FACTOR_MAX, in constant time. During a
+ * reassignment it has those before or those after it, whichever are fewer. */
+enum { METADATA_FACTOR_MAX = 3 };
+size_t metadata_widest_factor(const struct metadata_image *image);
+
 /* ---- iteration: `struct metadata_iter it = metadata_topics(image);`
  * `while ((topic = metadata_topic_next(&it)) != NULL)`. The image must outlive the iterator. ----
  */

@@ -30,6 +30,7 @@ struct metadata_image {
     int64_t acls_offset; /* of the last record of one */
     int64_t quotas_offset;
     size_t partition_count;
+    size_t partitions_by_factor[METADATA_FACTOR_MAX + 1]; /* see metadata_widest_factor() */
     uint64_t next_topic_number;
     bool is_kafka; /* its records are written in Kafka's encoding (format.h) */
     struct metadata_text *cluster_id;
@@ -190,7 +191,8 @@ bool metadata_partition_equal(const struct metadata_image *image_a,
                               const struct metadata_image *image_b,
                               const struct metadata_partition *b);
 
-/* Keeps METADATA_SET_… true; `before` or `after` is NULL for a new or removed partition. */
+/* Keeps METADATA_SET_… and the counts by factor true; `before` or `after` is NULL for a new or
+ * removed partition. */
 void metadata_sets_update(struct metadata_delta *d, uint64_t member,
                           const struct metadata_partition *before,
                           const struct metadata_partition *after);

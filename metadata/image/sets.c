@@ -89,10 +89,31 @@ static const struct {
     {METADATA_SET_REASSIGNING, metadata_is_reassigning},
 };
 
+static size_t factor_of(const struct metadata_partition *p)
+{
+    return min_size(p->replica_count - max_size(p->adding_count, p->removing_count),
+                    METADATA_FACTOR_MAX);
+}
+
+size_t metadata_widest_factor(const struct metadata_image *image)
+{
+    size_t factor = METADATA_FACTOR_MAX;
+    while (factor > 0 && image->partitions_by_factor[factor] == 0) {
+        factor--;
+    }
+    return factor;
+}
+
 void metadata_sets_update(struct metadata_delta *d, uint64_t member,
                           const struct metadata_partition *before,
                           const struct metadata_partition *after)
 {
+    if (before != NULL) {
+        d->image->partitions_by_factor[factor_of(before)]--;
+    }
+    if (after != NULL) {
+        d->image->partitions_by_factor[factor_of(after)]++;
+    }
     struct metadata_ids none = {0};
     struct metadata_ids old = before == NULL ? none : metadata_replicas(before);
     struct metadata_ids new = after == NULL ? none : metadata_replicas(after);

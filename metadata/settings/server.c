@@ -87,10 +87,12 @@ const struct setting settings_server_rows[] = {
          "Log directories that keep their replicas and take no new ones; * means all."),
 #include "metadata/settings/server_craft.inc"
     KNOWN("create.topic.policy.class.name", CLASS, NULL, NULL, READ_ONLY, NULL),
-    ACTS("default.replication.factor", INT, "1", NULL, READ_ONLY, NULL,
-         "Replicas of a new topic. Not set, with craft.defaults.version=1: one on each broker, at "
-         "most 3. Set it on all nodes: the controller's value counts for "
-         "CreateTopics, and a broker's overrides it only for auto-created topics."),
+    ACTS(
+        "default.replication.factor", INT, "1", NULL, READ_ONLY, NULL,
+        "Replicas of a new topic. Not set, with craft.defaults.version=1: one for each broker that "
+        "the cluster is meant to have, at most 3. Set it on all nodes: the controller's value "
+        "counts for "
+        "CreateTopics, and a broker's overrides it only for auto-created topics."),
     ACTS("delegation.token.expiry.check.interval.ms", LONG, "3600000", "1..", READ_ONLY, NULL,
          "How often expired delegation tokens are removed."),
     ACTS("delegation.token.expiry.time.ms", LONG, "86400000", "1..", READ_ONLY, NULL,

@@ -156,6 +156,7 @@ struct settings_view {
     const struct settings *settings;
     const struct metadata_image *image;
     int32_t broker_id;
+    int32_t expected_brokers; /* of metadata_expected_size(), for the default factor; or 0 */
 };
 
 struct settings_effective {

@@ -58,7 +58,7 @@ static struct metadata_ids those_up(struct migrate_step *step, struct metadata_i
 static bool allows_unclean(const struct migrate_bridge *b, const struct metadata_image *image,
                            struct slice topic)
 {
-    struct settings_view view = {b->options.settings, image, b->options.node_id};
+    struct settings_view view = {b->options.settings, image, b->options.node_id, 0};
     return view.settings != NULL &&
            settings_topic_bool(&view, topic, "unclean.leader.election.enable");
 }

@@ -163,7 +163,7 @@ def the_level_changes_under_load_and_a_move_stops_no_writes() -> None:
         at(cluster, "feature", "downgrade", f"{DEFAULTS}=0")
         cluster.settle()
         assert in_effect(cluster, topic) == [(str(2**63 - 1), "default"), ("1", "default")]
-        assert len(cluster.metadata(filled(cluster)).partitions[0].replicas) == 1
+        assert len(cluster.metadata(filled(cluster)).partitions[0].replicas) == 3  # by the files
         at(cluster, "feature", "upgrade", "--latest")
         assert in_effect(cluster, topic) == [("1", "default"), ("2", "default")]
 

@@ -17,12 +17,13 @@ def shipped(name: str) -> Settings:
             if key not in ("node.id", "log.dirs", "advertised.listeners")}
 
 
-def start(nodes: Site, controller: Settings, broker: Settings) -> int:
+def start(nodes: Site, controller: Settings, broker: Settings, *format_options: str) -> int:
     """A controller and three brokers; returns the port of a broker."""
     quorum, *ports = [free_port() for _ in range(4)]
     common = {"controller.quorum.bootstrap.servers": f"127.0.0.1:{quorum}", **SMALL}
     nodes.add(3001, {**controller, **common,
-                     "listeners": listeners(CONTROLLER=quorum)}).format("--standalone")
+                     "listeners": listeners(CONTROLLER=quorum)}).format("--standalone",
+                                                                        *format_options)
     for node_id, port in enumerate(ports, 1):
         nodes.add(node_id, {**broker, **common, "listeners": listeners(PLAINTEXT=port)}).format()
     for node in nodes.nodes:
@@ -54,10 +55,11 @@ def warnings(node: Node) -> list[str]:
 
 @case
 def shipped_files_give_three_replicas_and_no_warning() -> None:
+    """Also in an upgraded cluster whose features are not raised yet."""
     for name, files in (("package", "{}-1"), ("image", "image/{}")):
         with site(name) as nodes:
             port = start(nodes, shipped(files.format("controller")),
-                         shipped(files.format("broker")))
+                         shipped(files.format("broker")), "--feature", "craft.defaults.version=0")
             assert replicas(port, "automatic", True) == [3]
             assert replicas(port, "explicit", False) == [3]
             assert not any(map(warnings, nodes.nodes)) and not differing_defaults(nodes)
@@ -86,6 +88,7 @@ def auto_creation_takes_each_default_from_the_broker_if_it_sets_one() -> None:
         [line] = wait_for(lambda: differing_defaults(nodes), 30, "the warning")
         assert "setting=default.replication.factor controller=2 broker=3" in line, line
     broker = {**shipped("broker-1"), "num.partitions": "3"}
+    del broker["default.replication.factor"]
     with site("partitions") as nodes:
         assert replicas(start(nodes, controller, broker), "automatic", True) == [2, 2, 2]
 

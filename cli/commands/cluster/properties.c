@@ -87,9 +87,7 @@ void local_write_properties(struct local *l, const struct local_node *node)
     buf_put_str(&text, "controller.listener.names=CONTROLLER\n");
     put_dirs(l, node, &text);
     buf_put_str(&text, "craft.disk.reserve.bytes=4194304\n");
-    if (replicas < REPLICAS_MAX) { /* by default as many brokers are expected as there are voters */
-        buf_printf(&text, "default.replication.factor=%d\n", replicas);
-    }
+    buf_printf(&text, "default.replication.factor=%d\n", replicas); /* at level 0 it would be 1 */
     if (!node->is_controller) {
         buf_printf(&text,
                    "offsets.topic.replication.factor=%d\n"

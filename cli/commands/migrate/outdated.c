@@ -144,7 +144,7 @@ void outdated_check(struct migration *m, const struct metadata_image *image)
             ERR_NONE &&
         craft.id == kafka->id) {
         struct comparison c = {
-            m, {kafka->settings, image, kafka->id}, {craft.settings, image, kafka->id}};
+            m, {kafka->settings, image, kafka->id, 0}, {craft.settings, image, kafka->id, 0}};
         if (strcmp(dirs_text(craft.settings), dirs_text(kafka->settings)) != 0) {
             report(m, "log.dirs", dirs_text(craft.settings),
                    missing_dir(craft.log_dirs, kafka->log_dirs, &cli->arena));

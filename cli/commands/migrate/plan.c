@@ -240,7 +240,7 @@ static void check_stopped(struct plan *plan)
     }
     if (m->source_count > 0) {
         const struct migrate_broker *broker = m->sources[m->source_count - 1];
-        struct settings_view view = {broker->settings, m->image, broker->id};
+        struct settings_view view = {broker->settings, m->image, broker->id, 0};
         health_outlook(&(struct health_site){.view = &view}, &plan->outlook);
     }
     plan->written = new_settings_make(m);

@@ -14,7 +14,8 @@
                     "a second, for each broker; default: 0, no limit"), \
         ARGS_NUMBER("checkpoint-interval-ms", "MS", 100, 600000, "default: 10000"), \
         ARGS_NUMBER("replicas", "N", 1, METADATA_REPLICAS_MAX, \
-                    "of new topics; default: 3, if there are as many brokers"), \
+                    "of new topics; default: one on each broker up to 3, and at least the " \
+                    "cluster's default"), \
         ARGS_FLAG("no-acls", "copy no ACLs"), \
         ARGS_FLAG("own-retention", \
                   "apply retention here, instead of following the source's log start"), \

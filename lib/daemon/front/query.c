@@ -22,12 +22,14 @@ struct job {
     int64_t us;
 };
 
-static struct daemon_query query_of(struct daemon_door *door, const struct net_request *req)
+static struct daemon_query query_of(struct daemon_door *door, const struct daemon_query_type *type,
+                                    const struct net_request *req)
 {
     return (struct daemon_query){.node = door->arg,
                                  .request = daemon_door_asks(door, req),
                                  .guard = &door->guard,
                                  .listener = slice_str(net_conn_listener(req->conn)),
+                                 .sampled = type->sample == NULL ? 0 : type->sample(door->arg),
                                  .correlation_id = req->header.correlation_id};
 }
 
@@ -122,7 +124,7 @@ static void maybe_start_next(struct daemon_queries *queries)
     job->guard.authorizer = acl_authorizer_copy(door->guard.authorizer);
     job->guard.denied = keep_denial;
     job->guard.arg = job;
-    job->query = query_of(door, job->req);
+    job->query = query_of(door, job->type, job->req);
     job->query.guard = &job->guard;
     struct acl_request *request = &job->query.request;
     request->image = metadata_image_ref(request->image);
@@ -153,7 +155,7 @@ void daemon_queries_handle(struct daemon_queries *queries, const struct daemon_q
         maybe_start_next(queries);
         return;
     }
-    struct daemon_query query = query_of(queries->door, req);
+    struct daemon_query query = query_of(queries->door, type, req);
     const void *response = authorize_and_build(type, &query);
     finish(queries->door, type, req, &query);
     net_reply(req, response);

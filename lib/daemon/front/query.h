@@ -21,6 +21,7 @@ struct daemon_query {
     struct acl_guard *guard;
     struct slice listener;
     int32_t correlation_id;
+    int64_t sampled;  /* by sample() */
     struct buf notes; /* for finish(); they must not point into the arena */
 };
 
@@ -33,6 +34,8 @@ struct daemon_query_type {
     void (*build)(struct daemon_query *query, void *response);
     /* On the main loop, before the response is sent. False closes the connection. May be NULL. */
     bool (*finish)(void *node, const struct net_request *req, struct slice notes);
+    /* On the main loop, before build(): reads a value that changes there. May be NULL. */
+    int64_t (*sample)(const void *node);
 };
 
 /* Embedded in its owner. */

@@ -13,6 +13,9 @@ request 0-7 flexible 5+
             Value string nullable
     timeoutMs int32 default 60000
     validateOnly bool 1+
+    # craft's own: as in Envelope, for the topics that a broker creates in its own name.
+    ExpectedBrokers int16 5+ tag 100 ignorable
+    ExpectedCause int8 5+ tag 101 ignorable
 
 response 0-7 flexible 5+
     ThrottleTimeMs int32 2+ ignorable

@@ -293,7 +293,7 @@ START_TEST(a_setting_is_brought_into_range_and_is_never_weaker_without_a_word)
     struct settings *given = settings_new();
     set_up(METADATA_MIRROR_MIRRORING);
     struct mirror_defaults defaults =
-        mirror_defaults_of(&(struct settings_view){given, image, 1}, false);
+        mirror_defaults_of(&(struct settings_view){given, image, 1, 0}, false);
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct wire_describe_configs_response_results_configs config = {
             .name = slice_str(cases[i].name), .value = slice_str(cases[i].theirs)};

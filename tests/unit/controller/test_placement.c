@@ -127,7 +127,7 @@ START_TEST(equal_racks_share_equally)
 }
 END_TEST
 
-START_TEST(brokers_that_shut_down_get_nothing)
+START_TEST(brokers_that_shut_down_get_replicas_only_if_needed)
 {
     struct world w;
     world_init(&w, 1);
@@ -140,7 +140,8 @@ START_TEST(brokers_that_shut_down_get_nothing)
     struct slice why;
     world_begin(&w);
     struct decide_input in = world_input(&w);
-    ck_assert_int_eq(decide_placer_init(&placer, &in, 3, &why), ERR_INVALID_REPLICATION_FACTOR);
+    ck_assert_int_eq(decide_placer_init(&placer, &in, 3, &why), ERR_NONE);
+    ck_assert_int_eq(decide_place(&placer, &w.arena).items[2], 0);
     ck_assert_int_eq(decide_placer_init(&placer, &in, 2, &why), ERR_NONE);
     for (int i = 0; i < 20; i++) {
         ck_assert(!metadata_ids_contain(decide_place(&placer, &w.arena), 0));
@@ -211,4 +212,5 @@ START_TEST(brokers_whose_directories_are_cordoned_get_nothing)
 END_TEST
 
 UNIT_MAIN("placement", random_clusters, equal_racks_share_equally,
-          brokers_that_shut_down_get_nothing, brokers_whose_directories_are_cordoned_get_nothing)
+          brokers_that_shut_down_get_replicas_only_if_needed,
+          brokers_whose_directories_are_cordoned_get_nothing)

@@ -57,7 +57,7 @@ static const char *logged(int32_t broker_id, int partitions, struct shape from, 
     line_count = 0;
     ck_assert_int_eq(settings_set_pair(settings, "min.insync.replicas=2", &lines), ERR_NONE);
     isr_log_init(&isr_log, loop, &log, "m");
-    isr_log_changes(&isr_log, before, &(struct settings_view){settings, after, broker_id});
+    isr_log_changes(&isr_log, before, &(struct settings_view){settings, after, broker_id, 0});
     isr_log_fini(&isr_log);
     metadata_image_unref(before);
     metadata_image_unref(after);

@@ -85,5 +85,27 @@ START_TEST(the_delivery_limit_concerns_only_a_site_with_queues)
 }
 END_TEST
 
-UNIT_MAIN("outlook", the_delivery_limit_concerns_only_a_site_with_queues,
+START_TEST(a_refusal_of_new_topics_is_foreseen)
+{
+    begin("craft.drained.brokers", "", SETTINGS_SOURCE_DEFAULT);
+    ck_assert(!says(false, "refused"));
+    entry.value = slice_str("3");
+    ck_assert(says(false, "only 2 broker(s)") && says(false, "an existing topic has"));
+    begin("offsets.topic.replication.factor", "3", SETTINGS_SOURCE_DEFAULT);
+    s.facts.broker_count = s.partition.replicas.count = 1;
+    s.facts.source = &s.brokers[0];
+    ck_assert(says(false, "the quorum has that many voters"));
+    s.partition.topic = slice_str("__consumer_offsets");
+    ck_assert(!says(false, "refused"));
+    s.partition.topic = slice_str("orders");
+    entry.value = slice_str("1");
+    entry.config_source = SETTINGS_SOURCE_STATIC;
+    ck_assert(!says(false, "refused"));
+    s.voters[0].id = 1;
+    ck_assert(says(false, "is one of that many voters"));
+}
+END_TEST
+
+UNIT_MAIN("outlook", a_refusal_of_new_topics_is_foreseen,
+          the_delivery_limit_concerns_only_a_site_with_queues,
           only_a_minimum_that_no_file_has_is_a_leftover, opting_out_takes_slow_syncs_and_many_logs)
