@@ -3,8 +3,13 @@
 # are not formatted, and fails. It skips the files that have passed as they are (passed.py).
 set -euo pipefail
 cd "$(dirname "$0")/.."
-if [ "${1:-}" = --check ]; then
+check() {
     scripts/tree.py .c .h .cc | scripts/passed.py .clang-format clang-format --dry-run -Werror
-else
-    scripts/tree.py .c .h .cc | xargs -r -P "$(nproc)" -n 20 clang-format -i
+}
+if [ "${1:-}" = --check ]; then
+    check
+elif ! findings=$(check 2>&1); then
+    sed -n 's/:[0-9]*:[0-9]*: error: code should be clang-formatted.*//p' <<< "$findings" | sort -u |
+        xargs -r clang-format -i
+    check
 fi
